@@ -45,9 +45,8 @@ struct Call {
   kj::Own<kj::PromiseFulfiller<Outcome>> fulfiller;
 
   base::SessionId session;  // of a write, once it was sent; or the session to close or to resolve
-  std::uint64_t sequence = 0;  // of the write in its session
-  std::uint64_t attempt = 0;   // the attempt that is awaited; 0: none
-  std::uint64_t retry_at_ms = 0;
+  std::uint64_t sequence = 0;                // of the write in its session
+  std::uint64_t attempt = 0;                 // the attempt that is awaited; 0: none
   std::uint32_t retries = 0;                 // how often it was sent again, or is about to be
   std::uint32_t other_history_refusals = 0;  // how often it was refused with kOtherHistory
   bool alone = false;  // sent by itself, since a submit with other calls failed as a whole

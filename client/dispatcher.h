@@ -119,6 +119,7 @@ class Dispatcher final : private kj::TaskSet::ErrorHandler {
   std::uint32_t pause_ms() const;
   void tick();
   void end_calls(std::uint64_t now);
+  void end_hopeless_calls(std::uint64_t now);
   bool ends_early(const Call& call, std::uint64_t now) const;
   void watch_channels(std::uint64_t now);
   void watch_attempts(std::uint64_t now);
@@ -136,7 +137,8 @@ class Dispatcher final : private kj::TaskSet::ErrorHandler {
   Endpoints endpoints_;
   std::map<std::string, std::shared_ptr<Channel>> channels_;
   std::vector<std::shared_ptr<Channel>> retired_;  // closed; destroyed in a later turn of the loop
-  std::map<std::uint64_t, CallPtr> calls_;         // by id
+  std::map<std::uint64_t, CallPtr> calls_;         // by id, so the oldest is the first
+  std::multimap<std::uint64_t, CallPtr> pauses_;   // calls to be repeated, by when
   std::map<std::uint64_t, AttemptPtr> attempts_;   // in flight, by id
   Queue for_leader_, for_any_;                     // for the leader alone; for any member
   Queue for_session_;                              // writes that wait until the session is open
@@ -149,6 +151,7 @@ class Dispatcher final : private kj::TaskSet::ErrorHandler {
   std::uint64_t retries_ = 0;
   SendWindow window_;  // for the calls of all attempts_
   std::uint64_t last_tick_ms_ = 0;
+  std::uint64_t looked_ms_ = 0;  // when end_calls() last looked at all calls
   bool armed_ = false;
   bool flush_scheduled_ = false;
   kj::TaskSet tasks_;  // last, so that its tasks are cancelled before what they use goes

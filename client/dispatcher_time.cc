@@ -43,30 +43,45 @@ void Dispatcher::tick() {
   arm();
 }
 
-/// Ends the calls whose time is over, and repeats those whose pause is over. A call also ends if
-/// its caller has dropped the promise: then the fulfiller is not waiting any more.
+/// Ends the calls whose time is over, and repeats those whose pause is over. A program may have
+/// thousands of calls under way. So this looks at each of them only now and then, and otherwise at
+/// those that are next.
 void Dispatcher::end_calls(std::uint64_t now) {
-  std::vector<CallPtr> due;
+  // All calls have equally much time, so the oldest one ends first.
+  while (!calls_.empty() && now >= calls_.begin()->second->deadline_ms) {
+    const CallPtr oldest = calls_.begin()->second;
+    finish(oldest, at_deadline(*oldest, options_.timeout_ms));
+  }
+  while (!pauses_.empty() && now >= pauses_.begin()->first) {
+    const CallPtr call = pauses_.begin()->second;
+    pauses_.erase(pauses_.begin());
+    if (!call->done && call->fulfiller->isWaiting()) enqueue(call);
+  }
+  if (calls_.empty()) pauses_.clear();  // these calls have ended during their pause
+  constexpr std::uint64_t kLookEveryMs = 100;
+  if (now < looked_ms_ + kLookEveryMs) return;
+  looked_ms_ = now;
+  end_hopeless_calls(now);
+}
+
+/// Ends the calls that nobody waits for any more, and those for which more waiting does not help.
+/// If a caller has dropped its promise, the fulfiller is not waiting any more.
+void Dispatcher::end_hopeless_calls(std::uint64_t now) {
+  std::vector<CallPtr> hopeless;
   for (const auto& [id, call] : calls_)
-    if (now >= call->deadline_ms || ends_early(*call, now) ||
-        (call->retry_at_ms != 0 && now >= call->retry_at_ms) || !call->fulfiller->isWaiting())
-      due.push_back(call);
-  for (const auto& call : due) {
-    if (call->done) continue;
-    if (now >= call->deadline_ms || !call->fulfiller->isWaiting()) {
+    if (!call->fulfiller->isWaiting() || ends_early(*call, now)) hopeless.push_back(call);
+  for (const auto& call : hopeless) {
+    if (!call->fulfiller->isWaiting()) {
       finish(call, at_deadline(*call, options_.timeout_ms));
-    } else if (ends_early(*call, now)) {
-      if (call->attempt != 0)
-        call->unknown = base::Status(base::Code::kTimeout, "an attempt got no answer");
-      const bool heard =
-          !endpoints_.refused_by_all() && endpoints_.heard_since(now - options_.leaderless_ms);
-      finish(call, conclusion(*call,
-                              base::Status(heard ? base::Code::kNoLeader : base::Code::kUnavailable,
-                                           endpoints_.describe())));
-    } else {
-      call->retry_at_ms = 0;
-      enqueue(call);
+      continue;
     }
+    if (call->attempt != 0)
+      call->unknown = base::Status(base::Code::kTimeout, "an attempt got no answer");
+    const bool heard =
+        !endpoints_.refused_by_all() && endpoints_.heard_since(now - options_.leaderless_ms);
+    finish(call,
+           conclusion(*call, base::Status(heard ? base::Code::kNoLeader : base::Code::kUnavailable,
+                                          endpoints_.describe())));
   }
 }
 

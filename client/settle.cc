@@ -78,7 +78,12 @@ void Dispatcher::settle(const Attempt& attempt, const CallPtr& call, Answer&& an
     note(outcome.header);
     window_.answered(false, now_ms());
     endpoints_.answered(attempt.address);
-    if (lacks_results(*call, outcome) && ask_alone(attempt, call)) return;
+    if (lacks_results(*call, outcome) && ask_alone(attempt, call)) {
+      // Whatever becomes of the next attempt, this write must not be taken for one without effect.
+      call->unknown = base::Status(base::Code::kTimeout,
+                                   "it was applied, but its results found no room in the answer");
+      return;
+    }
     if (call->kind == Call::Kind::kOpenSession) call->session = answer.session;
     finish(call, std::move(outcome));
     return;
@@ -215,7 +220,7 @@ void Dispatcher::retry(const CallPtr& call, std::uint64_t delay_ms) {
     enqueue(call);
     return;
   }
-  call->retry_at_ms = now_ms() + delay_ms;
+  pauses_.emplace(now_ms() + delay_ms, call);
   arm();
 }
 

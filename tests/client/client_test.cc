@@ -332,6 +332,31 @@ TEST_F(ClientTest, RepliesTooLargeTogetherAreAskedForOneByOne) {
   expect_one_identity_a_key();
 }
 
+// A program repeats a write that surely had no effect. So the client must never say that of a write
+// that was applied, also if it was sent again only for its results.
+TEST_F(ClientTest, AnAppliedWriteIsNeverCalledOneWithoutEffect) {
+  make_three();
+  open();
+  ASSERT_TRUE(put("a", "1").status.is_ok());
+  member(0).submit = Submit::kApplyOnly;
+  member(0).before_outcomes = [this] {
+    member(0).submit = Submit::kRefuse;
+    member(0).code = Code::kDiskFull;
+    return kj::READY_NOW;
+  };
+  auto promises = kj::heapArrayBuilder<kj::Promise<void>>(2);
+  std::vector<base::Status> told;
+  for (int i = 0; i < 2; ++i)
+    promises.add(client_->put("k" + std::to_string(i), "v").then([&told](Outcome&& outcome) {
+      told.push_back(outcome.status);
+    }));
+  ASSERT_TRUE(run(kj::joinPromises(promises.finish()), 5000));
+  ASSERT_EQ(told.size(), 2u);
+  EXPECT_TRUE(state_.values.contains("k0") && state_.values.contains("k1"));
+  for (const base::Status& status : told)
+    EXPECT_EQ(status.applied(), base::Applied::kUnknown) << status.to_string();
+}
+
 TEST_F(ClientTest, AcknowledgesOnlyWhatIsFinished) {
   make_three();
   open();

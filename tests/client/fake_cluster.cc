@@ -143,6 +143,7 @@ class FakeMember::Server final : public schema::Holdfast::Server {
     if (!member_.leads && !anyone) return fail(to, base::Code::kNotLeader);
     apply(call, to);
     if (how == Submit::kApplyAndFail) fail(to, member_.code);
+    if (how == Submit::kApplyOnly) to.getResult().initResults(0);
   }
 
   void note(schema::Call::Reader call) {

@@ -43,6 +43,7 @@ class FakeMember {
     kServe,         // a leader applies it, others answer kNotLeader
     kRefuse,        // answer `code` without applying it
     kApplyAndFail,  // apply it, but answer `code`
+    kApplyOnly,     // apply it, and answer without results, as if these were too large
     kApplyAndDrop,  // apply it, then close every connection without an answer
     kHold,          // never answer
     kThrowIfMany,   // as if the replies together were too large for one message

@@ -180,8 +180,8 @@ TEST_F(SupervisorTest, ThePowerSupplyObeysOnlyIntentsAgainstTheLifeThatRuns) {
 }
 
 TEST_F(SupervisorTest, ACrashLoopIsSlowedDown) {
-  start("sleep 0.01; exit 3");
   const auto start_time = std::chrono::steady_clock::now();
+  start("sleep 0.01; exit 3");
   ASSERT_TRUE(until([&] { return node(0).restarts >= 4; }));
   // The pauses before the restarts are 0, 200 and 400 ms.
   EXPECT_GE(std::chrono::steady_clock::now() - start_time, std::chrono::milliseconds(500));
