@@ -153,7 +153,7 @@ kj::Promise<void> GrpcStream::drained() {
 
 bool GrpcStream::is_abandoned() {
   constexpr int kLooks = 3;
-  const bool owes = waiting_bytes() > kDrainedBytes || received_.size() > used_;
+  const bool owes = waiting_bytes() > kDrainedBytes || (received_.size() > used_ && !is_busy());
   const bool stands = owes && moved_bytes_ == seen_moved_bytes_;
   seen_moved_bytes_ = moved_bytes_;
   looks_ = stands ? looks_ + 1 : 0;

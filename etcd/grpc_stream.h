@@ -18,8 +18,8 @@ namespace etcd {
 
 /// Invariants:
 /// - The call gets each message once and in order, and none after finish().
-/// - While the client does not take its answers, its messages wait here. Then HTTP/2 lets the
-///   client send no more.
+/// - While the client does not take its answers, or the service is busy, the client's messages wait
+///   here. Then HTTP/2 lets the client send no more.
 /// - `changed` is called whenever there is something new to send.
 class GrpcStream final : public Reply {
  public:
@@ -52,8 +52,11 @@ class GrpcStream final : public Reply {
   kj::Promise<void> drained() override;
   bool requires_leader() const override { return requires_leader_; }
 
-  /// Whether the client takes too little of its answers to be heard any further.
-  bool is_blocked() const { return waiting_bytes() > kUntakenBytes; }
+  void ready() override { changed_(); }
+
+  /// Whether the client is not heard for now: it takes too little of its answers, or has asked for
+  /// more than the service gets done.
+  bool is_blocked() const { return waiting_bytes() > kUntakenBytes || is_busy(); }
   /// To be called every few seconds. Returns true if the client has taken nothing of a long answer,
   /// and sent nothing of a request that it has begun, since the third call before this one.
   bool is_abandoned();
@@ -81,6 +84,7 @@ class GrpcStream final : public Reply {
   static constexpr std::size_t kDrainedBytes = 64 << 10;
   static constexpr std::size_t kUntakenBytes = 1 << 20;
 
+  bool is_busy() const { return call_ != nullptr && call_->is_busy(); }
   void begin_call();
   bool take_message();
   GrpcStatus overloaded() const;

@@ -169,6 +169,7 @@ class KeepAlive final : public Call, private kj::TaskSet::ErrorHandler {
     ended_ = true;
     if (!asking_) reply_.finish({});
   }
+  bool is_busy() const override { return wanted_.size() >= 4 * client::LeaseCaller::kMaxLeases; }
 
  private:
   using Told = base::Result<std::vector<client::LeaseTime>>;
@@ -179,7 +180,9 @@ class KeepAlive final : public Call, private kj::TaskSet::ErrorHandler {
     const std::size_t count = std::min(wanted_.size(), client::LeaseCaller::kMaxLeases);
     const auto end = wanted_.begin() + static_cast<long>(count);
     std::vector<base::LeaseId> leases(wanted_.begin(), end);
+    const bool was_busy = is_busy();
     wanted_.erase(wanted_.begin(), end);
+    if (was_busy && !is_busy()) reply_.ready();
     // The answer names the revision from before the renewal. A lease may end right after it, and a
     // client that was told a later revision would believe that its keys were still there then.
     const base::Revision before = backend_.revision;

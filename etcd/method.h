@@ -28,6 +28,8 @@ class Reply {
   virtual kj::Promise<void> drained() = 0;
   /// Whether the client wants to hear when there is no leader, so that it can go elsewhere.
   virtual bool requires_leader() const { return false; }
+  /// Call::is_busy() has become false.
+  virtual void ready() {}
 };
 
 /// One call while its service works on it. It is destroyed when the call has ended, and also when
@@ -39,6 +41,8 @@ class Call {
   virtual void take(std::unique_ptr<Message> message) = 0;
   /// The client will send no more messages.
   virtual void ended() = 0;
+  /// Whether it has so much to do that the client must wait before it sends more.
+  virtual bool is_busy() const { return false; }
 };
 
 inline constexpr char kWatchPath[] = "/etcdserverpb.Watch/Watch";

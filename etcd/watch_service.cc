@@ -18,6 +18,8 @@ constexpr std::uint64_t kLookAtWatchesMs = 1'000;  // how often it is looked who
 /// noticed after 2 s, and the rest is for finding another one.
 constexpr std::uint64_t kUnservedMs = 4'000;
 constexpr std::int64_t kAllWatches = -1;  // the id in an answer that is about no single watch
+/// While more than this waits to be dealt with, the client can send no more requests.
+constexpr std::size_t kRequestBytes = 64 << 10;
 /// A client may want long answers in parts. etcd begins a new part after so many bytes.
 constexpr std::size_t kFragmentBytes = 3 << 19;
 
@@ -49,8 +51,10 @@ class WatchCall final : public Call, private kj::TaskSet::ErrorHandler {
 
   void take(std::unique_ptr<Message> message) override {
     requests_.push_back(std::move(static_cast<rpc::WatchRequest&>(*message)));
+    request_bytes_ += size_bytes(requests_.back());
     ask();
   }
+  bool is_busy() const override { return request_bytes_ > kRequestBytes; }
   /// The watches go on. But a client that can begin no more of them must not wait for ever after
   /// the last one has ended. Patroni overlooks that end, and would go on with the keys that it
   /// knows.
@@ -114,16 +118,23 @@ class WatchCall final : public Call, private kj::TaskSet::ErrorHandler {
       asking_ = false;
       const GrpcStatus status = backend_.judge(outcome);
       const bool served = status.code != kUnavailable && status.code != kResourceExhausted;
+      const bool was_busy = is_busy();
       for (std::size_t i = 0; i < count; ++i) {
+        request_bytes_ -= size_bytes(requests_.front());
         const rpc::WatchRequest request = std::move(requests_.front());
         requests_.pop_front();
         if (!served && needs_newest(request))
           return interrupt(outcome.status.code() == base::Code::kNoLeader);
         handle(request, served ? status : GrpcStatus());
       }
+      if (was_busy && !is_busy()) reply_.ready();
       end_if_over();
       ask();
     }));
+  }
+
+  static std::size_t size_bytes(const rpc::WatchRequest& request) {
+    return sizeof(request) + request.ByteSizeLong();
   }
 
   /// Whether only the newest revision can say where the watch begins.
@@ -277,6 +288,9 @@ class WatchCall final : public Call, private kj::TaskSet::ErrorHandler {
   /// revision from which another watch can go on.
   void end(std::int64_t id, const base::Status& why, base::Revision resume) {
     watches_.erase(id);
+    // The login has expired, which ends no open watch in etcd. A client that has to begin a new
+    // call logs in anew, and its watches go on.
+    if (why.code() == base::Code::kUnauthenticated) return interrupt(false);
     rpc::WatchResponse last = response(id, backend_.revision);
     last.set_canceled(true);
     // After a restore from a backup, the client has to read everything again.
@@ -311,6 +325,7 @@ class WatchCall final : public Call, private kj::TaskSet::ErrorHandler {
   Backend& backend_;
   Reply& reply_;
   std::deque<rpc::WatchRequest> requests_;  // not dealt with yet
+  std::size_t request_bytes_ = 0;           // of requests_
   bool asking_ = false;                     // for the newest revision
   bool ended_ = false;                      // the client will send no more requests
   bool looks_ = false;                      // look_later() was called

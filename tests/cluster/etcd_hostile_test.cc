@@ -11,6 +11,7 @@
 #include "tests/cluster/etcd.h"
 #include "tests/cluster/nodes.h"
 #include "tests/cluster/socket.h"
+#include "tests/cluster/writers.h"
 
 namespace cluster {
 namespace {
@@ -262,6 +263,39 @@ TEST_F(EtcdHostile, AWatchHearsThatNothingHappens) {
   }));
   EXPECT_EQ(http2::answers_in(got)[2].events_size(), 0);
   EXPECT_EQ(http2::answers_in(got)[2].header().revision(), 1);
+}
+
+/// Kubernetes asks for progress before it answers a list from its cache. A quiet watch heard
+/// nothing while another client of the port had a busy one.
+TEST_F(EtcdHostile, AQuietWatchHearsOfProgressBesideABusyOne) {
+  using namespace http2;
+  const Writers writers({.endpoints = nodes_.endpoints(), .prefix = "busy/"});
+  etcd::rpc::WatchRequest busy, quiet, ask;
+  busy.mutable_create_request()->set_key("busy/");
+  busy.mutable_create_request()->set_range_end("busy0");
+  quiet.mutable_create_request()->set_key("quiet");
+  ask.mutable_progress_request();
+  const auto open = [&](Socket& socket, const etcd::rpc::WatchRequest& create) {
+    socket.send(greeting() + frame(kSettings, 0, 0, number(4, 2) + number(256 << 20, 4)) +
+                frame(kWindow, 0, 0, number(256 << 20, 4)) + call(1, "/etcdserverpb.Watch/Watch") +
+                message(1, create));
+  };
+  Socket one(port()), other(port());
+  open(one, busy);
+  open(other, quiet);
+  std::string events, got;
+  const auto progress = [&] {
+    events += one.receive_until_closed(20);
+    got += other.receive_until_closed(20);
+    const auto answers = http2::answers_in(got);
+    return !answers.empty() && answers.back().watch_id() == -1;
+  };
+  ASSERT_TRUE(wait_until([&] {
+    (void)progress();
+    return http2::answers_in(events).size() > 10 && !http2::answers_in(got).empty();
+  }));
+  other.send(message(1, ask));
+  EXPECT_TRUE(wait_until(progress));
 }
 
 /// A reply of Holdfast holds 1 MiB, so these 3 MB come in several parts.

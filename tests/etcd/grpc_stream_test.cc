@@ -23,6 +23,22 @@ class Echo final : public Call {
   Reply& reply_;
 };
 
+/// Has enough to do after each message.
+class Busy final : public Call {
+ public:
+  Busy(Reply& reply, bool& busy) : reply_(reply), busy_(busy) {}
+  void take(std::unique_ptr<Message> message) override {
+    busy_ = true;
+    reply_.send(*message);
+  }
+  void ended() override { reply_.finish({}); }
+  bool is_busy() const override { return busy_; }
+
+ private:
+  Reply& reply_;
+  bool& busy_;
+};
+
 std::string framed(const std::string& key, char compressed = 0) {
   rpc::PutRequest request;
   request.set_key(key);
@@ -61,6 +77,33 @@ class GrpcStreamTest : public testing::Test {
   Memory memory_{kMemoryBytes, &state_.memory};
   int changes_ = 0;
 };
+
+/// One call could send requests faster than they were dealt with, until the member had no memory.
+TEST_F(GrpcStreamTest, ABusyCallGetsNoMoreMessages) {
+  bool busy = false;
+  Method method{.grpc_path = "/busy", .json_path = "", .streams = true};
+  method.request = [] { return std::make_unique<rpc::PutRequest>(); };
+  method.begin = [&busy](Reply& reply) { return std::make_unique<Busy>(reply, busy); };
+  state_.methods_for = [methods = std::make_shared<const PortState::Methods>(1, method)](
+                           const std::string&, const std::string&, const std::string&) {
+    return methods;
+  };
+  auto stream = open("/busy");
+  const std::string first = framed("first"), second = framed("second");
+  stream->data(first + second);
+  stream->request_complete();
+  EXPECT_EQ(stream->handle_request(), first.size()) << "HTTP/2 opens its window by this much";
+  EXPECT_EQ(answer(*stream), first);
+  for (int look = 0; look < 10; ++look) EXPECT_FALSE(stream->is_abandoned()) << "it is our turn";
+  busy = false;
+  const int changes = changes_;
+  stream->ready();
+  EXPECT_GT(changes_, changes) << "the connection must look at this stream again";
+  EXPECT_EQ(stream->handle_request(), second.size());
+  busy = false;
+  stream->handle_request();
+  EXPECT_TRUE(stream->finished());
+}
 
 TEST_F(GrpcStreamTest, TakesMessagesHoweverTheyAreCut) {
   const std::string two = framed("first") + framed("second");
