@@ -11,6 +11,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/excerpt.h"
 #include "base/identity.h"
 #include "net/authority.h"
 
@@ -257,7 +258,8 @@ std::string Tls::refusal_as_revoked() const {
 
 /// What to tell people after a call of OpenSSL has failed.
 Status Tls::failure() const {
-  if (!complaint_.empty()) return refused(complaint_);
+  // The names in a certificate may be long, and whoever shows it has chosen them.
+  if (!complaint_.empty()) return refused(base::excerpt(complaint_, 500));
   const unsigned long error = ERR_peek_last_error();
   const char* known = ERR_reason_error_string(error);
   const std::string reason = known == nullptr ? "the connection was cut short" : known;
@@ -331,6 +333,11 @@ Status Tls::decrypt(std::string_view received, std::vector<char>& plain) {
     if (got > 0) continue;
     const int error = SSL_get_error(ssl_, got);
     ended_ = ended_ || error == SSL_ERROR_ZERO_RETURN;
+    // OpenSSL has stopped after a change of keys, although there is more to read.
+    if (error == SSL_ERROR_WANT_READ && BIO_ctrl_pending(SSL_get_rbio(ssl_)) > 0) {
+      if (++key_changes_ <= kMostKeyChanges) continue;
+      return {Code::kUnavailable, "TLS: the other side changes its keys again and again"};
+    }
     if (error == SSL_ERROR_WANT_READ || error == SSL_ERROR_ZERO_RETURN) return Status::ok();
     return failure();
   }
@@ -385,6 +392,8 @@ struct Credentials::Loaded {
     SSL_CTX_set_num_tickets(context, 0);
     SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);
+    // So SSL_read() returns after each change of keys, and decrypt() can count them.
+    SSL_CTX_clear_mode(context, SSL_MODE_AUTO_RETRY);
     SSL_CTX_set_alpn_select_cb(context, TlsCallbacks::choose_protocol, nullptr);
     const X509* certificate = SSL_CTX_get0_certificate(context);
     loaded->own = identity_of(certificate);

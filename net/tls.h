@@ -102,6 +102,10 @@ class Tls {
   std::string complaint_;  // why the other side's certificate was refused; empty: it was not
   std::unique_ptr<Identity> other_;
   bool ended_ = false;
+  /// How often the other side has changed its keys while it also sent more. Each change costs a few
+  /// microseconds, and honest programs make one after millions of messages.
+  int key_changes_ = 0;
+  static constexpr int kMostKeyChanges = 1000;
 };
 
 /// The certificates of this process: a folder with ca.crt (the cluster's authority), tls.crt and

@@ -196,10 +196,11 @@ TEST_F(LinkFaultsTest, LargePacketsAreLostAtTheReceiverToo) {
 }
 
 TEST_F(LinkFaultsTest, AfterAResetTheLinkComesBack) {
-  a_.faults.set(LinkFault::kReset, kB, Direction::kOut, 0, 300);
+  a_.faults.set(LinkFault::kReset, kB, Direction::kOut, 0, kForever);
   ASSERT_TRUE(run_until(loop_, [&] { return a_.downs > 0; }))
       << "the reset must be noticed even if nothing is sent";
   EXPECT_GE(hits(a_, LinkFault::kReset), 1u);
+  a_.faults.clear(std::nullopt);
   EXPECT_TRUE(both_ways());
 }
 

@@ -211,7 +211,9 @@ TEST(Abuse, AClientThatNeverReadsRepliesCannotMakeTheServerQueueThem) {
   }));
   EXPECT_LT(sent, calls.size())
       << "the server has read everything, though its answers were not read";
-  EXPECT_GT(most_queued, 64 * 1024u);
+  // The server stops above 64 KiB, and goes on below half of that. In between, the kernel may still
+  // take some of the answers.
+  EXPECT_GT(most_queued, 32 * 1024u);
   // The calls of the last read may still be answered.
   EXPECT_LT(most_queued, 64 * 1024 + 512 * 1024u);
 }

@@ -42,21 +42,32 @@ class TlsStrangers : public testing::Test {
   }
   /// What a port of n1 says to this stranger: an error, or whether the handshake is complete.
   static base::Result<bool> greet(Tls& port, SSL_CTX* stranger) {
-    const std::unique_ptr<SSL, FreeAny> ssl(SSL_new(stranger));
+    return greet(port, connect(stranger).get());
+  }
+  static std::unique_ptr<SSL, FreeAny> connect(SSL_CTX* stranger) {
+    std::unique_ptr<SSL, FreeAny> ssl(SSL_new(stranger));
     BIO* in = BIO_new(BIO_s_mem());
-    BIO* out = BIO_new(BIO_s_mem());
     BIO_set_mem_eof_return(in, -1);
-    SSL_set_bio(ssl.get(), in, out);
+    SSL_set_bio(ssl.get(), in, BIO_new(BIO_s_mem()));
     SSL_set_connect_state(ssl.get());
+    return ssl;
+  }
+  static base::Result<bool> greet(Tls& port, SSL* ssl) {
     for (;;) {
-      (void)SSL_do_handshake(ssl.get());
-      std::vector<char> sent(BIO_ctrl_pending(out)), answer;
+      (void)SSL_do_handshake(ssl);
+      const std::string sent = sent_by(ssl);
+      std::vector<char> answer;
       if (sent.empty()) return false;
-      BIO_read(out, sent.data(), static_cast<int>(sent.size()));
-      const auto taken = port.shake_hands({sent.data(), sent.size()}, answer);
+      const auto taken = port.shake_hands(sent, answer);
       if (!taken.is_ok() || taken.value()) return taken;
-      if (!answer.empty()) BIO_write(in, answer.data(), static_cast<int>(answer.size()));
+      if (!answer.empty())
+        BIO_write(SSL_get_rbio(ssl), answer.data(), static_cast<int>(answer.size()));
     }
+  }
+  static std::string sent_by(SSL* ssl) {
+    std::string sent(BIO_ctrl_pending(SSL_get_wbio(ssl)), '\0');
+    if (!sent.empty()) BIO_read(SSL_get_wbio(ssl), sent.data(), static_cast<int>(sent.size()));
+    return sent;
   }
 
   const CertificateTexts authority_ = make_authority("demo", 30).value();
@@ -82,6 +93,27 @@ TEST_F(TlsStrangers, MustSpeakANewVersion) {
   ASSERT_FALSE(taken.is_ok());
   EXPECT_NE(taken.status().detail().find("before 1.3"), std::string::npos)
       << taken.status().detail();
+}
+
+/// A change of keys takes few bytes, and costs the member much more than they do.
+TEST_F(TlsStrangers, CannotChangeTheirKeysWithoutEnd) {
+  const auto port = n1_->for_accepting(Admits::kAnybody);
+  const auto ssl = connect(stranger_.get());
+  const auto greeted = greet(*port, ssl.get());
+  ASSERT_TRUE(greeted.is_ok() && greeted.value());
+  const auto send = [&](int changes) {
+    for (int i = 0; i < changes; ++i) {
+      EXPECT_EQ(SSL_key_update(ssl.get(), SSL_KEY_UPDATE_NOT_REQUESTED), 1);
+      EXPECT_EQ(SSL_do_handshake(ssl.get()), 1);
+    }
+    EXPECT_EQ(SSL_write(ssl.get(), "hello", 5), 5);
+    return sent_by(ssl.get());
+  };
+  std::vector<char> plain;
+  ASSERT_TRUE(port->decrypt(send(10), plain).is_ok());
+  EXPECT_EQ(std::string(plain.begin(), plain.end()), "hello");
+  const auto flood = port->decrypt(send(2000), plain);
+  EXPECT_NE(flood.detail().find("changes its keys"), std::string::npos) << flood.to_string();
 }
 
 /// Whoever connects to n2 gets its certificate, and can show it to n1, but lacks its key. If n1
