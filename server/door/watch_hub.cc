@@ -167,7 +167,7 @@ kj::Promise<void> WatchHub::open(WatchContext context, kv::Author author) {
   }
   const std::uint64_t number = next_id_++;
   auto stream = std::make_shared<Push>(number, context.getParams().getReceiver(), self_);
-  stream->told_ms = base::boot_ms();
+  stream->told_ms = stream->marked_ms = base::boot_ms();
   stream->share = shares_[author.user].streams;
   stream->author = std::move(author);
   // From here on the stream ends when the client drops its capability.
@@ -288,7 +288,8 @@ void WatchHub::start(const StreamPtr& stream, std::uint64_t id, Watch watch) {
   }
   watch.through = watch.told;
   watch.group = ring_.group(watch.range);
-  stream->rights = nullptr;  // judge this one, too
+  // If its right has gone since begin(), feed() judges the watches of this stream again.
+  if (!may_read(stream, watch).is_ok()) stream->rights = nullptr;
   watches_ += stream->watches.emplace(id, std::move(watch)).second ? 1 : 0;
   feed(stream);
   pull_tail(base::boot_ms());
@@ -408,6 +409,7 @@ WatchHub::Batch WatchHub::collect(std::uint64_t id, Watch& watch, const kv::Chan
 /// until a long history was read, or until nobody writes any more.
 void WatchHub::feed(const StreamPtr& stream) {
   if (stream->busy || stream->catching || !ring_runs_ || end_forbidden(stream)) return;
+  if (!stream->polls() && stream->wants_mark(base::boot_ms())) return mark(stream);
   std::optional<Revision> oldest;  // from where the history must be read; unset: the ring suffices
   bool previous = false;
   for (const auto& [id, watch] : stream->watches) {
@@ -422,6 +424,10 @@ void WatchHub::feed(const StreamPtr& stream) {
   for (auto& [id, watch] : stream->watches) {
     const bool keeps_up = watch.through >= ring_.after() && watch.through < ring_.through();
     if (!keeps_up || room_bytes == 0) continue;
+    if (!ring_.has_news(*watch.group, watch.through)) {
+      watch.through = ring_.through();
+      continue;
+    }
     Batch batch = collect(id, watch, nullptr, room_bytes);
     if (!batch.changes.empty() || !batch.end.is_ok()) batches.push_back(std::move(batch));
   }
@@ -467,6 +473,7 @@ void WatchHub::caught_up(const StreamPtr& stream, const ChangesPull& asked, Pull
 
 /// Tells each watch up to where nothing is missing.
 void WatchHub::mark(const StreamPtr& stream) {
+  stream->marked_ms = base::boot_ms();
   std::vector<Batch> marks;
   for (auto& [id, watch] : stream->watches) {
     if (watch.told == watch.through) continue;

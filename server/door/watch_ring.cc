@@ -9,6 +9,20 @@ namespace server {
 using kv::Change;
 using kv::Revision;
 
+namespace {
+
+/// Whether the range holds exactly the keys that start with its begin.
+bool is_prefix(const kv::KeyRange& range) {
+  const std::string_view begin = range.begin, end = range.end;
+  if (end.empty() || end.size() > begin.size()) return false;
+  const std::size_t last = end.size() - 1;
+  return begin.substr(0, last) == end.substr(0, last) &&
+         static_cast<unsigned char>(begin[last]) + 1 == static_cast<unsigned char>(end[last]) &&
+         begin.find_first_not_of('\xff', last + 1) == std::string_view::npos;
+}
+
+}  // namespace
+
 void WatchRing::restart(Revision at) {
   first_ += changes_.size();
   changes_.clear();
@@ -34,15 +48,25 @@ void WatchRing::append(Group& group, std::uint64_t place) const {
   group.places.push_back(place);
 }
 
+/// Adds a place to the group of this key or prefix, if there is one.
+void WatchRing::append(Slots& slots, const std::string& name, std::uint64_t place) const {
+  const auto at = slots.find(name);
+  if (at == slots.end()) return;
+  if (const GroupPtr group = at->second.lock()) {
+    append(*group, place);
+  } else {
+    slots.erase(at);
+  }
+}
+
+/// There may be thousands of groups. So those of keys and prefixes are looked up, and only the
+/// other ranges are compared with the key one by one.
 void WatchRing::place(std::uint64_t place) {
   const std::string& key = at(place).event.item.key;
-  // A watch of a single key is found by one look-up, and only true ranges are compared one by one.
-  if (const auto one = keys_.find(key); one != keys_.end()) {
-    if (const GroupPtr group = one->second.lock()) {
-      append(*group, place);
-    } else {
-      keys_.erase(one);
-    }
+  append(keys_, key, place);
+  for (const std::size_t size : prefix_sizes_) {
+    if (size > key.size()) break;
+    append(prefixes_, key.substr(0, size), place);
   }
   for (auto each = ranges_.begin(); each != ranges_.end();) {
     const GroupPtr group = each->second.lock();
@@ -69,24 +93,41 @@ void WatchRing::trim() {
   }
 }
 
+WatchRing::Slot& WatchRing::slot(const kv::KeyRange& range) {
+  if (range.end.empty()) return keys_[range.begin];
+  if (!is_prefix(range)) return ranges_[{range.begin, range.end}];
+  prefix_sizes_.insert(range.begin.size());
+  return prefixes_[range.begin];
+}
+
+/// Looks only if there are twice as many groups as after the last time. So most calls cost nothing.
+void WatchRing::remove_expired() {
+  const auto all = [this] { return keys_.size() + prefixes_.size() + ranges_.size(); };
+  if (all() <= 2 * slots_left_ + 100) return;
+  const auto expired = [](const auto& each) { return each.second.expired(); };
+  std::erase_if(keys_, expired);
+  std::erase_if(prefixes_, expired);
+  std::erase_if(ranges_, expired);
+  prefix_sizes_.clear();
+  for (const auto& [prefix, group] : prefixes_) prefix_sizes_.insert(prefix.size());
+  slots_left_ = all();
+}
+
 WatchRing::GroupPtr WatchRing::group(const kv::KeyRange& range) {
-  std::weak_ptr<Group>& slot =
-      range.end.empty() ? keys_[range.begin] : ranges_[{range.begin, range.end}];
+  remove_expired();
+  Slot& slot = this->slot(range);
   if (GroupPtr known = slot.lock()) return known;
   const auto group = std::make_shared<Group>(Group{range, {}});
   for (std::uint64_t place = first_; place < first_ + changes_.size(); ++place) {
     if (kv::contains(range, at(place).event.item.key)) group->places.push_back(place);
   }
   slot = group;
-  if (keys_.size() > 2 * keys_left_ + 100) {
-    std::erase_if(keys_, [](const auto& each) { return each.second.expired(); });
-    keys_left_ = keys_.size();
-  }
-  if (ranges_.size() > 2 * ranges_left_ + 100) {
-    std::erase_if(ranges_, [](const auto& each) { return each.second.expired(); });
-    ranges_left_ = ranges_.size();
-  }
   return group;
+}
+
+bool WatchRing::has_news(const Group& group, Revision after) const {
+  return !group.places.empty() && group.places.back() >= first_ &&
+         at(group.places.back()).event.item.modify_revision > after;
 }
 
 void WatchRing::visit(Group& group, Revision after,

@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <utility>
@@ -47,8 +48,17 @@ class WatchRing {
   /// false. Requires: after >= after().
   void visit(Group& group, kv::Revision after,
              const std::function<bool(const kv::Change& change)>& visit) const;
+  /// Whether the group has a change above revision `after`.
+  bool has_news(const Group& group, kv::Revision after) const;
 
  private:
+  using Slot = std::weak_ptr<Group>;
+  /// The groups of single keys by key, or those of prefixes by prefix.
+  using Slots = std::unordered_map<std::string, Slot>;
+
+  Slot& slot(const kv::KeyRange& range);
+  void remove_expired();
+  void append(Slots& slots, const std::string& name, std::uint64_t place) const;
   void append(Group& group, std::uint64_t place) const;
   void place(std::uint64_t at);
   void trim();
@@ -59,11 +69,11 @@ class WatchRing {
   std::deque<kv::Change> changes_;
   std::uint64_t first_ = 0;  // the place of changes_.front()
   std::size_t bytes_ = 0;
-  std::unordered_map<std::string, std::weak_ptr<Group>> keys_;  // the groups of single keys
-  std::size_t keys_left_ = 0;  // the size of keys_ when expired groups were last removed
+  Slots keys_, prefixes_;
+  std::set<std::size_t> prefix_sizes_;  // how long the prefixes are
   /// The other groups, by begin and end of their range.
-  std::map<std::pair<std::string, std::string>, std::weak_ptr<Group>> ranges_;
-  std::size_t ranges_left_ = 0;  // as keys_left_
+  std::map<std::pair<std::string, std::string>, Slot> ranges_;
+  std::size_t slots_left_ = 0;  // how many there were after expired groups were last removed
 };
 
 }  // namespace server

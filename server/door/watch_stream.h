@@ -50,7 +50,8 @@ class WatchHub::Stream {
   /// client may not be taking it.
   virtual void tell_last(WatchHub& hub, const std::vector<Batch>& batches) = 0;
   /// Whether it is time for a mark: a batch without changes. It tells the client that the stream
-  /// lives, and up to which revision nothing is missing.
+  /// lives, and up to which revision nothing is missing. That time also comes while other watches
+  /// of the stream have changes. Otherwise a quiet watch beside a busy one would hear nothing.
   virtual bool wants_mark(std::uint64_t now_ms) const = 0;
   /// Why the stream must end now; ok if it can go on.
   virtual base::Status overdue(std::uint64_t now_ms) const = 0;
@@ -62,10 +63,11 @@ class WatchHub::Stream {
   std::shared_ptr<int> share;  // see WatchHub::Share
   RightsBoard::Copy rights;    // by which its watches were judged last
   std::map<std::uint64_t, Watch> watches;
-  bool busy = false;          // the client has a batch to take
-  bool catching = false;      // a part of the history is being read for it
-  bool owes_history = false;  // the next turn is that of the watches that need older changes
-  std::uint64_t told_ms = 0;  // when it was last sent anything
+  bool busy = false;            // the client has a batch to take
+  bool catching = false;        // a part of the history is being read for it
+  bool owes_history = false;    // the next turn is that of the watches that need older changes
+  std::uint64_t told_ms = 0;    // when it was last sent anything
+  std::uint64_t marked_ms = 0;  // when it was last sent a mark
 };
 
 /// Sends batches to the receiver that the client gave to Holdfast.watch.
@@ -76,7 +78,9 @@ class WatchHub::Push final : public Stream {
       : Stream(its_number), receiver_(kj::mv(receiver)), owner_(std::move(owner)) {}
   void tell(WatchHub& hub, const std::vector<Batch>& batches) override;
   void tell_last(WatchHub& hub, const std::vector<Batch>& batches) override;
-  bool wants_mark(std::uint64_t now_ms) const override { return now_ms - told_ms >= kMarkEveryMs; }
+  bool wants_mark(std::uint64_t now_ms) const override {
+    return now_ms - marked_ms >= kMarkEveryMs;
+  }
   base::Status overdue(std::uint64_t now_ms) const override;
 
  private:

@@ -81,7 +81,12 @@ TEST(WatchRing, DoesAsAFilterOverAll) {
   std::vector<kv::Change> all;
   std::vector<WatchRing::GroupPtr> groups;
   std::uint64_t revision = 0;
-  const auto key = [&] { return std::string(1, static_cast<char>('a' + random.below(6))); };
+  // Two letters and the largest byte make ranges of all kinds: of one key, of a prefix, and others.
+  const auto key = [&] {
+    std::string made;
+    for (auto size = random.between(1, 3); size > 0; --size) made += "ab\xff"[random.below(3)];
+    return made;
+  };
   for (int round = 0; round < 3000; ++round) {
     std::vector<kv::Change> list;
     const std::uint64_t after = revision;
