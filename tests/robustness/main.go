@@ -18,6 +18,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/anishathalye/porcupine"
 	"go.uber.org/zap"
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/time/rate"
@@ -74,7 +75,7 @@ func run(hosts []string, kind traffic.Traffic, duration time.Duration, fault, li
 	if err := falsify(seen, lie); err != nil {
 		return err
 	}
-	return judge(seen, writes, kind)
+	return judge(addDoubt(seen, writes), writes, kind)
 }
 
 // strike runs the command that injects a fault, and ends it.
@@ -228,4 +229,46 @@ func falsify(seen []report.ClientReport, lie string) error {
 		return nil
 	}
 	return fmt.Errorf("there was nothing to falsify for %q", lie)
+}
+
+// addDoubt keeps etcd's code from a false verdict. If a delete has failed, that code looks up in `writes` when the
+// key was deleted, since each key is deleted by one call only. But here the end of a lease looks like a delete, too.
+// So it may find an earlier one, and believe that the call had ended before it began. It does not look if there are two
+// such calls. So this adds a second one, which fails after everything else, and may have had no effect.
+func addDoubt(seen []report.ClientReport, writes []model.EtcdRequest) []report.ClientReport {
+	deleted, last, highestID := map[string]int{}, int64(0), 0
+	for _, write := range writes {
+		if write.Type != model.Txn {
+			continue
+		}
+		for _, operation := range write.Txn.OperationsOnSuccess {
+			if operation.Type == model.DeleteOperation {
+				deleted[operation.Delete.Key]++
+			}
+		}
+	}
+	for _, one := range seen {
+		highestID = max(highestID, one.ClientID)
+		for _, call := range one.KeyValue {
+			last = max(last, call.Return)
+		}
+	}
+	var doubts []report.ClientReport
+	for _, one := range seen {
+		for _, call := range one.KeyValue {
+			request, answer := call.Input.(model.EtcdRequest), call.Output.(model.MaybeEtcdResponse)
+			if request.Type != model.Txn || answer.Error == "" {
+				continue
+			}
+			for _, operation := range request.Txn.AllOperations() {
+				if operation.Type == model.DeleteOperation && deleted[operation.Delete.Key] > 1 {
+					highestID++
+					call.ClientId, call.Call, call.Return = highestID, last+1, last+2
+					doubts = append(doubts, report.ClientReport{ClientID: highestID, KeyValue: []porcupine.Operation{call}})
+					break
+				}
+			}
+		}
+	}
+	return append(seen, doubts...)
 }
