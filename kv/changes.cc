@@ -15,33 +15,23 @@ using base::Code;
 using base::Result;
 using base::Status;
 
-/// What the key of `event` held before; nullopt: nothing. Requires: the event is above the
-/// compacted revision. Compaction then keeps the version before it.
-Result<std::optional<KeyValue>> previous_of(const Event& event, RowReader& rows) {
-  Result<std::optional<Version>> before =
-      version_before(event.item.key, event.item.modify_revision, rows);
-  if (!before.is_ok()) return before.status();
-  const std::optional<Version>& found = before.value();
-  if (!found || found->deleted) return std::optional<KeyValue>();
-  Result<Event> put = event_of(*found, rows);
-  if (!put.is_ok()) return put.status();
-  return std::optional<KeyValue>(std::move(put->item));
-}
-
-Status add_previous(Changes& to, RowReader& rows) {
+/// Adds what the keys held before. `replaced`: the version that each change has replaced. Requires:
+/// the changes are above the compacted revision. Compaction then keeps what they have replaced.
+Status add_previous(const std::vector<Version>& replaced, Changes& to, RowReader& rows) {
   Revision revision;
   std::size_t room_bytes = 0;
-  for (Change& change : to.changes) {
+  for (std::size_t i = 0; i < replaced.size(); ++i) {
+    Change& change = to.changes[i];
     if (revision != change.event.item.modify_revision) room_bytes = kPreviousBytes;
     revision = change.event.item.modify_revision;
-    // A put with version 1 has created the key, so there was nothing before it.
-    if (!change.event.deleted && change.event.item.version == 1) continue;
-    Result<std::optional<KeyValue>> previous = previous_of(change.event, rows);
+    if (!replaced[i].revision) continue;
+    Result<Event> previous = event_of(replaced[i], rows);
     if (!previous.is_ok()) return previous.status();
-    if (!previous.value() || size_bytes(*previous.value()) > room_bytes) continue;
-    room_bytes -= size_bytes(*previous.value());
-    to.bytes += size_bytes(*previous.value());
-    change.previous = std::move(previous).value();
+    const std::size_t bytes = size_bytes(previous->item);
+    if (bytes > room_bytes) continue;
+    room_bytes -= bytes;
+    to.bytes += bytes;
+    change.previous = std::move(previous->item);
   }
   return Status::ok();
 }
@@ -59,11 +49,13 @@ Result<Changes> changes(Revision after, bool previous, std::size_t slice_bytes, 
                                         std::to_string(past.compacted.next().value));
   Changes read{.after = after, .through = std::max(after, past.revision)};
   if (after >= past.revision) return read;
+  std::vector<Version> replaced;
   Status decoded;
   const Status scanned =
       rows.scan(Space::kHistory, history_key(after.next(), 0), history_key(past.revision.next(), 0),
                 [&](std::string_view key, std::string_view row) {
-                  Result<Event> event = decode_event(key, row);
+                  Version before;
+                  Result<Event> event = decode_event(key, row, &before);
                   decoded = event.status();
                   if (!event.is_ok()) return false;
                   const Revision revision = event->item.modify_revision;
@@ -74,12 +66,13 @@ Result<Changes> changes(Revision after, bool previous, std::size_t slice_bytes, 
                   }
                   read.bytes += size_bytes(event->item);
                   read.changes.push_back({std::move(event).value(), std::nullopt});
+                  if (previous) replaced.push_back(std::move(before));
                   return true;
                 });
   if (!scanned.is_ok()) return scanned;
   if (!decoded.is_ok()) return decoded;
   if (previous) {
-    const Status added = add_previous(read, rows);
+    const Status added = add_previous(replaced, read, rows);
     if (!added.is_ok()) return added;
   }
   return read;

@@ -173,11 +173,12 @@ Status visits_too_much(const Limits& limits) {
                                      std::to_string(limits.visited_keys) + " keys");
 }
 
-Result<std::optional<KeyValue>> find_latest(std::string_view key, RowReader& rows) {
+Result<std::optional<KeyValue>> find_latest(std::string_view key, RowReader& rows,
+                                            Version* version) {
   Result<std::optional<std::string>> row = rows.get(Space::kLatest, key);
   if (!row.is_ok()) return row.status();
   if (!row.value()) return std::optional<KeyValue>();
-  Result<KeyValue> item = decode_latest(key, *row.value());
+  Result<KeyValue> item = decode_latest(key, *row.value(), version);
   if (!item.is_ok()) return item.status();
   return std::optional<KeyValue>(std::move(item).value());
 }

@@ -32,7 +32,9 @@ void fill(TransactionResult& result, Revision revision, std::vector<OperationRes
 
 /// The refusal of a transaction whose compares and ranges hold too many keys.
 base::Status visits_too_much(const Limits& limits);
-/// The newest version of `key`. nullopt: there is no such key. Errors: kIo, kCorrupt, kNewerFormat.
-base::Result<std::optional<KeyValue>> find_latest(std::string_view key, RowReader& rows);
+/// The newest version of `key`. nullopt: there is no such key. `version`: if it is not null, gets
+/// the place of its event in the history. Errors: kIo, kCorrupt, kNewerFormat.
+base::Result<std::optional<KeyValue>> find_latest(std::string_view key, RowReader& rows,
+                                                  Version* version = nullptr);
 
 }  // namespace kv

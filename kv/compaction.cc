@@ -1,6 +1,7 @@
 #include "kv/compaction.h"
 
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "kv/reading.h"
@@ -25,18 +26,17 @@ Result<std::string> swept_key(RowReader& rows) {
   return row.value() ? decode_swept(*row.value()) : std::string();
 }
 
-/// Adds to `gone` the version that `event` has replaced, and the event itself if it is a delete.
-Status sweep_event(const Event& event, RowReader& rows, std::vector<Version>& gone) {
-  // This put has created the key. Only removed versions come before it, perhaps very many.
-  if (!event.deleted && event.item.version == 1) return Status::ok();
-  Result<std::optional<Version>> superseded =
-      version_before(event.item.key, event.item.modify_revision, rows);
-  if (!superseded.is_ok()) return superseded.status();
-  // Events come oldest first. So at most one version before this event is left, and none if that
-  // was a delete.
-  if (superseded.value()) gone.push_back(std::move(*superseded.value()));
-  if (event.deleted)
-    gone.push_back({event.item.key, event.item.modify_revision, event.sub_index, true});
+/// Adds to `gone` the version that an event has replaced, and the event itself if it is a delete.
+Status sweep_event(std::string_view key, std::string_view row, std::vector<Version>& gone,
+                   Swept& swept) {
+  Version replaced;
+  Result<Event> event = decode_event(key, row, &replaced);
+  if (!event.is_ok()) return event.status();
+  if (event->sub_index == 0) ++swept.revisions;
+  if (replaced.revision) gone.push_back(std::move(replaced));
+  KeyValue& item = event->item;
+  if (event->deleted)
+    gone.push_back({std::move(item.key), item.modify_revision, event->sub_index, true});
   return Status::ok();
 }
 
@@ -80,30 +80,31 @@ Result<bool> is_whole_after(Revision revision, RowReader& rows) {
   return swept.value() <= history_key(revision.next(), 0);
 }
 
-Result<bool> sweep(Overlay& overlay, Revision compacted, std::size_t slice_bytes) {
+Result<Swept> sweep(Overlay& overlay, Revision compacted, std::size_t slice_bytes) {
   const Result<std::string> begin = swept_key(overlay);
   if (!begin.is_ok()) return begin.status();
   const std::string end = history_key(compacted.next(), 0);
-  if (begin.value() >= end) return false;
+  if (begin.value() >= end) return Swept();
   ReadBudget budget{.bytes = slice_bytes};
   std::vector<Version> gone;  // a scan must not change what it reads
   std::string next = end;
-  Status swept;
-  const Status scanned = overlay.scan(
-      Space::kHistory, begin.value(), end, [&](std::string_view key, std::string_view value) {
-        if (!budget.take(key, value)) {
-          next = key;
-          return false;
-        }
-        Result<Event> event = decode_event(key, value);
-        swept = event.is_ok() ? sweep_event(event.value(), overlay, gone) : event.status();
-        return swept.is_ok();
-      });
+  Swept swept;
+  Status read;
+  const Status scanned = overlay.scan(Space::kHistory, begin.value(), end,
+                                      [&](std::string_view key, std::string_view value) {
+                                        if (!budget.take(key, value)) {
+                                          next = key;
+                                          return false;
+                                        }
+                                        read = sweep_event(key, value, gone, swept);
+                                        return read.is_ok();
+                                      });
   if (!scanned.is_ok()) return scanned;
-  if (!swept.is_ok()) return swept;
+  if (!read.is_ok()) return read;
   for (const Version& version : gone) remove(version, overlay);
   overlay.put(Space::kMeta, std::string(kSweptKey), encode_swept(next));
-  return next != end;
+  swept.more = next != end;
+  return swept;
 }
 
 }  // namespace kv

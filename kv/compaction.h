@@ -41,8 +41,7 @@ base::Result<bool> is_whole_after(Revision revision, RowReader& rows);
 /// Deletes rows that nobody can read any more. Of the versions of a key up to the revision
 /// `compacted` it keeps only the newest, and not even that if it is a delete. It reads about
 /// `slice_bytes` of rows and stores where the next call, also after a restart, has to go on.
-/// Returns true if there is more to do. Errors: kIo, kCorrupt,
-/// kNewerFormat.
-base::Result<bool> sweep(Overlay& overlay, Revision compacted, std::size_t slice_bytes);
+/// Errors: kIo, kCorrupt, kNewerFormat.
+base::Result<Swept> sweep(Overlay& overlay, Revision compacted, std::size_t slice_bytes);
 
 }  // namespace kv

@@ -31,6 +31,12 @@ struct Position {
   bool operator==(const Position&) const = default;
 };
 
+/// What a slice of removing compacted history has done.
+struct Swept {
+  std::uint64_t revisions = 0;  // how many revisions it has begun with
+  bool more = false;            // some compacted history is left
+};
+
 /// Whether some changes after revision `after` are no longer kept. The first revision has no
 /// changes, so a watch may always ask for what came after revision 0.
 constexpr bool lacks_changes(Revision after, Revision compacted) {

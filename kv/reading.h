@@ -59,7 +59,7 @@ base::Result<Revision> revision_to_read(const RangeOperation& operation, const P
 base::Result<Event> event_of(const Version& version, RowReader& rows);
 
 /// The newest version of `key` before `revision`. nullopt: there was none, or it was compacted and
-/// removed. Errors: as event_of().
+/// removed. This reads no value, however large the values are. Errors: as event_of().
 base::Result<std::optional<Version>> version_before(std::string_view key, Revision revision,
                                                     RowReader& rows);
 

@@ -198,14 +198,15 @@ Outcome read_outcome_head(BigEndianReader& from) {
 
 }  // namespace
 
-std::string encode_latest(const KeyValue& item) {
-  BigEndianWriter to(41 + item.value.size());
+std::string encode_latest(const KeyValue& item, std::uint32_t sub_index) {
+  BigEndianWriter to(45 + item.value.size());
   to.u8(kRowFormat).u64(item.create_revision.value).u64(item.modify_revision.value);
-  to.u64(item.version).u64(item.lease.value).u64(item.time.value).raw(item.value);
+  to.u64(item.version).u64(item.lease.value).u64(item.time.value);
+  to.u32(sub_index).raw(item.value);
   return to.take();
 }
 
-Result<KeyValue> decode_latest(std::string_view key, std::string_view bytes) {
+Result<KeyValue> decode_latest(std::string_view key, std::string_view bytes, Version* version) {
   BigEndianReader from(bytes);
   Status status = check_format("latest", from);
   if (!status.is_ok()) return status;
@@ -216,8 +217,10 @@ Result<KeyValue> decode_latest(std::string_view key, std::string_view bytes) {
   item.version = from.u64();
   item.lease = LeaseId(from.u64());
   item.time = HybridTime(from.u64());
+  const std::uint32_t sub_index = from.u32();
   item.value = from.rest();
   if (!from.at_end()) return corrupt("latest");
+  if (version != nullptr) *version = {item.key, item.modify_revision, sub_index, false};
   return item;
 }
 
@@ -225,21 +228,24 @@ std::string history_key(Revision revision, std::uint32_t sub_index) {
   return BigEndianWriter(kHistoryKeyBytes).u64(revision.value).u32(sub_index).take();
 }
 
-std::string encode_event(const Event& event) {
+std::string encode_event(const Event& event, const Version& replaced) {
   const KeyValue& item = event.item;
-  BigEndianWriter to(38 + item.key.size() + item.value.size());
-  to.u8(kRowFormat).u8(event.deleted ? kDelete : kPut).u64(item.create_revision.value);
+  BigEndianWriter to(50 + item.key.size() + item.value.size());
+  to.u8(kRowFormat).u8(event.deleted ? kDelete : kPut);
+  to.u64(replaced.revision.value).u32(replaced.sub_index).u64(item.create_revision.value);
   to.u64(item.version).u64(item.lease.value).u64(item.time.value).sized(item.key).raw(item.value);
   return to.take();
 }
 
-Result<Event> decode_event(std::string_view row_key, std::string_view bytes) {
+Result<Event> decode_event(std::string_view row_key, std::string_view bytes, Version* replaced) {
   BigEndianReader from(bytes);
   Status status = check_format("history", from);
   if (!status.is_ok()) return status;
   Event event;
   const std::uint8_t kind = from.u8();
   event.deleted = kind == kDelete;
+  const Revision replaced_revision(from.u64());
+  const std::uint32_t replaced_sub_index = from.u32();
   event.item.create_revision = Revision(from.u64());
   event.item.version = from.u64();
   event.item.lease = LeaseId(from.u64());
@@ -251,6 +257,8 @@ Result<Event> decode_event(std::string_view row_key, std::string_view bytes) {
   event.sub_index = from_key.u32();
   if (!from.at_end() || !from_key.at_end() || (kind != kPut && kind != kDelete))
     return corrupt("history");
+  if (replaced != nullptr)
+    *replaced = {event.item.key, replaced_revision, replaced_sub_index, false};
   return event;
 }
 

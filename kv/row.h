@@ -21,22 +21,36 @@ inline constexpr std::uint8_t kRowFormat = 1;
 /// Sessions store replies up to this size whole, and larger ones without their results.
 inline constexpr std::size_t kOutcomeBytes = 64 * 1024;
 
+/// A version of a key. Revision and sub-index are the place of its event in the history.
+struct Version {
+  std::string key{};
+  Revision revision{};
+  std::uint32_t sub_index = 0;
+  bool deleted = false;
+};
+
 // All decoders are safe on any bytes. Their errors are kCorrupt, and kNewerFormat for a format byte
 // that this version does not know yet.
 
 // ---- kLatest: user key -> metadata and value ----
 
-/// format, create, modify, version, lease, time (8 bytes each), value.
-std::string encode_latest(const KeyValue& item);
-base::Result<KeyValue> decode_latest(std::string_view key, std::string_view bytes);
+/// format, create, modify, version, lease, time (8 bytes each), sub-index of the event that wrote
+/// it (4 bytes), value.
+std::string encode_latest(const KeyValue& item, std::uint32_t sub_index);
+/// `version`: if it is not null, gets the place of the event in the history.
+base::Result<KeyValue> decode_latest(std::string_view key, std::string_view bytes,
+                                     Version* version = nullptr);
 
 // ---- kHistory: revision and sub-index -> what happened to one key ----
 
 /// Revision (8 bytes), sub-index (4). So rows sort in the order in which the events happened.
 std::string history_key(Revision revision, std::uint32_t sub_index);
-/// format, kind (1 put, 2 delete), create, version, lease, time, key with length, value.
-std::string encode_event(const Event& event);
-base::Result<Event> decode_event(std::string_view row_key, std::string_view bytes);
+/// format, kind (1 put, 2 delete), revision and sub-index of the version that this event replaces
+/// (0: there was none), create, version, lease, time, key with length, value.
+std::string encode_event(const Event& event, const Version& replaced);
+/// `replaced`: if it is not null, gets the version that the event replaces.
+base::Result<Event> decode_event(std::string_view row_key, std::string_view bytes,
+                                 Version* replaced = nullptr);
 
 // ---- kVersions: user key and revision -> which event of that revision wrote it ----
 
@@ -49,12 +63,6 @@ std::string versions_begin(std::string_view key);
 /// The versions of `key` alone end before this row key.
 std::string versions_end(std::string_view key);
 
-struct Version {
-  std::string key{};
-  Revision revision{};
-  std::uint32_t sub_index = 0;
-  bool deleted = false;
-};
 /// format, kind (1 put, 2 delete), sub-index (4 bytes).
 std::string encode_version(const Version& version);
 base::Result<Version> decode_version(std::string_view row_key, std::string_view bytes);
@@ -132,9 +140,10 @@ base::Result<LeaseRow> decode_lease(LeaseId id, std::string_view bytes);
 // ---- kMeta: the position, and how far compaction has come here ----
 
 inline constexpr std::string_view kPositionKey = "position";
-/// Formats 1 and 2 were never released, so nothing reads them. They stood for other layouts of the
+/// Another layout of rows that every state has, such as those of kHistory, gets a new format here.
+/// Formats 1 to 3 were never released, so nothing reads them. They stood for other layouts of the
 /// whole state.
-inline constexpr std::uint8_t kPositionFormat = 3;
+inline constexpr std::uint8_t kPositionFormat = 4;
 std::string encode_position(const Position& position);
 base::Result<Position> decode_position(std::string_view bytes);
 

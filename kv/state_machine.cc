@@ -55,7 +55,7 @@ class Machine final : public StateMachine {
   const Position& position() const override { return position_; }
   std::shared_ptr<const Rights> rights() const override { return rights_; }
   std::optional<Position> durable_position() const override;
-  Result<bool> sweep(std::size_t slice_bytes, Revision through) override;
+  Result<Swept> sweep(std::size_t slice_bytes, Revision through) override;
   std::uint64_t reclaim(bool urgent) override;
   Status flush() override;
   Status begin_flush() override;
@@ -477,13 +477,13 @@ Result<Changes> Machine::changes(Revision after, bool previous, std::size_t slic
   return kv::changes(after, previous, slice_bytes, readable, overlay_);
 }
 
-Result<bool> Machine::sweep(std::size_t slice_bytes, Revision through) {
+Result<Swept> Machine::sweep(std::size_t slice_bytes, Revision through) {
   if (!failure_.is_ok()) return failure_;
-  Result<bool> more = kv::sweep(overlay_, std::min(position_.compacted, through), slice_bytes);
-  if (!more.is_ok()) return fail(more.status());
+  Result<Swept> swept = kv::sweep(overlay_, std::min(position_.compacted, through), slice_bytes);
+  if (!swept.is_ok()) return fail(swept.status());
   pending_ = pending_ || overlay_.size_bytes() > 0;
   const Status status = commit_if_much();
-  return status.is_ok() ? more : status;
+  return status.is_ok() ? swept : status;
 }
 
 std::optional<Position> Machine::durable_position() const {
@@ -515,12 +515,15 @@ Result<Position> adopt_rows(IncomingEngine& incoming) {
   return position;
 }
 
-Position next_generation(Position from, base::ClusterId cluster, std::string configuration) {
+Position next_generation(Position from, base::ClusterId cluster, std::string configuration,
+                         std::uint64_t generation) {
   Position next = std::move(from);
-  next.generation += 1;
-  next.applied = next.applied + kGenerationSpan;
-  next.term = next.term + kGenerationSpan;
-  next.revision = next.revision + kGenerationSpan;
+  const std::uint64_t steps = generation == 0 ? 1 : generation - next.generation;
+  CHECK(generation == 0 || generation > next.generation, "generations only rise");
+  next.generation += steps;
+  next.applied = next.applied + steps * kGenerationSpan;
+  next.term = next.term + steps * kGenerationSpan;
+  next.revision = next.revision + steps * kGenerationSpan;
   CHECK(generation_of(next.applied) == next.generation, "an index says its generation");
   // The revisions between the old generation's last one and this one do not exist, but readers of
   // the history rely on there being no gaps. So everything before the new generation counts as

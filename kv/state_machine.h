@@ -55,8 +55,9 @@ constexpr std::uint64_t generation_of(Index index) {
 /// The position at which the next generation of a state begins. A generation begins when a cluster
 /// is restored from a file, or recovered after a quorum was lost for good. The chain hash begins
 /// anew. It depends only on the arguments, so members that are restored from the same file agree on
-/// it.
-Position next_generation(Position from, base::ClusterId cluster, std::string configuration);
+/// it. `generation`: its number, above that of `from`; 0 stands for the next one.
+Position next_generation(Position from, base::ClusterId cluster, std::string configuration,
+                         std::uint64_t generation = 0);
 /// Writes the position into a state that no StateMachine has open. It is durable when this returns.
 /// Errors: kIo, kDiskFull.
 base::Status write_position(Engine& engine, const Position& position);
@@ -103,10 +104,10 @@ class StateMachine {
   /// The position that this member would find after a power cut now. May read the disk.
   virtual std::optional<Position> durable_position() const = 0;
   /// Deletes about `slice_bytes` of compacted history from the disk, and none after `through`.
-  /// Returns true if there is more. Only changes() could still read these rows, so no other answer
+  /// Only changes() could still read these rows, so no other answer
   /// and no digest changes. Errors: kIo, kCorrupt, kDiskFull: the process must end.
-  virtual base::Result<bool> sweep(std::size_t slice_bytes,
-                                   Revision through = Revision(UINT64_MAX)) = 0;
+  virtual base::Result<Swept> sweep(std::size_t slice_bytes,
+                                    Revision through = Revision(UINT64_MAX)) = 0;
   /// Begins to give the room of removed rows back to the disk: see Engine::reclaim.
   virtual std::uint64_t reclaim(bool urgent) = 0;
   /// Makes everything that was applied durable.

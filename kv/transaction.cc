@@ -114,7 +114,7 @@ class Execution {
   }
   /// A key to be deleted, and its lease.
   struct Found {
-    std::string key;
+    Version version;
     LeaseId lease;
   };
   Status count_deleted();
@@ -124,7 +124,7 @@ class Execution {
   Status move_key(const std::string& key, LeaseId from, LeaseId to);
   Result<LeaseId> unused_lease();
   Status check_share() const;
-  void write(Event event);
+  void write(Event event, const Version& replaced);
 
   const Revision revision_;  // of the changes that this transaction makes
   const Index index_;
@@ -212,7 +212,8 @@ Status Execution::operator()(const RightsOperation& operation) {
 }
 
 Status Execution::operator()(const PutOperation& operation) {
-  Result<std::optional<KeyValue>> found = find_latest(operation.key, overlay_);
+  Version replaced;
+  Result<std::optional<KeyValue>> found = find_latest(operation.key, overlay_, &replaced);
   if (!found.is_ok()) return found.status();
   std::optional<KeyValue>& previous = found.value();
   if ((operation.keep_value || operation.keep_lease) && !previous)
@@ -231,7 +232,7 @@ Status Execution::operator()(const PutOperation& operation) {
   }
   const Status moved = move_key(operation.key, lease_before, event.item.lease);
   if (!moved.is_ok()) return moved;
-  write(std::move(event));
+  write(std::move(event), replaced);
   results_.emplace_back(std::move(result));
   return Status::ok();
 }
@@ -246,9 +247,10 @@ Status Execution::collect_deleted(const DeleteOperation& operation, std::vector<
                                   DeleteResult* result) {
   return visit(operation.range, [&](std::string_view key, std::string_view row) {
     if (const Status counted = count_deleted(); !counted.is_ok()) return counted;
-    Result<KeyValue> item = decode_latest(key, row);
+    Version version;
+    Result<KeyValue> item = decode_latest(key, row, &version);
     if (!item.is_ok()) return item.status();
-    keys->push_back({std::string(key), item->lease});
+    keys->push_back({std::move(version), item->lease});
     if (!operation.previous) return Status::ok();
     if (!room_.take(item.value())) return previous_too_large();
     result->previous.push_back(std::move(item).value());
@@ -271,12 +273,12 @@ Status Execution::operator()(const DeleteOperation& operation) {
 }
 
 Status Execution::erase(Found found) {
-  const Status moved = move_key(found.key, found.lease, LeaseId());
+  const Status moved = move_key(found.version.key, found.lease, LeaseId());
   if (!moved.is_ok()) return moved;
   Event event;
   event.deleted = true;
-  event.item.key = std::move(found.key);
-  write(std::move(event));
+  event.item.key = found.version.key;
+  write(std::move(event), found.version);
   return Status::ok();
 }
 
@@ -348,18 +350,23 @@ Status Execution::operator()(const RevokeOperation& operation) {
   const Result<std::optional<LeaseRow>> found = find_lease(lease, overlay_);
   if (!found.is_ok()) return found.status();
   if (!found.value()) return Status(Code::kLeaseNotFound, "lease " + base::to_hex(lease.value));
-  std::vector<Found> keys;
+  std::vector<std::string> keys;
   Status counted;
   Status status = scan_attached(lease, overlay_, [&](std::string_view key) {
     counted = count_deleted();
-    keys.push_back({std::string(key), lease});
+    keys.emplace_back(key);
     return counted.is_ok();
   });
   if (status.is_ok()) status = counted;
   if (!status.is_ok()) return status;
   RevokeResult result{keys.size()};
-  for (Found& key : keys) {
-    status = erase(std::move(key));
+  for (const std::string& key : keys) {
+    // Nobody limits how large the values of a lease are together, so they are not read.
+    Result<std::optional<Version>> version = version_before(key, revision_, overlay_);
+    if (!version.is_ok()) return version.status();
+    if (!version.value() || version.value()->deleted)
+      return Status(Code::kCorrupt, "a lease has a key that is not there");
+    status = erase({std::move(*version.value()), lease});
     if (!status.is_ok()) return status;
   }
   remove_lease(lease, overlay_);
@@ -372,7 +379,8 @@ Status Execution::operator()(const RevokeOperation& operation) {
   return Status::ok();
 }
 
-void Execution::write(Event event) {
+/// `replaced`: the version that the key had before.
+void Execution::write(Event event, const Version& replaced) {
   KeyValue& item = event.item;
   item.modify_revision = revision_;
   item.time = past_.time;
@@ -380,13 +388,14 @@ void Execution::write(Event event) {
   effects_.add(std::uint64_t{event.deleted}).add(item.key).add(item.value);
   effects_.add(item.create_revision.value).add(item.modify_revision.value).add(item.version);
   effects_.add(item.lease.value).add(item.time.value);
-  overlay_.put_new(Space::kHistory, history_key(revision_, event.sub_index), encode_event(event));
+  overlay_.put_new(Space::kHistory, history_key(revision_, event.sub_index),
+                   encode_event(event, replaced));
   overlay_.put_new(Space::kVersions, version_key(item.key, revision_),
                    encode_version({.sub_index = event.sub_index, .deleted = event.deleted}));
   if (event.deleted) {
     overlay_.remove(Space::kLatest, std::move(item.key));
   } else {
-    std::string row = encode_latest(item);
+    std::string row = encode_latest(item, event.sub_index);
     overlay_.put(Space::kLatest, std::move(item.key), std::move(row));
   }
 }

@@ -78,12 +78,12 @@ DoorOptions door_options(const Protections& protections) {
   return options;
 }
 
-/// The status that clients see until the loop thread has published its first one.
 /// Whether the log can bring the whole state back, because it was never cut.
 bool holds_everything(base::Index first_of_log, bool quarantined) {
   return first_of_log == base::Index(1) && !quarantined;
 }
 
+/// The status that clients see until the loop thread has published its first one.
 NodeStatus status_at_opening(base::MemberId self, const raft::Recovered& recovered,
                              const kv::Position& position) {
   NodeStatus status;
@@ -169,7 +169,8 @@ Node::Impl::Impl(const Config& config, LogSink& lines, End end, FaultPlane& faul
                      const auto status = shared_.board.read();
                      const raft::CoreStatus& core = status->replica.core;
                      return !holds_everything(core.first, core.quarantined) &&
-                            storage::holds_only_copy(core.configuration, self);
+                            (storage::holds_only_copy(core.configuration, self) ||
+                             storage::holds_only_usable_copy(core));
                    }),
       shared_(config, lines, faults, directory_->log(),
               status_at_opening(config.self, recovered, position_)),

@@ -185,10 +185,10 @@ void ApplyWorker::serve_slice(ApplyWork& work) {
     }
   }
   if (random_.chance(4)) {
-    const auto more = machine_->sweep(random_.between(1, 4 * kSliceBytes));
-    if (!more.is_ok()) {
+    const auto swept = machine_->sweep(random_.between(1, 4 * kSliceBytes));
+    if (!swept.is_ok()) {
       failed_ = true;
-      return completions_.fatal(more.status());
+      return completions_.fatal(swept.status());
     }
   }
   report_leases();

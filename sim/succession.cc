@@ -87,7 +87,8 @@ std::optional<Inheritance> Succession::recover_from(std::size_t number) {
   storage::Identity identity = log->identity();
   identity.incarnation = base::Incarnation(random_.next() | 1);
   Inheritance inheritance;
-  inheritance.position = server::begin_alone(survivor.value(), applied, identity.incarnation);
+  inheritance.position =
+      server::begin_alone(survivor.value(), applied, identity.incarnation, applied.generation + 1);
   inheritance.directories.resize(cluster_.size());
   inheritance.directories[number] = begin(identity, state, inheritance.position);
   inheritance.model = checks_.ledger().model_after(stood.applied, recovered.entries);

@@ -32,7 +32,7 @@ constexpr std::size_t kCacheBytes = 16 << 20;
 constexpr int kCacheShardBits = 1;
 
 /// If so much of a new file are removals, RocksDB soon merges it with the rows that they remove.
-/// Where values are only replaced, at most half are removals.
+/// Where values are only replaced, it is a little more than half (SweepPace).
 constexpr double kMostlyRemovals = 0.6;
 
 /// After so many removals of keys their memtable is flushed, so that RocksDB can merge them away.
@@ -62,7 +62,10 @@ constexpr std::array<const char*, kv::kSpaces> kFamilyNames = {"default",  "hist
 /// Gives the memory of flushed memtables back to the system. The allocator would keep it.
 class TrimAfterFlush final : public rocksdb::EventListener {
  public:
-  void OnFlushCompleted(rocksdb::DB*, const rocksdb::FlushJobInfo&) override { ::malloc_trim(0); }
+  void OnFlushCompleted(rocksdb::DB*, const rocksdb::FlushJobInfo& info) override {
+    // All column families are flushed together, and the last one always has something to flush.
+    if (info.cf_name == kFamilyNames.back()) ::malloc_trim(0);
+  }
 };
 
 rocksdb::DBOptions database_options(std::uint64_t memtable_bytes) {
@@ -235,6 +238,10 @@ base::Result<std::shared_ptr<RocksInstance>> RocksInstance::open(const std::stri
   for (const char* name : kFamilyNames) {
     descriptors.emplace_back(name, family_options(cache, memtable_bytes, instance->marks_removals));
   }
+  // The rows of this space are small, and their keys lie anywhere. So a merge of a few new files
+  // would rewrite millions of old rows, which was most of the work of all merges.
+  descriptors[static_cast<std::size_t>(kv::Space::kVersions)]
+      .options.level0_file_num_compaction_trigger = 12;
   rocksdb::DB* opened = nullptr;
   rocksdb::DBOptions options = database_options(memtable_bytes);
   if (faults != nullptr) {

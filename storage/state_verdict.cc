@@ -45,6 +45,18 @@ bool holds_only_copy(const raft::Configuration& configuration, base::MemberId me
          std::all_of(configuration.outgoing.begin(), configuration.outgoing.end(), is_member);
 }
 
+bool holds_only_usable_copy(const raft::CoreStatus& core) {
+  if (core.role != raft::Role::kLeader) return false;
+  // A voter that lacks a little more than what is on its way right now gets it from the others.
+  constexpr std::uint64_t kLackedEntries = 1000;
+  constexpr std::uint32_t kSilentTicks = 100;
+  return std::none_of(core.peers.begin(), core.peers.end(), [&](const raft::PeerStatus& peer) {
+    return core.configuration.find_voter(peer.id) != nullptr && peer.silent_ticks < kSilentTicks &&
+           !peer.progress.needs_snapshot && !peer.progress.quarantined &&
+           peer.match + kLackedEntries >= core.commit;
+  });
+}
+
 Status verdict_on_only_copy(const Status& failure) {
   if (!may_be_the_states_fault(failure)) return failure;
   return {failure.code(),

@@ -9,6 +9,7 @@
 #include "base/status.h"
 #include "kv/state_machine.h"
 #include "raft/configuration.h"
+#include "raft/core.h"
 
 namespace storage {
 
@@ -26,6 +27,10 @@ std::optional<std::string> why_impossible(const kv::Position& position);
 /// Whether `member` is the only voter. Then nobody could send it another state, so its own must
 /// never be set aside.
 bool holds_only_copy(const raft::Configuration& configuration, base::MemberId member);
+/// Whether a leader's state is the only one from which the cluster can go on now, because no other
+/// voter is heard that has a state and nearly the whole log. If the leader set its state aside
+/// then, nobody could lead any more. False if `core` does not lead.
+bool holds_only_usable_copy(const raft::CoreStatus& core);
 /// The error with which such a member ends when its state cannot be read.
 base::Status verdict_on_only_copy(const base::Status& failure);
 

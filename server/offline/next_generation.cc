@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "raft/bounds.h"
 #include "server/replica/applied_entry.h"
 #include "storage/data_directory.h"
 
@@ -115,15 +116,23 @@ base::Result<kv::Position> apply_log(const raft::Recovered& log, std::unique_ptr
   return machine.value()->position();
 }
 
+base::Result<std::uint64_t> choose_generation(std::uint64_t chosen, std::uint64_t from) {
+  const std::uint64_t next = chosen == 0 ? from + 1 : chosen;
+  if (next > from && next <= raft::kMostGenerations) return next;
+  return Status(Code::kInvalidArgument, "--generation must be above " + std::to_string(from) +
+                                            " here, and at most " +
+                                            std::to_string(raft::kMostGenerations));
+}
+
 kv::Position begin_alone(const Survivor& survivor, const kv::Position& applied,
-                         base::Incarnation incarnation) {
+                         base::Incarnation incarnation, std::uint64_t generation) {
   raft::Member alone = survivor.member;
   alone.incarnation = incarnation;
   alone.replaced = base::Incarnation();
   alone.promote = false;
   raft::Configuration next{{alone}};
   next.revoked = survivor.configuration.revoked;
-  return kv::next_generation(applied, survivor.identity.cluster, raft::encode(next));
+  return kv::next_generation(applied, survivor.identity.cluster, raft::encode(next), generation);
 }
 
 }  // namespace server

@@ -48,9 +48,17 @@ base::Result<std::unique_ptr<kv::IncomingEngine>> copy_rows(kv::StateMachine& ma
 /// client. Returns the position of the copy, which is durable then. Errors: as StateMachine::apply.
 base::Result<kv::Position> apply_log(const raft::Recovered& log, std::unique_ptr<kv::Engine> engine,
                                      const kv::Limits& limits = {});
-/// Returns the position at which the next generation begins. The survivor is its only voter, and is
-/// bound to the data directory with this `incarnation`. `applied` is what apply_log() has returned.
+/// The number of the generation that follows `from`. `chosen`: what the operator asks for; 0 stands
+/// for the next one. Errors: kInvalidArgument: it must be above `from`, and there are not so many.
+///
+/// If the same file is restored twice, or another survivor is recovered after the first one was
+/// lost, the next number was in use before. Then lock tokens and revisions would be given out a
+/// second time. Only the operator can know that.
+base::Result<std::uint64_t> choose_generation(std::uint64_t chosen, std::uint64_t from);
+/// Returns the position at which `generation` begins, which choose_generation() has returned. The
+/// survivor is its only voter, and is bound to the data directory with this `incarnation`.
+/// `applied` is what apply_log() has returned.
 kv::Position begin_alone(const Survivor& survivor, const kv::Position& applied,
-                         base::Incarnation incarnation);
+                         base::Incarnation incarnation, std::uint64_t generation);
 
 }  // namespace server

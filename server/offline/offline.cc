@@ -26,6 +26,10 @@ using Getenv = std::function<const char*(const char*)>;
 
 constexpr int kExitUsage = 2;
 
+constexpr const char* kGenerationHelp =
+    "needed if this was done before, and clients have used the outcome: one more than the highest\n"
+    "generation that ever ran, so that no lock token or revision is given out twice";
+
 std::string text_of(const ordered_json& json) {
   return json.dump(-1, ' ', false, ordered_json::error_handler_t::replace) + "\n";
 }
@@ -167,6 +171,7 @@ int snapshot_restore(int argc, const char* const* argv, const Getenv& getenv) {
       {"initial-cluster", {&initial_cluster, "NAME=HOST:PEERPORT[@HOST:CLIENTPORT],… of all"}}};
   for (const auto& [name, to] : texts)
     app.add_option(std::string("--") + name, *to.first, to.second);
+  app.add_option("--generation", options.generation, kGenerationHelp);
   if (const auto ended = line.parse(argc, argv)) return *ended;
   for (const auto& [name, to] : texts) {
     const char* value = getenv(environment_name(name).c_str());
@@ -207,9 +212,9 @@ ordered_json json_of(const Recovery::Result& recovered, const Survivor& survivor
           {"old_directory", recovered.kept}};
 }
 
-std::string simple_of(const Survivor& survivor) {
+std::string simple_of(const Survivor& survivor, std::uint64_t generation) {
   return "This would make " + survivor.member.name + " the only member of generation " +
-         std::to_string(survivor.state.generation + 1) + " of its cluster.\n" + "  members    " +
+         std::to_string(generation) + " of its cluster.\n" + "  members    " +
          names_of(survivor.configuration) +
          ": the data directories of the others are refused from then on\n" +
          "  committed  up to index " + std::to_string(survivor.state.applied.value) +
@@ -219,7 +224,7 @@ std::string simple_of(const Survivor& survivor) {
 }
 
 /// Prints what a recovery would do. It works on a copy, so that nothing in `data_dir` changes.
-int survey(const std::string& data_dir) {
+int survey(const std::string& data_dir, std::uint64_t chosen) {
   auto copy = storage::ScratchCopy::make(data_dir);
   if (!copy) return fail("recover", copy.status());
   auto recovery = Recovery::open(copy->path());
@@ -230,15 +235,21 @@ int survey(const std::string& data_dir) {
       why.replace(at, copy->path().size(), data_dir);
     return fail("recover", {recovery.status().code(), why});
   }
-  return print(simple_of(recovery.value()->survivor()));
+  const Survivor& survivor = recovery.value()->survivor();
+  const auto generation = choose_generation(chosen, survivor.state.generation);
+  if (!generation) return fail("recover", generation.status());
+  return print(simple_of(survivor, generation.value()));
 }
 
-int carry_out(const std::string& data_dir, const std::string& reason, bool json) {
+int carry_out(const std::string& data_dir, const std::string& reason, std::uint64_t chosen,
+              bool json) {
   auto recovery = Recovery::open(data_dir);
   if (!recovery) return fail("recover", recovery.status());
   const Survivor survivor = recovery.value()->survivor();
+  const auto generation = choose_generation(chosen, survivor.state.generation);
+  if (!generation) return fail("recover", generation.status());
   LogSink lines({.node = survivor.member.name});
-  auto recovered = recovery.value()->run(reason);
+  auto recovered = recovery.value()->run(reason, generation.value());
   lines.write(LogLevel::kInfo, LogSink::kAudit,
               {{"user", "uid " + std::to_string(::getuid())},
                {"from", std::string("this machine")},
@@ -260,6 +271,7 @@ int carry_out(const std::string& data_dir, const std::string& reason, bool json)
 
 int recover(int argc, const char* const* argv) {
   std::string data_dir, reason;
+  std::uint64_t generation = 0;
   bool consent = false;
   OfflineCommandLine line(
       "holdfast recover",
@@ -268,15 +280,16 @@ int recover(int argc, const char* const* argv) {
       "Without consent it changes nothing, and says what would be kept and what may be lost.");
   line.app().add_option("--data-dir", data_dir, "the survivor's data directory")->required();
   line.app().add_option("--reason", reason, "why, for the record; required with consent");
+  line.app().add_option("--generation", generation, kGenerationHelp);
   line.app().add_flag(kConsent, consent, "do it");
   if (const auto ended = line.parse(argc, argv)) return *ended;
   if (consent && reason.empty()) return line.refuse("--reason is required: it is written down");
   if (!consent) {
-    if (const int exit_code = survey(data_dir); exit_code != 0) return exit_code;
+    if (const int exit_code = survey(data_dir, generation); exit_code != 0) return exit_code;
     return line.refuse(std::string("nothing was changed: it is done only with --reason and ") +
                        kConsent);
   }
-  const int exit_code = carry_out(data_dir, reason, line.json());
+  const int exit_code = carry_out(data_dir, reason, generation, line.json());
   // If root ran this command, the service's user could not open the files that it has written. So
   // they are given to the owner of the directory, also after a failure.
   const Status status = storage::match_owner(data_dir);

@@ -78,12 +78,12 @@ base::Result<storage::File> Recovery::close_and_lock() {
   return Status(Code::kLocked, data_dir_ + " was opened by somebody else meanwhile");
 }
 
-base::Result<Recovery::Result> Recovery::run(const std::string& reason) {
+base::Result<Recovery::Result> Recovery::run(const std::string& reason, std::uint64_t generation) {
   Result result;
   // The new directory is built at the place where the old one will be kept, since the two are
   // exchanged at the end.
-  result.kept = data_dir_ + "/before-generation-" + std::to_string(survivor_.state.generation + 1);
-  auto built = build(reason, result);
+  result.kept = data_dir_ + "/before-generation-" + std::to_string(generation);
+  auto built = build(reason, generation, result);
   if (!built) {
     // What is unfinished must not stand there under the name of a backup.
     (void)storage::remove_directory(result.kept);
@@ -96,7 +96,8 @@ base::Result<Recovery::Result> Recovery::run(const std::string& reason) {
 }
 
 /// Makes the new directory at result.kept. Nothing of it is open when this returns.
-base::Result<Recovery::Built> Recovery::build(const std::string& reason, Result& result) {
+base::Result<Recovery::Built> Recovery::build(const std::string& reason, std::uint64_t generation,
+                                              Result& result) {
   Built built;
   auto made = storage::NewDirectory::begin(result.kept, survivor_.identity.cluster,
                                            survivor_.identity.member);
@@ -113,7 +114,8 @@ base::Result<Recovery::Built> Recovery::build(const std::string& reason, Result&
   auto position = apply_log(log_, std::move(engine).value());
   if (!position) return position.status();
 
-  result.position = begin_alone(survivor_, position.value(), directory.identity().incarnation);
+  result.position =
+      begin_alone(survivor_, position.value(), directory.identity().incarnation, generation);
   result.audit = audit_of(result.position, reason, result.kept);
   auto before = storage::read_audit(member_directory());
   if (!before) return before.status();

@@ -32,10 +32,10 @@ class Recovery {
     std::string kept;   // where the old directory is now
   };
   /// Takes every entry of the log as committed, and makes the member the only voter of the next
-  /// generation, with a new incarnation. `reason` goes into the file AUDIT. Call it once. Errors:
-  /// kLocked: somebody has started the member meanwhile; kIo, kDiskFull. After an error the data
-  /// directory is as it was.
-  base::Result<Result> run(const std::string& reason);
+  /// generation, with a new incarnation. `reason` goes into the file AUDIT. `generation`: from
+  /// choose_generation(). Call it once. Errors: kLocked: somebody has started the member meanwhile;
+  /// kIo, kDiskFull. After an error the data directory is as it was.
+  base::Result<Result> run(const std::string& reason, std::uint64_t generation);
 
  private:
   /// The complete new directory, and the lock of the old one.
@@ -47,7 +47,7 @@ class Recovery {
   base::Status find_survivor();
   std::string audit_of(const kv::Position& position, const std::string& reason,
                        const std::string& kept) const;
-  base::Result<Built> build(const std::string& reason, Result& result);
+  base::Result<Built> build(const std::string& reason, std::uint64_t generation, Result& result);
   base::Result<storage::File> close_and_lock();
   std::string member_directory() const { return data_dir_ + "/member"; }
 

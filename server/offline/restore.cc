@@ -7,6 +7,7 @@
 
 #include "base/duration.h"
 #include "server/offline/audit.h"
+#include "server/offline/next_generation.h"
 #include "storage/files.h"
 #include "storage/new_directory.h"
 #include "storage/scratch_copy.h"
@@ -68,12 +69,14 @@ Status build(const RestoreOptions& options, storage::SnapshotFile& file, Restore
   auto loaded = storage::load_snapshot_file(file, std::move(rows).value());
   if (!loaded) return loaded.status();
   if (Status status = directory.install(std::move(loaded).value()); !status.is_ok()) return status;
+  const auto generation = choose_generation(options.generation, restored.from.position.generation);
+  if (!generation) return generation.status();
   raft::Configuration next = initial_configuration(options.members);
   // The new cluster may have the authority of the old one, and must refuse what that one refused.
   if (const auto before = raft::decode_configuration(restored.from.position.configuration))
     next.revoked = before->revoked;
-  restored.position =
-      kv::next_generation(restored.from.position, restored.cluster, raft::encode(next));
+  restored.position = kv::next_generation(restored.from.position, restored.cluster,
+                                          raft::encode(next), generation.value());
   restored.audit = audit_of(options, restored);
   Status status = directory.finish(restored.position, restored.audit);
   // If root runs this, the files are given to the owner of the data directory, so that the

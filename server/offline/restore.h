@@ -14,8 +14,9 @@ namespace server {
 struct RestoreOptions {
   std::string file;
   std::string data_dir;
-  std::string name;           // the name of the new member
-  std::string cluster_token;  // of the new cluster; must not be that of the old one
+  std::string name;              // the name of the new member
+  std::string cluster_token;     // of the new cluster; must not be that of the old one
+  std::uint64_t generation = 0;  // its number; 0: the one after that of the file
   /// All members of the new cluster, also the one that `name` names.
   std::vector<MemberConfig> members;
 };

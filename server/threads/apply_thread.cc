@@ -116,7 +116,11 @@ void ApplyThread::run() {
     }
     if (status.is_ok()) status = serve_pulls_that_wait();
     if (status.is_ok()) status = continue_read();
-    if (status.is_ok()) status = continue_sweep();
+    if (status.is_ok()) {
+      const Busy busy(activity_, base::boot_ms());
+      look_for_compacted();
+      status = continue_sweep();
+    }
     send_events();
     // RocksDB also flushes by itself when its memory is full. So this looks once a second how far
     // the state is durable.
@@ -192,6 +196,9 @@ Status ApplyThread::serve_install(InstallWork& work) {
   const Status status = machine_->install(std::move(work.store));
   if (!status.is_ok()) return status;
   sessions_.store(machine_->sessions(), std::memory_order_relaxed);
+  // The other state may have compacted history that was removed in this one.
+  swept_for_ = base::Revision();
+  sweep_pace_ = SweepPace();
   learn_durable_position();
   report_leases();
   show_rights();
@@ -211,6 +218,7 @@ Status ApplyThread::apply_all(ApplyWork& work) {
     if (!full && !scrubs) continue;
     Status status = apply_slice(std::exchange(slice, {}), work.log_ordinal);
     if (status.is_ok() && scrubs) status = begin_scrub();
+    if (status.is_ok()) status = continue_sweep();
     if (!status.is_ok()) return status;
     send_events();
     bytes = 0;
@@ -332,27 +340,34 @@ base::Revision ApplyThread::may_sweep_through(bool full) {
   return std::exchange(spared_, compacted);
 }
 
+/// To be called when all watches that wait have got what is there. Otherwise they could lose it.
+void ApplyThread::look_for_compacted() {
+  const std::uint64_t now_ms = base::boot_ms();
+  if (!is_full() && now_ms < next_look_ms_) return;
+  next_look_ms_ = now_ms + kLookMs;
+  const base::Revision through = may_sweep_through(is_full());
+  if (through <= swept_for_) return;
+  swept_for_ = through;
+  sweeps_ = true;
+}
+
 /// Removes a little of the history that was compacted, if that is due. On a full disk it is always
 /// due, because writes wait for the room.
 Status ApplyThread::continue_sweep() {
   const std::uint64_t began_us = base::boot_us();
-  const bool full = space_ != nullptr && space_->full();
-  if (const base::Revision through = may_sweep_through(full); through > swept_for_) {
-    swept_for_ = through;
-    sweep_pace_.compacted(sweeps_);
-    sweeps_ = true;
-  }
-  if (!sweeps_ || (!full && sweep_pace_.rest_us(began_us) > 0)) return Status::ok();
-  const Busy busy(activity_, base::boot_ms());
-  std::uint64_t now_us = began_us;
+  sweep_pace_.reached(machine_->position().revision);
+  if (!sweeps_) sweep_pace_.done();
+  if (!sweeps_ || (!is_full() && sweep_pace_.rest_us(began_us) > 0)) return Status::ok();
+  send_events();  // nobody needs to wait for the removal
+  std::uint64_t last_us = began_us;
   do {
-    const auto more = machine_->sweep(kSweepBytes, swept_for_);
-    if (!more.is_ok()) return more.status();
-    sweeps_ = more.value();
-    now_us = base::boot_us();
-    // A thread that is always busy comes here once a turn. Then one slice would be too little.
-  } while (sweeps_ && sweep_pace_.is_behind() && now_us - began_us < kSliceMs * 1000);
-  sweep_pace_.worked(now_us, now_us - began_us);
+    const auto swept = machine_->sweep(kSweepBytes, swept_for_);
+    if (!swept.is_ok()) return swept.status();
+    sweeps_ = swept->more;
+    const std::uint64_t now_us = base::boot_us();
+    sweep_pace_.worked(now_us, now_us - std::exchange(last_us, now_us), swept->revisions);
+  } while (sweeps_ && (sweep_pace_.is_behind() || is_full()) &&
+           last_us - began_us < kSliceMs * 1000);
   if (!sweeps_) sweep_pace_.done();
   return Status::ok();
 }
@@ -361,6 +376,7 @@ Status ApplyThread::continue_sweep() {
 std::uint32_t ApplyThread::idle_ms() const {
   if (!long_reads_.empty()) return 0;
   if (!sweeps_) return kIdleMs;
+  if (is_full()) return 0;
   const std::uint64_t rest_ms = (sweep_pace_.rest_us(base::boot_us()) + 999) / 1000;
   return static_cast<std::uint32_t>(std::min<std::uint64_t>(rest_ms, kIdleMs));
 }

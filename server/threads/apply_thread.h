@@ -59,9 +59,12 @@ class ApplyThread : public ApplyPort {
   static constexpr std::size_t kAppliedBytes = 64 << 10;
   static constexpr std::uint64_t kSliceMs = 20;
   static constexpr std::uint64_t kRepeatedMs = 5000;
-  /// How much compacted history one turn removes.
-  static constexpr std::size_t kSweepBytes = 16 << 10;
+  /// How much compacted history is removed at a time.
+  static constexpr std::size_t kSweepBytes = 64 << 10;
   static constexpr std::uint64_t kSpareMs = 2000;
+  /// How often it looks for newly compacted history. A rule for the age compacts a little with each
+  /// entry, and one removal for many entries costs less.
+  static constexpr std::uint64_t kLookMs = 10;
   static constexpr std::size_t kLongReads = 16;
   static constexpr std::size_t kUnsentBytes = 64 << 20;
   static constexpr std::uint64_t kLongReadMs = 60'000;  // the longest deadline of a client
@@ -180,6 +183,8 @@ class ApplyThread : public ApplyPort {
   base::Status serve_read(ReadWork& work);
   base::Status continue_read();
   void end_read(std::uint64_t request);
+  bool is_full() const { return space_ != nullptr && space_->full(); }
+  void look_for_compacted();
   base::Status continue_sweep();
   base::Revision may_sweep_through(bool full);
   std::uint32_t idle_ms() const;
@@ -231,6 +236,7 @@ class ApplyThread : public ApplyPort {
   base::Revision swept_for_;  // the compaction whose history is being removed, or was removed last
   base::Revision spared_;     // the compaction that comes next, from next_spare_ms_ on
   std::uint64_t next_spare_ms_ = 0;
+  std::uint64_t next_look_ms_ = 0;
   std::deque<LongRead> long_reads_;  // the front one goes on next
   /// Pulls that wait for a revision which does not exist yet.
   std::vector<PullWork> waiting_pulls_;

@@ -8,6 +8,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -119,6 +120,7 @@ TEST(Limits, RequestsAtALimitHoldUpNobody) {
     (void)caller.loop().wait(kj::NEVER_DONE, 300);
     const std::uint64_t began_ms = lab::Cluster::now_ms();
     int done = 0, ended = 0;
+    std::map<base::Code, int> failed;
     client::Options options = caller.options();
     options.timeout_ms = kTimeoutMs;  // so that nothing is left for the next limit
     const auto client = client::Client::make(caller.loop(), options).value();
@@ -130,7 +132,7 @@ TEST(Limits, RequestsAtALimitHoldUpNobody) {
       calls.push_back(outcome
                           .then([&](client::Outcome&& told) {
                             ++ended;
-                            if (told.status.is_ok()) ++done;
+                            told.status.is_ok() ? ++done : ++failed[told.status.code()];
                           })
                           .eagerlyEvaluate(nullptr));
     }
@@ -141,6 +143,8 @@ TEST(Limits, RequestsAtALimitHoldUpNobody) {
     std::printf("[ limit    ] %-40s %4d of %d done in %llu ms; a write waited %llu ms\n",
                 limit.name, done, requests, static_cast<unsigned long long>(ended_ms - began_ms),
                 static_cast<unsigned long long>(wait_ms));
+    for (const auto& [code, count] : failed)
+      std::printf("[ limit    ] %-40s %4d: %s\n", "", count, base::traits(code).name.data());
     std::fflush(stdout);
     // The short run is for machines that are busy with other things, too.
     EXPECT_LE(wait_ms, kLongestWaitMs * (all() ? 1 : 4) * time_scale()) << limit.name;

@@ -146,6 +146,28 @@ TEST_F(SnapshotFiles, TheOldClustersTokenIsRefused) {
   EXPECT_FALSE(fs::exists(place));
 }
 
+// Whoever restores the same file a second time must be able to begin above all that the first
+// restored cluster has given out.
+TEST_F(SnapshotFiles, TheGenerationMayBeChosen) {
+  ASSERT_EQ(nodes_.holdfast({"put", "key", "value"}).exit_code, 0);
+  ASSERT_EQ(save(0).exit_code, 0);
+  const auto restore_as = [&](const std::string& generation) {
+    return nodes_.holdfast({"snapshot", "restore", file(), "--data-dir",
+                            scratch_.path() + "/" + generation, "--name", "n1", "--cluster-token",
+                            "another", "--initial-cluster", nodes_.initial_cluster(),
+                            "--generation", generation, "-w", "json"});
+  };
+  const Ended third = restore_as("3");
+  ASSERT_EQ(third.exit_code, 0) << third.err;
+  const auto told = nlohmann::json::parse(third.out);
+  EXPECT_EQ(told.at("generation"), 3);
+  EXPECT_GT(told.at("revision"), 3'000'000'000'000u);
+  EXPECT_LT(told.at("revision"), 4'000'000'000'000u);
+  const Ended absurd = restore_as("99999999");
+  EXPECT_EQ(absurd.exit_code, 1);
+  EXPECT_NE(absurd.err.find("--generation must be above 0"), std::string::npos) << absurd.err;
+}
+
 TEST_F(SnapshotFiles, ADamagedFileLeavesNoDirectory) {
   ASSERT_EQ(nodes_.holdfast({"put", "key", std::string(5000, 'v')}).exit_code, 0);
   ASSERT_EQ(save(0).exit_code, 0);

@@ -83,7 +83,7 @@ TEST_F(RemovedRows, AreNotWalkedOverByTheSweepThatRemovesThem) {
   }
   write({kv::CompactOperation{machine_->position().revision}});
   const auto sweep = [&] {
-    while (machine_->sweep(4096).value()) {
+    while (machine_->sweep(4096)->more) {
     }
   };
   EXPECT_LT(passed(sweep), 100 * kTimes) << "with the square of kTimes it would be 9 million";

@@ -53,15 +53,19 @@ class MapEngine final : public Engine {
     if (fail_reads) return base::Status(base::Code::kIo, "injected");
     const auto& rows = rows_[static_cast<std::size_t>(space)];
     const auto found = rows.find(std::string(key));
-    return found == rows.end() ? std::optional<std::string>() : found->second;
+    if (found == rows.end()) return std::optional<std::string>();
+    if (space == Space::kLatest) ++values_read;
+    return std::optional<std::string>(found->second);
   }
   base::Status scan(Space space, std::string_view begin, std::string_view end,
                     const std::function<bool(std::string_view, std::string_view)>& visit) override {
     if (fail_reads) return base::Status(base::Code::kIo, "injected");
     const auto& rows = rows_[static_cast<std::size_t>(space)];
     for (auto at = rows.lower_bound(std::string(begin));
-         at != rows.end() && (end.empty() || at->first < end); ++at)
+         at != rows.end() && (end.empty() || at->first < end); ++at) {
+      if (space == Space::kLatest) ++values_read;
       if (!visit(at->first, at->second)) break;
+    }
     return base::Status::ok();
   }
   base::Status commit(const EngineBatch& batch) override {
@@ -97,6 +101,7 @@ class MapEngine final : public Engine {
   bool fail_reads = false;
   bool fail_commits = false;
   int commits = 0;
+  int values_read = 0;  // rows of kLatest
   EngineBatch last_batch;
 
  private:

@@ -7,6 +7,7 @@
 #include <algorithm>
 
 #include <functional>
+#include <tuple>
 
 #include "base/random.h"
 
@@ -60,12 +61,15 @@ TEST(Row, LayoutsAreFixed) {
       "0000000000000005"
       "0000000000000006"
       "0000000000000007"
+      "00000009"
       "76616c7565";
-  EXPECT_EQ(hex(encode_latest(item())), latest);
+  EXPECT_EQ(hex(encode_latest(item(), 9)), latest);
   EXPECT_EQ(hex(history_key(Revision(0x0304), 2)), "000000000000030400000002");
   const std::string event =
       "01"
       "01"
+      "0000000000000203"
+      "00000004"
       "0000000000000102"
       "0000000000000005"
       "0000000000000006"
@@ -73,7 +77,7 @@ TEST(Row, LayoutsAreFixed) {
       "00000003"
       "6b6579"
       "76616c7565";
-  EXPECT_EQ(hex(encode_event({2, false, item()})), event);
+  EXPECT_EQ(hex(encode_event({2, false, item()}, {"", Revision(0x0203), 4})), event);
   EXPECT_EQ(hex(version_key(std::string("a\0b", 3), Revision(0x0304))),
             "6100ff62"
             "0001"
@@ -111,7 +115,7 @@ TEST(Row, LayoutsAreFixed) {
 
 TEST(Row, ThePositionHasAFixedLayout) {
   const std::string at =
-      "03"
+      "04"
       "0000000000000001"
       "0000000000000002"
       "0000000000000003"
@@ -131,13 +135,19 @@ TEST(Row, ThePositionHasAFixedLayout) {
 }
 
 TEST(Row, EachComesBackAsItWas) {
-  EXPECT_EQ(decode_latest("key", encode_latest(item())).value(), item());
+  Version version;
+  EXPECT_EQ(decode_latest("key", encode_latest(item(), 9), &version).value(), item());
+  EXPECT_EQ(std::tuple(version.key, version.revision, version.sub_index),
+            std::tuple("key", item().modify_revision, 9u));
   Event put{7, false, item()};
-  EXPECT_EQ(decode_event(history_key(Revision(0x0304), 7), encode_event(put)).value(), put);
+  const std::string row = encode_event(put, {"", Revision(0x0203), 4});
+  EXPECT_EQ(decode_event(history_key(Revision(0x0304), 7), row, &version).value(), put);
+  EXPECT_EQ(std::tuple(version.key, version.revision, version.sub_index),
+            std::tuple("key", Revision(0x0203), 4u));
   Event erased{0, true, {}};
   erased.item.key = "k";
   erased.item.modify_revision = Revision(3);
-  EXPECT_EQ(decode_event(history_key(Revision(3), 0), encode_event(erased)).value(), erased);
+  EXPECT_EQ(decode_event(history_key(Revision(3), 0), encode_event(erased, {})).value(), erased);
   EXPECT_EQ(decode_outcome(encode_outcome(outcome())).value(), outcome());
   EXPECT_EQ(decode_outcome_head(encode_outcome(outcome()))->acknowledged_below, 4u);
   EXPECT_EQ(decode_position(encode_position(position())).value(), position());
@@ -175,9 +185,9 @@ struct Row {
 
 std::vector<Row> rows() {
   return {
-      {"latest", encode_latest(item()),
+      {"latest", encode_latest(item(), 0),
        [](auto bytes) { return decode_latest("k", bytes).status().code(); }},
-      {"event", encode_event({2, false, item()}),
+      {"event", encode_event({2, false, item()}, {}),
        [](auto bytes) { return decode_event(history_key(Revision(1), 0), bytes).status().code(); }},
       {"version", encode_version({}),
        [](auto bytes) {
@@ -279,7 +289,7 @@ TEST(Row, InvalidKeysAreCorrupt) {
   EXPECT_EQ(decode_session_key(std::string(17, 'x')).status().code(), Code::kCorrupt);
   EXPECT_EQ(decode_session_key(session_key(SessionId(0))).status().code(), Code::kCorrupt);
   EXPECT_EQ(decode_session_key(outcome_key(SessionId(1), 0)).status().code(), Code::kCorrupt);
-  EXPECT_EQ(decode_event("short", encode_event({2, false, item()})).status().code(),
+  EXPECT_EQ(decode_event("short", encode_event({2, false, item()}, {})).status().code(),
             Code::kCorrupt);
 }
 

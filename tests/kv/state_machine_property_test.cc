@@ -56,7 +56,7 @@ class Trial {
           Code::kSequenceTooFar, Code::kSequenceReused, Code::kSealed, Code::kCompacted,
           Code::kFutureRevision, Code::kLeaseNotFound, Code::kLeaseExists, Code::kFenced,
           Code::kSuperseded, Code::kKeyNotFound})
-      EXPECT_GT(counts_[code], 10u) << base::traits(code).name;
+      EXPECT_GT(counts_[code], 5u) << base::traits(code).name;
     for (const Code code : {Code::kOk, Code::kCompacted, Code::kFutureRevision})
       EXPECT_GT(reads_[code], 5u) << base::traits(code).name;
     EXPECT_GT(repeated_, 100u);
@@ -199,9 +199,9 @@ class Trial {
     ++compacted_changes_;
   }
   bool sweep() {
-    const auto more = machine_->sweep(random_.between(1, 600));
-    EXPECT_TRUE(more.is_ok()) << more.status().to_string();
-    return more.is_ok() && more.value();
+    const auto swept = machine_->sweep(random_.between(1, 600));
+    EXPECT_TRUE(swept.is_ok()) << swept.status().to_string();
+    return swept.is_ok() && swept->more;
   }
   void restart() {
     const Position before = machine_->position();

@@ -249,7 +249,7 @@ TEST_F(StateMachineTest, RowsThatAreLeftToSweepDoNotCountForTheLimitOfAWrite) {
   ASSERT_EQ(run({CompactOperation{compacted}}), Code::kOk);
   const RangeOperation past{.range = {"a", std::string(kToTheEnd)}, .revision = compacted};
   EXPECT_EQ(run({past, PutOperation{"new", "1"}}), Code::kOk);
-  EXPECT_FALSE(machine_->sweep(SIZE_MAX).value());
+  EXPECT_FALSE(machine_->sweep(SIZE_MAX)->more);
   EXPECT_EQ(run({past, PutOperation{"new", "2"}}), Code::kOk);
   EXPECT_EQ(run({past, PutOperation{"new", "3"}}), Code::kOk) << "two newer versions, and \"kept\"";
   EXPECT_EQ(run({past, PutOperation{"new", "4"}}), Code::kTooLarge) << "every member has these";
@@ -358,8 +358,8 @@ Code open_with(Space space, const std::string& key, const std::string& row) {
 
 TEST(StateMachineOpen, RefusesWhatItCannotRead) {
   const std::string position(kPositionKey);
-  EXPECT_EQ(open_with(Space::kMeta, position, "\x04"), Code::kNewerFormat);
-  EXPECT_EQ(open_with(Space::kMeta, position, "\x03"), Code::kCorrupt);
+  EXPECT_EQ(open_with(Space::kMeta, position, "\x05"), Code::kNewerFormat);
+  EXPECT_EQ(open_with(Space::kMeta, position, "\x04"), Code::kCorrupt);
   EXPECT_EQ(open_with(Space::kSessions, "odd", ""), Code::kCorrupt);
   EXPECT_EQ(open_with(Space::kSessions, session_key(SessionId(9)), encode_session(Index(9))),
             Code::kCorrupt)

@@ -216,6 +216,20 @@ TEST_F(TransactionTest, InnerTransactionsRunInTheirPlace) {
   EXPECT_EQ(std::get<RangeResult>(of_innermost.results[0]).count, 2u);
 }
 
+// The values of a lease's keys may be gigabytes together, and a member that reads them all while it
+// applies one entry does nothing else.
+TEST_F(TransactionTest, TheEndOfALeaseReadsNoValues) {
+  then({GrantOperation{LeaseId(7), 1000}, PutOperation{"a", "1", false, LeaseId(7)},
+        PutOperation{"b", "1", false, LeaseId(7)}});
+  then({PutOperation{.key = "b", .value = "2", .keep_lease = true}});
+  ASSERT_EQ(history().size(), 3u);  // from now on the engine has them
+  engine_.values_read = 0;
+  const auto ended = then({RevokeOperation{LeaseId(7)}});
+  EXPECT_EQ(std::get<RevokeResult>(ended.result.results.at(0)).deleted, 2u);
+  EXPECT_EQ(engine_.values_read, 0);
+  EXPECT_TRUE(range({kAll}).items.empty());
+}
+
 TEST_F(TransactionTest, APutKeepsTheValueOrTheLease) {
   then({GrantOperation{LeaseId(7), 1000}, PutOperation{"k", "1", false, LeaseId(7)}});
   then({PutOperation{.key = "k", .value = "2", .keep_lease = true}});

@@ -29,7 +29,7 @@ std::unique_ptr<kv::StateMachine> machine_with_many_keys() {
     kv::KeyValue item;
     item.key = "k" + std::to_string(i);
     item.value = std::string(100, 'v');
-    batch.put(kv::Space::kLatest, item.key, kv::encode_latest(item));
+    batch.put(kv::Space::kLatest, item.key, kv::encode_latest(item, 0));
   }
   CHECK(engine->commit(batch).is_ok());
   return kv::StateMachine::open(std::move(engine)).value();

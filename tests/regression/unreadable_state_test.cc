@@ -250,6 +250,30 @@ TEST_F(UnreadableState, OfTheOnlyVoterIsNeverMarked) {
   EXPECT_FALSE(fs::exists(member() + "/SUSPECT-STATE"));
 }
 
+/// A reader found this one: a voter had lost its state and waited for a snapshot, and the third one
+/// was far behind. The leader then met a damaged block while it read the snapshot, and set its own
+/// state aside. Nobody could lead any more.
+TEST_F(UnreadableState, OfALeaderStaysWhileNobodyElseCouldLead) {
+  raft::CoreStatus core;
+  core.role = raft::Role::kLeader;
+  core.commit = Index(50'000);
+  core.configuration.voters = {raft::Member{kSelf}, raft::Member{base::MemberId(8)},
+                               raft::Member{base::MemberId(9)}};
+  core.peers.resize(2);
+  core.peers[0].id = base::MemberId(8);
+  core.peers[0].match = Index(50'000);
+  core.peers[0].progress.needs_snapshot = true;
+  core.peers[1].id = base::MemberId(9);
+  core.peers[1].match = Index(4'000);
+  EXPECT_TRUE(holds_only_usable_copy(core));
+  core.peers[1].match = Index(49'990);
+  EXPECT_FALSE(holds_only_usable_copy(core)) << "the third voter has nearly all by now";
+  core.peers[1].silent_ticks = 500;
+  EXPECT_TRUE(holds_only_usable_copy(core)) << "nobody has heard it for long";
+  core.role = raft::Role::kFollower;
+  EXPECT_FALSE(holds_only_usable_copy(core)) << "its leader has a state";
+}
+
 TEST_F(UnreadableState, OfTheOnlyVoterIsUsedAsFarAsItCanBeRead) {
   stand_at([](kv::Position& at) {
     at.configuration = raft::encode(raft::Configuration{{raft::Member{kSelf}}});

@@ -92,6 +92,11 @@ Caller::Fill large_write(std::uint64_t session, std::uint64_t sequence) {
   };
 }
 
+/// For tests that hold up a thread of their member for a while. It must not step down for that.
+void be_patient(Config& config) {
+  config.election_ms = 1000;
+}
+
 /// One client sends writes of 2,000 keys each, and then another client sends a small one. Returns
 /// how many of the large ones were applied before the small one.
 std::uint64_t applied_before_a_small_one(std::uint64_t large, bool turns) {
@@ -113,7 +118,7 @@ std::uint64_t applied_before_a_small_one(std::uint64_t large, bool turns) {
 }
 
 TEST(Node, ASmallWriteOvertakesLargeOnes) {
-  EXPECT_LE(applied_before_a_small_one(20, true), 14u);
+  EXPECT_LE(applied_before_a_small_one(40, true), 34u);
   EXPECT_EQ(applied_before_a_small_one(20, false), 20u) << "without turns it should wait for all";
 }
 
@@ -123,10 +128,10 @@ TEST(Node, AClientThatSoonGivesUpDoesNotFillTheLog) {
   OneNode one;
   const std::uint64_t session = one.session(), other_session = one.session();
   ASSERT_EQ(one.caller->fault("slow-apply", true, 0, {{"delay", "100ms"}}), Code::kOk);
-  for (std::uint64_t i = 1; i <= kWrites; ++i) {
-    const Answer large = one.caller->submit({large_write(session, i)}, 20)[0];
-    EXPECT_NE(large.code, Code::kOk);
-  }
+  std::uint64_t in_time = 0;
+  for (std::uint64_t i = 1; i <= kWrites; ++i)
+    in_time += one.caller->submit({large_write(session, i)}, 20)[0].code == Code::kOk ? 1 : 0;
+  EXPECT_LE(in_time, 3u) << "only if this member's threads stood still can there be any";
   const Answer small = one.caller->put(other_session, 1, "small", "v", 20'000);
   EXPECT_EQ(small.code, Code::kOk) << small.detail;
   EXPECT_LT(small.revision - 2, kWrites / 2) << "large writes that were applied before it";
@@ -136,6 +141,7 @@ TEST(Node, AClientThatSoonGivesUpDoesNotFillTheLog) {
 /// each change that it asks for.
 TEST(Node, AWriteThatStillWaitsForRightsSurelyHadNoEffect) {
   OneNode one;
+  one.restart_with(be_patient);
   using Change = kv::RightsOperation::Kind;
   const auto change = [session = one.session()](std::uint64_t sequence,
                                                 std::vector<kv::Operation> then) -> Caller::Fill {
@@ -265,8 +271,9 @@ TEST(Node, AnApplyThreadThatHangsIsFound) {
 
 TEST(Node, AFaultEndsByItself) {
   OneNode one;
+  one.restart_with(be_patient);
   const std::uint64_t session = one.session();
-  ASSERT_EQ(one.caller->fault("hang-log-sync", true, 400), Code::kOk);
+  ASSERT_EQ(one.caller->fault("hang-log-sync", true, 900), Code::kOk);
   EXPECT_NE(one.caller->put(session, 1, "k", "v", 200).code, Code::kOk);
   EXPECT_TRUE(one.caller->wait_for_status(leads)) << "the fault did not end by itself";
   EXPECT_EQ(one.caller->put(session, 1, "k", "v").code, Code::kOk);

@@ -49,9 +49,10 @@ TEST(Watchdog, SeesTheDoorToo) {
 TEST(Watchdog, LetsTurningLoopsAndBusyDisksBe) {
   Watched watched;
   watched.activities.log.at_ms = 1;  // a hung sync: the Raft core reacts to it, not the watchdog
+  watched.options.stuck_ms = 1000;   // this thread may get no processor for a moment
   Watchdog watchdog(watched.options, watched.activities);
   std::thread thread([&] { watchdog.run(); });
-  for (const std::uint64_t start = base::boot_ms(); base::boot_ms() - start < 500;) {
+  for (const std::uint64_t start = base::boot_ms(); base::boot_ms() - start < 1500;) {
     watched.activities.loop.at_ms = base::boot_ms();
     watched.activities.door.at_ms = base::boot_ms();
     std::this_thread::yield();
