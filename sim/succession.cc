@@ -48,6 +48,22 @@ storage::SnapshotFile open_file(const std::string& bytes) {
       }));
 }
 
+/// The survivor may know of more voters than this directory does: a leader sends its entries before
+/// it has synced them itself.
+bool takes_itself_for_the_only_voter(const Directory& directory, const kv::Limits& limits) {
+  const auto machine =
+      kv::StateMachine::open(std::make_unique<storage::MemoryEngine>(
+                                 std::make_shared<storage::MemoryStateDisk>(*directory.state)),
+                             limits);
+  if (!machine) return false;
+  const auto log =
+      sound(storage::MemoryLog::open(std::make_shared<storage::MemoryLogDisk>(*directory.log), 1));
+  const raft::Recovered recovered =
+      sound(storage::reconcile(*log, machine.value()->position(), {}));
+  const std::vector<raft::Member> voters = storage::newest_configuration(recovered).voters;
+  return voters.size() == 1 && voters.front().id == log->identity().member;
+}
+
 }  // namespace
 
 // ---- One survivor ----
@@ -123,9 +139,12 @@ void Succession::fill_up(Inheritance& inheritance, const server::Survivor& survi
     const bool holds_entries = checks_.committed_and_synced(i) > checks_.ledger().before();
     const bool whole = node.running() && !node.lost_data() && !node.lost_state();
     if (harmless && whole && holds_entries && !inheritance.left_behind && random_.chance(2)) {
-      inheritance.left_behind = i;
-      inheritance.directories[i] = node.directory_after_crash(random_);
-      continue;
+      const Directory old = node.directory_after_crash(random_);
+      if (!takes_itself_for_the_only_voter(old, limits_)) {
+        inheritance.left_behind = i;
+        inheritance.directories[i] = old;
+        continue;
+      }
     }
     // A new machine has the same member id as before, or a new one.
     const base::MemberId id = random_.chance(2) ? node.id() : next_id_after(node.id());

@@ -157,6 +157,16 @@ TEST(Seeds, WholeOnesAreLongAndFull) {
   }
 }
 
+// In this seed the simulator itself was wrong. After `recover` it kept an old member running that
+// knew of no other voter, and so went on as a second cluster.
+TEST(Seeds, NoOldMemberIsLeftThatCouldLeadAlone) {
+  constexpr std::uint64_t kSeed = 40347;
+  const Options options = draw_options(kSeed, draw_nodes(kSeed));
+  Simulation simulation(kSeed, options);
+  simulation.run();
+  EXPECT_FALSE(simulation.journal().violation().has_value()) << explain(kSeed, options);
+}
+
 TEST(Seeds, GoAlikeEachTime) {
   std::uint64_t last = 0;
   for (std::uint64_t seed = 301; seed <= 300 + effort(12); ++seed) {
