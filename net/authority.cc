@@ -126,6 +126,29 @@ Result<std::string> serial_of(const std::string& certificate) {
   return serial_of(read.get());
 }
 
+std::vector<std::string> hosts_of(const std::string& certificate) {
+  const Certificate read(
+      PEM_read_bio_X509(memory_with(certificate).get(), nullptr, nullptr, nullptr));
+  if (read == nullptr) return {};
+  auto* names = static_cast<GENERAL_NAMES*>(
+      X509_get_ext_d2i(read.get(), NID_subject_alt_name, nullptr, nullptr));
+  std::vector<std::string> hosts;
+  for (int i = 0; i < sk_GENERAL_NAME_num(names); ++i) {
+    const GENERAL_NAME* name = sk_GENERAL_NAME_value(names, i);
+    char address[INET6_ADDRSTRLEN] = "";
+    if (name->type == GEN_DNS) {
+      hosts.emplace_back(reinterpret_cast<const char*>(name->d.dNSName->data),
+                         name->d.dNSName->length);
+    } else if (name->type == GEN_IPADD && (name->d.ip->length == 4 || name->d.ip->length == 16)) {
+      inet_ntop(name->d.ip->length == 4 ? AF_INET : AF_INET6, name->d.ip->data, address,
+                sizeof address);
+      hosts.emplace_back(address);
+    }
+  }
+  GENERAL_NAMES_free(names);
+  return hosts;
+}
+
 Result<CertificateTexts> make_authority(const std::string& cluster_token, std::uint32_t days) {
   const Key key(EVP_EC_gen("P-256"));
   Certificate certificate = begin(key.get(), days);

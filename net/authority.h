@@ -26,6 +26,9 @@ std::string serial_of(const x509_st* certificate);
 /// The same for a PEM text. Errors: kInvalidArgument: it is no certificate.
 base::Result<std::string> serial_of(const std::string& certificate);
 
+/// The host names and addresses that a PEM text names; none if the text is no certificate.
+std::vector<std::string> hosts_of(const std::string& certificate);
+
 /// Makes the authority of a cluster. Errors: kInvalidArgument: the token does not fit.
 base::Result<CertificateTexts> make_authority(const std::string& cluster_token, std::uint32_t days);
 

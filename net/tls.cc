@@ -4,8 +4,11 @@
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
+#include <cstring>
 #include <ctime>
 #include <utility>
 
@@ -115,7 +118,10 @@ std::string stamp_of(const std::string& folder) {
 }
 
 Status unreadable(const std::string& file) {
-  const char* reason = ERR_reason_error_string(ERR_peek_last_error());
+  // If the file cannot be opened, OpenSSL's own reason is only "system lib".
+  const char* reason = ::access(file.c_str(), R_OK) != 0
+                           ? std::strerror(errno)
+                           : ERR_reason_error_string(ERR_peek_last_error());
   return {Code::kInvalidArgument, "cannot use " + file + ": " +
                                       (reason == nullptr ? "it is not a certificate" : reason) +
                                       "; `holdfast cert` makes such files"};

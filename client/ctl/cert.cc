@@ -1,4 +1,5 @@
 // `holdfast cert …`: makes the certificates of a cluster, and revokes them.
+#include <algorithm>
 #include <filesystem>
 #include <utility>
 
@@ -60,7 +61,8 @@ class CertVerb final : public Verb {
         ->required();
     if (is_member) {
       app.add_option("--host", options_.hosts,
-                     "host names and addresses at which clients of etcd and browsers reach it")
+                     "host names and addresses at which clients of etcd and browsers reach it "
+                     "(default: those of its last certificate)")
           ->delimiter(',');
     }
     add_folder(app, folder_);
@@ -79,21 +81,34 @@ class CertVerb final : public Verb {
   }
 
   int run(const Global& global) override {
-    if (options_.is_member) {
-      for (const char* here : {"localhost", "127.0.0.1", "::1"}) options_.hosts.push_back(here);
-    }
+    const std::string made = folder_ + "/" + options_.name;
+    if (options_.is_member) complete_hosts(made + "/tls.crt");
     const Status status = make_certificate_files(folder_, options_);
     if (!status.is_ok()) return fail("cert", status, global.format);
-    const std::string made = folder_ + "/" + options_.name;
     return print(stdout,
                  made + " has the certificate of the " +
                      (options_.is_member ? "member" : "client") + " '" + options_.name +
                      "'\nuse it: " + (options_.is_member ? "holdfastd" : "holdfast") + " --certs " +
-                     made + " …\n",
+                     made + " …\n" + words_on_hosts(),
                  kExitOk);
   }
 
  private:
+  /// A renewal without --host keeps the hosts, or clients of etcd would refuse the member.
+  void complete_hosts(const std::string& earlier_file) {
+    std::vector<std::string>& hosts = options_.hosts;
+    const auto earlier = lab::read_file(earlier_file);
+    if (hosts.empty() && earlier) hosts = net::hosts_of(earlier.value());
+    for (const char* here : {"localhost", "127.0.0.1", "::1"})
+      if (std::ranges::count(hosts, here) == 0) hosts.push_back(here);
+  }
+
+  std::string words_on_hosts() const {
+    std::string listed;
+    for (const std::string& host : options_.hosts) listed += (listed.empty() ? "" : ", ") + host;
+    if (listed.empty()) return "";
+    return "clients of etcd and browsers accept it only at " + listed + "; --host names others\n";
+  }
   net::CertificateOptions options_;
   std::string folder_ = "certs";
 };

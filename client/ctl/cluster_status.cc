@@ -397,7 +397,8 @@ std::string authentication_of(const ClusterStatus& cluster) {
       return "Authentication is on: each call needs a user who may make it.\n";
     answers = answers || row.reachable;
   }
-  return answers ? "Authentication is off: whoever can connect may do everything.\n"
+  return answers ? "Authentication is off: no users are checked, so whoever can connect may do "
+                   "everything.\n"
                  : "Nobody answers, so it is not known whether authentication is on.\n";
 }
 

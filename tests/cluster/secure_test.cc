@@ -3,6 +3,7 @@
 
 #include <cstdlib>
 
+#include "net/authority.h"
 #include "net/connection.h"
 #include "net/socket.h"
 #include "net/tls.h"
@@ -91,6 +92,16 @@ TEST_F(Secure, ClientsOfEtcdUseTheSameCertificates) {
 }
 
 /// The name in a certificate is that of a user, for `holdfast` and for clients of etcd.
+TEST_F(Secure, ARenewedCertificateKeepsItsHosts) {
+  const auto hosts = [&] { return net::hosts_of(read_file(certs_ + "/n9/tls.crt")); };
+  ASSERT_EQ(cert({"member", "n9", "--host", "db9.example,10.0.0.9", "--dir", certs_}).exit_code, 0);
+  ASSERT_EQ(cert({"member", "n9", "--dir", certs_}).exit_code, 0);
+  using Hosts = std::vector<std::string>;
+  EXPECT_EQ(hosts(), (Hosts{"db9.example", "10.0.0.9", "localhost", "127.0.0.1", "::1"}));
+  ASSERT_EQ(cert({"member", "n9", "--host", "other", "--dir", certs_}).exit_code, 0);
+  EXPECT_EQ(hosts(), (Hosts{"other", "localhost", "127.0.0.1", "::1"}));
+}
+
 TEST_F(Secure, ACertificateNamesItsUser) {
   for (const std::vector<std::string>& words : std::vector<std::vector<std::string>>{
            {"user", "add", "root", "--no-password"},
