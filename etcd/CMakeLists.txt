@@ -16,3 +16,4 @@ target_link_libraries(etcd_messages PUBLIC protobuf::libprotobuf)
 holdfast_library(etcd DEPENDS holdfast_base holdfast_kv holdfast_schema holdfast_net holdfast_client
                  etcd_messages CapnProto::kj-http ${NGHTTP2_LIBRARY})
 target_compile_definitions(holdfast_etcd PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
+add_subdirectory(source)

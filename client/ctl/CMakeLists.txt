@@ -1,10 +1,13 @@
 # The command line as a library, for its tests, and the `holdfast` binary.
 find_package(CLI11 REQUIRED)
 find_package(nlohmann_json REQUIRED)
-holdfast_library(ctl DEPENDS holdfast_lab holdfast_client holdfast_guard CLI11::CLI11 nlohmann_json::nlohmann_json)
+holdfast_library(ctl DEPENDS holdfast_lab holdfast_client holdfast_guard holdfast_etcd_source
+                 CLI11::CLI11 nlohmann_json::nlohmann_json)
 target_compile_definitions(holdfast_ctl PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
 add_subdirectory(playground)
 add_executable(holdfast main.cc)
 target_link_libraries(holdfast PRIVATE holdfast_playground holdfast_ctl)
 # In the folder of `holdfastd`, because the playground looks for it there.
 set_target_properties(holdfast PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
+# Each unit of a unity build compiles all of CLI11 again, which takes longer than our own code in it.
+set_target_properties(holdfast_ctl holdfast_playground PROPERTIES UNITY_BUILD_BATCH_SIZE 32)

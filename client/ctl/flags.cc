@@ -109,10 +109,14 @@ base::Status KeyFlags::prepare(const Global& global) {
   return status.is_ok() ? unescape_if(global.hex, end_) : status;
 }
 
-kv::KeyRange KeyFlags::range() const {
+kv::KeyRange range_of_prefix(const std::string& prefix) {
   // An empty key is not a key, so the range of all keys begins with the smallest one.
-  const std::string from = key_.empty() ? std::string(1, '\0') : key_;
-  if (prefix_) return {from, prefix_end(key_)};
+  return {prefix.empty() ? std::string(1, '\0') : prefix, prefix_end(prefix)};
+}
+
+kv::KeyRange KeyFlags::range() const {
+  if (prefix_) return range_of_prefix(key_);
+  const std::string from = range_of_prefix(key_).begin;
   if (from_key_) return {from, std::string(1, '\0')};
   return {from, end_};
 }

@@ -33,6 +33,9 @@ void add_consistency(CLI::App& app, Consistency& consistency, const std::string&
 /// --fence NAME:TOKEN, which may be given several times.
 void add_fences(CLI::App& app, std::vector<kv::Fence>& fences);
 
+/// All keys that begin with `prefix`, which may be empty.
+kv::KeyRange range_of_prefix(const std::string& prefix);
+
 /// The options KEY, END, --prefix and --from-key, which stand for one key or for a range of keys.
 class KeyFlags {
  public:

@@ -26,6 +26,7 @@
   add(move_leader);         \
   add(snapshot);            \
   add(recover);             \
+  add(import);              \
   add(cert);                \
   add(user);                \
   add(role);                \

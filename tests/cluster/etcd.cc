@@ -64,17 +64,27 @@ void JsonClient::disconnect() {
   stream_ = nullptr;
 }
 
-Etcd::Etcd() {
+Etcd::Etcd(const std::string& certs) {
   const auto ports = lab::free_ports(2, static_cast<std::uint64_t>(getpid())).value();
   port_ = ports.at(0);
-  const std::string url = "http://127.0.0.1:" + std::to_string(port_);
+  const std::string url =
+      (certs.empty() ? "http://127.0.0.1:" : "https://127.0.0.1:") + std::to_string(port_);
   const std::string peer = "http://127.0.0.1:" + std::to_string(ports.at(1));
-  started_ =
-      child_.start({HOLDFAST_ETCD, "--data-dir", scratch_.path() + "/etcd", "--listen-client-urls",
-                    url, "--advertise-client-urls", url, "--listen-peer-urls", peer,
-                    "--initial-advertise-peer-urls", peer, "--initial-cluster", "default=" + peer,
-                    "--logger", "zap", "--log-outputs", scratch_.path() + "/etcd.log"},
-                   {});
+  std::vector<std::string> command = {HOLDFAST_ETCD,
+                                      "--data-dir=" + scratch_.path() + "/etcd",
+                                      "--listen-client-urls=" + url,
+                                      "--advertise-client-urls=" + url,
+                                      "--listen-peer-urls=" + peer,
+                                      "--initial-advertise-peer-urls=" + peer,
+                                      "--initial-cluster=default=" + peer,
+                                      "--logger=zap",
+                                      "--log-outputs=" + scratch_.path() + "/etcd.log"};
+  if (!certs.empty()) {
+    command.insert(command.end(),
+                   {"--cert-file=" + certs + "/tls.crt", "--key-file=" + certs + "/tls.key",
+                    "--trusted-ca-file=" + certs + "/ca.crt", "--client-cert-auth"});
+  }
+  started_ = child_.start(command, {});
 }
 
 }  // namespace cluster

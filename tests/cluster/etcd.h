@@ -37,7 +37,9 @@ class JsonClient {
 /// A new etcd with an empty store.
 class Etcd {
  public:
-  Etcd();
+  /// `certs`: a folder that `holdfast cert member` has made. With it, etcd speaks only TLS, and
+  /// only with clients that have a certificate of the same authority.
+  explicit Etcd(const std::string& certs = "");
   std::uint16_t port() const { return port_; }
   const base::Status& started() const { return started_; }
 

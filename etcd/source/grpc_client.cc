@@ -1,0 +1,177 @@
+#include "etcd/source/grpc_client.h"
+
+#include <nghttp2/nghttp2.h>
+
+#include <charconv>
+#include <utility>
+#include <vector>
+
+#include "base/clock.h"
+
+namespace etcd::source {
+namespace {
+
+/// Each message of gRPC has a prefix: one byte says whether the message is compressed, and four
+/// bytes have its length.
+constexpr std::size_t kPrefixBytes = 5;
+
+std::string with_prefix(const std::string& message) {
+  std::string framed(1, '\0');
+  for (int shift = 24; shift >= 0; shift -= 8) framed += static_cast<char>(message.size() >> shift);
+  return framed + message;
+}
+
+/// What nghttp2's callbacks know of the call that is under way.
+struct Call {
+  std::string unsent;
+  GrpcReply reply;
+  bool ended = false, too_large = false;
+};
+
+Call& call_of(void* user_data) {
+  return *static_cast<Call*>(user_data);
+}
+
+std::string_view text_of(const std::uint8_t* bytes, std::size_t size) {
+  return {reinterpret_cast<const char*>(bytes), size};
+}
+
+ssize_t give_request(nghttp2_session*, std::int32_t, std::uint8_t* to, std::size_t room,
+                     std::uint32_t* flags, nghttp2_data_source*, void* user_data) {
+  std::string& unsent = call_of(user_data).unsent;
+  const std::size_t given = unsent.copy(reinterpret_cast<char*>(to), room);
+  unsent.erase(0, given);
+  if (unsent.empty()) *flags |= NGHTTP2_DATA_FLAG_EOF;
+  return static_cast<ssize_t>(given);
+}
+
+int take_header(nghttp2_session*, const nghttp2_frame*, const std::uint8_t* name,
+                std::size_t name_size, const std::uint8_t* value, std::size_t value_size,
+                std::uint8_t, void* user_data) {
+  GrpcReply& reply = call_of(user_data).reply;
+  const std::string_view text = text_of(value, value_size);
+  if (text_of(name, name_size) == "grpc-status")
+    std::from_chars(text.data(), text.data() + text.size(), reply.code);
+  if (text_of(name, name_size) == "grpc-message") reply.text = text;
+  return 0;
+}
+
+int take_data(nghttp2_session*, std::uint8_t, std::int32_t, const std::uint8_t* bytes,
+              std::size_t size, void* user_data) {
+  Call& call = call_of(user_data);
+  call.too_large = call.reply.message.size() + size > GrpcClient::kMostReplyBytes;
+  if (call.too_large) return NGHTTP2_ERR_CALLBACK_FAILURE;
+  call.reply.message += text_of(bytes, size);
+  return 0;
+}
+
+int take_end(nghttp2_session*, std::int32_t, std::uint32_t, void* user_data) {
+  call_of(user_data).ended = true;
+  return 0;
+}
+
+nghttp2_nv header(std::string_view name, std::string_view value) {
+  const auto bytes = [](std::string_view text) {
+    return reinterpret_cast<std::uint8_t*>(const_cast<char*>(text.data()));
+  };
+  return {bytes(name), bytes(value), name.size(), value.size(), NGHTTP2_NV_FLAG_NONE};
+}
+
+base::Status no_grpc() {
+  return {base::Code::kUnavailable, "it does not answer in gRPC"};
+}
+
+/// Takes the prefix off the message of a reply that has ended.
+base::Result<GrpcReply> finish(GrpcReply reply) {
+  if (reply.code < 0) return no_grpc();
+  if (reply.code != 0) return reply;
+  if (reply.message.size() < kPrefixBytes) return no_grpc();
+  std::size_t length = 0;
+  for (std::size_t i = 1; i < kPrefixBytes; ++i)
+    length = length << 8 | static_cast<std::uint8_t>(reply.message[i]);
+  if (reply.message[0] != '\0' || length != reply.message.size() - kPrefixBytes) return no_grpc();
+  reply.message.erase(0, kPrefixBytes);
+  return reply;
+}
+
+}  // namespace
+
+/// HTTP/2 on a channel.
+struct GrpcClient::Connection {
+  explicit Connection(Channel opened) : channel(std::move(opened)) {
+    nghttp2_session_callbacks* callbacks = nullptr;
+    CHECK(nghttp2_session_callbacks_new(&callbacks) == 0, "nghttp2 has no memory");
+    nghttp2_session_callbacks_set_on_header_callback(callbacks, take_header);
+    nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, take_data);
+    nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, take_end);
+    CHECK(nghttp2_session_client_new(&session, callbacks, &call) == 0, "nghttp2 has no memory");
+    nghttp2_session_callbacks_del(callbacks);
+    // With the usual window, a far server would wait for a round trip after each 64 KiB.
+    const nghttp2_settings_entry settings[] = {
+        {NGHTTP2_SETTINGS_ENABLE_PUSH, 0}, {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, kMostReplyBytes}};
+    nghttp2_submit_settings(session, NGHTTP2_FLAG_NONE, settings, std::size(settings));
+    nghttp2_session_set_local_window_size(session, NGHTTP2_FLAG_NONE, 0, kMostReplyBytes);
+  }
+  ~Connection() { nghttp2_session_del(session); }
+
+  base::Result<GrpcReply> exchange(const std::vector<nghttp2_nv>& headers,
+                                   const std::string& request, std::uint64_t deadline_ms) {
+    call = {with_prefix(request), {}};
+    const nghttp2_data_provider body{{}, give_request};
+    if (nghttp2_submit_request(session, nullptr, headers.data(), headers.size(), &body, nullptr) <
+        0)
+      return no_grpc();
+    for (;;) {
+      if (base::Status sent = flush(deadline_ms); !sent.is_ok()) return sent;
+      if (call.ended) return finish(std::move(call.reply));
+      if (nghttp2_session_want_read(session) == 0) return no_grpc();
+      const base::Result<std::string> received = channel.receive(deadline_ms);
+      if (!received) return received.status();
+      const auto* bytes = reinterpret_cast<const std::uint8_t*>(received->data());
+      if (nghttp2_session_mem_recv(session, bytes, received->size()) >= 0) continue;
+      if (!call.too_large) return no_grpc();
+      return base::Status(base::Code::kTooLarge, "its answer has more than 64 MiB");
+    }
+  }
+
+  base::Status flush(std::uint64_t deadline_ms) {
+    std::string all;
+    const std::uint8_t* bytes = nullptr;
+    ssize_t size = 0;
+    while ((size = nghttp2_session_mem_send(session, &bytes)) > 0)
+      all += text_of(bytes, static_cast<std::size_t>(size));
+    return size < 0 ? no_grpc() : channel.send(all, deadline_ms);
+  }
+
+  Channel channel;
+  Call call;
+  nghttp2_session* session = nullptr;
+};
+
+GrpcClient::GrpcClient(Endpoint endpoint, std::uint32_t timeout_ms)
+    : endpoint_(std::move(endpoint)), timeout_ms_(timeout_ms) {}
+
+GrpcClient::~GrpcClient() = default;
+
+base::Result<GrpcReply> GrpcClient::call(const std::string& path, const std::string& request,
+                                         const std::string& token) {
+  const std::uint64_t deadline_ms = base::boot_ms() + timeout_ms_;
+  if (connection_ == nullptr) {
+    base::Result<Channel> channel = Channel::open(endpoint_, deadline_ms);
+    if (!channel) return channel.status();
+    connection_ = std::make_unique<Connection>(std::move(channel).value());
+  }
+  const std::string authority = endpoint_.address();
+  std::vector<nghttp2_nv> headers = {header(":method", "POST"),
+                                     header(":scheme", endpoint_.tls ? "https" : "http"),
+                                     header(":path", path),
+                                     header(":authority", authority),
+                                     header("content-type", "application/grpc"),
+                                     header("te", "trailers")};
+  if (!token.empty()) headers.push_back(header("token", token));
+  base::Result<GrpcReply> reply = connection_->exchange(headers, request, deadline_ms);
+  if (!reply) connection_ = nullptr;
+  return reply;
+}
+
+}  // namespace etcd::source
