@@ -5,16 +5,28 @@
 
 #include <cstdio>
 #include <cstdlib>
+#include <filesystem>
 #include <memory>
 #include <string>
 
 #include <CLI/CLI.hpp>
 
+#include "tests/cluster/command.h"
 #include "tests/fuzz/ports/handshakes.h"
 #include "tests/fuzz/ports/trial.h"
 
+namespace {
+
+/// A program that was built with AddressSanitizer names the function that starts the sanitizer.
+bool is_sanitized(const std::string& program) {
+  return cluster::read_file(program).find("__asan_init") != std::string::npos;
+}
+
+}  // namespace
+
 int main(int argc, char** argv) {
   fuzz::TrialOptions options;
+  options.server = cluster::holdfastd_path();
   std::string target = "all";
   CLI::App app("Attacks the ports of a cluster of real members, and checks that nothing stays");
   app.add_option("--seconds", options.seconds, "How long each is attacked")
@@ -27,13 +39,26 @@ int main(int argc, char** argv) {
          "checksums; handshake: TLS and certificates, without members; all: one after the other")
       ->check(CLI::IsMember({"client", "etcd", "peer", "forged", "handshake", "all"}))
       ->capture_default_str();
-  app.add_option("--rate", options.messages_per_s, "Messages a second")
-      ->check(CLI::Range(1, 100'000))
-      ->capture_default_str();
+  app.add_option(
+         "--server", options.server,
+         "The holdfastd to attack, such as build/asan/bin/holdfastd (default: of this build)")
+      ->check(CLI::ExistingFile);
+  const CLI::Option* rate =
+      app.add_option("--rate", options.messages_per_s,
+                     "Messages a second (default 1000, or 200 under AddressSanitizer)")
+          ->check(CLI::Range(1, 100'000));
   CLI11_PARSE(app, argc, argv);
   // The trials use helpers of tests/cluster, which need GoogleTest.
   testing::InitGoogleTest();
-  if (fuzz::kSanitized) setenv("HOLDFAST_TIME_SCALE", "5", 0);
+  options.server = std::filesystem::absolute(options.server);
+  options.sanitized = is_sanitized(options.server);
+  if (options.sanitized) {
+    // Such members are several times slower. They get more time and fewer messages, since this is
+    // no test of overload.
+    std::printf("fuzz: the members run under AddressSanitizer\n");
+    setenv("HOLDFAST_TIME_SCALE", "5", 0);
+    if (rate->count() == 0) options.messages_per_s = 200;
+  }
 
   int failed = 0;
   const auto wanted = [&](const char* each) { return target == "all" || target == each; };

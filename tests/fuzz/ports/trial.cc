@@ -35,7 +35,10 @@ class Trial {
  public:
   Trial(const char* what, const TrialOptions& options) : what_(what), options_(options) {
     say("starting two clusters of three, seed " + std::to_string(options.seed));
-    const auto prepare = [](cluster::Nodes& made) { made.members().options().etcd = true; };
+    const auto prepare = [&](cluster::Nodes& made) {
+      made.members().options().etcd = true;
+      made.members().options().server = options.server;
+    };
     // The second cluster chooses free ports. So the first must listen by then, or both could choose
     // the same ones.
     for (auto* const each : {&attacked_, &control_}) {
@@ -138,7 +141,7 @@ class Trial {
   void fill_caches() {
     constexpr int kValues = 640;
     constexpr std::size_t kBytes = 100'000;
-    if (kSanitized) return;
+    if (options_.sanitized) return;
     net::Loop loop;
     const auto key = [](int i) { return "fuzz/cached/" + std::to_string(i); };
     const auto writer = client::Client::make(loop, patient(attacked_->endpoints()));
@@ -161,7 +164,7 @@ class Trial {
   std::vector<std::uint64_t> fill_buffers() {
     constexpr std::uint64_t kWrites = 2000, kBytes = 100'000;
     std::vector<std::uint64_t> sums(attacked_->size());
-    if (kSanitized) return sums;  // most of the memory would be the sanitizer's
+    if (options_.sanitized) return sums;  // most of the memory would be the sanitizer's
     net::Loop loop;
     const auto client = client::Client::make(loop, patient(attacked_->endpoints()));
     for (std::uint64_t i = 0; i < kWrites; ++i) {
@@ -210,7 +213,7 @@ class Trial {
         " without an attack)");
     if (!strict) return;
     complain("wrong answers", report.wrong);
-    if (kSanitized) return;
+    if (options_.sanitized) return;
     complain("calls failed", report.failed);
     check(report.reads > options_.seconds, "the innocent client was hardly served");
   }
@@ -228,7 +231,8 @@ class Trial {
     say("changes of leader: " + std::to_string(here) + ", without an attack " +
         std::to_string(there));
     // Under a sanitizer, two cores are too slow for two clusters, and leaders change by chance.
-    if (!kSanitized) check(here <= there, "leaders changed more often than without an attack");
+    if (!options_.sanitized)
+      check(here <= there, "leaders changed more often than without an attack");
   }
 
   void judge_memory(const std::vector<std::uint64_t>& before,
@@ -238,7 +242,7 @@ class Trial {
       say(attacked_->name(i) + ": " + std::to_string(is) + " MB, " + std::to_string(was) +
           " MB before");
       // In a short run the databases' caches are still filling.
-      const bool judged = !kSanitized && options_.seconds >= kMemoryShowsAfterS;
+      const bool judged = !options_.sanitized && options_.seconds >= kMemoryShowsAfterS;
       if (judged) check(is <= was + was / 5, attacked_->name(i) + " holds more memory");
     }
   }

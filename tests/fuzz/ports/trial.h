@@ -2,21 +2,16 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 namespace fuzz {
-
-#if defined(__SANITIZE_ADDRESS__)
-inline constexpr bool kSanitized = true;
-#else
-inline constexpr bool kSanitized = false;
-#endif
 
 struct TrialOptions {
   std::uint32_t seconds = 60;
   std::uint64_t seed = 1;
-  /// Under sanitizers members are several times slower. They get fewer messages, since this is no
-  /// test of overload.
-  std::uint32_t messages_per_s = kSanitized ? 200 : 1000;
+  std::uint32_t messages_per_s = 1000;
+  std::string server = {};  // the path of the holdfastd that is attacked
+  bool sanitized = false;   // that holdfastd was built with AddressSanitizer
 };
 
 /// Whether the checksums of messages between members fit the damaged contents.
