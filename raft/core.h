@@ -348,6 +348,7 @@ struct CoreSummary {
   Term durable_term;  // `term`, or an earlier one while `term` is being synced
   MemberId leader;    // zero: none known
   Index first, last, durable, commit, applied;
+  std::size_t unapplied_bytes = 0;  // of the entries above `applied`, up to `commit`
   bool stalled = false;
   bool quarantined = false;
   bool failed = false;          // after PersistFailed

@@ -41,6 +41,7 @@ CoreSummary Core::Impl::summary() const {
   summary.durable = persistence_.durable_index();
   summary.commit = commit_;
   summary.applied = applied_;
+  summary.unapplied_bytes = unapplied_bytes_;
   summary.stalled = stalled_;
   summary.quarantined = quarantined_;
   summary.failed = failed_;

@@ -96,6 +96,20 @@ class FullDisk : public testing::Test {
     }
     return accepted;
   }
+  /// Puts so many random values, each of which must be accepted.
+  void put_all(const std::string& prefix, int count) {
+    Caller caller(*nodes_);
+    for (int i = 0; i < count && !HasFailure(); i += 16) {
+      auto all = kj::heapArrayBuilder<kj::Promise<void>>(16);
+      for (int j = 0; j < 16; ++j) {
+        auto put = caller.client().put(prefix + std::to_string(i + j), random_value());
+        all.add(put.then([](client::Outcome&& outcome) {
+          EXPECT_TRUE(outcome.status.is_ok()) << outcome.status.to_string();
+        }));
+      }
+      EXPECT_TRUE(caller.loop().wait(kj::joinPromises(all.finish()), 60'000));
+    }
+  }
   std::string random_value() {
     std::string value(kValueBytes, '\0');
     for (std::size_t at = 0; at < value.size(); at += 8) {
@@ -195,18 +209,27 @@ TEST_F(FullDisk, ALeaderWithRoomSparesTheOthers) {
 TEST_F(FullDisk, ASingleFullFollowerFallsBehindAndLives) {
   start({"1g", "1g", "200m"});
   ASSERT_EQ(nodes_->holdfast({"move-leader", nodes_->name(0)}).exit_code, 0);
-  Caller caller(*nodes_);
-  constexpr int kPuts = 2000;  // 125 MB, which the state stores twice
-  for (int i = 0; i < kPuts && !HasFailure(); i += 16) {
-    auto all = kj::heapArrayBuilder<kj::Promise<void>>(16);
-    for (int j = 0; j < 16; ++j) {
-      auto put = caller.client().put("k/" + std::to_string(i + j), random_value());
-      all.add(put.then([](client::Outcome&& outcome) {
-        EXPECT_TRUE(outcome.status.is_ok()) << outcome.status.to_string();
-      }));
-    }
-    EXPECT_TRUE(caller.loop().wait(kj::joinPromises(all.finish()), 60'000));
-  }
+  put_all("k/", 2000);  // 125 MB, which the state stores twice
+  expect_nobody_ended();
+}
+
+/// Entries that wait in the log will take room in the state, too. A follower that counted only what
+/// is on its disk took in more than it could apply, and ended.
+TEST_F(FullDisk, AFollowerThatAppliesLateKeepsRoomForWhatWaits) {
+  start({"1g", "1g", "200m"});
+  ASSERT_EQ(nodes_->holdfast({"move-leader", nodes_->name(0)}).exit_code, 0);
+  put_all("applied/", 800);
+  const auto fault = [&](std::vector<std::string> words) {
+    words.insert(words.begin(), {"--endpoints", nodes_->client_address(2), "fault"});
+    return nodes_->holdfast(words).exit_code;
+  };
+  ASSERT_EQ(fault({"stall-apply"}), 0);
+  put_all("waiting/", 900);
+  ASSERT_EQ(fault({"clear"}), 0);
+  EXPECT_TRUE(wait_until([&] {
+    const auto status = nodes_->status(2);
+    return !nodes_->runs(2) || (status && status->header.applied >= status->commit);
+  }));
   expect_nobody_ended();
 }
 
