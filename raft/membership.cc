@@ -88,18 +88,18 @@ std::optional<Peer> Core::Impl::take_stranger(MemberId id) {
 ///   while no leader is known, and is told otherwise that its directory is not known.
 /// - While this member has no configuration: everybody who says that this data directory is an old
 ///   copy.
+/// - The leader that this member follows, if it says that this member has lost data. The lost
+///   entries may be those that made the leader a member.
 Peer* Core::Impl::find_peer(const Message& message) {
   const bool leads = std::holds_alternative<AppendEntries>(message.body) ||
                      std::holds_alternative<Heartbeat>(message.body) ||
                      std::holds_alternative<InstallSnapshot>(message.body);
+  const bool asks = std::holds_alternative<RequestVote>(message.body);
+  const auto* refusal = std::get_if<Refusal>(&message.body);
+  const bool tells = refusal != nullptr && refusal->reason == RefusalReason::kRolledBack &&
+                     (configuration().voters.empty() || message.from == known_leader());
   const Member* member = configuration().find(message.from);
-  if (member == nullptr) {
-    const bool asks = std::holds_alternative<RequestVote>(message.body);
-    const auto* refusal = std::get_if<Refusal>(&message.body);
-    const bool tells = refusal != nullptr && refusal->reason == RefusalReason::kRolledBack &&
-                       configuration().voters.empty();
-    return leads || asks || tells ? &stranger(message.from) : nullptr;
-  }
+  if (member == nullptr) return leads || asks || tells ? &stranger(message.from) : nullptr;
   Peer& peer = peers_.at(message.from);
   const bool bound = member->incarnation ? member->incarnation == message.incarnation
                                          : member->replaced != message.incarnation;
@@ -107,8 +107,7 @@ Peer* Core::Impl::find_peer(const Message& message) {
   // The others have elected it with this directory, so a newer configuration must name it. What is
   // known of the old directory stays in peers_. The same may be true of a candidate, and perhaps it
   // cannot win without this vote. While a leader is known, a candidate gets no vote anyway.
-  const bool asks = std::holds_alternative<RequestVote>(message.body);
-  if (leads || (asks && !sticky())) return &stranger(message.from);
+  if (leads || tells || (asks && !sticky())) return &stranger(message.from);
   refuse(message, RefusalReason::kUnknownIncarnation, peer);
   return nullptr;
 }
