@@ -197,7 +197,9 @@ void Node::end_later(Time delay, bool orderly) {
     if (!*alive) return;
     if (orderly && process_->log->idle() && process_->apply->idle()) {
       const base::Status flushed = process_->apply->machine().flush();
-      CHECK(flushed.is_ok() || !state_disk_->failure().is_ok(), flushed.to_string());
+      // A state machine that has failed once stays failed, even if its disk was healed since.
+      const bool may_fail = !state_disk_->failure().is_ok() || process_->state_failed;
+      CHECK(flushed.is_ok() || may_fail, flushed.to_string());
     }
     crash(Crash::kKill);
     if (!displaced_) surroundings_.ended(number_);

@@ -167,6 +167,16 @@ TEST(Seeds, NoOldMemberIsLeftThatCouldLeadAlone) {
   EXPECT_FALSE(simulation.journal().violation().has_value()) << explain(kSeed, options);
 }
 
+// In this seed the simulator ended itself. A member shut down after its disk had failed and was
+// healed, and the simulator expected the last flush to succeed.
+TEST(Seeds, AMemberMayShutDownWithAStateThatHasFailed) {
+  constexpr std::uint64_t kSeed = 26;
+  const Options options = draw_options(kSeed, draw_nodes(kSeed), Length::kWhole);
+  Simulation simulation(kSeed, options);
+  simulation.run();
+  EXPECT_FALSE(simulation.journal().violation().has_value()) << explain(kSeed, options);
+}
+
 TEST(Seeds, GoAlikeEachTime) {
   std::uint64_t last = 0;
   for (std::uint64_t seed = 301; seed <= 300 + effort(12); ++seed) {
