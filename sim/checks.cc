@@ -40,6 +40,10 @@ void Checks::opened(std::size_t number, const raft::Recovered& recovered, base::
   Node& node = nodes_[number];
   node.synced = {recovered.marker.index, recovered.marker.term, {}, {}};
   for (const auto& meta : recovered.metas) node.synced.entries.push_back({meta.term, meta.hash});
+  for (const raft::EntryPtr& entry : recovered.entries) {
+    if (entry->kind == raft::EntryKind::kConfiguration)
+      node.synced.configurations.insert(entry->index);
+  }
   node.commit = node.applied = base::Index();
   if (recovered.quarantined) journal_.count("opened in quarantine");
   node.quarantined = recovered.quarantined;
@@ -285,6 +289,14 @@ base::Index Checks::committed_and_synced(std::size_t number) const {
     at = at.previous();
   }
   return at;
+}
+
+bool Checks::has_uncommitted_configuration() const {
+  for (std::size_t number = 0; number < members_; ++number) {
+    const std::set<base::Index>& held = nodes_[number].synced.configurations;
+    if (!held.empty() && *held.rbegin() > committed_and_synced(number)) return true;
+  }
+  return false;
 }
 
 void Checks::cut(std::size_t number, base::Index through) {

@@ -102,6 +102,8 @@ class Checks {
   base::Ordinal known_to_all(std::size_t node) const { return rules_.known_to_all(node); }
   /// The highest committed index that the node has synced.
   base::Index committed_and_synced(std::size_t node) const;
+  /// Whether the synced log of some member holds a configuration that is not committed.
+  bool has_uncommitted_configuration() const;
 
  private:
   /// The synced log of a node: for each entry its term and hash.
@@ -114,7 +116,8 @@ class Checks {
     base::Index before;
     base::Term before_term;
     std::deque<Entry> entries;
-    std::set<base::Index> configurations;  // appended by this process
+    /// Those that were not applied when the process started, and all later ones.
+    std::set<base::Index> configurations;
     void truncate_from(base::Index index);
     /// Term and index of the last entry, by which votes are granted (Raft paper section 5.4.1).
     std::pair<base::Term, base::Index> last() const {

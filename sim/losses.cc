@@ -19,6 +19,9 @@ bool Losses::nothing_is_lost() const {
 }
 
 bool Losses::everybody_is_whole() const {
+  // A change of the membership that was given up still counts for a member that has not removed it
+  // from its disk. That member may then need the very voter whose data would be lost.
+  if (checks_.has_uncommitted_configuration()) return false;
   // Until the first entry is committed, the cluster needs every member.
   return nothing_is_lost() && checks_.ledger().last() && operator_.everybody_votes();
 }

@@ -157,24 +157,21 @@ TEST(Seeds, WholeOnesAreLongAndFull) {
   }
 }
 
-// In this seed the simulator itself was wrong. After `recover` it kept an old member running that
-// knew of no other voter, and so went on as a second cluster.
-TEST(Seeds, NoOldMemberIsLeftThatCouldLeadAlone) {
-  constexpr std::uint64_t kSeed = 40347;
-  const Options options = draw_options(kSeed, draw_nodes(kSeed));
-  Simulation simulation(kSeed, options);
-  simulation.run();
-  EXPECT_FALSE(simulation.journal().violation().has_value()) << explain(kSeed, options);
-}
-
-// In this seed the simulator ended itself. A member shut down after its disk had failed and was
-// healed, and the simulator expected the last flush to succeed.
-TEST(Seeds, AMemberMayShutDownWithAStateThatHasFailed) {
-  constexpr std::uint64_t kSeed = 26;
-  const Options options = draw_options(kSeed, draw_nodes(kSeed), Length::kWhole);
-  Simulation simulation(kSeed, options);
-  simulation.run();
-  EXPECT_FALSE(simulation.journal().violation().has_value()) << explain(kSeed, options);
+// In these seeds the simulator itself was wrong.
+TEST(Seeds, ThatFailedOncePass) {
+  const std::pair<std::uint64_t, Length> seeds[] = {
+      // After `recover` it kept an old member running that knew of no other voter.
+      {40347, Length::kShort},
+      // It expected the last flush of a state machine to succeed although that had failed before.
+      {26, Length::kWhole},
+      // It took a voter's disk while another member still had an unfinished change on its own.
+      {80, Length::kWhole}};
+  for (const auto& [seed, length] : seeds) {
+    const Options options = draw_options(seed, draw_nodes(seed), length);
+    Simulation simulation(seed, options);
+    simulation.run();
+    EXPECT_FALSE(simulation.journal().violation().has_value()) << explain(seed, options);
+  }
 }
 
 TEST(Seeds, GoAlikeEachTime) {
