@@ -116,7 +116,7 @@ class Checks {
     base::Index before;
     base::Term before_term;
     std::deque<Entry> entries;
-    /// Those that were not applied when the process started, and all later ones.
+    /// The indexes of configuration entries, except those applied before the process started.
     std::set<base::Index> configurations;
     void truncate_from(base::Index index);
     /// Term and index of the last entry, by which votes are granted (Raft paper section 5.4.1).

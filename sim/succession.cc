@@ -48,8 +48,8 @@ storage::SnapshotFile open_file(const std::string& bytes) {
       }));
 }
 
-/// The survivor may know of more voters than this directory does: a leader sends its entries before
-/// it has synced them itself.
+/// Whether the newest configuration in this directory has no other voter. The survivor may know of
+/// more voters, because a leader sends its entries before it has synced them itself.
 bool takes_itself_for_the_only_voter(const Directory& directory, const kv::Limits& limits) {
   const auto machine =
       kv::StateMachine::open(std::make_unique<storage::MemoryEngine>(

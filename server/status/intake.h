@@ -8,14 +8,14 @@
 
 namespace server {
 
-/// What will be free once the entries that wait in the log are applied. The state stores each value
+/// What will be free once all committed entries are applied. The state stores each value
 /// twice: as that of its key, and in the history.
 inline std::uint64_t free_after_apply(std::uint64_t free_bytes, std::uint64_t unapplied_bytes) {
   return free_bytes - std::min(free_bytes, 2 * unapplied_bytes);
 }
 
 /// Messages that are not taken in are like lost ones: the leader sends them again. The member falls
-/// behind, but it lives, says that it is full, and catches up once there is room.
+/// behind, but it lives, and catches up once there is room.
 ///
 /// With less than the reserve free, entries come in at a rate that shrinks with the free space. It
 /// never becomes zero: the entries may be deletes, which make room, or the first one of a new

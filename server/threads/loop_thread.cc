@@ -396,7 +396,7 @@ class LoopThread::Host : private LogPort,
       bytes += append->entries[i]->payload.size();
     const SpaceProbe& space = shared_.space;
     const std::uint64_t free_bytes =
-        free_after_apply(space.free_bytes(), bytes == 0 ? 0 : replica_.summary().unapplied_bytes);
+        free_after_apply(space.free_bytes(), replica_.summary().unapplied_bytes);
     if (!intake_.takes(bytes, free_bytes, space.reserve_bytes(), now_us_ / 1000)) return;
     if (generation_.admits(message)) return replica_.receive(std::move(message));
     std::uint64_t left_out = 0;
