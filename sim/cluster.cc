@@ -53,9 +53,20 @@ std::unique_ptr<Node> Cluster::make_node(std::size_t number,
 
 void Cluster::deliver(std::size_t to, raft::Message message) {
   for (const auto& [number, displaced] : displaced_) {
-    if (number == to) displaced->receive(message);
+    if (number == to && displaced->running() && may_copy()) displaced->receive(message);
   }
   node(to).receive(std::move(message));
+}
+
+/// A real network gives each message to one process. Here a displaced process gets a copy, and both
+/// answer. A leader that has bound neither directory yet replies to each of these answers. So
+/// without a bound the messages would double with each round trip.
+bool Cluster::may_copy() {
+  constexpr Time kSpan = 10 * kMillisecond;
+  constexpr std::uint32_t kMostCopies = 100;
+  const Time span = queue_.now() / kSpan;
+  if (std::exchange(copied_span_, span) != span) copies_ = 0;
+  return ++copies_ <= kMostCopies;
 }
 
 Node& Cluster::displace(std::size_t number, base::Incarnation incarnation, Time down) {

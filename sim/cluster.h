@@ -53,6 +53,7 @@ class Cluster {
  private:
   std::unique_ptr<Node> make_node(std::size_t number, const raft::Configuration& configuration);
   void deliver(std::size_t to, raft::Message message);
+  bool may_copy();
   void ended(std::size_t number);
   void restart_after(std::size_t number, Time down);
 
@@ -64,6 +65,8 @@ class Cluster {
   Nodes nodes_;
   /// Old processes whose number another node has now, with that number.
   std::vector<std::pair<std::size_t, std::unique_ptr<Node>>> displaced_;
+  Time copied_span_ = 0;      // in which a message was last copied for a displaced process
+  std::uint32_t copies_ = 0;  // in that span
   Network network_;
   std::function<void(std::size_t number, std::string_view what)> noted_;
 };

@@ -165,7 +165,9 @@ TEST(Seeds, ThatFailedOncePass) {
       // It expected the last flush of a state machine to succeed although that had failed before.
       {26, Length::kWhole},
       // It took a voter's disk while another member still had an unfinished change on its own.
-      {80, Length::kWhole}};
+      {80, Length::kWhole},
+      // It gave each message to two processes of one member, until the memory was full.
+      {225, Length::kWhole}};
   for (const auto& [seed, length] : seeds) {
     const Options options = draw_options(seed, draw_nodes(seed), length);
     Simulation simulation(seed, options);
