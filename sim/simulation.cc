@@ -96,6 +96,24 @@ Time Simulation::first_write_after(Time time) const {
   return first;
 }
 
+/// A leader that has lost its state first applies its whole log again, and answers no write until
+/// then. So the bound begins anew whenever a leader that is far behind gets on with old entries.
+void Simulation::await_write_after(Time healed_at) {
+  constexpr std::uint64_t kFarBehind = 1000;
+  const base::Index committed = checks_.ledger().last();
+  base::Index replayed;
+  Time deadline = healed_at + options_.write_bound;
+  while (!journal_.violation() && first_write_after(healed_at) == kOpen && now() < deadline) {
+    run_until(std::max(now() + kStep, queue_.next_at()));
+    const auto leader = cluster_.leader();
+    if (!leader) continue;
+    const base::Index applied = cluster_.node(*leader).summary().applied;
+    if (applied <= replayed || applied + kFarBehind >= committed) continue;
+    replayed = applied;
+    deadline = now() + options_.write_bound;
+  }
+}
+
 void Simulation::run() {
   start();
   run_until(began_ + kCalm);
@@ -104,10 +122,7 @@ void Simulation::run() {
   run_until(began_ + kCalm + options_.fault_time);
   if (journal_.violation()) return;
   const Time healed_at = now();
-  while (!journal_.violation() && first_write_after(healed_at) == kOpen &&
-         now() < healed_at + options_.write_bound) {
-    run_until(std::max(now() + kStep, queue_.next_at()));
-  }
+  await_write_after(healed_at);
   if (first_write_after(healed_at) == kOpen) {
     journal_.violation("liveness: no write commits within the bound after the last fault");
   }

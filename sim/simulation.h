@@ -93,6 +93,7 @@ class Simulation {
   /// `from`: what the generation before left when it ended at `begin`; null: this is the first.
   Simulation(std::uint64_t seed, Options options, Time begin, const Inheritance* from);
   static std::vector<PlannedFault> plan(std::uint64_t seed, const Options& options);
+  void await_write_after(Time healed_at);
   static std::uint64_t seed_of_next(std::uint64_t seed) {
     return base::Random(seed ^ 0x6e65787420676eu).next();
   }

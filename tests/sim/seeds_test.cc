@@ -167,7 +167,9 @@ TEST(Seeds, ThatFailedOncePass) {
       // It took a voter's disk while another member still had an unfinished change on its own.
       {80, Length::kWhole},
       // It gave each message to two processes of one member, until the memory was full.
-      {225, Length::kWhole}};
+      {225, Length::kWhole},
+      // It expected a write while the leader still applied 6,000 old entries again.
+      {1433, Length::kWhole}};
   for (const auto& [seed, length] : seeds) {
     const Options options = draw_options(seed, draw_nodes(seed), length);
     Simulation simulation(seed, options);
