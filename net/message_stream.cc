@@ -1,5 +1,6 @@
 #include "net/message_stream.h"
 
+#include <algorithm>
 #include <cstring>
 #include <utility>
 
@@ -17,6 +18,10 @@ constexpr std::size_t kWindowBytes = 256 * 1024;  // of Cap'n Proto's streaming 
 constexpr std::uint64_t kEndMs = 2000;            // how long end() waits for the other side
 /// How often a reader may go over a whole message: for RPC, for the checksum, for the contents.
 constexpr std::uint64_t kReadings = 4;
+/// A server lets a message cost no more than this many times its size, and a few words more. A list
+/// of empty structs needs no bytes, so a tiny message could otherwise claim millions of elements.
+constexpr std::uint64_t kReadingsOfOwnSize = 16;
+constexpr std::uint64_t kFreeWords = 4096;
 /// What Cap'n Proto keeps of an unfinished call, if that has failed: the error and an entry in a
 /// table. The results are kept only if there are capabilities among them, and those are small.
 constexpr std::size_t kUnfinishedBytes = 512;
@@ -99,6 +104,10 @@ MessageStream::Message MessageStream::take(capnp::ReaderOptions options, std::si
   std::memcpy(words.begin(), socket_->data(), bytes);
   socket_->consume(bytes);
   options.traversalLimitInWords *= kReadings;
+  if (gate_) {
+    options.traversalLimitInWords =
+        std::min(options.traversalLimitInWords, kReadingsOfOwnSize * words.size() + kFreeWords);
+  }
   auto reader = kj::heap<capnp::FlatArrayMessageReader>(words, options);
   if (gate_) count_unfinished(*reader);
   return capnp::MessageReaderAndFds{reader.attach(kj::mv(words)), nullptr};

@@ -23,6 +23,7 @@ namespace net {
 /// - With `gate`, the stream fails if more than kMostUnfinished calls of the other side are
 ///   unfinished. Cap'n Proto keeps something of each call until the other side sends Finish. Their
 ///   memory counts in Socket::buffer_bytes().
+/// - With `gate`, the work of reading a message is bounded by the bytes that were sent for it.
 /// - The stream fails on a message above message_bytes, and on one that is incomplete for
 ///   incomplete_message_ms.
 class MessageStream final : public capnp::MessageStream {

@@ -11,6 +11,7 @@
 #include <kj/exception.h>
 
 #include "net/peer/codec.h"
+#include "raft/bounds.h"
 
 namespace net::peer {
 namespace {
@@ -216,6 +217,11 @@ std::optional<raft::MessageBody> read_body(capnp::Data::Reader bytes) {
 
 base::Result<raft::Message> decode_checked(schema::Envelope::Reader from, base::ClusterId cluster,
                                            base::MemberId self) {
+  // The length comes first, because the checksum does work for each element.
+  if (const auto count = from.getEarlierOpenings().size(); count > raft::kMostEarlierOpenings) {
+    return Status(Code::kCorrupt,
+                  "a peer's message has " + std::to_string(count) + " earlier openings");
+  }
   if (checksum(from) != from.getChecksum()) {
     return Status(Code::kCorrupt, "a peer's message fails its checksum");
   }

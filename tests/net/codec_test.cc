@@ -8,6 +8,8 @@
 #include <capnp/serialize.h>
 #include <gtest/gtest.h>
 
+#include "raft/bounds.h"
+
 namespace net::peer {
 namespace {
 
@@ -221,6 +223,20 @@ TEST(Codec, StrangersAreRefused) {
   raft::Message own = with_body(raft::TimeoutNow{});
   own.from = own.to;
   EXPECT_EQ(decoded(encoded(own)).status().code(), base::Code::kWrongMember);
+}
+
+/// One flipped bit can make this list millions of elements long. The checksum over them once
+/// stopped a leader for seconds.
+TEST(Codec, MoreEarlierOpeningsThanAMemberCanHaveAreRefused) {
+  raft::Message message = with_body(raft::TimeoutNow{});
+  message.earlier_openings.resize(raft::kMostEarlierOpenings);
+  EXPECT_TRUE(decoded(encoded(message)).is_ok());
+  message.earlier_openings.emplace_back();
+  auto words = encoded(message);
+  EXPECT_NE(decoded(words).status().detail().find("257 earlier openings"), std::string::npos);
+  words.asBytes().back() ^= 1;
+  EXPECT_NE(decoded(words).status().detail().find("257 earlier openings"), std::string::npos)
+      << "the length must be checked before the checksum";
 }
 
 TEST(Codec, EntriesThatDoNotFollowOneAnotherAreRefused) {

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include <capnp/any.h>
 #include <capnp/message.h>
 #include <capnp/rpc.capnp.h>
 #include <capnp/serialize.h>
@@ -182,6 +183,23 @@ TEST(Abuse, ResultsCannotBeLeftAtTheServer) {
       if (leaves) message.getCall().getSendResultsTo().setYourself();
     });
     EXPECT_EQ(takes_all(loop, server, begin + call), !leaves);
+  }
+}
+
+/// A list of empty structs needs no bytes, however long it is. Its reader would still do work for
+/// each element. This list is one that Cap'n Proto's RPC reads itself.
+TEST(Abuse, ASmallMessageCannotClaimALongList) {
+  Loop loop;
+  EchoServer server(loop, {});
+  const std::string begin = raw([](auto message) { message.initBootstrap().setQuestionId(0); });
+  for (const unsigned elements : {10u, 100'000u}) {
+    const std::string call = raw([&](auto message) {
+      fill_call(message.initCall(), 1);
+      capnp::AnyStruct::Builder payload = message.getCall().getParams();
+      payload.getPointerSection()[1].initAsListOfAnyStruct(0, 0, elements);  // capTable
+    });
+    ASSERT_LT(call.size(), 200u);
+    EXPECT_EQ(takes_all(loop, server, begin + call), elements == 10);
   }
 }
 
