@@ -121,6 +121,7 @@ class Dispatcher final : private kj::TaskSet::ErrorHandler {
   void end_calls(std::uint64_t now);
   void end_hopeless_calls(std::uint64_t now);
   bool ends_early(const Call& call, std::uint64_t now) const;
+  base::Code why_hopeless(std::uint64_t now) const;
   void watch_channels(std::uint64_t now);
   void watch_attempts(std::uint64_t now);
   void search(std::uint64_t now);

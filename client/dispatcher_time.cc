@@ -4,6 +4,7 @@
 
 #include "client/dispatcher.h"
 #include "client/wire.h"
+#include "net/tls.h"
 #include "schema/members_codec.h"
 
 namespace client {
@@ -77,12 +78,20 @@ void Dispatcher::end_hopeless_calls(std::uint64_t now) {
     }
     if (call->attempt != 0)
       call->unknown = base::Status(base::Code::kTimeout, "an attempt got no answer");
-    const bool heard =
-        !endpoints_.refused_by_all() && endpoints_.heard_since(now - options_.leaderless_ms);
-    finish(call,
-           conclusion(*call, base::Status(heard ? base::Code::kNoLeader : base::Code::kUnavailable,
-                                          endpoints_.describe())));
+    finish(call, conclusion(*call, base::Status(why_hopeless(now), endpoints_.describe())));
   }
+}
+
+/// The code for a call that ends before its deadline. A member whose own certificate is refused
+/// says that it is unavailable, so that the clients for whom it calls try another member.
+base::Code Dispatcher::why_hopeless(std::uint64_t now) const {
+  if (endpoints_.refused_by_all()) {
+    const auto credentials = loop_.credentials();
+    const bool member = credentials != nullptr && credentials->own().is_member;
+    return member ? base::Code::kUnavailable : base::Code::kUnauthenticated;
+  }
+  const bool heard = endpoints_.heard_since(now - options_.leaderless_ms);
+  return heard ? base::Code::kNoLeader : base::Code::kUnavailable;
 }
 
 /// Whether a call ends before its deadline. It does if it has waited for Options::leaderless_ms,

@@ -15,6 +15,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/core_dumps.h"
 #include "base/open_files.h"
 #include "etcd/port.h"
 #include "server/node.h"
@@ -274,5 +275,6 @@ int main(int argc, char** argv) {
     std::fputs(line.text.c_str(), line.exit_code == 0 ? stdout : stderr);
     return line.exit_code;
   }
+  if (!line.config->certs.empty()) base::forbid_core_dumps();
   return run(*line.config, signals);
 }

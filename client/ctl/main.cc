@@ -3,6 +3,7 @@
 #include <cstdio>
 #include <string_view>
 
+#include "base/core_dumps.h"
 #include "client/ctl/command_line.h"
 #include "client/ctl/password.h"
 #include "client/ctl/playground/playground.h"
@@ -46,6 +47,7 @@ int main(int argc, char** argv) {
   const Parsed parsed = parse(argc, argv, {playground::add_playground});
   if (parsed.verb == nullptr)
     return print(parsed.exit_code == kExitOk ? stdout : stderr, parsed.text, parsed.exit_code);
+  base::forbid_core_dumps();  // many commands read a private key or a password
   if (!parsed.global.certs.empty()) {
     auto credentials = net::Credentials::load(parsed.global.certs);
     if (!credentials) return fail("--certs", credentials.status(), parsed.global.format);

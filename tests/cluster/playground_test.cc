@@ -114,7 +114,7 @@ TEST(Playground, ASecureOneMakesAllCertificatesByItself) {
   const Ended up = playground.up(3, {"--secure"});
   ASSERT_EQ(up.exit_code, 0) << up.err << up.out;
   EXPECT_EQ(playground.shell("holdfast put a 1 && holdfast get a").out, "OK\n1\n");
-  EXPECT_EQ(playground.shell("HOLDFAST_CERTS= holdfast get a").exit_code, 4);
+  EXPECT_EQ(playground.shell("HOLDFAST_CERTS= holdfast get a").exit_code, 1);
   EXPECT_EQ(playground.act({"logs", "leader"}).exit_code, 0) << "it should find out who leads";
   EXPECT_EQ(playground.act({"kill", "leader"}).exit_code, 0);
   EXPECT_EQ(playground.shell("holdfast --timeout 30s put a 2").exit_code, 0);

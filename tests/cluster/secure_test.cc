@@ -2,6 +2,9 @@
 #include <gtest/gtest.h>
 
 #include <cstdlib>
+#include <filesystem>
+#include <fstream>
+#include <future>
 
 #include "net/authority.h"
 #include "net/connection.h"
@@ -52,7 +55,8 @@ TEST_F(Secure, WhoHasNoCertificateReadsAndWritesNothing) {
   EXPECT_EQ(nodes_->holdfast({"get", "k"}).out, "secret\n");
   const Ended without = run({holdfast_path(), "--timeout", "50s", "get", "k"},
                             {nodes_->environment(), "HOLDFAST_CERTS="});
-  EXPECT_EQ(without.exit_code, 4) << without.err;
+  EXPECT_EQ(without.exit_code, 1) << without.err;
+  EXPECT_EQ(without.err.find("try again"), std::string::npos) << without.err;
   EXPECT_EQ(without.out, "");
   EXPECT_NE(without.err.find("speaks TLS: give certificates with --certs"), std::string::npos)
       << without.err;
@@ -91,7 +95,6 @@ TEST_F(Secure, ClientsOfEtcdUseTheSameCertificates) {
   EXPECT_NE(version.out.find("etcdserver"), std::string::npos) << version.out << version.err;
 }
 
-/// The name in a certificate is that of a user, for `holdfast` and for clients of etcd.
 TEST_F(Secure, ARenewedCertificateKeepsItsHosts) {
   const auto hosts = [&] { return net::hosts_of(read_file(certs_ + "/n9/tls.crt")); };
   ASSERT_EQ(cert({"member", "n9", "--host", "db9.example,10.0.0.9", "--dir", certs_}).exit_code, 0);
@@ -102,6 +105,7 @@ TEST_F(Secure, ARenewedCertificateKeepsItsHosts) {
   EXPECT_EQ(hosts(), (Hosts{"other", "localhost", "127.0.0.1", "::1"}));
 }
 
+/// The name in a certificate is that of a user, for `holdfast` and for clients of etcd.
 TEST_F(Secure, ACertificateNamesItsUser) {
   for (const std::vector<std::string>& words : std::vector<std::vector<std::string>>{
            {"user", "add", "root", "--no-password"},
@@ -133,21 +137,98 @@ TEST_F(Secure, ACertificateNamesItsUser) {
   EXPECT_TRUE(nodes_->wait_ready()) << "the members go on to serve themselves";
 }
 
-TEST_F(Secure, NewCertificatesAreTakenWithoutARestart) {
-  ASSERT_EQ(nodes_->holdfast({"put", "k", "before"}).exit_code, 0);
-  for (std::size_t i = 0; i < nodes_->size(); ++i)
-    ASSERT_EQ(cert({"member", nodes_->name(i), "--dir", certs_}).exit_code, 0);
-  EXPECT_TRUE(wait_until([&] {
-    for (std::size_t i = 0; i < nodes_->size(); ++i) {
-      if (nodes_->log(i).find("new connections use the new certificates") == std::string::npos)
-        return false;
-    }
-    return true;
-  }));
-  EXPECT_EQ(nodes_->holdfast({"get", "k"}).out, "before\n");
+/// One member after another gets a new certificate under load. Some writers keep their connection,
+/// and one makes a new connection for each write.
+TEST_F(Secure, NewCertificatesAreTakenUnderLoadWithoutAFailedCall) {
+  const std::string program = holdfast_path(), stop = scratch_.path() + "/stop";
+  const auto until_stop = [&](const std::string& command) {
+    return std::async(std::launch::async, [&, command] {
+      return run({"sh", "-ec", "until test -e " + stop + "; do " + program + command + "; done"},
+                 {nodes_->environment()}, 4 * kPatienceMs);
+    });
+  };
+  auto connecting = until_stop(" put k v");
+  auto connected = until_stop(" bench put --clients 8 --rate 500 --duration 6s -w json");
+  for (std::size_t i = 0; i < nodes_->size(); ++i) {
+    EXPECT_EQ(cert({"member", nodes_->name(i), "--dir", certs_}).exit_code, 0);
+    EXPECT_TRUE(wait_until([&] {
+      return nodes_->log(i).find("new connections use the new certificates") != std::string::npos;
+    }));
+  }
+  std::ofstream(stop).close();
+  const Ended each = connecting.get(), bench = connected.get();
+  EXPECT_EQ(each.exit_code, 0) << each.err;
+  EXPECT_NE(each.out, "");
+  EXPECT_NE(bench.out.find(R"("errors":{})"), std::string::npos) << bench.out << bench.err;
+  EXPECT_EQ(bench.out.find(R"("errors":{")"), std::string::npos) << bench.out;
+  // After a restart, the connections between members are made with the new certificates, too.
   const std::size_t leader = nodes_->leader().value_or(0);
   nodes_->kill(leader);
+  nodes_->start(leader);
+  nodes_->kill((leader + 1) % nodes_->size());
   EXPECT_EQ(nodes_->holdfast({"put", "k", "after"}).exit_code, 0);
+}
+
+/// Everything that a member tells an operator or a monitor, at its most talkative.
+TEST_F(Secure, NoSecretIsShown) {
+  const std::string password = "horse-battery-staple", wrong = "horse-battery-stable";
+  const auto as_root = [&](const std::string& with, std::vector<std::string> words) {
+    words.insert(words.begin(), {holdfast_path(), "--user", "root"});
+    return run(words, {nodes_->environment(), "HOLDFAST_PASSWORD=" + with});
+  };
+  ASSERT_EQ(run({holdfast_path(), "user", "add", "root"},
+                {nodes_->environment(), "HOLDFAST_NEW_PASSWORD=" + password})
+                .exit_code,
+            0);
+  ASSERT_EQ(nodes_->holdfast({"auth", "enable"}).exit_code, 0);
+  ASSERT_EQ(as_root(password, {"put", "k", "v"}).exit_code, 0);
+  std::string shown = as_root(wrong, {"put", "k", "v"}).err;
+  for (const std::vector<std::string>& words : std::vector<std::vector<std::string>>{
+           {"status"}, {"why"}, {"health"}, {"trace"}, {"user", "get", "root"}}) {
+    const Ended told = as_root(password, words);
+    EXPECT_NE(told.out + told.err, "") << words[0];
+    shown += told.out + told.err;
+  }
+  std::vector<std::string> secrets = {password, wrong, "PRIVATE KEY"};
+  for (std::size_t i = 0; i < nodes_->size(); ++i) {
+    const std::string url = "https://127.0.0.1:" + std::to_string(nodes_->http_port(i));
+    const Ended pages = run({"curl", "--silent", "--cacert", certs_ + "/ca.crt", url + "/metrics",
+                             url + "/health?verbose"});
+    EXPECT_NE(pages.out.find("holdfast_"), std::string::npos);
+    shown += pages.out + nodes_->log(i);
+    shown += read_file("/proc/" + std::to_string(nodes_->pid(i)) + "/cmdline");
+    for (const auto& file : std::filesystem::recursive_directory_iterator(nodes_->data_dir(i)))
+      if (file.is_regular_file() && file.file_size() < 4 << 20) shown += read_file(file.path());
+    const std::string key = read_file(certs_ + "/" + nodes_->name(i) + "/tls.key");
+    secrets.push_back(key.substr(key.find('\n') + 1, 64));
+  }
+  EXPECT_NE(shown.find("audit"), std::string::npos);
+  for (const std::string& secret : secrets)
+    EXPECT_EQ(shown.find(secret), std::string::npos) << secret;
+}
+
+/// A core dump would hold the private key and passwords.
+TEST_F(Secure, ACrashLeavesNoCoreDumpUnlessThatIsAskedFor) {
+  if (!read_file("/proc/sys/kernel/core_pattern").starts_with("core"))
+    GTEST_SKIP() << "this machine sends core dumps to a program, or to a folder of its own";
+  const auto dumps = [&](const std::string& command, const std::string& setting) {
+    const Scratch folder;
+    // The filter leaves out all memory, so that the file is small.
+    const std::string script = "ulimit -c unlimited && echo 0 >/proc/self/coredump_filter && cd " +
+                               folder.path() + " && timeout -s ABRT 2 " + command + "; ls";
+    const Ended ended = run({"sh", "-c", script}, {nodes_->environment(), setting});
+    return ended.out.find("core") != std::string::npos;
+  };
+  if (!dumps("sleep 9", "HOLDFAST_CORE_DUMPS=")) GTEST_SKIP() << "this user gets no core dumps";
+  nodes_->kill(2);
+  const std::string member = holdfastd_path() + " --name n3 --data-dir " + nodes_->data_dir(2) +
+                             " --certs " + certs_ + " --cluster-token " + nodes_->token() +
+                             " --initial-cluster " + nodes_->initial_cluster() +
+                             " --listen-http 127.0.0.1:" + std::to_string(nodes_->http_port(2));
+  for (const std::string& command : {member, holdfast_path() + " watch k"}) {
+    EXPECT_FALSE(dumps(command, "HOLDFAST_CORE_DUMPS=")) << command;
+    EXPECT_TRUE(dumps(command, "HOLDFAST_CORE_DUMPS=yes")) << command;
+  }
 }
 
 /// Connections that a process with these certificates holds open.
