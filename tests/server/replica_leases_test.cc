@@ -11,6 +11,24 @@ namespace {
 using testing::Member;
 using testing::Members;
 
+/// The others may have a new leader, which ends the lease. Its holder must not believe in it then.
+TEST(ReplicaLeases, ALeaderThatIsCutOffRenewsNothing) {
+  Members members(3);
+  Member& leader = members.elect();
+  const base::LeaseId lease(1);
+  leader.replica().complete(LeasesChanged{
+      {{.kind = kv::LeaseChange::Kind::kGranted, .lease = lease, .ttl_ms = 3'600'000}}});
+  const auto renew = [&](std::uint64_t request) {
+    leader.replica().leases(request, {.leases = {lease}, .renew = true});
+    leader.replica().pump();
+    for (int i = 0; i < 500 && !leader.finished.contains(request); ++i) members.tick();
+    return testing::code_of(leader, request);
+  };
+  EXPECT_EQ(renew(1), base::Code::kOk);
+  members.isolate(leader, true);
+  EXPECT_NE(renew(2), base::Code::kOk);
+}
+
 /// Somebody asks again and again for a thousand leases, of which some are ending. The loop of the
 /// leader also sends the heartbeats, so it must not look up all of them for each question again.
 TEST(ReplicaLeases, ManyQuestionsThatWaitCostLittle) {
