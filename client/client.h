@@ -45,6 +45,7 @@ class Client {
   /// these:
   /// - kInvalidArgument, kTooLarge: nothing was sent.
   /// - kNoLeader, kUnavailable, kOverloaded, kTimeoutBeforeSend: the write was surely not applied.
+  /// - kUnauthenticated: every endpoint refuses this client's certificate, or its lack of one.
   /// - kTimeout, kDisconnected, kLeadershipLost: the outcome is unknown. Ask resolve() for it.
   /// - kUnknownSession: the outcome is unknown for good, because the session has ended.
   kj::Promise<Outcome> write(kv::Transaction transaction);

@@ -82,15 +82,15 @@ void Dispatcher::end_hopeless_calls(std::uint64_t now) {
   }
 }
 
-/// The code for a call that ends before its deadline. A member whose own certificate is refused
-/// says that it is unavailable, so that the clients for whom it calls try another member.
+/// The code for a call that ends before its deadline. A member uses this library, too, to serve
+/// clients of etcd. If its own certificate is refused, they must hear "unavailable", because only
+/// then do they try another member.
 base::Code Dispatcher::why_hopeless(std::uint64_t now) const {
-  if (endpoints_.refused_by_all()) {
-    const auto credentials = loop_.credentials();
-    const bool member = credentials != nullptr && credentials->own().is_member;
-    return member ? base::Code::kUnavailable : base::Code::kUnauthenticated;
-  }
-  const bool heard = endpoints_.heard_since(now - options_.leaderless_ms);
+  const auto credentials = loop_.credentials();
+  const bool member = credentials != nullptr && credentials->own().is_member;
+  if (endpoints_.refused_for_good() && !member) return base::Code::kUnauthenticated;
+  const bool heard =
+      !endpoints_.refused_by_all() && endpoints_.heard_since(now - options_.leaderless_ms);
   return heard ? base::Code::kNoLeader : base::Code::kUnavailable;
 }
 

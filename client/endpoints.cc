@@ -4,6 +4,8 @@
 
 #include "base/check.h"
 
+#include "net/tls.h"
+
 namespace client {
 
 Endpoints::Endpoints(const std::vector<std::string>& seeds, std::uint64_t random)
@@ -125,6 +127,12 @@ bool Endpoints::refused_by_all() const {
   if (std::all_of(endpoints_.begin(), endpoints_.end(), refuses)) return true;
   return !heard_ms_ && std::all_of(endpoints_.begin(), endpoints_.end(), failed) &&
          std::any_of(endpoints_.begin(), endpoints_.end(), refuses);
+}
+
+bool Endpoints::refused_for_good() const {
+  return !heard_ms_ && std::all_of(endpoints_.begin(), endpoints_.end(), [](const Endpoint& each) {
+    return each.refuses && !net::may_be_about_clocks(each.note);
+  });
 }
 
 std::optional<std::string> Endpoints::any(std::uint64_t now_ms) const {

@@ -74,6 +74,9 @@ class Endpoints {
   /// Whether it is of no use to go on asking. All endpoints refuse this client, or nobody has ever
   /// answered, and of those that can be reached at all, each refuses it.
   bool refused_by_all() const;
+  /// Whether only another certificate can help. Every endpoint refuses this client, none has ever
+  /// accepted it, and no wrong clock can be the cause.
+  bool refused_for_good() const;
 
   /// From now on, any() returns the first endpoint that can be used, in the order of the seeds.
   void go_in_order() { in_order_ = true; }

@@ -16,12 +16,14 @@ namespace {
 constexpr std::uint32_t kMaxSegments = 512;
 constexpr std::size_t kWindowBytes = 256 * 1024;  // of Cap'n Proto's streaming calls in flight
 constexpr std::uint64_t kEndMs = 2000;            // how long end() waits for the other side
-/// How often a reader may go over a whole message: for RPC, for the checksum, for the contents.
+/// Cap'n Proto counts the words that a reader visits, and throws above a limit. The largest message
+/// may be read so many times: for RPC, for the checksum, for the contents.
 constexpr std::uint64_t kReadings = 4;
-/// A server lets a message cost no more than this many times its size, and a few words more. A list
-/// of empty structs needs no bytes, so a tiny message could otherwise claim millions of elements.
-constexpr std::uint64_t kReadingsOfOwnSize = 16;
-constexpr std::uint64_t kFreeWords = 4096;
+/// At a server a smaller message has a smaller limit: so many visits for each word that was sent,
+/// and kFreeVisits more. A list of empty structs needs no bytes, so a tiny message could otherwise
+/// claim millions of elements.
+constexpr std::uint64_t kVisitsPerWord = 16;
+constexpr std::uint64_t kFreeVisits = 4096;
 /// What Cap'n Proto keeps of an unfinished call, if that has failed: the error and an entry in a
 /// table. The results are kept only if there are capabilities among them, and those are small.
 constexpr std::size_t kUnfinishedBytes = 512;
@@ -106,7 +108,7 @@ MessageStream::Message MessageStream::take(capnp::ReaderOptions options, std::si
   options.traversalLimitInWords *= kReadings;
   if (gate_) {
     options.traversalLimitInWords =
-        std::min(options.traversalLimitInWords, kReadingsOfOwnSize * words.size() + kFreeWords);
+        std::min(options.traversalLimitInWords, kVisitsPerWord * words.size() + kFreeVisits);
   }
   auto reader = kj::heap<capnp::FlatArrayMessageReader>(words, options);
   if (gate_) count_unfinished(*reader);

@@ -26,6 +26,8 @@ using base::Status;
 
 namespace {
 
+constexpr const char* kClockHere = "by the clock of this machine it is ";
+
 constexpr int kRecordBytes = 16 << 10;      // the most that a TLS record holds
 constexpr std::uint64_t kDisputeMs = 5000;  // a dispute that is not repeated for so long is over
 constexpr char kHttpAnswer[] =
@@ -84,7 +86,7 @@ std::string text_of(std::uint64_t time_s) {
 
 /// A wrong clock looks like a wrong certificate. So this names both times.
 std::string complain(X509_STORE_CTX* store, std::uint64_t now_s) {
-  const std::string clock_here = "by the clock of this machine it is " + text_of(now_s);
+  const std::string clock_here = kClockHere + text_of(now_s);
   const int error = X509_STORE_CTX_get_error(store);
   const X509* certificate = X509_STORE_CTX_get_current_cert(store);
   if (certificate == nullptr) return X509_verify_cert_error_string(error);
@@ -241,6 +243,10 @@ void Tls::take_output(std::vector<char>& to) {
 }
 
 /// The other side takes our certificate for expired, or for not valid yet.
+bool may_be_about_clocks(std::string_view refusal) {
+  return refusal.find(kClockHere) != std::string_view::npos;
+}
+
 std::string Tls::refusal_of_time() const {
   const std::uint64_t now_s = credentials_->now_s();
   if (own_.expires_s <= now_s)
@@ -250,9 +256,8 @@ std::string Tls::refusal_of_time() const {
     credentials_->note(Dispute::kTime, other_->name);
   return "one clock is wrong: " +
          (other_ == nullptr ? "the other side" : "'" + other_->name + "'") +
-         " takes the certificate of '" + own_.name +
-         "' for expired, or for not valid yet, and by the clock of this machine it is " +
-         text_of(now_s);
+         " takes the certificate of '" + own_.name + "' for expired, or for not valid yet, and " +
+         kClockHere + text_of(now_s);
 }
 
 std::string Tls::refusal_as_revoked() const {

@@ -51,6 +51,8 @@ enum class Dispute : std::uint8_t {
 inline constexpr std::string_view kOnlyOneSpeaksTls("\x15\x03\x01\x00\x02\x02\x46", 7);
 /// Whether these first bytes of a connection are the beginning of TLS.
 bool begins_tls(std::string_view first);
+/// Whether a wrong clock may be the cause of this refusal. It ends when that clock is set right.
+bool may_be_about_clocks(std::string_view refusal);
 
 class Credentials;
 

@@ -28,7 +28,7 @@ Status unknown(const char* what, unsigned number) {
                 std::string(what) + " " + std::to_string(number) + " is not known to this version");
 }
 
-Status check_elements(const char* what, unsigned size) {
+Status check_elements(const char* what, std::size_t size) {
   if (size <= kElementsMax) return Status::ok();
   return Status(Code::kInvalidArgument, std::string("a list of ") + std::to_string(size) + " " +
                                             what + ", more than " + std::to_string(kElementsMax));
@@ -119,10 +119,11 @@ Result<kv::UsersResult> read_users(UsersResult::Reader from) {
 
 // Transactions and their results hold others. Cap'n Proto refuses messages that are nested too
 // deep, which also bounds how deep these functions call each other.
-Result<kv::Transaction> read_transaction(Transaction::Reader from);
+// `elements` counts those of all lists that were read so far, since the bound holds for their sum.
+Result<kv::Transaction> read_transaction(Transaction::Reader from, std::size_t& elements);
 Result<kv::TransactionResult> read_transaction_result(TransactionResult::Reader from);
 
-Result<kv::Operation> read_operation(Operation::Reader from) {
+Result<kv::Operation> read_operation(Operation::Reader from, std::size_t& elements) {
   switch (from.which()) {
     case Operation::RANGE: {
       auto range = from.getRange();
@@ -164,7 +165,7 @@ Result<kv::Operation> read_operation(Operation::Reader from) {
                                                leases.getKeys()});
     }
     case Operation::TRANSACTION: {
-      Result<kv::Transaction> inner = read_transaction(from.getTransaction());
+      Result<kv::Transaction> inner = read_transaction(from.getTransaction(), elements);
       if (!inner.is_ok()) return inner.status();
       return kv::Operation(std::move(inner).value());
     }
@@ -176,12 +177,13 @@ Result<kv::Operation> read_operation(Operation::Reader from) {
   return unknown("operation", from.which());
 }
 
-Status read_operations(capnp::List<Operation>::Reader from, std::vector<kv::Operation>* to) {
-  Status status = check_elements("operations", from.size());
+Status read_operations(capnp::List<Operation>::Reader from, std::vector<kv::Operation>* to,
+                       std::size_t& elements) {
+  Status status = check_elements("operations", elements += from.size());
   if (!status.is_ok()) return status;
   to->reserve(from.size());
   for (auto operation : from) {
-    Result<kv::Operation> read = read_operation(operation);
+    Result<kv::Operation> read = read_operation(operation, elements);
     if (!read.is_ok()) return read.status();
     to->push_back(std::move(read).value());
   }
@@ -264,10 +266,10 @@ Result<kv::OperationResult> read_result(OperationResult::Reader from) {
   return unknown("result", from.which());
 }
 
-Result<kv::Transaction> read_transaction(Transaction::Reader from) {
+Result<kv::Transaction> read_transaction(Transaction::Reader from, std::size_t& elements) {
   kv::Transaction to;
   auto compares = from.getCompares();
-  Status status = check_elements("compares", compares.size());
+  Status status = check_elements("compares", elements += compares.size());
   if (!status.is_ok()) return status;
   to.compares.reserve(compares.size());
   for (auto compare : compares) {
@@ -275,10 +277,10 @@ Result<kv::Transaction> read_transaction(Transaction::Reader from) {
     if (!read.is_ok()) return read.status();
     to.compares.push_back(std::move(read).value());
   }
-  status = read_operations(from.getThen(), &to.then);
-  if (status.is_ok()) status = read_operations(from.getOtherwise(), &to.otherwise);
+  status = read_operations(from.getThen(), &to.then, elements);
+  if (status.is_ok()) status = read_operations(from.getOtherwise(), &to.otherwise, elements);
   const auto fences = from.getFences();
-  if (status.is_ok()) status = check_elements("fences", fences.size());
+  if (status.is_ok()) status = check_elements("fences", elements += fences.size());
   if (!status.is_ok()) return status;
   for (auto fence : fences) {
     to.fences.push_back({to_string(fence.getName()), kv::Revision(fence.getToken())});
@@ -323,7 +325,8 @@ kv::Event read(Event::Reader from) {
 
 Result<kv::Transaction> read(Transaction::Reader from) {
   try {
-    return read_transaction(from);
+    std::size_t elements = 0;
+    return read_transaction(from, elements);
   } catch (const kj::Exception& exception) {
     return malformed(exception);
   }

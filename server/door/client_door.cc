@@ -280,6 +280,9 @@ ClientDoor::Submitted ClientDoor::read(schema::Holdfast::SubmitParams::Reader pa
                                        CallerPtr caller) {
   const auto calls = params.getCalls();
   KJ_REQUIRE(calls.size() <= kMaxCalls, "too many calls in one submit");
+  // Throws if all calls together are larger than their message allows. They can be, if they point
+  // to the same bytes. The size of each single call does not count towards that limit.
+  (void)params.totalSize();
   const std::uint32_t asked_ms = params.getDeadlineMs();
   const std::uint32_t wait_ms =
       asked_ms == 0 ? options_.default_deadline_ms : std::min(asked_ms, options_.max_deadline_ms);

@@ -202,6 +202,18 @@ TEST(Endpoints, KnowWhenItIsOfNoUseToAskAgain) {
   EXPECT_TRUE(endpoints.refused_by_all());
 }
 
+TEST(Endpoints, ARefusalIsForGoodOnlyIfNothingCanPassByItself) {
+  Endpoints endpoints({"a:1", "b:1"});
+  endpoints.failed("a:1", "speaks TLS", 10, true);
+  endpoints.failed("b:1", "connection refused", 11);
+  EXPECT_FALSE(endpoints.refused_for_good()) << "b:1 may start again, and accept this client";
+  endpoints.failed("b:1", "speaks TLS", 12, true);
+  EXPECT_TRUE(endpoints.refused_for_good());
+  endpoints.heard("b:1", 13);
+  endpoints.failed("b:1", "speaks TLS", 14, true);
+  EXPECT_FALSE(endpoints.refused_for_good()) << "a running client may get a new certificate";
+}
+
 TEST(Endpoints, DescribesEachWithItsLastWord) {
   Endpoints endpoints({"a:1", "b:1"});
   endpoints.failed("a:1", "connection refused", 1);

@@ -169,7 +169,7 @@ TEST_F(Secure, NewCertificatesAreTakenUnderLoadWithoutAFailedCall) {
   EXPECT_EQ(nodes_->holdfast({"put", "k", "after"}).exit_code, 0);
 }
 
-/// Everything that a member tells an operator or a monitor, at its most talkative.
+/// Looks at logs, pages, traces, command lines and data directories.
 TEST_F(Secure, NoSecretIsShown) {
   const std::string password = "horse-battery-staple", wrong = "horse-battery-stable";
   const auto as_root = [&](const std::string& with, std::vector<std::string> words) {
@@ -342,6 +342,7 @@ TEST_F(Secure, AMemberWhoseClockIsAYearOffIsNamedAndTheOthersGoOn) {
   EXPECT_NE(asks.err.find("one clock is wrong: 'n3' takes the certificate of 'alice'"),
             std::string::npos)
       << asks.err;
+  EXPECT_EQ(asks.exit_code, 4) << "a wrong clock may pass, so the client may try again";
   EXPECT_EQ(nodes_->holdfast({"put", "k", "v"}).exit_code, 0);
   for (const std::size_t witness : {0, 1}) {
     EXPECT_TRUE(wait_until([&] {

@@ -217,5 +217,14 @@ TEST(Codec, RefusesHugeListsOfEmptyElements) {
             Code::kInvalidArgument);
 }
 
+/// Each element takes some hundred bytes once it is read, and none on the wire.
+TEST(Codec, TheListsOfInnerTransactionsCountTogether) {
+  capnp::MallocMessageBuilder message;
+  for (auto each : message.initRoot<Transaction>().initThen(3))
+    each.initTransaction().initThen(30'000);
+  EXPECT_EQ(read(message.getRoot<Transaction>().asReader()).status().code(),
+            Code::kInvalidArgument);
+}
+
 }  // namespace
 }  // namespace schema

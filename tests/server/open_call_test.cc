@@ -12,6 +12,7 @@
 #include <thread>
 #include <vector>
 
+#include <capnp/any.h>
 #include <capnp/message.h>
 #include <capnp/rpc.capnp.h>
 #include <capnp/serialize.h>
@@ -66,6 +67,15 @@ class Wire {
     const auto bytes = words.asBytes();
     EXPECT_EQ(::send(fd_, bytes.begin(), bytes.size(), MSG_NOSIGNAL),
               static_cast<ssize_t>(bytes.size()));
+  }
+  /// Waits for the answer to question 1. Returns whether it is an exception.
+  bool is_refused() const {
+    for (;;) {
+      capnp::StreamFdMessageReader reader(fd_);
+      const auto message = reader.getRoot<capnp::rpc::Message>();
+      if (message.isReturn() && message.getReturn().getAnswerId() == 1)
+        return message.getReturn().isException();
+    }
   }
 
  private:
@@ -152,6 +162,38 @@ TEST_F(OpenCalls, AMalformedRequestLeavesNothingBehind) {
   EXPECT_TRUE(becomes("leases", "0"));
   send_damaged(call_of<schema::Holdfast::WatchParams>(7, [](auto) {}));
   EXPECT_EQ(caller_.get("a key").code, base::Code::kOk) << "other clients should still be served";
+}
+
+/// Cap'n Proto lets many pointers lead to the same bytes. The member would read those bytes for
+/// each of a thousand calls.
+TEST_F(OpenCalls, CallsThatShareTheirBytesAreRefusedAsAWhole) {
+  constexpr unsigned kCalls = 1000;
+  // A pointer to a struct says in its bits 2 to 31 how many words lie between the two.
+  const auto point = [](kj::byte* from, const kj::byte* like) {
+    std::uint32_t low = 0;
+    std::memcpy(from, like, sizeof(capnp::word));
+    std::memcpy(&low, from, sizeof low);
+    low += static_cast<std::uint32_t>((like - from) / 8) << 2;
+    std::memcpy(from, &low, sizeof low);
+  };
+  for (const bool shares : {false, true}) {
+    capnp::MallocMessageBuilder message(1 << 16);  // one segment
+    auto call = message.initRoot<capnp::rpc::Message>().initCall();
+    call.setQuestionId(1);
+    call.initTarget().initPromisedAnswer().setQuestionId(0);
+    call.setInterfaceId(capnp::typeId<schema::Holdfast>());
+    auto calls =
+        call.initParams().getContent().initAs<schema::Holdfast::SubmitParams>().initCalls(kCalls);
+    for (auto each : calls) each.initRead();
+    calls[0].initRead().initTransaction().initThen(1)[0].initRange().initRange().initBegin(4000);
+    const auto pointer = [&](unsigned i) {
+      return capnp::AnyStruct::Builder(calls[i]).getDataSection().end();
+    };
+    for (unsigned i = 1; shares && i < kCalls; ++i) point(pointer(i), pointer(0));
+    const Wire wire(node_.client_port());
+    wire.send(capnp::messageToFlatArray(message));
+    EXPECT_EQ(wire.is_refused(), shares);
+  }
 }
 
 TEST_F(OpenCalls, AClientThatLeavesTakesItsCallsAlong) {
