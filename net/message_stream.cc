@@ -34,6 +34,15 @@ std::size_t table_bytes(std::size_t segments) {
   return (segments / 2 + 1) * 8;
 }
 
+/// Each call is three messages: Call, Return and Finish. Nobody waits for a Finish, which only lets
+/// the server forget the call.
+bool is_receipt(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments,
+                const ConnectionLimits& limits) {
+  capnp::SegmentArrayMessageReader reader(segments);
+  const auto message = reader.getRoot<capnp::rpc::Message>();
+  return message.isFinish() || (limits.answers_are_receipts && message.isReturn());
+}
+
 }  // namespace
 
 MessageStream::MessageStream(Loop& loop, std::shared_ptr<Socket> socket,
@@ -157,9 +166,11 @@ void MessageStream::write(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> se
   table.u32(static_cast<std::uint32_t>(segments.size() - 1));
   for (const auto& segment : segments) table.u32(static_cast<std::uint32_t>(segment.size()));
   if (segments.size() % 2 == 0) table.u32(0);  // the padding
-  socket_->write(table.view().data(), table.view().size());
+  const auto leave =
+      is_receipt(segments, limits_) ? Socket::Leave::kLater : Socket::Leave::kThisTurn;
+  socket_->write(table.view().data(), table.view().size(), leave);
   for (const auto& segment : segments) {
-    socket_->write(segment.begin(), segment.size() * sizeof(capnp::word));
+    socket_->write(segment.begin(), segment.size() * sizeof(capnp::word), leave);
   }
 }
 

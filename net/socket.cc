@@ -22,6 +22,9 @@ namespace {
 constexpr std::size_t kReadChunkBytes = 64 * 1024;
 // With so much queued, bytes leave before the end of the turn: large replies should not wait.
 constexpr std::size_t kFlushBytes = 128 * 1024;
+// Bytes that may leave later are receipts, and their receiver stops sending if too many are
+// missing.
+constexpr std::size_t kMostLaterBytes = 4096;
 constexpr std::size_t kKeepBytes = 4 << 20;  // larger buffers are freed once they are empty
 
 constexpr int kUnacknowledgedMs = 30000;  // how long sent bytes may stay unacknowledged
@@ -224,7 +227,7 @@ void Socket::on_read(std::size_t bytes, bool end) {
 
 // ---- Writing ----
 
-void Socket::write(const void* bytes, std::size_t size) {
+void Socket::write(const void* bytes, std::size_t size, Leave leave) {
   if (!open_) return;
   if (queued_bytes() + size > hard_limit_bytes_) {
     return close("the other side does not take what is sent to it");
@@ -238,9 +241,19 @@ void Socket::write(const void* bytes, std::size_t size) {
   write_buffer_.insert(write_buffer_.end(), from, from + size);
   if (write_buffer_.size() >= kFlushBytes) {
     flush();
+  } else if (leave == Leave::kLater && write_buffer_.size() < kMostLaterBytes) {
+    flush_later();
   } else {
     schedule_flush();
   }
+}
+
+void Socket::flush_later() {
+  if (std::exchange(flushes_later_, true)) return;
+  after(kLaterUs, [this] {
+    flushes_later_ = false;
+    flush();
+  });
 }
 
 void Socket::schedule_flush() {
@@ -343,6 +356,7 @@ void Socket::after(std::uint64_t wait_us, std::function<void()> work) {
 std::size_t Socket::paced_bytes() {
   const Impairment impairment = faults_->on(Direction::kOut);
   if (impairment.reset) {
+    faults_->caught(impairment, Direction::kOut);  // these bytes may be older than the fault
     close("reset by an injected fault");
     return 0;
   }

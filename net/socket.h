@@ -49,8 +49,13 @@ class Socket : public std::enable_shared_from_this<Socket> {
 
   // ---- Writing: bytes are copied, and leave at the end of the turn or once there are 128 KiB ----
 
+  /// Nobody waits for bytes that are kLater. They leave with the next others, and after kLaterUs at
+  /// the latest. That saves a system call here, and a wake-up at the other side.
+  enum class Leave { kThisTurn, kLater };
+  static constexpr std::uint64_t kLaterUs = 10'000;
+
   /// Fails the socket if more than the hard limit would be queued.
-  void write(const void* bytes, std::size_t size);
+  void write(const void* bytes, std::size_t size, Leave leave = Leave::kThisTurn);
   std::size_t queued_bytes() const { return write_buffer_.size() + writing_.size(); }
   /// Resolves once at most `bytes` are queued. Rejects when the socket fails.
   kj::Promise<void> drained_to(std::size_t bytes);
@@ -116,8 +121,10 @@ class Socket : public std::enable_shared_from_this<Socket> {
   void hold_read(std::size_t bytes, bool end);
   void release_read(std::size_t bytes, bool end, std::uint64_t due_us);
   std::size_t paced_bytes();
+
   void after(std::uint64_t wait_us, std::function<void()> work);
   void schedule_flush();
+  void flush_later();
   void flush();
   void send();
   void on_written();
@@ -146,6 +153,7 @@ class Socket : public std::enable_shared_from_this<Socket> {
   std::vector<char> write_buffer_;  // not given to Asio yet
   std::vector<char> writing_;       // the operation under way
   bool flush_scheduled_ = false;
+  bool flushes_later_ = false;  // the timer of flush_later() runs
   bool shutdown_wanted_ = false;
   bool farewell_sent_ = false;   // see Tls::farewell()
   std::size_t above_bytes_ = 0;  // see count_as_buffer()

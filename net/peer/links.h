@@ -38,7 +38,7 @@ struct LinksOptions {
   std::uint32_t backoff_max_ms = 500;
   std::uint64_t seed = 1;
   LinkFaults* faults = nullptr;  // must outlive the links; null: none
-  ConnectionLimits limits = {.message_bytes = 16 << 20};
+  ConnectionLimits limits = {.message_bytes = 16 << 20, .answers_are_receipts = true};
 };
 
 /// Counts messages, for metrics.

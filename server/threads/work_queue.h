@@ -57,8 +57,11 @@ class WorkQueue {
 
  private:
   void wake() {
-    std::lock_guard lock(mutex_);
-    awake_ = true;
+    {
+      std::lock_guard lock(mutex_);
+      awake_ = true;
+    }
+    // Outside of the lock, because the reader would otherwise wake up only to wait for that lock.
     woken_.notify_one();
   }
 

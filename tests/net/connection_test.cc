@@ -8,6 +8,7 @@
 
 #include <gtest/gtest.h>
 
+#include "base/clock.h"
 #include "tests/net/echo.h"
 
 namespace net {
@@ -145,6 +146,26 @@ TEST(Rpc, CallsOfOneTurnLeaveInOneWrite) {
   // One write for the calls, and perhaps another one when the first answers have arrived.
   EXPECT_LE(socket->flushes() - before, 3u);
   EXPECT_TRUE(loop.wait(kj::joinPromises(calls.releaseAsArray()), kPatienceMs));
+}
+
+/// One call follows the other, each in a turn of its own. Its Finish does not cost a second write.
+TEST(Rpc, ReceiptsLeaveWithTheNextCallOrSoonAfter) {
+  constexpr std::uint64_t kCalls = 200;
+  Loop loop;
+  EchoServer server(loop, {});
+  std::shared_ptr<Socket> socket;
+  const auto keep = [&](std::shared_ptr<Socket> dialled) { socket = std::move(dialled); };
+  ASSERT_TRUE(loop.wait(dial(loop, server.address(), kPatienceMs).then(keep), kPatienceMs));
+  auto client = RpcClient::make(loop, socket, {});
+  auto peer = client->bootstrap().castAs<schema::Peer>();
+  const std::uint64_t began_us = base::boot_us();
+  for (std::uint64_t i = 0; i < kCalls; ++i) {
+    ASSERT_TRUE(loop.wait(deliver(peer, 10), kPatienceMs));
+    ASSERT_TRUE(loop.wait(loop.timer().afterDelay(50 * kj::MICROSECONDS), kPatienceMs));
+  }
+  EXPECT_TRUE(run_until(loop, [&] { return socket->queued_bytes() == 0; })) << "the last Finish";
+  const std::uint64_t by_timer = (base::boot_us() - began_us) / Socket::kLaterUs;
+  EXPECT_LE(socket->flushes(), kCalls + by_timer + 2);
 }
 
 TEST(Rpc, ADeadlineEndsTheCallAndNotTheConnection) {
