@@ -24,6 +24,7 @@ class Load:
     failed: int
     per_second: float
     latency_ms: dict  # by percentile: "50", "90", "99" and "99.9"
+    slowest_ms: float
 
 
 def output_of(command, members, timeout_s, environment=None):
@@ -127,7 +128,8 @@ class HoldfastBench:
                    "--key-space", str(self.key_space[call]), "--seed", str(self.seed)]
         told = json.loads(output_of(command, self.members, seconds + 60, environment))
         latency_ms = {"50": told["p50_ms"], "90": told["p90_ms"], "99": told["p99_ms"], "99.9": told["p99_9_ms"]}
-        return Load(told["operations"], sum(told["errors"].values()), told["throughput_per_second"], latency_ms)
+        return Load(told["operations"], sum(told["errors"].values()), told["throughput_per_second"], latency_ms,
+                    told["max_ms"])
 
 
 class EtcdBenchmark:
@@ -184,4 +186,4 @@ class EtcdBenchmark:
         for percentile in ("99", "99.9"):  # left out if there were too few calls
             latency_ms.setdefault(percentile, 1000 * float(slowest.group(1)))
         self.rates[call, clients] = float(rate.group(1))
-        return Load(calls - failed, failed, float(rate.group(1)), latency_ms)
+        return Load(calls - failed, failed, float(rate.group(1)), latency_ms, 1000 * float(slowest.group(1)))

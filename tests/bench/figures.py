@@ -15,6 +15,7 @@ class Run:
     failed: int
     per_second: float
     latency_ms: dict  # by percentile: "50", "90", "99" and "99.9"
+    slowest_ms: float  # no pause of the cluster was longer, because calls are always under way
     server_us: float  # CPU time of all members, for each call
     client_us: float  # CPU time of the program that makes the calls, for each call
     syncs: float  # of the logs of all members, for each call
@@ -72,10 +73,11 @@ def spread(values, digits):
     return "–".join(parts) if parts[0] != parts[2] else parts[0]
 
 
-RATIOS = {"calls a second": "per_second", "p50": "p50_ms", "p99": "p99_ms", "CPU of the members": "server_us"}
+RATIOS = {"calls a second": "per_second", "p50": "p50_ms", "p99": "p99_ms", "slowest": "slowest_ms",
+          "CPU of the members": "server_us"}
 FIGURES = {"Calls/s": ("per_second", 0), "p50 ms": ("p50_ms", 2), "p99 ms": ("p99_ms", 2),
-           "CPU µs a call": ("server_us", 0), "Client's CPU": ("client_us", 0), "Syncs a call": ("syncs", 3),
-           "Memory MB": ("memory_mb", 0)}
+           "Slowest ms": ("slowest_ms", 0), "CPU µs a call": ("server_us", 0), "Client's CPU": ("client_us", 0),
+           "Syncs a call": ("syncs", 3), "Memory MB": ("memory_mb", 0)}
 
 
 def ratio_table(results):

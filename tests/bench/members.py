@@ -10,6 +10,7 @@ LOG_SYNCS = re.compile(
     r"^(?:holdfast_disk_wal_syncs_total|etcd_disk_wal_fsync_duration_seconds_count)(?:{.*})? (\S+)$", re.M)
 QUIET = 0.25  # of one core: members that take less have nothing left to do but heartbeats
 QUIET_AFTER_S = 10  # at the latest
+RESTART_AFTER_S = 120  # at the latest
 
 
 def machine_cpu_s():
@@ -53,6 +54,23 @@ class Members:
         """How often the logs were synced so far; NaN if a member does not tell."""
         found = [LOG_SYNCS.search(text) for text in self.store.metrics()]
         return sum(float(each[1]) if each else math.nan for each in found)
+
+    def restart(self):
+        """Kills all members and starts them again. Returns the seconds until a write succeeds."""
+        self.store.kill_all()
+        began = time.monotonic()
+        self.store.heal()
+        while True:
+            try:
+                self.store.call(0, "kv/put", {"key": "cmVzdGFydA=="})
+                break
+            except OSError:
+                if time.monotonic() > began + RESTART_AFTER_S:
+                    raise
+                time.sleep(0.02)
+        passed_s = time.monotonic() - began
+        self.pids = self.store.pids()
+        return passed_s
 
     def wait_until_quiet(self):
         """Returns when flushes and compactions are over. They belong to the writes before them."""

@@ -152,6 +152,9 @@ class Holdfast(Store):
     def kill_leader(self):
         self.act("kill", "leader")
 
+    def kill_all(self):
+        self.act("kill-all")
+
     def hang_disk_of_leader(self):
         self.act("hang-disk", "leader")
 
@@ -213,6 +216,12 @@ class Etcd(Store):
 
     def kill_leader(self):
         self.members[self.leader()].kill()
+
+    def kill_all(self):
+        for member in self.members:
+            member.kill()
+        for member in self.members:
+            member.wait()
 
     def hang_disk_of_leader(self):
         """Each sync of the log waits in the kernel's door for an hour. All else in the process goes on."""
