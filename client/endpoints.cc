@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-
 #include "net/tls.h"
 
 namespace client {

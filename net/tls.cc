@@ -242,11 +242,11 @@ void Tls::take_output(std::vector<char>& to) {
   if (to.size() > before) BIO_read(out, to.data() + before, static_cast<int>(to.size() - before));
 }
 
-/// The other side takes our certificate for expired, or for not valid yet.
 bool may_be_about_clocks(std::string_view refusal) {
   return refusal.find(kClockHere) != std::string_view::npos;
 }
 
+/// The other side takes our certificate for expired, or for not valid yet.
 std::string Tls::refusal_of_time() const {
   const std::uint64_t now_s = credentials_->now_s();
   if (own_.expires_s <= now_s)
