@@ -52,6 +52,15 @@ void fill_in(std::vector<kv::OperationResult>& found, const std::vector<std::siz
   completion.held.set(completion.bytes);
 }
 
+/// Gives up the events of one revision, whose previous values are compacted. Those of later
+/// revisions may still be there.
+void skip_revision_of(std::size_t event, Completion& completion) {
+  const auto& events = completion.batch->events;
+  const base::Revision revision = events[event].event.item.modify_revision;
+  while (event < events.size() && events[event].event.item.modify_revision == revision) ++event;
+  completion.next = event;
+}
+
 kj::Promise<GrpcStatus> read_missing(std::shared_ptr<Completion> completion) {
   std::vector<std::size_t> asked = next_events(*completion);
   if (asked.empty() || completion->bytes > WholeRange::kBytes) return GrpcStatus();
@@ -64,7 +73,10 @@ kj::Promise<GrpcStatus> read_missing(std::shared_ptr<Completion> completion) {
   return completion->backend.client.read(std::move(question))
       .then([completion,
              asked = std::move(asked)](client::Outcome&& outcome) -> kj::Promise<GrpcStatus> {
-        if (outcome.status.code() == base::Code::kCompacted) return GrpcStatus();
+        if (outcome.status.code() == base::Code::kCompacted) {
+          skip_revision_of(asked.front(), *completion);
+          return read_missing(completion);
+        }
         GrpcStatus status = completion->backend.judge(outcome);
         if (!status.is_ok()) return kj::mv(status);
         fill_in(outcome.result.results, asked, *completion);

@@ -272,6 +272,7 @@ void WatchHub::begin(const StreamPtr& stream, std::uint64_t id, Watch watch, Add
           return added(Status(Code::kCompacted, "the oldest revision that can be watched is " +
                                                     std::to_string(compacted.next().value)),
                        compacted.next());
+        watch.compacted = compacted;
         added(Status::ok(), watch.told);
         start(stream, id, std::move(watch));
       });
@@ -360,7 +361,7 @@ void WatchHub::tail_pulled(PulledChanges pulled) {
 WatchHub::Batch WatchHub::collect(std::uint64_t id, Watch& watch, const kv::Changes* slice,
                                   std::size_t& room_bytes) {
   Batch batch{.watch = id, .previous = watch.told};
-  batch.with_previous = watch.previous;
+  if (watch.previous) batch.with_previous_above = watch.compacted;
   Revision through = slice != nullptr ? slice->through : ring_.through();
   std::size_t bytes = 0;
   std::size_t revision_bytes = 0;

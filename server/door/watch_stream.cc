@@ -81,7 +81,8 @@ void WatchHub::write(const Batch& batch, schema::WatchBatch::Builder to) {
   for (unsigned i = 0; i < events.size(); ++i) {
     const kv::Change& change = *batch.changes[i];
     schema::write(change.event, events[i].initEvent());
-    if (!batch.with_previous || !change.previous) continue;
+    if (!batch.with_previous_above || !change.previous) continue;
+    if (change.event.item.modify_revision <= *batch.with_previous_above) continue;
     events[i].setHasPrevious(true);
     schema::write(*change.previous, events[i].initPrevious());
   }

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -20,6 +21,9 @@ struct WatchHub::Watch {
   kv::Revision from;     // the first revision that was asked for; 0: from now on
   kv::Revision told;     // the revision that its last batch named
   kv::Revision through;  // all changes up to here were told, or do not concern it
+  /// What was compacted when the watch began. It gets no values from before that revision, even if
+  /// this member still has them. Otherwise its events would depend on the pace of the sweep.
+  kv::Revision compacted;
   WatchRing::GroupPtr group;
   std::shared_ptr<int> share;  // see WatchHub::Share
 
@@ -34,7 +38,8 @@ struct WatchHub::Batch {
   std::uint64_t watch = 0;
   kv::Revision previous{}, revision{};
   std::vector<const kv::Change*> changes{};
-  bool with_previous = false;
+  /// The changes above this revision are told with their previous values. Unset: none is.
+  std::optional<kv::Revision> with_previous_above{};
   base::Status end{};     // an error ends the watch
   kv::Revision resume{};  // where a watch that has ended can go on; 0: nowhere
 };

@@ -232,6 +232,19 @@ TEST_F(EtcdHostile, AWatchMayBeginAtTheNewestRevisionThatWasCompacted) {
   EXPECT_NE(older.out.find(R"("compact_revision":")"), std::string::npos) << older.out;
 }
 
+/// Kubernetes learns from the missing value that its watch began too early. The value must be
+/// missing also while the member has not yet removed it from its disk.
+TEST_F(EtcdHostile, AWatchFromTheCompactedRevisionGetsNoValueFromBeforeIt) {
+  for (const char* value : {"1", "2"})
+    ASSERT_EQ(nodes_.holdfast({"put", "key", value}).exit_code, 0);
+  ASSERT_EQ(nodes_.holdfast({"compact", "3"}).exit_code, 0);
+  const Ended watch = run({"curl", "--silent", "--no-buffer", "--max-time", "2", "--data",
+                           R"({"create_request":{"key":"a2V5","start_revision":3,"prev_kv":true}})",
+                           "http://" + nodes_.members().node(0).etcd_endpoint() + "/v3/watch"});
+  EXPECT_NE(watch.out.find(R"("value":"Mg==")"), std::string::npos) << watch.out;
+  EXPECT_EQ(watch.out.find("prev_kv"), std::string::npos) << watch.out;
+}
+
 TEST_F(EtcdHostile, TheServiceHealthAnswers) {
   using namespace http2;
   using Health = etcd::rpc::HealthCheckResponse;
