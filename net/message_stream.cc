@@ -34,8 +34,8 @@ std::size_t table_bytes(std::size_t segments) {
   return (segments / 2 + 1) * 8;
 }
 
-/// Each call is three messages: Call, Return and Finish. Nobody waits for a Finish, which only lets
-/// the server forget the call.
+/// Each call is three messages: Call, Return and Finish. Nobody waits for a Finish. It lets the
+/// server forget the call, or cancel it if it was not answered yet.
 bool is_receipt(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments,
                 const ConnectionLimits& limits) {
   capnp::SegmentArrayMessageReader reader(segments);

@@ -22,8 +22,8 @@ namespace {
 constexpr std::size_t kReadChunkBytes = 64 * 1024;
 // With so much queued, bytes leave before the end of the turn: large replies should not wait.
 constexpr std::size_t kFlushBytes = 128 * 1024;
-// Bytes that may leave later are receipts, and their receiver stops sending if too many are
-// missing.
+// Bytes that may leave later are receipts. A member drops its messages while too many of its calls
+// are unanswered (Link::has_room), so only a few receipts may wait.
 constexpr std::size_t kMostLaterBytes = 4096;
 constexpr std::size_t kKeepBytes = 4 << 20;  // larger buffers are freed once they are empty
 
@@ -345,9 +345,11 @@ void Socket::meet(std::shared_ptr<SocketFaults> faults) {
 void Socket::after(std::uint64_t wait_us, std::function<void()> work) {
   auto timer = std::make_shared<asio::steady_timer>(socket_.get_executor());
   timer->expires_after(std::chrono::microseconds(wait_us));
+  // The timer must not keep the socket, whose promises would then outlive the KJ loop.
   timer->async_wait(
-      [self = shared_from_this(), timer, work = std::move(work)](const asio::error_code& error) {
-        if (!error && self->open_) work();
+      [weak = weak_from_this(), timer, work = std::move(work)](const asio::error_code& error) {
+        const auto self = weak.lock();
+        if (!error && self != nullptr && self->open_) work();
       });
 }
 
@@ -356,7 +358,8 @@ void Socket::after(std::uint64_t wait_us, std::function<void()> work) {
 std::size_t Socket::paced_bytes() {
   const Impairment impairment = faults_->on(Direction::kOut);
   if (impairment.reset) {
-    faults_->caught(impairment, Direction::kOut);  // these bytes may be older than the fault
+    // write() has not counted the fault if these bytes were queued before it began.
+    faults_->caught(impairment, Direction::kOut);
     close("reset by an injected fault");
     return 0;
   }

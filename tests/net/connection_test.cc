@@ -148,14 +148,19 @@ TEST(Rpc, CallsOfOneTurnLeaveInOneWrite) {
   EXPECT_TRUE(loop.wait(kj::joinPromises(calls.releaseAsArray()), kPatienceMs));
 }
 
+std::shared_ptr<Socket> bare_socket(Loop& loop, const EchoServer& server) {
+  std::shared_ptr<Socket> socket;
+  const auto keep = [&](std::shared_ptr<Socket> dialled) { socket = std::move(dialled); };
+  CHECK(loop.wait(dial(loop, server.address(), kPatienceMs).then(keep), kPatienceMs));
+  return socket;
+}
+
 /// One call follows the other, each in a turn of its own. Its Finish does not cost a second write.
 TEST(Rpc, ReceiptsLeaveWithTheNextCallOrSoonAfter) {
   constexpr std::uint64_t kCalls = 200;
   Loop loop;
   EchoServer server(loop, {});
-  std::shared_ptr<Socket> socket;
-  const auto keep = [&](std::shared_ptr<Socket> dialled) { socket = std::move(dialled); };
-  ASSERT_TRUE(loop.wait(dial(loop, server.address(), kPatienceMs).then(keep), kPatienceMs));
+  const auto socket = bare_socket(loop, server);
   auto client = RpcClient::make(loop, socket, {});
   auto peer = client->bootstrap().castAs<schema::Peer>();
   const std::uint64_t began_us = base::boot_us();
@@ -166,6 +171,25 @@ TEST(Rpc, ReceiptsLeaveWithTheNextCallOrSoonAfter) {
   EXPECT_TRUE(run_until(loop, [&] { return socket->queued_bytes() == 0; })) << "the last Finish";
   const std::uint64_t by_timer = (base::boot_us() - began_us) / Socket::kLaterUs;
   EXPECT_LE(socket->flushes(), kCalls + by_timer + 2);
+}
+
+TEST(Rpc, ReceiptsThatWaitDoNotKeepTheirSocket) {
+  Loop loop;
+  EchoServer server(loop, {});
+  auto socket = bare_socket(loop, server);
+  socket->write("x", 1, Socket::Leave::kLater);
+  const std::weak_ptr<Socket> weak = std::exchange(socket, nullptr);
+  EXPECT_TRUE(weak.expired()) << "it would outlive the loop that its promises belong to";
+}
+
+TEST(Rpc, ManyReceiptsLeaveAtOnce) {
+  Loop loop;
+  EchoServer server(loop, {});
+  const auto socket = bare_socket(loop, server);
+  const std::string receipts(4096, '\0');
+  socket->write(receipts.data(), receipts.size(), Socket::Leave::kLater);
+  ASSERT_TRUE(loop.wait(kj::evalLast([] {}).then([] { return kj::evalLast([] {}); }), kPatienceMs));
+  EXPECT_EQ(socket->flushes(), 1u);
 }
 
 TEST(Rpc, ADeadlineEndsTheCallAndNotTheConnection) {
