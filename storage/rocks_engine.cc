@@ -3,9 +3,11 @@
 #include <malloc.h>
 
 #include <rocksdb/cache.h>
+#include <rocksdb/convenience.h>
 #include <rocksdb/experimental.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/listener.h>
+#include <rocksdb/perf_level.h>
 #include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
 #include <rocksdb/write_batch.h>
@@ -91,8 +93,21 @@ rocksdb::DBOptions database_options(std::uint64_t memtable_bytes) {
   return options;
 }
 
+/// LZ4 takes less CPU time than RocksDB's default, Snappy. Not every build of RocksDB has it.
+void prefer_lz4(rocksdb::ColumnFamilyOptions& options) {
+  if (std::ranges::count(rocksdb::GetSupportedCompressions(), rocksdb::kLZ4Compression) > 0)
+    options.compression = rocksdb::kLZ4Compression;
+}
+
+/// After how many new files RocksDB merges them with the older ones. Where keys lie anywhere, each
+/// merge rewrites nearly all old rows, so it should be rare. But a read looks into each new file.
+int files_before_merge(kv::Space space) {
+  if (space == kv::Space::kVersions) return 12;  // only reads of the past need these rows
+  return space == kv::Space::kLatest ? 8 : 4;
+}
+
 rocksdb::ColumnFamilyOptions family_options(
-    std::shared_ptr<rocksdb::Cache> cache, std::uint64_t memtable_bytes,
+    kv::Space space, std::shared_ptr<rocksdb::Cache> cache, std::uint64_t memtable_bytes,
     std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> collector) {
   rocksdb::ColumnFamilyOptions options;
   options.write_buffer_size = memtable_bytes;
@@ -106,17 +121,25 @@ rocksdb::ColumnFamilyOptions family_options(
   // A commit brings its rows in order. So the place of a new row is near that of the one before it,
   // and RocksDB need not search for it from the top.
   options.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewCappedPrefixTransform(0));
-  // Most of the rows that are looked up are not in memory.
-  options.memtable_prefix_bloom_size_ratio = 0.05;
-  options.memtable_whole_key_filtering = true;
+  options.level0_file_num_compaction_trigger = files_before_merge(space);
+  prefer_lz4(options);
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = std::move(cache);
-  table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
+  // A filter tells that a key is missing from a file or a memtable. Versions are only scanned,
+  // which no filter helps.
+  if (space != kv::Space::kVersions) {
+    table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
+    options.memtable_prefix_bloom_size_ratio = 0.05;
+    options.memtable_whole_key_filtering = true;
+  }
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   return options;
 }
 
 Status write(RocksInstance& instance, rocksdb::WriteBatch& batch) {
+  // RocksDB counts each comparison of keys, and nobody reads those counts. The setting belongs to
+  // the calling thread, so it is made here and not where the database is opened.
+  rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);
   rocksdb::WriteOptions options;
   options.disableWAL = true;  // the Raft log can repeat what a crash loses
   return to_status(instance.db->Write(options, &batch), "write to the state");
@@ -235,13 +258,11 @@ base::Result<std::shared_ptr<RocksInstance>> RocksInstance::open(const std::stri
   instance->marks_removals =
       rocksdb::NewCompactOnDeletionCollectorFactory(1 << 20, SIZE_MAX, kMostlyRemovals);
   std::vector<rocksdb::ColumnFamilyDescriptor> descriptors;
-  for (const char* name : kFamilyNames) {
-    descriptors.emplace_back(name, family_options(cache, memtable_bytes, instance->marks_removals));
+  for (std::size_t i = 0; i < kv::kSpaces; ++i) {
+    descriptors.emplace_back(
+        kFamilyNames[i],
+        family_options(static_cast<kv::Space>(i), cache, memtable_bytes, instance->marks_removals));
   }
-  // The rows of this space are small, and their keys lie anywhere. So a merge of a few new files
-  // would rewrite millions of old rows, which was most of the work of all merges.
-  descriptors[static_cast<std::size_t>(kv::Space::kVersions)]
-      .options.level0_file_num_compaction_trigger = 12;
   rocksdb::DB* opened = nullptr;
   rocksdb::DBOptions options = database_options(memtable_bytes);
   if (faults != nullptr) {

@@ -3,3 +3,5 @@
 find_package(benchmark REQUIRED)
 add_executable(apply_bench EXCLUDE_FROM_ALL apply_bench.cc)
 target_link_libraries(apply_bench PRIVATE holdfast_storage holdfast_kv holdfast_base benchmark::benchmark_main)
+add_executable(state_bench EXCLUDE_FROM_ALL state_bench.cc)
+target_link_libraries(state_bench PRIVATE holdfast_storage holdfast_kv holdfast_base)
