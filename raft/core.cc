@@ -277,14 +277,13 @@ Core::Impl::Outgoing& Core::Impl::send(MemberId to, MessageBody body) {
   message.repairs = repairs_;
   message.term = term();
   message.body = std::move(body);
-  outgoing_.push_back({std::move(message), false, Index()});
+  outgoing_.push_back({std::move(message), Index()});
   return outgoing_.back();
 }
 
-void Core::Impl::reply(const Message& to, MessageBody body, bool on_vote, Index on_index) {
+void Core::Impl::reply(const Message& to, MessageBody body, Index on_index) {
   Outgoing& out = send(to.from, std::move(body));
   out.message.to_opening = to.opening;
-  out.on_vote = on_vote;
   out.on_index = on_index;
 }
 
@@ -353,15 +352,15 @@ void Core::Impl::take_to_apply(const Loaded& loaded) {
   }
 }
 
-/// The only place where messages leave. A message waits for what it rests on: the vote, the log up
-/// to an index, and in any case the current term. Only refusals do not wait. They say nothing that
+/// The only place where messages leave. Each waits until the newest term and vote are durable, and
+/// an acknowledgement also waits for its entries. Only refusals do not wait. They say nothing that
 /// a restarted member could contradict.
 void Core::Impl::release_messages() {
   const bool term_durable = persistence_.hard_state_durable();
   for (Outgoing& out : outgoing_) {
     Ordinal after;
     const bool refusal = std::holds_alternative<Refusal>(out.message.body);
-    if (!refusal && (!term_durable || out.on_vote)) after = persistence_.hard_state_ordinal();
+    if (!refusal && !term_durable) after = persistence_.hard_state_ordinal();
     if (out.on_index) after = std::max(after, persistence_.covering(out.on_index));
     if (after <= persistence_.durable_ordinal()) {
       output_.send.push_back(std::move(out.message));

@@ -55,6 +55,7 @@ struct Options {
   bool pull_before_candidacy = true;
   /// A stalled leader steps down, and its followers stop supporting it. Tests, the page and
   /// `holdfastd --stall-reactions false` switch these two off, to show what they are for.
+  /// Without the first, a leader that is barred from leading stays, too.
   bool step_down_on_stall = true;
   bool withdraw_support = true;
 };

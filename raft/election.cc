@@ -273,7 +273,7 @@ void Core::Impl::on_message(const Message& message, const RequestVote& body) {
     reset_election_timer();
   }
   const RequestVoteReply answer{body.pre_vote, granted, log_.last(), log_.last_term()};
-  reply(message, answer, granted && !body.pre_vote);
+  reply(message, answer);
   // A candidate that gets the pre-vote has a log at least as new as ours. Perhaps that log holds a
   // configuration that has it back, so it is not told that it was removed.
   if (!granted && body.pre_vote && excludes(message.from)) {
@@ -291,6 +291,7 @@ void Core::Impl::on_message(const Message& message, const RequestVote& body) {
 /// After granting a pre-vote, this member delays its own election by one heartbeat, because the
 /// real vote request needs a disk sync first. It does so at most once in 4T for each candidate.
 /// Otherwise a candidate that hears nobody would ask for ever, and block the others for ever.
+/// A member that asks for pre-votes itself gives that up, and waits for a new election timeout.
 void Core::Impl::give_way(MemberId candidate) {
   const auto [at, first] = gave_way_ticks_.try_emplace(candidate, 0);
   if (!first && at->second < kGiveWayTimeouts * options_.election_ticks) return;

@@ -110,7 +110,7 @@ void Core::Impl::on_message(const Message& message, const AppendEntries& body) {
   answer.success = true;
   answer.match = match;
   answer.progress = report();
-  reply(message, std::move(answer), false, match);
+  reply(message, std::move(answer), match);
 }
 
 /// Whether the entries follow one another without a gap, each with the right chain hash, and with

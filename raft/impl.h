@@ -191,8 +191,7 @@ class Core::Impl {
   /// A message of this step, and what must be durable before it may be sent.
   struct Outgoing {
     Message message;
-    bool on_vote = false;  // the newest term and vote
-    Index on_index;        // the log up to here; zero: nothing of it
+    Index on_index;  // beside term and vote, the log up to here; zero: nothing of it
   };
   /// A configuration and the index of the entry that set it.
   struct SetConfiguration {
@@ -240,7 +239,7 @@ class Core::Impl {
 
   // ---- core.cc: sending; every message is made here ----
   Outgoing& send(MemberId to, MessageBody body);
-  void reply(const Message& to, MessageBody body, bool on_vote = false, Index on_index = Index());
+  void reply(const Message& to, MessageBody body, Index on_index = Index());
   void trace(TraceKind kind, Index index = Index(), MemberId peer = MemberId(),
              std::string detail = "");
 

@@ -17,7 +17,7 @@ struct Counters {
 };
 
 /// CHECKs that `after` may follow `before`, that `output` truncates no committed entry, and that
-/// each message in it waits for what it rests on.
+/// only refusals leave while the term is not durable.
 void check_step(const Counters& before, const Counters& after, const Output& output);
 
 }  // namespace raft

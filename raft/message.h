@@ -4,7 +4,8 @@
 // `Message` holds what every message carries, and one of the bodies below. net/peer/ turns messages
 // into bytes, and adds the cluster id and a checksum. raft/receive.cc checks a message before
 // anything acts on it. Plain data without I/O; used on the loop thread.
-// Invariant: what a message claims of the sender's log or vote is durable before it is sent.
+// Invariant: a vote or an acknowledgement leaves only once its data is durable. A leader may send
+// entries that it has not synced yet.
 #pragma once
 
 #include <cstdint>
@@ -188,8 +189,8 @@ struct WantTime {
 /// - report_of() in peers.cc: the ProgressReport in it is not read.
 /// - find_peer() in membership.cc: only members of the configuration in force are heard.
 /// - settle_term() in receive.cc: a higher term in it is adopted, and a leader steps down for it.
-/// - release_messages() in core.cc: it waits for the term to be durable, and for nothing else. A
-///   message that promises more must be sent with `on_vote` or `on_index`.
+/// - release_messages() in core.cc: it waits until term and vote are durable, and for nothing else.
+///   A message that promises entries must be sent with `on_index`.
 /// net/peer/encode.cc turns it into bytes, and net/peer/decode.cc turns them back.
 using MessageBody =
     std::variant<RequestVote, RequestVoteReply, AppendEntries, AppendEntriesReply, Heartbeat,

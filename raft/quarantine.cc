@@ -86,7 +86,8 @@ bool Core::Impl::terms_are_known() const {
 /// Takes note that the sender has told its term. Called after this member has adopted that term if
 /// it was higher. Only answers to this opening count, because an older message may have been sent
 /// before the vote that was lost. Refusals, requests for votes and granted pre-votes do not count,
-/// because the sender need not be in the term that they name.
+/// because the sender need not be in the term that they name. Nor does a higher term count that
+/// settle_term() has not adopted.
 void Core::Impl::note_term_of(const Message& message) {
   if (!quarantined_ || message.term > term()) return;
   if (message.to_opening != options_.opening) return;

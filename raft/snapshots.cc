@@ -196,7 +196,7 @@ void Core::Impl::on_message(const Message& message, const InstallSnapshot& body)
 void Core::Impl::answer_installed(const Message& message, const InstallSnapshot& body) {
   const Index index = body.snapshot.index;
   note_match(index);
-  reply(message, InstallSnapshotReply{body.transfer, index, 0, true, report()}, false, index);
+  reply(message, InstallSnapshotReply{body.transfer, index, 0, true, report()}, index);
 }
 
 /// Stores the chunk if it is the next one. Chunks of another snapshot replace what came so far.
