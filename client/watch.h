@@ -23,7 +23,7 @@ namespace client {
 struct WatchOptions {
   kv::KeyRange range;
   base::Revision from{};  // the first revision to report; 0: the next one
-  bool previous = false;  // with the value before each change, if it is still kept
+  bool previous = false;  // with the value before each change, unless that is compacted
   bool no_puts = false;
   bool no_deletes = false;
 };

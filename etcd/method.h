@@ -1,5 +1,8 @@
 // The methods of etcd's API, and one call of them. Neither knows whether the call came over gRPC or
 // as JSON. Runs on the thread of the port.
+//
+// A new method needs its messages in rpc.proto, and a row in the list of its service, such as
+// kv_methods() in kv_service.cc.
 #pragma once
 
 #include <functional>
