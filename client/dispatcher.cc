@@ -114,11 +114,15 @@ void Dispatcher::send_queue(Queue& queue, const std::string& address) {
 }
 
 /// Whether a call has waited so long for its turn that no answer would come in time. The members
-/// should not work for nobody.
+/// should not work for nobody. The oldest call is always sent first, so under a lasting overload
+/// every call leaves with just the time that is demanded here.
 bool Dispatcher::is_late(const Call& call) const {
   constexpr std::uint64_t kLeastMs = 500;
-  return window_.limited() && call.kind != Call::Kind::kOpenSession &&
-         now_ms() + std::min<std::uint64_t>(options_.timeout_ms / 10, kLeastMs) > call.deadline_ms;
+  if (!window_.limited() || call.kind == Call::Kind::kOpenSession) return false;
+  const std::uint64_t timeout_ms = options_.timeout_ms;
+  const std::uint64_t needed_ms =
+      std::clamp(slow_answer_ms_ * 3 / 2, std::min(timeout_ms / 10, kLeastMs), timeout_ms / 2);
+  return now_ms() + needed_ms > call.deadline_ms;
 }
 
 std::vector<CallPtr> Dispatcher::take_batch(Queue& queue) {

@@ -150,7 +150,8 @@ class Dispatcher final : private kj::TaskSet::ErrorHandler {
   base::ClusterId cluster_;               // known from the first reply; other clusters are refused
   std::uint64_t last_id_ = 0;
   std::uint64_t retries_ = 0;
-  SendWindow window_;  // for the calls of all attempts_
+  SendWindow window_;                 // for the calls of all attempts_
+  std::uint64_t slow_answer_ms_ = 0;  // how long the slowest of the last answers has taken
   std::uint64_t last_tick_ms_ = 0;
   std::uint64_t looked_ms_ = 0;  // when end_calls() last looked at all calls
   bool armed_ = false;

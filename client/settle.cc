@@ -51,6 +51,7 @@ void Dispatcher::answered(const AttemptPtr& attempt,
   if (!read.is_ok()) return eject(attempt->address, read.detail());
   end(*attempt);
   endpoints_.heard(attempt->address, now_ms());
+  slow_answer_ms_ = std::max(now_ms() - attempt->sent_ms, slow_answer_ms_ * 15 / 16);
   if (answers.size() != attempt->calls.size()) {
     give_up(attempt,
             base::Status(base::Code::kProtocol,

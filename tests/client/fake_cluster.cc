@@ -98,6 +98,7 @@ class FakeMember::Server final : public schema::Holdfast::Server {
     KJ_REQUIRE(how != Submit::kThrowIfMany || calls.size() == 1, "the reply is too large");
     auto outcomes = context.getResults().initOutcomes(calls.size());
     for (unsigned i = 0; i < calls.size(); ++i) answer(how, calls[i], outcomes[i]);
+    context.getResults().setCallsLetIn(member_.calls_let_in);
     damage(context.getResults());
     if (how == Submit::kHold) return kj::NEVER_DONE;
     if (how == Submit::kApplyAndDrop) {

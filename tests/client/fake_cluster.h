@@ -67,6 +67,7 @@ class FakeMember {
   std::uint32_t times = 0;                           // how many submits `submit` holds for; 0: all
   std::function<kj::Promise<void>()> before_status;  // its status comes only after this
   std::function<kj::Promise<void>()> before_outcomes;  // so do its answers to calls
+  std::uint32_t calls_let_in = 0;                      // what it says of its load; 0: it has room
   std::string leader_hint;
   std::vector<std::string> peers;  // the client addresses that its status names
   std::uint64_t cluster = 7;

@@ -29,6 +29,28 @@ TEST_F(ClientTest, ARepeatedWriteDoesNotWaitForThoseThatWaitForIt) {
   expect_one_identity_a_key();
 }
 
+/// The member lets in a few writes at a time, and needs more than a second for them. A write that
+/// is sent with less time left would be carried out for nobody.
+TEST_F(ClientTest, AWriteIsNotSentIfItsAnswerWouldComeTooLate) {
+  make_three();
+  open(timeout(5000));
+  member(0).calls_let_in = 8;
+  ASSERT_TRUE(put("first", "1").status.is_ok());
+  member(0).before_outcomes = [this] { return time_->afterDelay(1100 * kj::MILLISECONDS); };
+  member(0).writes.clear();
+  constexpr std::uint32_t kWrites = 200;
+  auto promises = kj::heapArrayBuilder<kj::Promise<void>>(kWrites);
+  std::map<Code, std::size_t> ended;
+  for (std::uint32_t i = 0; i < kWrites; ++i) {
+    auto put = client_->put("k" + std::to_string(i), "v");
+    promises.add(put.then([&ended](Outcome&& outcome) { ++ended[outcome.status.code()]; }));
+  }
+  ASSERT_TRUE(run(kj::joinPromises(promises.finish()), 6000));
+  EXPECT_GE(ended[Code::kOk], 24u);
+  EXPECT_EQ(ended[Code::kOk], member(0).writes.size());
+  EXPECT_EQ(ended[Code::kOk] + ended[Code::kOverloaded], kWrites);
+}
+
 /// Thousands of clients ask one leader at once, and it answers late. If each of them gave up and
 /// asked everybody who leads, the leader would only have more to do.
 TEST_F(ClientTest, ALateLeaderIsNoLostOne) {
