@@ -294,23 +294,26 @@ TEST_F(UnreadableState, OfTheOnlyVoterIsUsedAsFarAsItCanBeRead) {
 TEST_F(UnreadableState, EndsNoScanWithoutAnError) {
   constexpr int kRows = 400, kRowBytes = 100'000;  // two and a half of the largest files
   base::Random random(7);
+  std::vector<fs::path> large;  // in the order of their keys
   {
     const auto instance = RocksInstance::open(state(), nullptr).value();
     const auto family = instance->family(kv::Space::kLatest);
+    // Left to itself, RocksDB would spread the files over two levels, sooner or later.
+    CHECK(instance->db->SetOptions(family, {{"disable_auto_compactions", "true"}}).ok());
     rocksdb::WriteOptions options;
     options.disableWAL = true;
     for (int i = 0; i < kRows; ++i) {
       const std::string key = "key" + std::to_string(1000 + i);
       CHECK(instance->db->Put(options, family, key, noise(random, kRowBytes)).ok());
     }
-    CHECK(
-        instance->db->CompactRange(rocksdb::CompactRangeOptions(), family, nullptr, nullptr).ok());
+    rocksdb::CompactRangeOptions into_one_level;
+    into_one_level.change_level = true;
+    into_one_level.target_level = 2;
+    CHECK(instance->db->CompactRange(into_one_level, family, nullptr, nullptr).ok());
+    rocksdb::ColumnFamilyMetaData layout;
+    instance->db->GetColumnFamilyMetaData(family, &layout);
+    for (const auto& file : layout.levels.at(2).files) large.emplace_back(file.db_path + file.name);
   }
-  std::vector<fs::path> large;
-  for (const fs::path& file : files(".sst")) {
-    if (fs::file_size(file) > kRowBytes) large.push_back(file);
-  }
-  std::sort(large.begin(), large.end());
   ASSERT_GE(large.size(), 2u) << "a single file shows nothing";
   for (std::size_t i = 1; i < large.size(); ++i) damage(large[i], 0);
 
