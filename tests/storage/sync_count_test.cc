@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <mutex>
 #include <string>
 #include <vector>
 
@@ -13,15 +12,9 @@
 
 namespace {
 
-std::mutex& mutex() {
-  static std::mutex instance;
-  return instance;
-}
-/// The names of the synced files, since the list was last cleared.
-std::vector<std::string>& synced() {
-  static std::vector<std::string> instance;
-  return instance;
-}
+/// Gets the names of the files that this thread syncs; null: nobody asks. Other threads do not
+/// count, because RocksDB moves files in the background whenever it likes.
+thread_local std::vector<std::string>* synced = nullptr;
 
 }  // namespace
 
@@ -29,10 +22,9 @@ extern "C" int fdatasync(int descriptor) {
   char path[512];
   const std::string link = "/proc/self/fd/" + std::to_string(descriptor);
   const ssize_t length = ::readlink(link.c_str(), path, sizeof path);
-  if (length > 0) {
+  if (length > 0 && synced != nullptr) {
     const std::string name(path, static_cast<std::size_t>(length));
-    std::lock_guard lock(mutex());
-    synced().push_back(name.substr(name.rfind('/') + 1));
+    synced->push_back(name.substr(name.rfind('/') + 1));
   }
   return static_cast<int>(::syscall(SYS_fdatasync, descriptor));
 }
@@ -47,13 +39,10 @@ using conformance::LogWriter;
 /// The names of the files that `work` syncs, in order. Each write-ahead file is called "wal".
 template <class Work>
 std::vector<std::string> syncs_of(Work&& work) {
-  {
-    std::lock_guard lock(mutex());
-    synced().clear();
-  }
+  std::vector<std::string> names;
+  synced = &names;
   work();
-  std::lock_guard lock(mutex());
-  std::vector<std::string> names = synced();
+  synced = nullptr;
   for (std::string& name : names) {
     if (name.ends_with(".log")) name = "wal";
   }
