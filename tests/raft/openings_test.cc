@@ -141,6 +141,7 @@ TEST_F(Openings, AStatementFromBeforeThisOpeningEndsNoQuarantine) {
   matches.previous_hash = disk.entries.back()->hash;
   Message late = *early;
   late.body = matches;
+  late.to_opening = cluster->node(one).options.opening;  // so the leader tells its term, too
   cluster->inject(*early);
   cluster->inject(late);
   cluster->persist(one);
