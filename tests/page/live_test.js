@@ -5,7 +5,7 @@ const assert = require("node:assert/strict");
 const { execFileSync } = require("node:child_process");
 const { mkdtempSync, rmSync, writeFileSync } = require("node:fs");
 const { join } = require("node:path");
-const { after, before, test } = require("node:test");
+const { after, afterEach, before, test } = require("node:test");
 const { DESKTOP, PHONE, draw, launch, picture, says, tells, watch } = require("./browser.js");
 const { fits, is_legible, is_spoken } = require("./look.js");
 
@@ -37,6 +37,9 @@ after(async () => {
   if (home) holdfast("playground", "down");
   rmSync(home, { recursive: true, force: true });
 });
+// A test that fails leaves its faults behind. Then each later test would wait in vain until all is
+// well.
+afterEach(() => holdfast("playground", "heal"));
 
 async function open(t, options) {
   const page = await watch(t, browser, options);
@@ -73,12 +76,18 @@ test("a real disk hangs, and the page gives the times of `holdfast why`", async 
   await tells(page, `Nobody led for ${change.took_ms} ms.`);
   assert.equal(await page.locator("#lost").textContent(), "0");
 
-  // A page that is loaded anew tells the same.
-  const story = () => page.locator("#story").innerText();
-  const before_reload = await story();
-  await page.reload();
-  await says(page, `took over from ${first}, whose disk hangs.`);
-  assert.equal(await story(), before_reload);
+  // A page that is loaded anew tells the same. The story may still grow, because the other members
+  // find the hung disk a little later. So both pages are read until they agree.
+  const second = await open(t);
+  await says(second, `took over from ${first}, whose disk hangs.`);
+  const stories = () =>
+    Promise.all([page, second].map((each) => each.locator("#story").innerText()));
+  let [old, fresh] = await stories();
+  for (let tries = 0; tries < 50 && old !== fresh; ++tries) {
+    await page.waitForTimeout(200);
+    [old, fresh] = await stories();
+  }
+  assert.equal(fresh, old);
 
   await page.getByRole("button", { name: "Heal everything" }).click();
   await says(page, "All is well again.");
