@@ -28,6 +28,12 @@ using base::Status;
 
 constexpr char kHarnessLog[] = "/harness.log";
 
+/// Whether the run found nothing wrong, but tested too little to be valid. That happens if the
+/// machine stands still for a second before the first fault.
+bool has_tested_too_little(const CellResult& result) {
+  return result.verdict == name_of(Verdict::kUnknown) && result.why.starts_with("coverage: ");
+}
+
 /// Runs the cells of a suite, several at a time. Each has a process of its own, so that a crash
 /// ends only one of them.
 class Suite {
@@ -39,6 +45,7 @@ class Suite {
         cells_(std::move(cells)),
         wanted_(std::move(wanted)),
         results_(cells_.size()),
+        repeated_(cells_.size()),
         running_(std::max(1u, how.jobs)) {}
 
   int run() {
@@ -71,6 +78,10 @@ class Suite {
       const auto before = read_result(folder(i));
       if (before.is_ok()) return end(i, before.value());
     }
+    spawn(i, slot);
+  }
+
+  void spawn(std::size_t i, std::size_t slot) {
     std::error_code error;
     fs::remove_all(folder(i), error);
     fs::create_directories(folder(i), error);
@@ -109,9 +120,14 @@ class Suite {
     for (Running& running : running_) {
       if (!running.process || running.process.pid != pid) continue;
       running.process = {};
-      const auto result = read_result(folder(running.cell));
-      end(running.cell,
-          result.is_ok() ? result.value() : failed(running.cell, last_words(running.cell)));
+      const std::size_t i = running.cell;
+      const auto result = read_result(folder(i));
+      if (!result.is_ok()) return end(i, failed(i, last_words(i)));
+      if (!has_tested_too_little(result.value()) || repeated_[i]) return end(i, result.value());
+      repeated_[i] = true;
+      std::printf("unsteady: %s runs once more; %s\n", cells_[i].name().c_str(),
+                  result->why.c_str());
+      return spawn(i, static_cast<std::size_t>(&running - running_.data()));
     }
   }
 
@@ -160,6 +176,7 @@ class Suite {
   const std::vector<Cell> cells_;
   const std::vector<std::size_t> wanted_;
   std::vector<std::optional<CellResult>> results_;  // by cell
+  std::vector<bool> repeated_;                      // by cell
   std::vector<Running> running_;
   std::size_t done_ = 0;
 };

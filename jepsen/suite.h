@@ -29,8 +29,9 @@ struct Cell {
 /// kinds of faults, for two minutes each.
 std::vector<Cell> cells_of(const std::string& suite);
 
-/// Exit code 0 if all cells are valid. With `resume`, a cell that already has a result in the
-/// folder is not run again, whatever that result is.
+/// Exit code 0 if all cells are valid. A cell that has only tested too little runs a second time.
+/// With `resume`, a cell that already has a result in the folder is not run again, whatever that
+/// result is.
 int run_suite(const SuiteArguments& arguments);
 /// Judges a run, or all runs of a suite, once more, and writes the pages again. Exit code 0 if all
 /// are valid.

@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <fstream>
 #include <sstream>
+#include <thread>
 
 #include "base/random.h"
 #include "client/ctl/child.h"
@@ -151,6 +152,27 @@ TEST(JepsenHarness, ARunThatComesToNoEndEndsNoSuiteAndIsTriedAgain) {
   const Ended other = run({jepsen_path(), "suite", "ci", "--only", "register-flood-3"});
   EXPECT_EQ(other.exit_code, 2);
   EXPECT_NE(other.err.find("suite ci has no such cell"), std::string::npos) << other.err;
+}
+
+TEST(JepsenHarness, ARunThatHasTestedTooLittleIsRepeatedOnce) {
+  Scratch scratch;
+  const std::string cell = scratch.path() + "/register-none-3";
+  const std::string out = scratch.path() + "/out";
+  client::ctl::Child suite;
+  ASSERT_TRUE(suite
+                  .start({"/bin/sh", "-c", R"(exec "$@" >"$0")", out, jepsen_path(), "suite", "ci",
+                          "--only", "register-none-3", "--out", scratch.path()},
+                         {})
+                  .is_ok());
+  ASSERT_TRUE(wait_until([&] { return count(read_file(cell + "/history.jsonl"), "invoke") > 0; }));
+  // The run and its members stand still for most of its eight seconds, as on a busy machine.
+  const std::vector<std::string> processes = processes_of(cell);
+  for (const std::string& process : processes) ::kill(std::stoi(process), SIGSTOP);
+  std::this_thread::sleep_for(std::chrono::seconds(8));
+  for (const std::string& process : processes) ::kill(std::stoi(process), SIGCONT);
+  EXPECT_EQ(suite.wait(), 0) << read_file(out);
+  EXPECT_EQ(count(read_file(out), "unsteady: register-none-3 runs once more; coverage: "), 1u)
+      << read_file(out);
 }
 
 TEST(JepsenHarness, SaysWhatItDoesNotKnow) {
