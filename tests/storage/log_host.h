@@ -77,6 +77,23 @@ inline std::string read(const fs::path& path) {
   return *bytes.value();
 }
 
+/// Where the last record of an undamaged write-ahead file ends. While the file is open, zeros
+/// follow.
+inline std::size_t end_of_records(const fs::path& path) {
+  constexpr std::size_t kBlockBytes = 32768, kHeaderBytes = 7;
+  const std::string bytes = read(path);
+  const auto byte = [&](std::size_t at) {
+    return std::size_t{static_cast<unsigned char>(bytes[at])};
+  };
+  std::size_t end = 0;
+  for (;;) {
+    const std::size_t left = kBlockBytes - end % kBlockBytes;
+    const std::size_t header = left < kHeaderBytes ? end + left : end;
+    if (header + kHeaderBytes > bytes.size() || byte(header + 6) == 0) return end;
+    end = header + kHeaderBytes + byte(header + 4) + 256 * byte(header + 5);
+  }
+}
+
 inline void write(const fs::path& path, std::string_view bytes) {
   CHECK(storage::replace_file(path.string(), bytes).is_ok(), path.string());
 }

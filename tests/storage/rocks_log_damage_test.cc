@@ -46,7 +46,7 @@ struct Original {
       mark();
     }
   }
-  void mark() { record_ends.push_back(fs::file_size(host.newest_write_ahead_file())); }
+  void mark() { record_ends.push_back(end_of_records(host.newest_write_ahead_file())); }
   base::Ordinal ordinal() const { return written->ordinal(); }
 };
 

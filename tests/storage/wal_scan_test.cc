@@ -36,16 +36,16 @@ Written write_some(const std::vector<std::size_t>& payload_bytes) {
   LogHost host;
   auto log = host.open();
   LogWriter writer(*log);
-  const auto start = fs::file_size(host.newest_write_ahead_file());
+  const auto start = end_of_records(host.newest_write_ahead_file());
   written.starts.push_back(start);
   Claim durable;
   for (const std::size_t bytes : payload_bytes) {
     written.claims.push_back(durable);
     append(*log, writer.append({std::string(bytes, 'x')}));
     durable = {writer.ordinal(), writer.last(), writer.term()};
-    written.starts.push_back(fs::file_size(host.newest_write_ahead_file()));
+    written.starts.push_back(end_of_records(host.newest_write_ahead_file()));
   }
-  written.bytes = read(host.newest_write_ahead_file());
+  written.bytes = read(host.newest_write_ahead_file()).substr(0, written.starts.back());
   return written;
 }
 

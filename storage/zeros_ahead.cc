@@ -1,0 +1,87 @@
+#include "storage/zeros_ahead.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <string>
+#include <utility>
+
+#include "storage/files.h"
+
+namespace storage {
+namespace {
+
+using rocksdb::IODebugContext;
+using rocksdb::IOOptions;
+using rocksdb::IOStatus;
+
+/// Zeros make the disk write each byte twice. For a large write that costs more than it saves.
+constexpr std::size_t kSmallWriteBytes = kZerosAheadBytes / 4;
+
+/// Invariant: zeros are only written behind all bytes that RocksDB has written.
+class ZerosAheadFile final : public rocksdb::FSWritableFileOwnerWrapper {
+ public:
+  /// `same`: a second descriptor of the new and empty `file`.
+  ZerosAheadFile(std::unique_ptr<rocksdb::FSWritableFile>&& file, File same)
+      : FSWritableFileOwnerWrapper(std::move(file)), same_(std::move(same)) {}
+
+  IOStatus Append(const rocksdb::Slice& data, const IOOptions& options,
+                  IODebugContext* debug) override {
+    return after_append(FSWritableFileOwnerWrapper::Append(data, options, debug), data.size());
+  }
+  IOStatus Append(const rocksdb::Slice& data, const IOOptions& options,
+                  const rocksdb::DataVerificationInfo& verification,
+                  IODebugContext* debug) override {
+    return after_append(FSWritableFileOwnerWrapper::Append(data, options, verification, debug),
+                        data.size());
+  }
+  IOStatus Close(const IOOptions& options, IODebugContext* debug) override {
+    // If this fails, the zeros stay, as they do after a crash.
+    if (!failed_) (void)!::ftruncate(same_.descriptor(), static_cast<off_t>(end_));
+    return FSWritableFileOwnerWrapper::Close(options, debug);
+  }
+
+ private:
+  IOStatus after_append(IOStatus status, std::size_t bytes) {
+    failed_ = failed_ || !status.ok();
+    end_ += bytes;
+    if (failed_ || end_ < zeros_end_ || bytes > kSmallWriteBytes) return status;
+    // A full disk may refuse the zeros. That is no error of the log, which does not need them.
+    static const std::string zeros(kZerosAheadBytes, '\0');
+    (void)write_at(same_, "", zeros, end_);
+    zeros_end_ = end_ + kZerosAheadBytes;
+    return status;
+  }
+
+  const File same_;
+  std::uint64_t end_ = 0;  // of what RocksDB has written
+  std::uint64_t zeros_end_ = 0;
+  bool failed_ = false;  // a write has failed, so `end_` may be wrong
+};
+
+class ZerosAheadFileSystem final : public rocksdb::FileSystemWrapper {
+ public:
+  using FileSystemWrapper::FileSystemWrapper;
+
+  const char* Name() const override { return "holdfast.ZerosAheadFileSystem"; }
+
+  IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
+                           std::unique_ptr<rocksdb::FSWritableFile>* result,
+                           IODebugContext* debug) override {
+    IOStatus status = FileSystemWrapper::NewWritableFile(path, options, result, debug);
+    if (!status.ok() || !path.ends_with(".log")) return status;
+    // Without a second descriptor the file works, too, only more slowly.
+    if (auto same = File::open(path, O_WRONLY))
+      *result = std::make_unique<ZerosAheadFile>(std::move(*result), std::move(same).value());
+    return status;
+  }
+};
+
+}  // namespace
+
+std::shared_ptr<rocksdb::FileSystem> make_zeros_ahead_file_system(
+    std::shared_ptr<rocksdb::FileSystem> base) {
+  return std::make_shared<ZerosAheadFileSystem>(base);
+}
+
+}  // namespace storage
