@@ -319,6 +319,7 @@ class Core::Impl {
   void tick_leader();
   bool has_quorum() const;
   void send_heartbeats();
+  void send_heartbeat(MemberId peer, const Progress& progress);
   void replicate(MemberId peer);
   void replicate_all();
   bool send_append(MemberId peer, Progress& progress);
@@ -394,6 +395,7 @@ class Core::Impl {
   void tick_reads();
   void answer_read(std::uint64_t id, base::Code code, Index index);
   void open_round();
+  void ask_followers();
   void close_round();
 
   // ---- status.cc, but is_voter() in election.cc ----

@@ -42,7 +42,10 @@ void Core::Impl::tick_leader() {
   }
   tick_snapshots();
   tick_membership();
-  if (++lead.heartbeat_ticks >= options_.heartbeat_ticks) send_heartbeats();
+  // The followers that were asked for a read may have failed, or others may be quicker by now.
+  const ReadIndex::Round* round = lead.reads.round();
+  const bool asks_the_rest = round != nullptr && !round->all_were_asked;
+  if (++lead.heartbeat_ticks >= options_.heartbeat_ticks || asks_the_rest) send_heartbeats();
   if (lead.handover_reason) {
     ++lead.handover_ticks;
     leave_when_caught_up();
@@ -66,18 +69,21 @@ bool Core::Impl::has_quorum() const {
 void Core::Impl::send_heartbeats() {
   Leader& lead = *leader();
   lead.heartbeat_ticks = 0;
-  const ReadIndex::Round* round = lead.reads.round();
+  lead.reads.asked_all();
+  for (const auto& [id, progress] : lead.progress) send_heartbeat(id, progress);
+}
+
+void Core::Impl::send_heartbeat(MemberId peer, const Progress& progress) {
+  const ReadIndex::Round* round = leader()->reads.round();
   // While no read waits, the last counter is sent again, and the answers confirm nothing.
   const RoundToken token =
       round != nullptr ? round->token : RoundToken{term(), options_.opening.epoch, round_counter_};
-  for (const auto& [id, progress] : lead.progress) {
-    // Unlike AppendEntries, a heartbeat does not compare the logs. So it commits only what the
-    // follower is known to hold. The follower ignores that if it has restarted since: to_opening
-    // says which opening is meant.
-    const Index commit = std::min(commit_, progress.match());
-    Outgoing& out = send(id, Heartbeat{commit, token, cut_floor(), report()});
-    out.message.to_opening = peers_.at(id).opening;
-  }
+  // Unlike AppendEntries, a heartbeat does not compare the logs. So it commits only what the
+  // follower is known to hold. The follower ignores that if it has restarted since: to_opening
+  // says which opening is meant.
+  const Index commit = std::min(commit_, progress.match());
+  Outgoing& out = send(peer, Heartbeat{commit, token, cut_floor(), report()});
+  out.message.to_opening = peers_.at(peer).opening;
 }
 
 void Core::Impl::on_message(const Message& message, const HeartbeatReply& body) {

@@ -120,8 +120,20 @@ void Core::Impl::open_round() {
   Leader& lead = *leader();
   if (!can_read() || !lead.reads.should_open()) return;
   lead.reads.open(RoundToken{term(), options_.opening.epoch, ++round_counter_}, commit_);
-  send_heartbeats();
+  ask_followers();
   close_round();  // a cluster of one voter has nobody to ask
+}
+
+/// A round needs only a majority. So the leader asks only the followers that confirmed the last
+/// round, which saves half of the messages. If the round is still open at the next tick, it asks
+/// all.
+void Core::Impl::ask_followers() {
+  const Leader& lead = *leader();
+  // A follower that has forwarded a read needs a heartbeat, too, to learn the commit index.
+  if (lead.reads.quickest().empty() || !lead.remote_reads.empty()) return send_heartbeats();
+  for (const auto& [id, progress] : lead.progress) {
+    if (lead.reads.quickest().contains(id)) send_heartbeat(id, progress);
+  }
 }
 
 /// Answers the reads of the round if a majority has confirmed it.

@@ -244,6 +244,64 @@ TEST_F(Replication, NoReadBeforeAnEntryOfTheOwnTermIsCommitted) {
   EXPECT_EQ(cluster->node(leader).reads[read].index, cluster->status(leader).last);
 }
 
+TEST_F(Replication, AReadAsksOnlyTheFollowerThatConfirmedTheLastOne) {
+  start();
+  cluster->cut(leader, one);
+  cluster->read(leader);
+  cluster->settle();
+  cluster->heal();
+  const std::uint64_t read = cluster->read(leader);
+  ASSERT_EQ(cluster->network().size(), 1u);
+  EXPECT_NE(cluster->network().front().to, MemberId(one));
+  cluster->settle();
+  EXPECT_TRUE(cluster->node(leader).reads.contains(read));
+}
+
+TEST_F(Replication, AReadWaitsOneTickIfTheFollowerThatWasAskedHasFailed) {
+  start();
+  cluster->cut(leader, other);
+  cluster->read(leader);
+  cluster->settle();
+  cluster->heal();
+  cluster->isolate(one);
+  const std::uint64_t read = cluster->read(leader);
+  cluster->settle();
+  EXPECT_FALSE(cluster->node(leader).reads.contains(read));
+  cluster->tick(leader);
+  cluster->settle();
+  EXPECT_TRUE(cluster->node(leader).reads.contains(read));
+  const std::uint64_t next = cluster->read(leader);
+  cluster->settle();
+  EXPECT_TRUE(cluster->node(leader).reads.contains(next));
+}
+
+TEST_F(Replication, AFollowerThatForwardsAReadLearnsTheCommitIndexAtOnce) {
+  start();
+  cluster->cut(leader, one);
+  cluster->read(leader);
+  cluster->settle();
+  cluster->heal();
+  cluster->propose(leader, "value");
+  cluster->settle();
+  ASSERT_LT(cluster->status(one).commit, cluster->status(leader).commit);
+  cluster->read(one);
+  cluster->settle();
+  EXPECT_EQ(cluster->status(one).commit, cluster->status(leader).commit);
+}
+
+TEST_F(Replication, ReadsDoNotDelayTheHeartbeatsOfAFollowerThatIsNotAsked) {
+  start();
+  const Term term = cluster->status(leader).term;
+  for (int tick = 0; tick < 200; ++tick) {
+    cluster->read(leader);
+    cluster->settle();
+    cluster->run(1);
+    for (const std::uint64_t follower : {one, other})
+      ASSERT_EQ(cluster->status(follower).leader, MemberId(leader)) << "tick " << tick;
+  }
+  EXPECT_EQ(cluster->status(leader).term, term);
+}
+
 TEST_F(Replication, HeartbeatsCommitOnlyWhatThisOpeningIsKnownToMatch) {
   start();
   cluster->propose(leader, "value");
