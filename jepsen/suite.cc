@@ -28,9 +28,9 @@ using base::Status;
 
 constexpr char kHarnessLog[] = "/harness.log";
 
-/// Whether the run found nothing wrong, but tested too little to be valid. That happens if the
-/// machine stands still for a second before the first fault.
-bool has_tested_too_little(const CellResult& result) {
+/// Whether all checkers but that of coverage are content. That happens, for example, if the machine
+/// stands still for a second before the first fault.
+bool only_lacks_coverage(const CellResult& result) {
   return result.verdict == name_of(Verdict::kUnknown) && result.why.starts_with("coverage: ");
 }
 
@@ -123,12 +123,22 @@ class Suite {
       const std::size_t i = running.cell;
       const auto result = read_result(folder(i));
       if (!result.is_ok()) return end(i, failed(i, last_words(i)));
-      if (!has_tested_too_little(result.value()) || repeated_[i]) return end(i, result.value());
-      repeated_[i] = true;
-      std::printf("unsteady: %s runs once more; %s\n", cells_[i].name().c_str(),
-                  result->why.c_str());
-      return spawn(i, static_cast<std::size_t>(&running - running_.data()));
+      if (!only_lacks_coverage(result.value()) || repeated_[i]) return end(i, result.value());
+      return repeat(i, static_cast<std::size_t>(&running - running_.data()), result->why);
     }
+  }
+
+  /// Keeps the first try, because a bug may be the reason why it lacks coverage.
+  void repeat(std::size_t i, std::size_t slot, const std::string& why) {
+    repeated_[i] = true;
+    const fs::path kept = fs::path(out_) / "unsteady" / cells_[i].name();
+    std::error_code error;
+    fs::remove_all(kept, error);
+    fs::create_directories(kept.parent_path(), error);
+    fs::rename(folder(i), kept, error);
+    std::printf("unsteady: %s runs once more; %s\n", cells_[i].name().c_str(), why.c_str());
+    std::fflush(stdout);
+    spawn(i, slot);
   }
 
   /// The result of a run that did not finish. It is not written to the folder, so that `--resume`

@@ -29,7 +29,7 @@ struct Cell {
 /// kinds of faults, for two minutes each.
 std::vector<Cell> cells_of(const std::string& suite);
 
-/// Exit code 0 if all cells are valid. A cell that has only tested too little runs a second time.
+/// Exit code 0 if all cells are valid. A cell that only lacks coverage runs a second time.
 /// With `resume`, a cell that already has a result in the folder is not run again, whatever that
 /// result is.
 int run_suite(const SuiteArguments& arguments);

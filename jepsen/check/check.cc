@@ -136,10 +136,14 @@ class Judge {
   }
   void conclude() {
     const Finding* worst = nullptr;
-    for (const Finding& finding : judgement_.findings)
-      if (worst == nullptr || (worse(finding.verdict, worst->verdict) == finding.verdict &&
-                               finding.verdict != worst->verdict))
-        worst = &finding;
+    for (const Finding& finding : judgement_.findings) {
+      // Among equal verdicts coverage is named last, because a suite repeats a run that lacks it.
+      const bool is_worse =
+          worst == nullptr || (finding.verdict == worst->verdict
+                                   ? worst->checker == "coverage"
+                                   : worse(finding.verdict, worst->verdict) == finding.verdict);
+      if (is_worse) worst = &finding;
+    }
     const bool any = std::any_of(
         judgement_.findings.begin(), judgement_.findings.end(), [](const Finding& finding) {
           return finding.checker != "run" && finding.verdict != Verdict::kEmpty;

@@ -154,9 +154,10 @@ TEST(JepsenHarness, ARunThatComesToNoEndEndsNoSuiteAndIsTriedAgain) {
   EXPECT_NE(other.err.find("suite ci has no such cell"), std::string::npos) << other.err;
 }
 
-TEST(JepsenHarness, ARunThatHasTestedTooLittleIsRepeatedOnce) {
+TEST(JepsenHarness, ARunThatOnlyLacksCoverageIsRepeatedOnce) {
   Scratch scratch;
   const std::string cell = scratch.path() + "/register-none-3";
+  const std::string first_try = scratch.path() + "/unsteady/register-none-3/result.json";
   const std::string out = scratch.path() + "/out";
   client::ctl::Child suite;
   ASSERT_TRUE(suite
@@ -164,13 +165,19 @@ TEST(JepsenHarness, ARunThatHasTestedTooLittleIsRepeatedOnce) {
                           "--only", "register-none-3", "--out", scratch.path()},
                          {})
                   .is_ok());
-  ASSERT_TRUE(wait_until([&] { return count(read_file(cell + "/history.jsonl"), "invoke") > 0; }));
   // The run and its members stand still for most of its eight seconds, as on a busy machine.
-  const std::vector<std::string> processes = processes_of(cell);
-  for (const std::string& process : processes) ::kill(std::stoi(process), SIGSTOP);
-  std::this_thread::sleep_for(std::chrono::seconds(8));
-  for (const std::string& process : processes) ::kill(std::stoi(process), SIGCONT);
-  EXPECT_EQ(suite.wait(), 0) << read_file(out);
+  const auto hold_up = [&] {
+    ASSERT_TRUE(
+        wait_until([&] { return count(read_file(cell + "/history.jsonl"), "invoke") > 0; }));
+    const std::vector<std::string> processes = processes_of(cell);
+    for (const std::string& process : processes) ::kill(std::stoi(process), SIGSTOP);
+    std::this_thread::sleep_for(std::chrono::seconds(8));
+    for (const std::string& process : processes) ::kill(std::stoi(process), SIGCONT);
+  };
+  hold_up();
+  ASSERT_TRUE(wait_until([&] { return fs::exists(first_try); })) << read_file(out);
+  hold_up();
+  EXPECT_EQ(suite.wait(), 1) << read_file(out);
   EXPECT_EQ(count(read_file(out), "unsteady: register-none-3 runs once more; coverage: "), 1u)
       << read_file(out);
 }
