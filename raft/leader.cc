@@ -42,10 +42,11 @@ void Core::Impl::tick_leader() {
   }
   tick_snapshots();
   tick_membership();
-  // The followers that were asked for a read may have failed, or others may be quicker by now.
+  // A round of reads that is still open goes to all followers, because those that were asked may
+  // have failed or become slow.
   const ReadIndex::Round* round = lead.reads.round();
-  const bool asks_the_rest = round != nullptr && !round->all_were_asked;
-  if (++lead.heartbeat_ticks >= options_.heartbeat_ticks || asks_the_rest) send_heartbeats();
+  const bool asks_all = round != nullptr && !round->all_were_asked;
+  if (++lead.heartbeat_ticks >= options_.heartbeat_ticks || asks_all) send_heartbeats();
   if (lead.handover_reason) {
     ++lead.handover_ticks;
     leave_when_caught_up();

@@ -17,7 +17,7 @@ ReadIndex::Round ReadIndex::close() {
   CHECK(round_.has_value(), "no round to close");
   Round round = std::move(*round_);
   round_.reset();
-  quickest_ = round.confirmed;
+  last_confirmers_ = round.confirmed;
   return round;
 }
 

@@ -26,7 +26,7 @@ class ReadIndex {
     Index index;                     // the commit index when the round began
     std::vector<std::uint64_t> ids;  // the reads that wait for this round
     std::set<MemberId> confirmed;    // who has echoed the token
-    bool all_were_asked = false;     // otherwise only the quickest followers have got the token
+    bool all_were_asked = false;     // otherwise only last_confirmers() have got the token
   };
 
   void wait(const std::vector<std::uint64_t>& ids) {
@@ -49,7 +49,7 @@ class ReadIndex {
     if (round_) round_->all_were_asked = true;
   }
   /// The followers that confirmed the last round. Together with the leader they were a majority.
-  const std::set<MemberId>& quickest() const { return quickest_; }
+  const std::set<MemberId>& last_confirmers() const { return last_confirmers_; }
   /// Ends the open round, and returns it. Requires: round().
   Round close();
   /// Leadership has ended. Returns every read that was not answered, and forgets them.
@@ -58,7 +58,7 @@ class ReadIndex {
  private:
   std::vector<std::uint64_t> waiting_;
   std::optional<Round> round_;
-  std::set<MemberId> quickest_;
+  std::set<MemberId> last_confirmers_;
 };
 
 }  // namespace raft

@@ -125,14 +125,14 @@ void Core::Impl::open_round() {
 }
 
 /// A round needs only a majority. So the leader asks only the followers that confirmed the last
-/// round, which saves half of the messages. If the round is still open at the next tick, it asks
+/// round, which saves messages. If the round is still open at the next tick, it asks
 /// all.
 void Core::Impl::ask_followers() {
   const Leader& lead = *leader();
   // A follower that has forwarded a read needs a heartbeat, too, to learn the commit index.
-  if (lead.reads.quickest().empty() || !lead.remote_reads.empty()) return send_heartbeats();
+  if (lead.reads.last_confirmers().empty() || !lead.remote_reads.empty()) return send_heartbeats();
   for (const auto& [id, progress] : lead.progress) {
-    if (lead.reads.quickest().contains(id)) send_heartbeat(id, progress);
+    if (lead.reads.last_confirmers().contains(id)) send_heartbeat(id, progress);
   }
 }
 

@@ -18,12 +18,12 @@ using rocksdb::IOStatus;
 /// Zeros make the disk write each byte twice. For a large write that costs more than it saves.
 constexpr std::size_t kSmallWriteBytes = kZerosAheadBytes / 4;
 
-/// Invariant: zeros are only written behind all bytes that RocksDB has written.
+/// Invariant: zeros never replace a byte that RocksDB has written.
 class ZerosAheadFile final : public rocksdb::FSWritableFileOwnerWrapper {
  public:
-  /// `same`: a second descriptor of the new and empty `file`.
-  ZerosAheadFile(std::unique_ptr<rocksdb::FSWritableFile>&& file, File same)
-      : FSWritableFileOwnerWrapper(std::move(file)), same_(std::move(same)) {}
+  /// `second`: another descriptor of the new and empty `file`.
+  ZerosAheadFile(std::unique_ptr<rocksdb::FSWritableFile>&& file, File second)
+      : FSWritableFileOwnerWrapper(std::move(file)), second_(std::move(second)) {}
 
   IOStatus Append(const rocksdb::Slice& data, const IOOptions& options,
                   IODebugContext* debug) override {
@@ -37,7 +37,7 @@ class ZerosAheadFile final : public rocksdb::FSWritableFileOwnerWrapper {
   }
   IOStatus Close(const IOOptions& options, IODebugContext* debug) override {
     // If this fails, the zeros stay, as they do after a crash.
-    if (!failed_) (void)!::ftruncate(same_.descriptor(), static_cast<off_t>(end_));
+    if (!failed_) (void)!::ftruncate(second_.descriptor(), static_cast<off_t>(end_));
     return FSWritableFileOwnerWrapper::Close(options, debug);
   }
 
@@ -48,12 +48,12 @@ class ZerosAheadFile final : public rocksdb::FSWritableFileOwnerWrapper {
     if (failed_ || end_ < zeros_end_ || bytes > kSmallWriteBytes) return status;
     // A full disk may refuse the zeros. That is no error of the log, which does not need them.
     static const std::string zeros(kZerosAheadBytes, '\0');
-    (void)write_at(same_, "", zeros, end_);
+    (void)write_at(second_, "", zeros, end_);
     zeros_end_ = end_ + kZerosAheadBytes;
     return status;
   }
 
-  const File same_;
+  const File second_;
   std::uint64_t end_ = 0;  // of what RocksDB has written
   std::uint64_t zeros_end_ = 0;
   bool failed_ = false;  // a write has failed, so `end_` may be wrong
@@ -71,8 +71,8 @@ class ZerosAheadFileSystem final : public rocksdb::FileSystemWrapper {
     IOStatus status = FileSystemWrapper::NewWritableFile(path, options, result, debug);
     if (!status.ok() || !path.ends_with(".log")) return status;
     // Without a second descriptor the file works, too, only more slowly.
-    if (auto same = File::open(path, O_WRONLY))
-      *result = std::make_unique<ZerosAheadFile>(std::move(*result), std::move(same).value());
+    if (auto second = File::open(path, O_WRONLY))
+      *result = std::make_unique<ZerosAheadFile>(std::move(*result), std::move(second).value());
     return status;
   }
 };

@@ -1,11 +1,12 @@
-// A file system for the database of the Raft log. It fills each write-ahead file with zeros a
-// little beyond its end, because that makes syncs faster. Any thread.
+// A file system for the database of the Raft log. It writes zeros after the last record of a
+// write-ahead file, unless that record was large. That makes syncs faster. Any thread.
 //
 //   | synced records | new record | zeros ...            |
 //                    ^ the next sync writes only this block
 //
 // A sync of a file that has grown must also store its new size and its new blocks. A sync of bytes
-// that replace zeros need not. RocksDB and the log guard both take zeros for the end of the file.
+// that replace zeros need not. Zeros after the last record are no damage, to RocksDB or to the log
+// guard.
 #pragma once
 
 #include <cstdint>

@@ -291,15 +291,19 @@ TEST_F(Replication, AFollowerThatForwardsAReadLearnsTheCommitIndexAtOnce) {
 
 TEST_F(Replication, ReadsDoNotDelayTheHeartbeatsOfAFollowerThatIsNotAsked) {
   start();
-  const Term term = cluster->status(leader).term;
-  for (int tick = 0; tick < 200; ++tick) {
+  cluster->read(leader);
+  cluster->settle();
+  const std::uint32_t heartbeat_ticks = cluster->node(leader).options.heartbeat_ticks;
+  std::size_t heartbeats = 0;
+  for (std::uint32_t tick = 0; tick < 10 * heartbeat_ticks; ++tick) {
     cluster->read(leader);
+    ASSERT_EQ(cluster->network().size(), 1u);
     cluster->settle();
-    cluster->run(1);
-    for (const std::uint64_t follower : {one, other})
-      ASSERT_EQ(cluster->status(follower).leader, MemberId(leader)) << "tick " << tick;
+    cluster->tick(leader);
+    heartbeats += cluster->network().size();
+    cluster->settle();
   }
-  EXPECT_EQ(cluster->status(leader).term, term);
+  EXPECT_EQ(heartbeats, 2 * 10u);
 }
 
 TEST_F(Replication, HeartbeatsCommitOnlyWhatThisOpeningIsKnownToMatch) {

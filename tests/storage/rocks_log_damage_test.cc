@@ -27,7 +27,7 @@ struct Original {
   std::optional<LogWriter> written;
   std::vector<std::string> payloads;  // of the entries
   raft::HardState hard_state;
-  std::vector<std::size_t> record_ends;  // sizes of the newest write-ahead file, by append
+  std::vector<std::size_t> record_ends;  // in the newest write-ahead file, one for each append
 
   std::unique_ptr<RocksLog> open() {
     auto log = host.open();

@@ -86,6 +86,7 @@ TEST_F(ZerosAhead, ASyncedRecordThatBecameZerosIsALoss) {
   add(100);
   const std::string before = read(file());
   add(100);
+  ASSERT_EQ(fs::file_size(file()), before.size());
   LogHost damaged(host_);
   write(damaged.newest_write_ahead_file(), before);
   EXPECT_NE(damaged.open()->contents().quarantine, std::nullopt);
