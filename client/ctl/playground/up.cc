@@ -248,8 +248,8 @@ int stay(const State& state, pid_t supervisor, Signals& signals) {
 class UpVerb final : public PlaygroundVerb {
  public:
   explicit UpVerb(CLI::App& app) : PlaygroundVerb(app) {
-    app.add_option("--nodes", wanted_.nodes, "3 (default) or 5; 1 works too")
-        ->check(CLI::IsMember({1, 3, 5}));
+    app.add_option("--nodes", wanted_.nodes, "3 (default), 5 or 7; 1 works too")
+        ->check(CLI::IsMember({1, 3, 5, 7}));
     app.add_option("--learners", wanted_.learners,
                    "further members, which have all data and no vote (default 0)")
         ->check(CLI::Range(0, 20));
