@@ -10,7 +10,11 @@ namespace {
 constexpr std::uint64_t kDatabases = 3;  // the log, the state, and a state that is being installed
 /// What databases open besides table files: logs of their own, manifests and snapshots.
 constexpr std::uint64_t kOtherFiles = 64;
-constexpr std::uint64_t kMostOfOne = 256;  // no database keeps more table files open
+/// How many table files a database keeps open if the limit is just enough for all clients.
+constexpr std::uint64_t kUsualOfOne = 256;
+/// With a higher limit it keeps up to so many. A state of ten million keys has more than a thousand
+/// files, and a read of one that is not open must first load its index and its filter.
+constexpr std::uint64_t kMostOfOne = 4096;
 /// Kept for connections of other members and operators, but at most a quarter of what databases
 /// leave.
 constexpr std::uint64_t kForMembers = 320;
@@ -20,7 +24,9 @@ constexpr std::uint64_t kForMembers = 320;
 OpenFiles share_open_files(std::uint64_t limit) {
   OpenFiles files;
   files.limit = limit;
-  files.each_database = std::clamp<std::uint64_t>(limit / 8, 16, kMostOfOne);
+  const std::uint64_t spare = limit - std::min(limit, kEnoughOpenFiles);
+  files.each_database = std::min(
+      kMostOfOne, std::clamp<std::uint64_t>(limit / 8, 16, kUsualOfOne) + spare / (kDatabases + 1));
   const std::uint64_t disk = kDatabases * files.each_database + kOtherFiles;
   files.below_for_members = limit > disk ? limit - disk : 0;
   files.below_for_clients =

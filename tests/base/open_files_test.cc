@@ -23,6 +23,13 @@ TEST(OpenFiles, EnoughAreEnoughForAllClients) {
   EXPECT_GE(files.below_for_clients / 2, 4096 + 64);
 }
 
+TEST(OpenFiles, AHigherLimitKeepsALargeStateOpenAndCostsNoClientItsPlace) {
+  EXPECT_GE(share_open_files(2 * kEnoughOpenFiles).each_database, 2000u);
+  const std::uint64_t for_clients = share_open_files(kEnoughOpenFiles).below_for_clients;
+  for (std::uint64_t limit = kEnoughOpenFiles; limit < 100'000; limit += 97)
+    EXPECT_GE(share_open_files(limit).below_for_clients, for_clients) << limit;
+}
+
 TEST(OpenFiles, RaisingNeverLowers) {
   const std::uint64_t before = open_files().limit;
   raise_open_files_limit();
