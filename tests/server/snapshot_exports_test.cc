@@ -151,8 +151,11 @@ TEST_F(SnapshotExport, TheRightsInTheStateDecide) {
   auto rpc = connect();
   ASSERT_EQ(caller_.fault("stall-apply", true, 1000), Code::kOk);
   const auto enabled = caller_.send(change({kv::RightsOperation{.kind = Kind::kEnable}}));
-  ASSERT_TRUE(caller_.wait_for_status(
-      [](auto status) { return status.getCommit() > status.getHeader().getApplied(); }));
+  // A status may be old. Then it shows that an earlier entry waits to be applied.
+  ASSERT_TRUE(caller_.wait_for_status([&](auto status) {
+    return status.getCommit() > root.applied &&
+           status.getCommit() > status.getHeader().getApplied();
+  }));
   Snapshot snapshot;
   EXPECT_EQ(open(*rpc, snapshot), Code::kUnauthenticated);
 }
