@@ -22,10 +22,10 @@ class ByteWriter {
  public:
   explicit ByteWriter(std::size_t reserve_bytes = 64) { bytes_.reserve(reserve_bytes); }
 
-  ByteWriter& u8(std::uint8_t number) { return number_of(number, 1); }
-  ByteWriter& u16(std::uint16_t number) { return number_of(number, 2); }
-  ByteWriter& u32(std::uint32_t number) { return number_of(number, 4); }
-  ByteWriter& u64(std::uint64_t number) { return number_of(number, 8); }
+  ByteWriter& u8(std::uint8_t number) { return number_of<1>(number); }
+  ByteWriter& u16(std::uint16_t number) { return number_of<2>(number); }
+  ByteWriter& u32(std::uint32_t number) { return number_of<4>(number); }
+  ByteWriter& u64(std::uint64_t number) { return number_of<8>(number); }
   ByteWriter& ordinal(Ordinal ordinal) { return u64(ordinal.epoch).u64(ordinal.counter); }
   /// Appends only the bytes, not their length. The reader must know the length, or read to the end.
   ByteWriter& raw(std::string_view bytes) {
@@ -43,12 +43,15 @@ class ByteWriter {
   std::string take() { return std::move(bytes_); }
 
  private:
-  ByteWriter& number_of(std::uint64_t number, int size_bytes) {
-    for (int i = 0; i < size_bytes; ++i) {
-      const int place = kOrder == std::endian::little ? i : size_bytes - 1 - i;
-      bytes_.push_back(static_cast<char>(number >> (8 * place)));
+  template <std::size_t kBytes>
+  ByteWriter& number_of(std::uint64_t number) {
+    char bytes[kBytes];
+#pragma GCC unroll 8  // the compiler then makes one instruction of the loop
+    for (std::size_t i = 0; i < kBytes; ++i) {
+      const std::size_t place = kOrder == std::endian::little ? i : kBytes - 1 - i;
+      bytes[i] = static_cast<char>(number >> (8 * place));
     }
-    return *this;
+    return raw({bytes, kBytes});
   }
 
   std::string bytes_;
@@ -62,10 +65,10 @@ class ByteReader {
  public:
   explicit ByteReader(std::string_view bytes) : rest_(bytes) {}
 
-  std::uint8_t u8() { return static_cast<std::uint8_t>(number_of(1)); }
-  std::uint16_t u16() { return static_cast<std::uint16_t>(number_of(2)); }
-  std::uint32_t u32() { return static_cast<std::uint32_t>(number_of(4)); }
-  std::uint64_t u64() { return number_of(8); }
+  std::uint8_t u8() { return static_cast<std::uint8_t>(number_of<1>()); }
+  std::uint16_t u16() { return static_cast<std::uint16_t>(number_of<2>()); }
+  std::uint32_t u32() { return static_cast<std::uint32_t>(number_of<4>()); }
+  std::uint64_t u64() { return number_of<8>(); }
   Ordinal ordinal() {
     const std::uint64_t epoch = u64();
     return {epoch, u64()};
@@ -91,12 +94,15 @@ class ByteReader {
   bool at_end() const { return ok_ && rest_.empty(); }
 
  private:
-  std::uint64_t number_of(std::size_t size_bytes) {
-    const std::string_view from = raw(size_bytes);
+  template <std::size_t kBytes>
+  std::uint64_t number_of() {
+    const std::string_view from = raw(kBytes);
+    if (from.empty()) return 0;
     std::uint64_t number = 0;
-    for (std::size_t i = 0; i < from.size(); ++i) {
-      const std::size_t place = kOrder == std::endian::little ? from.size() - 1 - i : i;
-      number = number << 8 | static_cast<unsigned char>(from[place]);
+#pragma GCC unroll 8
+    for (std::size_t i = 0; i < kBytes; ++i) {
+      const std::size_t place = kOrder == std::endian::little ? i : kBytes - 1 - i;
+      number |= std::uint64_t{static_cast<unsigned char>(from[i])} << (8 * place);
     }
     return number;
   }
