@@ -25,8 +25,11 @@ OpenFiles share_open_files(std::uint64_t limit) {
   OpenFiles files;
   files.limit = limit;
   const std::uint64_t spare = limit - std::min(limit, kEnoughOpenFiles);
-  files.each_database = std::min(
-      kMostOfOne, std::clamp<std::uint64_t>(limit / 8, 16, kUsualOfOne) + spare / (kDatabases + 1));
+  // A further file may cost clients two places: it lowers the bound for their descriptors, and it
+  // may take a descriptor below that bound.
+  const std::uint64_t further = spare / (2 * kDatabases);
+  files.each_database =
+      std::min(kMostOfOne, std::clamp<std::uint64_t>(limit / 8, 16, kUsualOfOne) + further);
   const std::uint64_t disk = kDatabases * files.each_database + kOtherFiles;
   files.below_for_members = limit > disk ? limit - disk : 0;
   files.below_for_clients =

@@ -24,10 +24,13 @@ TEST(OpenFiles, EnoughAreEnoughForAllClients) {
 }
 
 TEST(OpenFiles, AHigherLimitKeepsALargeStateOpenAndCostsNoClientItsPlace) {
-  EXPECT_GE(share_open_files(2 * kEnoughOpenFiles).each_database, 2000u);
-  const std::uint64_t for_clients = share_open_files(kEnoughOpenFiles).below_for_clients;
-  for (std::uint64_t limit = kEnoughOpenFiles; limit < 100'000; limit += 97)
-    EXPECT_GE(share_open_files(limit).below_for_clients, for_clients) << limit;
+  EXPECT_GE(share_open_files(2 * kEnoughOpenFiles).each_database, 1500u);
+  EXPECT_EQ(share_open_files(1'000'000).each_database, 4096u) << "each open file takes memory";
+  for (std::uint64_t limit = kEnoughOpenFiles; limit < 100'000; limit += 97) {
+    // The files of all three databases may have the lowest descriptors.
+    const OpenFiles files = share_open_files(limit);
+    ASSERT_GE(files.below_for_clients, 3 * files.each_database + 8000) << limit;
+  }
 }
 
 TEST(OpenFiles, RaisingNeverLowers) {
