@@ -58,9 +58,9 @@ bool holds(const Compare& compare, const KeyValue* item) {
   return false;
 }
 
-Status check_fences(const std::vector<Fence>& fences, RowReader& rows) {
+Status check_fences(const std::vector<Fence>& fences, Overlay& rows) {
   for (const Fence& fence : fences) {
-    Result<std::optional<KeyValue>> item = find_latest(fence.name, rows);
+    Result<std::optional<KeyValue>> item = find_latest(fence.name, Wanted::kMetadata, rows);
     if (!item.is_ok()) return item.status();
     const std::uint64_t held = item.value() ? lock_token(*item.value()) : 0;
     if (held == fence.token.value) continue;
@@ -74,7 +74,7 @@ Status check_fences(const std::vector<Fence>& fences, RowReader& rows) {
 
 /// Whether the compare holds for each key of a range.
 Result<bool> holds_in_range(const Compare& compare, const Limits& limits, ReadBudget& budget,
-                            RowReader& rows) {
+                            Overlay& rows) {
   bool found = false;
   bool all = true;
   Status judged;
@@ -99,14 +99,16 @@ Result<bool> holds_in_range(const Compare& compare, const Limits& limits, ReadBu
 }
 
 Result<bool> all_hold(const std::vector<Compare>& compares, const Limits& limits,
-                      ReadBudget& budget, RowReader& rows) {
+                      ReadBudget& budget, Overlay& rows) {
   for (const Compare& compare : compares) {
     if (!compare.end.empty()) {
       const Result<bool> all = holds_in_range(compare, limits, budget, rows);
       if (!all.is_ok() || !all.value()) return all;
       continue;
     }
-    const Result<std::optional<KeyValue>> item = find_latest(compare.key, rows);
+    const Wanted wanted =
+        compare.target == CompareTarget::kValue ? Wanted::kEverything : Wanted::kMetadata;
+    const Result<std::optional<KeyValue>> item = find_latest(compare.key, wanted, rows);
     if (!item.is_ok()) return item.status();
     if (!holds(compare, item.value() ? &*item.value() : nullptr)) return false;
   }
@@ -115,7 +117,7 @@ Result<bool> all_hold(const std::vector<Compare>& compares, const Limits& limits
 
 /// Adds the operations that run to `operations`, and makes room for their results.
 Status choose_list(const Transaction& transaction, const Limits& limits, ReadBudget& budget,
-                   RowReader& rows, std::vector<const Operation*>& operations,
+                   Overlay& rows, std::vector<const Operation*>& operations,
                    TransactionResult& result) {
   const Result<bool> succeeded = all_hold(transaction.compares, limits, budget, rows);
   if (!succeeded.is_ok()) return succeeded.status();
@@ -152,7 +154,7 @@ void fill(TransactionResult& result, Revision revision,
 }  // namespace
 
 Result<Chosen> choose(const Transaction& transaction, const Limits& limits, ReadBudget& budget,
-                      RowReader& rows) {
+                      Overlay& rows) {
   const Status fenced = check_fences(transaction.fences, rows);
   if (!fenced.is_ok()) return fenced;
   Chosen chosen;
@@ -173,8 +175,14 @@ Status visits_too_much(const Limits& limits) {
                                      std::to_string(limits.visited_keys) + " keys");
 }
 
-Result<std::optional<KeyValue>> find_latest(std::string_view key, RowReader& rows,
+Result<std::optional<KeyValue>> find_latest(std::string_view key, Wanted wanted, Overlay& rows,
                                             Version* version) {
+  if (wanted == Wanted::kMetadata) {
+    const Result<std::optional<KeyMetadata>> metadata = rows.get_metadata(key);
+    if (!metadata.is_ok()) return metadata.status();
+    if (!metadata.value()) return std::optional<KeyValue>();
+    return std::optional(item_of(key, *metadata.value(), version));
+  }
   Result<std::optional<std::string>> row = rows.get(Space::kLatest, key);
   if (!row.is_ok()) return row.status();
   if (!row.value()) return std::optional<KeyValue>();

@@ -8,6 +8,7 @@
 
 #include "base/status.h"
 #include "kv/engine.h"
+#include "kv/overlay.h"
 #include "kv/reading.h"
 #include "kv/types.h"
 
@@ -25,16 +26,20 @@ struct Chosen {
 /// `budget`. Errors, which are the same on every member: kFenced, with the name of the lock;
 /// kTooLarge: the budget is used up. Others: kIo, kCorrupt, kNewerFormat.
 base::Result<Chosen> choose(const Transaction& transaction, const Limits& limits,
-                            ReadBudget& budget, RowReader& rows);
+                            ReadBudget& budget, Overlay& rows);
 /// Puts the results of the chosen operations, and the revision, where they belong. Requires: one
 /// result for each operation.
 void fill(TransactionResult& result, Revision revision, std::vector<OperationResult> results);
 
 /// The refusal of a transaction whose compares and ranges hold too many keys.
 base::Status visits_too_much(const Limits& limits);
-/// The newest version of `key`. nullopt: there is no such key. `version`: if it is not null, gets
-/// the place of its event in the history. Errors: kIo, kCorrupt, kNewerFormat.
-base::Result<std::optional<KeyValue>> find_latest(std::string_view key, RowReader& rows,
-                                                  Version* version = nullptr);
+
+/// What find_latest() returns. The metadata are mostly in memory, and the rest is mostly in a file.
+enum class Wanted { kMetadata, kEverything };
+/// The newest version of `key`. nullopt: there is no such key. With Wanted::kMetadata its value and
+/// its time are left empty. `version`: if it is not null, gets the place of its event in the
+/// history. Errors: kIo, kCorrupt, kNewerFormat.
+base::Result<std::optional<KeyValue>> find_latest(std::string_view key, Wanted wanted,
+                                                  Overlay& rows, Version* version = nullptr);
 
 }  // namespace kv

@@ -48,6 +48,18 @@ base::Status Overlay::scan(
   return status;
 }
 
+base::Result<std::optional<KeyMetadata>> Overlay::get_metadata(std::string_view key) {
+  if (!rows(Space::kLatest).contains(key)) {
+    if (const std::optional<KeyMetadata> cached = cache_.find(key)) return cached;
+  }
+  const base::Result<std::optional<std::string>> row = get(Space::kLatest, key);
+  if (!row.is_ok()) return row.status();
+  if (!row.value()) return std::optional<KeyMetadata>();
+  const base::Result<KeyMetadata> metadata = decode_metadata(*row.value());
+  if (!metadata.is_ok()) return metadata.status();
+  return std::optional(metadata.value());
+}
+
 void Overlay::put(Space space, std::string key, std::string value) {
   change(space, std::move(key), std::move(value), true);
 }
@@ -95,6 +107,7 @@ void Overlay::roll_back() {
 }
 
 base::Status Overlay::commit() {
+  for (const auto& [key, row] : rows(Space::kLatest)) cache(key, row.value);
   EngineBatch batch;
   for (std::size_t space = 0; space < kSpaces; ++space) {
     while (!rows_[space].empty()) {
@@ -104,11 +117,24 @@ base::Status Overlay::commit() {
           {static_cast<Space>(space), std::move(row.key()), std::move(row.mapped().value)});
     }
   }
-  clear();
+  drop_pending();
   return engine_.commit(batch);
 }
 
+/// `row`: what the engine gets for `key`; nullopt: the key is removed.
+void Overlay::cache(std::string_view key, const std::optional<std::string>& row) {
+  if (row) {
+    if (const auto metadata = decode_metadata(*row)) return cache_.put(key, metadata.value());
+  }
+  cache_.remove(key);
+}
+
 void Overlay::clear() {
+  drop_pending();
+  cache_.clear();
+}
+
+void Overlay::drop_pending() {
   undo_.clear();
   for (Rows& each : rows_) each.clear();
   size_bytes_ = 0;

@@ -14,15 +14,18 @@
 
 #include "base/status.h"
 #include "kv/engine.h"
+#include "kv/metadata_cache.h"
 
 namespace kv {
 
 /// Invariants:
 /// - a read returns the same as it would after a commit;
-/// - after roll_back() exactly the changes from before the savepoint are pending.
+/// - after roll_back() exactly the changes from before the savepoint are pending;
+/// - the cache holds only what the engine has. Pending changes reach both in commit(), so a
+///   roll_back() need not look at the cache. After a failed commit() nothing may be read any more.
 class Overlay final : public RowReader {
  public:
-  /// `engine` must outlive this.
+  /// `engine` must outlive this. If anybody else changes its rows, call clear().
   explicit Overlay(Engine& engine) : engine_(engine) {}
   Overlay(const Overlay&) = delete;
   Overlay& operator=(const Overlay&) = delete;
@@ -32,6 +35,8 @@ class Overlay final : public RowReader {
   base::Status scan(
       Space space, std::string_view begin, std::string_view end,
       const std::function<bool(std::string_view key, std::string_view value)>& visit) override;
+  /// Like get() in kLatest, but mostly without the engine. Errors: kIo, kCorrupt, kNewerFormat.
+  base::Result<std::optional<KeyMetadata>> get_metadata(std::string_view key);
 
   void put(Space space, std::string key, std::string value);
   /// Like put(), for a row that the engine does not have. If it is removed before the next commit,
@@ -48,7 +53,7 @@ class Overlay final : public RowReader {
   std::size_t size_bytes() const { return size_bytes_; }
   /// Commits all pending changes as one atomic batch. Errors: as Engine::commit.
   base::Status commit();
-  /// Drops all pending changes.
+  /// Drops all pending changes, and empties the cache of metadata.
   void clear();
 
  private:
@@ -66,8 +71,11 @@ class Overlay final : public RowReader {
 
   Rows& rows(Space space) { return rows_[static_cast<std::size_t>(space)]; }
   void change(Space space, std::string key, std::optional<std::string> value, bool stored);
+  void drop_pending();
+  void cache(std::string_view key, const std::optional<std::string>& row);
 
   Engine& engine_;
+  MetadataCache cache_;  // of the engine's rows in kLatest
   std::array<Rows, kSpaces> rows_;
   std::vector<Undo> undo_;  // of the changes since the savepoint, oldest first
   std::size_t size_bytes_ = 0;

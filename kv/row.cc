@@ -196,6 +196,28 @@ Outcome read_outcome_head(BigEndianReader& from) {
   return outcome;
 }
 
+struct LatestRow {
+  KeyMetadata metadata;
+  HybridTime time;
+  std::string_view value;  // points into the row
+};
+
+Result<LatestRow> read_latest(std::string_view bytes) {
+  BigEndianReader from(bytes);
+  Status status = check_format("latest", from);
+  if (!status.is_ok()) return status;
+  LatestRow row;
+  row.metadata.create_revision = Revision(from.u64());
+  row.metadata.modify_revision = Revision(from.u64());
+  row.metadata.version = from.u64();
+  row.metadata.lease = LeaseId(from.u64());
+  row.time = HybridTime(from.u64());
+  row.metadata.sub_index = from.u32();
+  row.value = from.rest();
+  if (!from.at_end()) return corrupt("latest");
+  return row;
+}
+
 }  // namespace
 
 std::string encode_latest(const KeyValue& item, std::uint32_t sub_index) {
@@ -207,21 +229,29 @@ std::string encode_latest(const KeyValue& item, std::uint32_t sub_index) {
 }
 
 Result<KeyValue> decode_latest(std::string_view key, std::string_view bytes, Version* version) {
-  BigEndianReader from(bytes);
-  Status status = check_format("latest", from);
-  if (!status.is_ok()) return status;
+  const Result<LatestRow> row = read_latest(bytes);
+  if (!row.is_ok()) return row.status();
+  KeyValue item = item_of(key, row->metadata, version);
+  item.value = row->value;
+  item.time = row->time;
+  return item;
+}
+
+KeyValue item_of(std::string_view key, const KeyMetadata& metadata, Version* version) {
   KeyValue item;
   item.key = key;
-  item.create_revision = Revision(from.u64());
-  item.modify_revision = Revision(from.u64());
-  item.version = from.u64();
-  item.lease = LeaseId(from.u64());
-  item.time = HybridTime(from.u64());
-  const std::uint32_t sub_index = from.u32();
-  item.value = from.rest();
-  if (!from.at_end()) return corrupt("latest");
-  if (version != nullptr) *version = {item.key, item.modify_revision, sub_index, false};
+  item.create_revision = metadata.create_revision;
+  item.modify_revision = metadata.modify_revision;
+  item.version = metadata.version;
+  item.lease = metadata.lease;
+  if (version != nullptr) *version = {item.key, item.modify_revision, metadata.sub_index, false};
   return item;
+}
+
+Result<KeyMetadata> decode_metadata(std::string_view bytes) {
+  const Result<LatestRow> row = read_latest(bytes);
+  if (!row.is_ok()) return row.status();
+  return row->metadata;
 }
 
 std::string history_key(Revision revision, std::uint32_t sub_index) {

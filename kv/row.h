@@ -41,6 +41,21 @@ std::string encode_latest(const KeyValue& item, std::uint32_t sub_index);
 base::Result<KeyValue> decode_latest(std::string_view key, std::string_view bytes,
                                      Version* version = nullptr);
 
+/// What a put needs to know of the version that it replaces. All compares but those of the value
+/// need no more, either.
+struct KeyMetadata {
+  Revision create_revision{};
+  Revision modify_revision{};
+  std::uint32_t sub_index = 0;
+  std::uint64_t version = 0;
+  LeaseId lease{};
+  bool operator==(const KeyMetadata&) const = default;
+};
+/// Reads a row of kLatest without copying its value.
+base::Result<KeyMetadata> decode_metadata(std::string_view bytes);
+/// The item without its value and its time. `version`: as in decode_latest().
+KeyValue item_of(std::string_view key, const KeyMetadata& metadata, Version* version = nullptr);
+
 // ---- kHistory: revision and sub-index -> what happened to one key ----
 
 /// Revision (8 bytes), sub-index (4). So rows sort in the order in which the events happened.

@@ -77,7 +77,7 @@ class StateMachine {
   /// Reads the position and the sessions. Errors: kIo, kCorrupt, kNewerFormat.
   static base::Result<std::unique_ptr<StateMachine>> open(std::unique_ptr<Engine> engine,
                                                           Limits limits = {},
-                                                          std::size_t pending_bytes = 1 << 20);
+                                                          std::size_t pending_bytes = 256 << 10);
   virtual ~StateMachine() = default;
 
   /// Applies the entries and returns one reply for each. `log_ordinal`: how far the log is durable

@@ -213,7 +213,9 @@ Status Execution::operator()(const RightsOperation& operation) {
 
 Status Execution::operator()(const PutOperation& operation) {
   Version replaced;
-  Result<std::optional<KeyValue>> found = find_latest(operation.key, overlay_, &replaced);
+  const Wanted wanted =
+      operation.previous || operation.keep_value ? Wanted::kEverything : Wanted::kMetadata;
+  Result<std::optional<KeyValue>> found = find_latest(operation.key, wanted, overlay_, &replaced);
   if (!found.is_ok()) return found.status();
   std::optional<KeyValue>& previous = found.value();
   if ((operation.keep_value || operation.keep_lease) && !previous)

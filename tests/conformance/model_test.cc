@@ -77,12 +77,12 @@ class Trial {
     machine_ = std::move(opened).value();
     ASSERT_EQ(machine_->position().applied.value, index_);
   }
-  /// Sends all rows to the other place, which still has an older state.
+  /// Sends all rows to the other place, which still has an older state. Its state machine has
+  /// stayed open since it was left, as that of a follower does that has fallen behind.
   void move() {
-    auto to = kv::StateMachine::open(open_(1 - place_), limits_);
-    ASSERT_TRUE(to.is_ok()) << to.status().to_string();
+    if (other_ == nullptr) other_ = kv::StateMachine::open(open_(1 - place_), limits_).value();
     auto frozen = machine_->snapshot();
-    auto incoming = to.value()->begin_install();
+    auto incoming = other_->begin_install();
     ASSERT_TRUE(frozen.is_ok() && incoming.is_ok());
     for (std::optional<kv::EngineCursor> next = kv::EngineCursor(); next;) {
       auto page = frozen->rows->read(*next, 10'000);
@@ -92,9 +92,9 @@ class Trial {
     }
     ASSERT_TRUE(kv::adopt_rows(*incoming.value()).is_ok());
     ASSERT_TRUE(incoming.value()->finish().is_ok());
-    ASSERT_TRUE(to.value()->install(std::move(incoming).value()).is_ok());
+    ASSERT_TRUE(other_->install(std::move(incoming).value()).is_ok());
     frozen->rows.reset();
-    machine_ = std::move(to).value();
+    machine_.swap(other_);
     place_ = 1 - place_;
     ++moves_;
   }
@@ -106,6 +106,7 @@ class Trial {
   kv::Model model_{limits_};
   int place_ = 0;
   std::unique_ptr<kv::StateMachine> machine_;
+  std::unique_ptr<kv::StateMachine> other_;  // at the other place; null before the first move
   std::uint64_t index_ = 0;
   std::map<base::Code, std::uint64_t> codes_;
   std::uint64_t reads_ = 0;

@@ -110,6 +110,42 @@ TEST_F(OverlayTest, TheEngineNeverHearsOfARowThatCameAndWent) {
             (Map{{"stays", "1"}, {"stored", "1"}}));
 }
 
+std::string row_of_version(std::uint64_t version) {
+  return encode_latest({.version = version}, 0);
+}
+
+TEST_F(OverlayTest, MetadataFollowPendingChangesRollbacksAndCommits) {
+  const auto version = [&] {
+    return overlay_.get_metadata("k").value().value_or(KeyMetadata()).version;
+  };
+  seed({{"k", row_of_version(1)}});
+  overlay_.set_savepoint();
+  overlay_.put(Space::kLatest, "k", row_of_version(2));
+  EXPECT_EQ(version(), 2u);
+  overlay_.roll_back();
+  EXPECT_EQ(version(), 1u);
+  seed({{"k", row_of_version(3)}});
+  EXPECT_EQ(version(), 3u);
+  overlay_.remove(Space::kLatest, "k");
+  EXPECT_EQ(version(), 0u);
+  ASSERT_TRUE(overlay_.commit().is_ok());
+  EXPECT_EQ(version(), 0u);
+  EXPECT_EQ(engine_.values_read, 0);
+}
+
+TEST_F(OverlayTest, MetadataComeFromTheEngineAfterAnotherStateWasInstalled) {
+  seed({{"k", row_of_version(1)}, {"damaged", row_of_version(1)}});
+  EngineBatch installed;
+  installed.put(Space::kLatest, "k", row_of_version(5));
+  installed.put(Space::kLatest, "damaged", "\x01");
+  ASSERT_TRUE(engine_.commit(installed).is_ok());
+  overlay_.clear();
+  EXPECT_EQ(overlay_.get_metadata("k").value()->version, 5u);
+  EXPECT_EQ(overlay_.get_metadata("damaged").status().code(), base::Code::kCorrupt);
+  engine_.fail_reads = true;
+  EXPECT_EQ(overlay_.get_metadata("k").status().code(), base::Code::kIo);
+}
+
 TEST_F(OverlayTest, AgreesWithAMapThroughRollbacksAndCommits) {
   Random random(1);
   Map truth;

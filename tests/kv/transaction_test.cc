@@ -216,6 +216,34 @@ TEST_F(TransactionTest, InnerTransactionsRunInTheirPlace) {
   EXPECT_EQ(std::get<RangeResult>(of_innermost.results[0]).count, 2u);
 }
 
+TEST_F(TransactionTest, APutAndACompareOfRevisionsReadNoRow) {
+  then({GrantOperation{LeaseId(7), 1000}, PutOperation{"other", "1"},
+        PutOperation{"k", "1", false, LeaseId(7)}});
+  ASSERT_EQ(history().size(), 2u);  // from now on the engine has them
+  engine_.values_read = 0;
+  EXPECT_TRUE(compare({.key = "k", .target = CompareTarget::kModifyRevision, .number = 1}));
+  then({PutOperation{.key = "k", .value = "2", .keep_lease = true}});
+  EXPECT_EQ(engine_.values_read, 0);
+  EXPECT_EQ(range({{"k", ""}}).items.at(0),
+            (KeyValue{"k", "2", Revision(1), Revision(2), 2, LeaseId(7), HybridTime(102)}));
+  const std::string event = history_key(Revision(2), 0);
+  Version replaced;
+  ASSERT_TRUE(
+      decode_event(event, *overlay_.get(Space::kHistory, event).value(), &replaced).is_ok());
+  EXPECT_EQ(std::pair(replaced.revision, replaced.sub_index), std::pair(Revision(1), 1u));
+}
+
+TEST_F(TransactionTest, ValuesThatTheEngineHasAreReadWhereTheyAreNeeded) {
+  then({PutOperation{"a", "1"}, PutOperation{"b", "2"}});
+  ASSERT_EQ(history().size(), 2u);
+  EXPECT_TRUE(compare({.key = "a", .target = CompareTarget::kValue, .value = "1"}));
+  const auto put =
+      then({PutOperation{"a", "3", true}, PutOperation{.key = "b", .keep_value = true}});
+  EXPECT_EQ(std::get<PutResult>(put.result.results.at(0)).previous,
+            (KeyValue{"a", "1", Revision(1), Revision(1), 1, {}, HybridTime(101)}));
+  EXPECT_EQ(range({{"b", ""}}).items.at(0).value, "2");
+}
+
 // The values of a lease's keys may be gigabytes together, and a member that reads them all while it
 // applies one entry does nothing else.
 TEST_F(TransactionTest, TheEndOfALeaseReadsNoValues) {
