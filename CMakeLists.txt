@@ -37,6 +37,10 @@ if(NOT PROJECT_IS_TOP_LEVEL)
 endif()
 
 find_package(RocksDB REQUIRED)
+# With jemalloc a member takes less CPU time than with the allocator of glibc. These two sanitizers bring their own.
+if(NOT HOLDFAST_SANITIZE MATCHES "address|thread")
+  find_library(HOLDFAST_ALLOCATOR jemalloc REQUIRED)
+endif()
 enable_testing()
 foreach(folder raft health storage etcd server lab jepsen sim tests)
   add_subdirectory(${folder})

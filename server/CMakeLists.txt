@@ -9,4 +9,4 @@ endforeach()
 
 holdfast_library(server DEPENDS holdfast_server_door holdfast_server_offline)
 add_executable(holdfastd main.cc)
-target_link_libraries(holdfastd PRIVATE holdfast_server holdfast_etcd)
+target_link_libraries(holdfastd PRIVATE holdfast_server holdfast_etcd ${HOLDFAST_ALLOCATOR})

@@ -1,8 +1,7 @@
 // The program holdfastd. It reads the command line, starts the threads of one member
 // (server/node.h) and the port for clients of etcd, waits for SIGTERM or SIGINT, and shuts down in
 // order. Commands that run no member, such as `recover`, go to server/offline/. All threads of the
-// server are made here, but for the one that writes log lines.
-#include <malloc.h>
+// server are made here, but for the one that writes log lines, and those of libraries.
 #include <pthread.h>
 #include <signal.h>
 #include <unistd.h>
@@ -25,6 +24,16 @@
 #include "server/process/fault_plane.h"
 #include "server/process/log_sink.h"
 #include "server/threads/watchdog.h"
+
+/// The allocator, jemalloc, reads its settings from this name before main() begins.
+extern "C" {
+const char* malloc_conf =
+    // Free memory goes back to the system within about a second, also while the member is idle.
+    // Otherwise the member would keep what a burst of clients has needed.
+    "dirty_decay_ms:1000,background_thread:true,max_background_threads:1,"
+    // With these two, a member takes no more memory on a machine with many cores or huge pages.
+    "narenas:2,thp:never";
+}
 
 namespace {
 
@@ -113,15 +122,6 @@ bool check_open_files(server::LogSink& lines) {
                  {"advice", "raise the limit (ulimit -n, LimitNOFILE= of systemd)"}});
   }
   return true;
-}
-
-/// Lets large buffers go back to the system as soon as they are free. By default glibc raises this
-/// bound with each buffer that is freed, up to 32 MiB. Then it keeps what a burst of clients has
-/// needed.
-void return_large_buffers() {
-  constexpr int kBytes = 512 << 10;
-  mallopt(M_MMAP_THRESHOLD, kBytes);
-  mallopt(M_TRIM_THRESHOLD, 4 * kBytes);
 }
 
 void start(std::vector<std::thread>& threads, server::Node& node) {
@@ -266,7 +266,6 @@ int run(const server::Config& config, const sigset_t& signals) {
 
 int main(int argc, char** argv) {
   const auto getenv = [](const char* name) -> const char* { return std::getenv(name); };
-  return_large_buffers();
   base::raise_open_files_limit();
   if (const auto exit_code = server::run_offline(argc, argv, getenv)) return *exit_code;
   const sigset_t signals = block_signals();

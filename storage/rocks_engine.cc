@@ -1,12 +1,9 @@
 #include "storage/rocks_engine.h"
 
-#include <malloc.h>
-
 #include <rocksdb/cache.h>
 #include <rocksdb/convenience.h>
 #include <rocksdb/experimental.h>
 #include <rocksdb/filter_policy.h>
-#include <rocksdb/listener.h>
 #include <rocksdb/perf_level.h>
 #include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
@@ -28,7 +25,9 @@ namespace {
 
 using base::Status;
 
-constexpr std::size_t kCacheBytes = 16 << 20;
+/// The cache of blocks can be small, because puts ask kv::MetadataCache first, and the kernel
+/// keeps the files in memory, too.
+constexpr std::size_t kCacheBytes = 8 << 20;
 // RocksDB divides a cache into shards. By default a small cache gets so many of them that a large
 // block fits into none.
 constexpr int kCacheShardBits = 1;
@@ -61,15 +60,6 @@ constexpr int kQuietCalls = 10;
 constexpr std::array<const char*, kv::kSpaces> kFamilyNames = {"default",  "history", "sessions",
                                                                "versions", "leases",  "meta"};
 
-/// Gives the memory of flushed memtables back to the system. The allocator would keep it.
-class TrimAfterFlush final : public rocksdb::EventListener {
- public:
-  void OnFlushCompleted(rocksdb::DB*, const rocksdb::FlushJobInfo& info) override {
-    // All column families are flushed together, and the last one always has something to flush.
-    if (info.cf_name == kFamilyNames.back()) ::malloc_trim(0);
-  }
-};
-
 rocksdb::DBOptions database_options(std::uint64_t memtable_bytes) {
   rocksdb::DBOptions options;
   options.create_if_missing = true;
@@ -86,7 +76,6 @@ rocksdb::DBOptions database_options(std::uint64_t memtable_bytes) {
   options.stats_dump_period_sec = 0;
   options.keep_log_file_num = 2;
   options.info_log_level = rocksdb::WARN_LEVEL;
-  options.listeners = {std::make_shared<TrimAfterFlush>()};
   // Files are synced in small steps. A flush that syncs hundreds of MiB at its end would delay the
   // syncs of the log.
   options.bytes_per_sync = 1 << 20;

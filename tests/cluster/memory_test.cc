@@ -52,6 +52,16 @@ class Memory : public testing::Test {
   double most_queued_ = 0;  // bytes of answers that nobody had taken
 };
 
+#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
+/// Only the linker connects the member with its allocator, and the allocator with its settings. If
+/// it left either out, the member would work, too: more slowly, or with more memory.
+TEST(Allocator, IsJemallocWithTheSettingsOfTheMember) {
+  const Ended ended = run({holdfastd_path(), "--version"}, {"MALLOC_CONF=stats_print:true"});
+  EXPECT_NE(ended.err.find("opt.dirty_decay_ms: 1000 "), std::string::npos) << ended.err;
+  EXPECT_NE(ended.err.find("(background_thread: true)"), std::string::npos) << ended.err;
+}
+#endif
+
 /// Each connection asks for 90 MB, and takes nothing of it.
 TEST_F(Memory, OfAnswersThatNobodyTakes) {
   ASSERT_EQ(nodes_.holdfast({"put", "large"}, kPatienceMs, std::string(1 << 20, 'x')).exit_code, 0);

@@ -136,7 +136,7 @@ class Trial {
     return good;
   }
 
-  /// Each member caches 16 MiB of its state. An attack with large ranges fills this cache, which
+  /// Each member caches 8 MiB of its files. An attack with large ranges fills this cache, which
   /// would look like a leak. So this reads more than that at each member.
   void fill_caches() {
     constexpr int kValues = 640;
