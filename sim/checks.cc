@@ -309,13 +309,24 @@ void Checks::cut(std::size_t number, base::Index through) {
   if (through > ledger_.last()) journal_.violation(show(number) + " cuts what is not committed");
 }
 
-void Checks::committed(std::size_t number, const std::vector<raft::EntryPtr>& entries,
-                       const raft::Configuration& configuration) {
+void Checks::decided(std::size_t leader, base::Index index, raft::Configuration configuration) {
+  CHECK(index > highest_commit_);
+  highest_commit_ = index;
+  decisions_.emplace(index, Decision{leader, std::move(configuration)});
+}
+
+void Checks::committed(std::size_t number, const std::vector<raft::EntryPtr>& entries) {
   for (const auto& entry : entries) {
     if (!ledger_.commit(number, entry) || !look_into_disks_) continue;
-    check_majority(number, *entry, configuration);
-    check_elections(*entry, configuration);
+    const auto decision = decisions_.lower_bound(entry->index);
+    if (decision == decisions_.end()) {
+      return journal_.violation(show(number) + " applies index " +
+                                std::to_string(entry->index.value) + ", which nobody committed");
+    }
+    check_majority(decision->second.leader, *entry, decision->second.configuration);
+    check_elections(*entry, decision->second.configuration);
   }
+  decisions_.erase(decisions_.begin(), decisions_.upper_bound(ledger_.last()));
 }
 
 /// Whether the node of this voter has another directory by now, or is another member.
@@ -338,8 +349,8 @@ bool Checks::was_synced(const raft::Member& voter, const raft::Entry& entry,
   return held.holds(entry.index, entry.hash);
 }
 
-/// The first member to commit an entry is its leader. So the configuration in force there is the
-/// one that decided. After a joint configuration it may be the new one alone.
+/// `configuration` was in force at the leader right after the step in which it committed the entry.
+/// After a joint configuration that may be the new one alone.
 void Checks::check_majority(std::size_t leader, const raft::Entry& entry,
                             const raft::Configuration& configuration) {
   // The voters are counted here and not by raft::Configuration, since that may be what is wrong.

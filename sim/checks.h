@@ -80,9 +80,13 @@ class Checks {
   void observed(std::size_t node, const raft::CoreSummary& summary, Time now);
   void synced(std::size_t node, const std::vector<raft::PersistRequest>& requests);
   void cut(std::size_t node, base::Index through);
-  /// `configuration`: the one in force at the node.
-  void committed(std::size_t node, const std::vector<raft::EntryPtr>& entries,
-                 const raft::Configuration& configuration);
+  /// The highest commit index that any node has reached.
+  base::Index highest_commit() const { return highest_commit_; }
+  /// The node is the first one whose commit index has reached `index`, so it leads.
+  /// `configuration`: the one in force there. Requires: index > highest_commit().
+  void decided(std::size_t leader, base::Index index, raft::Configuration configuration);
+  /// The node hands these entries to apply. A follower may do so before its leader does.
+  void committed(std::size_t node, const std::vector<raft::EntryPtr>& entries);
   void applied(std::size_t node, const kv::Position& position);
   /// The node installed a snapshot that ends at `index`, in the turn that has just ended.
   void installed(std::size_t node, base::Index index, const raft::CoreStatus& core);
@@ -171,6 +175,13 @@ class Checks {
     base::Index committed;  // the last committed index when it began to lead
   };
   std::map<base::Term, Leader> leaders_;
+  struct Decision {
+    std::size_t leader;
+    raft::Configuration configuration;
+  };
+  /// By commit index. Each is kept until the ledger has its entries.
+  std::map<base::Index, Decision> decisions_;
+  base::Index highest_commit_;
   base::Term newest_term_;  // the highest term in which a node was seen to lead
   Time newest_since_ = 0;
 };

@@ -168,7 +168,7 @@ ApplyCompletions Node::apply_completions() {
     complete(server::LeasesChanged{std::move(changes)});
   };
   completions.handed = [this](const std::vector<raft::EntryPtr>& entries) {
-    surroundings_.checks->committed(place_, entries, status().core.configuration);
+    surroundings_.checks->committed(place_, entries);
   };
   completions.installed = [this](raft::SnapshotMeta snapshot, kv::Position position) {
     surroundings_.checks->applied(place_, position);
@@ -383,7 +383,11 @@ void Node::trace(const raft::TraceEvent& event) {
   if (journal.wants_lines()) {
     journal.line("n" + std::to_string(number_) + " " + raft::to_string(event));
   }
-  surroundings_.checks->traced(place_, event);
+  Checks& checks = *surroundings_.checks;
+  checks.traced(place_, event);
+  if (event.kind == raft::TraceKind::kCommitted && event.index > checks.highest_commit()) {
+    checks.decided(place_, event.index, status().core.configuration);
+  }
 }
 
 std::optional<kv::StateSnapshot> Node::freeze() {

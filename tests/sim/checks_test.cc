@@ -24,7 +24,7 @@ class LeaderCompleteness : public ::testing::Test {
     entry->kind = raft::EntryKind::kEmpty;
     entry->time = base::HybridTime(entry->index.value);
     entry->hash = raft::chain_hash(checks_.ledger().hash_at(checks_.ledger().last()), *entry);
-    checks_.committed(0, {entry}, {});
+    checks_.committed(0, {entry});
   }
 
   EventQueue queue_;
@@ -59,6 +59,57 @@ TEST_F(LeaderCompleteness, ButWhatWasCommittedBefore) {
   commit(3);
   lead(2, 2, 0);
   EXPECT_TRUE(journal_.violation().has_value());
+}
+
+/// One entry, which the nodes 0 and 1 of five have synced.
+class Majority : public ::testing::Test {
+ protected:
+  Majority() : journal_(queue_), checks_(journal_, 5) {
+    entry_->index = base::Index(1);
+    entry_->term = base::Term(1);
+    entry_->kind = raft::EntryKind::kEmpty;
+    entry_->time = base::HybridTime(1);
+    entry_->hash = raft::chain_hash(base::ChainHash(), *entry_);
+    raft::PersistRequest request;
+    request.entries = {entry_};
+    checks_.synced(0, {request});
+    checks_.synced(1, {request});
+  }
+
+  static raft::Configuration first_voters(std::uint64_t count) {
+    raft::Configuration configuration;
+    for (std::uint64_t id = 1; id <= count; ++id) {
+      configuration.voters.push_back({base::MemberId(id)});
+    }
+    return configuration;
+  }
+  std::string violation_after_apply() {
+    checks_.committed(1, {entry_});
+    return journal_.violation().value_or("");
+  }
+
+  EventQueue queue_;
+  Journal journal_;
+  Checks checks_;
+  std::shared_ptr<raft::Entry> entry_ = std::make_shared<raft::Entry>();
+};
+
+/// The leader's apply is behind, so a follower hands the entry to apply first. By then a later
+/// configuration is in force. Seed 1567 of the simulator met this.
+TEST_F(Majority, IsCountedAmongTheVotersThatDecided) {
+  checks_.decided(0, base::Index(1), first_voters(3));
+  checks_.decided(0, base::Index(2), first_voters(5));
+  EXPECT_EQ(violation_after_apply(), "");
+}
+
+TEST_F(Majority, OfLaterVotersDoesNotCount) {
+  checks_.decided(0, base::Index(1), first_voters(5));
+  checks_.decided(0, base::Index(2), first_voters(3));
+  EXPECT_NE(violation_after_apply().find("not synced on a majority"), std::string::npos);
+}
+
+TEST_F(Majority, IsMissedIfNobodyDecided) {
+  EXPECT_NE(violation_after_apply().find("which nobody committed"), std::string::npos);
 }
 
 /// A write may truncate acknowledged entries and put them back at once. They were never away then.
