@@ -81,6 +81,8 @@ void explain(const CampaignOptions& campaign, std::uint64_t seed) {
       again.journal().violation().value_or("not reproduced: the run is not deterministic").c_str(),
       command_of(campaign, seed).c_str());
   if (!campaign.shrinks || !again.journal().violation()) return;
+  std::fprintf(stderr, "looking for fewer faults, in up to %llu runs; --no-shrink skips this\n",
+               static_cast<Seed>(kShrinkRuns));
   const Shrunk shrunk = shrink(
       planned_before(again),
       [&](const std::set<std::uint64_t>& only) {
@@ -164,12 +166,19 @@ class Campaign {
                   journal.violation() ? "FAILED" : "ok");
     }
     if (journal.violation()) {
+      note_failure(seed);
       std::lock_guard lock(explaining_);
       explain(options_, seed);
     }
     std::lock_guard lock(mutex_);
     totals_.add(seed, journal, simulation.now(), static_cast<std::uint64_t>(cpu * 1e6));
     report();
+  }
+
+  /// To explain a failure may take minutes. The lines of progress count the failure meanwhile.
+  void note_failure(std::uint64_t seed) {
+    std::lock_guard lock(mutex_);
+    totals_.failed.insert(seed);
   }
 
   /// Requires: mutex_ is held.

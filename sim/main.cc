@@ -79,7 +79,8 @@ int main(int argc, char** argv) {
   app.add_flag("--shrink", shrinks, "Finds few faults that are enough for the seed to fail")
       ->needs(one);
   app.add_flag("--no-shrink", whole_only, "Does not look for fewer faults when a seed fails");
-  app.add_flag("--trace", options.trace, "Prints every event; needs --seed")->needs(one);
+  app.add_flag("--trace", options.trace, "Prints every event, and does not shrink a failure")
+      ->needs(one);
   app.add_flag("--fail-fast", options.fail_fast, "Stops at the first failure");
   app.add_flag("--each", options.each, "Prints a line for each seed, with the hash of its trace");
   app.add_flag("--print-coverage", options.coverage,
@@ -90,7 +91,7 @@ int main(int argc, char** argv) {
     return app.exit(error) == 0 ? 0 : 2;
   }
   options.length = shorter ? sim::Length::kShort : sim::Length::kWhole;
-  options.shrinks = !whole_only;
+  options.shrinks = !whole_only && !options.trace;
   if (one->count() > 0) options.first = options.last = seed;
   if (many->count() > 0 && !parse_seeds(seeds, options)) {
     return usage("--seeds", "A..B with A <= B", seeds);
