@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/open_files.h"
+#include "storage/compaction_threads.h"
 #include "storage/rocks_status.h"
 
 namespace storage {
@@ -36,6 +37,7 @@ rocksdb::DBOptions database_options(const LogDatabase::Options& asked) {
   options.stats_dump_period_sec = 0;
   options.keep_log_file_num = 2;
   options.info_log_level = rocksdb::WARN_LEVEL;
+  set_up_compaction_threads(options);
   return options;
 }
 

@@ -15,6 +15,7 @@
 
 #include "base/check.h"
 #include "base/open_files.h"
+#include "storage/compaction_threads.h"
 #include "storage/fault_file_system.h"
 #include "storage/files.h"
 #include "storage/rocks_status.h"
@@ -79,6 +80,7 @@ rocksdb::DBOptions database_options(std::uint64_t memtable_bytes) {
   // Files are synced in small steps. A flush that syncs hundreds of MiB at its end would delay the
   // syncs of the log.
   options.bytes_per_sync = 1 << 20;
+  set_up_compaction_threads(options);
   return options;
 }
 
