@@ -48,7 +48,7 @@ struct Options {
   std::size_t window_messages = 64;       // AppendEntries in flight to one follower
   std::size_t window_bytes = 8 << 20;
   /// Entries that are applied and durable stay in memory up to this size, to be sent to followers.
-  std::size_t cache_bytes = 16 << 20;
+  std::size_t cache_bytes = 8 << 20;
   std::size_t uncommitted_bytes = 32 << 20;  // above it a leader refuses proposals: kOverloaded
   std::size_t unapplied_bytes = 64 << 20;    // above it a follower refuses AppendEntries
   /// A member whose log is behind fetches the missing entries before it campaigns again (pull.cc).
