@@ -123,7 +123,10 @@ class BenchRun final : private kj::TaskSet::ErrorHandler {
 
   void note_gap() {
     const double now = static_cast<double>(base::boot_us() - start_us_) / 1e6;
-    report_.longest_gap_seconds = std::max(report_.longest_gap_seconds, now - last_success_);
+    if (now - last_success_ > report_.longest_gap_seconds) {
+      report_.longest_gap_seconds = now - last_success_;
+      report_.longest_gap_began_seconds = last_success_;
+    }
     last_success_ = now;
   }
 

@@ -48,6 +48,7 @@ std::string json_of(const BenchReport& report, const Benchmark& how) {
                                  {"p99_9_ms", ms(report.latency_us.quantile(0.999))},
                                  {"max_ms", ms(report.latency_us.max())},
                                  {"longest_gap_ms", report.longest_gap_seconds * 1000},
+                                 {"longest_gap_began_seconds", report.longest_gap_began_seconds},
                                  {"errors", nlohmann::ordered_json::object()},
                                  {"retries", report.retries}};
   for (const auto& [name, count] : report.errors) json["errors"][name] = count;
@@ -78,13 +79,13 @@ std::string simple_of(const BenchReport& report, const Benchmark& how) {
                 "%s, %u clients, %zu-byte values: %llu operations in %.2f s\n"
                 "throughput  %.0f /s\n"
                 "latency     p50 %.2f  p90 %.2f  p99 %.2f  p99.9 %.2f  max %.2f ms\n"
-                "longest time in which none succeeded  %.0f ms\n",
+                "longest time in which none succeeded  %.0f ms, from %.2f s on\n",
                 how.writes ? "put" : "get", how.clients, how.value_bytes,
                 static_cast<unsigned long long>(report.operations), report.seconds,
                 report.throughput_per_second(), ms(report.latency_us.quantile(0.5)),
                 ms(report.latency_us.quantile(0.9)), ms(report.latency_us.quantile(0.99)),
                 ms(report.latency_us.quantile(0.999)), ms(report.latency_us.max()),
-                report.longest_gap_seconds * 1000);
+                report.longest_gap_seconds * 1000, report.longest_gap_began_seconds);
   std::string all = text;
   if (report.log_syncs_known) {
     std::snprintf(text, sizeof text, "log syncs   %llu on all members, %.3f an operation\n",

@@ -36,6 +36,7 @@ struct BenchReport {
   std::uint64_t log_syncs = 0;     // of all members that could be asked, during the run
   bool log_syncs_known = false;    // whether the same members answered before and after the run
   double longest_gap_seconds = 0;  // the longest time in which nothing succeeded
+  double longest_gap_began_seconds = 0;  // since the run began
   base::Histogram latency_us;
 
   void add(const EndpointReport& endpoint);
