@@ -1,9 +1,12 @@
 // What one put costs the state of one member, with RocksDB and all its flushes and compactions. It
 // fills a store, and then overwrites random keys.
 //
-//   state_bench FOLDER KEYS VERSIONS VALUE_BYTES WRITES
+//   state_bench FOLDER KEYS VERSIONS VALUE_BYTES WRITES [KEPT]
 //
 // FOLDER must not exist. Each key is written VERSIONS times before the WRITES that are measured.
+// With KEPT, only so many revisions are kept, and older history is removed as a member does it.
+// In that case 2 × KEPT random writes come first, so that the removal is under way when WRITES
+// begin.
 #include <time.h>
 
 #include <cstdio>
@@ -15,6 +18,7 @@
 
 #include "base/random.h"
 #include "kv/state_machine.h"
+#include "server/threads/sweep_pace.h"
 #include "storage/rocks_engine.h"
 
 namespace {
@@ -53,7 +57,22 @@ class Writer {
     add(std::move(write));
   }
 
+  void keep(std::uint64_t revisions) {
+    kv::Write write{kv::SessionId(1), index_, index_, {}};
+    write.transaction.then.push_back(kv::RetainOperation{{revisions, 0}});
+    add(std::move(write));
+  }
+
  private:
+  void sweep() {
+    pace_.reached(machine_->position().revision);
+    while (pace_.is_behind()) {
+      const kv::Swept swept = machine_->sweep(64 << 10, machine_->position().compacted).value();
+      pace_.worked(0, 0, swept.revisions);
+      if (!swept.more) pace_.done();
+    }
+  }
+
   void add(kv::Command command) {
     ++index_;
     entries_.push_back(
@@ -62,11 +81,13 @@ class Writer {
     const auto replies = machine_->apply(entries_, {});
     CHECK(replies.is_ok() && replies->back().code == base::Code::kOk);
     entries_.clear();
+    if (machine_->position().compacted) sweep();
   }
 
   const std::unique_ptr<kv::StateMachine> machine_;
   const std::size_t value_bytes_;
   base::Random random_{1};
+  server::SweepPace pace_;
   std::uint64_t index_ = 0;
   std::vector<kv::AppliedEntry> entries_;
 };
@@ -75,18 +96,21 @@ class Writer {
 
 int main(int argc, char** argv) {
   const auto number = [&](int i) { return std::strtoull(argv[i], nullptr, 10); };
-  if (argc != 6 || number(2) == 0 || number(5) == 0 || std::filesystem::exists(argv[1])) {
-    std::fputs("usage: state_bench NEW_FOLDER KEYS VERSIONS VALUE_BYTES WRITES\n", stderr);
+  if (argc < 6 || argc > 7 || number(2) == 0 || number(5) == 0 ||
+      std::filesystem::exists(argv[1])) {
+    std::fputs("usage: state_bench NEW_FOLDER KEYS VERSIONS VALUE_BYTES WRITES [KEPT]\n", stderr);
     return 2;
   }
-  const std::uint64_t keys = number(2), writes = number(5);
+  const std::uint64_t keys = number(2), writes = number(5), kept = argc == 7 ? number(6) : 0;
   {
     Writer writer(argv[1], number(4));
     for (std::uint64_t i = 0; i < keys * number(3); ++i) writer.put(i % keys);
+    base::Random random(2);
+    if (kept > 0) writer.keep(kept);
+    for (std::uint64_t i = 0; i < 2 * kept; ++i) writer.put(random.below(keys));
     wait_for_compactions();
     const double all_us = used_us(CLOCK_PROCESS_CPUTIME_ID);
     const double own_us = used_us(CLOCK_THREAD_CPUTIME_ID);
-    base::Random random(2);
     for (std::uint64_t i = 0; i < writes; ++i) writer.put(random.below(keys));
     wait_for_compactions();
     const auto each = [&](double us) { return us / static_cast<double>(writes); };

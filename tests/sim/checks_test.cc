@@ -108,7 +108,7 @@ TEST_F(Majority, OfLaterVotersDoesNotCount) {
   EXPECT_NE(violation_after_apply().find("not synced on a majority"), std::string::npos);
 }
 
-TEST_F(Majority, IsMissedIfNobodyDecided) {
+TEST_F(Majority, IsMissingIfNoLeaderCommitted) {
   EXPECT_NE(violation_after_apply().find("which nobody committed"), std::string::npos);
 }
 
