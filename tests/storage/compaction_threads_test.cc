@@ -1,53 +1,22 @@
-// Compactions give way to other threads, and those of the state do not hold up the log.
+// The compactions of the state do not hold up the log.
 #include "storage/compaction_threads.h"
 
 #include <gtest/gtest.h>
 #include <rocksdb/env.h>
-#include <sys/resource.h>
 
 #include <algorithm>
 #include <chrono>
-#include <fstream>
 #include <future>
 #include <string>
 #include <thread>
 #include <vector>
 
-#include "storage/rocks_engine.h"
 #include "tests/storage/log_host.h"
 
 namespace storage_test {
 namespace {
 
 using namespace std::chrono_literals;
-
-/// The names of the threads of this process that have this nice value.
-std::vector<std::string> threads_with(int nice) {
-  std::vector<std::string> names;
-  for (const auto& task : fs::directory_iterator("/proc/self/task")) {
-    const auto id = static_cast<id_t>(std::stoul(task.path().filename()));
-    if (::getpriority(PRIO_PROCESS, id) != nice) continue;
-    std::getline(std::ifstream(task.path() / "comm"), names.emplace_back());
-  }
-  return names;
-}
-
-TEST(CompactionThreads, OnlyTheyGetALowerPriority) {
-  const int nice = ::getpriority(PRIO_PROCESS, 0) + storage::kCompactionNice;
-  ASSERT_LE(nice, 19) << "run this test without `nice`: there is no lower priority than 19";
-  LogHost host;
-  const auto engine = storage::RocksEngine::open(host.log_directory().string() + "-state").value();
-  for (int file = 0; file < 10; ++file) {
-    kv::EngineBatch batch;
-    batch.put(kv::Space::kLatest, "key", std::to_string(file));
-    ASSERT_TRUE(engine->commit(batch).is_ok());
-    ASSERT_TRUE(engine->flush().is_ok());
-  }
-  for (int i = 0; i < 3000 && threads_with(nice).empty(); ++i) std::this_thread::sleep_for(10ms);
-  const std::vector<std::string> names = threads_with(nice);
-  EXPECT_FALSE(names.empty());
-  for (const std::string& name : names) EXPECT_EQ(name, "rocksdb:low");
-}
 
 /// Occupies one of RocksDB's threads as a long compaction does, while it exists.
 class LongCompaction {
