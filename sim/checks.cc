@@ -30,6 +30,12 @@ bool Checks::Synced::holds(base::Index index, base::ChainHash hash) const {
   return at <= entries.size() && entries[at - 1].hash == hash;
 }
 
+bool Checks::Synced::holds(base::Index index, base::Term term) const {
+  if (index <= before) return true;
+  const std::uint64_t at = index - before;
+  return at <= entries.size() && entries[at - 1].term == term;
+}
+
 std::optional<base::ChainHash> Checks::Synced::hash_at(base::Index index) const {
   if (index <= before || index > before + entries.size()) return std::nullopt;
   return entries[index - before - 1].hash;
@@ -309,9 +315,14 @@ void Checks::cut(std::size_t number, base::Index through) {
   if (through > ledger_.last()) journal_.violation(show(number) + " cuts what is not committed");
 }
 
-void Checks::decided(std::size_t leader, base::Index index, raft::Configuration configuration) {
+/// The disks are examined twice. Here they must hold an entry of the leader's term, because a sync
+/// that ends a moment later is too late. committed() then compares the hash of each entry.
+void Checks::decided(std::size_t leader, base::Term term, base::Index index,
+                     raft::Configuration configuration) {
   CHECK(index > highest_commit_);
   highest_commit_ = index;
+  const auto holds = [&](const Synced& log) { return log.holds(index, term); };
+  if (look_into_disks_) check_majority(leader, index, holds, configuration);
   decisions_.emplace(index, Decision{leader, std::move(configuration)});
 }
 
@@ -323,7 +334,8 @@ void Checks::committed(std::size_t number, const std::vector<raft::EntryPtr>& en
       return journal_.violation(show(number) + " applies index " +
                                 std::to_string(entry->index.value) + ", which nobody committed");
     }
-    check_majority(decision->second.leader, *entry, decision->second.configuration);
+    const auto holds = [&](const Synced& log) { return log.holds(entry->index, entry->hash); };
+    check_majority(decision->second.leader, entry->index, holds, decision->second.configuration);
     check_elections(*entry, decision->second.configuration);
   }
   decisions_.erase(decisions_.begin(), decisions_.upper_bound(ledger_.last()));
@@ -337,32 +349,30 @@ bool Checks::was_replaced(const raft::Member& voter) const {
 }
 
 /// Whether the voter had synced the entry, on the disk that it had when it acknowledged the entry.
-bool Checks::was_synced(const raft::Member& voter, const raft::Entry& entry,
-                        std::size_t leader) const {
+bool Checks::was_synced(const raft::Member& voter, const Holds& holds, std::size_t leader) const {
   const Node& node = node_of(voter);
   const bool replaced = was_replaced(voter);
-  if (replaced) return node.before_replacement.holds(entry.index, entry.hash);
-  if (node.lost_data && node.before_loss.holds(entry.index, entry.hash)) return true;
+  if (replaced) return holds(node.before_replacement);
+  if (node.lost_data && holds(node.before_loss)) return true;
   const bool known = node.lost_data && rules_.remembers_more(leader, number_of(voter.id));
   if (known) return false;
-  const Synced& held = node.quarantined ? node.before_quarantine : node.synced;
-  return held.holds(entry.index, entry.hash);
+  return holds(node.quarantined ? node.before_quarantine : node.synced);
 }
 
 /// `configuration` was in force at the leader right after the step in which it committed the entry.
 /// After a joint configuration that may be the new one alone.
-void Checks::check_majority(std::size_t leader, const raft::Entry& entry,
+void Checks::check_majority(std::size_t leader, base::Index index, const Holds& holds,
                             const raft::Configuration& configuration) {
   // The voters are counted here and not by raft::Configuration, since that may be what is wrong.
   const auto by_majority = [&](const std::vector<raft::Member>& voters) {
     const auto synced = std::count_if(voters.begin(), voters.end(), [&](const raft::Member& voter) {
-      return was_synced(voter, entry, leader);
+      return was_synced(voter, holds, leader);
     });
     return 2 * static_cast<std::size_t>(synced) > voters.size();
   };
   const bool joint = !configuration.outgoing.empty();
   if (!by_majority(configuration.voters) || (joint && !by_majority(configuration.outgoing))) {
-    journal_.violation("index " + std::to_string(entry.index.value) +
+    journal_.violation("index " + std::to_string(index.value) +
                        " is committed, but not synced on a majority");
   }
 }

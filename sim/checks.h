@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -32,9 +33,10 @@ enum class Notice : std::uint8_t { kPerhaps, kIfOrdinalFell, kSurely };
 /// - A deposed leader that still runs steps down soon after another one was elected.
 /// - While a process runs, its term, commit index and applied index never fall. The term does not
 ///   fall over a restart either.
-/// - A committed entry was synced on a majority of the voters, in a joint configuration on a
-///   majority of each set. A voter that lost data counts with what it had synced before the loss.
-///   What it synced later counts only if the leader could not know of the loss.
+/// - When a leader commits an entry, a majority of the voters has synced the entry. In a joint
+///   configuration a majority of each set has. A voter that lost data counts with what it had
+///   synced before the loss. What it synced later counts only if the leader could not know of the
+///   loss.
 /// - A member whose synced log lacks a committed entry could not win an election, given the synced
 ///   logs of the others.
 /// - A member that leaves quarantine holds every committed entry that it held before the loss. Its
@@ -82,9 +84,10 @@ class Checks {
   void cut(std::size_t node, base::Index through);
   /// The highest commit index that any node has reached.
   base::Index highest_commit() const { return highest_commit_; }
-  /// The node is the first one whose commit index has reached `index`, so it leads.
+  /// The node is the first one whose commit index has reached `index`, so it leads in `term`.
   /// `configuration`: the one in force there. Requires: index > highest_commit().
-  void decided(std::size_t leader, base::Index index, raft::Configuration configuration);
+  void decided(std::size_t leader, base::Term term, base::Index index,
+               raft::Configuration configuration);
   /// The node hands these entries to apply. A follower may do so before its leader does.
   void committed(std::size_t node, const std::vector<raft::EntryPtr>& entries);
   void applied(std::size_t node, const kv::Position& position);
@@ -128,6 +131,7 @@ class Checks {
       return {entries.empty() ? before_term : entries.back().term, before + entries.size()};
     }
     bool holds(base::Index index, base::ChainHash hash) const;
+    bool holds(base::Index index, base::Term term) const;
     /// Returns nullopt if the entry was cut, or never there.
     std::optional<base::ChainHash> hash_at(base::Index index) const;
   };
@@ -154,7 +158,9 @@ class Checks {
   void check_matched(std::size_t number, const raft::TraceEvent& event) const;
   void check_repaired(std::size_t number) const;
   void check_opening(std::size_t number, const raft::Recovered& recovered);
-  void check_majority(std::size_t leader, const raft::Entry& entry,
+  /// Tells whether a log holds the entry in question.
+  using Holds = std::function<bool(const Synced&)>;
+  void check_majority(std::size_t leader, base::Index index, const Holds& holds,
                       const raft::Configuration& configuration);
   void check_elections(const raft::Entry& entry, const raft::Configuration& configuration);
   const Node& node_of(const raft::Member& voter) const;
@@ -162,7 +168,7 @@ class Checks {
   bool was_replaced(const raft::Member& voter) const;
   void check_stale_leader(std::size_t number, base::Term term, Time now);
   void check_leader(std::size_t number, const raft::TraceEvent& event);
-  bool was_synced(const raft::Member& voter, const raft::Entry& entry, std::size_t leader) const;
+  bool was_synced(const raft::Member& voter, const Holds& holds, std::size_t leader) const;
 
   Journal& journal_;
   Ledger ledger_;

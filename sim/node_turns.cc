@@ -386,7 +386,7 @@ void Node::trace(const raft::TraceEvent& event) {
   Checks& checks = *surroundings_.checks;
   checks.traced(place_, event);
   if (event.kind == raft::TraceKind::kCommitted && event.index > checks.highest_commit()) {
-    checks.decided(place_, event.index, status().core.configuration);
+    checks.decided(place_, event.term, event.index, status().core.configuration);
   }
 }
 

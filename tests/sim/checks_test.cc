@@ -70,12 +70,15 @@ class Majority : public ::testing::Test {
     entry_->kind = raft::EntryKind::kEmpty;
     entry_->time = base::HybridTime(1);
     entry_->hash = raft::chain_hash(base::ChainHash(), *entry_);
-    raft::PersistRequest request;
-    request.entries = {entry_};
-    checks_.synced(0, {request});
-    checks_.synced(1, {request});
+    sync(0);
+    sync(1);
   }
 
+  void sync(std::size_t node) {
+    raft::PersistRequest request;
+    request.entries = {entry_};
+    checks_.synced(node, {request});
+  }
   static raft::Configuration first_voters(std::uint64_t count) {
     raft::Configuration configuration;
     for (std::uint64_t id = 1; id <= count; ++id) {
@@ -94,17 +97,28 @@ class Majority : public ::testing::Test {
   std::shared_ptr<raft::Entry> entry_ = std::make_shared<raft::Entry>();
 };
 
-/// The leader's apply is behind, so a follower hands the entry to apply first. By then a later
-/// configuration is in force. Seed 1567 of the simulator met this.
+/// Seed 1567 of the simulator counted among the voters of a later configuration.
 TEST_F(Majority, IsCountedAmongTheVotersThatDecided) {
-  checks_.decided(0, base::Index(1), first_voters(3));
-  checks_.decided(0, base::Index(2), first_voters(5));
+  checks_.decided(0, base::Term(1), base::Index(1), first_voters(3));
   EXPECT_EQ(violation_after_apply(), "");
 }
 
-TEST_F(Majority, OfLaterVotersDoesNotCount) {
-  checks_.decided(0, base::Index(1), first_voters(5));
-  checks_.decided(0, base::Index(2), first_voters(3));
+TEST_F(Majority, ComesTooLateAfterTheCommit) {
+  checks_.decided(0, base::Term(1), base::Index(1), first_voters(5));
+  sync(2);
+  EXPECT_NE(violation_after_apply().find("not synced on a majority"), std::string::npos);
+}
+
+/// A later leader may still replace such an entry (figure 8 of the Raft paper).
+TEST_F(Majority, ForAnEntryOfAnEarlierTermIsNotEnough) {
+  checks_.decided(0, base::Term(2), base::Index(1), first_voters(3));
+  EXPECT_NE(violation_after_apply().find("not synced on a majority"), std::string::npos);
+}
+
+TEST_F(Majority, MustHoldTheEntryThatIsApplied) {
+  checks_.decided(0, base::Term(1), base::Index(1), first_voters(3));
+  entry_->time = base::HybridTime(2);
+  entry_->hash = raft::chain_hash(base::ChainHash(), *entry_);
   EXPECT_NE(violation_after_apply().find("not synced on a majority"), std::string::npos);
 }
 
