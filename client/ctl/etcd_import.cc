@@ -54,8 +54,6 @@ class Import {
         if (wanted.key.size() > kLimits.key_bytes || wanted.value.size() > kLimits.value_bytes)
           too_large.add(wanted.key);
         if (modified) different.add(wanted.key);
-        if (!wanted.lease) continue;
-        if (base::Status fits = leases_.count_key(wanted.lease); !fits.is_ok()) return fits;
       }
       return base::Status();
     });
@@ -106,6 +104,7 @@ class Import {
   base::Status walk(std::string_view step,
                     const std::function<base::Status(const Differences&)>& visit) {
     tally_ = {};
+    leases_.forget_key_counts();
     for (kv::KeyRange rest = options_.range;;) {
       base::Result<etcd::source::Page> page = from_.read(rest);
       if (!page) return page.status();
@@ -180,7 +179,11 @@ class Import {
   base::Result<bool> should_copy(const kv::KeyValue& item) {
     if (!item.lease) return true;
     if (!options_.with_leases) return false;
-    return leases_.is_alive(item.lease);
+    const base::Result<bool> alive = leases_.is_alive(item.lease);
+    if (!alive || !alive.value()) return alive;
+    // Keys that an earlier import has copied count, too, because they take room in the lease.
+    if (base::Status fits = leases_.count_key(item.lease); !fits.is_ok()) return fits;
+    return true;
   }
 
   /// Puts as many keys into each transaction as fit.

@@ -55,6 +55,10 @@ base::Status ImportedLeases::count_key(base::LeaseId id) {
               " keys, which Holdfast does not allow; leave out --with-leases"};
 }
 
+void ImportedLeases::forget_key_counts() {
+  for (auto& [id, lease] : leases_) lease.keys = 0;
+}
+
 base::Status ImportedLeases::grant(base::LeaseId id) {
   Lease& lease = leases_[id];
   if (lease.due_ms) return {};

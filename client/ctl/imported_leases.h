@@ -22,6 +22,8 @@ class ImportedLeases {
   base::Result<bool> is_alive(base::LeaseId id);
   /// Counts one more key of the lease. Errors: kTooLarge, if a lease of Holdfast takes no more.
   base::Status count_key(base::LeaseId id);
+  /// Sets the count of each lease back to 0, before the import goes through the keys again.
+  void forget_key_counts();
   /// Grants the lease, unless Holdfast has it. Requires: is_alive() was true.
   base::Status grant(base::LeaseId id);
   /// Renews the leases that have used up a quarter of their time. It is cheap to call often.

@@ -39,11 +39,11 @@ class EtcdImport : public testing::Test {
     return ask(nodes_.members().node(0).etcd_endpoint(), words).out;
   }
   /// Puts the keys PREFIX0, PREFIX1 and so on into etcd, a hundred times `hundreds`.
-  void fill(const std::string& prefix, int hundreds) {
+  void fill(const std::string& prefix, int hundreds, const std::string& put_flags = "") {
     for (int i = 0; i < hundreds; ++i) {
       std::string puts = "\n";
       for (int n = i * 100; n < (i + 1) * 100; ++n)
-        puts += "put " + prefix + std::to_string(n) + " v" + std::to_string(n) + "\n";
+        puts += "put " + prefix + std::to_string(n) + " v" + std::to_string(n) + put_flags + "\n";
       in_etcd({"txn"}, puts + "\n\n");
     }
   }
@@ -155,6 +155,19 @@ TEST_F(EtcdImport, ASecondImportRenewsTheLeasesOfTheFirst) {
   ASSERT_TRUE(wait_until([&] { return left_s() <= 996; }));
   ASSERT_EQ(import({"--with-leases"}).exit_code, 0);
   EXPECT_GT(left_s(), 996);
+}
+
+TEST_F(EtcdImport, ALeaseThatHasGrownTooLargeIsRefusedBeforeAnythingIsWritten) {
+  start_etcd();
+  const std::string lease = lease_of("1000");
+  fill("leased/", 100, " --lease=" + lease);
+  const Ended first = import({"--with-leases"});
+  ASSERT_EQ(first.exit_code, 0) << first.err;
+  fill("early/", 2);
+  in_etcd({"put", "one-too-many", "1", "--lease", lease});
+  const Ended second = import({"--with-leases"});
+  EXPECT_TRUE(has(second.err, lease + " has more than 10000 keys")) << second.err;
+  EXPECT_EQ(in_holdfast({"get", "early/0"}), "");
 }
 
 TEST_F(EtcdImport, ALeaseThatEndsInHoldfastMeanwhileIsNamed) {
