@@ -3,7 +3,10 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <csignal>
+#include <future>
 #include <nlohmann/json.hpp>
+#include <thread>
 
 #include "tests/cluster/nodes.h"
 
@@ -198,6 +201,28 @@ TEST_F(CommandLine, BenchMeasures) {
   // At least one batch was written, and each of the three members synced it.
   EXPECT_GE(told["log_syncs"].get<int>(), 3);
   EXPECT_GT(told["syncs_per_operation"].get<double>(), 0.0);
+}
+
+TEST(Bench, SaysWhenItsLongestPauseBegan) {
+  using std::chrono_literals::operator""s;
+  Nodes nodes(1);
+  ASSERT_TRUE(nodes.wait_ready());
+  auto running = std::async([&] {
+    return nodes.holdfast({"bench", "put", "--clients", "1", "--duration", "7s", "-w", "json"});
+  });
+  ASSERT_TRUE(wait_until([&] { return !nodes.holdfast({"get", "", "--prefix"}).out.empty(); }));
+  std::this_thread::sleep_for(1s);
+  nodes.signal(0, SIGSTOP);
+  std::this_thread::sleep_for(4s);
+  nodes.signal(0, SIGCONT);
+  const Ended bench = running.get();
+  const auto told = nlohmann::json::parse(bench.out);
+  const double began_s = told["longest_gap_began_seconds"];
+  const double lasted_s = told["longest_gap_ms"].get<double>() / 1000;
+  EXPECT_GT(began_s, 0.0) << bench.out;
+  EXPECT_GE(lasted_s, 3.9) << bench.out;
+  // The end of the pause would be too late for this, because the pause is most of the run.
+  EXPECT_LE(began_s + lasted_s, told["duration_seconds"].get<double>() + 0.1) << bench.out;
 }
 
 TEST_F(CommandLine, BenchAtARateCallsSoOften) {

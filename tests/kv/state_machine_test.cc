@@ -127,6 +127,22 @@ TEST_F(StateMachineTest, EntriesGoIntoOneBatchUpToABound) {
   EXPECT_TRUE(machine_->apply({}, kOrdinal).value().empty());
 }
 
+/// Reads and the next entries wait for a commit, so a large one would be a long pause.
+TEST_F(StateMachineTest, ByDefaultACommitComesAfterAQuarterOfAMiB) {
+  machine_.reset();
+  auto engine = std::make_unique<MapEngine>(disk_);
+  engine_ = engine.get();
+  machine_ = StateMachine::open(std::move(engine), limits_).value();
+  apply(OpenSession{});
+  std::uint64_t written_kib = 0;
+  while (engine_->commits == 0 && written_kib < 1024) {
+    ++written_kib;
+    apply(put(SessionId(1), written_kib, std::to_string(written_kib), std::string(1024, 'v')));
+  }
+  EXPECT_GT(written_kib, 64u);
+  EXPECT_LE(written_kib, 256u);
+}
+
 TEST_F(StateMachineTest, AWriteIsFiveRows) {
   apply(OpenSession{});
   disk_->unsynced.clear();

@@ -166,6 +166,23 @@ TEST_F(Replication, WhatIsNotInMemoryIsLoadedOnceAtATime) {
   EXPECT_GT(cluster->node(leader).loads_asked, 5u);
 }
 
+TEST_F(Replication, ALeaderKeepsEightMiBOfEntriesInMemory) {
+  start();
+  const auto loads_after_missing = [&](int size_mib) {
+    cluster->isolate(one);
+    for (int i = 0; i < size_mib; ++i) {
+      cluster->propose(leader, std::string(1 << 20, 'x'));
+      cluster->settle();
+    }
+    cluster->heal();
+    cluster->run(100);
+    EXPECT_EQ(cluster->status(one).commit, cluster->status(leader).last);
+    return cluster->node(leader).loads_asked;
+  };
+  EXPECT_EQ(loads_after_missing(7), 0u);
+  EXPECT_GT(loads_after_missing(9), 0u);
+}
+
 TEST_F(Replication, AFailedLoadIsAskedForAgain) {
   start(3, [](Options& options) { options.cache_bytes = 0; });
   cluster->isolate(one);
