@@ -18,6 +18,7 @@ using base::Code;
 struct Difference {
   kv::KeyValue wanted;
   base::Revision modified;  // when Holdfast's key was last written; 0: it is missing
+  base::LeaseId held_by;    // the lease of Holdfast's key; 0: none
 };
 using Differences = std::vector<Difference>;
 
@@ -50,10 +51,12 @@ class Import {
   base::Status compare() {
     Offenders too_large, different;
     base::Status status = walk("comparing", [&](const Differences& differences) {
-      for (const auto& [wanted, modified] : differences) {
+      for (const auto& [wanted, modified, held_by] : differences) {
         if (wanted.key.size() > kLimits.key_bytes || wanted.value.size() > kLimits.value_bytes)
           too_large.add(wanted.key);
         if (modified) different.add(wanted.key);
+        if (base::Status fits = leases_.plan_move(held_by, wanted.lease); !fits.is_ok())
+          return fits;
       }
       return base::Status();
     });
@@ -104,7 +107,6 @@ class Import {
   base::Status walk(std::string_view step,
                     const std::function<base::Status(const Differences&)>& visit) {
     tally_ = {};
-    leases_.forget_key_counts();
     for (kv::KeyRange rest = options_.range;;) {
       base::Result<etcd::source::Page> page = from_.read(rest);
       if (!page) return page.status();
@@ -130,6 +132,7 @@ class Import {
   base::Result<Differences> differences_in(const kv::KeyRange& range,
                                            std::vector<kv::KeyValue> items) {
     std::vector<base::Revision> modified(items.size());
+    std::vector<base::LeaseId> held_by(items.size());
     std::vector<bool> same(items.size());
     const base::Status status = read_holdfast(range, [&](const kv::KeyValue& ours) {
       const auto theirs = std::ranges::lower_bound(items, ours.key, {}, &kv::KeyValue::key);
@@ -139,6 +142,7 @@ class Import {
       }
       const auto i = static_cast<std::size_t>(theirs - items.begin());
       modified[i] = ours.modify_revision;
+      held_by[i] = ours.lease;
       same[i] = ours.value == theirs->value && ours.lease == theirs->lease;
     });
     if (!status.is_ok()) return status;
@@ -151,7 +155,7 @@ class Import {
       } else if (same[i]) {
         ++tally_.same;
       } else {
-        differences.push_back({std::move(items[i]), modified[i]});
+        differences.push_back({std::move(items[i]), modified[i], held_by[i]});
       }
     }
     return differences;
@@ -179,18 +183,14 @@ class Import {
   base::Result<bool> should_copy(const kv::KeyValue& item) {
     if (!item.lease) return true;
     if (!options_.with_leases) return false;
-    const base::Result<bool> alive = leases_.is_alive(item.lease);
-    if (!alive || !alive.value()) return alive;
-    // Keys that an earlier import has copied count, too, because they take room in the lease.
-    if (base::Status fits = leases_.count_key(item.lease); !fits.is_ok()) return fits;
-    return true;
+    return leases_.is_alive(item.lease);
   }
 
   /// Puts as many keys into each transaction as fit.
   base::Status write(const Differences& differences) {
     kv::Transaction batch;
     std::size_t batch_bytes = 0;
-    for (const auto& [wanted, modified] : differences) {
+    for (const auto& [wanted, modified, held_by] : differences) {
       if (modified && !options_.overwrite)
         return changed_meanwhile("somebody else has written " +
                                  Offenders{1, wanted.key}.to_string());

@@ -42,21 +42,25 @@ base::Result<ImportedLeases::Lease> ImportedLeases::look_up(base::LeaseId id) {
                         the_lease(id) + " has another time to live in Holdfast than in etcd; " +
                             "revoke the one in Holdfast, or leave out --with-leases");
   }
+  lease.keys = ours->leases.front().attached;
   // An earlier import has granted this lease, which may be about to end.
   lease.due_ms = base::boot_ms();
   return lease;
 }
 
-base::Status ImportedLeases::count_key(base::LeaseId id) {
-  constexpr std::uint64_t kMostKeys = kv::Limits().lease_keys;
-  if (++leases_[id].keys <= kMostKeys) return {};
-  return {base::Code::kTooLarge,
-          the_lease(id) + " has more than " + std::to_string(kMostKeys) +
-              " keys, which Holdfast does not allow; leave out --with-leases"};
-}
-
-void ImportedLeases::forget_key_counts() {
-  for (auto& [id, lease] : leases_) lease.keys = 0;
+base::Status ImportedLeases::plan_move(base::LeaseId from, base::LeaseId to) {
+  constexpr auto kMostKeys = static_cast<std::int64_t>(kv::Limits().lease_keys);
+  if (from) --gains_[from];
+  if (!to) return {};
+  const auto held = static_cast<std::int64_t>(leases_[to].keys);
+  if (held + ++gains_[to] <= kMostKeys) return {};
+  std::string detail = the_lease(to) + " would have more than " + std::to_string(kMostKeys) +
+                       " keys, which Holdfast does not allow; leave out --with-leases";
+  if (held > 0) {
+    detail += ", or first delete some of the " + std::to_string(held) +
+              " keys that the lease already has in Holdfast";
+  }
+  return {base::Code::kTooLarge, detail};
 }
 
 base::Status ImportedLeases::grant(base::LeaseId id) {

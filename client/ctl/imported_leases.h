@@ -20,10 +20,10 @@ class ImportedLeases {
   /// Whether the lease still exists in etcd. Etcd is asked once for each lease, so the answer stays
   /// the same during the import. Errors: also if Holdfast has another lease with this id.
   base::Result<bool> is_alive(base::LeaseId id);
-  /// Counts one more key of the lease. Errors: kTooLarge, if a lease of Holdfast takes no more.
-  base::Status count_key(base::LeaseId id);
-  /// Sets the count of each lease back to 0, before the import goes through the keys again.
-  void forget_key_counts();
+  /// Notes that the import will take a key from one lease, and give the key to another; 0 is no
+  /// lease. Call it in the order of the writes. Requires: `to` is 0, or is_alive(to) was true.
+  /// Errors: kTooLarge, if Holdfast would refuse that write because `to` is full.
+  base::Status plan_move(base::LeaseId from, base::LeaseId to);
   /// Grants the lease, unless Holdfast has it. Requires: is_alive() was true.
   base::Status grant(base::LeaseId id);
   /// Renews the leases that have used up a quarter of their time. It is cheap to call often.
@@ -37,7 +37,7 @@ class ImportedLeases {
  private:
   struct Lease {
     std::uint64_t ttl_ms = 0;  // 0: it has ended in etcd
-    std::uint64_t keys = 0;
+    std::uint64_t keys = 0;    // in Holdfast, before the import
     /// When to renew it, by base::boot_ms(). Nothing: Holdfast does not have it.
     std::optional<std::uint64_t> due_ms;
   };
@@ -47,6 +47,8 @@ class ImportedLeases {
   etcd::source::Reader& from_;
   BlockingClient& to_;
   std::map<base::LeaseId, Lease> leases_;
+  /// How many keys each lease gains by the moves that are planned so far.
+  std::map<base::LeaseId, std::int64_t> gains_;
   std::uint64_t granted_ = 0;
   std::uint64_t looked_ms_ = 0;  // when renew_due() last went through all leases
 };

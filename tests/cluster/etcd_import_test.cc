@@ -157,17 +157,31 @@ TEST_F(EtcdImport, ASecondImportRenewsTheLeasesOfTheFirst) {
   EXPECT_GT(left_s(), 996);
 }
 
-TEST_F(EtcdImport, ALeaseThatHasGrownTooLargeIsRefusedBeforeAnythingIsWritten) {
+TEST_F(EtcdImport, ALeaseThatWouldOverflowIsRefusedBeforeAnythingIsWritten) {
   start_etcd();
   const std::string lease = lease_of("1000");
   fill("leased/", 100, " --lease=" + lease);
   const Ended first = import({"--with-leases"});
   ASSERT_EQ(first.exit_code, 0) << first.err;
+  const std::string before = in_holdfast(kAll);
+  const auto expect_refusal = [&](const Words& flags) {
+    const Ended ended = import(flags);
+    EXPECT_EQ(ended.exit_code, 1);
+    EXPECT_TRUE(has(ended.err, lease + " would have more than 10000 keys")) << ended.err;
+    EXPECT_TRUE(in_holdfast(kAll) == before);
+  };
   fill("early/", 2);
-  in_etcd({"put", "one-too-many", "1", "--lease", lease});
-  const Ended second = import({"--with-leases"});
-  EXPECT_TRUE(has(second.err, lease + " has more than 10000 keys")) << second.err;
-  EXPECT_EQ(in_holdfast({"get", "early/0"}), "");
+  in_etcd({"put", "early/last", "1", "--lease", lease});
+  expect_refusal({"--with-leases"});
+  expect_refusal({"--with-leases", "--prefix", "early/"});
+  // Keys are written in their order. So a key that leaves the lease makes room only for later keys.
+  in_etcd({"put", "leased/0", "has left the lease"});
+  expect_refusal({"--with-leases", "--overwrite"});
+  in_etcd({"del", "early/last"});
+  in_etcd({"put", "very late", "1", "--lease", lease});
+  in_etcd({"put", "leased/1", "stays in the lease", "--lease", lease});
+  const Ended last = import({"--with-leases", "--overwrite"});
+  EXPECT_EQ(last.exit_code, 0) << last.err;
 }
 
 TEST_F(EtcdImport, ALeaseThatEndsInHoldfastMeanwhileIsNamed) {
