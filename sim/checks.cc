@@ -315,14 +315,19 @@ void Checks::cut(std::size_t number, base::Index through) {
   if (through > ledger_.last()) journal_.violation(show(number) + " cuts what is not committed");
 }
 
-/// The disks are examined twice. Here they must hold an entry of the leader's term, because a sync
-/// that ends a moment later is too late. committed() then compares the hash of each entry.
+/// The disks are examined here, because a sync that ends a moment later is too late. The entry must
+/// be of the leader's term, because a later leader may replace an older one even on a majority.
+/// committed() examines the disks again, for the hash of each entry.
 void Checks::decided(std::size_t leader, base::Term term, base::Index index,
                      raft::Configuration configuration) {
   CHECK(index > highest_commit_);
   highest_commit_ = index;
   const auto holds = [&](const Synced& log) { return log.holds(index, term); };
-  if (look_into_disks_) check_majority(leader, index, holds, configuration);
+  if (look_into_disks_ && !majority_synced(leader, holds, configuration)) {
+    journal_.violation("index " + std::to_string(index.value) + " is committed in term " +
+                       std::to_string(term.value) +
+                       ", but an entry of that term is not synced on a majority there");
+  }
   decisions_.emplace(index, Decision{leader, std::move(configuration)});
 }
 
@@ -334,8 +339,7 @@ void Checks::committed(std::size_t number, const std::vector<raft::EntryPtr>& en
       return journal_.violation(show(number) + " applies index " +
                                 std::to_string(entry->index.value) + ", which nobody committed");
     }
-    const auto holds = [&](const Synced& log) { return log.holds(entry->index, entry->hash); };
-    check_majority(decision->second.leader, entry->index, holds, decision->second.configuration);
+    check_majority(decision->second.leader, *entry, decision->second.configuration);
     check_elections(*entry, decision->second.configuration);
   }
   decisions_.erase(decisions_.begin(), decisions_.upper_bound(ledger_.last()));
@@ -359,10 +363,8 @@ bool Checks::was_synced(const raft::Member& voter, const Holds& holds, std::size
   return holds(node.quarantined ? node.before_quarantine : node.synced);
 }
 
-/// `configuration` was in force at the leader right after the step in which it committed the entry.
-/// After a joint configuration that may be the new one alone.
-void Checks::check_majority(std::size_t leader, base::Index index, const Holds& holds,
-                            const raft::Configuration& configuration) {
+bool Checks::majority_synced(std::size_t leader, const Holds& holds,
+                             const raft::Configuration& configuration) const {
   // The voters are counted here and not by raft::Configuration, since that may be what is wrong.
   const auto by_majority = [&](const std::vector<raft::Member>& voters) {
     const auto synced = std::count_if(voters.begin(), voters.end(), [&](const raft::Member& voter) {
@@ -371,10 +373,23 @@ void Checks::check_majority(std::size_t leader, base::Index index, const Holds& 
     return 2 * static_cast<std::size_t>(synced) > voters.size();
   };
   const bool joint = !configuration.outgoing.empty();
-  if (!by_majority(configuration.voters) || (joint && !by_majority(configuration.outgoing))) {
-    journal_.violation("index " + std::to_string(index.value) +
-                       " is committed, but not synced on a majority");
+  return by_majority(configuration.voters) && (!joint || by_majority(configuration.outgoing));
+}
+
+/// `configuration` was in force at the leader right after the step in which it committed the entry.
+/// If the entry is a joint configuration, the leader has left that one in the same step. So the
+/// entry itself must tell who had to sync it.
+void Checks::check_majority(std::size_t leader, const raft::Entry& entry,
+                            const raft::Configuration& configuration) {
+  const auto holds = [&](const Synced& log) { return log.holds(entry.index, entry.hash); };
+  bool synced = majority_synced(leader, holds, configuration);
+  if (entry.kind == raft::EntryKind::kConfiguration) {
+    const auto own = raft::decode_configuration(entry.payload);
+    if (own && !own->outgoing.empty()) synced = synced && majority_synced(leader, holds, *own);
   }
+  if (synced) return;
+  journal_.violation("index " + std::to_string(entry.index.value) +
+                     " is committed, but not synced on a majority");
 }
 
 bool Checks::takes_part(const raft::Member& voter) const {

@@ -33,6 +33,7 @@ enum class Notice : std::uint8_t { kPerhaps, kIfOrdinalFell, kSurely };
 /// - A deposed leader that still runs steps down soon after another one was elected.
 /// - While a process runs, its term, commit index and applied index never fall. The term does not
 ///   fall over a restart either.
+/// - A leader moves its commit index only to an entry of its own term.
 /// - When a leader commits an entry, a majority of the voters has synced the entry. In a joint
 ///   configuration a majority of each set has. A voter that lost data counts with what it had
 ///   synced before the loss. What it synced later counts only if the leader could not know of the
@@ -160,7 +161,9 @@ class Checks {
   void check_opening(std::size_t number, const raft::Recovered& recovered);
   /// Tells whether a log holds the entry in question.
   using Holds = std::function<bool(const Synced&)>;
-  void check_majority(std::size_t leader, base::Index index, const Holds& holds,
+  bool majority_synced(std::size_t leader, const Holds& holds,
+                       const raft::Configuration& configuration) const;
+  void check_majority(std::size_t leader, const raft::Entry& entry,
                       const raft::Configuration& configuration);
   void check_elections(const raft::Entry& entry, const raft::Configuration& configuration);
   const Node& node_of(const raft::Member& voter) const;

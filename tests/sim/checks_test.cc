@@ -97,9 +97,22 @@ class Majority : public ::testing::Test {
   std::shared_ptr<raft::Entry> entry_ = std::make_shared<raft::Entry>();
 };
 
-/// Seed 1567 of the simulator counted among the voters of a later configuration.
+/// The leader's apply is behind, so a follower hands the entry to apply first. By then other voters
+/// have decided on a later entry. Seed 1567 of the simulator counted among those.
 TEST_F(Majority, IsCountedAmongTheVotersThatDecided) {
   checks_.decided(0, base::Term(1), base::Index(1), first_voters(3));
+  // Only the hash tells the first entry of node 4 from that of the others.
+  raft::PersistRequest request;
+  for (std::uint64_t index = 1; index <= 2; ++index) {
+    auto other = std::make_shared<raft::Entry>(*entry_);
+    other->index = base::Index(index);
+    other->hash.value += index;
+    request.entries.push_back(other);
+  }
+  checks_.synced(4, {request});
+  raft::Configuration later;
+  later.voters.push_back({base::MemberId(5)});
+  checks_.decided(0, base::Term(1), base::Index(2), later);
   EXPECT_EQ(violation_after_apply(), "");
 }
 
@@ -122,8 +135,53 @@ TEST_F(Majority, MustHoldTheEntryThatIsApplied) {
   EXPECT_NE(violation_after_apply().find("not synced on a majority"), std::string::npos);
 }
 
+/// Node 2 has an entry of a later term, so the nodes 0 and 1 would vote for it.
+TEST_F(Majority, IsNotEnoughIfAMemberWithoutTheEntryCouldBeElected) {
+  auto later = std::make_shared<raft::Entry>(*entry_);
+  later->term = base::Term(2);
+  later->hash = raft::chain_hash(base::ChainHash(), *later);
+  raft::PersistRequest request;
+  request.entries = {later};
+  checks_.synced(2, {request});
+  checks_.decided(0, base::Term(1), base::Index(1), first_voters(3));
+  EXPECT_NE(violation_after_apply().find("node 2 could be elected"), std::string::npos);
+}
+
 TEST_F(Majority, IsMissingIfNoLeaderCommitted) {
   EXPECT_NE(violation_after_apply().find("which nobody committed"), std::string::npos);
+}
+
+/// In the step that commits a joint configuration, the leader goes on to the new voters alone.
+TEST(JointConfiguration, NeedsAMajorityOfTheOutgoingVoters) {
+  const auto voters = [](std::uint64_t count) {
+    std::vector<raft::Member> members(count);
+    for (std::uint64_t i = 0; i < count; ++i) {
+      members[i].id = base::MemberId(i + 1);
+      members[i].name = "n" + std::to_string(i);
+      members[i].peer_address = members[i].name + ":1";
+    }
+    return members;
+  };
+  raft::Configuration after, joint;
+  after.voters = joint.voters = voters(3);
+  joint.outgoing = voters(5);
+  auto entry = std::make_shared<raft::Entry>();
+  entry->index = base::Index(1);
+  entry->term = base::Term(1);
+  entry->kind = raft::EntryKind::kConfiguration;
+  entry->time = base::HybridTime(1);
+  entry->payload = raft::encode(joint);
+  entry->hash = raft::chain_hash(base::ChainHash(), *entry);
+  EventQueue queue;
+  Journal journal(queue);
+  Checks checks(journal, 5);
+  raft::PersistRequest request;
+  request.entries = {entry};
+  checks.synced(0, {request});
+  checks.synced(1, {request});
+  checks.decided(0, entry->term, entry->index, after);
+  checks.committed(0, {entry});
+  EXPECT_NE(journal.violation().value_or("").find("not synced on a majority"), std::string::npos);
 }
 
 /// A write may truncate acknowledged entries and put them back at once. They were never away then.
