@@ -204,23 +204,24 @@ TEST_F(CommandLine, BenchMeasures) {
 }
 
 TEST(Bench, SaysWhenItsLongestPauseBegan) {
-  using std::chrono_literals::operator""s;
+  const std::chrono::seconds unit(time_scale());
   Nodes nodes(1);
   ASSERT_TRUE(nodes.wait_ready());
   auto running = std::async([&] {
-    return nodes.holdfast({"bench", "put", "--clients", "1", "--duration", "7s", "-w", "json"});
+    return nodes.holdfast({"bench", "put", "--clients", "1", "--duration",
+                           std::to_string(8 * unit.count()) + "s", "-w", "json"});
   });
   ASSERT_TRUE(wait_until([&] { return !nodes.holdfast({"get", "", "--prefix"}).out.empty(); }));
-  std::this_thread::sleep_for(1s);
+  std::this_thread::sleep_for(unit);
   nodes.signal(0, SIGSTOP);
-  std::this_thread::sleep_for(4s);
+  std::this_thread::sleep_for(5 * unit);
   nodes.signal(0, SIGCONT);
   const Ended bench = running.get();
   const auto told = nlohmann::json::parse(bench.out);
   const double began_s = told["longest_gap_began_seconds"];
   const double lasted_s = told["longest_gap_ms"].get<double>() / 1000;
-  EXPECT_GT(began_s, 0.0) << bench.out;
-  EXPECT_GE(lasted_s, 3.9) << bench.out;
+  EXPECT_GT(began_s, 0.2) << bench.out;
+  EXPECT_GE(lasted_s, 4.0) << bench.out;
   // The end of the pause would be too late for this, because the pause is most of the run.
   EXPECT_LE(began_s + lasted_s, told["duration_seconds"].get<double>() + 0.1) << bench.out;
 }

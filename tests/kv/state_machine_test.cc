@@ -128,7 +128,7 @@ TEST_F(StateMachineTest, EntriesGoIntoOneBatchUpToABound) {
 }
 
 /// Reads and the next entries wait for a commit, so a large one would be a long pause.
-TEST_F(StateMachineTest, ByDefaultACommitComesAfterAQuarterOfAMiB) {
+TEST_F(StateMachineTest, ByDefaultAtMostAQuarterOfAMiBWaitsForACommit) {
   machine_.reset();
   auto engine = std::make_unique<MapEngine>(disk_);
   engine_ = engine.get();
@@ -139,7 +139,7 @@ TEST_F(StateMachineTest, ByDefaultACommitComesAfterAQuarterOfAMiB) {
     ++written_kib;
     apply(put(SessionId(1), written_kib, std::to_string(written_kib), std::string(1024, 'v')));
   }
-  EXPECT_GT(written_kib, 64u);
+  EXPECT_GT(written_kib, 64u) << "many writes should share a commit";
   EXPECT_LE(written_kib, 256u);
 }
 
