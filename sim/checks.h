@@ -37,7 +37,7 @@ enum class Notice : std::uint8_t { kPerhaps, kIfOrdinalFell, kSurely };
 /// - When a leader commits an entry, a majority of the voters has synced the entry. In a joint
 ///   configuration a majority of each set has. A voter that lost data counts with what it had
 ///   synced before the loss. What it synced later counts only if the leader could not know of the
-///   loss.
+///   loss. For the joint entry itself, the outgoing voters are counted only at its first apply.
 /// - A member whose synced log lacks a committed entry could not win an election, given the synced
 ///   logs of the others.
 /// - A member that leaves quarantine holds every committed entry that it held before the loss. Its

@@ -57,8 +57,9 @@ base::Status ImportedLeases::plan_move(base::LeaseId from, base::LeaseId to) {
   std::string detail = the_lease(to) + " would have more than " + std::to_string(kMostKeys) +
                        " keys, which Holdfast does not allow; leave out --with-leases";
   if (held > 0) {
-    detail += ", or first delete some of the " + std::to_string(held) +
-              " keys that the lease already has in Holdfast";
+    detail += ". The lease already has " + std::to_string(held) +
+              " keys in Holdfast. Deleting such a key makes room, unless this import would attach "
+              "the key to the lease again";
   }
   return {base::Code::kTooLarge, detail};
 }

@@ -222,7 +222,7 @@ TEST(Bench, SaysWhenItsLongestPauseBegan) {
   const double lasted_s = told["longest_gap_ms"].get<double>() / 1000;
   EXPECT_GT(began_s, 0.2) << bench.out;
   EXPECT_GE(lasted_s, 4.0) << bench.out;
-  // The end of the pause would be too late for this, because the pause is most of the run.
+  // If bench named the end of the pause, this sum would exceed the run: the pause is most of it.
   EXPECT_LE(began_s + lasted_s, told["duration_seconds"].get<double>() + 0.1) << bench.out;
 }
 

@@ -101,7 +101,7 @@ class Majority : public ::testing::Test {
 /// have decided on a later entry. Seed 1567 of the simulator counted among those.
 TEST_F(Majority, IsCountedAmongTheVotersThatDecided) {
   checks_.decided(0, base::Term(1), base::Index(1), first_voters(3));
-  // Only the hash tells the first entry of node 4 from that of the others.
+  // The later voter, node 4, holds another first entry. So a count among the later voters fails.
   raft::PersistRequest request;
   for (std::uint64_t index = 1; index <= 2; ++index) {
     auto other = std::make_shared<raft::Entry>(*entry_);
