@@ -11,7 +11,7 @@ set(folder ${CMAKE_INSTALL_LIBDIR}/cmake/Holdfast)
 install(EXPORT Holdfast NAMESPACE Holdfast:: FILE HoldfastLibrary.cmake DESTINATION ${folder})
 configure_package_config_file(${PROJECT_SOURCE_DIR}/cmake/HoldfastConfig.cmake.in
                               ${PROJECT_BINARY_DIR}/HoldfastConfig.cmake INSTALL_DESTINATION ${folder})
-# As long as the version begins with 0, every new minor version may break a program.
-write_basic_package_version_file(${PROJECT_BINARY_DIR}/HoldfastConfigVersion.cmake COMPATIBILITY SameMinorVersion)
+# A program that was written against one release works with every later one.
+write_basic_package_version_file(${PROJECT_BINARY_DIR}/HoldfastConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
 install(FILES ${PROJECT_BINARY_DIR}/HoldfastConfig.cmake ${PROJECT_BINARY_DIR}/HoldfastConfigVersion.cmake
         DESTINATION ${folder})
