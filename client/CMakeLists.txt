@@ -1,6 +1,5 @@
-# The client library; the command line and its playground are libraries of their own.
+# The client library.
 holdfast_library(client DEPENDS holdfast_base holdfast_kv holdfast_schema holdfast_net)
 if(PROJECT_IS_TOP_LEVEL)
   add_subdirectory(guard)
-  add_subdirectory(ctl)
 endif()

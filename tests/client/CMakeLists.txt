@@ -1,3 +1,2 @@
 holdfast_test(client DEPENDS holdfast_client SOURCES fake_cluster.cc)
-add_subdirectory(ctl)
 add_subdirectory(guard)

@@ -8,7 +8,7 @@
 #include <kj/compat/http.h>
 #include <nlohmann/json.hpp>
 
-#include "client/ctl/child.h"
+#include "cli/child.h"
 #include "net/loop.h"
 #include "tests/cluster/command.h"
 

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "base/random.h"
-#include "client/ctl/escape.h"
+#include "cli/escape.h"
 #include "tests/cluster/etcd.h"
 #include "tests/cluster/nodes.h"
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "client/ctl/etcd_import.h"
+#include "cli/etcd_import.h"
 #include "tests/cluster/etcd.h"
 #include "tests/cluster/nodes.h"
 

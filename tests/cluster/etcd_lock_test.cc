@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "client/ctl/escape.h"
+#include "cli/escape.h"
 #include "tests/cluster/etcd.h"
 #include "tests/cluster/nodes.h"
 #include "tests/cluster/socket.h"

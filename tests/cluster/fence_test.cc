@@ -16,7 +16,7 @@
 #include <set>
 #include <sstream>
 
-#include "client/ctl/child.h"
+#include "cli/child.h"
 #include "tests/cluster/playground.h"
 
 namespace cluster {

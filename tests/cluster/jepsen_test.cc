@@ -9,7 +9,7 @@
 #include <thread>
 
 #include "base/random.h"
-#include "client/ctl/child.h"
+#include "cli/child.h"
 #include "tests/cluster/command.h"
 
 namespace cluster {

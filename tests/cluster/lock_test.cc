@@ -10,7 +10,7 @@
 #include <sstream>
 #include <vector>
 
-#include "client/ctl/child.h"
+#include "cli/child.h"
 #include "tests/cluster/nodes.h"
 
 namespace cluster {

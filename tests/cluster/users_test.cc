@@ -4,7 +4,7 @@
 #include <csignal>
 #include <nlohmann/json.hpp>
 
-#include "client/ctl/child.h"
+#include "cli/child.h"
 #include "tests/cluster/nodes.h"
 
 namespace cluster {

@@ -10,7 +10,7 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 
-#include "client/ctl/child.h"
+#include "cli/child.h"
 #include "client/guard/mark.h"
 #include "tests/cluster/nodes.h"
 

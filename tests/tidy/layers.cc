@@ -29,6 +29,14 @@ const std::vector<Layer> kLayers = {
      {"rocksdb/", "capnp/", "kj/"}},
     {"net", "holdfast_net", {"base", "schema"}, {"asio", "capnp/", "kj/", "openssl/"}},
     {"net/peer", "holdfast_net_peer", {"base", "schema", "net", "raft"}, {"asio", "capnp/", "kj/"}},
+    {"client",
+     "holdfast_client",
+     {"base", "schema", "net", "kv/types.h", "kv/size.h"},
+     {"asio", "capnp/", "kj/"}},
+    {"etcd",
+     "holdfast_etcd",
+     {"base", "schema", "net", "client", "kv/types.h", "kv/size.h"},
+     {"google/protobuf/", "kj/", "nghttp2/"}},
     {"server/process",
      "holdfast_server_process",
      {"base", "raft", "kv", "schema", "storage", "net"},
@@ -63,29 +71,24 @@ const std::vector<Layer> kLayers = {
       "server/replica", "server/status", "server/threads", "server/door", "server/offline",
       "etcd/port.h"},
      kNoThirdParty},
-    {"client",
-     "holdfast_client",
-     {"base", "schema", "net", "kv/types.h", "kv/size.h"},
-     {"asio", "capnp/", "kj/"}},
-    {"etcd",
-     "holdfast_etcd",
-     {"base", "schema", "net", "client", "kv/types.h", "kv/size.h"},
-     {"google/protobuf/", "kj/", "nghttp2/"}},
     {"etcd/source",
      "holdfast_etcd_source",
      {"base", "kv/types.h", "etcd/grpc_status.h", "etcd/rpc.pb.h"},
      {"google/protobuf/", "nghttp2/", "openssl/"}},
     {"client/guard", "holdfast_guard", {"base", "schema", "net"}, {"asio", "kj/"}},
     {"lab", "holdfast_lab", {"base", "schema", "net", "client", "kv/types.h"}, {"kj/"}},
-    {"client/ctl",
+    {"cli",
      "holdfast_ctl",
      {"base", "schema", "net", "client", "client/guard", "lab", "etcd/source", "kv/types.h"},
      {"asio", "capnp/", "kj/", "CLI/", "nlohmann/"}},
-    {"client/ctl/playground",
+    {"cli/playground",
      "holdfast_playground",
-     {"base", "schema", "net", "client", "client/guard", "lab", "etcd/source", "client/ctl",
-      "kv/types.h"},
+     {"base", "schema", "net", "client", "client/guard", "lab", "etcd/source", "cli", "kv/types.h"},
      {"asio", "capnp/", "kj/", "CLI/", "nlohmann/"}},
+    {"cli/main.cc",
+     "",
+     {"base", "schema", "net", "client", "lab", "cli", "cli/playground"},
+     {"kj/"}},
     {"holdfast", "holdfast_api", {"base", "schema", "net", "client", "kv/types.h"}, {"kj/"}},
     {"examples", "", {}, kNoThirdParty},
     {"jepsen/history", "holdfast_jepsen_history", {"base"}, {"nlohmann/"}},
@@ -206,16 +209,10 @@ const std::vector<Layer>& layers() {
 const Layer* layer_of(const std::string& path) {
   const Layer* best = nullptr;
   for (const auto& layer : layers())
-    if (path.starts_with(layer.folder + "/") &&
+    if ((path == layer.folder || path.starts_with(layer.folder + "/")) &&
         (best == nullptr || layer.folder.size() > best->folder.size()))
       best = &layer;
   return best;
-}
-
-/// This file connects the commands of the command line, so it may include every folder below its
-/// own.
-bool is_composition_root(const std::string& path) {
-  return path == "client/ctl/main.cc";
 }
 
 Complaints check_includes(const Source& source) {
@@ -234,11 +231,24 @@ Complaints check_includes(const Source& source) {
     } else if (include.path.find('/') == std::string::npos) {
       wrong = "\"" + include.path + "\" must be a path from the root of the project";
     } else if (!may_include(*layer, include.path)) {
-      const bool own_child =
-          is_composition_root(source.path) && include.path.starts_with(layer->folder + "/");
-      if (!own_child) wrong = layer->folder + " may not include \"" + include.path + "\"";
+      wrong = layer->folder + " may not include \"" + include.path + "\"";
     }
     if (!wrong.empty()) complaints.push_back(complaint(source, include.line, wrong));
+  }
+  return complaints;
+}
+
+Complaints check_order(const std::vector<Layer>& table) {
+  Complaints complaints;
+  std::set<std::string> lower;
+  for (const auto& layer : table) {
+    const Source at{layer.folder, ""};
+    for (const auto& name : layer.may_include) {
+      const std::string folder = name.ends_with(".h") ? name.substr(0, name.rfind('/')) : name;
+      if (name != "*" && !lower.contains(folder))
+        complaints.push_back(complaint(at, 0, "may include " + name + ", which is a higher layer"));
+    }
+    lower.insert(layer.folder);
   }
   return complaints;
 }

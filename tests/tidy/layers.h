@@ -23,6 +23,9 @@ const Layer* layer_of(const std::string& path);
 
 /// Checks each #include of our own files and of other projects.
 Complaints check_includes(const Source& source);
+/// No layer may include one that stands after it in `table`, so includes form no cycle.
+Complaints check_order(const std::vector<Layer>& table);
+
 /// Checks the link lists of all CMakeLists.txt: a library must link, directly or not, exactly the
 /// libraries that its layer may include.
 Complaints check_links(const std::vector<Source>& sources);

@@ -13,8 +13,15 @@ std::size_t wrong(const std::string& path, const std::string& includes) {
 TEST(Layers, TheLongestFolderHoldsAFile) {
   EXPECT_EQ(layer_of("net/loop.cc")->folder, "net");
   EXPECT_EQ(layer_of("net/peer/links.cc")->folder, "net/peer");
-  EXPECT_EQ(layer_of("client/ctl/playground/up.cc")->folder, "client/ctl/playground");
+  EXPECT_EQ(layer_of("cli/playground/up.cc")->folder, "cli/playground");
   EXPECT_EQ(layer_of("network/loop.cc"), nullptr);
+}
+
+TEST(Layers, NoneMayIncludeUpwards) {
+  EXPECT_EQ(check_order(layers()), Complaints{});
+  EXPECT_EQ(check_order({{"low", "", {"high"}, {}}, {"high", "", {"low"}, {}}}).size(), 1u);
+  EXPECT_EQ(check_order({{"low", "", {"high/one.h"}, {}}, {"high", "", {}, {}}}).size(), 1u);
+  EXPECT_EQ(wrong("cli/put.cc", "#include \"cli/playground/state.h\"\n"), 1u);
 }
 
 TEST(Layers, AllowedIncludesPass) {
@@ -39,7 +46,7 @@ TEST(Layers, ForbiddenIncludesOfOursAreSeen) {
   EXPECT_EQ(wrong("net/loop.cc", "#include \"net/peer/links.h\"\n"), 1u);
   EXPECT_EQ(wrong("client/wire.cc", "#include \"net/peer/links.h\"\n"), 1u);
   EXPECT_EQ(wrong("client/wire.cc", "#include \"kv/row.h\"\n"), 1u);
-  EXPECT_EQ(wrong("client/client.cc", "#include \"client/ctl/print.h\"\n"), 1u);
+  EXPECT_EQ(wrong("client/client.cc", "#include \"cli/print.h\"\n"), 1u);
   EXPECT_EQ(wrong("server/node.cc", "#include \"client/client.h\"\n"), 1u);
   EXPECT_EQ(wrong("server/threads/log_thread.cc", "#include \"server/door/wire.h\"\n"), 1u);
   EXPECT_EQ(wrong("server/replica/replica.cc", "#include \"server/status/shared.h\"\n"), 1u);

@@ -160,9 +160,9 @@ TEST(References, WhatIsNotInTheRepositoryIsSeen) {
 }
 
 TEST(Mirror, ATestStandsWhereItsSubjectDoes) {
-  const std::vector<Source> tree = {{"kv/row.cc", ""}, {"client/ctl/print.cc", ""}};
+  const std::vector<Source> tree = {{"kv/row.cc", ""}, {"cli/print.cc", ""}};
   EXPECT_EQ(check_mirror({"tests/kv/row_test.cc", ""}, tree).size(), 0u);
-  EXPECT_EQ(check_mirror({"tests/client/ctl/print_test.cc", ""}, tree).size(), 0u);
+  EXPECT_EQ(check_mirror({"tests/cli/print_test.cc", ""}, tree).size(), 0u);
   EXPECT_EQ(check_mirror({"tests/cluster/kill_test.cc", ""}, tree).size(), 0u);
   EXPECT_EQ(check_mirror({"tests/engine/row_test.cc", ""}, tree).size(), 1u);
 }

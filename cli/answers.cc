@@ -1,0 +1,162 @@
+#include "cli/answers.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "base/natural_order.h"
+#include "cli/cluster_status.h"
+#include "cli/report.h"
+#include "client/client.h"
+
+namespace client::ctl {
+namespace {
+
+using nlohmann::ordered_json;
+
+constexpr std::uint32_t kMemberMs = 1000;
+
+/// Whether `only` stands for this member. `only` is a name, or the number in a name such as n2.
+/// Empty: it stands for every member.
+bool is_meant(const std::string& name, const std::string& only) {
+  return only.empty() || name == only || name == "n" + only;
+}
+
+/// The kinds of what a member finds of itself.
+std::vector<std::string> own_conditions(const ordered_json& document) {
+  std::vector<std::string> kinds;
+  for (const auto& each : document.value("conditions", ordered_json::array())) {
+    const bool own = each.value("member", "") == document.value("member", "");
+    if (own) kinds.push_back(each.value("condition", ""));
+  }
+  return kinds;
+}
+
+/// The status itself if it says that this client may not ask. Otherwise ok.
+base::Status refusal_in(const base::Status& status) {
+  const bool refuses = status.code() == base::Code::kUnauthenticated ||
+                       status.code() == base::Code::kPermissionDenied;
+  return refuses ? status : base::Status::ok();
+}
+
+template <class Question>
+std::vector<HealthAnswer> ask_each(const Global& global, Question question) {
+  net::Loop loop;
+  const std::uint32_t timeout_ms = std::min(kMemberMs, global.client.timeout_ms);
+  const Answers told = ask_members(loop, global.client.endpoints, timeout_ms);
+  const ClusterStatus cluster = combine(told);
+  auto answers = std::make_shared<std::vector<HealthAnswer>>();
+  for (const MemberRow& row : cluster.members) {
+    answers->push_back(
+        {row.endpoint, row.reachable ? "no answer" : row.error, {}, row.name, row.belongs});
+    answers->back().refusal = refusal_in(told.at(row.endpoint).status());
+  }
+  auto promises = kj::heapArrayBuilder<kj::Promise<void>>(cluster.members.size());
+  for (std::size_t i = 0; i < cluster.members.size(); ++i) {
+    const MemberRow& row = cluster.members[i];
+    if (!row.reachable) {
+      promises.add(kj::READY_NOW);
+      continue;
+    }
+    promises.add(question(loop, row.endpoint, timeout_ms)
+                     .then([answers, i](base::Result<std::string>&& answer) {
+                       HealthAnswer& one = (*answers)[i];
+                       if (!answer.is_ok()) {
+                         one.refusal = refusal_in(answer.status());
+                         return void(one.error = why_silent(one.endpoint, answer.status()));
+                       }
+                       one.document = ordered_json::parse(answer.value(), nullptr, false);
+                       one.error = one.document.is_object() ? "" : "its answer is no JSON";
+                     }));
+  }
+  (void)loop.wait(kj::joinPromises(promises.finish()), timeout_ms + kMemberMs);
+  return *answers;
+}
+
+}  // namespace
+
+std::vector<HealthAnswer> ask_health(const Global& global) {
+  return ask_each(global, health);
+}
+
+std::vector<HealthAnswer> ask_traces(const Global& global) {
+  return ask_each(global, [&](net::Loop& loop, std::string endpoint, std::uint32_t timeout_ms) {
+    return traces(loop, std::move(endpoint), timeout_ms, global.client.identity);
+  });
+}
+
+bool nobody_answered(const std::vector<HealthAnswer>& answers) {
+  return std::none_of(answers.begin(), answers.end(),
+                      [](const HealthAnswer& each) { return each.answered(); });
+}
+
+int report_silence(const std::string& what, const std::vector<HealthAnswer>& answers,
+                   Format format) {
+  for (const HealthAnswer& each : answers)
+    if (!each.refusal.is_ok()) return fail(what, each.refusal, format);
+  return print(stderr, simple_health(answers, ""), kExitUnavailable);
+}
+
+std::string not_asked(const std::vector<HealthAnswer>& answers) {
+  std::string text;
+  for (const HealthAnswer& each : answers)
+    if (!each.answered()) text += "not asked: " + each.endpoint + ": " + each.error + "\n";
+  return text;
+}
+
+bool is_meant(const HealthAnswer& answer, const std::string& only) {
+  return is_meant(answer.answered() ? answer.document.value("member", "") : answer.name, only);
+}
+
+std::vector<FoundCondition> conditions_of(const std::vector<HealthAnswer>& answers,
+                                          const std::string& only) {
+  std::vector<FoundCondition> all;
+  for (const HealthAnswer& answer : answers) {
+    if (!answer.answered()) continue;
+    for (const auto& each : answer.document.value("conditions", ordered_json::array())) {
+      Condition condition;
+      condition.kind = each.value("condition", "");
+      condition.member = each.value("member", "");
+      condition.other = each.value("other", "");
+      condition.reason = each.value("reason", "");
+      condition.for_ms = each.value("for_ms", std::uint64_t{0});
+      if (!is_meant(condition.member, only) && !is_meant(condition.other, only)) continue;
+      add_condition(all, answer.document.value("member", ""), std::move(condition));
+    }
+  }
+  return all;
+}
+
+std::string condition_lines(const std::vector<HealthAnswer>& answers, const std::string& only) {
+  std::vector<std::string> lines;
+  for (const FoundCondition& each : conditions_of(answers, only)) {
+    std::string line = "  " + describe(each.condition) + " (found by ";
+    for (std::size_t i = 0; i < each.found_by.size(); ++i) {
+      line += (i == 0 ? "" : ", ") + each.found_by[i];
+    }
+    lines.push_back(line + ")\n");
+  }
+  std::sort(lines.begin(), lines.end(), base::NaturalOrder());
+  std::string text;
+  for (const std::string& line : lines) text += line;
+  return text.empty() ? "" : "conditions:\n" + text;
+}
+
+std::string simple_health(const std::vector<HealthAnswer>& answers, const std::string& only) {
+  std::string text;
+  for (const HealthAnswer& answer : answers) {
+    if (!is_meant(answer, only)) continue;
+    if (!answer.answered()) {
+      text += "unreachable  " + (answer.name.empty() ? "" : answer.name + ", ") + answer.endpoint +
+              ": " + answer.error + "\n";
+      continue;
+    }
+    const ordered_json& document = answer.document;
+    text += document.value("member", "?") + "  " + document.value("role", "?") + "  " +
+            (document.value("healthy", false) ? "healthy" : "not healthy") + "  disk " +
+            disk_of(document.value("speed", "unknown"), own_conditions(document)) + "\n";
+  }
+  return text + condition_lines(answers, only);
+}
+
+}  // namespace client::ctl

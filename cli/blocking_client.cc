@@ -1,0 +1,94 @@
+#include "cli/blocking_client.h"
+
+#include <utility>
+
+namespace client::ctl {
+namespace {
+
+constexpr std::uint32_t kCloseSessionMs = 300;
+
+}  // namespace
+
+base::Result<std::unique_ptr<BlockingClient>> BlockingClient::open(const Global& global) {
+  auto loop = std::make_unique<net::Loop>();
+  auto opened = open(global, *loop);
+  if (opened.is_ok()) opened.value()->own_loop_ = std::move(loop);
+  return opened;
+}
+
+base::Result<std::unique_ptr<BlockingClient>> BlockingClient::open(const Global& global,
+                                                                   net::Loop& loop) {
+  std::unique_ptr<BlockingClient> opened(new BlockingClient(loop));
+  auto client = Client::make(loop, global.client);
+  if (!client.is_ok()) return client.status();
+  opened->client_ = std::move(client).value();
+  opened->options_ = global.client;
+  opened->timeout_ms_ = global.client.timeout_ms;
+  return opened;
+}
+
+Outcome BlockingClient::write(kv::Transaction transaction) {
+  Outcome outcome = wait(client_->write(std::move(transaction)));
+  // The members can forget the outcomes of this session now. If this call fails, they forget them
+  // later by themselves.
+  if (outcome.status.is_ok()) {
+    auto closed = client_->close_session().ignoreResult();
+    (void)loop_.wait(kj::mv(closed), kCloseSessionMs);
+  }
+  return outcome;
+}
+
+Outcome BlockingClient::read(kv::Transaction transaction, Consistency consistency,
+                             std::uint32_t max_staleness_ms) {
+  return wait(client_->read(std::move(transaction), consistency, max_staleness_ms));
+}
+
+Reader BlockingClient::reader(Consistency consistency, std::uint32_t max_staleness_ms) {
+  return [this, consistency, max_staleness_ms](kv::Transaction transaction) {
+    return read(std::move(transaction), consistency, max_staleness_ms);
+  };
+}
+
+Outcome BlockingClient::resolve(base::SessionId session, std::uint64_t sequence) {
+  return wait(client_->resolve(session, sequence));
+}
+
+Outcome BlockingClient::members(MemberChange change) {
+  return wait(client_->members(std::move(change)));
+}
+
+Outcome BlockingClient::move_leader(std::string to) {
+  return wait(client_->move_leader(std::move(to)));
+}
+
+Outcome BlockingClient::hash_password(std::string password) {
+  return wait(client_->hash_password(std::move(password)));
+}
+
+base::Result<std::vector<LeaseTime>> BlockingClient::lease_times(std::vector<base::LeaseId> leases,
+                                                                 bool renew) {
+  if (leases_ == nullptr) leases_ = std::make_unique<LeaseCaller>(loop_, options_);
+  using Answer = base::Result<std::vector<LeaseTime>>;
+  auto answer = std::make_shared<Answer>(
+      base::Status(base::Code::kInternal, "the client did not keep its deadline"));
+  (void)loop_.wait(leases_->ask(std::move(leases), renew, timeout_ms_).then([answer](Answer&& got) {
+    *answer = std::move(got);
+  }),
+                   timeout_ms_ + 1000);
+  return *answer;
+}
+
+void BlockingClient::sleep_ms(std::uint32_t ms) {
+  (void)loop_.wait(loop_.timer().afterDelay(ms * kj::MILLISECONDS), ms + 1000);
+}
+
+Outcome BlockingClient::wait(kj::Promise<Outcome> promise) {
+  constexpr std::uint64_t kGraceMs = 1000;  // each call ends by itself before this is over
+  auto outcome = std::make_shared<Outcome>();
+  outcome->status = base::Status(base::Code::kInternal, "the client did not keep its deadline");
+  (void)loop_.wait(promise.then([outcome](Outcome&& o) { *outcome = std::move(o); }),
+                   timeout_ms_ + kGraceMs);
+  return *outcome;
+}
+
+}  // namespace client::ctl

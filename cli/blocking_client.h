@@ -1,0 +1,49 @@
+// A client whose calls block, for commands that make one call after the other.
+#pragma once
+
+#include <memory>
+
+#include "cli/global.h"
+#include "cli/listing.h"
+#include "client/client.h"
+#include "client/leases.h"
+#include "net/loop.h"
+
+namespace client::ctl {
+
+/// Every call blocks until it has ended, at the latest when its time is over. Each write has a
+/// session of its own. That session is closed after a success. After a failure it stays, so that
+/// `holdfast resolve` can ask for the outcome.
+class BlockingClient {
+ public:
+  /// Errors: those of Client::make().
+  static base::Result<std::unique_ptr<BlockingClient>> open(const Global& global);
+  /// The same on a loop that exists already, since a thread can have only one.
+  static base::Result<std::unique_ptr<BlockingClient>> open(const Global& global, net::Loop& loop);
+
+  Outcome write(kv::Transaction transaction);
+  Outcome read(kv::Transaction transaction, Consistency consistency,
+               std::uint32_t max_staleness_ms = 0);
+  /// The same as a function, for listing.h. Requires: it is not used after this object is gone.
+  Reader reader(Consistency consistency, std::uint32_t max_staleness_ms = 0);
+  Outcome resolve(base::SessionId session, std::uint64_t sequence);
+  Outcome members(MemberChange change);
+  Outcome move_leader(std::string to);
+  Outcome hash_password(std::string password);
+  base::Result<std::vector<LeaseTime>> lease_times(std::vector<base::LeaseId> leases, bool renew);
+  void sleep_ms(std::uint32_t ms);
+  net::Loop& loop() { return loop_; }
+
+ private:
+  explicit BlockingClient(net::Loop& loop) : loop_(loop) {}
+  Outcome wait(kj::Promise<Outcome> promise);
+
+  std::unique_ptr<net::Loop> own_loop_;  // null if the loop belongs to the caller
+  net::Loop& loop_;
+  std::unique_ptr<Client> client_;
+  std::unique_ptr<LeaseCaller> leases_;  // made when it is first needed
+  Options options_;
+  std::uint32_t timeout_ms_ = 0;
+};
+
+}  // namespace client::ctl

@@ -1,0 +1,413 @@
+#include "cli/cluster_status.h"
+
+#include <algorithm>
+#include <cmath>
+#include <nlohmann/json.hpp>
+#include <set>
+
+#include "base/duration.h"
+#include "base/natural_order.h"
+#include "cli/faults.h"
+#include "cli/print.h"
+#include "client/client.h"
+
+namespace client::ctl {
+namespace {
+
+using nlohmann::ordered_json;
+
+/// A thread that needs more of a processor than this has no room for bursts, so calls wait long.
+constexpr double kFullLoad = 0.8;
+
+/// The name of each client address, as reachable members know it.
+std::map<std::string, std::string> names_of(const Answers& answers) {
+  std::map<std::string, std::string> names;
+  for (const auto& [endpoint, answer] : answers) {
+    if (!answer.is_ok()) continue;
+    for (const auto& peer : answer.value().peers) {
+      if (!peer.client_address.empty()) names[peer.client_address] = peer.name;
+    }
+  }
+  return names;
+}
+
+std::vector<MemberRow> rows_of(const Answers& answers) {
+  const std::map<std::string, std::string> names = names_of(answers);
+  std::vector<MemberRow> rows;
+  std::set<std::uint64_t> seen;  // one member may answer at two addresses
+  for (const auto& [endpoint, answer] : answers) {
+    MemberRow row;
+    row.endpoint = endpoint;
+    row.reachable = answer.is_ok();
+    if (row.reachable) {
+      row.status = answer.value();
+      if (!seen.insert(row.status.header.member.value).second) continue;
+      row.name = row.status.name;
+      row.reason = row.status.reason;
+    } else {
+      row.error = why_silent(endpoint, answer.status());
+      const auto known = names.find(endpoint);
+      if (known != names.end()) row.name = known->second;
+    }
+    rows.push_back(std::move(row));
+  }
+  std::stable_sort(rows.begin(), rows.end(), [](const MemberRow& a, const MemberRow& b) {
+    return base::NaturalOrder()(a.name, b.name);
+  });
+  return rows;
+}
+
+MemberRow* leader_of(std::vector<MemberRow>& rows) {
+  MemberRow* leader = nullptr;
+  for (auto& row : rows)
+    if (row.reachable && row.status.leads() &&
+        (leader == nullptr || row.status.header.term > leader->status.header.term))
+      leader = &row;
+  return leader;
+}
+
+/// The member whose view of the whole cluster is used: the leader, or else the reachable member
+/// with the highest term. Null if nobody answers.
+const MemberRow* witness_of(const std::vector<MemberRow>& rows, const MemberRow* leader) {
+  if (leader != nullptr) return leader;
+  const MemberRow* best = nullptr;
+  for (const MemberRow& row : rows) {
+    const bool newer = best == nullptr || row.status.header.term > best->status.header.term;
+    if (row.reachable && newer) best = &row;
+  }
+  return best;
+}
+
+/// Marks the members that are not in the witness's configuration. If an endpoint does not answer
+/// and has no name, it may belong to a member that was not found otherwise. So it is marked only if
+/// no member is missing.
+void mark_strangers(std::vector<MemberRow>& rows, const MemberStatus& witness) {
+  std::set<std::string> names = {witness.name};
+  for (const PeerStatus& peer : witness.peers) names.insert(peer.name);
+  std::set<std::string> missing = names;
+  for (const MemberRow& row : rows) missing.erase(row.name);
+  for (MemberRow& row : rows) {
+    row.belongs = row.name.empty() ? !missing.empty() : names.contains(row.name);
+  }
+}
+
+/// All conditions that the members of the cluster report. What a member says about itself comes
+/// first, and then what others say about it.
+std::vector<FoundCondition> conditions_of(const std::vector<MemberRow>& rows) {
+  std::vector<FoundCondition> all;
+  for (const bool own : {true, false}) {
+    for (const MemberRow& row : rows) {
+      if (!row.reachable || !row.belongs) continue;
+      for (const Condition& each : row.status.conditions) {
+        if ((each.member == row.name) == own) add_condition(all, row.name, each);
+      }
+    }
+  }
+  return all;
+}
+
+/// The most important condition of this member: the first that hinders writes, or else the first of
+/// all. Null if it has none.
+const Condition* worst_of(const std::vector<FoundCondition>& all, const std::string& name) {
+  const Condition* worst = nullptr;
+  for (const FoundCondition& each : all) {
+    const Condition& condition = each.condition;
+    if (condition.member != name || !condition.other.empty()) continue;
+    if (worst == nullptr || (condition.hinders_writes && !worst->hinders_writes)) {
+      worst = &condition;
+    }
+  }
+  return worst;
+}
+
+/// Whether the leader refuses whatever stores something. Others may have room and take its place
+/// soon, but until then nobody can write.
+bool refuses_writes(const MemberStatus& leader) {
+  return std::any_of(leader.conditions.begin(), leader.conditions.end(), [&](const auto& each) {
+    return each.member == leader.name && each.kind == "full";
+  });
+}
+
+ordered_json member_json(const MemberRow& row) {
+  ordered_json json = {{"name", row.name},
+                       {"leader", row.leader},
+                       {"endpoint", row.endpoint},
+                       {"reachable", row.reachable}};
+  if (!row.reachable) {
+    json["role"] = "unreachable";
+    json["error"] = row.error;
+    return json;
+  }
+  const MemberStatus& s = row.status;
+  json.update({{"role", s.role},
+               {"ready", s.ready},
+               {"reason", row.reason},
+               {"stalled", s.stalled},
+               {"quarantined", s.quarantined},
+               {"step_down_reason", s.step_down_reason},
+               {"leader_name", s.leader_name},
+               {"member_id", base::to_hex(s.header.member.value)},
+               {"cluster_id", base::to_hex(s.header.cluster.value)},
+               {"generation", s.header.generation},
+               {"term", s.header.term.value},
+               {"revision", s.header.revision.value},
+               {"compacted", s.compacted.value},
+               {"keep_revisions", s.retention.revisions},
+               {"keep_age_ms", s.retention.age_ms},
+               {"first", s.first.value},
+               {"last", s.last.value},
+               {"durable", s.durable.value},
+               {"commit", s.commit.value},
+               {"applied", s.header.applied.value},
+               {"hash", base::to_hex(s.header.hash.value)},
+               {"digest", base::to_hex(s.digest)},
+               {"leader_changes", s.leader_changes},
+               {"log_syncs", s.log_syncs},
+               {"log_bytes", s.log_bytes},
+               {"applied_entries", s.applied_entries},
+               {"sessions", s.sessions},
+               {"authentication", s.authentication},
+               {"version", s.version},
+               {"http_address", s.http_address}});
+  json["faults"] = json_of(s.faults);
+  ordered_json peers = ordered_json::array();
+  for (const auto& peer : s.peers)
+    peers.push_back({{"name", peer.name},
+                     {"member_id", base::to_hex(peer.member.value)},
+                     {"link_up", peer.link_up},
+                     {"match", peer.match.value},
+                     {"silent_ms", peer.silent_ms},
+                     {"stalled", peer.stalled},
+                     {"quarantined", peer.quarantined}});
+  json["peers"] = peers;
+  return json;
+}
+
+/// How long the leader has not heard from a member: " for 3 s", or an empty text if nobody knows.
+std::string silence_of(const ClusterStatus& cluster, const std::string& name) {
+  for (const MemberRow& row : cluster.members) {
+    if (!row.leader) continue;
+    for (const auto& peer : row.status.peers)
+      if (peer.name == name && peer.silent_ms > 0)
+        return " for " + base::format_duration(peer.silent_ms, 1000);
+  }
+  return "";
+}
+
+/// One text for each thing that is wrong: first what concerns the leader, then the other members,
+/// and then the links between members that answer.
+std::vector<std::string> wrong_of(const ClusterStatus& cluster) {
+  std::vector<std::string> wrong;
+  std::set<std::string> answering;
+  for (const bool leads : {true, false}) {
+    for (const MemberRow& row : cluster.members) {
+      if (!row.belongs || row.leader != leads) continue;
+      const Condition* worst = worst_of(cluster.conditions, row.name);
+      if (row.reachable) answering.insert(row.name);
+      if (!row.reachable) {
+        wrong.push_back((row.name.empty() ? row.endpoint : row.name) + " unreachable" +
+                        silence_of(cluster, row.name) +
+                        (worst == nullptr ? "" : ", " + worst->kind));
+      } else if (worst != nullptr) {
+        wrong.push_back(describe(*worst));
+      }
+    }
+  }
+  for (const FoundCondition& each : cluster.conditions) {
+    const Condition& condition = each.condition;
+    const bool is_link =
+        answering.contains(condition.member) && answering.contains(condition.other);
+    // Nobody knows the address of this member, so it has no row.
+    const bool has_no_row =
+        condition.other.empty() &&
+        std::none_of(cluster.members.begin(), cluster.members.end(),
+                     [&](const MemberRow& row) { return row.name == condition.member; });
+    if (is_link || has_no_row) wrong.push_back(describe(condition));
+  }
+  return wrong;
+}
+
+/// ", and the quorum is lost: only 1 of 3 members can be reached, 2 are needed", or an empty text.
+std::string lost_quorum_of(const ClusterStatus& cluster) {
+  const auto lost =
+      std::find_if(cluster.conditions.begin(), cluster.conditions.end(),
+                   [](const auto& each) { return each.condition.kind == "no-quorum"; });
+  return lost == cluster.conditions.end() ? ""
+                                          : ", and the quorum is lost: " + lost->condition.reason;
+}
+
+/// What to do about processes that answer but are not members of the cluster.
+std::vector<std::string> strangers_of(const ClusterStatus& cluster) {
+  std::vector<std::string> strangers;
+  for (const MemberRow& row : cluster.members) {
+    if (row.belongs || !row.reachable) continue;
+    strangers.push_back(row.name + ": " + (row.reason.empty() ? "no member" : row.reason));
+  }
+  return strangers;
+}
+
+/// ": a; b", or an empty text.
+std::string list_of(const std::vector<std::string>& texts) {
+  std::string list;
+  for (const std::string& text : texts) list += (list.empty() ? ": " : "; ") + text;
+  return list;
+}
+
+std::string tolerance_of(const ClusterStatus& cluster) {
+  if (cluster.stops_to_outage == 0u) return "nobody can write";
+  const auto more = cluster.tolerates();
+  if (!more) return "tolerates an unknown number of failures";
+  return "tolerates " + std::to_string(*more) + " more failure" + (*more == 1 ? "" : "s");
+}
+
+/// Whether the load of the last minute would fit on one member fewer, and how that is known.
+std::string headroom_of(const ClusterStatus& cluster) {
+  if (!cluster.load_after_a_stop) {
+    return "It is not known whether one member fewer could carry the load.\n";
+  }
+  const double load = *cluster.load_after_a_stop;
+  return "One member fewer could " + std::string(load > kFullLoad ? "not " : "") +
+         "carry the load of the last minute: the busiest thread would need " +
+         std::to_string(std::lround(load * 100)) + "% of a processor.\n";
+}
+
+std::vector<std::string> cells_of(const MemberRow& row) {
+  const std::string name = row.name.empty() ? "?" : row.name;
+  if (!row.reachable)
+    return {name, row.endpoint, "unreachable", "-", "-", "-", "-", "-", row.error};
+  const MemberStatus& s = row.status;
+  return {name,
+          row.endpoint,
+          s.role,
+          std::to_string(s.header.term.value),
+          std::to_string(s.last.value),
+          std::to_string(s.durable.value),
+          std::to_string(s.commit.value),
+          std::to_string(s.header.applied.value),
+          row.reason.empty() ? "ok" : row.reason};
+}
+
+}  // namespace
+
+bool ClusterStatus::healthy() const {
+  return !leader.empty() && stops_to_outage != 0u && wrong_of(*this).empty();
+}
+
+std::optional<std::uint32_t> ClusterStatus::tolerates() const {
+  if (!stops_to_outage) return std::nullopt;
+  return *stops_to_outage == 0 ? 0 : *stops_to_outage - 1;
+}
+
+std::string why_silent(const std::string& endpoint, const base::Status& status) {
+  const std::string begin = endpoint + ": ";
+  const std::string& why = status.detail();
+  return why.starts_with(begin) ? why.substr(begin.size()) : why;
+}
+
+base::Status refusal_of(const Answers& answers) {
+  base::Status refusal;
+  for (const auto& [endpoint, answer] : answers) {
+    if (answer.is_ok()) return base::Status::ok();
+    if (answer.status().code() == base::Code::kUnauthenticated) refusal = answer.status();
+  }
+  return refusal;
+}
+
+ClusterStatus combine(const Answers& answers) {
+  ClusterStatus cluster;
+  cluster.members = rows_of(answers);
+  cluster.size = answers.size();
+  MemberRow* leader = leader_of(cluster.members);
+  if (leader != nullptr) {
+    leader->leader = true;
+    cluster.leader = leader->name;
+  }
+  const MemberRow* witness = witness_of(cluster.members, leader);
+  if (witness == nullptr) return cluster;
+  cluster.size = witness->status.peers.size() + 1;
+  cluster.stops_to_outage = witness->status.stops_to_outage;
+  if (leader != nullptr && refuses_writes(leader->status)) cluster.stops_to_outage = 0;
+  cluster.load_after_a_stop = witness->status.load_after_a_stop;
+  mark_strangers(cluster.members, witness->status);
+  cluster.conditions = conditions_of(cluster.members);
+  for (MemberRow& row : cluster.members) {
+    const Condition* worst = worst_of(cluster.conditions, row.name);
+    if (!row.reason.empty() || !row.reachable || worst == nullptr) continue;
+    row.reason = worst->kind + (worst->reason.empty() ? "" : ": " + worst->reason);
+  }
+  return cluster;
+}
+
+Answers ask_members(net::Loop& loop, const std::vector<std::string>& endpoints,
+                    std::uint32_t timeout_ms) {
+  auto answers = std::make_shared<Answers>();
+  std::set<std::string> asked;
+  std::vector<std::string> next = endpoints;
+  // Two rounds: first the given endpoints, then the members that their answers name.
+  for (int round = 0; round < 2 && !next.empty(); ++round) {
+    auto promises = kj::heapArrayBuilder<kj::Promise<void>>(next.size());
+    for (const auto& endpoint : next) {
+      asked.insert(endpoint);
+      promises.add(status(loop, endpoint, timeout_ms)
+                       .then([answers, endpoint](base::Result<MemberStatus>&& answer) {
+                         answers->emplace(endpoint, std::move(answer));
+                       }));
+    }
+    (void)loop.wait(kj::joinPromises(promises.finish()), timeout_ms + 1000);
+    for (const auto& endpoint : next)
+      answers->emplace(endpoint, base::Status(base::Code::kUnavailable, endpoint + ": no answer"));
+    next.clear();
+    for (const auto& [address, name] : names_of(*answers))
+      if (!asked.contains(address)) next.push_back(address);
+  }
+  return *answers;
+}
+
+std::string summary_of(const ClusterStatus& cluster) {
+  std::vector<std::string> wrong = wrong_of(cluster);
+  if (cluster.leader.empty()) {
+    const std::string quorum = lost_quorum_of(cluster);
+    const std::string list = list_of(wrong);
+    return "unavailable, nobody leads" + quorum +
+           (quorum.empty() || list.empty() ? list : "; " + list.substr(2));
+  }
+  const std::string word = cluster.healthy() ? "healthy, " : "degraded, ";
+  for (std::string& each : strangers_of(cluster)) wrong.push_back(std::move(each));
+  return word + tolerance_of(cluster) + ", led by " + cluster.leader + list_of(wrong);
+}
+
+std::string json_of(const ClusterStatus& cluster) {
+  ordered_json members = ordered_json::array();
+  for (const auto& row : cluster.members) members.push_back(member_json(row));
+  ordered_json json = {{"summary", summary_of(cluster)}, {"leader", cluster.leader},
+                       {"healthy", cluster.healthy()},   {"tolerates", nullptr},
+                       {"load_after_a_stop", nullptr},   {"size", cluster.size}};
+  if (const auto more = cluster.tolerates()) json["tolerates"] = *more;
+  if (cluster.load_after_a_stop) json["load_after_a_stop"] = *cluster.load_after_a_stop;
+  json["conditions"] = ordered_json::array();
+  for (const FoundCondition& each : cluster.conditions) json["conditions"].push_back(json_of(each));
+  json["members"] = std::move(members);
+  return json_line(json);
+}
+
+std::string authentication_of(const ClusterStatus& cluster) {
+  bool answers = false;
+  for (const MemberRow& row : cluster.members) {
+    if (row.reachable && row.status.authentication)
+      return "Authentication is on: each call needs a user who may make it.\n";
+    answers = answers || row.reachable;
+  }
+  return answers ? "Authentication is off: no users are checked, so whoever can connect may do "
+                   "everything.\n"
+                 : "Nobody answers, so it is not known whether authentication is on.\n";
+}
+
+std::string simple_of(const ClusterStatus& cluster) {
+  std::string text = summary_of(cluster) + "\n";
+  std::vector<std::vector<std::string>> rows = {
+      {"NAME", "ENDPOINT", "ROLE", "TERM", "LAST", "DURABLE", "COMMIT", "APPLIED", "CONDITION"}};
+  for (const auto& row : cluster.members) rows.push_back(cells_of(row));
+  return text + table(rows) + authentication_of(cluster) + headroom_of(cluster);
+}
+
+}  // namespace client::ctl

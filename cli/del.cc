@@ -1,0 +1,104 @@
+// `holdfast del`: deletes a key or a range of keys.
+#include <cstdio>
+#include <utility>
+
+#include "cli/bad_argument.h"
+#include "cli/blocking_client.h"
+#include "cli/flags.h"
+#include "cli/print.h"
+#include "cli/report.h"
+#include "cli/verb.h"
+
+namespace client::ctl {
+namespace {
+
+class DelVerb final : public Verb {
+ public:
+  explicit DelVerb(CLI::App& app) : keys_(app) {
+    app.add_flag("--prev-kv", previous_, "also print what was there before");
+    app.add_flag("--in-parts", in_parts_,
+                 "delete a long range in several steps; other clients may see a half of it");
+    add_fences(app, fences_);
+  }
+
+  base::Status prepare(const Global& global) override {
+    if (in_parts_ && previous_) return bad("--in-parts and --prev-kv exclude each other");
+    return keys_.prepare(global);
+  }
+
+  int run(const Global& global) override {
+    auto client = BlockingClient::open(global);
+    if (!client.is_ok()) return fail("del", client.status(), global.format);
+    const Outcome outcome =
+        in_parts_ ? remove_in_parts(*client.value()) : remove(*client.value(), keys_.range());
+    if (!outcome.status.is_ok()) return failed(outcome, global.format);
+    const auto* deleted = only<kv::DeleteResult>(outcome);
+    if (deleted == nullptr) {
+      return fail("del", {base::Code::kProtocol, "the answer has another form than the request"},
+                  global.format);
+    }
+    const bool missing = !keys_.is_range() && deleted->deleted == 0;
+    const std::string text =
+        global.format == Format::kJson
+            ? json_of_del(outcome)
+            : std::to_string(deleted->deleted) + "\n" + simple_pairs(deleted->previous, global.hex);
+    return print(stdout, text, missing ? kExitNotFound : kExitOk);
+  }
+
+ private:
+  Outcome remove(BlockingClient& client, kv::KeyRange range) const {
+    kv::Transaction transaction;
+    transaction.then.push_back(kv::DeleteOperation{std::move(range), previous_});
+    transaction.fences = fences_;
+    return client.write(std::move(transaction));
+  }
+
+  /// Deletes as many keys at once as one transaction may. Returns the last outcome, with the number
+  /// of all keys that were deleted.
+  Outcome remove_in_parts(BlockingClient& client) const {
+    // Half of what is allowed, because others may add keys between the read and the deletion.
+    constexpr std::uint64_t kAtOnce = kv::Limits{}.deleted_keys / 2;
+    kv::KeyRange left = keys_.range();
+    std::uint64_t deleted = 0;
+    for (;;) {
+      kv::Transaction read;
+      read.then.push_back(kv::RangeOperation{left, kAtOnce, true});
+      Outcome outcome = client.read(std::move(read), Consistency::kLinearizable);
+      const auto* page = only<kv::RangeResult>(outcome);
+      const bool more = page != nullptr && page->more && page->items.size() > 1;
+      // The last key of the page is the first one of the next part.
+      const std::string last = more ? page->items.back().key : left.end;
+      if (outcome.status.is_ok()) outcome = remove(client, {left.begin, last});
+      const auto* result = only<kv::DeleteResult>(outcome);
+      if (!outcome.status.is_ok() || result == nullptr) {
+        std::fprintf(stderr, "holdfast: del: %llu keys were deleted before this:\n",
+                     static_cast<unsigned long long>(deleted));
+        return outcome;
+      }
+      deleted += result->deleted;
+      left.begin = last;
+      if (more) continue;
+      outcome.result.results.front() = kv::DeleteResult{deleted, {}};
+      return outcome;
+    }
+  }
+
+  int failed(const Outcome& outcome, Format format) const {
+    const int exit_code = fail("del", outcome, format);
+    const bool too_many = outcome.status.code() == base::Code::kTooLarge && keys_.is_range();
+    if (!too_many || format == Format::kJson) return exit_code;
+    return print(stderr, "With --in-parts they are deleted in several steps.\n", exit_code);
+  }
+
+  KeyFlags keys_;
+  bool previous_ = false, in_parts_ = false;
+  std::vector<kv::Fence> fences_;
+};
+
+}  // namespace
+
+void add_del(Verbs& to) {
+  to.add<DelVerb>("del", "delete a key or a range; prints how many there were");
+}
+
+}  // namespace client::ctl

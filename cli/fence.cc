@@ -1,0 +1,70 @@
+// `holdfast fence`: holds a lock while a program runs, and first turns off the machine that held
+// the lock last, unless that one has given it back.
+#include <unistd.h>
+
+#include <climits>
+
+#include "cli/bad_argument.h"
+#include "cli/flags.h"
+#include "cli/holding.h"
+#include "cli/verb.h"
+
+namespace client::ctl {
+namespace {
+
+class FenceVerb final : public Verb {
+ public:
+  explicit FenceVerb(CLI::App& app) {
+    holding_.verb = "fence";
+    char host[HOST_NAME_MAX + 1] = "";
+    (void)gethostname(host, sizeof host - 1);
+    fencing_.machine = host;
+    app.add_option("NAME", holding_.name, "the lock: a key, which stands for the resource")
+        ->required();
+    app.add_option("--device", fencing_.device,
+                   "a shell command that turns machines off: it is called with on, off or is-off")
+        ->required();
+    app.add_option(
+        "--machine", fencing_.machine,
+        "the name by which the device knows this machine, and no other one (default: its "
+        "host name)");
+    add_duration(app, "--device-timeout", fencing_.device_timeout_ms,
+                 "how long one call of the device may take (default 30s)");
+    add_age(app, "--pause", fencing_.pause_ms,
+            "turn off at most one machine in this time (default 10m)");
+    add_holding_flags(app, holding_);
+    app.footer(
+        "holdfast fence NAME --device ./power [-- CMD ARG…] is `lock NAME` for something that\n"
+        "cannot check tokens, such as a shared disk. CMD runs only once the machine that held the\n"
+        "lock last has given it back, or was turned off. The device finds HOLDFAST_FENCE_TARGET,\n"
+        "HOLDFAST_FENCE_INCARNATION and HOLDFAST_FENCE_REVISION. `holdfast history NAME/fence`\n"
+        "shows every step. `holdfast del NAME/fence` says that you made sure by hand.");
+  }
+
+  std::vector<std::string>* program() override { return &holding_.program; }
+
+  base::Status prepare(const Global& /*global*/) override {
+    if (fencing_.machine.empty()) return bad("fence: --machine may not be empty");
+    if (fencing_.pause_ms < kv::Limits().lease_ttl_min_ms)
+      return bad("fence: --pause is at least 500ms");
+    return {};
+  }
+
+  int run(const Global& global) override {
+    holding_.value = fencing_.machine + ", process " + std::to_string(getpid());
+    holding_.fencing = fencing_;
+    return hold(global, holding_);
+  }
+
+ private:
+  Holding holding_;
+  FencingOptions fencing_;
+};
+
+}  // namespace
+
+void add_fence(Verbs& to) {
+  to.add<FenceVerb>("fence", "like lock, but first turn off who lost it without giving it back");
+}
+
+}  // namespace client::ctl

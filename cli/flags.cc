@@ -1,0 +1,129 @@
+#include "cli/flags.h"
+
+#include <CLI/CLI.hpp>
+#include <utility>
+
+#include "base/duration.h"
+#include "cli/bad_argument.h"
+#include "cli/escape.h"
+#include "cli/transaction_text.h"
+
+namespace client::ctl {
+namespace {
+
+/// Adds an option whose text `convert` turns into the value of `to`.
+template <class T, class Convert>
+CLI::Option* add_converted(CLI::App& app, const std::string& name, T& to, Convert convert,
+                           const std::string& text) {
+  return app.add_option_function<std::string>(
+      name,
+      [&to, name, convert](const std::string& typed) {
+        auto value = convert(typed);
+        if (!value.is_ok()) throw CLI::ValidationError(name, value.status().detail());
+        to = std::move(value).value();
+      },
+      text);
+}
+
+base::Result<base::LeaseId> parse_lease(const std::string& text) {
+  std::uint64_t id = 0;
+  if (!base::from_hex(text, &id) || id == 0)
+    return bad("\"" + text + "\" is not a lease: up to 16 hex digits, as `lease grant` prints it");
+  return base::LeaseId(id);
+}
+
+base::Result<Consistency> parse_consistency(const std::string& text) {
+  if (text == "l") return Consistency::kLinearizable;
+  if (text == "s") return Consistency::kSerializable;
+  return bad("\"" + text + "\" is not l or s");
+}
+
+base::Result<kv::Fence> parse_fence(const std::string& text) {
+  const std::size_t at = text.rfind(':');
+  kv::Fence fence;
+  if (at != std::string::npos && at > 0 && at + 1 < text.size() &&
+      text.find_first_not_of("0123456789", at + 1) == std::string::npos && text.size() - at <= 19) {
+    fence.name = text.substr(0, at);
+    fence.token = kv::Revision(std::stoull(text.substr(at + 1)));
+  }
+  if (!fence.token) return bad("\"" + text + "\" is not NAME:TOKEN, such as backup:1234");
+  return fence;
+}
+
+base::Status unescape_if(bool hex, std::string& text) {
+  if (!hex) return {};
+  auto bytes = unescape(text);
+  if (!bytes.is_ok()) return bytes.status();
+  text = std::move(bytes).value();
+  return {};
+}
+
+}  // namespace
+
+CLI::Option* add_duration(CLI::App& app, const std::string& name, std::uint32_t& ms,
+                          const std::string& text) {
+  return add_converted(app, name, ms, base::parse_duration_ms, text);
+}
+
+CLI::Option* add_age(CLI::App& app, const std::string& name, std::uint64_t& ms,
+                     const std::string& text) {
+  return add_converted(app, name, ms, base::parse_age_ms, text);
+}
+
+CLI::Option* add_lease_id(CLI::App& app, const std::string& name, base::LeaseId& lease,
+                          const std::string& text) {
+  return add_converted(app, name, lease, parse_lease, text);
+}
+
+void add_consistency(CLI::App& app, Consistency& consistency, const std::string& text) {
+  add_converted(app, "--consistency", consistency, parse_consistency, text);
+}
+
+void add_fences(CLI::App& app, std::vector<kv::Fence>& fences) {
+  const std::string name = "--fence";
+  app.add_option_function<std::vector<std::string>>(
+      name,
+      [&fences, name](const std::vector<std::string>& texts) {
+        for (const std::string& text : texts) {
+          auto fence = parse_fence(text);
+          if (!fence.is_ok()) throw CLI::ValidationError(name, fence.status().detail());
+          fences.push_back(std::move(fence).value());
+        }
+      },
+      "NAME:TOKEN; write only while that lock is held with that token");
+}
+
+KeyFlags::KeyFlags(CLI::App& app, bool required) {
+  app.add_option("KEY", key_, "the key, or the first key of a range")->required(required);
+  app.add_option("END", end_, "the range ends before this key");
+  app.add_flag("--prefix", prefix_, "all keys that begin with KEY");
+  app.add_flag("--from-key", from_key_, "all keys from KEY on");
+}
+
+base::Status KeyFlags::prepare(const Global& global) {
+  if (prefix_ + from_key_ + !end_.empty() > 1)
+    return bad("END, --prefix and --from-key exclude each other");
+  // Every member would refuse an empty key, too, but could not tell the user which flag helps.
+  if (key_.empty() && !is_range()) return bad("the key is empty; for all keys, write --prefix ''");
+  const base::Status status = unescape_if(global.hex, key_);
+  return status.is_ok() ? unescape_if(global.hex, end_) : status;
+}
+
+kv::KeyRange range_of_prefix(const std::string& prefix) {
+  // An empty key is not a key, so the range of all keys begins with the smallest one.
+  return {prefix.empty() ? std::string(1, '\0') : prefix, prefix_end(prefix)};
+}
+
+kv::KeyRange KeyFlags::range() const {
+  if (prefix_) return range_of_prefix(key_);
+  const std::string from = range_of_prefix(key_).begin;
+  if (from_key_) return {from, std::string(1, '\0')};
+  return {from, end_};
+}
+
+base::Status prepare_key(const Global& global, std::string& key) {
+  if (key.empty()) return bad("the key is empty");
+  return unescape_if(global.hex, key);
+}
+
+}  // namespace client::ctl

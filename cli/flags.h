@@ -1,0 +1,59 @@
+// Options that several commands have. Each is converted while the command line is parsed. What
+// cannot be understood is then a usage error that names the option.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/status.h"
+#include "cli/global.h"
+#include "client/outcome.h"
+#include "kv/types.h"
+
+namespace CLI {
+class App;
+class Option;
+}  // namespace CLI
+
+namespace client::ctl {
+
+/// A duration of at most 24 h.
+CLI::Option* add_duration(CLI::App& app, const std::string& name, std::uint32_t& ms,
+                          const std::string& text);
+/// A duration of up to a hundred years, which may be 0.
+CLI::Option* add_age(CLI::App& app, const std::string& name, std::uint64_t& ms,
+                     const std::string& text);
+/// The id of a lease: up to 16 hex digits.
+CLI::Option* add_lease_id(CLI::App& app, const std::string& name, base::LeaseId& lease,
+                          const std::string& text);
+/// --consistency: l or s.
+void add_consistency(CLI::App& app, Consistency& consistency, const std::string& text);
+/// --fence NAME:TOKEN, which may be given several times.
+void add_fences(CLI::App& app, std::vector<kv::Fence>& fences);
+
+/// All keys that begin with `prefix`, which may be empty.
+kv::KeyRange range_of_prefix(const std::string& prefix);
+
+/// The options KEY, END, --prefix and --from-key, which stand for one key or for a range of keys.
+class KeyFlags {
+ public:
+  /// `required`: whether the command line must have a KEY.
+  explicit KeyFlags(CLI::App& app, bool required = true);
+  /// Replaces the escapes of --hex. Errors: kInvalidArgument, also if the options stand for no
+  /// range.
+  base::Status prepare(const Global& global);
+  bool is_range() const { return prefix_ || from_key_ || !end_.empty(); }
+  kv::KeyRange range() const;
+
+ private:
+  std::string key_, end_;
+  bool prefix_ = false, from_key_ = false;
+};
+
+/// Prepares the KEY of a command that takes only one key: replaces the escapes of --hex. Errors:
+/// kInvalidArgument, also if the key is empty.
+base::Status prepare_key(const Global& global, std::string& key);
+
+}  // namespace client::ctl

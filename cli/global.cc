@@ -1,0 +1,67 @@
+#include "cli/global.h"
+
+#include <CLI/CLI.hpp>
+
+#include "base/duration.h"
+#include "cli/bad_argument.h"
+#include "net/connection.h"
+
+namespace client::ctl {
+
+GlobalFlags::GlobalFlags(CLI::App& app) {
+  app.add_option("--endpoints", endpoints_, "members to ask first, HOST:PORT[,HOST:PORT…]")
+      ->delimiter(',')
+      ->envname("HOLDFAST_ENDPOINTS");
+  app.add_option("--timeout", timeout_,
+                 "how long a command may take, with all attempts (default 5s)")
+      ->envname("HOLDFAST_TIMEOUT");
+  app.add_option("--dial-timeout", dial_timeout_,
+                 "how long it may take to connect to a member (default 500ms)")
+      ->envname("HOLDFAST_DIAL_TIMEOUT");
+  app.add_option("--certs", certs_,
+                 "the folder with ca.crt, tls.crt and tls.key, if the members use TLS")
+      ->envname("HOLDFAST_CERTS");
+  app.add_option("--user", user_,
+                 "who you are; you are asked for the password, unless HOLDFAST_PASSWORD has it")
+      ->envname("HOLDFAST_USER");
+  app.add_option("--password-file", password_file_, "the file with the password of --user")
+      ->envname("HOLDFAST_PASSWORD_FILE");
+  app.add_option("-w,--write-out", format_, "simple or json")->envname("HOLDFAST_WRITE_OUT");
+  app.add_option("--time-scale", time_scale_, "the value of the servers' flag of that name")
+      ->envname("HOLDFAST_TIME_SCALE")
+      ->check(CLI::Range(1, 100));
+  app.add_flag("--hex", hex_, "keys and values are written with \\xNN escapes");
+}
+
+base::Result<Global> GlobalFlags::convert() const {
+  Global global;
+  const auto timeout = base::parse_duration_ms(timeout_);
+  if (!timeout.is_ok()) return bad("--timeout: " + timeout.status().detail());
+  const auto dial = base::parse_duration_ms(dial_timeout_);
+  if (!dial.is_ok()) return bad("--dial-timeout: " + dial.status().detail());
+  global.client.timeout_ms = timeout.value();
+  global.client.dial_timeout_ms = dial.value();
+  global.client.silence_ms *= time_scale_;
+  global.client.leaderless_ms *= time_scale_;
+  if (format_ != "simple" && format_ != "json")
+    return bad("--write-out: \"" + format_ + "\" is not simple or json");
+  global.format = format_ == "json" ? Format::kJson : Format::kSimple;
+  global.hex = hex_;
+  global.certs = certs_;
+  if (user_.find(':') != std::string::npos)
+    return bad(
+        "--user: everybody on this machine can read a password that is an argument: give only "
+        "the name; you are asked for the password, or set HOLDFAST_PASSWORD or "
+        "--password-file");
+  global.user = user_;
+  global.password_file = password_file_;
+  global.client.endpoints = endpoints_;
+  if (endpoints_.empty()) global.client.endpoints = {"127.0.0.1:7400"};
+  for (const std::string& endpoint : global.client.endpoints) {
+    const auto address = net::parse_address(endpoint);
+    if (!address.is_ok()) return bad("--endpoints: " + address.status().detail());
+  }
+  return global;
+}
+
+}  // namespace client::ctl

@@ -1,0 +1,46 @@
+// `holdfast history`: prints the versions of a key.
+#include "cli/blocking_client.h"
+#include "cli/flags.h"
+#include "cli/listing.h"
+#include "cli/print.h"
+#include "cli/report.h"
+#include "cli/verb.h"
+
+namespace client::ctl {
+namespace {
+
+class HistoryVerb final : public Verb {
+ public:
+  explicit HistoryVerb(CLI::App& app) {
+    app.add_option("KEY", key_, "the key")->required();
+    app.add_option("--limit", limit_, "print no more versions than this");
+    app.add_option("--before", before_, "only versions that are older than this revision");
+  }
+
+  base::Status prepare(const Global& global) override { return prepare_key(global, key_); }
+
+  int run(const Global& global) override {
+    auto client = BlockingClient::open(global);
+    if (!client.is_ok()) return fail("history", client.status(), global.format);
+    const Outcome outcome = read_history(client.value()->reader(Consistency::kLinearizable),
+                                         {key_, base::Revision(before_), limit_});
+    if (!outcome.status.is_ok()) return fail("history", outcome, global.format);
+    const auto& history = std::get<kv::HistoryResult>(outcome.result.results.front());
+    const bool json = global.format == Format::kJson;
+    return print(stdout, json ? json_of_history(outcome) : simple_history(history),
+                 history.events.empty() ? kExitNotFound : kExitOk);
+  }
+
+ private:
+  std::string key_;
+  std::uint64_t limit_ = 0;
+  std::uint64_t before_ = 0;  // 0: the newest, too
+};
+
+}  // namespace
+
+void add_history(Verbs& to) {
+  to.add<HistoryVerb>("history", "every version of a key that is kept, newest first");
+}
+
+}  // namespace client::ctl

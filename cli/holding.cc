@@ -1,0 +1,260 @@
+#include "cli/holding.h"
+
+#include <fcntl.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+
+#include <CLI/CLI.hpp>
+#include <csignal>
+#include <cstdio>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "base/clock.h"
+#include "cli/blocking_client.h"
+#include "cli/child.h"
+#include "cli/flags.h"
+#include "cli/print.h"
+#include "cli/report.h"
+#include "cli/signals.h"
+#include "client/lock.h"
+#include "net/loop.h"
+
+namespace client::ctl {
+namespace {
+
+constexpr std::uint32_t kLookEveryMs = 20;  // how often to look whether the command still runs
+constexpr std::uint64_t kEndMs = 2000;      // the command has this long between SIGTERM and SIGKILL
+constexpr std::uint64_t kWaitNoticeMs = 2000;  // between two messages that say who holds the lock
+constexpr std::uint32_t kReleaseMs = 3000;
+
+/// Whether ctrl-C reaches this process, and everything else in its process group.
+bool is_at_a_terminal() {
+  const int terminal = ::open("/dev/tty", O_RDWR | O_CLOEXEC | O_NOCTTY);
+  if (terminal < 0) return false;
+  const bool in_front = ::tcgetpgrp(terminal) == ::getpgrp();
+  ::close(terminal);
+  return in_front;
+}
+
+/// From now on, processes whose parent has ended become children of this one, if they descend from
+/// it. Nobody else waits for them, so this should not begin long before it is needed.
+void inherit_orphans() {
+  (void)::prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0);
+}
+
+/// Runs the command of --check, one run at a time. Until a run has ended, the answer is that of the
+/// run before. If a run takes more than 2 s, the answer is no.
+class Check {
+ public:
+  explicit Check(std::string command) : command_(std::move(command)) {}
+  bool operator()() {
+    if (command_.empty()) return true;
+    if (child_ == nullptr && !start()) return good_ = false;  // the next call tries again
+    const int code = child_->poll();
+    if (code < 0) return good_ && base::boot_ms() - began_ms_ < kSlowMs;
+    good_ = code == 0;
+    child_.reset();
+    return good_;
+  }
+  /// From now on nothing runs any more, and the answer is yes.
+  void end() {
+    command_.clear();
+    child_.reset();
+  }
+
+ private:
+  static constexpr std::uint64_t kSlowMs = 2000;
+  bool start() {
+    child_ = std::make_unique<Child>();
+    began_ms_ = base::boot_ms();
+    if (child_->start({"/bin/sh", "-c", command_}, {}, Child::Group::kOwn).is_ok()) return true;
+    child_.reset();
+    return false;
+  }
+
+  std::string command_;  // empty: the answer is yes
+  std::unique_ptr<Child> child_;
+  std::uint64_t began_ms_ = 0;
+  bool good_ = true;
+};
+
+/// Holds a lock while a command runs, or until a signal comes.
+class Holder {
+ public:
+  Holder(const Global& global, const Holding& how)
+      : global_(global),
+        how_(how),
+        check_(how.check),
+        signals_(loop_, [this](int signal) { signalled(signal); }) {}
+
+  int run() {
+    if (how_.fencing && !arrive()) return exit_code_;
+    LockOptions options;
+    options.name = how_.name;
+    options.value = how_.value;
+    options.ttl_ms = how_.ttl_ms;
+    options.healthy = [this] { return check_(); };
+    auto made = Lock::make(
+        loop_, global_.client, std::move(options), [this](const base::Status& why) { lost(why); },
+        [this](const std::string& whom) { waits(whom); });
+    if (!made.is_ok()) return fail(how_.verb, made.status(), global_.format);
+    lock_ = std::move(made).value();
+    auto acquired = lock_->acquire().then([this](base::Result<base::Revision>&& token) {
+      if (over_) return;  // a signal came first, and release() below ends the wait
+      if (!token.is_ok()) return end(fail(how_.verb, token.status(), global_.format));
+      if (fencing_ == nullptr) return hold();
+      next_ = token.value();  // use() runs the loop, so it cannot be called in here
+      loop_.stop();
+    });
+    auto running = acquired.eagerlyEvaluate(nullptr);
+    for (loop_.run(); !over_; loop_.run()) {
+      if (next_) use();
+    }
+    if (child_.runs()) {
+      child_.signal(SIGKILL);
+      (void)child_.wait();
+    }
+    // A further signal would stop the loop, and so end the calls that give everything back.
+    for (const int each : {SIGINT, SIGTERM, SIGHUP}) (void)std::signal(each, SIG_IGN);
+    check_.end();  // the lock no longer depends on it, and give_back() would take it for a leftover
+    if (fencing_ != nullptr && lock_->held()) fencing_->give_back();
+    (void)loop_.wait(lock_->release().ignoreResult(), kReleaseMs);
+    return exit_code_;
+  }
+
+ private:
+  void end(int exit_code) {
+    exit_code_ = exit_code;
+    over_ = true;
+    loop_.stop();
+  }
+
+  /// Whether the steps of the fencing may go on: the lock is not lost, and no signal has come.
+  bool goes_on() const { return !over_ && !lost_ && (lock_ == nullptr || !next_ || lock_->held()); }
+
+  bool arrive() {
+    auto client = BlockingClient::open(global_, loop_);
+    if (!client.is_ok()) {
+      exit_code_ = fail(how_.verb, client.status(), global_.format);
+      return false;
+    }
+    client_ = std::move(client).value();
+    fencing_ = std::make_unique<Fencing>(*client_, global_, how_.name, *how_.fencing,
+                                         [this] { return goes_on(); });
+    return fencing_->arrive() && !over_;
+  }
+
+  void use() {
+    const bool is_free = fencing_->use(next_) && goes_on();
+    next_ = base::Revision();
+    if (over_) return;
+    is_free ? hold() : end(kExitFailure);
+  }
+
+  void hold() {
+    holds_ = true;
+    const std::string token = std::to_string(lock_->token().value);
+    const std::string lease = base::to_hex(lock_->lease().value);
+    if (!how_.program.empty()) {
+      // Only a program in our process group can read what is typed there.
+      at_terminal_ = is_at_a_terminal();
+      if (at_terminal_) inherit_orphans();  // ctrl-C reaches the program before it reaches tell()
+      const base::Status started =
+          child_.start(how_.program,
+                       {{"HOLDFAST_LOCK_NAME", how_.name},
+                        {"HOLDFAST_LOCK_TOKEN", token},
+                        {"HOLDFAST_LOCK_LEASE", lease}},
+                       at_terminal_ ? Child::Group::kShared : Child::Group::kOwn);
+      if (!started.is_ok()) return end(fail(how_.verb, started, global_.format));
+    } else if (global_.format == Format::kJson) {
+      const std::string json =
+          json_line({{"name", how_.name}, {"token", lock_->token().value}, {"lease", lease}});
+      (void)print(stdout, json, kExitOk);
+    } else {
+      const std::string value = how_.is_election ? how_.value + "\n" : "";
+      (void)print(stdout, how_.name + "\ntoken " + token + "\n" + value, kExitOk);
+    }
+    loop_.every(kLookEveryMs, [this] { look(); });
+  }
+
+  /// Checks the lock by the clock of this machine, since the members may not have been heard for a
+  /// while.
+  void look() {
+    if (over_) return;
+    if (!lost_ && lock_->token() && !lock_->held())
+      lost({base::Code::kTimeout, "it was not renewed in time"});
+    if (how_.program.empty()) return;
+    const int code = child_.poll();
+    if (code >= 0 && !(told_ && child_.group_runs())) return end(lost_ ? kExitFailure : code);
+    if (lost_ && base::boot_ms() >= lost_ms_ + kEndMs) child_.signal(SIGKILL);
+  }
+
+  void lost(const base::Status& why) {
+    if (std::exchange(lost_, true)) return;
+    lost_ms_ = base::boot_ms();
+    std::fprintf(stderr, "holdfast: %s: lock '%s' is lost: %s\n", how_.verb.c_str(),
+                 how_.name.c_str(), why.to_string().c_str());
+    if (how_.program.empty()) return end(kExitFailure);
+    tell(SIGTERM);
+  }
+
+  /// Lets the program end, and what it has started. In `sh -c 'a; b'` the shell may end at once,
+  /// and `a` once it has tidied up. This process inherits `a` then. So look() sees when `a` ends,
+  /// and the lock is given back only after that.
+  void tell(int signal) {
+    told_ = true;
+    inherit_orphans();
+    // At a terminal the program has got its own ctrl-C, or the end of the terminal. Many programs
+    // take a second one for an order to end at once, without tidying up.
+    if (!at_terminal_ || signal == SIGTERM) child_.signal(signal);
+  }
+
+  void waits(const std::string& whom) {
+    const std::uint64_t now_ms = base::boot_ms();
+    if (now_ms < noticed_ms_ + kWaitNoticeMs) return;
+    noticed_ms_ = now_ms;
+    std::fprintf(stderr, "holdfast: %s: waiting for '%s', which another holds (%s)\n",
+                 how_.verb.c_str(), how_.name.c_str(), whom.c_str());
+  }
+
+  void signalled(int signal) {
+    if (child_.group_runs()) return tell(signal);
+    end(holds_ ? kExitOk : 128 + signal);
+  }
+
+  const Global& global_;
+  const Holding& how_;
+  net::Loop loop_;
+  Child child_;
+  std::unique_ptr<BlockingClient> client_;  // null without fencing
+  std::unique_ptr<Fencing> fencing_;        // null without fencing
+  Check check_;
+  std::unique_ptr<Lock> lock_;
+  base::Revision next_;  // the token, from the moment when it is our turn until use() has ended
+  bool holds_ = false;   // the program may run
+  bool over_ = false;
+  bool lost_ = false;
+  bool at_terminal_ = false;  // the program shares our process group
+  bool told_ = false;         // the program was to end before it had done its work
+  std::uint64_t lost_ms_ = 0;
+  std::uint64_t noticed_ms_ = 0;
+  int exit_code_ = kExitFailure;
+  Signals signals_;
+};
+
+}  // namespace
+
+void add_holding_flags(CLI::App& app, Holding& holding) {
+  add_age(app, "--ttl", holding.ttl_ms,
+          "how long others must wait if the holder dies (default 10s)");
+  app.add_option("--check", holding.check,
+                 "a shell command run before each renewal: if it fails or hangs, the lock is lost");
+}
+
+int hold(const Global& global, const Holding& holding) {
+  return Holder(global, holding).run();
+}
+
+}  // namespace client::ctl

@@ -1,0 +1,110 @@
+#include "cli/imported_leases.h"
+
+#include <algorithm>
+#include <limits>
+#include <vector>
+
+#include "base/clock.h"
+#include "cli/print.h"
+
+namespace client::ctl {
+namespace {
+
+std::string the_lease(base::LeaseId id) {
+  return "the lease " + base::to_hex(id.value);
+}
+
+}  // namespace
+
+base::Result<bool> ImportedLeases::is_alive(base::LeaseId id) {
+  if (!leases_.contains(id)) {
+    const base::Result<Lease> lease = look_up(id);
+    if (!lease) return lease.status();
+    leases_[id] = lease.value();
+    if (base::Status renewed = renew_due(); !renewed.is_ok()) return renewed;
+  }
+  return leases_[id].ttl_ms > 0;
+}
+
+base::Result<ImportedLeases::Lease> ImportedLeases::look_up(base::LeaseId id) {
+  const base::Result<std::uint64_t> ttl_ms = from_.granted_ttl_ms(id);
+  if (!ttl_ms) return ttl_ms.status();
+  Lease lease;
+  lease.ttl_ms = ttl_ms.value();
+  if (lease.ttl_ms == 0) return lease;
+  const Outcome outcome =
+      to_.read({.then = {kv::LeasesOperation{.lease = id}}}, Consistency::kLinearizable);
+  if (!outcome.status.is_ok()) return outcome.status;
+  const auto* ours = only<kv::LeasesResult>(outcome);
+  if (ours == nullptr || ours->leases.empty()) return lease;
+  if (ours->leases.front().ttl_ms != lease.ttl_ms) {
+    return base::Status(base::Code::kLeaseExists,
+                        the_lease(id) + " has another time to live in Holdfast than in etcd; " +
+                            "revoke the one in Holdfast, or leave out --with-leases");
+  }
+  lease.keys = ours->leases.front().attached;
+  // An earlier import has granted this lease, which may be about to end.
+  lease.due_ms = base::boot_ms();
+  return lease;
+}
+
+base::Status ImportedLeases::plan_move(base::LeaseId from, base::LeaseId to) {
+  constexpr auto kMostKeys = static_cast<std::int64_t>(kv::Limits().lease_keys);
+  if (from) --gains_[from];
+  if (!to) return {};
+  const auto held = static_cast<std::int64_t>(leases_[to].keys);
+  if (held + ++gains_[to] <= kMostKeys) return {};
+  std::string detail = the_lease(to) + " would have more than " + std::to_string(kMostKeys) +
+                       " keys, which Holdfast does not allow; leave out --with-leases";
+  if (held > 0) {
+    detail += ". The lease already has " + std::to_string(held) +
+              " keys in Holdfast. Deleting such a key makes room, unless this import would attach "
+              "the key to the lease again";
+  }
+  return {base::Code::kTooLarge, detail};
+}
+
+base::Status ImportedLeases::grant(base::LeaseId id) {
+  Lease& lease = leases_[id];
+  if (lease.due_ms) return {};
+  const Outcome outcome = to_.write({.then = {kv::GrantOperation{id, lease.ttl_ms}}});
+  if (!outcome.status.is_ok()) return outcome.status;
+  lease.due_ms = base::boot_ms() + lease.ttl_ms / 4;
+  ++granted_;
+  return renew_due();
+}
+
+base::Status ImportedLeases::renew_due() {
+  constexpr std::uint64_t kLookEveryMs = 100;
+  if (base::boot_ms() < looked_ms_ + kLookEveryMs) return {};
+  looked_ms_ = base::boot_ms();
+  return renew_those_due_by(looked_ms_);
+}
+
+base::Status ImportedLeases::renew_all() {
+  return renew_those_due_by(std::numeric_limits<std::uint64_t>::max());
+}
+
+base::Status ImportedLeases::renew_those_due_by(std::uint64_t time_ms) {
+  std::vector<base::LeaseId> due;
+  for (auto& [id, lease] : leases_) {
+    if (!lease.due_ms || *lease.due_ms > time_ms) continue;
+    due.push_back(id);
+    lease.due_ms = base::boot_ms() + lease.ttl_ms / 4;
+  }
+  for (auto next = due.begin(); next != due.end();) {
+    const auto first = next;
+    next += std::min<std::ptrdiff_t>(LeaseCaller::kMaxLeases, due.end() - next);
+    const auto renewed = to_.lease_times({first, next}, true);
+    if (!renewed) return renewed.status();
+    for (const LeaseTime& each : renewed.value()) {
+      if (each.ttl_ms > 0) continue;
+      return {base::Code::kLeaseNotFound,
+              the_lease(each.lease) + " has ended in Holdfast before the import could renew it, " +
+                  "and its keys are gone there; run the import again"};
+    }
+  }
+  return {};
+}
+
+}  // namespace client::ctl

@@ -1,0 +1,56 @@
+// The leases of `holdfast import etcd --with-leases`. Each lease keeps its id and its time to live,
+// so that its holder can go on renewing it in Holdfast. During the import the holders still renew
+// their leases in etcd. So this class renews them in Holdfast, or their keys would be gone before
+// the import ends.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+
+#include "cli/blocking_client.h"
+#include "etcd/source/reader.h"
+
+namespace client::ctl {
+
+class ImportedLeases {
+ public:
+  ImportedLeases(etcd::source::Reader& from, BlockingClient& to) : from_(from), to_(to) {}
+
+  /// Whether the lease still exists in etcd. Etcd is asked once for each lease, so the answer stays
+  /// the same during the import. Errors: also if Holdfast has another lease with this id.
+  base::Result<bool> is_alive(base::LeaseId id);
+  /// Notes that the import will take a key from one lease, and give the key to another; 0 is no
+  /// lease. Call it in the order of the writes. Requires: `to` is 0, or is_alive(to) was true.
+  /// Errors: kTooLarge, if Holdfast would refuse that write because `to` is full.
+  base::Status plan_move(base::LeaseId from, base::LeaseId to);
+  /// Grants the lease, unless Holdfast has it. Requires: is_alive() was true.
+  base::Status grant(base::LeaseId id);
+  /// Renews the leases that have used up a quarter of their time. It is cheap to call often.
+  /// Errors: also if a lease has ended in Holdfast.
+  base::Status renew_due();
+  /// The same for all leases, so that each has its whole time when the import ends.
+  base::Status renew_all();
+
+  std::uint64_t granted() const { return granted_; }
+
+ private:
+  struct Lease {
+    std::uint64_t ttl_ms = 0;  // 0: it has ended in etcd
+    std::uint64_t keys = 0;    // in Holdfast, before the import
+    /// When to renew it, by base::boot_ms(). Nothing: Holdfast does not have it.
+    std::optional<std::uint64_t> due_ms;
+  };
+  base::Result<Lease> look_up(base::LeaseId id);
+  base::Status renew_those_due_by(std::uint64_t time_ms);
+
+  etcd::source::Reader& from_;
+  BlockingClient& to_;
+  std::map<base::LeaseId, Lease> leases_;
+  /// How many keys each lease gains by the moves that are planned so far.
+  std::map<base::LeaseId, std::int64_t> gains_;
+  std::uint64_t granted_ = 0;
+  std::uint64_t looked_ms_ = 0;  // when renew_due() last went through all leases
+};
+
+}  // namespace client::ctl

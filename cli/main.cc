@@ -1,0 +1,64 @@
+// The `holdfast` binary: parses its command line and runs one command.
+#include <csignal>
+#include <cstdio>
+#include <string_view>
+
+#include "base/core_dumps.h"
+#include "cli/command_line.h"
+#include "cli/password.h"
+#include "cli/playground/playground.h"
+#include "cli/playground/supervisor.h"
+#include "cli/report.h"
+#include "client/identity.h"
+#include "lab/process.h"
+#include "net/tls.h"
+
+namespace {
+
+/// Gets a token for the user, which all calls of this command then show.
+base::Status log_in(client::ctl::Global& global) {
+  const auto password = client::ctl::read_password("Password of " + global.user,
+                                                   global.password_file, "HOLDFAST_PASSWORD");
+  if (!password.is_ok()) return password.status();
+  auto identity = std::make_shared<client::Identity>();
+  identity->endpoints = global.client.endpoints;
+  identity->user = global.user;
+  identity->password = password.value();
+  net::Loop loop;
+  auto told = std::make_shared<base::Status>(base::Code::kUnavailable, "no member answers");
+  (void)loop.wait(client::log_in(loop, identity).then([told](base::Status&& status) {
+    *told = std::move(status);
+  }),
+                  2 * client::Options().timeout_ms);
+  global.client.identity = std::move(identity);
+  return *told;
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  using namespace client::ctl;
+  std::signal(SIGPIPE, SIG_IGN);
+  // Holdfast itself starts this program with these two verbs. No user types them, so the parser
+  // does not know them.
+  const std::string_view verb = argc > 1 ? argv[1] : "";
+  if (verb == lab::kChildVerb) return lab::run_child(argc, argv);
+  if (verb == playground::kSuperviseVerb) return playground::run_supervisor(argc, argv);
+  const Parsed parsed = parse(argc, argv, {playground::add_playground});
+  if (parsed.verb == nullptr)
+    return print(parsed.exit_code == kExitOk ? stdout : stderr, parsed.text, parsed.exit_code);
+  base::forbid_core_dumps();  // many commands read a private key or a password
+  if (!parsed.global.certs.empty()) {
+    auto credentials = net::Credentials::load(parsed.global.certs);
+    if (!credentials) return fail("--certs", credentials.status(), parsed.global.format);
+    credentials.value()->refresh_by_itself();  // `lock` and `watch` may run for years
+    net::set_process_credentials(std::move(credentials).value());
+  }
+  Global global = parsed.global;
+  global.client.identity = client::identity_of_environment();
+  if (!global.user.empty() && parsed.verb->needs_user()) {
+    const base::Status known = log_in(global);
+    if (!known.is_ok()) return fail("--user " + global.user, known, global.format);
+  }
+  return parsed.verb->run(global);
+}

@@ -1,0 +1,138 @@
+// `holdfast member …`: lists or changes the members of the cluster.
+#include <cstdio>
+#include <utility>
+
+#include "cli/blocking_client.h"
+#include "cli/members.h"
+#include "cli/report.h"
+#include "cli/verb.h"
+
+namespace client::ctl {
+namespace {
+
+using Kind = MemberChange::Kind;
+
+constexpr std::uint32_t kAskEveryMs = 200;
+constexpr std::uint32_t kProgressEveryMs = 2000;
+/// The leader hears within this time from a new member that runs already.
+constexpr std::uint32_t kHeardMs = 3000;
+
+/// Tells a person what still has to be done after a change of the members. Empty: nothing.
+std::string what_now(const MemberChange& change, const std::vector<Member>& members) {
+  const Member* member = find_member(members, change.name);
+  if (member == nullptr || member->voter) return "";
+  if (member->incarnation) {
+    if (member->promote) return change.name + " catches up, and then votes by itself\n";
+    return change.name + " is a learner: it gets all data, serves reads and does not vote\n";
+  }
+  return change.name +
+         " has not been heard from yet. Start it with --join and an empty data directory" +
+         (member->promote ? "; once it has caught up it votes by itself\n" : "\n");
+}
+
+/// Waits a moment for a new member that runs already. People need not be told to start it.
+Outcome wait_until_heard(BlockingClient& client, const std::string& name, Outcome outcome) {
+  for (std::uint32_t waited_ms = 0; outcome.status.is_ok(); waited_ms += kAskEveryMs) {
+    const Member* member = find_member(outcome.members, name);
+    if (member == nullptr || member->incarnation || waited_ms >= kHeardMs) break;
+    client.sleep_ms(kAskEveryMs);
+    Outcome next = client.members({});
+    if (!next.status.is_ok()) break;  // the change itself was made
+    outcome = std::move(next);
+  }
+  return outcome;
+}
+
+/// Asks again and again until the member votes, and prints a message now and then. Gives up after
+/// `timeout_ms`; the last answer then has a member that does not vote.
+Outcome wait_for_vote(BlockingClient& client, const std::string& name, Outcome outcome,
+                      std::uint32_t timeout_ms) {
+  for (std::uint32_t waited_ms = 0; outcome.status.is_ok(); waited_ms += kAskEveryMs) {
+    const Member* member = find_member(outcome.members, name);
+    if (member == nullptr || member->voter || waited_ms >= timeout_ms) break;
+    if (waited_ms % kProgressEveryMs == 0) {
+      std::fprintf(stderr, "holdfast: member: waiting until %s %s\n", name.c_str(),
+                   member->incarnation ? "has caught up" : "is started");
+    }
+    client.sleep_ms(kAskEveryMs);
+    outcome = client.members({});
+  }
+  return outcome;
+}
+
+/// The change was made, but the time to wait for its effect is over.
+int not_yet(const Member& member) {
+  std::fprintf(stderr,
+               "holdfast: member: the change is made, but %s does not vote yet%s. `holdfast member "
+               "list` shows when it does.\n",
+               member.name.c_str(), member.incarnation ? "" : ": it has not been heard from");
+  return kExitUnavailable;
+}
+
+/// `list` and all changes. Which options there are depends on the kind of change.
+class MemberVerb final : public Verb {
+ public:
+  MemberVerb(CLI::App& app, Kind kind) {
+    change_.kind = kind;
+    if (kind == Kind::kList) return;
+    app.add_option("NAME", change_.name, "the member's name, or its id")->required();
+    if (kind == Kind::kAdd || kind == Kind::kReplace || kind == Kind::kUpdate) {
+      app.add_option("--peer-address", change_.peer_address,
+                     "HOST:PORT where the other members reach it")
+          ->required(kind == Kind::kAdd);
+      app.add_option("--client-address", change_.client_address,
+                     "HOST:PORT where clients reach it");
+    }
+    if (kind == Kind::kAdd)
+      app.add_flag("--learner", change_.learner, "it stays a learner until `promote`");
+    if (kind == Kind::kAdd || kind == Kind::kPromote || kind == Kind::kReplace)
+      app.add_flag("--wait", waits_, "return once it votes, or when --timeout is over");
+  }
+
+  int run(const Global& global) override {
+    const Format format = global.format;
+    auto client = BlockingClient::open(global);
+    if (!client.is_ok()) return fail("member", client.status(), format);
+    if (change_.kind != Kind::kList && change_.kind != Kind::kAdd) {
+      const base::Status is_member = check_member(*client.value(), change_.name);
+      if (!is_member.is_ok()) return fail("member", is_member, format);
+    }
+    Outcome outcome = client.value()->members(change_);
+    if (waits_) {
+      outcome = wait_for_vote(*client.value(), change_.name, std::move(outcome),
+                              global.client.timeout_ms);
+    }
+    if (change_.kind == Kind::kAdd && format != Format::kJson)
+      outcome = wait_until_heard(*client.value(), change_.name, std::move(outcome));
+    if (!outcome.status.is_ok()) return fail("member", outcome.status, format);
+    const Member* changed = find_member(outcome.members, change_.name);
+    if (waits_ && changed != nullptr && !changed->voter) return not_yet(*changed);
+    if (format == Format::kJson) return print(stdout, json_members(outcome.members), kExitOk);
+    if (change_.kind != Kind::kList) {
+      const std::string text = what_now(change_, outcome.members);
+      std::fprintf(stderr, "%s%s", text.empty() ? "" : "holdfast: member: ", text.c_str());
+    }
+    return print(stdout, simple_members(outcome.members), kExitOk);
+  }
+
+ private:
+  MemberChange change_;
+  bool waits_ = false;  // return only once the new member votes
+};
+
+}  // namespace
+
+void add_member(Verbs& to) {
+  Verbs member = to.add_group("member", "list or change the members of the cluster");
+  const auto add = [&](const char* name, Kind kind, const char* text) {
+    member.add<MemberVerb>(name, text, kind);
+  };
+  add("list", Kind::kList, "every member, its addresses and whether it votes");
+  add("add", Kind::kAdd, "a new member learns the state, then votes; start it with --join");
+  add("promote", Kind::kPromote, "a learner votes as soon as it has caught up");
+  add("remove", Kind::kRemove, "it votes no more and gets nothing more");
+  add("replace", Kind::kReplace, "accept a new data directory for a member that lost its disk");
+  add("update", Kind::kUpdate, "other addresses");
+}
+
+}  // namespace client::ctl

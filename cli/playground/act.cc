@@ -1,0 +1,68 @@
+// The acts of the lab (lab/acts.cc), such as `holdfast playground hang-disk leader`.
+#include <functional>
+
+#include "cli/playground/playground.h"
+#include "cli/report.h"
+#include "lab/act.h"
+
+namespace client::ctl::playground {
+namespace {
+
+class ActVerb final : public PlaygroundVerb {
+ public:
+  ActVerb(CLI::App& app, const lab::Act& act) : PlaygroundVerb(app), words_{act.name} {
+    app.group("Acts");
+    for (const lab::Option& option : act.options()) add_option(app, option);
+  }
+
+  base::Status prepare(const Global& /*global*/) override {
+    return lab::parse_order(words_).status();
+  }
+
+ private:
+  /// Adds one option of an act. Its words are appended to words_ as they were typed.
+  void add_option(CLI::App& app, const lab::Option& option) {
+    using Kind = lab::Option::Kind;
+    const std::string name = option.name;
+    if (option.kind == Kind::kFlag) {
+      app.add_flag_callback(
+          name, [this, name] { words_.push_back(name); }, option.what);
+      return;
+    }
+    const std::function<void(const std::string&)> take_one = [this, name](const std::string& word) {
+      if (name.starts_with("--")) words_.push_back(name);
+      words_.push_back(word);
+    };
+    const std::function<void(const std::vector<std::string>&)> take_many =
+        [this](const std::vector<std::string>& all) {
+          words_.insert(words_.end(), all.begin(), all.end());
+        };
+    auto* added = option.kind == Kind::kMany ? app.add_option_function(name, take_many, option.what)
+                                             : app.add_option_function(name, take_one, option.what);
+    added->required(option.is_required());
+  }
+
+  int run_at(const Global& global, const std::string& directory) override {
+    const auto state = ask_state(tag(), directory);
+    if (!state.is_ok()) {
+      (void)report("playground", state.status(), global.format);
+      return kExitFailure;
+    }
+    std::string order;
+    for (const std::string& word : words_) order += (order.empty() ? "" : " ") + word;
+    const auto done = carry_out(state.value(), order);
+    return done.is_ok() ? print(stdout, done.value() + "\n", kExitOk)
+                        : report("playground", done.status(), global.format);
+  }
+
+  std::vector<std::string> words_;  // the order, as lab::parse_order() understands it
+};
+
+}  // namespace
+
+/// Makes each act of the lab a command.
+void add_acts(Verbs& to) {
+  for (const lab::Act& act : lab::acts()) to.add<ActVerb>(act.name, act.what, act);
+}
+
+}  // namespace client::ctl::playground

@@ -1,0 +1,191 @@
+#include "cli/playground/playground.h"
+
+#include <signal.h>
+#include <unistd.h>
+
+#include <cstdio>
+#include <filesystem>
+
+#include "base/clock.h"
+#include "cli/playground/control.h"
+#include "cli/report.h"
+#include "client/client.h"
+
+namespace client::ctl::playground {
+namespace {
+
+/// A command that needs a playground which is up.
+class PlaygroundShowVerb : public PlaygroundVerb {
+ public:
+  using PlaygroundVerb::PlaygroundVerb;
+
+ protected:
+  int run_at(const Global& global, const std::string& directory) final {
+    const auto state = ask_state(tag(), directory);
+    if (state.is_ok()) return show(state.value(), global.format);
+    (void)report("playground", state.status(), global.format);
+    return kExitFailure;
+  }
+  virtual int show(const State& state, Format format) = 0;
+};
+
+class PlaygroundStatusVerb final : public PlaygroundShowVerb {
+ public:
+  using PlaygroundShowVerb::PlaygroundShowVerb;
+
+ private:
+  int show(const State& state, Format format) override {
+    net::Loop loop;
+    const auto cluster = combine(ask_members(loop, state.endpoints(), kMemberMs));
+    const bool json = format == Format::kJson;
+    return print(stdout, json ? json_of(state, cluster) : simple_of(state, cluster), kExitOk);
+  }
+};
+
+class PlaygroundEnvVerb final : public PlaygroundShowVerb {
+ public:
+  using PlaygroundShowVerb::PlaygroundShowVerb;
+
+ private:
+  int show(const State& state, Format /*format*/) override {
+    std::string ours, etcd;  // etcdctl reads the second one
+    for (const auto& node : state.nodes) {
+      ours += (ours.empty() ? "" : ",") + node.endpoint();
+      etcd += (etcd.empty() ? "" : ",") + node.etcd_endpoint();
+    }
+    std::string text =
+        "export HOLDFAST_ENDPOINTS=" + ours + "\nexport ETCDCTL_ENDPOINTS=" + etcd + "\n";
+    if (!state.certs.empty()) {
+      const std::string own = lab::certificates_of_user(state.certs);
+      text += "export HOLDFAST_CERTS=" + own + "\nexport ETCDCTL_CACERT=" + own +
+              "/ca.crt\nexport ETCDCTL_CERT=" + own + "/tls.crt\nexport ETCDCTL_KEY=" + own +
+              "/tls.key\n";
+    }
+    return print(stdout, text, kExitOk);
+  }
+};
+
+class PlaygroundPageVerb final : public PlaygroundShowVerb {
+ public:
+  explicit PlaygroundPageVerb(CLI::App& app) : PlaygroundShowVerb(app) {
+    app.footer(
+        "Whoever has the address can break the cluster. No other web page can.\n"
+        "While the page is open, 16 clients write to the keys page/1 to page/16.");
+  }
+
+ private:
+  int show(const State& state, Format format) override {
+    const auto address = request(state.directory, "page", kOrderSeconds);
+    if (!address.is_ok()) return report("playground page", address.status(), format);
+    return print(stdout, address.value() + "\n", kExitOk);
+  }
+};
+
+}  // namespace
+
+PlaygroundVerb::PlaygroundVerb(CLI::App& app) {
+  app.add_option("--tag", tag_, "which playground (default: default)");
+}
+
+int PlaygroundVerb::run(const Global& global) {
+  const auto directory = directory_of(tag_);
+  if (!directory.is_ok()) return report("playground", directory.status(), global.format);
+  return run_at(global, directory.value());
+}
+
+void add_playground(Verbs& to) {
+  Verbs playground =
+      to.add_group("playground", "run a cluster on this machine, to try out failures");
+  add_up(playground);
+  playground.add<PlaygroundStatusVerb>("status", "processes, roles and endpoints");
+  playground.add<PlaygroundEnvVerb>("env",
+                                    "print shell variables that lead holdfast to this cluster");
+  playground.add<PlaygroundPageVerb>(
+      "page", "serve a page that shows this cluster, where a click breaks it; print its address");
+  add_down(playground);
+  add_run(playground);
+  add_share(playground);
+  add_logs(playground);
+  add_acts(playground);
+}
+
+bool wait_until(std::uint32_t timeout_ms, const std::function<bool()>& holds) {
+  const std::uint64_t end = base::boot_ms() + timeout_ms;
+  while (!holds()) {
+    if (base::boot_ms() >= end) return false;
+    usleep(20'000);
+  }
+  return true;
+}
+
+base::Result<State> ask_state(const std::string& tag, const std::string& directory) {
+  auto answer = request(directory, "list");
+  if (answer.is_ok()) {
+    auto state = from_json(answer.value());
+    if (!state.is_ok()) return state;
+    const base::Status controls = take_control(state.value());
+    return controls.is_ok() ? state : base::Result<State>(controls);
+  }
+  if (!std::filesystem::exists(directory + "/state.json"))
+    return base::Status(base::Code::kUnavailable, "there is no playground \"" + tag +
+                                                      "\"; `holdfast playground up --tag " + tag +
+                                                      "` starts one");
+  return base::Status(
+      base::Code::kUnavailable,
+      answer.status().detail() + "; `holdfast playground down --tag " + tag + "` cleans up");
+}
+
+base::Result<std::string> carry_out(const State& at, const std::string& order) {
+  constexpr std::uint32_t kUpMs = 20'000;
+  const auto before = ask_state(at.tag, at.directory);
+  if (!before.is_ok()) return before.status();
+  auto done = request(at.directory, order, kOrderSeconds);
+  if (!done.is_ok()) return done;
+  const auto now = ask_state(at.tag, at.directory);
+  if (!now.is_ok()) return now.status();
+  // The next command may talk to a member that this one has started, so wait until that member
+  // answers.
+  for (std::size_t i = 0; i < now.value().nodes.size(); ++i) {
+    const lab::Node& node = now.value().nodes[i];
+    if (!node.process || node.process == before.value().nodes[i].process) continue;
+    const auto answers = [&] {
+      net::Loop loop;
+      return ask_members(loop, {node.endpoint()}, kMemberMs).at(node.endpoint()).is_ok();
+    };
+    if (!wait_until(kUpMs, answers))
+      return base::Status(base::Code::kTimeout,
+                          node.name + " does not answer yet; read " + at.log_path(node.name));
+  }
+  return done;
+}
+
+int report(const std::string& what, const base::Status& status, Format format) {
+  if (format == Format::kJson) return fail(what, status, format);
+  return print(stderr, "holdfast: " + what + ": " + status.detail() + "\n",
+               base::traits(status.code()).exit_code);
+}
+
+void remove_if_empty(const std::string& directory) {
+  std::error_code error;
+  std::size_t files = 0;
+  for (const auto& entry : std::filesystem::directory_iterator(directory, error))
+    files += entry.path().filename() == "lock" ? 0 : 1;
+  if (error || files > 0) return;
+  unlink((directory + "/lock").c_str());
+  std::filesystem::remove(directory, error);
+}
+
+void clear_stale(const std::string& directory) {
+  auto state = load(directory);
+  std::error_code error;
+  if (state.is_ok()) {
+    for (const auto& node : state.value().nodes) lab::send_signal(node.process, SIGKILL);
+    const auto& data = state.value().data;
+    if (!state.value().keep_data && data.starts_with(directory + "/"))
+      std::filesystem::remove_all(data, error);
+  }
+  unlink((directory + "/state.json").c_str());
+  unlink((directory + "/control.sock").c_str());
+}
+
+}  // namespace client::ctl::playground

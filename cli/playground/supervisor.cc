@@ -1,0 +1,254 @@
+#include "cli/playground/supervisor.h"
+
+#include <linux/close_range.h>
+#include <signal.h>
+#include <sys/signalfd.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <filesystem>
+#include <random>
+
+#include "base/clock.h"
+#include "cli/playground/page_load.h"
+#include "cli/playground/playground.h"
+#include "lab/caller.h"
+
+namespace client::ctl::playground {
+namespace {
+
+/// How often the supervisor looks for signals, requests and nodes that have ended.
+constexpr std::uint32_t kLookMs = 10;
+
+int open_signals() {
+  sigset_t signals;
+  sigemptyset(&signals);
+  for (int signal : {SIGTERM, SIGINT, SIGHUP}) sigaddset(&signals, signal);
+  sigprocmask(SIG_BLOCK, &signals, nullptr);
+  return signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
+}
+
+/// Writes a line to the supervisor's log, which is its stderr.
+void note(const std::string& text) {
+  std::fprintf(stderr, "%s\n", text.c_str());
+  std::fflush(stderr);
+}
+
+}  // namespace
+
+lab::ClusterOptions cluster_options(const State& state) {
+  lab::ClusterOptions options;
+  options.server = state.server;
+  options.data = state.data;
+  options.logs = state.data + "/logs";
+  options.token = state.token;
+  options.flags = state.server_flags;
+  options.restarts = true;
+  options.etcd = true;
+  options.certs = state.certs;
+  return options;
+}
+
+Supervisor::Supervisor(State state, ControlSocket socket)
+    : state_(std::move(state)),
+      signals_(open_signals()),
+      socket_(std::move(socket)),
+      cluster_(state_.nodes, cluster_options(state_), &loop_),
+      troubles_(cluster_, std::random_device()()),
+      power_(cluster_, troubles_),
+      feed_(loop_, cluster_, troubles_) {
+  state_.supervisor = lab::find_process(getpid()).value_or(lab::ProcessId{});
+  cluster_.options().on_change = [this](const lab::Node& node) {
+    note(node.name + " is " + node.state +
+         (node.process ? ", pid " + std::to_string(node.process.pid) : ": " + node.last_exit));
+    save();
+  };
+}
+
+void Supervisor::save() {
+  state_.nodes = cluster_.nodes();
+  const auto status = write_file(state_.state_path(), to_json(state_));
+  if (!status.is_ok()) note(status.to_string());
+}
+
+/// The loop calls this every few milliseconds, also while an order is carried out. So it must not
+/// carry out orders itself: it only puts them into the queue.
+void Supervisor::look() {
+  signalfd_siginfo info{};
+  while (read(signals_, &info, sizeof info) == static_cast<ssize_t>(sizeof info)) is_ending_ = true;
+  cluster_.reap();
+  feed_.turn();
+  while (auto request = socket_.take()) {
+    if (request->line() != "list") {
+      const auto held = std::make_shared<Request>(std::move(*request));
+      waiting_.push_back({held->line(), [held](const auto& answer) { held->answer(answer); }});
+      continue;
+    }
+    state_.nodes = cluster_.nodes();
+    std::string json = to_json(state_);
+    json.pop_back();  // removes the end of the line, which answer() adds again
+    request->answer(json);
+  }
+}
+
+void Supervisor::run() {
+  const auto started = cluster_.start_all();
+  if (!started.is_ok()) note(started.to_string());
+  if (!state_.etcd.empty()) {
+    auto etcd = EtcdBeside::start(loop_, state_.etcd, state_.data + "/etcd", cluster_.size());
+    if (etcd.is_ok()) {
+      etcd_ = std::move(etcd).value();
+      feed_.compare_with(etcd_->ports());
+    } else {
+      note(etcd.status().to_string());
+    }
+  }
+  loop_.every(kLookMs, [this] { look(); });
+  while (!is_ending_) {
+    troubles_.go_on();
+    if (waiting_.empty()) {
+      cluster_.sleep_ms(kLookMs);
+      continue;
+    }
+    const Waiting next = std::move(waiting_.front());
+    waiting_.pop_front();
+    const auto answer = carry_out(next.line);
+    save();
+    next.answer(answer);
+  }
+  take_down();
+}
+
+base::Result<std::string> Supervisor::carry_out(const std::string& line) {
+  if (line == "down" || line == "halt") {
+    is_ending_ = true;
+    removes_files_ = line == "down";
+    return std::string("going down");
+  }
+  if (line == "ready") return not_ready();
+  if (line == "page") return open_page();
+  if (line.starts_with(kPowerWord)) {
+    note(line);
+    return power_.carry_out(line);
+  }
+  const auto order = lab::parse_order(line);
+  if (!order.is_ok()) return order.status();
+  note(line);
+  if (const std::uint32_t clients = order.value().clients()) {
+    feed_.set_clients(clients);
+    return std::to_string(clients) + " clients write while somebody watches the page";
+  }
+  return carry_out(order.value());
+}
+
+base::Result<std::string> Supervisor::carry_out(const lab::Order& order) {
+  if (etcd_ == nullptr) return troubles_.carry_out(order);
+  const auto leader = lab::leader_of(cluster_.statuses());
+  auto done = troubles_.carry_out(order);
+  etcd_->follow(troubles_.standing(), leader);
+  return done;
+}
+
+std::string Supervisor::not_ready() {
+  for (const lab::Node& node : cluster_.nodes())
+    if (!node.process) return node.name + " does not run: " + node.last_exit;
+  const lab::Statuses statuses = cluster_.statuses();
+  const std::string adding = add_learner(statuses);
+  if (!adding.empty()) return adding;
+  const std::string missing = lab::missing(cluster_.nodes(), statuses, lab::Well::kLed);
+  if (!missing.empty() || state_.etcd.empty()) return missing;
+  return etcd_ != nullptr && etcd_->leader() ? ""
+                                             : "etcd, which is to run beside it, has no leader";
+}
+
+/// Adds the first learner that the cluster does not have yet. Returns what it did; empty: there is
+/// no such learner, or nobody leads.
+std::string Supervisor::add_learner(const lab::Statuses& statuses) {
+  const auto leader = lab::leader_of(statuses);
+  if (!leader) return "";
+  const std::vector<client::PeerStatus>& members = statuses[*leader]->peers;
+  for (std::size_t i = 0; i < cluster_.size(); ++i) {
+    const lab::Node& node = cluster_.node(i);
+    const bool is_member =
+        i == *leader || std::any_of(members.begin(), members.end(),
+                                    [&](const auto& each) { return each.name == node.name; });
+    if (!node.joins || is_member) continue;
+    client::MemberChange change;
+    change.kind = client::MemberChange::Kind::kAdd;
+    change.name = node.name;
+    change.peer_address = node.peer_address();
+    change.client_address = node.endpoint();
+    change.learner = true;
+    lab::Caller caller(cluster_);
+    const auto outcome = caller.wait(caller.client().members(change));
+    if (outcome.status.is_ok()) return node.name + " is added as a learner";
+    return node.name + " cannot be added: " + outcome.status.to_string();
+  }
+  return "";
+}
+
+/// The page stays open until the playground ends.
+base::Result<std::string> Supervisor::open_page() {
+  if (page_ != nullptr) return page_->address();
+  using Answer = base::Result<std::string>;
+  auto page = PageDoor::open(
+      loop_, {.members = cluster_.size(),
+              .clients = PageLoad::kClients,
+              .frames = &feed_.frames(),
+              .watched = [this] { feed_.watched(); },
+              .carry_out =
+                  [this](std::string order) {
+                    auto [promise, fulfiller] = kj::newPromiseAndFulfiller<Answer>();
+                    const auto held = std::make_shared<decltype(fulfiller)>(kj::mv(fulfiller));
+                    waiting_.push_back({std::move(order), [held](const Answer& answer) {
+                                          (*held)->fulfill(Answer(answer));
+                                        }});
+                    return kj::mv(promise);
+                  }});
+  if (!page.is_ok()) return page.status();
+  page_ = std::move(page).value();
+  return page_->address();
+}
+
+void Supervisor::take_down() {
+  constexpr std::uint64_t kDownMs = 3000;  // nodes that still run after this time are killed
+  note("going down");
+  page_ = nullptr;  // it would take the end of the members for a failure
+  etcd_ = nullptr;
+  cluster_.stop(cluster_.all(), kDownMs);
+  unlink(state_.socket_path().c_str());
+  state_.supervisor = lab::ProcessId{};
+  save();
+  if (!removes_files_) return;
+  std::error_code error;
+  if (!state_.keep_data) std::filesystem::remove_all(state_.data, error);
+  unlink(state_.state_path().c_str());
+  remove_if_empty(
+      state_.directory);  // data that is kept inside it stays, and the directory with it
+}
+
+int run_supervisor(int argc, char** argv) {
+  if (argc != 3) return 2;
+  // This process has inherited the lock. The nodes must not inherit it from here.
+  syscall(SYS_close_range, 3u, ~0u, CLOSE_RANGE_CLOEXEC);
+  auto state = load(argv[2]);
+  if (!state.is_ok()) {
+    note(state.status().to_string());
+    return 1;
+  }
+  if (const base::Status controls = take_control(state.value()); !controls.is_ok()) {
+    note(controls.to_string());
+    return 1;
+  }
+  auto socket = ControlSocket::listen(argv[2]);
+  if (!socket.is_ok()) {
+    note(socket.status().to_string());
+    return 1;
+  }
+  Supervisor(std::move(state).value(), std::move(socket).value()).run();
+  return 0;
+}
+
+}  // namespace client::ctl::playground

@@ -1,0 +1,87 @@
+// `holdfast put`: stores a value.
+#include <utility>
+
+#include "cli/blocking_client.h"
+#include "cli/escape.h"
+#include "cli/flags.h"
+#include "cli/print.h"
+#include "cli/report.h"
+#include "cli/standard_input.h"
+#include "cli/verb.h"
+
+namespace client::ctl {
+namespace {
+
+class PutVerb final : public Verb {
+ public:
+  explicit PutVerb(CLI::App& app) {
+    app.add_option("KEY", key_, "the key")->required();
+    app.add_option_function<std::string>(
+        "VALUE",
+        [this](const std::string& value) {
+          value_ = value;
+          from_stdin_ = value == "-";
+        },
+        "the value");
+    app.add_flag("--prev-kv", previous_, "also print what was there before");
+    add_lease_id(app, "--lease", lease_, "attach the key to this lease, whose end deletes it");
+    add_fences(app, fences_);
+  }
+
+  base::Status prepare(const Global& global) override {
+    const base::Status status = prepare_key(global, key_);
+    if (!status.is_ok() || !global.hex || from_stdin_) return status;
+    auto bytes = unescape(value_);
+    if (!bytes.is_ok()) return bytes.status();
+    value_ = std::move(bytes).value();
+    return {};
+  }
+
+  int run(const Global& global) override {
+    if (from_stdin_) {
+      auto read = read_stdin(kv::Limits{}.value_bytes, "the value");
+      if (!read.is_ok()) return fail("put", read.status(), global.format);
+      value_ = std::move(read).value();
+      // An empty stdin mostly means that somebody forgot the value, as in a job that runs without a
+      // terminal.
+      if (value_.empty()) {
+        return print(stderr,
+                     "holdfast: put: standard input is empty, so nothing was stored; "
+                     "`holdfast put KEY ''` stores an empty value\n",
+                     kExitUsage);
+      }
+    }
+    return put(global);
+  }
+
+ private:
+  int put(const Global& global) {
+    auto client = BlockingClient::open(global);
+    if (!client.is_ok()) return fail("put", client.status(), global.format);
+    kv::Transaction transaction;
+    transaction.then.push_back(kv::PutOperation{key_, std::move(value_), previous_, lease_});
+    transaction.fences = std::move(fences_);
+    const Outcome outcome = client.value()->write(std::move(transaction));
+    if (!outcome.status.is_ok()) return fail("put", outcome, global.format);
+    if (global.format == Format::kJson) return print(stdout, json_of_put(outcome), kExitOk);
+    const auto* result = only<kv::PutResult>(outcome);
+    const bool has_previous = result != nullptr && result->previous.has_value();
+    const std::string before = has_previous ? simple_pairs({*result->previous}, global.hex) : "";
+    return print(stdout, "OK\n" + before, kExitOk);
+  }
+
+  std::string key_;
+  std::string value_;
+  bool from_stdin_ = true;
+  bool previous_ = false;
+  base::LeaseId lease_;
+  std::vector<kv::Fence> fences_;
+};
+
+}  // namespace
+
+void add_put(Verbs& to) {
+  to.add<PutVerb>("put", "put a value; from stdin if VALUE is missing or -");
+}
+
+}  // namespace client::ctl

@@ -1,0 +1,27 @@
+// Writes what a command has to say, and returns its exit code.
+#pragma once
+
+#include <cstdio>
+#include <string>
+
+#include "base/status.h"
+#include "cli/global.h"
+#include "client/outcome.h"
+
+namespace client::ctl {
+
+/// Writes the whole text and returns `exit_code`. If the text cannot be written (a closed pipe, a
+/// full disk), this says so on stderr, and kExitOk becomes kExitFailure. Then stderr also says that
+/// nothing else has failed.
+int print(std::FILE* to, const std::string& text, int exit_code);
+
+/// Prints to stderr that the command `what` has failed, and returns the exit code of the error.
+int fail(const std::string& what, const base::Status& status, Format format);
+/// The same for a call. This also prints the id of its trace.
+int fail(const std::string& what, const Outcome& outcome, Format format);
+
+/// "holdfast: put: no leader is known: …", followed by what one can do about it. Or the same as
+/// JSON, with the session and the sequence for `holdfast resolve` if the outcome is unknown.
+std::string failure(const std::string& what, const Outcome& outcome, Format format);
+
+}  // namespace client::ctl

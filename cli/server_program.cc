@@ -1,0 +1,41 @@
+#include "cli/server_program.h"
+
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+#include <utility>
+
+#include "cli/bad_argument.h"
+#include "cli/report.h"
+#include "lab/process.h"
+
+namespace client::ctl {
+
+ServerProgramVerb::ServerProgramVerb(CLI::App& app, std::vector<std::string> words)
+    : app_(app), words_(std::move(words)) {
+  app.fallthrough(false);
+  app.prefix_command();
+  app.set_help_flag();
+}
+
+base::Status ServerProgramVerb::prepare(const Global& /*global*/) {
+  for (const std::string& word : app_.remaining()) words_.push_back(word);
+  return {};
+}
+
+int ServerProgramVerb::run(const Global& global) {
+  auto program = lab::find_server_program();
+  if (!program.is_ok()) return fail("holdfastd", program.status(), global.format);
+  std::vector<std::string> words = {program.value()};
+  words.insert(words.end(), words_.begin(), words_.end());
+  if (global.format == Format::kJson) words.insert(words.end(), {"-w", "json"});
+  std::vector<char*> argv;
+  for (auto& word : words) argv.push_back(word.data());
+  argv.push_back(nullptr);
+  execv(argv[0], argv.data());
+  return fail("holdfastd", bad(program.value() + " cannot be run: " + std::strerror(errno)),
+              global.format);
+}
+
+}  // namespace client::ctl

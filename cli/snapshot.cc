@@ -1,0 +1,213 @@
+// `holdfast snapshot save`: writes a member's state to a file on this machine. (holdfastd carries
+// out `snapshot status` and `restore`.)
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <utility>
+
+#include "base/clock.h"
+#include "cli/flags.h"
+#include "cli/print.h"
+#include "cli/report.h"
+#include "cli/server_program.h"
+#include "cli/verb.h"
+#include "client/client.h"
+#include "client/partial_file.h"
+
+namespace client::ctl {
+namespace {
+
+using base::Code;
+using base::Result;
+using base::Status;
+
+constexpr std::uint64_t kProgressMs = 1000;
+/// Far longer than any download takes. A download that makes no progress ends much earlier.
+constexpr std::uint64_t kLongestMs = 30ull * 24 * 3600 * 1000;
+
+std::string mebibytes(std::uint64_t bytes) {
+  char text[32];
+  std::snprintf(text, sizeof text, "%.1f MiB", static_cast<double>(bytes) / (1 << 20));
+  return text;
+}
+
+/// The file for the snapshot, or standard output if the name is "-".
+class Destination {
+ public:
+  explicit Destination(const std::string& path) {
+    if (path != "-") file_.emplace(path);
+  }
+
+  Status open() {
+    const Status status = file_ ? file_->open() : Status::ok();
+    if (status.is_ok()) return status;
+    return {status.code(), status.detail() + "; `snapshot save -` writes to standard output"};
+  }
+  Status write(std::string_view bytes) {
+    if (file_) return file_->write(bytes);
+    begun_ = true;
+    return std::fwrite(bytes.data(), 1, bytes.size(), stdout) == bytes.size() ? Status::ok()
+                                                                              : not_written();
+  }
+  Status commit() {
+    if (file_) return file_->commit();
+    return std::fflush(stdout) == 0 ? Status::ok() : not_written();
+  }
+  /// Whether a part of a snapshot has already gone to standard output, where it cannot be taken
+  /// back. Then no other member can be tried.
+  bool is_spoilt() const { return begun_; }
+
+ private:
+  static Status not_written() {
+    return {Code::kInvalidArgument,
+            std::string("cannot write to standard output: ") + std::strerror(errno)};
+  }
+
+  std::optional<PartialFile> file_;
+  bool begun_ = false;
+};
+
+/// Writes the bytes to the file, and reports the progress to stderr now and then.
+class Progress {
+ public:
+  Progress(Destination& file, std::string endpoint) : file_(file), endpoint_(std::move(endpoint)) {}
+
+  Status write(std::string_view data) {
+    if (Status status = file_.write(data); !status.is_ok()) return status;
+    bytes_ += data.size();
+    if (const std::uint64_t now_ms = base::boot_ms(); now_ms >= next_ms_) {
+      next_ms_ = now_ms + kProgressMs;
+      std::fprintf(stderr, "holdfast: snapshot save: %s from %s\n", mebibytes(bytes_).c_str(),
+                   endpoint_.c_str());
+    }
+    return Status::ok();
+  }
+  std::uint64_t bytes() const { return bytes_; }
+
+ private:
+  Destination& file_;
+  const std::string endpoint_;
+  std::uint64_t bytes_ = 0;
+  std::uint64_t next_ms_ = base::boot_ms() + kProgressMs;
+};
+
+struct Saved {
+  Header header;
+  std::string endpoint;
+  std::uint64_t bytes = 0;
+};
+
+Result<Saved> fetch(net::Loop& loop, const Global& global, Consistency consistency,
+                    const std::string& endpoint, Destination& file) {
+  if (Status status = file.open(); !status.is_ok()) return status;
+  auto progress = std::make_shared<Progress>(file, endpoint);
+  SnapshotRequest request;
+  request.consistency = consistency;
+  request.timeout_ms = global.client.timeout_ms;
+  request.identity = global.client.identity;
+  request.write = [progress](std::string_view data) { return progress->write(data); };
+  auto result = std::make_shared<Result<Header>>(Status(Code::kUnavailable, "no answer"));
+  (void)loop.wait(
+      snapshot(loop, endpoint, std::move(request)).then([result](Result<Header>&& header) {
+        *result = std::move(header);
+      }),
+      kLongestMs);
+  if (!result->is_ok()) return result->status();
+  return Saved{result->value(), endpoint, progress->bytes()};
+}
+
+/// Fetches the snapshot from the first endpoint that can give one. The state of any member will do.
+Result<Saved> fetch_from_any(const Global& global, Consistency consistency, Destination& file) {
+  net::Loop loop;
+  // Only a failure for which another member may help comes to a second turn of the loop. So this
+  // code means that nobody was asked yet.
+  Status failure(Code::kInvalidArgument, "no endpoint given");
+  for (const std::string& endpoint : global.client.endpoints) {
+    if (failure.code() != Code::kInvalidArgument) {
+      std::fprintf(stderr, "holdfast: snapshot save: %s; trying %s\n", failure.to_string().c_str(),
+                   endpoint.c_str());
+    }
+    auto saved = fetch(loop, global, consistency, endpoint, file);
+    if (saved.is_ok() || !saved.status().retryable() || file.is_spoilt()) return saved;
+    failure = saved.status();
+  }
+  return failure;
+}
+
+std::string simple_saved(const Saved& saved, const std::string& path) {
+  return "saved " + path + ": revision " + std::to_string(saved.header.revision.value) +
+         ", index " + std::to_string(saved.header.applied.value) + ", " + mebibytes(saved.bytes) +
+         " from " + saved.endpoint + "\n";
+}
+
+std::string json_saved(const Saved& saved, const std::string& path) {
+  const nlohmann::ordered_json json = {{"file", path},
+                                       {"endpoint", saved.endpoint},
+                                       {"cluster", base::to_hex(saved.header.cluster.value)},
+                                       {"generation", saved.header.generation},
+                                       {"revision", saved.header.revision.value},
+                                       {"index", saved.header.applied.value},
+                                       {"bytes", saved.bytes}};
+  return json_line(json);
+}
+
+class SnapshotSaveVerb final : public Verb {
+ public:
+  explicit SnapshotSaveVerb(CLI::App& app) {
+    app.add_option("FILE", path_,
+                   "written as FILE.partial, renamed once it is whole; -: standard output")
+        ->required();
+    add_consistency(app, consistency_,
+                    "l: with all that was acknowledged (default); s: what the member has, which "
+                    "needs no leader");
+  }
+
+  int run(const Global& global) override {
+    const Format format = global.format;
+    const bool piped = path_ == "-";
+    if (piped && isatty(STDOUT_FILENO) != 0) {
+      return print(stderr,
+                   "holdfast: snapshot save: standard output is a terminal; name a file, or send "
+                   "the output to one\n",
+                   kExitUsage);
+    }
+    Destination file(path_);
+    const auto saved = fetch_from_any(global, consistency_, file);
+    if (!saved.is_ok()) {
+      const int exit_code = fail("snapshot save", saved.status(), format);
+      if (!file.is_spoilt()) return exit_code;
+      return print(stderr, "what was written to standard output so far is no snapshot\n",
+                   exit_code);
+    }
+    const Status committed = file.commit();
+    if (!committed.is_ok()) return fail("snapshot save", committed, format);
+    const bool json = format == Format::kJson;
+    return print(piped ? stderr : stdout,
+                 json ? json_saved(saved.value(), path_) : simple_saved(saved.value(), path_),
+                 kExitOk);
+  }
+
+ private:
+  std::string path_;
+  Consistency consistency_ = Consistency::kLinearizable;
+};
+
+}  // namespace
+
+void add_snapshot(Verbs& to) {
+  using Words = std::vector<std::string>;
+  Verbs snapshot = to.add_group("snapshot", "save the whole state to a file, or restore it");
+  snapshot.add<SnapshotSaveVerb>("save", "fetch the state of a running member");
+  snapshot.add<ServerProgramVerb>("status", "check a file and say what it holds",
+                                  Words{"snapshot", "status"});
+  snapshot.add<ServerProgramVerb>(
+      "restore", "make the data directory of a member of a new cluster from a file",
+      Words{"snapshot", "restore"});
+}
+
+}  // namespace client::ctl

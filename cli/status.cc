@@ -1,0 +1,38 @@
+// `holdfast status`: says how the cluster is, and what each member says of itself.
+#include <algorithm>
+
+#include "cli/cluster_status.h"
+#include "cli/report.h"
+#include "cli/verb.h"
+
+namespace client::ctl {
+namespace {
+
+class StatusVerb final : public Verb {
+ public:
+  explicit StatusVerb(CLI::App& /*app*/) {}
+  bool needs_user() const override { return false; }
+
+  /// The exit code is 0 if somebody leads, and 4 otherwise. Whoever is refused hears that, and not
+  /// that the cluster is down.
+  int run(const Global& global) override {
+    constexpr std::uint32_t kMemberMs = 1000;
+    net::Loop loop;
+    const Answers answers =
+        ask_members(loop, global.client.endpoints, std::min(kMemberMs, global.client.timeout_ms));
+    if (const base::Status refusal = refusal_of(answers); !refusal.is_ok())
+      return fail("status", refusal, global.format);
+    const ClusterStatus cluster = combine(answers);
+    const bool json = global.format == Format::kJson;
+    return print(stdout, json ? json_of(cluster) : simple_of(cluster),
+                 cluster.leader.empty() ? kExitUnavailable : kExitOk);
+  }
+};
+
+}  // namespace
+
+void add_status(Verbs& to) {
+  to.add<StatusVerb>("status", "what each member says of itself, and who leads");
+}
+
+}  // namespace client::ctl

@@ -1,0 +1,431 @@
+#include "cli/story.h"
+
+#include <algorithm>
+#include <ctime>
+#include <iterator>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "base/duration.h"
+#include "base/natural_order.h"
+#include "cli/print.h"
+
+namespace client::ctl {
+namespace {
+
+using nlohmann::ordered_json;
+
+/// If several members report the same condition within this time, it counts as one. The same holds
+/// for a new leader.
+constexpr std::uint64_t kSameMs = 3000;
+
+struct Event {
+  std::string by;  // the member that wrote it into its journal
+  std::uint64_t at_ms = 0;
+  std::string what;
+  std::uint64_t term = 0;
+  std::string peer;
+  std::string reason;
+  std::uint64_t ran_ms = 0;  // grows with the time that the member runs; 0: not told
+};
+
+/// The names of all members that any answer knows, by id.
+std::map<std::string, std::string> names_by_id(const std::vector<HealthAnswer>& answers) {
+  std::map<std::string, std::string> names;
+  for (const HealthAnswer& answer : answers) {
+    const auto known = answer.document.find("names");
+    if (known == answer.document.end()) continue;
+    for (const auto& [id, name] : known->items()) {
+      if (name != id) names[id] = name.get<std::string>();
+    }
+  }
+  return names;
+}
+
+/// A member writes the id of another one into its journal while it does not know the name yet.
+std::string with_names(std::string text, const std::map<std::string, std::string>& names) {
+  for (const auto& [id, name] : names) {
+    for (auto at = text.find(id); at != std::string::npos; at = text.find(id, at + name.size()))
+      text.replace(at, id.size(), name);
+  }
+  return text;
+}
+
+/// The journals of all members that answered. The events of each journal keep their order.
+std::vector<Event> events_of(const std::vector<HealthAnswer>& answers) {
+  const std::map<std::string, std::string> names = names_by_id(answers);
+  std::vector<Event> events;
+  for (const HealthAnswer& answer : answers) {
+    if (!answer.document.contains("events")) continue;
+    const std::string by = answer.document.value("member", answer.endpoint);
+    for (const auto& each : answer.document["events"]) {
+      events.push_back(
+          {by, each.value("at_ms", std::uint64_t{0}), each.value("what", ""),
+           each.value("term", std::uint64_t{0}), with_names(each.value("peer", ""), names),
+           with_names(each.value("reason", ""), names), each.value("ran_ms", std::uint64_t{0})});
+    }
+  }
+  return events;
+}
+
+/// Who led in one term, and how that began and ended. Events belong together if they have the same
+/// term. Their times do not help: the members' clocks may differ, and journals may have gaps.
+struct Reign {
+  std::string leader;
+  std::optional<Event> began;         // when the leader became leader, from its own journal
+  std::map<std::string, Event> told;  // when each other member first heard of this leader
+  std::optional<Event> stood;         // when the leader became a candidate
+  std::optional<Event> gave_up;       // when the leader gave up, from its own journal
+  std::string heir;                   // the member that the leader asked to lead next
+  std::vector<std::string> withdrew;  // the members that withdrew their support
+  bool process_ended = false;         // the leader's process ended while it led
+};
+
+class Leaders {
+ public:
+  explicit Leaders(const std::vector<HealthAnswer>& answers) {
+    // The members that say that they lead, and the term.
+    std::map<std::string, std::uint64_t> leading;
+    std::map<std::pair<std::string, std::uint64_t>, Event> stood;
+    for (const Event& event : events_of(answers)) {
+      if (event.what == "started") {
+        const auto led = leading.find(event.by);
+        if (led != leading.end()) reigns_[led->second].process_ended = true;
+        leading.erase(event.by);
+      } else if (event.what == "became-candidate") {
+        terms_.insert(event.term);
+        stood.emplace(std::pair(event.by, event.term), event);
+      } else {
+        take(event, leading);
+      }
+    }
+    for (auto& [term, reign] : reigns_) {
+      const auto own = stood.find({reign.leader, term});
+      if (own != stood.end()) reign.stood = own->second;
+    }
+    for (const HealthAnswer& answer : answers) {
+      if (answer.document.contains("member")) {
+        members_.insert(answer.document.value("member", ""));
+      }
+      if (answer.document.contains("rows")) note_clock(answer.document["rows"]);
+    }
+  }
+
+  std::vector<Happening> changes() const {
+    std::vector<Happening> changes;
+    for (auto at = reigns_.begin(); at != reigns_.end(); ++at) {
+      const auto& [term, reign] = *at;
+      const auto began_ms = beginning_of(reign);
+      if (!began_ms) continue;
+      Happening change;
+      change.kind = Happening::Kind::kLeaderChange;
+      change.at_ms = *began_ms;
+      change.member = reign.leader;
+      change.text = "leads in term " + std::to_string(term);
+      if (at != reigns_.begin()) {
+        const auto before = std::prev(at);
+        if (knows_terms_between(before->first, term)) {
+          explain(before->second, reign, change);
+        } else {
+          change.text += ". Who led before is not known";
+        }
+      }
+      changes.push_back(std::move(change));
+    }
+    return changes;
+  }
+
+ private:
+  void take(const Event& event, std::map<std::string, std::uint64_t>& leading) {
+    if (event.what == "became-leader") {
+      Reign& reign = reign_of(event.term, event.by);
+      reign.began = event;
+      leading[event.by] = event.term;
+    } else if (event.what == "leader-changed" && !event.peer.empty()) {
+      reign_of(event.term, event.peer).told.emplace(event.by, event);
+    } else if (event.what == "stepped-down") {
+      reign_of(event.term, event.by).gave_up = event;
+      leading.erase(event.by);
+    } else if (event.what == "handed-over") {
+      reign_of(event.term, event.by).heir = event.peer;
+    } else if (event.what == "support-withdrawn") {
+      reign_of(event.term, event.peer).withdrew.push_back(event.by);
+    }
+  }
+  Reign& reign_of(std::uint64_t term, const std::string& leader) {
+    terms_.insert(term);
+    Reign& reign = reigns_[term];
+    reign.leader = leader;
+    return reign;
+  }
+  void note_clock(const ordered_json& rows) {
+    for (const auto& row : rows) {
+      const bool right =
+          row.value("clock", "") == "agreed" && row.value("clock_off_ms", std::int64_t{0}) == 0;
+      if (right) right_clocks_.insert(row.value("observer", ""));
+    }
+  }
+
+  /// When the leader began to lead. If its own journal does not say so, two other members must have
+  /// heard of it at about the same time. A single one may have heard of it late, after a restart.
+  static std::optional<std::uint64_t> beginning_of(const Reign& reign) {
+    if (reign.began) return reign.began->at_ms;
+    std::vector<std::uint64_t> times;
+    for (const auto& [by, event] : reign.told) times.push_back(event.at_ms);
+    std::sort(times.begin(), times.end());
+    if (times.size() < 2 || times[1] > times[0] + kSameMs) return std::nullopt;
+    return times[0];
+  }
+  /// Whether the journals mention every term between these two. If they do not, somebody else may
+  /// have led in a missing one.
+  bool knows_terms_between(std::uint64_t before, std::uint64_t term) const {
+    const auto known = std::distance(terms_.upper_bound(before), terms_.lower_bound(term));
+    return static_cast<std::uint64_t>(known) == term - before - 1;
+  }
+
+  void explain(const Reign& before, const Reign& now, Happening& change) const {
+    const std::string& old = before.leader;
+    const bool asked = now.stood && !now.stood->reason.empty();
+    change.text += old == now.leader ? ", again" : ", instead of " + old;
+    if (before.gave_up) {
+      change.text += ". " + old + " gave up: " + before.gave_up->reason;
+      if (before.heir == now.leader) change.text += "; " + old + " chose " + now.leader;
+      change.took_ms = without_leader_ms(*before.gave_up, now, asked);
+    } else if (before.process_ended) {
+      change.text += ". The process of " + old + " had ended";
+    } else {
+      if (asked) change.text += ". " + old + " chose " + now.leader;
+      if (!asked && now.stood && before.withdrew.empty()) {
+        change.text += ". " + now.leader + " heard nothing more from " + old;
+      }
+      change.text += ". Why " + old + " stopped leading is not known";
+      if (!members_.contains(old)) change.text += ": it does not answer";
+    }
+    if (!before.withdrew.empty()) {
+      change.text += "; support withdrawn by " + base::list_of_names(before.withdrew);
+    }
+    if (change.took_ms)
+      change.text += ". Nobody led for " + std::to_string(*change.took_ms) + " ms";
+  }
+
+  /// For how long nobody led. To compare the times of two members, both clocks must be right. But
+  /// if the old leader asked the new one to lead, the new leader's clock is enough: it became a
+  /// candidate when the old one gave up.
+  std::optional<std::uint64_t> without_leader_ms(const Event& gave_up, const Reign& now,
+                                                 bool asked) const {
+    if (!now.began) return std::nullopt;
+    const bool comparable =
+        right_clocks_.contains(gave_up.by) && right_clocks_.contains(now.leader);
+    if (!asked && !comparable) return std::nullopt;
+    const std::uint64_t from_ms = asked ? now.stood->at_ms : gave_up.at_ms;
+    // An old leader that was cut off may give up only after the new one was elected.
+    if (from_ms > now.began->at_ms) return std::nullopt;
+    return now.began->at_ms - from_ms;
+  }
+
+  std::map<std::uint64_t, Reign> reigns_;  // by term
+  std::set<std::uint64_t> terms_;          // the terms that any journal mentions
+  std::set<std::string> members_;          // the members that answered
+  std::set<std::string> right_clocks_;     // the members whose clocks agree with a majority
+};
+
+/// A condition in the journal of one member.
+struct Finding {
+  Event began;
+  std::uint64_t ended_ms = 0;  // 0: it stands
+  /// The member's process ended first. Nobody knows for how long the condition stood after that.
+  bool lost = false;
+};
+
+/// Whom a condition is about, and its kind: the part before the colon, as "stalled" in "stalled: no
+/// log write has completed for 600 ms".
+std::pair<std::string, std::string> condition_of(const Event& event) {
+  return {event.peer, event.reason.substr(0, event.reason.find(':'))};
+}
+
+/// When a condition ended, by the clock that its beginning was written down with. The clock may
+/// have been set right in between.
+std::uint64_t end_of(const Event& began, const Event& ended) {
+  const bool told = began.ran_ms != 0 && ended.ran_ms > began.ran_ms;
+  return told ? began.at_ms + (ended.ran_ms - began.ran_ms) : ended.at_ms;
+}
+
+/// Each end belongs to the beginning before it in the same journal. Other journals do not help,
+/// since each member ends only what it has found itself. A process that has begun anew knows
+/// nothing of what it found before.
+std::vector<Finding> findings_of(const std::vector<Event>& events) {
+  std::vector<Finding> all;
+  std::map<std::string, std::vector<std::size_t>> open;  // the findings of each member that stand
+  for (const Event& event : events) {
+    std::vector<std::size_t>& own = open[event.by];
+    if (event.what == "condition") {
+      own.push_back(all.size());
+      all.push_back({event});
+    } else if (event.what == "condition-ended" || event.what == "started") {
+      const bool lost = event.what == "started";
+      std::erase_if(own, [&](std::size_t at) {
+        const bool ends = lost || condition_of(all[at].began) == condition_of(event);
+        if (ends) {
+          all[at].ended_ms = end_of(all[at].began, event);
+          all[at].lost = lost;
+        }
+        return ends;
+      });
+    }
+  }
+  return all;
+}
+
+/// One line for a condition, whoever has found it. It has ended once it has ended for everybody.
+class ConditionLine {
+ public:
+  explicit ConditionLine(const Finding& first) {
+    line_.kind = Happening::Kind::kCondition;
+    line_.at_ms = first.began.at_ms;
+    line_.member = first.began.peer;
+    line_.text = first.began.reason;
+    add(first);
+  }
+  /// Whether a finding of the same condition that began then belongs to this line.
+  bool reaches(std::uint64_t at_ms) const {
+    return stands_ || at_ms <= last_ms_ || at_ms < line_.at_ms + kSameMs;
+  }
+  void add(const Finding& finding) {
+    std::vector<std::string>& sources = line_.sources;
+    const std::string& by = finding.began.by;
+    if (std::find(sources.begin(), sources.end(), by) == sources.end()) sources.push_back(by);
+    stands_ |= finding.ended_ms == 0;
+    last_ms_ = std::max(last_ms_, finding.ended_ms);
+    if (!finding.lost) ended_ms_ = std::max(ended_ms_, finding.ended_ms);
+  }
+  Happening end() && {
+    if (!stands_) line_.ended_ms = std::max(ended_ms_, line_.at_ms);
+    std::sort(line_.sources.begin(), line_.sources.end(), base::NaturalOrder());
+    return std::move(line_);
+  }
+
+ private:
+  Happening line_;
+  bool stands_ = false;
+  std::uint64_t last_ms_ = 0;   // when the last finding ended, or was lost
+  std::uint64_t ended_ms_ = 0;  // when the last one ended that was not lost
+};
+
+std::vector<Happening> lines_of_conditions(const std::vector<Event>& events) {
+  std::vector<Finding> findings = findings_of(events);
+  std::stable_sort(findings.begin(), findings.end(), [](const Finding& a, const Finding& b) {
+    return a.began.at_ms < b.began.at_ms;
+  });
+  std::vector<ConditionLine> lines;
+  std::map<std::pair<std::string, std::string>, std::size_t> newest;  // the last line of each
+  for (const Finding& each : findings) {
+    const auto [at, is_first] = newest.try_emplace(condition_of(each.began), lines.size());
+    if (!is_first && lines[at->second].reaches(each.began.at_ms)) {
+      lines[at->second].add(each);
+    } else {
+      at->second = lines.size();
+      lines.emplace_back(each);
+    }
+  }
+  std::vector<Happening> story;
+  for (ConditionLine& line : lines) story.push_back(std::move(line).end());
+  return story;
+}
+
+/// What is neither a condition nor a change of leader. Nothing if the event explains no more than
+/// these do.
+std::optional<Happening> line_of(const Event& event) {
+  Happening happening;
+  happening.at_ms = event.at_ms;
+  happening.member = event.by;
+  if (event.what == "fault-set" || event.what == "fault-cleared") {
+    happening.kind = Happening::Kind::kFault;
+    happening.text =
+        (event.what == "fault-set" ? "fault injected: " : "fault cleared: ") + event.reason;
+  } else if (event.what == "quarantined" || event.what == "quarantine-ended" ||
+             event.what == "diverged" || event.what == "transfer-aborted") {
+    happening.text = event.what + (event.peer.empty() ? "" : " (" + event.peer + ")") +
+                     (event.reason.empty() ? "" : ": " + event.reason);
+  } else {
+    return std::nullopt;
+  }
+  return happening;
+}
+
+std::string sentence(const Happening& one) {
+  if (one.kind != Happening::Kind::kCondition) return one.text;
+  std::string text = one.text + " (found by ";
+  for (std::size_t i = 0; i < one.sources.size(); ++i)
+    text += (i == 0 ? "" : ", ") + one.sources[i];
+  if (one.ended_ms == 0) return text + "; it stands)";
+  if (one.ended_ms == one.at_ms) return text + "; nobody knows for how long it stood)";
+  return text + "; it stood for " + base::format_duration(one.ended_ms - one.at_ms) + ")";
+}
+
+/// "2024-05-31" in local time.
+std::string day_of(std::uint64_t at_ms) {
+  const auto seconds = static_cast<std::time_t>(at_ms / 1000);
+  std::tm parts{};
+  localtime_r(&seconds, &parts);
+  char text[16];
+  return {text, std::strftime(text, sizeof text, "%Y-%m-%d", &parts)};
+}
+
+}  // namespace
+
+std::string time_of(std::uint64_t at_ms) {
+  const auto seconds = static_cast<std::time_t>(at_ms / 1000);
+  std::tm parts{};
+  localtime_r(&seconds, &parts);
+  char text[48];
+  const std::size_t length = std::strftime(text, sizeof text, "%H:%M:%S", &parts);
+  std::snprintf(text + length, sizeof text - length, ".%03u", static_cast<unsigned>(at_ms % 1000));
+  return text;
+}
+
+std::vector<Happening> story_of(const std::vector<HealthAnswer>& answers) {
+  const std::vector<Event> events = events_of(answers);
+  std::vector<Happening> story = lines_of_conditions(events);
+  for (const Event& event : events) {
+    if (auto happening = line_of(event)) story.push_back(std::move(*happening));
+  }
+  for (Happening& change : Leaders(answers).changes()) story.push_back(std::move(change));
+  std::stable_sort(story.begin(), story.end(),
+                   [](const Happening& a, const Happening& b) { return a.at_ms < b.at_ms; });
+  return story;
+}
+
+std::string simple_why(const std::vector<Happening>& story) {
+  if (story.empty()) return "nothing was decided in the last day\n";
+  const bool one_day = day_of(story.front().at_ms) == day_of(story.back().at_ms);
+  std::string text, day;
+  for (const Happening& one : story) {
+    if (!one_day && day != day_of(one.at_ms)) {
+      day = day_of(one.at_ms);
+      text += day + "\n";
+    }
+    text += time_of(one.at_ms) + "  " + one.member + "  " + sentence(one) + "\n";
+  }
+  return text;
+}
+
+ordered_json json_of(const std::vector<Happening>& story) {
+  static constexpr const char* kKinds[] = {"leader-change", "condition", "fault", "other"};
+  ordered_json json = ordered_json::array();
+  for (const Happening& one : story) {
+    ordered_json each = {{"kind", kKinds[static_cast<std::size_t>(one.kind)]},
+                         {"at_ms", one.at_ms},
+                         {"member", one.member},
+                         {"text", one.text}};
+    if (one.took_ms) each["took_ms"] = *one.took_ms;
+    if (one.kind == Happening::Kind::kCondition) {
+      each["found_by"] = one.sources;
+      each["ended_ms"] = one.ended_ms;
+    }
+    json.push_back(std::move(each));
+  }
+  return json;
+}
+
+}  // namespace client::ctl

@@ -1,0 +1,82 @@
+// `holdfast txn`: runs a transaction.
+#include <unistd.h>
+
+#include <utility>
+
+#include "cli/blocking_client.h"
+#include "cli/flags.h"
+#include "cli/print.h"
+#include "cli/report.h"
+#include "cli/standard_input.h"
+#include "cli/transaction_text.h"
+#include "cli/verb.h"
+
+namespace client::ctl {
+namespace {
+
+class TxnVerb final : public Verb {
+ public:
+  explicit TxnVerb(CLI::App& app) {
+    add_fences(app, fences_);
+    app.footer(
+        "Compares, an empty line, what to do if all hold, an empty line, what to do otherwise:\n"
+        "  version(\"lock\") = \"0\"\n\n  put lock \"me\"\n\n  get lock\n"
+        "Compares: value, version, create, modify, lease, exists, lock, with = != < >, such as\n"
+        "exists(\"k\") = 1, lock(\"backup\") = TOKEN. Operations: put KEY VALUE [--lease=ID],\n"
+        "get KEY [END] and del KEY [END] with --prefix. Exit code 3 if a compare failed.");
+  }
+
+  int run(const Global& global) override {
+    const Format format = global.format;
+    if (isatty(STDIN_FILENO) != 0)
+      std::fprintf(stderr, "compares, empty line, then, empty line, otherwise; end with ctrl-D:\n");
+    const auto text = read_stdin(4 * kv::Limits{}.transaction_bytes, "the transaction");
+    if (!text.is_ok()) return fail("txn", text.status(), format);
+    // Most likely the program that should have written the transaction has failed.
+    if (text.value().empty()) {
+      return print(stderr, "holdfast: txn: standard input is empty, so nothing was done\n",
+                   kExitUsage);
+    }
+    auto parsed = parse_transaction(text.value());
+    if (!parsed.is_ok()) {
+      (void)fail("txn", parsed.status(), format);
+      return kExitUsage;
+    }
+    auto client = BlockingClient::open(global);
+    if (!client.is_ok()) return fail("txn", client.status(), format);
+    kv::Transaction transaction = std::move(parsed).value();
+    transaction.fences = std::move(fences_);
+    const Outcome outcome = kv::writes(transaction)
+                                ? client.value()->write(transaction)
+                                : client.value()->read(transaction, Consistency::kLinearizable);
+    if (!outcome.status.is_ok()) return fail("txn", outcome, format);
+    warn_of_cut_listings(outcome);
+    const auto& done = outcome.result.succeeded ? transaction.then : transaction.otherwise;
+    return print(
+        stdout,
+        format == Format::kJson ? json_of_txn(outcome) : simple_txn(outcome, done, global.hex),
+        outcome.result.succeeded ? kExitOk : kExitNotFound);
+  }
+
+ private:
+  static void warn_of_cut_listings(const Outcome& outcome) {
+    for (const auto& result : outcome.result.results) {
+      const auto* range = std::get_if<kv::RangeResult>(&result);
+      if (range == nullptr || !range->more) continue;
+      std::fprintf(
+          stderr,
+          "holdfast: txn: a get was cut off after %zu of %llu keys; `holdfast get` prints all\n",
+          range->items.size(), static_cast<unsigned long long>(range->count));
+    }
+  }
+
+  std::vector<kv::Fence> fences_;
+};
+
+}  // namespace
+
+void add_txn(Verbs& to) {
+  to.add<TxnVerb>("txn", "run a transaction, read from stdin");
+}
+
+}  // namespace client::ctl

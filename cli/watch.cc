@@ -1,0 +1,147 @@
+// `holdfast watch`: prints the changes of keys as they happen, or runs a program for each.
+#include <cstdio>
+#include <memory>
+#include <utility>
+
+#include "base/clock.h"
+#include "cli/child.h"
+#include "cli/flags.h"
+#include "cli/print.h"
+#include "cli/report.h"
+#include "cli/signals.h"
+#include "cli/verb.h"
+#include "client/watch.h"
+#include "net/loop.h"
+
+namespace client::ctl {
+namespace {
+
+constexpr std::uint64_t kTroubleEveryMs = 2000;      // between two lines about members that fail
+constexpr std::size_t kLongestVariable = 128 << 10;  // Linux takes no longer one, with its name
+
+class WatchVerb final : public Verb {
+ public:
+  explicit WatchVerb(CLI::App& app) : keys_(app) {
+    app.add_option("--rev", revision_, "from this revision on (default: from now on)");
+    app.add_flag("--prev-kv", previous_, "also print what was there before");
+    app.add_flag("--progress-notify", progress_,
+                 "also print up to which revision nothing has changed");
+    app.add_option("--filter", filter_, "the kind of change to leave out: put or delete")
+        ->check(CLI::IsMember({"put", "delete"}));
+    app.footer(
+        "Goes on across changes of leader and restarts, and misses nothing; ends by ctrl-C.\n"
+        "holdfast watch KEY -- CMD ARG… runs CMD for each change, which it finds in\n"
+        "HOLDFAST_WATCH_REVISION, HOLDFAST_WATCH_EVENT, HOLDFAST_WATCH_KEY and "
+        "HOLDFAST_WATCH_VALUE.\n"
+        "The last one is empty if the value has 128 KiB, or a zero byte, since no variable can "
+        "hold\n"
+        "that. `holdfast get KEY --rev REVISION` prints it.");
+  }
+
+  base::Status prepare(const Global& global) override { return keys_.prepare(global); }
+  std::vector<std::string>* program() override { return &program_; }
+
+  /// Goes on until ctrl-C, or until the watch cannot go on.
+  int run(const Global& global) override {
+    net::Loop loop;
+    const Signals signals(loop);
+    std::uint64_t quiet_until_ms = 0;
+    Watcher watcher(loop, global.client, [&quiet_until_ms](const base::Status& why) {
+      // While no member answers, this is called many times a second.
+      if (base::boot_ms() < quiet_until_ms) return;
+      quiet_until_ms = base::boot_ms() + kTroubleEveryMs;
+      std::fprintf(stderr, "holdfast: watch: goes on elsewhere: %s\n", why.to_string().c_str());
+    });
+    int exit_code = kExitOk;
+    const auto end = [&](int code) {
+      exit_code = code;
+      loop.stop();
+    };
+    const auto on_batch = [&](WatchBatch&& batch) -> kj::Promise<void> {
+      if (!program_.empty() && !batch.events.empty()) {
+        return run_programs(loop, std::make_shared<const WatchBatch>(std::move(batch)), 0)
+            .then([&end](bool ran) -> kj::Promise<void> {
+              if (ran) return kj::READY_NOW;
+              end(kExitFailure);
+              return kj::NEVER_DONE;
+            });
+      }
+      if (!show(batch, global)) end(kExitFailure);
+      return kj::READY_NOW;
+    };
+    const auto on_end = [&](const base::Status& why, base::Revision resume) {
+      end(fail("watch", why, global.format));
+      if (resume && global.format == Format::kSimple)
+        std::fprintf(stderr, "It can go on with --rev %llu; what came before is gone.\n",
+                     static_cast<unsigned long long>(resume.value));
+    };
+    WatchOptions options;
+    options.range = keys_.range();
+    options.from = base::Revision(revision_);
+    options.previous = previous_;
+    options.no_puts = filter_ == "put";
+    options.no_deletes = filter_ == "delete";
+    watcher.watch(std::move(options), on_batch, on_end);
+    loop.run();
+    return signals.caught() == 0 || exit_code != kExitOk ? exit_code : 128 + signals.caught();
+  }
+
+ private:
+  /// Prints a batch. Returns whether the watch should go on.
+  bool show(const WatchBatch& batch, const Global& global) const {
+    if (batch.events.empty() && !progress_) return true;
+    if (global.format == Format::kJson && program_.empty())
+      return print(stdout, json_of_watch(batch), kExitOk) == kExitOk;
+    if (batch.events.empty())
+      std::fprintf(stderr, "progress notify: %llu\n",
+                   static_cast<unsigned long long>(batch.revision.value));
+    for (const WatchEvent& event : batch.events)
+      if (print(stdout, simple_watch(event, global.hex), kExitOk) != kExitOk) return false;
+    return true;
+  }
+
+  /// Runs the program for each change of the batch from number `next` on. Returns whether it could
+  /// be started each time. After each run the loop gets its turn, so that a signal ends the watch
+  /// and not only the run that was under way.
+  kj::Promise<bool> run_programs(net::Loop& loop, std::shared_ptr<const WatchBatch> batch,
+                                 std::size_t next) const {
+    if (next == batch->events.size()) return true;
+    if (!run_program(batch->events[next])) return false;
+    return loop.timer().afterDelay(0 * kj::MILLISECONDS).then([this, &loop, batch, next] {
+      return run_programs(loop, batch, next + 1);
+    });
+  }
+
+  /// Runs the program for one change, and waits for it. Returns whether it could be started.
+  bool run_program(const WatchEvent& event) const {
+    const kv::KeyValue& item = event.event.item;
+    const bool fits = item.value.size() + sizeof "HOLDFAST_WATCH_VALUE=" <= kLongestVariable &&
+                      item.value.find('\0') == std::string::npos;
+    Child child;
+    const base::Status started = child.start(
+        program_, {{"HOLDFAST_WATCH_REVISION", std::to_string(item.modify_revision.value)},
+                   {"HOLDFAST_WATCH_EVENT", event.event.deleted ? "DELETE" : "PUT"},
+                   {"HOLDFAST_WATCH_KEY", item.key},
+                   {"HOLDFAST_WATCH_VALUE", fits ? item.value : ""}});
+    if (!started.is_ok()) {
+      std::fprintf(stderr, "holdfast: watch: %s\n", started.to_string().c_str());
+      return false;
+    }
+    (void)child.wait();
+    return true;
+  }
+
+  KeyFlags keys_;
+  std::uint64_t revision_ = 0;  // the first revision to show; 0: only what happens from now on
+  bool previous_ = false, progress_ = false;
+  std::string filter_;  // "put" or "delete": changes that are not shown
+  std::vector<std::string> program_;
+};
+
+}  // namespace
+
+void add_watch(Verbs& to) {
+  to.add<WatchVerb>("watch", "print changes of a key or a range as they happen");
+}
+
+}  // namespace client::ctl

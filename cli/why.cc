@@ -1,0 +1,31 @@
+// `holdfast why`: tells what happened in the last day.
+#include "cli/print.h"
+#include "cli/report.h"
+#include "cli/story.h"
+#include "cli/verb.h"
+
+namespace client::ctl {
+namespace {
+
+class WhyVerb final : public Verb {
+ public:
+  explicit WhyVerb(CLI::App& /*app*/) {}
+  bool needs_user() const override { return false; }
+
+  int run(const Global& global) override {
+    const auto answers = ask_health(global);
+    if (nobody_answered(answers)) return report_silence("why", answers, global.format);
+    const auto story = story_of(answers);
+    if (global.format == Format::kJson) return print(stdout, json_line(json_of(story)), kExitOk);
+    std::string text = simple_why(story);
+    return print(stdout, text + not_asked(answers), kExitOk);
+  }
+};
+
+}  // namespace
+
+void add_why(Verbs& to) {
+  to.add<WhyVerb>("why", "each change of leader and what was wrong in the last day, and why");
+}
+
+}  // namespace client::ctl

@@ -1,0 +1,238 @@
+#include "cli/cluster_status.h"
+
+#include <gtest/gtest.h>
+
+#include <nlohmann/json.hpp>
+
+namespace client::ctl {
+namespace {
+
+/// A healthy member of a cluster of three. It reports that two members must stop before writes end.
+MemberStatus member(std::uint64_t id, const std::string& role, std::uint64_t term) {
+  MemberStatus status;
+  status.header.member = base::MemberId(id);
+  status.header.term = base::Term(term);
+  status.name = "n" + std::to_string(id);
+  status.role = role;
+  status.ready = true;
+  status.stops_to_outage = 2;
+  for (std::uint64_t other = 1; other <= 3; ++other) {
+    if (other == id) continue;
+    PeerStatus peer;
+    peer.member = base::MemberId(other);
+    peer.name = "n" + std::to_string(other);
+    peer.client_address = "h:" + std::to_string(other);
+    status.peers.push_back(peer);
+  }
+  return status;
+}
+
+/// Adds a condition that this member has found. If the condition is about the member itself and
+/// hinders writes, the member is not ready.
+MemberStatus with(MemberStatus status, Condition condition) {
+  const bool own = condition.member == status.name && condition.hinders_writes;
+  if (own) {
+    status.ready = false;
+    status.reason = condition.kind + ": " + condition.reason;
+  }
+  status.conditions.push_back(std::move(condition));
+  return status;
+}
+
+MemberStatus with_stops(MemberStatus status, std::optional<std::uint32_t> stops) {
+  status.stops_to_outage = stops;
+  return status;
+}
+
+base::Status refused() {
+  return {base::Code::kUnavailable, "connection refused"};
+}
+
+TEST(ClusterStatus, AllWell) {
+  const ClusterStatus cluster = combine({{"h:1", member(1, "follower", 5)},
+                                         {"h:2", member(2, "leader", 5)},
+                                         {"h:3", member(3, "follower", 5)}});
+  EXPECT_EQ(cluster.leader, "n2");
+  EXPECT_TRUE(cluster.healthy());
+  EXPECT_EQ(cluster.tolerates(), 1u);
+  const auto json = nlohmann::json::parse(json_of(cluster));
+  EXPECT_EQ(json["members"].size(), 3u);
+  EXPECT_EQ(json["members"][1]["name"], "n2");
+  EXPECT_EQ(json["members"][1]["leader"], true);
+  EXPECT_EQ(json["members"][0]["leader"], false);
+  EXPECT_EQ(json["healthy"], true);
+  EXPECT_EQ(json["summary"], "healthy, tolerates 1 more failure, led by n2");
+  EXPECT_EQ(json["tolerates"], 1);
+  EXPECT_TRUE(json["conditions"].empty());
+}
+
+TEST(ClusterStatus, AnUnreachableMemberIsARowWithItsName) {
+  MemberStatus leader = with_stops(member(1, "leader", 5), 1);
+  leader.peers[1].silent_ms = 2300;
+  const ClusterStatus cluster =
+      combine({{"h:1", leader}, {"h:2", member(2, "follower", 5)}, {"h:3", refused()}});
+  ASSERT_EQ(cluster.members.size(), 3u);
+  EXPECT_EQ(cluster.members[2].name, "n3");
+  EXPECT_FALSE(cluster.members[2].reachable);
+  EXPECT_EQ(cluster.members[2].error, "connection refused");
+  EXPECT_FALSE(cluster.healthy());
+  EXPECT_EQ(summary_of(cluster),
+            "degraded, tolerates 0 more failures, led by n1: n3 unreachable for 2 s");
+}
+
+TEST(ClusterStatus, OfAnUnreachableMemberItSaysWhatTheOthersFound) {
+  const Condition suspected{"suspected", "n3", "", "no ack came", 2000, false};
+  const ClusterStatus cluster =
+      combine({{"h:1", with(with_stops(member(1, "leader", 5), 2), suspected)},
+               {"h:2", member(2, "follower", 5)},
+               {"h:3", refused()}});
+  EXPECT_EQ(summary_of(cluster),
+            "degraded, tolerates 1 more failure, led by n1: n3 unreachable, suspected");
+}
+
+/// The two followers do not hear each other. All three members are healthy, but if the leader
+/// stops, neither follower reaches a majority, and writes end.
+TEST(ClusterStatus, TheLeaderSaysWhatTheClusterTolerates) {
+  const Condition cut{"partial", "n2", "n3", "neither hears the other", 4000, false};
+  const ClusterStatus cluster = combine({{"h:1", with(with_stops(member(1, "leader", 5), 1), cut)},
+                                         {"h:2", with(member(2, "follower", 5), cut)},
+                                         {"h:3", member(3, "follower", 5)}});
+  EXPECT_EQ(cluster.tolerates(), 0u);
+  EXPECT_EQ(summary_of(cluster),
+            "degraded, tolerates 0 more failures, led by n1: n2 and n3: partial for 4000 ms: "
+            "neither hears the other");
+  ASSERT_EQ(cluster.conditions.size(), 1u);
+  EXPECT_EQ(cluster.conditions[0].found_by, (std::vector<std::string>{"n2", "n1"}));
+}
+
+TEST(ClusterStatus, WithoutALeaderTheHighestTermSaysWhatIsTolerated) {
+  const ClusterStatus cluster =
+      combine({{"h:1", with_stops(member(1, "follower", 5), 2)},
+               {"h:2", with_stops(member(2, "candidate", 6), 1)},
+               {"h:3", with_stops(member(3, "follower", 4), std::nullopt)}});
+  EXPECT_EQ(cluster.leader, "");
+  EXPECT_EQ(cluster.tolerates(), 0u);
+  EXPECT_EQ(summary_of(cluster), "unavailable, nobody leads");
+}
+
+TEST(ClusterStatus, ALostQuorumIsNamed) {
+  const Condition leaderless{"no-leader", "n1", "", "no leader is known", 12'000, true};
+  const Condition lost{"no-quorum", "n1", "", "only 1 of 3 members can be reached", 12'000, true};
+  const ClusterStatus cluster =
+      combine({{"h:1", with(with(member(1, "follower", 5), leaderless), lost)},
+               {"h:2", refused()},
+               {"h:3", refused()}});
+  EXPECT_EQ(summary_of(cluster),
+            "unavailable, nobody leads, and the quorum is lost: only 1 of 3 members can be "
+            "reached; n1: no-leader for 12 s: no leader is known; n2 unreachable; n3 unreachable");
+}
+
+/// With a full disk the leader refuses writes that store something. So nobody can write until
+/// another member leads, although all members answer.
+TEST(ClusterStatus, WhatKeepsTheLeaderFromWritingIsInTheFirstLine) {
+  const Condition full{"full", "n2", "", "0 MiB are free", 12'000, true};
+  const Condition slow{"slow", "n2", "", "its log syncs take 90 ms", 12'000, false};
+  const ClusterStatus cluster = combine({{"h:1", with(member(1, "follower", 5), full)},
+                                         {"h:2", with(with(member(2, "leader", 5), slow), full)},
+                                         {"h:3", member(3, "follower", 5)}});
+  EXPECT_EQ(summary_of(cluster),
+            "degraded, nobody can write, led by n2: n2: full for 12 s: 0 MiB are free");
+  EXPECT_EQ(cluster.members[1].reason, "full: 0 MiB are free");
+  EXPECT_EQ(cluster.tolerates(), 0u);
+}
+
+TEST(ClusterStatus, ALostDiskNamesItsCure) {
+  const Condition lost{"no-member",
+                       "n3",
+                       "",
+                       "the others know another data directory of this member: `holdfast member "
+                       "replace n3`",
+                       500,
+                       true};
+  const std::string line = summary_of(combine({{"h:1", with_stops(member(1, "leader", 5), 1)},
+                                               {"h:2", member(2, "follower", 5)},
+                                               {"h:3", with(member(3, "follower", 5), lost)}}));
+  EXPECT_TRUE(line.starts_with("degraded, tolerates 0 more failures, led by n1: n3: no-member"));
+  EXPECT_NE(line.find("`holdfast member replace n3`"), std::string::npos) << line;
+}
+
+/// After `member remove n4` the process of n4 still runs, and `status` still asks it.
+TEST(ClusterStatus, AMemberThatWasRemovedDoesNotCount) {
+  MemberStatus removed =
+      with(member(4, "follower", 5),
+           {"no-member", "n4", "", "it was removed: end its process", 100, true});
+  removed.conditions.push_back({"dead", "n1", "", "nobody hears it", 100, true});
+  const auto answers = [&](base::Result<MemberStatus> fourth) {
+    return combine({{"h:1", member(1, "leader", 5)},
+                    {"h:2", member(2, "follower", 5)},
+                    {"h:3", member(3, "follower", 5)},
+                    {"h:4", std::move(fourth)}});
+  };
+  const ClusterStatus cluster = answers(removed);
+  EXPECT_EQ(cluster.size, 3u);
+  EXPECT_TRUE(cluster.healthy());
+  EXPECT_EQ(summary_of(cluster),
+            "healthy, tolerates 1 more failure, led by n1: n4: no-member: it was removed: end its "
+            "process");
+  EXPECT_EQ(summary_of(answers(refused())), "healthy, tolerates 1 more failure, led by n1")
+      << "no member names the endpoint of a removed member, so its silence does not count";
+}
+
+TEST(ClusterStatus, NobodyAnswers) {
+  EXPECT_EQ(summary_of(combine({{"h:1", refused()}, {"h:2", refused()}})),
+            "unavailable, nobody leads: h:1 unreachable; h:2 unreachable");
+}
+
+TEST(ClusterStatus, OfTwoLeadersTheHigherTermLeads) {
+  const ClusterStatus cluster = combine(
+      {{"h:1", member(1, "leader", 5)}, {"h:2", member(2, "leader", 6)}, {"h:3", refused()}});
+  EXPECT_EQ(cluster.leader, "n2");
+  EXPECT_FALSE(cluster.members[0].leader);
+}
+
+TEST(ClusterStatus, WhatIsNotKnownIsSaid) {
+  const ClusterStatus cluster = combine({{"h:1", with_stops(member(1, "leader", 5), std::nullopt)},
+                                         {"h:2", member(2, "follower", 5)},
+                                         {"h:3", member(3, "follower", 5)}});
+  EXPECT_EQ(cluster.tolerates(), std::nullopt);
+  EXPECT_NE(summary_of(cluster).find("an unknown number of failures"), std::string::npos);
+  EXPECT_TRUE(nlohmann::json::parse(json_of(cluster))["tolerates"].is_null());
+}
+
+TEST(ClusterStatus, TheLastLineTellsWhetherTheLoadFitsOnFewer) {
+  const auto last_line = [](std::optional<double> load) {
+    MemberStatus leader = member(1, "leader", 5);
+    leader.load_after_a_stop = load;
+    const std::string text = simple_of(combine({{"h:1", leader}}));
+    return text.substr(text.rfind('\n', text.size() - 2) + 1);
+  };
+  EXPECT_EQ(last_line(0.43),
+            "One member fewer could carry the load of the last minute: the busiest thread would "
+            "need 43% of a processor.\n");
+  EXPECT_TRUE(last_line(0.95).starts_with("One member fewer could not carry the load"));
+  EXPECT_EQ(last_line(std::nullopt),
+            "It is not known whether one member fewer could carry the load.\n");
+}
+
+TEST(ClusterStatus, AMemberThatOthersFindSlowSaysSoInItsRow) {
+  const Condition slow{"slow", "n3", "", "to 2 others a round trip takes 300 ms", 3000, false};
+  const ClusterStatus cluster = combine({{"h:1", with(member(1, "leader", 6), slow)},
+                                         {"h:2", member(2, "follower", 6)},
+                                         {"h:3", member(3, "follower", 6)}});
+  EXPECT_EQ(cluster.members[2].reason, "slow: to 2 others a round trip takes 300 ms");
+  EXPECT_NE(simple_of(cluster).find("a round trip takes 300 ms"), std::string::npos);
+  EXPECT_TRUE(summary_of(cluster).starts_with("degraded, tolerates 1 more failure"));
+}
+
+TEST(ClusterStatus, OneMemberUnderTwoAddressesCountsOnce) {
+  const ClusterStatus cluster = combine({{"h:1", member(1, "leader", 5)},
+                                         {"localhost:1", member(1, "leader", 5)},
+                                         {"h:2", refused()},
+                                         {"h:3", refused()}});
+  EXPECT_EQ(cluster.members.size(), 3u);
+  EXPECT_EQ(cluster.size, 3u);
+  EXPECT_FALSE(cluster.healthy());
+}
+
+}  // namespace
+}  // namespace client::ctl
