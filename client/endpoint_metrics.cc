@@ -1,56 +1,38 @@
 #include "client/endpoint_metrics.h"
 
 #include <cmath>
-#include <cstdint>
 #include <string_view>
-#include <utility>
+
+#include "base/metrics.h"
 
 namespace client {
-namespace {
-
-class Text {
- public:
-  void family(std::string_view name, std::string_view type, std::string_view help) {
-    name_ = name;
-    text.append("# HELP ").append(name).append(" ").append(help);
-    text.append("\n# TYPE ").append(name).append(" ").append(type).append("\n");
-  }
-  void sample(const std::string& address, std::uint64_t value, std::string_view state = "") {
-    text.append(name_).append("{endpoint=\"").append(address).append("\"");
-    if (!state.empty()) text.append(",state=\"").append(state).append("\"");
-    text.append("} ").append(std::to_string(value)).append("\n");
-  }
-
-  std::string text;
-
- private:
-  std::string_view name_;
-};
-
-}  // namespace
 
 std::string metrics_of(const std::vector<EndpointReport>& endpoints) {
-  Text to;
-  to.family("holdfast_client_breaker", "gauge",
-            "1 for the state that the circuit breaker of the endpoint is in.");
+  base::MetricsText to;
+  const auto family = [&](std::string_view name, std::string_view help, std::string_view type,
+                          const auto& value_of) {
+    to.family(name, help, type);
+    for (const EndpointReport& each : endpoints)
+      to.sample(name, {{"endpoint", each.address}}, std::floor(each.*value_of));
+  };
+  constexpr std::string_view kBreaker = "holdfast_client_breaker";
+  to.family(kBreaker, "1 for the state that the circuit breaker of the endpoint is in.", "gauge");
   for (const EndpointReport& each : endpoints) {
     for (const Breaker state : {Breaker::kClosed, Breaker::kHalfOpen, Breaker::kOpen})
-      to.sample(each.address, each.breaker == state ? 1 : 0, name_of(state));
+      to.sample(kBreaker, {{"endpoint", each.address}, {"state", std::string(name_of(state))}},
+                each.breaker == state ? 1 : 0);
   }
-  to.family("holdfast_client_retry_budget", "gauge",
-            "How many calls that the endpoint refused may be sent again soon.");
-  for (const EndpointReport& each : endpoints)
-    to.sample(each.address, static_cast<std::uint64_t>(std::floor(each.retry_budget)));
-  to.family("holdfast_client_calls_sent_total", "counter",
-            "Calls sent to the endpoint, with all repetitions.");
-  for (const EndpointReport& each : endpoints) to.sample(each.address, each.sent);
-  to.family("holdfast_client_calls_answered_total", "counter",
-            "Calls that the endpoint carried out.");
-  for (const EndpointReport& each : endpoints) to.sample(each.address, each.answered);
-  to.family("holdfast_client_calls_refused_total", "counter",
-            "Calls that the endpoint refused because it had too much to do.");
-  for (const EndpointReport& each : endpoints) to.sample(each.address, each.refused);
-  return std::move(to.text);
+  family("holdfast_client_retry_budget",
+         "How many calls that the endpoint refused may be sent again soon.", "gauge",
+         &EndpointReport::retry_budget);
+  family("holdfast_client_calls_sent_total", "Calls sent to the endpoint, with all repetitions.",
+         "counter", &EndpointReport::sent);
+  family("holdfast_client_calls_answered_total", "Calls that the endpoint carried out.", "counter",
+         &EndpointReport::answered);
+  family("holdfast_client_calls_refused_total",
+         "Calls that the endpoint refused because it had too much to do.", "counter",
+         &EndpointReport::refused);
+  return to.text();
 }
 
 }  // namespace client

@@ -89,7 +89,7 @@ class LogDisk : public server::LogPort {
   /// After this entry the log is to be cut. The replica asks for one cut at a time.
   std::optional<raft::EntryId> cut_;
   bool hung_ = false;  // a sync hangs until wake()
-  server::DurationHistogram durations_;
+  base::DurationHistogram durations_;
   Time sync_began_ = 0;  // when the present sync began
   bool failed_ = false;
 };

@@ -25,7 +25,7 @@ foreach(file schema/read_data schema/write_data storage/append_plan storage/code
              storage/memory_engine storage/memory_log storage/reconcile storage/snapshot storage/state_verdict
              server/status/observer server/status/observer_codec server/status/observer_self
              server/status/own_conditions server/threads/snapshot_transfers server/offline/next_generation server/door/admission
-             net/address net/revocations lab/acts lab/order jepsen/check/search server/status/metrics
+             net/address net/revocations lab/acts lab/order jepsen/check/search
              server/status/observer_findings storage/snapshot_file server/status/observer_pool)
   list(APPEND sources ${root}/${file}.cc)
 endforeach()

@@ -437,7 +437,8 @@ void ClientDoor::settle(Submission& submission, std::size_t call, RequestOutcome
   audit(shared_.lines, *submission.caller, submission.audits[call], result);
   const std::uint64_t now_us = base::boot_us();
   if (outcome.status.is_ok()) {
-    DurationHistogram& times = submission.writes[call] ? shared_.write_times : shared_.read_times;
+    base::DurationHistogram& times =
+        submission.writes[call] ? shared_.write_times : shared_.read_times;
     times.record_us(now_us - submission.began_us);
   }
   traces_.ended({.trace = submission.traces[call],

@@ -6,7 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "server/status/metrics.h"
+#include "base/metrics.h"
 
 namespace server {
 
@@ -15,8 +15,8 @@ namespace server {
 /// writes megabytes at a time, and `whole` would make its disk look slow.
 struct AppendTimes {
   static constexpr std::size_t kPieceBytes = 256 << 10;
-  DurationHistogram whole;  // for metrics
-  DurationHistogram piece;
+  base::DurationHistogram whole;  // for metrics
+  base::DurationHistogram piece;
   std::atomic<std::uint32_t> pieces_now{1};  // in the write that is under way
 };
 

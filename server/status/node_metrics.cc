@@ -19,7 +19,7 @@ double number(std::uint64_t value) {
   return static_cast<double>(value);
 }
 
-void raft_metrics(MetricsText& text, const Shared& shared, const ReplicaStatus& status) {
+void raft_metrics(base::MetricsText& text, const Shared& shared, const ReplicaStatus& status) {
   const raft::CoreStatus& core = status.core;
   const std::uint64_t loop_ms = shared.activities.loop.at_ms.load(std::memory_order_relaxed);
   const bool leads =
@@ -55,7 +55,7 @@ void raft_metrics(MetricsText& text, const Shared& shared, const ReplicaStatus& 
                number(status.failed_reads));
 }
 
-void peer_metrics(MetricsText& text, const Shared& shared, const NodeStatus& status) {
+void peer_metrics(base::MetricsText& text, const Shared& shared, const NodeStatus& status) {
   using net::peer::LinkCounters;
   const std::pair<const char*, std::uint64_t LinkCounters::*> families[] = {
       {"holdfast_network_peer_sent_messages_total", &LinkCounters::sent},
@@ -90,7 +90,7 @@ double busy_seconds(const Activity& activity) {
   return since == 0 || now < since ? 0 : number(now - since) / 1000;
 }
 
-void disk_metrics(MetricsText& text, const Shared& shared) {
+void disk_metrics(base::MetricsText& text, const Shared& shared) {
   text.histogram("holdfast_disk_wal_fsync_duration_seconds",
                  "A write of the log with its one sync.", shared.append_times.whole.read());
   text.counter("holdfast_disk_wal_syncs_total", "Syncs of the log.", number(shared.log.syncs()));
@@ -116,7 +116,7 @@ void disk_metrics(MetricsText& text, const Shared& shared) {
 
 /// What clients do at this member: their calls, connections, watches, leases and sessions. The lost
 /// log lines are here, too.
-void door_metrics(MetricsText& text, const Shared& shared, const DoorCounters& door) {
+void door_metrics(base::MetricsText& text, const Shared& shared, const DoorCounters& door) {
   text.counter("holdfast_door_calls_total", "Calls of clients.", number(door.calls));
   text.counter("holdfast_door_refused_calls_total", "Calls refused before anything was proposed.",
                number(door.refused_calls));
@@ -177,7 +177,7 @@ void door_metrics(MetricsText& text, const Shared& shared, const DoorCounters& d
 }
 
 /// What the observer of this member finds (observer.h), about the others and about itself.
-void observer_metrics(MetricsText& text, const Shared& shared, const ObserverReport& report) {
+void observer_metrics(base::MetricsText& text, const Shared& shared, const ObserverReport& report) {
   if (report.stops_to_outage) {
     text.gauge("holdfast_health_stops_to_outage",
                "How many members must stop, at worst, until nobody can write.",
@@ -235,7 +235,7 @@ void observer_metrics(MetricsText& text, const Shared& shared, const ObserverRep
   }
 }
 
-void fault_metrics(MetricsText& text, const Shared& shared) {
+void fault_metrics(base::MetricsText& text, const Shared& shared) {
   text.family("holdfast_fault_active", "1 while a fault is injected.", "gauge");
   if (!shared.config.allow_faults) return;
   std::map<std::string, bool> active;
@@ -245,7 +245,7 @@ void fault_metrics(MetricsText& text, const Shared& shared) {
   }
 }
 
-void health_metrics(MetricsText& text, const Shared& shared) {
+void health_metrics(base::MetricsText& text, const Shared& shared) {
   text.family("holdfast_health_ready", "1 if this member can serve that.", "gauge");
   const std::pair<const char*, health::Purpose> purposes[] = {{"write", health::Purpose::kWrite},
                                                               {"read", health::Purpose::kRead},
@@ -276,7 +276,7 @@ double open_files() {
   return count - 3;  // ".", "..", and the descriptor that reads this directory
 }
 
-void process_metrics(MetricsText& text, std::uint64_t started_ms) {
+void process_metrics(base::MetricsText& text, std::uint64_t started_ms) {
   rusage usage{};
   ::getrusage(RUSAGE_SELF, &usage);
   const auto seconds = [](const timeval& t) {
@@ -301,7 +301,7 @@ void process_metrics(MetricsText& text, std::uint64_t started_ms) {
 
 std::string node_metrics(const Shared& shared, const DoorCounters& door) {
   const auto status = shared.board.read();
-  MetricsText text;
+  base::MetricsText text;
   raft_metrics(text, shared, status->replica);
   peer_metrics(text, shared, *status);
   disk_metrics(text, shared);

@@ -21,6 +21,7 @@
 #include <string>
 #include <vector>
 
+#include "base/metrics.h"
 #include "health/agreed_time.h"
 #include "health/leadership.h"
 #include "health/matrix.h"
@@ -29,7 +30,6 @@
 #include "health/swim.h"
 #include "raft/core.h"
 #include "server/replica/replica.h"
-#include "server/status/metrics.h"
 #include "server/status/observer_codec.h"
 #include "server/status/own_conditions.h"
 
@@ -63,7 +63,7 @@ class ObserverPort {
 
 /// How long syncs of the Raft log take, in pieces as append_times.h has them.
 struct SyncReading {
-  DurationHistogram::Reading done;          // all since the process began
+  base::DurationHistogram::Reading done;    // all since the process began
   std::optional<std::uint64_t> pending_us;  // how long the one under way has taken so far
 };
 
@@ -232,9 +232,9 @@ class Observer {
   std::uint64_t next_round_us_ = 0;
 
   // How slow this member is. The rounds of these fields are those of score_, 250 ms each.
-  std::vector<DurationHistogram::Reading> readings_;  // one for each round of the last second
-  std::optional<double> sync_ms_;                     // the median sync of the last second
-  std::optional<double> usual_ms_;                    // the average of sync_ms_ over good rounds
+  std::vector<base::DurationHistogram::Reading> readings_;  // one for each round of the last second
+  std::optional<double> sync_ms_;                           // the median sync of the last second
+  std::optional<double> usual_ms_;  // the average of sync_ms_ over good rounds
   std::optional<double> limit_ms_;  // with a higher sync_ms_ the last round was bad
   std::uint64_t late_us_ = 0;       // how long the loop stood still since the last round
   std::uint64_t round_began_us_ = 0;

@@ -33,7 +33,7 @@ void Observer::follow_speed(const SyncReading& syncs, bool stalled, std::uint64_
   const std::uint64_t round_us = now_us - std::exchange(round_began_us_, now_us);
   readings_.push_back(syncs.done);
   if (readings_.size() > kReadings) readings_.erase(readings_.begin());
-  const auto median_us = DurationHistogram::median_us(readings_.front(), readings_.back());
+  const auto median_us = base::DurationHistogram::median_us(readings_.front(), readings_.back());
   sync_ms_.reset();
   if (median_us) sync_ms_ = static_cast<double>(*median_us) / 1000;
   // A sync that is still under way counts with the time that it has taken so far.

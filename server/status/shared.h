@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/metrics.h"
 #include "net/password.h"
 #include "server/process/config.h"
 #include "server/process/fault_plane.h"
@@ -19,7 +20,6 @@
 #include "server/status/apply_backlog.h"
 #include "server/status/journal.h"
 #include "server/status/load_meter.h"
-#include "server/status/metrics.h"
 #include "server/status/own_conditions.h"
 #include "server/status/probe.h"
 #include "server/status/rights_board.h"
@@ -60,7 +60,7 @@ struct Shared {
   /// The same for ApplyThread::unflushed_us().
   std::function<std::uint64_t()> unflushed_us = [] { return std::uint64_t{0}; };
   /// How long the successful calls of clients took. Written by the door.
-  DurationHistogram write_times, read_times;
+  base::DurationHistogram write_times, read_times;
 };
 
 /// Name and address of a member: from the Raft configuration in force, or else from the flags of

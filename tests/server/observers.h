@@ -152,7 +152,7 @@ class ObservedMembers {
     if (now_us_ % 100'000 != 0 || idle_) return;
     const std::uint64_t us = sync_us_[one.self];
     std::size_t bucket = 0;
-    while (DurationHistogram::bound_us(bucket) < us) ++bucket;
+    while (base::DurationHistogram::bound_us(bucket) < us) ++bucket;
     ++one.own.syncs.done.counts[bucket];
     ++one.own.syncs.done.count;
   }

@@ -1,8 +1,8 @@
-#include "server/status/metrics.h"
+#include "base/metrics.h"
 
 #include <gtest/gtest.h>
 
-namespace server {
+namespace base {
 namespace {
 
 TEST(DurationHistogram, PutsEachDurationIntoTheFirstBucketThatHoldsIt) {
@@ -53,4 +53,4 @@ TEST(MetricsText, LargeCountersAreWrittenOut) {
 }
 
 }  // namespace
-}  // namespace server
+}  // namespace base

@@ -1,9 +1,9 @@
-#include "server/status/metrics.h"
+#include "base/metrics.h"
 
 #include <cmath>
 #include <cstdio>
 
-namespace server {
+namespace base {
 namespace {
 
 void append_number(std::string& out, double value) {
@@ -128,4 +128,4 @@ void MetricsText::histogram(std::string_view name, std::string_view help,
   sample(std::string(name) + "_count", {}, static_cast<double>(reading.count));
 }
 
-}  // namespace server
+}  // namespace base

@@ -1,5 +1,5 @@
 // The means for metrics: a histogram of durations, and a writer for Prometheus' text format. The
-// metrics themselves are in node_metrics.cc. Any thread.
+// metrics themselves are in server/status/node_metrics.cc. Any thread.
 #pragma once
 
 #include <array>
@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-namespace server {
+namespace base {
 
 /// Counts durations in buckets whose bounds double, from 0.1 ms on. Any thread may record and read,
 /// without locks.
@@ -58,4 +58,4 @@ class MetricsText {
   std::string text_;
 };
 
-}  // namespace server
+}  // namespace base
