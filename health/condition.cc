@@ -17,7 +17,7 @@ struct Traits {
 };
 
 /// One line for each kind, in the order of the enumeration. To add a kind, add its line here, and
-/// report it where it is found: in matrix.cc, swim.cc, or server/status/own_conditions.cc.
+/// report it where it is found: in matrix.cc, swim.cc, or server/detector/own_conditions.cc.
 constexpr Traits kTraits[] = {
     {"stuck", Hinders::kStaleReads, Part::kNone},
     {"draining", Hinders::kStaleReads, Part::kVotes, false},

@@ -1,7 +1,7 @@
 // What is wrong with a member of the cluster, or with the link between two members: one type for
 // everybody who finds it, shows it or reacts to it.
 //
-// Each member finds its own conditions (server/status/own_conditions.h) and tells them to the
+// Each member finds its own conditions (server/detector/own_conditions.h) and tells them to the
 // others with its rows. From the rows of all members, each member also finds conditions of the
 // others (matrix.h). /readyz, /health, the metrics, `holdfast status`, `health` and `why`, and the
 // reactions all read the list that results. Plain data; any thread.

@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "base/random.h"
+#include "server/detector/observer.h"
 #include "server/replica/ports.h"
-#include "server/status/observer.h"
 #include "sim/event_queue.h"
 #include "sim/options.h"
 #include "storage/memory_log.h"

@@ -1,4 +1,4 @@
-// Runs the server's own health observer (server/status/observer.h) for one simulated process, and
+// Runs the server's own health observer (server/detector/observer.h) for one simulated process, and
 // passes its decisions on, such as to hand over the leadership. Part of a Node (node.h). Runs on
 // the thread of the simulation.
 #pragma once
@@ -7,8 +7,8 @@
 #include <functional>
 #include <string>
 
+#include "server/detector/observer.h"
 #include "server/replica/replica.h"
-#include "server/status/observer.h"
 #include "sim/ids.h"
 
 namespace sim {

@@ -23,10 +23,10 @@ list(FILTER sources EXCLUDE REGEX "_test\\.cc$|/base/(clock|core_dumps|open_file
 list(FILTER sources EXCLUDE REGEX "/sim/(main|campaign|totals|shrink|scenario|scenario_table)\\.cc$")
 foreach(file schema/read_data schema/write_data storage/append_plan storage/codec storage/log_guard storage/log_rows storage/log_tail
              storage/memory_engine storage/memory_log storage/reconcile storage/snapshot storage/state_verdict
-             server/status/observer server/status/observer_codec server/status/observer_self
-             server/status/own_conditions server/threads/snapshot_transfers server/offline/next_generation server/door/admission
+             server/detector/observer server/detector/observer_codec server/detector/observer_self
+             server/detector/own_conditions server/threads/snapshot_transfers server/offline/next_generation server/door/admission
              net/address net/revocations lab/acts lab/order jepsen/check/search
-             server/status/observer_findings storage/snapshot_file server/status/observer_pool)
+             server/detector/observer_findings storage/snapshot_file server/detector/observer_pool)
   list(APPEND sources ${root}/${file}.cc)
 endforeach()
 

@@ -12,8 +12,8 @@
 
 #include "base/ids.h"
 #include "net/peer/links.h"
+#include "server/detector/observer.h"
 #include "server/replica/replica.h"
-#include "server/status/observer.h"
 
 namespace server {
 

@@ -1,5 +1,5 @@
 // The rows of observers as bytes.
-#include "server/status/observer.h"
+#include "server/detector/observer.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // What the observers find of learners, and learners of others.
-#include "server/status/observer.h"
+#include "server/detector/observer.h"
 
 #include <gtest/gtest.h>
 

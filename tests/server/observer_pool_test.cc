@@ -2,7 +2,7 @@
 // SWIM finds out who is alive.
 #include <gtest/gtest.h>
 
-#include "server/status/observer.h"
+#include "server/detector/observer.h"
 #include "tests/server/observers.h"
 
 namespace server {

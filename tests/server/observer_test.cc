@@ -1,6 +1,6 @@
 // The observers of a cluster's members, without the rest of the members. They exchange rows about
 // what they measure, derive conditions from them, and let a slow leader hand over.
-#include "server/status/observer.h"
+#include "server/detector/observer.h"
 
 #include <gtest/gtest.h>
 

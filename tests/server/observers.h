@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/status/observer.h"
+#include "server/detector/observer.h"
 
 namespace server::testing {
 

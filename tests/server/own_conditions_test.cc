@@ -1,6 +1,6 @@
 // The conditions that a member finds about itself, and when its probes (its own calls as a client)
 // count as failing.
-#include "server/status/own_conditions.h"
+#include "server/detector/own_conditions.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "server/status/observer.h"
+#include "server/detector/observer.h"
 
 #include <algorithm>
 #include <utility>

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/status/observer.h"
+#include "server/detector/observer.h"
 
 namespace server {
 namespace {

@@ -2,7 +2,7 @@
 // travel where rows travel, and its findings stand beside those of the matrix.
 #include <algorithm>
 
-#include "server/status/observer.h"
+#include "server/detector/observer.h"
 
 namespace server {
 

@@ -1,4 +1,4 @@
-#include "server/status/own_conditions.h"
+#include "server/detector/own_conditions.h"
 
 #include <algorithm>
 #include <utility>

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "health/survival.h"
-#include "server/status/observer.h"
+#include "server/detector/observer.h"
 
 namespace server {
 namespace {

@@ -1,4 +1,4 @@
-#include "server/status/observer_codec.h"
+#include "server/detector/observer_codec.h"
 
 #include <capnp/message.h>
 #include <capnp/serialize.h>

@@ -29,9 +29,9 @@
 #include "health/slow_score.h"
 #include "health/swim.h"
 #include "raft/core.h"
+#include "server/detector/observer_codec.h"
+#include "server/detector/own_conditions.h"
 #include "server/replica/replica.h"
-#include "server/status/observer_codec.h"
-#include "server/status/own_conditions.h"
 
 namespace server {
 

@@ -1,0 +1,1 @@
+holdfast_library(server_detector DEPENDS holdfast_server_replica)
