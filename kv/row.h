@@ -1,10 +1,10 @@
 // The layout of the rows in which the state machine stores its state, one section for each space of
 // the database (engine.h). Numbers are big-endian, so that rows sort by them. Any thread.
 //
-// Each value begins with a format byte. A changed layout gets a new format byte, and its decoder
-// also reads the old one, because nothing rewrites the rows of an older version. Beware of scrubs:
-// members compare digests of these rows (scrub.h). So while two versions run together, a changed
-// layout looks like a diverged state.
+// Each value begins with a format byte. Released versions have stored these rows and nothing
+// rewrites them, so a decoder reads every released layout. A new format byte is not enough to
+// change a layout: scrubs compare raw rows (scrub.h), so a member that writes other bytes than the
+// majority loses its state. All members must switch at the same entry (docs/formats.md).
 #pragma once
 
 #include <cstdint>

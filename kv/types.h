@@ -174,7 +174,7 @@ struct Retention {
   bool operator==(const Retention&) const = default;
 };
 inline constexpr std::uint64_t kRetentionAgeMinMs = 1000;
-/// With these rules a new cluster begins (docs/decisions/0029).
+/// With these rules a new cluster begins (docs/rationale.md).
 inline constexpr Retention kFirstRetention{1'000'000, 0};
 /// Sets the rules of automatic compaction, until they are set again. Writes no key.
 struct RetainOperation {

@@ -192,7 +192,7 @@ class Wipe final : public Damage {
 };
 
 /// Puts back the directory as it was a second ago, so that everything that was acknowledged since
-/// is missing. The others refuse the member until an operator replaces it (docs/decisions/0011).
+/// is missing. The others refuse the member until an operator replaces it (docs/rationale.md).
 class OldCopy final : public Damage {
  public:
   using Damage::Damage;

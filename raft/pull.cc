@@ -5,7 +5,7 @@
 //
 // Invariant: a pull replaces no committed entry, commits nothing and acknowledges nothing. A leader
 // counts this member for the pulled entries only after it has matched the log itself.
-// docs/decisions/0009-the-log-is-pulled-before-a-candidacy.md has the whole argument.
+// docs/rationale.md has the whole argument.
 #include <algorithm>
 #include <utility>
 

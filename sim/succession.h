@@ -1,5 +1,5 @@
 // Makes the beginning of the next generation of a cluster from the disks of the present one
-// (docs/decisions/0012). Either a quorum is lost for good and `holdfast recover` lets one survivor
+// (docs/rationale.md). Either a quorum is lost for good and `holdfast recover` lets one survivor
 // go on alone, or all members of a new cluster are restored from a snapshot file. The server's own
 // code does this here, on disks in memory. A plain model says what must have been kept. Runs on the
 // thread of the simulation.

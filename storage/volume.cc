@@ -12,7 +12,7 @@ namespace storage {
 /// The reserve is 32 memtables. One compaction merges up to 20 new files, each of which was a
 /// memtable, with the first level, which has 4 (rocks_engine.cc). At the same time a flush of the
 /// state writes up to 4, and one of the log 1. On a machine that is short of CPU time, more than 20
-/// files may wait (docs/decisions/0050).
+/// files may wait (docs/rationale.md).
 Shares shares_of(std::uint64_t total_bytes) {
   constexpr std::uint64_t kMiB = 1 << 20;
   const std::uint64_t memtable_bytes = std::clamp(total_bytes / 160, kMiB, 8 * kMiB);

@@ -1,5 +1,5 @@
 // The core ignores messages with numbers that no honest member can have reached by now, such as a
-// term far in the future (docs/decisions/0021-what-a-peer-may-say.md).
+// term far in the future (docs/rationale.md).
 #include "raft/bounds.h"
 
 #include <gtest/gtest.h>

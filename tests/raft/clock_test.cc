@@ -1,5 +1,5 @@
 // Followers refuse entries whose timestamp is too far ahead of the time on which the members'
-// clocks agree. They never refuse a committed entry (docs/decisions/0018-clocks.md).
+// clocks agree. They never refuse a committed entry (docs/rationale.md).
 #include <gtest/gtest.h>
 
 #include "tests/raft/cluster.h"

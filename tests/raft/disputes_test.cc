@@ -1,5 +1,5 @@
 // Disputes: two members have different entries under the same index and term (raft/disputes.cc,
-// docs/decisions/0021-what-a-peer-may-say.md). `liar_` is the follower with the false entry. Each
+// docs/rationale.md). `liar_` is the follower with the false entry. Each
 // test runs twice: with the entries in memory, and with members that must load them from the disk.
 #include <gtest/gtest.h>
 

@@ -2,7 +2,7 @@
 // the leader that repairs the member does not know of the candidate's term. If the quarantine ended
 // now, the member could vote a second time in that term, and two candidates could win it. The bug:
 // with five members, the quarantine ended once three of the four others were heard
-// (docs/decisions/0013-every-other-voters-term.md).
+// (docs/rationale.md).
 #include <gtest/gtest.h>
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 // Simulates a member whose memory fails: it sends wrong numbers under its right identity to real
 // members. Every numeric field of schema/peer.capnp gets values that no honest member can reach.
-// The receivers must go on, and must not keep such a number (docs/decisions/0021).
+// The receivers must go on, and must not keep such a number (docs/rationale.md).
 //
 // The test finds the fields by reflection, so a new field is tested without a change here.
 #include <capnp/message.h>

@@ -138,7 +138,7 @@ TEST_F(DataDirectoryTest, AMissingWatermarkIsAShortfall) {
 }
 
 /// A log is discarded after a majority has decided against its entries
-/// (docs/decisions/0021-what-a-peer-may-say.md). Term and vote must be kept, or the member could
+/// (docs/rationale.md). Term and vote must be kept, or the member could
 /// vote twice in one term.
 TEST_F(DataDirectoryTest, ADiscardedLogKeepsTermAndVote) {
   {
