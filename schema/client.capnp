@@ -229,6 +229,7 @@ struct MemberChange $Cxx.name("MemberChangeMessage") {
   peerAddress @2 :Text;    # HOST:PORT for the other members; empty: unchanged
   clientAddress @3 :Text;  # HOST:PORT for clients; empty: unchanged
   learner @4 :Bool;        # with `add`: the member stays a learner until it is promoted
+  force @5 :Bool;          # change even if the members that work are no majority afterwards
 }
 struct Member $Cxx.name("MemberMessage") {
   id @0 :UInt64;

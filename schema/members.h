@@ -68,6 +68,7 @@ struct MemberChange {
   /// kAdd: the id of the new member. Clients do not send it: the member that takes the request
   /// derives it from the name.
   base::MemberId id;
+  bool force = false;  // change even if the members that work are no majority afterwards
 };
 
 /// How long a lease has left.

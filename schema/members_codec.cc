@@ -102,6 +102,7 @@ base::Result<MemberChange> read(MemberChangeMessage::Reader from) {
   change.peer_address = from.getPeerAddress().cStr();
   change.client_address = from.getClientAddress().cStr();
   change.learner = from.getLearner();
+  change.force = from.getForce();
   return change;
 }
 
@@ -111,6 +112,7 @@ void write(const MemberChange& from, MemberChangeMessage::Builder to) {
   to.setPeerAddress(from.peer_address);
   to.setClientAddress(from.client_address);
   to.setLearner(from.learner);
+  to.setForce(from.force);
 }
 
 MemberStatus read(MemberStatusMessage::Reader from) {
