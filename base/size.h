@@ -1,0 +1,16 @@
+// Numbers of bytes as people write them. Any thread.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "base/status.h"
+
+namespace base {
+
+/// "4096", "100kB", "1.5 GB", "8GiB" or "8Gi" in bytes. Units with an i count in 1024s and the
+/// others in 1000s, as in Kubernetes. The case of the letters does not matter. What a fraction
+/// leaves of a byte is dropped. Errors: kInvalidArgument, naming the text.
+Result<std::uint64_t> parse_size(std::string_view text);
+
+}  // namespace base

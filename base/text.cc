@@ -1,0 +1,134 @@
+#include "base/text.h"
+
+#include <algorithm>
+#include <cstdint>
+
+namespace base {
+namespace {
+
+constexpr std::uint32_t kReplacementCharacter = 0xfffd;
+
+bool is_surrogate(std::uint32_t code) {
+  return code >= 0xd800 && code <= 0xdfff;
+}
+
+void append_utf8(std::string& text, std::uint32_t code) {
+  if (code < 0x80) {
+    text += static_cast<char>(code);
+    return;
+  }
+  int more = 1 + static_cast<int>(code >= 0x800) + static_cast<int>(code >= 0x10000);
+  text += static_cast<char>(0xff80U >> more | code >> (6 * more));
+  while (more-- > 0) text += static_cast<char>(0x80 | (code >> (6 * more) & 0x3f));
+}
+
+std::string from_utf16(std::string_view bytes, bool big_endian) {
+  const auto unit_at = [&](std::size_t at) -> std::uint32_t {
+    if (at + 1 >= bytes.size()) return kReplacementCharacter;
+    const std::uint32_t first = static_cast<unsigned char>(bytes[at]);
+    const std::uint32_t second = static_cast<unsigned char>(bytes[at + 1]);
+    return big_endian ? first << 8 | second : second << 8 | first;
+  };
+  std::string text;
+  for (std::size_t at = 0; at < bytes.size(); at += 2) {
+    std::uint32_t code = unit_at(at);
+    if ((code & 0xfc00) == 0xd800 && (unit_at(at + 2) & 0xfc00) == 0xdc00) {
+      at += 2;
+      code = 0x10000 + ((code & 0x3ff) << 10 | (unit_at(at) & 0x3ff));
+    }
+    append_utf8(text, is_surrogate(code) ? kReplacementCharacter : code);
+  }
+  return text;
+}
+
+/// Requires: `character` has a first byte of UTF-8, and as many more as that announces.
+std::uint32_t code_point(std::string_view character) {
+  std::uint32_t code = static_cast<unsigned char>(character[0]);
+  if (character.size() > 1) code &= 0x7fU >> character.size();
+  for (const char byte : character.substr(1))
+    code = code << 6 | (static_cast<unsigned char>(byte) & 0x3fU);
+  return code;
+}
+
+/// C0, DEL and C1; the separators of lines and paragraphs; the overrides and isolates of direction.
+bool is_control(std::uint32_t code) {
+  return code < 0x20 || (code >= 0x7f && code <= 0x9f) || (code >= 0x2028 && code <= 0x202e) ||
+         (code >= 0x2066 && code <= 0x2069);
+}
+
+}  // namespace
+
+std::string plain_text(std::string_view file) {
+  std::string decoded;
+  if (file.starts_with("\xff\xfe") || file.starts_with("\xfe\xff")) {
+    decoded = from_utf16(file, file[0] == '\xfe');
+    file = decoded;
+  }
+  while (file.starts_with("\xef\xbb\xbf")) file.remove_prefix(3);
+  std::string text;
+  text.reserve(file.size());
+  char before = 0;
+  for (const char byte : file) {
+    if (byte != '\n' || before != '\r') text += byte == '\r' ? '\n' : byte;
+    before = byte;
+  }
+  return text;
+}
+
+std::size_t character_bytes(std::string_view text) {
+  if (text.empty()) return 0;
+  const auto first = static_cast<unsigned char>(text[0]);
+  if (first < 0x80) return 1;
+  const std::size_t size =
+      2 + static_cast<std::size_t>(first >= 0xe0) + static_cast<std::size_t>(first >= 0xf0);
+  if (first < 0xc2 || first > 0xf4 || text.size() < size) return 0;
+  for (const char byte : text.substr(1, size - 1))
+    if ((static_cast<unsigned char>(byte) & 0xc0) != 0x80) return 0;
+  const std::uint32_t code = code_point(text.substr(0, size));
+  const bool is_overlong = (size == 3 && code < 0x800) || (size == 4 && code < 0x10000);
+  return is_overlong || is_surrogate(code) || code > 0x10ffff ? 0 : size;
+}
+
+std::string printable(std::string_view text) {
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  std::string shown;
+  shown.reserve(text.size());
+  while (!text.empty()) {
+    const std::size_t size = character_bytes(text);
+    if (size > 0 && !is_control(code_point(text.substr(0, size)))) {
+      shown += text.substr(0, size);
+      text.remove_prefix(size);
+      continue;
+    }
+    // The other bytes of a control character begin no character, so they come here, too.
+    const auto byte = static_cast<unsigned char>(text[0]);
+    shown += {'\\', 'x', kDigits[byte >> 4], kDigits[byte & 15]};
+    text.remove_prefix(1);
+  }
+  return shown;
+}
+
+std::string shell_word(std::string_view text) {
+  constexpr std::string_view kHarmless =
+      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+=.,:/@%";
+  if (!text.empty() && text.find_first_not_of(kHarmless) == std::string_view::npos)
+    return std::string(text);
+  std::string word = "'";
+  for (const char byte : text) word += byte == '\'' ? "'\\''" : std::string(1, byte);
+  return word + "'";
+}
+
+std::string_view trimmed(std::string_view text) {
+  constexpr std::string_view kWhite = " \t\r\n";
+  text.remove_prefix(std::min(text.find_first_not_of(kWhite), text.size()));
+  return text.substr(0, text.find_last_not_of(kWhite) + 1);
+}
+
+std::string lower_case(std::string_view text) {
+  std::string lower(text);
+  for (char& byte : lower)
+    if (byte >= 'A' && byte <= 'Z') byte = static_cast<char>(byte - 'A' + 'a');
+  return lower;
+}
+
+}  // namespace base

@@ -1,0 +1,32 @@
+// Text from outside: files as editors save them, and names on their way to a terminal or a shell.
+// Any thread.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+namespace base {
+
+/// The content of a text file in one form. A byte order mark is dropped, UTF-16 that has one
+/// becomes UTF-8, and CRLF and CR become LF. Half a character of UTF-16 becomes U+FFFD.
+std::string plain_text(std::string_view file);
+
+/// Text that a terminal shows on one line, and does not obey. Valid UTF-8 stays. Each byte of a
+/// control character, of a mark that reorders text, or of no character at all becomes \xNN.
+/// A backslash stays, so a second call changes nothing.
+std::string printable(std::string_view text);
+
+/// The size in bytes of the first character; 0: `text` does not begin with valid UTF-8.
+std::size_t character_bytes(std::string_view text);
+
+/// One word for a POSIX shell. It is in quotes only if it needs them.
+std::string shell_word(std::string_view text);
+
+/// Without the white space at both ends.
+std::string_view trimmed(std::string_view text);
+
+/// Changes only the letters of ASCII.
+std::string lower_case(std::string_view text);
+
+}  // namespace base

@@ -1,0 +1,57 @@
+#include "base/text.h"
+
+#include <gtest/gtest.h>
+
+namespace base {
+namespace {
+
+using namespace std::string_view_literals;
+
+TEST(PlainText, IsTheSameHoweverTheFileWasSaved) {
+  for (const std::string_view file :
+       {"é\n\n😀\n"sv, "é\r\n\r\n😀\r\n"sv, "é\r\r😀\r"sv, "\xef\xbb\xbfé\n\r\n😀\n"sv,
+        "\xff\xfe\xe9\0\r\0\n\0\n\0\x3d\xd8\0\xde\n\0"sv,
+        "\xfe\xff\0\xe9\0\r\0\n\0\n\xd8\x3d\xde\0\0\n"sv})
+    EXPECT_EQ(plain_text(file), "é\n\n😀\n") << printable(file);
+  EXPECT_EQ(plain_text(""), "");
+  EXPECT_EQ(plain_text("\xff\xfe"), "");
+  EXPECT_EQ(plain_text("Jos\xe9\0"sv), "Jos\xe9\0"sv) << "other encodings are not guessed";
+}
+
+TEST(PlainText, MarksWhatWasCutOff) {
+  EXPECT_EQ(plain_text("\xff\xfex\0y"sv), "x\ufffd");
+  EXPECT_EQ(plain_text("\xff\xfe\x3d\xd8x\0"sv), "\ufffdx");
+}
+
+TEST(Printable, KeepsText) {
+  for (const char* text : {"", "n1", "José 東京 😀", "a\\x1b \"b\""})
+    EXPECT_EQ(printable(text), text);
+}
+
+TEST(Printable, EscapesWhatATerminalObeys) {
+  EXPECT_EQ(printable("\x1b[2J\r\n\t\x7f\0"sv), "\\x1b[2J\\x0d\\x0a\\x09\\x7f\\x00");
+  EXPECT_EQ(printable("\xc2\x9bm"), "\\xc2\\x9bm");
+  EXPECT_EQ(printable(std::string{'\xe2', '\x80', '\xae'}), "\\xe2\\x80\\xae");
+}
+
+TEST(Printable, EscapesWhatIsNotUtf8) {
+  EXPECT_EQ(printable("Jos\xe9 é"), "Jos\\xe9 é");
+  for (const char* text : {"\x80", "\xc0\xaf", "\xe0\x9f\xbf", "\xed\xa0\x80", "\xf0\x8f\xbf\xbf",
+                           "\xf4\x90\x80\x80", "\xf8\x88\x80\x80", "\xe2\x82"})
+    EXPECT_EQ(printable(text).size(), 4 * std::string_view(text).size()) << printable(text);
+}
+
+TEST(ShellWord, QuotesOnlyWhereNeeded) {
+  EXPECT_EQ(shell_word("127.0.0.1:7400,/a/b"), "127.0.0.1:7400,/a/b");
+  EXPECT_EQ(shell_word(""), "''");
+  EXPECT_EQ(shell_word("a; $b"), "'a; $b'");
+  EXPECT_EQ(shell_word("it's"), "'it'\\''s'");
+}
+
+TEST(Trimmed, KeepsTheMiddle) {
+  EXPECT_EQ(trimmed(" \ta b\r\n"), "a b");
+  EXPECT_EQ(trimmed(" \n"), "");
+}
+
+}  // namespace
+}  // namespace base
