@@ -142,7 +142,7 @@ class ImportEtcdVerb final : public Verb {
     if (counts.only_in_holdfast > 0)
       text += "kept " + so_many(counts.only_in_holdfast, "key") + " that only Holdfast has\n";
     if (!user_.empty())
-      text += "the users and roles of etcd are not copied; docs/users.md says how to make them\n";
+      text += "the users and roles of etcd are not copied; see docs/security.md to make them\n";
     if (etcd.newest_revision() > etcd.revision()) {
       text += "etcd has gone on to revision " + std::to_string(etcd.newest_revision()) +
               " meanwhile; what its clients wrote after revision " + revision + " is not copied\n";

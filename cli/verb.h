@@ -15,8 +15,8 @@
 //     to.add<ResolveVerb>("resolve", "what became of a write whose outcome was unknown");
 //   }
 //
-// So a new command needs its file, its name in the list of verbs.cc, and a line in README.md. CMake
-// finds the file by itself.
+// So a new command needs its file, its name in the list of verbs.cc, and a run of
+// scripts/reference. CMake finds the file by itself.
 #pragma once
 
 #include <CLI/CLI.hpp>

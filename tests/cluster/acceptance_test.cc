@@ -1,4 +1,4 @@
-// Runs the scenarios of tests/scenarios on real processes. docs/failures.md has the results. By
+// Runs the scenarios of tests/scenarios on real processes. docs/performance.md has results. By
 // default a few scenarios run once each. Environment variables change that:
 // - HOLDFAST_ACCEPTANCE_RUNS=5 runs every scenario five times with 3 members and with 5.
 // - HOLDFAST_ACCEPTANCE_STATE=FILE keeps the results, so that a series can go on later.

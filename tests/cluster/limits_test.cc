@@ -1,4 +1,4 @@
-// Many requests at each limit of docs/data-model.md, sent by one client at once. They may take as
+// Many requests at each limit of docs/limits.md, sent by one client at once. They may take as
 // long as they need. But another client, which writes one key after the other, must not wait for
 // them. By default the two worst limits meet 50 requests. HOLDFAST_LIMITS=all lets each limit meet
 // 1,000, which takes a minute.

@@ -1,5 +1,4 @@
 // Runs each file of tests/scenarios in the simulator once with three and once with five nodes.
-// docs/failures.md has the results of thirty seeds each.
 #include <gtest/gtest.h>
 
 #include <filesystem>
@@ -13,7 +12,7 @@ namespace {
 using lab::read_scenario;
 using lab::Scenario;
 
-/// docs/failures.md uses 64 clients. The members react in the same way to fewer.
+/// The acceptance tests use 64 clients. The members react in the same way to fewer.
 constexpr std::size_t kClients = 16;
 
 Scenario scenario(const std::string& name) {
