@@ -36,15 +36,16 @@ const LESSONS = [
 const too_many = (model) => model.voters().length - model.needed + 1;
 
 const BEGIN = "Three things to try. They take a minute.";
-const END = "Now it is your turn. Let the leader get stuck, for example, or let 256 clients write.";
+const END = (most_clients) =>
+  `Now it is your turn. Let the leader get stuck, for example, or let ${most_clients} clients write.`;
 const WITHOUT = "Then untick a protection: the same happens again without it.";
 
 class Guide {
   /// `act(orders)` does something to the cluster, and `heal()` mends it. `can_switch`: the visitor
-  /// can switch off protections.
-  constructor(root, { act, heal, can_switch }) {
+  /// can switch off protections. `most_clients`: the largest load that the page offers.
+  constructor(root, { act, heal, can_switch, most_clients }) {
     this.root = root;
-    this.end = can_switch ? `${END} ${WITHOUT}` : END;
+    this.end = can_switch ? `${END(most_clients)} ${WITHOUT}` : END(most_clients);
     this.act = act;
     this.heal = heal;
     this.next = 0; // the lesson that comes next

@@ -344,6 +344,7 @@ if (IS_REAL) speak_of_processes();
 const ring = new Ring(element("ring"), model, { click: click_member, cut: cut_links });
 const guide = new Guide(element("guide"), {
   can_switch: !IS_REAL,
+  most_clients: LOADS.at(-1),
   act: (orders) => act(...orders),
   heal() {
     heal_everything();

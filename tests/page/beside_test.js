@@ -1,5 +1,5 @@
 // Tries a playground with an etcd cluster beside it: the disks of both leaders hang, and the page shows
-// the writes of both. Called by `scripts/page --live` if etcd is there. With PICTURES=FOLDER it also
+// the writes of both. Called by `scripts/page --live`. With PICTURES=FOLDER it also
 // saves a screenshot there.
 "use strict";
 const assert = require("node:assert/strict");
@@ -8,6 +8,7 @@ const { mkdtempSync, rmSync } = require("node:fs");
 const { join } = require("node:path");
 const { after, before, test } = require("node:test");
 const { launch, picture, says, tells, watch } = require("./browser.js");
+const { note_deaths } = require("./lateness.js");
 
 const BUILD = join(__dirname, "../../build");
 let browser, home, address;
@@ -27,7 +28,10 @@ before(async () => {
 });
 after(async () => {
   await browser?.close();
-  if (home) playground("down");
+  if (home) {
+    note_deaths(() => playground("status"));
+    playground("down");
+  }
   rmSync(home, { recursive: true, force: true });
 });
 

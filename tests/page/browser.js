@@ -4,6 +4,7 @@ const assert = require("node:assert/strict");
 const { execFileSync } = require("node:child_process");
 const { join } = require("node:path");
 const { chromium } = require("playwright-core");
+const { note_broken } = require("./lateness.js");
 
 /// A busy machine makes the time of the simulation pass slowly.
 const PATIENCE_MS = 120_000;
@@ -42,6 +43,9 @@ async function watch(t, browser, options = {}) {
   page.on("pageerror", (error) => complaints.push(String(error)));
   page.setDefaultTimeout(PATIENCE_MS);
   t.after(async () => {
+    // If the test has failed already, nobody hears of an assertion here.
+    const wrong = await page.evaluate("IS_REAL && model.wrong").catch(() => "");
+    if (wrong || complaints.length) note_broken(wrong || complaints[0]);
     await page.close();
     assert.deepEqual(complaints, []);
   });

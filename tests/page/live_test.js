@@ -7,6 +7,7 @@ const { mkdtempSync, rmSync, writeFileSync } = require("node:fs");
 const { join } = require("node:path");
 const { after, afterEach, before, test } = require("node:test");
 const { DESKTOP, PHONE, draw, launch, picture, says, tells, watch } = require("./browser.js");
+const { note_deaths } = require("./lateness.js");
 const { fits, is_legible, is_spoken } = require("./look.js");
 
 const HOLDFAST = join(__dirname, "../../build/release/bin/holdfast");
@@ -34,7 +35,10 @@ before(async () => {
 });
 after(async () => {
   await browser?.close();
-  if (home) holdfast("playground", "down");
+  if (home) {
+    note_deaths(() => holdfast("-w", "json", "playground", "status"));
+    holdfast("playground", "down");
+  }
   rmSync(home, { recursive: true, force: true });
 });
 // A test that fails leaves its faults behind. Then each later test would wait in vain until all is
@@ -190,6 +194,38 @@ test("one page can send more orders than a browser has connections", async (t) =
   await tells(page, "n1 stands still, and so nobody can tell it of a fault");
   await page.getByRole("button", { name: "Heal everything" }).click();
   await says(page, "All is well again.");
+});
+
+test("the guide names a load that the page offers", async (t) => {
+  const page = await open(t);
+  await says(page, "All is well");
+  await page.evaluate(() => {
+    model.story.add(model.now, "step", "The visitor has done all lessons");
+    guide.next = LESSONS.length;
+  });
+  const hint = await page.getByText("Now it is your turn").textContent();
+  const [, clients] = hint.match(/(\d+) clients write/);
+  assert.equal(await page.locator("#load").getByText(clients, { exact: true }).count(), 1);
+});
+
+test("markup in a file, a member's name or a reason stays text", async (t) => {
+  const page = await open(t);
+  await says(page, "All is well");
+  const file = { name: "<u>a.scenario", mimeType: "text/plain", buffer: Buffer.from("<u>b\n") };
+  await page.locator("#file").setInputFiles(file);
+  await tells(page, "a.scenario cannot be played");
+  const [story, sentence, marked] = await page.evaluate(() => {
+    const at = model.now;
+    model.story.begun ??= at;
+    model.story.heard({ at, who: "<u>name", what: "stalled", why: "<u>reason" });
+    failed("<u>failure");
+    const text = (id) => element(id).textContent;
+    return [text("story"), text("sentence"), document.querySelectorAll("u").length];
+  });
+  assert.equal(marked, 0);
+  for (const words of ["<u>a.scenario", "<u>name", "<u>reason"])
+    assert.ok(story.includes(words), story);
+  assert.equal(sentence, "<u>failure");
 });
 
 test("another web page reaches nothing", async (t) => {
