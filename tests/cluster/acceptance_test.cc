@@ -15,6 +15,7 @@
 #include <nlohmann/json.hpp>
 
 #include "tests/cluster/acceptance.h"
+#include "tests/cluster/lateness.h"
 
 namespace cluster {
 namespace {
@@ -132,7 +133,8 @@ AcceptanceRun run_until_met(std::unique_ptr<Nodes>& nodes, const AcceptanceRow& 
     for (const auto& wrong : run.wrong) ADD_FAILURE() << row.name << ": " << wrong;
     const std::string why = unmet(row, run);
     if (why.empty() || testing::Test::HasFailure()) return run;
-    if (series || tries == kTries) {
+    nodes->members().reap();
+    if (series || tries == kTries || has_a_member_died()) {
       ADD_FAILURE() << row.name << ": " << why;
       return run;
     }

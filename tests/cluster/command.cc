@@ -12,6 +12,7 @@
 
 #include "base/clock.h"
 #include "lab/process.h"
+#include "tests/cluster/lateness.h"
 
 namespace cluster {
 
@@ -26,7 +27,7 @@ std::uint64_t now_ms() {
 }
 
 bool wait_until(const std::function<bool()>& holds) {
-  return wait_until(kPatienceMs * time_scale(), holds);
+  return note_wait(wait_until(kPatienceMs * time_scale(), holds));
 }
 
 bool wait_until(std::uint64_t timeout_ms, const std::function<bool()>& holds) {
@@ -84,7 +85,7 @@ Ended run(const std::vector<std::string>& argv, const std::vector<std::string>& 
   int status = 0;
   const bool in_time =
       wait_until(timeout_ms, [&] { return waitpid(pid, &status, WNOHANG) == pid; });
-  if (!in_time) {
+  if (!note_wait(in_time)) {
     kill(pid, SIGKILL);
     waitpid(pid, &status, 0);
   } else {

@@ -14,6 +14,7 @@
 #include "base/random.h"
 #include "storage/volume.h"
 #include "tests/cluster/caller.h"
+#include "tests/cluster/lateness.h"
 
 namespace cluster {
 namespace {
@@ -179,7 +180,7 @@ TEST_F(FullDisk, RefusesWritesAndHealsAfterADeleteAndACompaction) {
     const std::uint64_t took_ms = heal(prefix);
     std::printf("[ healed   ] %llu ms after the compaction\n",
                 static_cast<unsigned long long>(took_ms));
-    EXPECT_LT(took_ms, kHealsWithinMs * time_scale());
+    EXPECT_LT(took_ms, kHealsWithinMs * time_scale()) << kLate;
     expect_nobody_ended();
   }
 }
@@ -200,7 +201,7 @@ TEST_F(FullDisk, ALeaderWithRoomSparesTheOthers) {
   EXPECT_NE(ready.body.find("no room is left at "), std::string::npos) << ready.body;
   const Ended status = nodes_->holdfast_in_vain({"status"});
   EXPECT_NE(status.out.find("nobody can write"), std::string::npos) << status.out;
-  EXPECT_LT(heal("k/"), kHealsWithinMs * time_scale());
+  EXPECT_LT(heal("k/"), kHealsWithinMs * time_scale()) << kLate;
   expect_nobody_ended();
 }
 
@@ -239,7 +240,7 @@ TEST_F(FullDisk, AQuotaThatIsUsedUpHealsTheSameWay) {
   const Ended refused = nodes_->holdfast_in_vain({"put", "more", "value"});
   EXPECT_EQ(refused.exit_code, 4) << refused.err;
   EXPECT_NE(refused.err.find("its quota of 32 MiB"), std::string::npos) << refused.err;
-  EXPECT_LT(heal("k/"), kHealsWithinMs * time_scale());
+  EXPECT_LT(heal("k/"), kHealsWithinMs * time_scale()) << kLate;
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <nlohmann/json.hpp>
 
+#include "tests/cluster/lateness.h"
 #include "tests/cluster/nodes.h"
 #include "tests/cluster/writers.h"
 
@@ -56,7 +57,7 @@ class Leader : public testing::Test {
   /// bounds (tests/sim/scenarios_test.cc, scenario_files_test.cc).
   void report(const char* what, std::vector<std::uint64_t> gaps) {
     std::sort(gaps.begin(), gaps.end());
-    EXPECT_LT(gaps[gaps.size() / 2], 10'000u * time_scale());
+    EXPECT_LT(gaps[gaps.size() / 2], 10'000u * time_scale()) << kLate;
     std::printf(
         "%s: longest time without an acknowledged write over %zu runs: min %llu ms, "
         "median %llu ms, max %llu ms\n",

@@ -14,6 +14,7 @@
 
 #include "kv/types.h"
 #include "tests/cluster/caller.h"
+#include "tests/cluster/lateness.h"
 #include "tests/cluster/writers.h"
 
 namespace cluster {
@@ -147,7 +148,7 @@ TEST(Limits, RequestsAtALimitHoldUpNobody) {
       std::printf("[ limit    ] %-40s %4d: %s\n", "", count, base::traits(code).name.data());
     std::fflush(stdout);
     // The short run is for machines that are busy with other things, too.
-    EXPECT_LE(wait_ms, kLongestWaitMs * (all() ? 1 : 4) * time_scale()) << limit.name;
+    EXPECT_LE(wait_ms, kLongestWaitMs * (all() ? 1 : 4) * time_scale()) << kLate << limit.name;
     EXPECT_EQ(innocent.refused() + innocent.unknown(), 0u) << limit.name;
     for (std::size_t i = 0; i < nodes.size(); ++i) {
       const auto again_s =

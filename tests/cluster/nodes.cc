@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <random>
 
+#include "tests/cluster/lateness.h"
 #include "tests/cluster/socket.h"
 
 namespace cluster {
@@ -28,6 +29,9 @@ Nodes::Nodes(std::size_t count, std::vector<std::string> flags,
   options.flags = std::move(flags);
   options.time_scale = time_scale();
   options.launcher = holdfast_path();  // GoogleTest's main() cannot start members
+  options.on_change = [](const lab::Node& node) {
+    if (node.state == "crashed") note_death();
+  };
   members_ = std::make_unique<lab::Cluster>(
       nodes.is_ok() ? std::move(nodes).value() : std::vector<lab::Node>(), std::move(options));
   if (prepare) prepare(*this);
@@ -73,11 +77,13 @@ int Nodes::terminate(std::size_t i, std::uint64_t timeout_ms) {
 }
 
 bool Nodes::wait_ready(std::uint64_t timeout_ms) {
-  return ask([&] { return members_->wait_until(lab::Well::kLed, timeout_ms).is_ok(); });
+  return note_wait(ask([&] { return members_->wait_until(lab::Well::kLed, timeout_ms).is_ok(); }));
 }
 
 std::optional<client::MemberStatus> Nodes::status(std::size_t i) {
-  return ask([&] { return members_->status(i, kAskMs); });
+  auto status = ask([&] { return members_->status(i, kAskMs); });
+  note_wait(status.has_value());
+  return status;
 }
 
 std::optional<std::size_t> Nodes::leader() {
@@ -105,8 +111,12 @@ Ended Nodes::holdfast(std::vector<std::string> arguments, std::uint64_t timeout_
                       const std::string& input) {
   arguments.insert(arguments.begin(), holdfast_path());
   const std::string patience = std::to_string(4 * time_scale());
-  return run(arguments, {environment(), "HOLDFAST_TIMEOUT=20s", "HOLDFAST_TIME_SCALE=" + patience},
-             timeout_ms * time_scale(), input);
+  Ended ended =
+      run(arguments, {environment(), "HOLDFAST_TIMEOUT=20s", "HOLDFAST_TIME_SCALE=" + patience},
+          timeout_ms * time_scale(), input);
+  // These exit codes also stand for refusals, but a refusal comes at once.
+  if ((ended.exit_code == 4 || ended.exit_code == 5) && ended.took_ms >= kAskMs) note_wait(false);
+  return ended;
 }
 
 Ended Nodes::holdfast_in_vain(std::vector<std::string> arguments) {

@@ -1,8 +1,22 @@
 #include "tests/cluster/playground.h"
 
+#include <gtest/gtest.h>
+
 #include <nlohmann/json.hpp>
 
+#include "tests/cluster/lateness.h"
+
 namespace cluster {
+
+Playground::~Playground() {
+  if (testing::Test::HasFailure()) {
+    auto told = nlohmann::json::parse(act({"status", "-w", "json"}).out, nullptr, false);
+    if (told.is_object())
+      for (const auto& node : told["nodes"])
+        if (node.value("restarts", 0) > 0 || node.value("state", "") == "crashed") note_death();
+  }
+  (void)act({"down"});
+}
 
 Ended Playground::act(std::vector<std::string> words) const {
   words.insert(words.begin(), {holdfast_path(), "playground"});

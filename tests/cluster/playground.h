@@ -14,7 +14,7 @@ namespace cluster {
 class Playground {
  public:
   explicit Playground(std::string tag) : tag_(std::move(tag)) {}
-  ~Playground() { (void)act({"down"}); }
+  ~Playground();
   Playground(const Playground&) = delete;
   Playground& operator=(const Playground&) = delete;
 

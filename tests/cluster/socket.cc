@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "tests/cluster/command.h"
+#include "tests/cluster/lateness.h"
 
 namespace cluster {
 
@@ -59,7 +60,7 @@ std::string Socket::receive_until_closed(std::uint64_t timeout_ms) {
 
 bool Socket::closes(std::uint64_t timeout_ms) {
   (void)receive_until_closed(timeout_ms);
-  return closed_;
+  return note_wait(closed_);
 }
 
 }  // namespace cluster

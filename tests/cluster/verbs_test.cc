@@ -12,6 +12,7 @@
 
 #include "cli/child.h"
 #include "client/guard/mark.h"
+#include "tests/cluster/lateness.h"
 #include "tests/cluster/nodes.h"
 
 namespace cluster {
@@ -54,7 +55,8 @@ class VerbsTest : public testing::Test {
   }
   std::string output() const { return scratch_.path() + "/output"; }
   bool says(const std::string& text) const {
-    return wait_until(10'000, [&] { return read_file(output()).find(text) != std::string::npos; });
+    return note_wait(
+        wait_until(10'000, [&] { return read_file(output()).find(text) != std::string::npos; }));
   }
 
   static std::unique_ptr<Nodes> nodes_;
