@@ -40,10 +40,10 @@ std::string alive(const std::vector<lab::ProcessId>& processes) {
 }
 
 /// The page of a playground, as a browser reads it.
-class Page {
+class OpenPage {
  public:
   /// `address`: http://127.0.0.1:PORT/TOKEN/
-  explicit Page(const std::string& address)
+  explicit OpenPage(const std::string& address)
       : host_(address.substr(7, address.find('/', 7) - 7)),
         root_(address.substr(address.find('/', 7))),
         port_(static_cast<std::uint16_t>(std::stoi(host_.substr(host_.find(':') + 1)))),
@@ -186,7 +186,7 @@ TEST(Playground, LearnersAreAddedAndAreThereAgainAfterARestart) {
   const Ended up = playground.up(1, {"--learners", "2", "--keep", "--page", "-w", "json"});
   ASSERT_EQ(up.exit_code, 0) << up.err;
   EXPECT_TRUE(wait_until([&] { return learners() == expected; }));
-  Page page(json::parse(up.out)["page"].get<std::string>());
+  OpenPage page(json::parse(up.out)["page"].get<std::string>());
   const json frame = page.frame_where([](const json&) { return true; });
   ASSERT_TRUE(frame.is_object());
   EXPECT_EQ(frame["members"][0]["membership"], "voter");
@@ -233,7 +233,7 @@ TEST(Playground, ThePageGivesTheTimesOfWhy) {
   const Playground playground("page");
   const Ended up = playground.up(3, {"--page", "-w", "json"});
   ASSERT_EQ(up.exit_code, 0) << up.err;
-  Page page(json::parse(up.out)["page"].get<std::string>());
+  OpenPage page(json::parse(up.out)["page"].get<std::string>());
   const json calm = page.frame_where([](const json& frame) { return !frame["writes"].empty(); });
   ASSERT_TRUE(calm.is_object()) << "no client wrote anything";
   EXPECT_EQ(calm["members"].size(), 3u);
