@@ -303,6 +303,7 @@ void Node::read(kv::Transaction transaction, Answer answer, const server::Seen& 
   });
 }
 void Node::change_members(server::MemberChange change) {
+  change.force = true;  // Raft must stay safe also through changes that no operator should make
   post([this, change = std::move(change)] {
     turn([&] { process_->replica->change_members(take_in(count_answer()), change); });
   });

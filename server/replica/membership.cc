@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/excerpt.h"
+#include "base/text.h"
 #include "net/address.h"
 #include "net/revocations.h"
 
@@ -29,12 +30,16 @@ void erase(std::vector<Member>& members, base::MemberId id) {
 }
 
 Status wrong(const MemberChange& change, const std::string& why) {
-  return {Code::kInvalidArgument, "member '" + base::excerpt(change.name) + "': " + why};
+  return {Code::kInvalidArgument,
+          "member '" + base::printable(base::excerpt(change.name)) + "': " + why};
 }
 
 Status check_addresses(const MemberChange& change) {
   for (const auto* address : {&change.peer_address, &change.client_address}) {
     if (address->empty()) continue;
+    if (base::printable(*address) != *address) {
+      return wrong(change, "an address must be UTF-8 without control characters");
+    }
     if (auto parsed = net::parse_address(*address); !parsed.is_ok()) {
       return wrong(change, parsed.status().detail());
     }
@@ -47,6 +52,23 @@ void set_addresses(const MemberChange& change, Member& member) {
   if (!change.client_address.empty()) member.client_address = change.client_address;
 }
 
+/// Only for new members: a name that is stored stays valid.
+Status check_new_name(const Configuration& now, const MemberChange& change) {
+  const std::string& name = change.name;
+  if (base::printable(name) != name) {
+    return wrong(change, "a name must be UTF-8 without control characters");
+  }
+  if (name.find_first_of(",=") != std::string::npos || base::trimmed(name) != name) {
+    return wrong(change,
+                 "--initial-cluster cannot hold this name: leave out ',' and '=', and spaces at "
+                 "its ends");
+  }
+  if (find_member(now, name) != nullptr) {
+    return wrong(change, "that is the name or the id of another member: choose another name");
+  }
+  return Status::ok();
+}
+
 Result<Configuration> add(Configuration next, const MemberChange& change) {
   if (change.name.empty() || !change.id) return wrong(change, "a name is needed");
   if (change.peer_address.empty()) return wrong(change, "a peer address is needed");
@@ -56,6 +78,7 @@ Result<Configuration> add(Configuration next, const MemberChange& change) {
     return wrong(change, "is a member already, at " + known->peer_address +
                              "; `member update` changes its addresses");
   }
+  if (Status status = check_new_name(next, change); !status.is_ok()) return status;
   net::Revocations revoked(next.revoked);
   revoked.remove_member(change.id);
   next.revoked = revoked.text();
@@ -131,7 +154,59 @@ Result<Configuration> update(Configuration next, const MemberChange& change, bas
   return next;
 }
 
+/// Why the leader cannot count on this member; empty if it can.
+std::string why_not_working(const raft::CoreStatus& leader, base::MemberId id, base::Index proof) {
+  if (id == leader.leader) {
+    return leader.stalled || leader.durable < proof ? "is stalled" : "";
+  }
+  const auto peer = std::find_if(leader.peers.begin(), leader.peers.end(),
+                                 [id](const raft::PeerStatus& each) { return each.id == id; });
+  if (peer == leader.peers.end() || !peer->link_up) return "cannot be reached";
+  if (peer->progress.quarantined) return "is in quarantine";
+  if (peer->progress.needs_snapshot || peer->snapshot) return "waits for a snapshot";
+  if (peer->progress.stalled) return "is stalled";
+  return peer->match < proof ? "does not acknowledge new entries" : "";
+}
+
 }  // namespace
+
+Status check_quorum(const raft::CoreStatus& leader, const Configuration& next, base::Index proof) {
+  const Configuration& now = leader.configuration;
+  std::vector<Member> voters = next.voters;
+  for (const Member& learner : next.learners) {
+    // A learner without a known directory was not heard yet, or is being replaced.
+    const Member* before = now.find(learner.id);
+    if (learner.promote && learner.incarnation && before != nullptr && !before->promote) {
+      voters.push_back(learner);
+    }
+  }
+  bool changes = voters.size() != now.voters.size();
+  std::size_t working = 0;
+  std::string others;
+  for (const Member& voter : voters) {
+    const Member* before = now.find(voter.id);
+    const bool moves =
+        voters.size() > 1 && before != nullptr && before->peer_address != voter.peer_address;
+    changes = changes || moves;
+    const std::string why =
+        moves ? "may not answer at its new address" : why_not_working(leader, voter.id, proof);
+    if (why.empty()) {
+      ++working;
+      continue;
+    }
+    const std::string name = voter.name.empty() ? base::to_hex(voter.id.value) : voter.name;
+    others += (others.empty() ? "" : ", ") + base::printable(base::excerpt(name)) + " " + why;
+  }
+  const std::size_t needed = voters.size() / 2 + 1;
+  if (!changes || working >= needed) return Status::ok();
+  // The first words are those of etcd.
+  return {Code::kInvalidArgument,
+          "unhealthy cluster: this change would leave " + std::to_string(working) + " of " +
+              std::to_string(voters.size()) + " voters working, and a quorum needs " +
+              std::to_string(needed) + ": " + others +
+              ". Nothing was changed. First repair or remove what has failed, or add a voter; "
+              "`holdfast member` with --force makes the change anyway"};
+}
 
 const Member* find_member(const Configuration& configuration, const std::string& name) {
   for (const auto* members :

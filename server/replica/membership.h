@@ -7,6 +7,7 @@
 #include "base/ids.h"
 #include "base/status.h"
 #include "raft/configuration.h"
+#include "raft/core.h"
 #include "schema/members.h"
 
 namespace server {
@@ -21,5 +22,13 @@ const raft::Member* find_member(const raft::Configuration& configuration, const 
 /// joint. Errors: kInvalidArgument, naming the member and what is wrong.
 base::Result<raft::Configuration> apply_change(const raft::Configuration& now,
                                                const MemberChange& change);
+
+/// Refuses `next` if the members that work would be no majority of its voters. A member works if it
+/// has synced the entry `proof`, and is neither in quarantine nor stalled. A voter that gets
+/// another peer address does not count, since the address may be wrong. A learner that `next`
+/// promotes is taken for a voter. `leader` is the status of the leader. Errors: kInvalidArgument,
+/// naming the members that do not count, and why.
+base::Status check_quorum(const raft::CoreStatus& leader, const raft::Configuration& next,
+                          base::Index proof);
 
 }  // namespace server

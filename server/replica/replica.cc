@@ -56,6 +56,7 @@ Replica::Replica(ReplicaOptions options, raft::Options core_options, raft::Recov
     : options_(options),
       ports_(ports),
       self_(core_options.self),
+      proof_ms_(std::uint64_t{3} * core_options.check_quorum_ticks * options.tick_ms),
       core_(with_ticks(std::move(core_options), options.tick_ms), recovered),
       position_(std::move(position)),
       scrub_payload_(storage::encode(kv::Scrub{})),
@@ -89,6 +90,7 @@ void Replica::advance(std::uint64_t boot_ms, std::uint64_t wall_ms,
   bound_stamps();
   step(raft::Tick{static_cast<std::uint32_t>(std::min<std::uint64_t>(ticks, UINT32_MAX))});
   resign_if_drained();
+  try_held_changes();
   fail_late_reads();
   ask_for_an_entry();
   count_leases();
@@ -216,6 +218,7 @@ void Replica::fail_everything() {
   appended_.clear();
   waiting_reads_.clear();
   waiting_questions_.clear();
+  held_changes_.clear();
   changing_.clear();
   moving_.clear();
   std::vector<std::pair<Request, Code>> left;

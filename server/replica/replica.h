@@ -138,7 +138,9 @@ class Replica {
                          std::uint32_t max_staleness_ms = 0, const Seen& seen = {});
   /// Changes the members. Only the leader accepts it. The request finishes with the new
   /// configuration, once that is in force. It does not wait for a learner to become a voter: the
-  /// leader sees to that later, when the learner has caught up.
+  /// leader sees to that later, when the learner has caught up. Unless it is forced, a change that
+  /// could take the quorum away first waits until enough members have shown that they work, and is
+  /// refused if they do not (check_quorum).
   void change_members(std::uint64_t request, const MemberChange& change);
   /// Only the leader answers. These requests have a limit of their own, so that many reads and
   /// writes cannot keep a client from renewing its lease.
@@ -223,6 +225,13 @@ class Replica {
     }
   };
   using Request = std::uint64_t;
+  /// A change of the members that waits for them to show that they work. Its stage is kQueued.
+  struct HeldChange {
+    Request request = 0;
+    MemberChange change;
+    base::Index proof;  // the first entry after the request came in
+    std::uint64_t until_ms = 0;
+  };
   /// How far a timestamp may be ahead of this member's time. Members whose clocks are further off
   /// do not lead.
   static constexpr std::uint64_t kClocksDifferMs = health::AgreedTime::kMostOffUs / 1000;
@@ -246,6 +255,8 @@ class Replica {
   void take_proposal_outcomes(const std::vector<raft::ProposalOutcome>& outcomes);
   void note_appended(const raft::ProposalOutcome& outcome);
   void take_read_outcomes(const std::vector<raft::ReadOutcome>& outcomes);
+  bool try_change(const HeldChange& held);
+  void try_held_changes();
   void step_of_change(Request request, const raft::Entry& entry, base::Term term);
   void finish_changes(const raft::Entry& entry, base::Term term);
   void finish_members(Request request, const raft::Configuration& configuration, base::Term term);
@@ -310,6 +321,7 @@ class Replica {
   const ReplicaOptions options_;
   const ReplicaPorts ports_;
   const base::MemberId self_;
+  const std::uint64_t proof_ms_;  // how long a HeldChange waits
   raft::Core core_;
   /// Clients tell which time they have seen, and the clock moves beyond that. Followers refuse a
   /// leader that is kClocksDifferMs ahead. But their bound is up to 100 ms old, so this leaves
@@ -339,8 +351,9 @@ class Replica {
   std::uint64_t next_time_tick_ms_ = 0;
   std::map<base::Index, Request> appended_;  // by the index of their entry: stage kAppended
   std::multimap<base::Index, Request> waiting_reads_;  // by their read index: stage kWaiting
-  std::vector<Request> changing_;                      // stage kChanging
-  std::vector<Request> moving_;                        // stage kMoving
+  std::vector<HeldChange> held_changes_;
+  std::vector<Request> changing_;  // stage kChanging
+  std::vector<Request> moving_;    // stage kMoving
 
   Lessor lessor_;
   base::Term leases_of_;  // the term in which lessor_ began to count

@@ -117,26 +117,55 @@ void Replica::read_serializable(Request request, kv::Transaction transaction,
 
 void Replica::change_members(Request request, const MemberChange& change) {
   if (take_in(request, Kind::kMembers, sizeof(MemberChange)) == nullptr) return;
+  HeldChange held{request, change, core_.summary().last.next(), boot_ms_ + proof_ms_};
+  if (try_change(held)) return;
+  // What the leader has heard so far proves nothing: a member may have died a moment ago. So the
+  // members get an entry to acknowledge.
+  held_changes_.push_back(std::move(held));
+  queued_writes_.push_back({kOwnRequest, {}, storage::encode(kv::Tick{})});
+  pump();
+}
+
+void Replica::try_held_changes() {
+  for (HeldChange& held : std::exchange(held_changes_, {})) {
+    if (!try_change(held)) held_changes_.push_back(std::move(held));
+  }
+}
+
+/// Proposes the change, or finishes its request. Returns false if it has to wait for the members.
+bool Replica::try_change(const HeldChange& held) {
+  const MemberChange& change = held.change;
   const auto core = core_.status();
+  const auto ends = [&](const Status& status) {
+    if (status.is_ok()) {
+      finish_members(held.request, core.configuration, core.term);
+    } else {
+      fail(held.request, status.code(), status.detail(), core.leader);
+    }
+    return true;
+  };
   if (core.role != raft::Role::kLeader) {
-    const Code code = core.leader ? Code::kNotLeader : Code::kNoLeader;
-    return fail(request, code, "", core.leader);
+    return ends({core.leader ? Code::kNotLeader : Code::kNoLeader, ""});
   }
-  if (change.kind == MemberChange::Kind::kList) {
-    return finish_members(request, core.configuration, core.term);
-  }
+  if (change.kind == MemberChange::Kind::kList) return ends(Status::ok());
   if (core.configuration.joint()) {
-    return fail(request, Code::kUnavailable, "another change of the membership is under way",
-                core.leader);
+    return ends({Code::kUnavailable, "another change of the membership is under way"});
   }
   auto next = apply_change(core.configuration, change);
-  if (!next) return fail(request, next.status().code(), next.status().detail(), core.leader);
+  if (!next) return ends(next.status());
   // A client has repeated a request whose answer was lost. There is nothing left to do.
   if (next.value() == core.configuration && core.configuration_index <= core.applied) {
-    return finish_members(request, core.configuration, core.term);
+    return ends(Status::ok());
   }
-  pending_.at(request).stage = Stage::kInCore;
-  step(raft::ChangeMembership{request, core.configuration, std::move(next).value()});
+  const Status quorum = change.force ? Status::ok() : check_quorum(core, next.value(), held.proof);
+  if (!quorum.is_ok()) {
+    if (boot_ms_ < held.until_ms) return false;
+    // The core has noticed by now that a learner is gone, and lets it vote only once it is back.
+    if (change.kind != MemberChange::Kind::kPromote) return ends(quorum);
+  }
+  pending_.at(held.request).stage = Stage::kInCore;
+  step(raft::ChangeMembership{held.request, core.configuration, std::move(next).value()});
+  return true;
 }
 
 void Replica::move_leader(Request request, const std::string& to) {

@@ -52,6 +52,26 @@ TEST(MemberChange, AddMakesALearnerThatIsToBePromoted) {
   EXPECT_EQ(apply_change(three(), add).status().code(), Code::kInvalidArgument);
 }
 
+TEST(MemberChange, ANewNameMustBeTextAndAStoredOneStaysValid) {
+  const auto add = [](const raft::Configuration& now, const std::string& name) {
+    MemberChange asked = change(Kind::kAdd, name, "h:1");
+    asked.id = base::MemberId(4);
+    return apply_change(now, asked);
+  };
+  for (const char* good : {"München", "rack 1/node.2"}) EXPECT_TRUE(add(three(), good).is_ok());
+  for (const std::string& bad : std::vector<std::string>{"e\x1b[31m", "a\nb", "m\xfcnchen", "a,b",
+                                                         "a=b", " n4", base::to_hex(2)}) {
+    const base::Status status = add(three(), bad).status();
+    EXPECT_EQ(status.code(), Code::kInvalidArgument) << bad;
+    EXPECT_EQ(status.detail().find_first_of("\x1b\n\xfc"), std::string::npos) << status.detail();
+  }
+  raft::Configuration old = add(three(), "n4").value();
+  const std::string name = old.learners[0].name = "m\xfcnchen";
+  EXPECT_TRUE(add(old, name).is_ok());
+  EXPECT_TRUE(apply_change(old, change(Kind::kUpdate, name, "h:2")).is_ok());
+  EXPECT_TRUE(apply_change(old, change(Kind::kRemove, name))->learners.empty());
+}
+
 TEST(MemberChange, RemoveTakesNamesAndIdsAndIsDoneOnce) {
   auto next = apply_change(three(), change(Kind::kRemove, "n2"));
   ASSERT_TRUE(next.is_ok());

@@ -467,6 +467,8 @@ TEST(Replica, ARemovalIsAnsweredOnceTheJointConfigurationIsLeft) {
                        .at(&gone == &members.at(0) ? 0 : (&gone == &members.at(1) ? 1 : 2))
                        .value);
   leader.replica().change_members(1, change(MemberChange::Kind::kRemove, id));
+  members.settle();
+  leader.replica().advance(members.boot_ms += 10, members.wall_ms += 10);  // the change begins
   leader.replica().change_members(2, change(MemberChange::Kind::kRemove, "other"));
   members.settle();
   ASSERT_TRUE(leader.finished.contains(1));

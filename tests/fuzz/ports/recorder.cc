@@ -236,7 +236,8 @@ void keep(const Message& message, std::map<std::string, std::vector<PeerCall>>& 
 /// Changes the address under which the other members reach each member.
 void move_peer_ports(cluster::Nodes& nodes, const std::function<std::string(std::size_t)>& to) {
   for (std::size_t i = 0; i < nodes.size(); ++i) {
-    const auto moved = nodes.holdfast({"member", "update", nodes.name(i), "--peer-address", to(i)});
+    const auto moved =
+        nodes.holdfast({"member", "update", nodes.name(i), "--peer-address", to(i), "--force"});
     if (moved.exit_code != 0) std::fprintf(stderr, "%s", moved.err.c_str());
   }
 }
