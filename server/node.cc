@@ -70,8 +70,9 @@ LoopOptions loop_options(const Config& config, const storage::LogStore& log,
   return options;
 }
 
-DoorOptions door_options(const Protections& protections) {
+DoorOptions door_options(const Protections& protections, const RecoveredRights& rights) {
   DoorOptions options;
+  options.client.recovered_rights = rights;
   options.client.admission.sheds = protections.shedding;
   if (!protections.ceiling) options.buffer_bytes = SIZE_MAX;
   options.client.turns = protections.turns;
@@ -81,6 +82,18 @@ DoorOptions door_options(const Protections& protections) {
 /// Whether the log can bring the whole state back, because it was never cut.
 bool holds_everything(base::Index first_of_log, bool quarantined) {
   return first_of_log == base::Index(1) && !quarantined;
+}
+
+/// The state may have lost revocations that the log still has. A joint configuration does not
+/// count: the member that it removes may be needed to complete it.
+std::string revoked_at_opening(const raft::Recovered& recovered) {
+  std::string revoked = recovered.configuration.revoked;
+  for (const raft::EntryPtr& entry : recovered.entries) {
+    if (entry->kind != raft::EntryKind::kConfiguration) continue;
+    const auto configuration = raft::decode_configuration(entry->payload);
+    if (configuration && !configuration->joint()) revoked = configuration->revoked;
+  }
+  return revoked;
 }
 
 /// The status that clients see until the loop thread has published its first one.
@@ -141,6 +154,7 @@ class Node::Impl {
 
   std::unique_ptr<storage::DataDirectory> directory_;
   const kv::Position position_;  // of the state when the directory was opened
+  const RecoveredRights recovered_rights_;
   storage::StateGuard state_guard_;
   Shared shared_;
   JournalFile journal_file_;
@@ -163,6 +177,7 @@ Node::Impl::Impl(const Config& config, LogSink& lines, End end, FaultPlane& faul
                  std::unique_ptr<kv::StateMachine> machine, raft::Recovered recovered)
     : directory_(std::move(directory)),
       position_(machine->position()),
+      recovered_rights_(recovered.entries),
       state_guard_(directory_->member_directory(),
                    config.allow_faults ? &faults.storage().state : nullptr,
                    [this, self = config.self] {
@@ -194,7 +209,7 @@ Node::Impl::Impl(const Config& config, LogSink& lines, End end, FaultPlane& faul
             {log_, disk_, apply_,
              [this](std::vector<ClientAnswer> answers) { door_.answer(std::move(answers)); }}),
       door_(
-          door_options(config.protections), shared_, {apply_, disk_},
+          door_options(config.protections, recovered_rights_), shared_, {apply_, disk_},
           [this](std::vector<ClientRequest>&& requests, std::size_t size_bytes) {
             return loop_.try_request(std::move(requests), size_bytes);
           },
@@ -328,7 +343,7 @@ Result<std::unique_ptr<Node>> Node::open(const Config& config, LogSink& lines, F
       config.join ? raft::Configuration() : initial_configuration(config.members));
   if (!recovered) return recovered.status();
   // What was revoked before this start is refused from the first connection on.
-  refuse_certificates(recovered->configuration.revoked);
+  refuse_certificates(revoked_at_opening(recovered.value()));
   lines.write(recovered->quarantined ? LogLevel::kError : LogLevel::kInfo, "data directory opened",
               {{"path", config.data_dir},
                {"epoch", directory.value()->log().opening().epoch},

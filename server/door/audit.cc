@@ -90,7 +90,16 @@ std::string audited(const schema::MemberChange& change) {
   static_assert(std::size(kKinds) ==
                 static_cast<std::size_t>(schema::MemberChange::Kind::kRevoke) + 1);
   if (change.kind == schema::MemberChange::Kind::kList) return "";
-  return std::string("member ") + kKinds[static_cast<std::size_t>(change.kind)] + " " + change.name;
+  // Each part is shortened by itself, so that a long name cannot push the others out of the line.
+  std::string all = std::string("member ") + kKinds[static_cast<std::size_t>(change.kind)] + " " +
+                    base::excerpt(change.name, 300);
+  if (!change.peer_address.empty())
+    all += " --peer-address " + base::excerpt(change.peer_address, 300);
+  if (!change.client_address.empty())
+    all += " --client-address " + base::excerpt(change.client_address, 300);
+  if (change.learner) all += " --learner";
+  if (change.force) all += " --force";
+  return all;
 }
 
 std::string audited(schema::Holdfast::FaultParams::Reader fault) {

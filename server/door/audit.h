@@ -1,6 +1,6 @@
 // The audit: a line in the log for each call that changes members, users, roles, faults or
-// settings, with its outcome. All of these lines have the same form: the message `audit`, and then
-// `user`, `from`, `what` and `outcome`. Door thread.
+// settings, or copies the state, with its outcome. All of these lines have the same form: the
+// message `audit`, and then `user`, `from`, `what` and `outcome`. Door thread.
 #pragma once
 
 #include <cstdint>
@@ -20,6 +20,7 @@ namespace server {
 std::vector<std::string> audited(const kv::Transaction& transaction);
 std::string audited(const schema::MemberChange& change);
 std::string audited(schema::Holdfast::FaultParams::Reader fault);
+inline constexpr const char* kAuditedSnapshot = "snapshot save";
 
 /// Writes a line for each of these changes, as above, that is not empty.
 void audit(LogSink& lines, const Caller& caller, const std::vector<std::string>& changes,

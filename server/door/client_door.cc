@@ -85,13 +85,17 @@ class ClientDoor::Connection final : public schema::Holdfast::Server {
                                   AnyContext context) override {
     if (method >= kMethodRights.size()) return internalUnimplemented("Holdfast", interface, method);
     const Needs needs = kMethodRights[method].needs;
-    if (may(needs).is_ok()) return Server::dispatchCall(interface, method, context);
+    const bool by_rights = needs != Needs::kNothing || is_events(method);
+    if (may(needs).is_ok() && !(by_rights && door().rights_may_be_lost(caller_->author)))
+      return Server::dispatchCall(interface, method, context);
     auto asked = door().fresh_rights().then(
         [this, interface, method, context, needs](Status&& told) mutable -> kj::Promise<void> {
           const Status status = told.is_ok() ? may(needs) : told;
           if (status.is_ok()) return Server::dispatchCall(interface, method, context).promise;
           if (needs == Needs::kFaults)
             audit_fault(context.getParams().getAs<schema::Holdfast::FaultParams>(), status);
+          if (needs == Needs::kSnapshots)
+            audit(door().shared_.lines, *caller_, {kAuditedSnapshot}, status);
           refuse(method, status, context);
           return kj::READY_NOW;
         });
@@ -156,7 +160,7 @@ class ClientDoor::Connection final : public schema::Holdfast::Server {
   }
   kj::Promise<void> snapshot(SnapshotContext context) override {
     require_client();
-    return calls_->wrap(door().exports_.open(context, caller_->author));
+    return calls_->wrap(door().exports_.open(context, *caller_));
   }
   kj::Promise<void> leases(LeasesContext context) override {
     require_client();
@@ -175,6 +179,8 @@ class ClientDoor::Connection final : public schema::Holdfast::Server {
   }
 
  private:
+  /// It needs nothing here, because the rights for its watch are checked later.
+  static bool is_events(std::uint16_t method) { return kMethodRights[method].call == "events"; }
   Status may(Needs needs) const {
     if (needs == Needs::kNothing) return Status::ok();
     return check(*door().shared_.rights.read(), caller_->author, needs);
@@ -189,6 +195,10 @@ class ClientDoor::Connection final : public schema::Holdfast::Server {
   }
   /// Fills in the fields `code` and `detail`. A method whose results have none fails.
   static void refuse(std::uint16_t method, const Status& why, AnyContext context) {
+    if (is_events(method)) {
+      auto results = context.getResults(capnp::MessageSize{64, 0});
+      return answer(why, results.initAs<schema::Holdfast::EventsResults>().initBatch());
+    }
     const auto type = capnp::Schema::from<schema::Holdfast>().getMethods()[method].getResultType();
     KJ_IF_MAYBE (code, type.findFieldByName("code")) {
       auto results =

@@ -43,6 +43,7 @@
 #include "server/door/lease_calls.h"
 #include "server/door/open_call.h"
 #include "server/door/password_turns.h"
+#include "server/door/recovered_rights.h"
 #include "server/door/request_traces.h"
 #include "server/door/snapshot_exports.h"
 #include "server/door/turns.h"
@@ -60,6 +61,7 @@ struct ClientDoorOptions {
   AdmissionLimits admission;
   bool turns = true;                   // false: calls that may take long do not take turns
   std::size_t answer_bytes = 3 << 20;  // limit for all results of one submit
+  RecoveredRights recovered_rights;
 };
 
 /// How the door passes requests to the other threads. None of these functions may block.
@@ -150,6 +152,7 @@ class ClientDoor {
   /// cannot.
   void with_fresh_rights(std::function<void(const base::Status&)> then);
   kj::Promise<base::Status> fresh_rights();
+  bool rights_may_be_lost(const kv::Author& author) const;
   void own_read_done(std::uint64_t id, const base::Status& status);
   void send_if_allowed(ClientRequest request, std::size_t size_bytes);
   void end_call(std::uint64_t id, RequestOutcome outcome);

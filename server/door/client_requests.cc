@@ -116,8 +116,15 @@ Result<ClientRequest> ClientDoor::understand_read(schema::Read::Reader read, std
   }
   const std::uint64_t work_us = kv::visits_ranges(transaction.value()) ? kReadRangeUs : 0;
   transaction->by = author;
-  ClientRequest request{id, ReadRequest{std::move(transaction).value(), read.getSerializable(),
-                                        read.getMaxStalenessMs()}};
+  const bool needs_leader = read.getSerializable() && rights_may_be_lost(author);
+  if (needs_leader && !shared_.board.read()->replica.core.leader) {
+    return Status(Code::kNoLeader,
+                  "this member has restarted with a change of users or roles that it has not "
+                  "applied yet, so it serves no reads until it has a leader");
+  }
+  ClientRequest request{
+      id, ReadRequest{std::move(transaction).value(), read.getSerializable() && !needs_leader,
+                      read.getMaxStalenessMs()}};
   request.work_us = work_us;
   return request;
 }

@@ -4,7 +4,9 @@
 // The state machine decides about keys, when it applies a write or begins a read. The door decides
 // about the rest, and keeps writes out of the log that would be refused in any case. It knows the
 // rights as this member's state has them, which may be old. So it never refuses by them alone: it
-// first makes a linearizable read. After that they are at least as new as the call.
+// first makes a linearizable read. After that they are at least as new as the call. While a restart
+// may have taken a change of them back (recovered_rights.h), it allows nothing by them alone
+// either.
 #include <utility>
 
 #include "base/clock.h"
@@ -29,13 +31,21 @@ constexpr std::uint64_t kLookEveryMs = 50;
 
 }  // namespace
 
+bool ClientDoor::rights_may_be_lost(const kv::Author& author) const {
+  const RecoveredRights& recovered = options_.recovered_rights;
+  // The first question is for the empty state, and spares most members the lock of the board.
+  return !author.own && recovered.are_missing_at({}) &&
+         recovered.are_missing_at(shared_.board.read()->replica.position);
+}
+
 /// Sets what must still be asked before the request may go on.
 void ClientDoor::judge(ClientRequest& request, Needs needs, const kv::Author& author) const {
   if (needs == Needs::kNothing || needs == Needs::kKeys) return;
   const auto may = [this, needs, author] { return check(*shared_.rights.read(), author, needs); };
   // The state machine could not refuse a change of the members, so old rights must not allow it. A
   // new leader may not even know yet that rights are checked.
-  if (needs == Needs::kAdministration || !may().is_ok()) request.may = may;
+  if (needs == Needs::kAdministration || rights_may_be_lost(author) || !may().is_ok())
+    request.may = may;
 }
 
 void ClientDoor::with_fresh_rights(std::function<void(const Status&)> then) {

@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "kv/rights.h"
 #include "schema/members_codec.h"
+#include "server/door/audit.h"
 #include "server/door/wire.h"
 #include "server/threads/apply_thread.h"
 #include "server/threads/disk_thread.h"
@@ -32,7 +33,7 @@ void refuse(const Status& status, Results to) {
 struct SnapshotExports::Export {
   std::shared_ptr<Source> source;  // null until the state is frozen
   std::optional<Opening> opening;  // the call that asked for it, until the state is frozen
-  kv::Author author;               // who asked for it
+  Caller caller;                   // who asked for it
   std::optional<Reading> reading;  // the read() that waits for its part
   std::uint64_t used_ms = 0;       // when it was last used, on the boot-time clock
 };
@@ -73,21 +74,22 @@ Status SnapshotExports::admit() const {
   return Status::ok();
 }
 
-kj::Promise<void> SnapshotExports::open(Opening::Context context, kv::Author author) {
-  return Opening::begin(context, [this, author = std::move(author)](Opening call) {
-    freeze(std::move(call), author);
+kj::Promise<void> SnapshotExports::open(Opening::Context context, Caller caller) {
+  return Opening::begin(context, [this, caller = std::move(caller)](Opening call) {
+    freeze(std::move(call), caller);
   });
 }
 
-void SnapshotExports::freeze(Opening call, kv::Author author) {
+void SnapshotExports::freeze(Opening call, Caller caller) {
   if (const Status status = admit(); !status.is_ok()) {
+    audit(shared_.lines, caller, {kAuditedSnapshot}, status);
     return call.answer([&](auto results) { refuse(status, results); });
   }
   const std::uint64_t id = next_id_++;
   call.when_given_up([this, id] { drop(id); });
   auto added = std::make_unique<Export>();
   added->opening.emplace(std::move(call));
-  added->author = std::move(author);
+  added->caller = std::move(caller);
   added->used_ms = base::boot_ms();
   exports_.emplace(id, std::move(added));
   state_.apply.freeze([id, post = post_, cluster = shared_.config.cluster,
@@ -103,16 +105,13 @@ void SnapshotExports::opened(std::uint64_t id, Export& each) {
   each.opening.reset();
   // The door has asked the same. But this member may have been behind then, and have applied since
   // that the right was taken away, and what was written after that.
-  const Status may = kv::check(*shared_.rights.read(), each.author, kv::kSnapshots);
-  if (!may.is_ok()) {
-    call.answer([&](auto results) { refuse(may, results); });
-    return drop(id);
-  }
+  Status status = kv::check(*shared_.rights.read(), each.caller.author, kv::kSnapshots);
   const kv::Position& position = each.source->header().position;
-  if (!position.applied) {
-    call.answer([](auto results) {
-      refuse({Code::kUnavailable, "nothing has been applied at this member yet"}, results);
-    });
+  if (status.is_ok() && !position.applied)
+    status = {Code::kUnavailable, "nothing has been applied at this member yet"};
+  audit(shared_.lines, each.caller, {kAuditedSnapshot}, status);
+  if (!status.is_ok()) {
+    call.answer([&](auto results) { refuse(status, results); });
     return drop(id);
   }
   Header header = header_of(shared_);

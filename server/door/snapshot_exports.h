@@ -13,6 +13,7 @@
 #include "base/status.h"
 #include "kv/types.h"
 #include "schema/client.capnp.h"
+#include "server/door/caller.h"
 #include "server/door/open_call.h"
 #include "server/status/shared.h"
 #include "storage/snapshot_file.h"
@@ -56,11 +57,11 @@ class SnapshotExports {
   SnapshotExports(const Shared& shared, StateThreads state, Post post);
   ~SnapshotExports();
 
-  /// Answers Holdfast.snapshot. `author`: who asks. Errors: kQuarantined; kUnavailable: the state
-  /// of this member is empty or incomplete; kOverloaded: there are kMost exports already;
-  /// kUnauthenticated and kPermissionDenied: by the rights in the copied state, the author may not
+  /// Answers Holdfast.snapshot, and writes the audit line. Errors: kQuarantined; kUnavailable: the
+  /// state of this member is empty or incomplete; kOverloaded: there are kMost exports already;
+  /// kUnauthenticated and kPermissionDenied: by the rights in the copied state, the caller may not
   /// have it.
-  kj::Promise<void> open(Opening::Context context, kv::Author author);
+  kj::Promise<void> open(Opening::Context context, Caller caller);
   void done(SnapshotExportDone done);
   /// Ends exports that nobody has read for kIdleMs.
   void expire(std::uint64_t now_ms);
@@ -72,7 +73,7 @@ class SnapshotExports {
   using Reading = OpenCall<schema::Snapshot::ReadParams, schema::Snapshot::ReadResults>;
 
   base::Status admit() const;
-  void freeze(Opening call, kv::Author author);
+  void freeze(Opening call, Caller caller);
   void opened(std::uint64_t id, Export& each);
   kj::Promise<void> read(std::uint64_t id, Reading::Context context);
   void drop(std::uint64_t id);

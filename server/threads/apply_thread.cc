@@ -87,6 +87,15 @@ Status ApplyThread::bound_unflushed_work() {
   return machine_->begin_flush();
 }
 
+/// After a crash, a member whose state lacks a change of the rights serves nobody until it has a
+/// leader (server/door/recovered_rights.h). A flush in the background keeps that rare.
+Status ApplyThread::flush_changed_rights() {
+  if (machine_->rights()->changed <= durable_applied() || durable_applied() < flushes_through_)
+    return Status::ok();
+  flushes_through_ = machine_->position().applied;
+  return machine_->begin_flush();
+}
+
 /// Queues the event about changed leases. It must come before the event of the entry that changed
 /// them, since the loop answers questions about leases as soon as it hears of that entry.
 void ApplyThread::report_leases() {
@@ -129,6 +138,7 @@ void ApplyThread::run() {
       next_learning_ms_ = base::boot_ms() + kLearnEveryMs;
       learn_durable_position();
       if (space_ != nullptr) space_->note_state(machine_->reclaim(space_->full()));
+      status = flush_changed_rights();
     }
     if (!status.is_ok()) return end(std::move(status));
   }

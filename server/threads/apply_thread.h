@@ -47,7 +47,8 @@ struct PulledChanges {
 /// - the results of reads that are not sent yet have little more than kUnsentBytes together;
 /// - entries are applied in slices of about kAppliedBytes, which take about kSliceMs. The results
 ///   of a slice are sent before the next one begins;
-/// - the state is flushed once a restart would repeat more than kRepeatedMs of work;
+/// - the state is flushed once a restart would repeat more than kRepeatedMs of work, or a change
+///   of the rights;
 /// - while anybody watches, compacted changes stay for kSpareMs. So a watch that keeps up misses
 ///   none of them, however soon a compaction comes after a change;
 /// - an entry that cannot be decoded or applied ends the member: if it skipped the entry, its state
@@ -190,6 +191,7 @@ class ApplyThread : public ApplyPort {
   std::uint32_t idle_ms() const;
   base::Status flush_state();
   base::Status bound_unflushed_work();
+  base::Status flush_changed_rights();
   void learn_durable_position();
   void report_leases();
   void show_rights();
@@ -214,7 +216,7 @@ class ApplyThread : public ApplyPort {
   std::atomic<std::uint64_t> unflushed_us_{0};  // of unflushed_, for other threads
   std::uint64_t repeated_ms_ = kRepeatedMs;
   std::uint64_t next_flush_ms_ = 0;  // before that, no flush is begun for unflushed_
-  base::Index flushes_through_;  // what the last flush that was begun for unflushed_ makes durable
+  base::Index flushes_through_;      // what the last flush in the background makes durable
   const std::string scrub_payload_ = storage::encode(kv::Scrub{});
   std::function<void(kv::StateSnapshot)> scrub_;
   std::function<base::Status(const base::Status&)> judge_;

@@ -184,6 +184,18 @@ TEST(ApplyThread, FlushesAtTheEnd) {
   EXPECT_EQ(fixture.disk->unflushed(), 0u);
 }
 
+TEST(ApplyThread, FlushesAChangeOfTheRights) {
+  ApplyFixture fixture;
+  kv::Write write{.session = base::SessionId(1), .sequence = 1};
+  write.transaction.then.push_back(
+      kv::RightsOperation{.kind = kv::RightsOperation::Kind::kAddRole, .role = "app"});
+  fixture.apply.apply({fixture.open_session(), fixture.entry(storage::encode(write))}, {1, 1});
+  fixture.start();
+  for (int i = 0; i < 500 && fixture.apply.durable_applied() < Index(2); ++i)
+    std::this_thread::sleep_for(20ms);
+  EXPECT_EQ(fixture.apply.durable_applied(), Index(2));
+}
+
 TEST(ApplyThread, FlushesOnceARestartWouldRepeatTooMuchWork) {
   ApplyFixture fixture;
   fixture.apply.flush_after(0);
