@@ -81,8 +81,15 @@ class SnapshotExport : public ::testing::Test {
     return storage::summarize_snapshot_file(path);
   }
 
+  /// Without the member's probe, the only entries are those of the test.
+  Config without_probe() const {
+    Config config = loopback_config(0, {free_port()}, directory_.path() + "/data");
+    config.probe_ms = 0;
+    return config;
+  }
+
   TemporaryDirectory directory_;
-  RunningNode node_{loopback_config(0, {free_port()}, directory_.path() + "/data")};
+  RunningNode node_{without_probe()};
   net::Loop loop_;
   Caller caller_{loop_, node_.client_port()};
   std::uint64_t session_ = 0;
