@@ -78,6 +78,12 @@ kj::Promise<Answer> show(Backend& backend, Describe describe) {
 
 const GrpcStatus kDenied{kPermissionDenied, "etcdserver: permission denied"};
 
+/// etcd's hashes are bcrypt, and the members check only scrypt.
+kj::Promise<Answer> refuse_hashed_password() {
+  return refuse(
+      {kUnimplemented, "holdfast: hashedPassword is not supported: send password instead"});
+}
+
 // ---- Whether rights are checked ----
 
 kj::Promise<Answer> enable(Backend& backend, std::unique_ptr<rpc::AuthEnableRequest>) {
@@ -143,6 +149,7 @@ kj::Promise<Answer> authenticate(Backend& backend,
 // ---- Users ----
 
 kj::Promise<Answer> user_add(Backend& backend, std::unique_ptr<rpc::AuthUserAddRequest> request) {
+  if (!request->hashedpassword().empty()) return refuse_hashed_password();
   kv::RightsOperation added{.kind = RightsKind::kAddUser, .user = request->name()};
   if (request->options().no_password() || request->name().empty())
     return change_rights<rpc::AuthUserAddResponse>(backend, std::move(added));
@@ -172,8 +179,13 @@ kj::Promise<Answer> user_delete(Backend& backend,
 }
 kj::Promise<Answer> change_password(Backend& backend,
                                     std::unique_ptr<rpc::AuthUserChangePasswordRequest> request) {
-  return change_with<rpc::AuthUserChangePasswordResponse>(
-      backend, {.kind = RightsKind::kSetPassword, .user = request->name()}, request->password());
+  if (!request->hashedpassword().empty()) return refuse_hashed_password();
+  kv::RightsOperation changed{.kind = RightsKind::kSetPassword, .user = request->name()};
+  // As in etcd, no password lets the user in then, not even the empty one.
+  if (request->password().empty())
+    return change_rights<rpc::AuthUserChangePasswordResponse>(backend, std::move(changed));
+  return change_with<rpc::AuthUserChangePasswordResponse>(backend, std::move(changed),
+                                                          request->password());
 }
 kj::Promise<Answer> grant_role(Backend& backend,
                                std::unique_ptr<rpc::AuthUserGrantRoleRequest> request) {
@@ -234,6 +246,8 @@ kj::Promise<Answer> grant_permission(Backend& backend,
                                      std::unique_ptr<rpc::AuthRoleGrantPermissionRequest> request) {
   kv::RightsOperation granted{.kind = RightsKind::kGrantPermission, .role = request->name()};
   const rpc::Permission& from = request->perm();
+  if (!rpc::Permission::Type_IsValid(from.permtype()))
+    return refuse({kInvalidArgument, "holdfast: permType must be READ, WRITE or READWRITE"});
   const bool has_end = !from.range_end().empty() && from.range_end() != kv::kToTheEnd;
   if (request->has_perm() && (from.key().empty() || (has_end && from.key() >= from.range_end())))
     return refuse({kInvalidArgument, "etcdserver: invalid auth management"});

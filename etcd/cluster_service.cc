@@ -143,9 +143,18 @@ kj::Promise<Answer> change(Backend& backend, MemberChange wanted) {
   });
 }
 
-kj::Promise<Answer> list(Backend& backend, std::unique_ptr<rpc::MemberListRequest>) {
+kj::Promise<Answer> list_of_leader(Backend& backend) {
   return backend.client.members({}).then([&backend](Outcome&& outcome) {
     return answer_with_members<rpc::MemberListResponse>(backend, kj::mv(outcome));
+  });
+}
+
+/// A leader lists the members without asking whether it still leads. A linearizable read does ask.
+kj::Promise<Answer> list(Backend& backend, std::unique_ptr<rpc::MemberListRequest> request) {
+  if (!request->linearizable()) return list_of_leader(backend);
+  return backend.newest(client::Consistency::kLinearizable).then([&backend](Outcome&& outcome) {
+    GrpcStatus status = backend.judge(outcome);
+    return status.is_ok() ? list_of_leader(backend) : refuse(std::move(status));
   });
 }
 

@@ -59,23 +59,40 @@ kj::Promise<Answer> status(Backend& backend, std::unique_ptr<rpc::StatusRequest>
 
 /// Holdfast has no alarms that somebody must switch off. A member whose disk is full takes writes
 /// again as soon as there is room. The own member also knows of the others.
-kj::Promise<Answer> alarm(Backend& backend, std::unique_ptr<rpc::AlarmRequest>) {
+kj::Promise<Answer> alarm(Backend& backend, std::unique_ptr<rpc::AlarmRequest> request) {
   if (GrpcStatus named = backend.require_name(); !named.is_ok()) return refuse(std::move(named));
-  return own_status(backend).then([&backend](base::Result<client::MemberStatus>&& told) {
-    if (!told) return Answer{grpc_status_of(told.status()), nullptr};
-    auto [answer, response] = answer_at<rpc::AlarmResponse>(backend, told->header.revision);
-    for (const client::Condition& each : told->conditions) {
-      if (each.kind != "full") continue;
-      base::MemberId member = backend.member;
-      for (const client::PeerStatus& peer : told->peers) {
-        if (peer.name == each.member) member = peer.member;
-      }
-      rpc::AlarmMember& alarm = *response->add_alarms();
-      alarm.set_memberid(member.value);
-      alarm.set_alarm(rpc::NOSPACE);
-    }
-    return std::move(answer);
-  });
+  if (!rpc::AlarmRequest::AlarmAction_IsValid(request->action()) ||
+      !rpc::AlarmType_IsValid(request->alarm())) {
+    return refuse({kInvalidArgument, "holdfast: this action or type of alarm is not known"});
+  }
+  if (request->action() == rpc::AlarmRequest::ACTIVATE) {
+    return refuse({kUnimplemented,
+                   "holdfast: an alarm cannot be activated: NOSPACE comes and goes with the room "
+                   "on the disks"});
+  }
+  return own_status(backend).then(
+      [&backend, request = std::move(request)](base::Result<client::MemberStatus>&& told) {
+        if (!told) return Answer{grpc_status_of(told.status()), nullptr};
+        auto [answer, response] = answer_at<rpc::AlarmResponse>(backend, told->header.revision);
+        for (const client::Condition& each : told->conditions) {
+          if (each.kind != "full" || request->alarm() == rpc::CORRUPT) continue;
+          base::MemberId member = backend.member;
+          for (const client::PeerStatus& peer : told->peers) {
+            if (peer.name == each.member) member = peer.member;
+          }
+          if (request->memberid() != 0 && request->memberid() != member.value) continue;
+          if (request->action() == rpc::AlarmRequest::DEACTIVATE) {
+            return Answer{{kFailedPrecondition,
+                           "holdfast: " + each.member +
+                               " is still full: its alarm ends by itself once there is room"},
+                          nullptr};
+          }
+          rpc::AlarmMember& alarm = *response->add_alarms();
+          alarm.set_memberid(member.value);
+          alarm.set_alarm(rpc::NOSPACE);
+        }
+        return std::move(answer);
+      });
 }
 
 /// RocksDB gives the room of deleted rows back by itself. So this only refuses whom etcd refuses.
