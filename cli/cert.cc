@@ -6,6 +6,7 @@
 #include "cli/bad_argument.h"
 #include "cli/blocking_client.h"
 #include "cli/report.h"
+#include "cli/revocation.h"
 #include "cli/verb.h"
 #include "client/certificate_files.h"
 #include "lab/process.h"
@@ -119,6 +120,7 @@ class CertRevokeVerb final : public Verb {
     app.add_option("WHO", who_, "a name that the authority knows, or the path of a certificate")
         ->required();
     add_folder(app, folder_);
+    app.add_flag("--force", force_, "even if the members that work are no majority afterwards");
     app.footer(
         "All members refuse the certificates of WHO within a second, and end the connections that\n"
         "use them. `cert client` or `cert member` then makes a new one for the same name.");
@@ -129,6 +131,8 @@ class CertRevokeVerb final : public Verb {
     if (!serials) return fail("cert revoke", serials.status(), global.format);
     auto client = BlockingClient::open(global);
     if (!client) return fail("cert revoke", client.status(), global.format);
+    const Status quorum = force_ ? Status() : check_revocation(*client.value(), serials.value());
+    if (!quorum.is_ok()) return fail("cert revoke", quorum, global.format);
     for (const std::string& serial : serials.value()) {
       MemberChange change;
       change.kind = MemberChange::Kind::kRevoke;
@@ -151,6 +155,7 @@ class CertRevokeVerb final : public Verb {
   }
 
   std::string who_, folder_ = "certs";
+  bool force_ = false;
 };
 
 }  // namespace

@@ -2,6 +2,8 @@
 #include <cstdio>
 #include <utility>
 
+#include "base/clock.h"
+#include "base/text.h"
 #include "cli/blocking_client.h"
 #include "cli/members.h"
 #include "cli/report.h"
@@ -21,12 +23,12 @@ constexpr std::uint32_t kHeardMs = 3000;
 std::string what_now(const MemberChange& change, const std::vector<Member>& members) {
   const Member* member = find_member(members, change.name);
   if (member == nullptr || member->voter) return "";
+  const std::string name = base::printable(change.name);
   if (member->incarnation) {
-    if (member->promote) return change.name + " catches up, and then votes by itself\n";
-    return change.name + " is a learner: it gets all data, serves reads and does not vote\n";
+    if (member->promote) return name + " catches up, and then votes by itself\n";
+    return name + " is a learner: it gets all data, serves reads and does not vote\n";
   }
-  return change.name +
-         " has not been heard from yet. Start it with --join and an empty data directory" +
+  return name + " has not been heard from yet. Start it with --join and an empty data directory" +
          (member->promote ? "; once it has caught up it votes by itself\n" : "\n");
 }
 
@@ -43,30 +45,41 @@ Outcome wait_until_heard(BlockingClient& client, const std::string& name, Outcom
   return outcome;
 }
 
-/// Asks again and again until the member votes, and prints a message now and then. Gives up after
-/// `timeout_ms`; the last answer then has a member that does not vote.
+/// Whether --wait is over. A member that stays a learner never votes.
+bool has_arrived(const Member& member) {
+  return member.voter || (!member.promote && member.incarnation);
+}
+
+/// Asks again and again until the member has arrived, and prints a message now and then. Gives up
+/// after `timeout_ms`. Returns the last list that it has got: the change is made, so a question
+/// that fails is no failure of the command.
 Outcome wait_for_vote(BlockingClient& client, const std::string& name, Outcome outcome,
                       std::uint32_t timeout_ms) {
+  const std::uint64_t end_ms = base::boot_ms() + timeout_ms;
   for (std::uint32_t waited_ms = 0; outcome.status.is_ok(); waited_ms += kAskEveryMs) {
     const Member* member = find_member(outcome.members, name);
-    if (member == nullptr || member->voter || waited_ms >= timeout_ms) break;
+    if (member == nullptr || has_arrived(*member) || base::boot_ms() >= end_ms) break;
     if (waited_ms % kProgressEveryMs == 0) {
-      std::fprintf(stderr, "holdfast: member: waiting until %s %s\n", name.c_str(),
+      std::fprintf(stderr, "holdfast: member: waiting until %s %s\n", base::printable(name).c_str(),
                    member->incarnation ? "has caught up" : "is started");
     }
     client.sleep_ms(kAskEveryMs);
-    outcome = client.members({});
+    if (Outcome next = client.members({}); next.status.is_ok()) outcome = std::move(next);
   }
   return outcome;
 }
 
-/// The change was made, but the time to wait for its effect is over.
-int not_yet(const Member& member) {
-  std::fprintf(stderr,
-               "holdfast: member: the change is made, but %s does not vote yet%s. `holdfast member "
-               "list` shows when it does.\n",
-               member.name.c_str(), member.incarnation ? "" : ": it has not been heard from");
-  return kExitUnavailable;
+/// The change was made, but the wait for its effect has failed. kExitUnavailable would say that
+/// nothing was done. `member` is null if somebody has removed it.
+int not_yet(const std::string& name, const Member* member) {
+  const char* state = member == nullptr     ? "has been removed since"
+                      : member->incarnation ? "does not vote yet"
+                                            : "does not vote yet: it has not been heard from";
+  std::fprintf(
+      stderr,
+      "holdfast: member: the change is made, but %s %s. `holdfast member list` shows who votes.\n",
+      base::printable(name).c_str(), state);
+  return kExitUnknown;
 }
 
 /// `list` and all changes. Which options there are depends on the kind of change.
@@ -87,6 +100,9 @@ class MemberVerb final : public Verb {
       app.add_flag("--learner", change_.learner, "it stays a learner until `promote`");
     if (kind == Kind::kAdd || kind == Kind::kPromote || kind == Kind::kReplace)
       app.add_flag("--wait", waits_, "return once it votes, or when --timeout is over");
+    if (kind == Kind::kRemove || kind == Kind::kReplace || kind == Kind::kUpdate)
+      app.add_flag("--force", change_.force,
+                   "even if the members that work are no majority afterwards");
   }
 
   int run(const Global& global) override {
@@ -106,8 +122,10 @@ class MemberVerb final : public Verb {
       outcome = wait_until_heard(*client.value(), change_.name, std::move(outcome));
     if (!outcome.status.is_ok()) return fail("member", outcome.status, format);
     const Member* changed = find_member(outcome.members, change_.name);
-    if (waits_ && changed != nullptr && !changed->voter) return not_yet(*changed);
-    if (format == Format::kJson) return print(stdout, json_members(outcome.members), kExitOk);
+    const bool late = waits_ && (changed == nullptr || !has_arrived(*changed));
+    const int exit_code = late ? not_yet(change_.name, changed) : kExitOk;
+    if (format == Format::kJson) return print(stdout, json_members(outcome.members), exit_code);
+    if (late) return exit_code;
     if (change_.kind != Kind::kList) {
       const std::string text = what_now(change_, outcome.members);
       std::fprintf(stderr, "%s%s", text.empty() ? "" : "holdfast: member: ", text.c_str());

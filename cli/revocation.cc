@@ -1,0 +1,73 @@
+#include "cli/revocation.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <utility>
+
+#include "base/text.h"
+#include "net/address.h"
+#include "net/connection.h"
+#include "net/socket.h"
+
+namespace client::ctl {
+namespace {
+
+constexpr std::uint32_t kAskVoterMs = 2000;
+
+/// The serial number of the certificate that a member shows; empty if it shows none in time.
+std::string serial_at(net::Loop& loop, const std::string& endpoint) {
+  const auto address = net::parse_address(endpoint);
+  std::string serial;
+  if (!address) return serial;
+  auto dialled = net::dial(loop, address.value(), kAskVoterMs)
+                     .then(
+                         [&](const std::shared_ptr<net::Socket>& socket) {
+                           if (socket->other() != nullptr) serial = socket->other()->serial;
+                         },
+                         [](kj::Exception&&) {});
+  (void)loop.wait(kj::mv(dialled), kAskVoterMs);
+  return serial;
+}
+
+bool is_working_at(net::Loop& loop, const std::string& endpoint) {
+  bool works = false;
+  auto asked = status(loop, endpoint, kAskVoterMs).then([&](base::Result<MemberStatus>&& told) {
+    works = told.is_ok() && told->leader && !told->stalled && !told->quarantined;
+  });
+  (void)loop.wait(kj::mv(asked), kAskVoterMs);
+  return works;
+}
+
+}  // namespace
+
+base::Status check_revocation(BlockingClient& client, const std::vector<std::string>& serials) {
+  const Outcome listed = client.members({});
+  if (!listed.status.is_ok()) return listed.status;
+  std::size_t voters = 0;
+  std::size_t working = 0;
+  bool hits_a_voter = false;
+  std::string others;
+  for (const Member& each : listed.members) {
+    if (!each.voter) continue;
+    ++voters;
+    const std::string& at = each.client_address;
+    const bool hit = std::ranges::count(serials, serial_at(client.loop(), at)) > 0;
+    hits_a_voter = hits_a_voter || hit;
+    if (!hit && (at.empty() || is_working_at(client.loop(), at))) {
+      ++working;
+      continue;
+    }
+    others += (others.empty() ? "" : ", ") + base::printable(each.name) +
+              (hit ? " uses this certificate" : " does not work");
+  }
+  // A single voter shows its certificate to no other.
+  if (!hits_a_voter || voters == 1 || working > voters / 2) return base::Status::ok();
+  return {base::Code::kInvalidArgument,
+          "unhealthy cluster: this would leave " + std::to_string(working) + " of " +
+              std::to_string(voters) + " voters working: " + others +
+              ". Nothing was revoked. First repair what has failed, or give the member a new "
+              "certificate and revoke the old one by its path; --force revokes anyway"};
+}
+
+}  // namespace client::ctl
