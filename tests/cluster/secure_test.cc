@@ -300,6 +300,27 @@ TEST_F(Secure, RevokedCertificatesEndOnOpenConnections) {
   EXPECT_TRUE(wait_until([&] { return bob.open() == 0; }));
 }
 
+TEST_F(Secure, ACrashTakesNoRevocationBack) {
+  ASSERT_EQ(cert({"client", "bob", "--dir", certs_}).exit_code, 0);
+  const std::size_t leader = nodes_->leader().value_or(0);
+  ASSERT_EQ(nodes_->holdfast({"cert", "revoke", "bob", "--dir", certs_}).exit_code, 0);
+  for (std::size_t i = 0; i < nodes_->size(); ++i) nodes_->kill(i);
+  nodes_->start(leader);
+  ASSERT_TRUE(wait_until([&] { return nodes_->status(leader).has_value(); }));
+  const Ended bob = run({holdfast_path(), "--endpoints", nodes_->client_address(leader), "status"},
+                        {"HOLDFAST_CERTS=" + certs_ + "/bob"});
+  EXPECT_NE(bob.err.find("was revoked"), std::string::npos) << bob.out << bob.err;
+}
+
+TEST_F(Secure, ARevocationTakesNoQuorumAway) {
+  nodes_->kill(1);
+  const Ended slip = nodes_->holdfast({"cert", "revoke", "n1", "--dir", certs_});
+  EXPECT_EQ(slip.exit_code, 1);
+  EXPECT_NE(slip.err.find("n1 uses this certificate"), std::string::npos) << slip.err;
+  EXPECT_EQ(nodes_->holdfast({"cert", "revoke", "n2", "--dir", certs_}).exit_code, 0);
+  EXPECT_EQ(nodes_->holdfast({"put", "k", "v"}).exit_code, 0);
+}
+
 TEST_F(Secure, WhoseCertificateIsRevokedHearsThat) {
   ASSERT_EQ(cert({"client", "bob", "--dir", certs_}).exit_code, 0);
   const std::string program = holdfast_path(), bob = "HOLDFAST_CERTS=" + certs_ + "/bob " + program;
