@@ -1,9 +1,15 @@
 #include "base/duration.h"
 
-#include <cmath>
+#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <ctime>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "base/excerpt.h"
+#include "base/text.h"
 
 namespace base {
 namespace {
@@ -14,73 +20,137 @@ constexpr double kYearMs = 366 * kDayMs;
 /// 1973 on.
 constexpr std::uint64_t kFirstMs = 100'000'000'000;
 
-/// The duration in milliseconds; 0: `text` is no duration, or one that is not from 1 to `most_ms`.
-double duration_ms(const std::string& text, double most_ms) {
-  if (text.empty() || text.find_first_not_of("0123456789.mshd") != std::string::npos) return 0;
-  char* end = nullptr;
-  const double number = std::strtod(text.c_str(), &end);
-  if (end == text.c_str()) return 0;
-  const std::string unit(end);
-  double factor = 0;
-  if (unit == "ms") factor = 1;
-  if (unit.empty() || unit == "s") factor = 1000;
-  if (unit == "m") factor = 60'000;
-  if (unit == "h") factor = 3'600'000;
-  if (unit == "d") factor = kDayMs;
-  const double ms = number * factor;
-  return std::isfinite(ms) && ms >= 1 && ms <= most_ms ? ms : 0;
+constexpr std::string_view kDecimalDigits = "0123456789";
+
+/// Removes from the front of `text` all characters that are among `these`, and returns them.
+std::string_view take_all(std::string_view& text, std::string_view these) {
+  const std::string_view taken = text.substr(0, text.find_first_not_of(these));
+  text.remove_prefix(taken.size());
+  return taken;
+}
+
+/// 0: `unit` is none.
+double unit_ms(std::string_view unit) {
+  // It is a minute to some and a month to others.
+  if (unit == "M") return 0;
+  constexpr std::pair<std::string_view, double> kUnits[] = {{" ns ", 1e-6},
+                                                            {" us µs ", 1e-3},
+                                                            {" ms msec ", 1},
+                                                            {" s sec secs second seconds ", 1000},
+                                                            {" m min mins minute minutes ", 60'000},
+                                                            {" h hr hrs hour hours ", 3'600'000},
+                                                            {" d day days ", kDayMs},
+                                                            {" w week weeks ", 7 * kDayMs}};
+  const std::string word = " " + lower_case(unit) + " ";
+  for (const auto& [words, ms] : kUnits)
+    if (words.find(word) != std::string_view::npos) return ms;
+  return 0;
+}
+
+/// The duration in whole milliseconds. Nothing: `text` is no duration, or one that is neither 0 nor
+/// from 1 to `most_ms`.
+std::optional<std::uint64_t> duration_ms(std::string_view text, double most_ms) {
+  text = trimmed(text);
+  double ms = 0;
+  for (bool first = true; first || !text.empty(); first = false) {
+    const std::string digits(take_all(text, "0123456789."));
+    char* end = nullptr;
+    const double number = std::strtod(digits.c_str(), &end);
+    const std::string_view unit = text.substr(0, text.find_first_of("0123456789."));
+    text.remove_prefix(unit.size());
+    const double factor = first && unit.empty() ? 1000 : unit_ms(trimmed(unit));
+    if (digits.empty() || *end != '\0' || factor == 0) return std::nullopt;
+    ms += number * factor;
+  }
+  if (ms != 0 && (ms < 1 || ms > most_ms)) return std::nullopt;
+  return static_cast<std::uint64_t>(ms + 1e-4);  // 1.001 times 1000 is a little less than 1001
 }
 
 Status refuse(const std::string& text, const char* what) {
-  return {Code::kInvalidArgument, "\"" + text + "\" is not " + what};
+  return {Code::kInvalidArgument, "\"" + printable(excerpt(text)) + "\" is not " + what};
 }
 
-/// Reads "2026-11-30T05:00:00Z", also with a fraction of a second; -1: `text` is no such time.
-std::int64_t date_ms(const std::string& text) {
+/// Takes the fraction of a second from the front of `text`, if there is one.
+std::int64_t take_fraction_ms(std::string_view& text) {
+  if (!text.starts_with('.') && !text.starts_with(',')) return 0;
+  text.remove_prefix(1);
+  std::string digits(take_all(text, kDecimalDigits));
+  digits.resize(3, '0');
+  return std::strtoll(digits.c_str(), nullptr, 10);
+}
+
+/// How many minutes "z", "utc", "+01:00", "-0330" or "+01" is ahead of UTC.
+std::optional<std::int64_t> zone_minutes(std::string_view zone) {
+  if (zone == "z" || zone == "utc" || zone == "gmt") return 0;
+  if (!zone.starts_with('+') && !zone.starts_with('-')) return std::nullopt;
+  std::string digits(zone.substr(1, zone.find(' ') - 1));
+  if (digits.size() == 5 && digits[2] == ':') digits.erase(2, 1);
+  if (digits.size() == 2) digits += "00";
+  // Go writes the name of the zone behind its offset.
+  const std::string_view name = zone.substr(std::min(zone.find(' '), zone.size()));
+  if (digits.size() != 4 || digits.find_first_not_of(kDecimalDigits) != std::string::npos ||
+      name.find_first_not_of(" abcdefghijklmnopqrstuvwxyz") != std::string_view::npos)
+    return std::nullopt;
+  const std::int64_t number = std::strtoll(digits.c_str(), nullptr, 10);
+  if (number / 100 > 23 || number % 100 > 59) return std::nullopt;
+  return (zone[0] == '-' ? -1 : 1) * (number / 100 * 60 + number % 100);
+}
+
+constexpr const char* kSomeTime = "a time such as 2026-11-30T05:00:00Z, -5m or seconds since 1970";
+
+/// Reads RFC 3339, also without seconds, or with a space before the time or the zone.
+Result<std::uint64_t> date_ms(const std::string& typed) {
+  const std::string text = lower_case(trimmed(typed));
   std::tm date{};
-  const char* rest = ::strptime(text.c_str(), "%Y-%m-%dT%H:%M:%S", &date);
-  if (rest == nullptr) return -1;
-  const std::int64_t seconds = ::timegm(&date);
-  double fraction = 0;
-  if (*rest == '.') {
-    char* end = nullptr;
-    fraction = std::strtod(rest, &end);
-    rest = end;
+  const char* end = nullptr;
+  for (const char* form :
+       {"%Y-%m-%dt%H:%M:%S", "%Y-%m-%d %H:%M:%S", "%Y-%m-%dt%H:%M", "%Y-%m-%d %H:%M"}) {
+    if (end == nullptr) end = ::strptime(text.c_str(), form, &date);
   }
-  if (std::string(rest) != "Z" || seconds < 0 || !(fraction >= 0 && fraction < 1)) return -1;
-  return seconds * 1000 + std::llround(std::floor(fraction * 1000));
+  if (end == nullptr) return refuse(typed, kSomeTime);
+  std::string_view rest = end;
+  const std::int64_t fraction_ms = take_fraction_ms(rest);
+  if (rest.empty()) return refuse(typed, "a time with a zone: add Z for UTC, or +HH:MM");
+  const auto ahead = zone_minutes(trimmed(rest));
+  if (!ahead) return refuse(typed, kSomeTime);
+  const int day = date.tm_mday;
+  const int second = std::exchange(date.tm_sec, 0);  // a leap second may change the day
+  const std::int64_t seconds = ::timegm(&date) + second - *ahead * 60;
+  if (date.tm_mday != day) return refuse(typed, "a time: the month has no such day");
+  const std::int64_t ms = seconds * 1000 + fraction_ms;
+  if (ms <= 0) return refuse(typed, "a time after 1970 began");
+  return static_cast<std::uint64_t>(ms);
 }
 
 }  // namespace
 
 Result<std::uint32_t> parse_duration_ms(const std::string& text) {
-  const double ms = duration_ms(text, kDayMs);
+  const std::uint64_t ms = duration_ms(text, kDayMs).value_or(0);
   if (ms == 0) return refuse(text, "a duration such as 500ms, 5s or 2m, from 1 ms to 24 h");
   return static_cast<std::uint32_t>(ms);
 }
 
 Result<std::uint64_t> parse_age_ms(const std::string& text) {
-  if (text == "0") return std::uint64_t{0};
-  const double ms = duration_ms(text, 100 * kYearMs);
-  if (ms == 0) return refuse(text, "an age such as 30s, 2h or 7d, or 0");
-  return static_cast<std::uint64_t>(ms);
+  const auto ms = duration_ms(text, 100 * kYearMs);
+  if (!ms) return refuse(text, "an age such as 30s, 2h or 7d, or 0");
+  return *ms;
 }
 
 Result<std::uint64_t> parse_moment_ms(const std::string& text, std::uint64_t now_ms) {
-  if (text.starts_with("-")) {
-    const double ago_ms = duration_ms(text.substr(1), 100 * kYearMs);
-    const auto ago = static_cast<std::uint64_t>(ago_ms);
+  std::string_view rest = trimmed(text);
+  if (rest.starts_with('-')) {
+    const std::uint64_t ago = duration_ms(rest.substr(1), 100 * kYearMs).value_or(0);
     if (ago > 0 && ago < now_ms) return now_ms - ago;
-  } else if (text.find('T') != std::string::npos) {
-    const std::int64_t ms = date_ms(text);
-    if (ms > 0) return static_cast<std::uint64_t>(ms);
-  } else if (!text.empty() && text.size() < 15 &&
-             text.find_first_not_of("0123456789") == std::string::npos) {
-    // With fewer than 15 digits, neither the number nor a thousand times the number overflows.
-    const std::uint64_t number = std::strtoull(text.c_str(), nullptr, 10);
-    return number < kFirstMs ? number * 1000 : number;
+    return refuse(text, kSomeTime);
   }
-  return refuse(text, "a time such as 2026-11-30T05:00:00Z, -5m or seconds since 1970");
+  const std::string digits(take_all(rest, kDecimalDigits));
+  if (rest.starts_with('-')) return date_ms(text);
+  const auto fraction_ms =
+      static_cast<std::uint64_t>(rest.starts_with('.') ? take_fraction_ms(rest) : 0);
+  // With fewer than 15 digits, neither the number nor a thousand times the number overflows.
+  if (digits.empty() || digits.size() >= 15 || !rest.empty()) return refuse(text, kSomeTime);
+  const std::uint64_t number = std::strtoull(digits.c_str(), nullptr, 10);
+  return number < kFirstMs ? number * 1000 + fraction_ms : number;
 }
 
 std::string format_moment(std::uint64_t ms) {

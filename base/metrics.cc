@@ -3,6 +3,8 @@
 #include <cmath>
 #include <cstdio>
 
+#include "base/text.h"
+
 namespace base {
 namespace {
 
@@ -17,9 +19,9 @@ void append_number(std::string& out, double value) {
 }
 
 /// The format escapes backslash, quote and line end in label values, but only backslash and line
-/// end in HELP texts.
+/// end in HELP texts. Prometheus drops the whole page if one byte of it is no UTF-8.
 void append_escaped(std::string& out, std::string_view text, bool label) {
-  for (const char c : text) {
+  for (const char c : printable_lines(text)) {
     if (c == '\\') {
       out += "\\\\";
     } else if (c == '\n') {

@@ -51,4 +51,20 @@ Result<std::uint64_t> parse_size(std::string_view text) {
   return whole * unit + part;
 }
 
+std::string tidy_unsigned(std::string& text) {
+  text = std::string(trimmed(text));
+  if (text.starts_with('-')) return text + " is negative";
+  if (text.starts_with('+')) text.erase(0, 1);
+  const bool is_hex = text.starts_with("0x") || text.starts_with("0X");
+  const std::string_view digits = std::string_view(text).substr(is_hex ? 2 : 0);
+  std::uint64_t number = 0;
+  const auto read =
+      std::from_chars(digits.data(), digits.data() + digits.size(), number, is_hex ? 16 : 10);
+  if (read.ec == std::errc::result_out_of_range) return text + " is too large";
+  if (read.ec != std::errc() || read.ptr != digits.data() + digits.size())
+    return "\"" + text + "\" is not a whole number";
+  text = std::to_string(number);
+  return "";
+}
+
 }  // namespace base

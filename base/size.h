@@ -1,7 +1,8 @@
-// Numbers of bytes as people write them. Any thread.
+// Whole numbers and numbers of bytes as people write them. Any thread.
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "base/status.h"
@@ -12,5 +13,9 @@ namespace base {
 /// others in 1000s, as in Kubernetes. The case of the letters does not matter. What a fraction
 /// leaves of a byte is dropped. Errors: kInvalidArgument, naming the text.
 Result<std::uint64_t> parse_size(std::string_view text);
+
+/// Prepares the value of a flag for CLI11, which would read 010 as 8, and both -1 and a number that
+/// is too large as the largest that there is. Returns what is wrong; empty: nothing.
+std::string tidy_unsigned(std::string& text);
 
 }  // namespace base

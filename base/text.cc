@@ -56,6 +56,13 @@ bool is_control(std::uint32_t code) {
          (code >= 0x2066 && code <= 0x2069);
 }
 
+std::string hex_digits(std::uint32_t number, int count) {
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  std::string digits;
+  while (count-- > 0) digits += kDigits[number >> (4 * count) & 15];
+  return digits;
+}
+
 }  // namespace
 
 std::string plain_text(std::string_view file) {
@@ -89,21 +96,53 @@ std::size_t character_bytes(std::string_view text) {
   return is_overlong || is_surrogate(code) || code > 0x10ffff ? 0 : size;
 }
 
+bool is_utf8(std::string_view text) {
+  while (const std::size_t size = character_bytes(text)) text.remove_prefix(size);
+  return text.empty();
+}
+
 std::string printable(std::string_view text) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
   std::string shown;
   shown.reserve(text.size());
   while (!text.empty()) {
     const std::size_t size = character_bytes(text);
-    if (size > 0 && !is_control(code_point(text.substr(0, size)))) {
-      shown += text.substr(0, size);
-      text.remove_prefix(size);
-      continue;
+    const std::string_view first = text.substr(0, std::max<std::size_t>(size, 1));
+    if (size > 0 && !is_control(code_point(first))) {
+      shown += first;
+    } else {
+      for (const char byte : first)
+        shown += "\\x" + hex_digits(static_cast<unsigned char>(byte), 2);
     }
-    // The other bytes of a control character begin no character, so they come here, too.
-    const auto byte = static_cast<unsigned char>(text[0]);
-    shown += {'\\', 'x', kDigits[byte >> 4], kDigits[byte & 15]};
-    text.remove_prefix(1);
+    text.remove_prefix(first.size());
+  }
+  return shown;
+}
+
+std::string printable_lines(std::string_view text) {
+  std::string shown;
+  for (std::size_t at = 0; (at = text.find_first_of("\t\n")) != std::string_view::npos;) {
+    const std::size_t end = text.substr(0, at + 1).ends_with("\r\n") ? at - 1 : at;
+    shown += printable(text.substr(0, end));
+    shown += text.substr(end, at + 1 - end);
+    text.remove_prefix(at + 1);
+  }
+  return shown + printable(text);
+}
+
+std::string printable_json(std::string_view json) {
+  std::string shown;
+  shown.reserve(json.size());
+  while (!json.empty()) {
+    const std::size_t size = character_bytes(json);
+    const std::string_view first = json.substr(0, std::max<std::size_t>(size, 1));
+    if (size == 0) {
+      shown += "\\" + printable(first);
+    } else if (is_control(code_point(first))) {
+      shown += "\\u" + hex_digits(code_point(first), 4);
+    } else {
+      shown += first;
+    }
+    json.remove_prefix(first.size());
   }
   return shown;
 }
@@ -122,6 +161,16 @@ std::string_view trimmed(std::string_view text) {
   constexpr std::string_view kWhite = " \t\r\n";
   text.remove_prefix(std::min(text.find_first_not_of(kWhite), text.size()));
   return text.substr(0, text.find_last_not_of(kWhite) + 1);
+}
+
+std::vector<std::string> split_list(std::string_view text) {
+  std::vector<std::string> items;
+  while (!text.empty()) {
+    const std::string_view item = text.substr(0, text.find_first_of(", \t\r\n"));
+    if (!item.empty()) items.emplace_back(item);
+    text.remove_prefix(std::min(item.size() + 1, text.size()));
+  }
+  return items;
 }
 
 std::string lower_case(std::string_view text) {

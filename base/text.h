@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace base {
 
@@ -17,14 +18,25 @@ std::string plain_text(std::string_view file);
 /// A backslash stays, so a second call changes nothing.
 std::string printable(std::string_view text);
 
+/// The same for a text of several lines: LF, CRLF and tabs stay.
+std::string printable_lines(std::string_view text);
+
+/// The same for JSON whose quotes and backslashes are escaped already. What printable() would
+/// escape becomes \uNNNN, and a byte that is no UTF-8 becomes the text \xNN.
+std::string printable_json(std::string_view json);
+
 /// The size in bytes of the first character; 0: `text` does not begin with valid UTF-8.
 std::size_t character_bytes(std::string_view text);
+bool is_utf8(std::string_view text);
 
 /// One word for a POSIX shell. It is in quotes only if it needs them.
 std::string shell_word(std::string_view text);
 
 /// Without the white space at both ends.
 std::string_view trimmed(std::string_view text);
+
+/// The items of a list that commas or white space part. None of them is empty.
+std::vector<std::string> split_list(std::string_view text);
 
 /// Changes only the letters of ASCII.
 std::string lower_case(std::string_view text);

@@ -16,9 +16,33 @@ TEST(Duration, ReadsUnits) {
 }
 
 TEST(Duration, RefusesTheRest) {
-  for (const char* text : {"", "s", "0", "0s", "-1s", "5 s", "5x", "1e9s", "25h", "90000", "nan",
-                           "inf", "99999999999999999999s", "5s5", "0x10"})
+  for (const char* text : {"", "s", "0", "0s", "-1s", "5x", "1e9s", "25h", "90000", "nan", "inf",
+                           "99999999999999999999s", "5s5", "0x10"})
     EXPECT_FALSE(parse_duration_ms(text).is_ok()) << text;
+}
+
+TEST(Duration, ReadsWhatGoPrintsAndPeopleType) {
+  for (const char* text : {"1h30m", "1h30m0s", "1h 30min", "90 minutes", "1.5H", " 5400s\r"})
+    EXPECT_EQ(parse_duration_ms(text).value(), 5'400'000U) << text;
+  EXPECT_EQ(parse_duration_ms("1.001s").value(), 1001U);
+  EXPECT_EQ(parse_duration_ms("2000µs").value(), 2U);
+  EXPECT_EQ(parse_age_ms("168h0m0s").value(), parse_age_ms("1w").value());
+  EXPECT_EQ(parse_age_ms("0s").value(), 0U);
+  for (const char* text : {"1h30", "1 30", "h1", "1..5s", "1,5s", "1M", "1h-5m", "500us", "."})
+    EXPECT_FALSE(parse_age_ms(text).is_ok()) << text;
+}
+
+TEST(Duration, MomentsHaveAnyZone) {
+  for (const char* text :
+       {"2026-11-30T04:26:00+00:00", "2026-11-30T05:26:00+01:00", "2026-11-29T23:56:00-0430",
+        "2026-11-30 06:26:00+02", "2026-11-30t04:26z", "2026-11-30 04:26:00 UTC",
+        "2026-11-30 05:26:00.000999 +0100 CET", "2026-11-30T04:26:00,000000000+00:00\r"})
+    EXPECT_EQ(parse_moment_ms(text, 0).value(), 1'796'012'760'000U) << text;
+  EXPECT_EQ(parse_moment_ms("1796012760.25", 0).value(), 1'796'012'760'250U);
+  const auto why = [](const char* text) { return parse_moment_ms(text, 0).status().detail(); };
+  EXPECT_NE(why("2026-11-30T04:26:40").find("add Z for UTC"), std::string::npos);
+  EXPECT_NE(why("2026-02-30T04:26:40Z").find("no such day"), std::string::npos);
+  EXPECT_NE(why("2026-11-30T04:26:40+25:00"), "");
 }
 
 TEST(Duration, AgesMayBeLongOrNone) {
@@ -26,7 +50,7 @@ TEST(Duration, AgesMayBeLongOrNone) {
   EXPECT_EQ(parse_age_ms("7d").value(), 7u * 24 * 3600 * 1000);
   EXPECT_EQ(parse_age_ms("90s").value(), 90'000u);
   EXPECT_EQ(parse_age_ms("90").value(), 90'000u);
-  for (const char* text : {"", "-1s", "1w", "99999999d"}) {
+  for (const char* text : {"", "-1s", "1x", "99999999d"}) {
     EXPECT_FALSE(parse_age_ms(text).is_ok()) << text;
   }
 }

@@ -52,5 +52,12 @@ TEST(MetricsText, LargeCountersAreWrittenOut) {
   EXPECT_NE(text.text().find("c_total 123456789012\n"), std::string::npos) << text.text();
 }
 
+TEST(MetricsText, ALabelIsAlwaysUtf8) {
+  MetricsText page;
+  page.sample("up", {{"peer", "José \xfc\x1b"}}, 1);
+  EXPECT_EQ(page.text(), R"(up{peer="José \\xfc\\x1b"} 1)"
+                         "\n");
+}
+
 }  // namespace
 }  // namespace base

@@ -21,5 +21,14 @@ TEST(Size, RefusesTheRest) {
     EXPECT_FALSE(parse_size(text).is_ok()) << text;
 }
 
+TEST(Unsigned, IsDecimalAndFits) {
+  for (std::string text : {"10", "010", " +10\r", "0xA"}) {
+    EXPECT_EQ(tidy_unsigned(text), "");
+    EXPECT_EQ(text, "10");
+  }
+  for (std::string text : {"", "-1", "1,000", "1e3", "0x", "18446744073709551616"})
+    EXPECT_NE(tidy_unsigned(text), "") << text;
+}
+
 }  // namespace
 }  // namespace base

@@ -41,6 +41,18 @@ TEST(Printable, EscapesWhatIsNotUtf8) {
     EXPECT_EQ(printable(text).size(), 4 * std::string_view(text).size()) << printable(text);
 }
 
+TEST(Printable, KeepsLinesOnRequest) {
+  EXPECT_EQ(printable_lines("a\tb\r\nc\rd\x1b\n\n"), "a\tb\r\nc\\x0dd\\x1b\n\n");
+}
+
+TEST(Printable, KeepsJsonValid) {
+  EXPECT_EQ(printable_json("\"é\n\xc2\x9b\xff\""), R"("é\u000a\u009b\\xff")");
+}
+
+TEST(SplitList, TakesCommasAndSpaces) {
+  EXPECT_EQ(split_list(" a, b c,,d\r\n"), (std::vector<std::string>{"a", "b", "c", "d"}));
+}
+
 TEST(ShellWord, QuotesOnlyWhereNeeded) {
   EXPECT_EQ(shell_word("127.0.0.1:7400,/a/b"), "127.0.0.1:7400,/a/b");
   EXPECT_EQ(shell_word(""), "''");
