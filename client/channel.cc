@@ -9,6 +9,11 @@ namespace client {
 std::string describe(const kj::Exception& exception, const std::string& address) {
   const auto text = exception.getDescription();
   const std::string all(text.begin(), text.size());
+  if (all.find("not implemented") != std::string::npos &&
+      all.find("peer.capnp:Peer") != std::string::npos) {
+    return "this is the port for other members: use the member's client port (--listen-client, "
+           "7400 by default)";
+  }
   std::string description;
   // KJ's text has the form "what; expression = value; …". Only the values help a person.
   for (std::size_t from = 0; from < all.size();) {

@@ -37,7 +37,10 @@ IdentityPtr identity_of_environment() {
 }
 
 kj::Promise<base::Status> log_in(net::Loop& loop, IdentityPtr identity) {
-  auto client = Client::make(loop, {.endpoints = identity->endpoints});
+  Options options = identity->times;
+  options.endpoints = identity->endpoints;
+  options.identity = nullptr;
+  auto client = Client::make(loop, std::move(options));
   if (!client.is_ok()) return client.status();
   auto asked = client.value()->log_in(identity->user, identity->password);
   return asked

@@ -10,6 +10,7 @@
 #include <kj/async.h>
 
 #include "base/status.h"
+#include "client/options.h"
 #include "net/loop.h"
 #include "schema/client.capnp.h"
 
@@ -22,6 +23,7 @@ struct Identity {
   std::string password{};    // empty: there is only the token
   std::string token{};       // empty: none yet
   std::string speaks_for{};  // only of a member: the user who has asked it to make the calls
+  Options times{};           // a login waits as long as these say; their endpoints do not count
 };
 using IdentityPtr = std::shared_ptr<Identity>;
 

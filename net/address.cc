@@ -3,15 +3,21 @@
 #include <charconv>
 
 #include "base/excerpt.h"
+#include "base/text.h"
 
 namespace net {
 
-base::Result<Address> parse_address(const std::string& text) {
+base::Result<Address> parse_address(const std::string& padded) {
+  const std::string text(base::trimmed(padded));
   const auto bad = [&](const char* why) {
-    return base::Status(base::Code::kInvalidArgument,
-                        "\"" + base::excerpt(text) + "\" is not HOST:PORT: " + why);
+    return base::Status(base::Code::kInvalidArgument, "\"" + base::printable(base::excerpt(text)) +
+                                                          "\" is not HOST:PORT: " + why);
   };
   if (text.find("://") != std::string::npos) return bad("leave out what stands before the host");
+  if (text.find_first_of(" \t\r\n,;") != std::string::npos)
+    return bad(
+        "one address has no space, comma or semicolon; those of a list are parted by commas");
+  if (base::printable(text) != text) return bad("it has bytes that are no text");
   const std::size_t colon = text.rfind(':');
   if (colon == std::string::npos) return bad("there is no colon");
   Address address;
@@ -31,6 +37,23 @@ base::Result<Address> parse_address(const std::string& text) {
   }
   address.port = static_cast<std::uint16_t>(port);
   return address;
+}
+
+base::Result<Address> parse_typed_address(const std::string& typed, bool tls) {
+  std::string text(base::trimmed(typed));
+  const std::string lower = base::lower_case(text);
+  const auto bad = [&](const char* why) {
+    return base::Status(base::Code::kInvalidArgument,
+                        "\"" + base::printable(base::excerpt(typed)) + "\" " + why);
+  };
+  const bool https = lower.starts_with("https://");
+  if (https && !tls)
+    return bad("asks for TLS: give certificates with --certs DIR (HOLDFAST_CERTS)");
+  if (https || lower.starts_with("http://")) text.erase(0, text.find("//") + 2);
+  if (text.ends_with('/')) text.pop_back();
+  if (text.find('/') != std::string::npos && text.find("://") == std::string::npos)
+    return bad("is not HOST:PORT: leave out the path");
+  return parse_address(text);
 }
 
 }  // namespace net

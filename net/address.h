@@ -18,7 +18,12 @@ struct Address {
     return (ipv6 ? "[" + host + "]" : host) + ":" + std::to_string(port);
   }
 };
-/// Reads "host:port". Errors: kInvalidArgument, saying what is wrong.
-base::Result<Address> parse_address(const std::string& text);
+/// Reads "host:port". White space around it is dropped. Errors: kInvalidArgument, saying what is
+/// wrong.
+base::Result<Address> parse_address(const std::string& padded);
+
+/// The same for a flag, which may also be a URL as etcd takes it: "http://host:port/". https:// is
+/// refused unless `tls` is on, since whoever writes it relies on encryption.
+base::Result<Address> parse_typed_address(const std::string& typed, bool tls);
 
 }  // namespace net

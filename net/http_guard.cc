@@ -116,7 +116,8 @@ class HttpGuard final : public kj::AsyncIoStream {
     const std::size_t end = bytes_.find(kEnd);
     const bool whole = end != std::string::npos && end + kEnd.size() <= kMaxHeadBytes;
     if (!whole) {
-      refused_ = bytes_.size() >= kMaxHeadBytes;
+      // A client of Cap'n Proto begins with a 0. It is told at once that this is the wrong port.
+      refused_ = bytes_.size() >= kMaxHeadBytes || bytes_.starts_with('\0');
       return false;
     }
     passed_ = end + kEnd.size();

@@ -71,6 +71,12 @@ kj::Promise<kj::Maybe<capnp::MessageReaderAndFds>> MessageStream::tryReadMessage
 /// incomplete, then the whole message. Throws if the message has too many segments or is too large.
 std::size_t MessageStream::size_bytes() const {
   if (socket_->available() < 8) return 8;
+  if (std::memcmp(socket_->data(), "HTTP/1.", 7) == 0) {
+    kj::throwFatalException(KJ_EXCEPTION(
+        DISCONNECTED,
+        "this port speaks HTTP, as those for etcd and for metrics do: use the member's client "
+        "port (--listen-client, 7400 by default)"));
+  }
   base::LittleEndianReader numbers({socket_->data(), socket_->available()});
   const std::uint64_t segments = std::uint64_t{numbers.u32()} + 1;
   KJ_REQUIRE(segments <= kMaxSegments, "a message with too many segments", segments);
