@@ -16,6 +16,8 @@
 
 #include "base/core_dumps.h"
 #include "base/open_files.h"
+#include "base/text.h"
+#include "base/variables.h"
 #include "etcd/port.h"
 #include "server/node.h"
 #include "server/offline/offline.h"
@@ -122,6 +124,26 @@ bool check_open_files(server::LogSink& lines) {
                  {"advice", "raise the limit (ulimit -n, LimitNOFILE= of systemd)"}});
   }
   return true;
+}
+
+/// Logs a warning for each setting that is most likely a slip. None keeps the member from starting.
+void warn_of_slips(const server::Config& config, server::LogSink& lines) {
+  for (const auto& [name, meant] : base::unknown_variables(environ, server::environment_names())) {
+    lines.write(
+        server::LogLevel::kWarn, "unknown environment variable",
+        {{"name", name},
+         {"effect", std::string("it is ignored")},
+         {"advice", meant.empty() ? "see holdfastd --help" : "did you mean " + meant + "?"}});
+  }
+  for (const auto& [flag, value] :
+       {std::pair{"--name", config.name}, std::pair{"--data-dir", config.data_dir},
+        std::pair{"--cluster-token", config.cluster_token}}) {
+    if (base::trimmed(value) == value) continue;
+    lines.write(server::LogLevel::kWarn, "a value begins or ends with white space",
+                {{"flag", std::string(flag)},
+                 {"value", value},
+                 {"effect", std::string("the white space is part of the value")}});
+  }
 }
 
 void start(std::vector<std::thread>& threads, server::Node& node) {
@@ -237,6 +259,7 @@ int run(const server::Config& config, const sigset_t& signals) {
                          .format = config.log_format,
                          .level = config.log_level,
                          .blocked = &faults->process().block_lines});
+  warn_of_slips(config, *lines);
   if (!check_open_files(*lines)) return 1;
   const auto refuse = [&](const base::Status& status) {
     lines->write(server::LogLevel::kError, "cannot start", {{"reason", status.to_string()}});

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/text.h"
 #include "net/http_guard.h"
 #include "server/status/health_page.h"
 #include "server/status/node_metrics.h"
@@ -23,7 +24,8 @@ struct Page {
 /// "ok", or a line for each condition.
 Page ready_page(const std::vector<health::Condition>& conditions) {
   Page page;
-  for (const health::Condition& each : conditions) page.body += health::to_string(each) + "\n";
+  for (const health::Condition& each : conditions)
+    page.body += base::printable(health::to_string(each)) + "\n";
   if (conditions.empty()) {
     page.body = "ok\n";
   } else {

@@ -10,6 +10,8 @@
 #include <utility>
 
 #include "base/duration.h"
+#include "base/size.h"
+#include "base/text.h"
 #include "server/offline/audit.h"
 #include "server/offline/recovery.h"
 #include "server/offline/restore.h"
@@ -31,10 +33,12 @@ constexpr const char* kGenerationHelp =
     "generation that ever ran, so that no lock token or revision is given out twice";
 
 std::string text_of(const ordered_json& json) {
-  return json.dump(-1, ' ', false, ordered_json::error_handler_t::replace) + "\n";
+  return base::printable_json(json.dump(-1, ' ', false, ordered_json::error_handler_t::replace)) +
+         "\n";
 }
 
-int print(const std::string& text) {
+int print(const std::string& raw) {
+  const std::string text = base::printable_lines(raw);
   const bool written =
       std::fwrite(text.data(), 1, text.size(), stdout) == text.size() && std::fflush(stdout) == 0;
   if (!written) std::fprintf(stderr, "holdfast: the output cannot be written\n");
@@ -42,7 +46,7 @@ int print(const std::string& text) {
 }
 
 int fail(const char* what, const Status& status) {
-  std::fprintf(stderr, "holdfast: %s: %s\n", what, status.to_string().c_str());
+  std::fprintf(stderr, "holdfast: %s: %s\n", what, base::printable(status.to_string()).c_str());
   return 1;  // a definite failure, since no command here leaves anything half done
 }
 
@@ -52,6 +56,9 @@ class OfflineCommandLine {
  public:
   OfflineCommandLine(const char* name, const char* text) : app_(text, name) {
     app_.add_option("-w,--write-out", format_, "simple or json")
+        ->transform([](const std::string& typed) {
+          return base::lower_case(typed.substr(typed.starts_with('=') ? 1 : 0));  // as in -w=json
+        })
         ->check(CLI::IsMember({"simple", "json"}));
   }
   CLI::App& app() { return app_; }
@@ -70,8 +77,8 @@ class OfflineCommandLine {
     }
   }
   int refuse(const std::string& why) const {
-    std::fprintf(stderr, "%s: %s\nTry `%s --help`.\n", app_.get_name().c_str(), why.c_str(),
-                 app_.get_name().c_str());
+    std::fprintf(stderr, "%s: %s\nTry `%s --help`.\n", app_.get_name().c_str(),
+                 base::printable(why).c_str(), app_.get_name().c_str());
     return kExitUsage;
   }
 
@@ -127,7 +134,7 @@ std::string simple_of(const storage::SnapshotFileSummary& summary) {
   add("sessions", std::to_string(summary.sessions));
   add("bytes", std::to_string(summary.bytes));
   if (const std::string members = members_of(position); !members.empty()) {
-    add("members", members.substr(1));
+    add("members", base::printable(members.substr(1)));
   }
   return text;
 }
@@ -171,14 +178,15 @@ int snapshot_restore(int argc, const char* const* argv, const Getenv& getenv) {
       {"initial-cluster", {&initial_cluster, "NAME=HOST:PEERPORT[@HOST:CLIENTPORT],… of all"}}};
   for (const auto& [name, to] : texts)
     app.add_option(std::string("--") + name, *to.first, to.second);
-  app.add_option("--generation", options.generation, kGenerationHelp);
+  app.add_option("--generation", options.generation, kGenerationHelp)
+      ->transform(CLI::Validator(base::tidy_unsigned, ""));
   if (const auto ended = line.parse(argc, argv)) return *ended;
   for (const auto& [name, to] : texts) {
     const char* value = getenv(environment_name(name).c_str());
     if (to.first->empty() && value != nullptr) *to.first = value;
     if (to.first->empty()) return line.refuse(std::string("--") + name + " is required");
   }
-  auto members = parse_members(initial_cluster, options.cluster_token);
+  auto members = parse_members(initial_cluster, options.cluster_token, options.name);
   if (!members) return line.refuse("--initial-cluster: " + members.status().detail());
   options.members = std::move(members).value();
   const auto self = member_id_of(options.cluster_token, options.name);
@@ -188,7 +196,7 @@ int snapshot_restore(int argc, const char* const* argv, const Getenv& getenv) {
   }
   auto restored = restore_snapshot(options);
   if (!restored) return fail("snapshot restore", restored.status());
-  std::fputs(restored->audit.c_str(), stderr);
+  std::fputs(base::printable_lines(restored->audit).c_str(), stderr);
   if (line.json()) return print(text_of(json_of(restored.value(), options)));
   return print("restored " + options.data_dir + " at " + describe(restored->position) +
                ": start holdfastd on it, with the same --name, --cluster-token and "
@@ -213,9 +221,9 @@ ordered_json json_of(const Recovery::Result& recovered, const Survivor& survivor
 }
 
 std::string simple_of(const Survivor& survivor, std::uint64_t generation) {
-  return "This would make " + survivor.member.name + " the only member of generation " +
-         std::to_string(generation) + " of its cluster.\n" + "  members    " +
-         names_of(survivor.configuration) +
+  return "This would make " + base::printable(survivor.member.name) +
+         " the only member of generation " + std::to_string(generation) + " of its cluster.\n" +
+         "  members    " + base::printable(names_of(survivor.configuration)) +
          ": the data directories of the others are refused from then on\n" +
          "  committed  up to index " + std::to_string(survivor.state.applied.value) +
          ", revision " + std::to_string(survivor.state.revision.value) + "\n" + "  kept       " +
@@ -264,7 +272,7 @@ int carry_out(const std::string& data_dir, const std::string& reason, std::uint6
                {"lost", describe_loss(survivor)},
                {"reason", reason}});
   if (json) return print(text_of(json_of(recovered.value(), survivor)));
-  return print(recovered->audit + survivor.member.name +
+  return print(recovered->audit + base::printable(survivor.member.name) +
                " is the only member now: start holdfastd on it as before, then take the others "
                "back by\n`holdfast member add`, each with an empty data directory and --join.\n");
 }
@@ -280,7 +288,9 @@ int recover(int argc, const char* const* argv) {
       "Without consent it changes nothing, and says what would be kept and what may be lost.");
   line.app().add_option("--data-dir", data_dir, "the survivor's data directory")->required();
   line.app().add_option("--reason", reason, "why, for the record; required with consent");
-  line.app().add_option("--generation", generation, kGenerationHelp);
+  line.app()
+      .add_option("--generation", generation, kGenerationHelp)
+      ->transform(CLI::Validator(base::tidy_unsigned, ""));
   line.app().add_flag(kConsent, consent, "do it");
   if (const auto ended = line.parse(argc, argv)) return *ended;
   if (consent && reason.empty()) return line.refuse("--reason is required: it is written down");

@@ -15,6 +15,10 @@
 #include <charconv>
 #include <set>
 
+#include "base/duration.h"
+#include "base/size.h"
+#include "base/text.h"
+
 namespace server {
 namespace {
 
@@ -120,31 +124,39 @@ Status wrong(const std::string& option, const std::string& why) {
   return {Code::kInvalidArgument, "--" + option + ": " + why};
 }
 
-Status read_number(const char* option, const std::string& text, std::uint64_t low,
-                   std::uint64_t high, std::uint64_t* out) {
+/// The name of a flag says whether its number may have a unit, and which.
+Result<std::uint64_t> number_of(std::string_view option, const std::string& typed) {
+  if (option.find("bytes") != std::string_view::npos) return base::parse_size(typed);
+  const std::string_view text = base::trimmed(typed);
   std::uint64_t value = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size() || value < low || value > high) {
-    return wrong(option, "'" + text + "' is not a whole number from " + std::to_string(low) +
-                             " to " + std::to_string(high));
+  if (error == std::errc() && end == text.data() + text.size()) return value;
+  const bool is_time = option.ends_with("-ms");
+  // Without its unit, parse_age_ms() would take 1.5 for seconds.
+  if (is_time && text.find_first_not_of("0123456789.") != std::string_view::npos) {
+    if (auto ms = base::parse_age_ms(typed)) return ms;
   }
-  *out = value;
+  return Status(Code::kInvalidArgument,
+                "'" + typed + "' is not a whole number" +
+                    (is_time ? " of milliseconds, or a duration such as 500ms or 1h30m" : ""));
+}
+
+template <class Number>
+Status read_number(const char* option, const std::string& text, Number low, Number high,
+                   Number* out) {
+  const auto value = number_of(option, text);
+  if (!value) return wrong(option, value.status().detail());
+  if (value.value() < low || value.value() > high) {
+    return wrong(option, "'" + text + "' is not from " + std::to_string(low) + " to " +
+                             std::to_string(high));
+  }
+  *out = static_cast<Number>(value.value());
   return Status::ok();
 }
 
-Status read_number(const char* option, const std::string& text, std::uint32_t low,
-                   std::uint32_t high, std::uint32_t* out) {
-  std::uint64_t value = 0;
-  const Status status = read_number(option, text, std::uint64_t{low}, std::uint64_t{high}, &value);
-  if (status.is_ok()) *out = static_cast<std::uint32_t>(value);
-  return status;
-}
-
-Status read_address(const char* option, const std::string& text, net::Address* out) {
-  auto address = net::parse_address(text);
-  if (!address) return wrong(option, address.status().detail());
-  *out = std::move(address).value();
-  return Status::ok();
+/// One of a few fixed words, however it was typed.
+std::string word_of(const std::string& text) {
+  return base::lower_case(base::trimmed(text));
 }
 
 /// Where a member listens that the others reach at `reached`. A machine may know its own name by
@@ -168,21 +180,25 @@ Status read_listening(const Texts& texts, Config* config) {
     config->listen_client = listening_for(client.value());
   }
   Status status;
-  if (!texts.listen_client.empty())
-    status = read_address(kListenClient, texts.listen_client, &config->listen_client);
-  if (status.is_ok() && !texts.listen_peer.empty())
-    status = read_address(kListenPeer, texts.listen_peer, &config->listen_peer);
-  if (status.is_ok() && !texts.listen_http.empty())
-    status = read_address(kListenHttp, texts.listen_http, &config->listen_http);
-  if (status.is_ok() && !texts.listen_etcd.empty())
-    status = read_address(kListenEtcd, texts.listen_etcd, &config->listen_etcd.emplace());
+  const auto read = [&](const char* option, const std::string& text, net::Address* out) {
+    if (!status.is_ok() || text.empty()) return;
+    auto address = net::parse_typed_address(text, !texts.certs.empty());
+    if (address) *out = address.value();
+    if (!address) status = wrong(option, address.status().detail());
+  };
+  read(kListenClient, texts.listen_client, &config->listen_client);
+  read(kListenPeer, texts.listen_peer, &config->listen_peer);
+  read(kListenHttp, texts.listen_http, &config->listen_http);
+  if (!texts.listen_etcd.empty())
+    read(kListenEtcd, texts.listen_etcd, &config->listen_etcd.emplace());
   return status;
 }
 
 Status read_bool(const char* option, const std::string& text, bool* out) {
-  if (text == "true" || text == "1") {
+  const std::string word = word_of(text);
+  if (word == "true" || word == "1" || word == "yes" || word == "on") {
     *out = true;
-  } else if (text == "false" || text == "0") {
+  } else if (word == "false" || word == "0" || word == "no" || word == "off") {
     *out = false;
   } else {
     return wrong(option, "'" + text + "' is neither true nor false");
@@ -191,14 +207,17 @@ Status read_bool(const char* option, const std::string& text, bool* out) {
 }
 
 Status read_logging(const Texts& texts, Config* config) {
-  if (texts.log_format == "json") {
+  const std::string format = word_of(texts.log_format);
+  if (format == "json") {
     config->log_format = LogFormat::kJson;
-  } else if (texts.log_format != "console") {
+  } else if (format != "console") {
     return wrong("log-format", "'" + texts.log_format + "' is neither console nor json");
   }
+  std::string word = word_of(texts.log_level);
+  if (word == "warning") word = "warn";
   for (const auto level :
        {LogLevel::kTrace, LogLevel::kDebug, LogLevel::kInfo, LogLevel::kWarn, LogLevel::kError}) {
-    if (texts.log_level != name_of(level)) continue;
+    if (word != name_of(level)) continue;
     config->log_level = level;
     return Status::ok();
   }
@@ -217,7 +236,8 @@ Status read_identity(const Texts& texts, Config* config) {
   config->cluster_token = texts.cluster_token;
   config->cluster = cluster_id_of(texts.cluster_token);
   config->self = member_id_of(texts.cluster_token, texts.name);
-  auto members = parse_members(texts.initial_cluster, texts.cluster_token);
+  auto members =
+      parse_members(texts.initial_cluster, texts.cluster_token, texts.name, !texts.certs.empty());
   if (!members) return wrong("initial-cluster", members.status().detail());
   config->members = std::move(members).value();
   if (config->find(config->self) == nullptr) {
@@ -288,17 +308,14 @@ Status read_stall_reactions(const Texts& texts, Config* config) {
 }
 
 Status read_protections(const Texts& texts, Config* config) {
-  std::string_view rest = texts.protections_off;
-  if (!rest.empty() && !config->allow_faults)
+  const std::vector<std::string> names = base::split_list(texts.protections_off);
+  if (!names.empty() && !config->allow_faults)
     return wrong("protections-off", "works only with --allow-faults");
-  while (!rest.empty()) {
-    const std::string_view name = rest.substr(0, rest.find(','));
-    rest.remove_prefix(std::min(name.size() + 1, rest.size()));
+  for (const std::string& name : names) {
     const auto* row = std::find_if(std::begin(kProtections), std::end(kProtections),
                                    [&](const ProtectionRow& each) { return name == each.name; });
     if (row == std::end(kProtections)) {
-      return wrong("protections-off",
-                   "'" + std::string(name) + "' is none of shedding, turns, slices, ceiling");
+      return wrong("protections-off", "'" + name + "' is none of shedding, turns, slices, ceiling");
     }
     config->protections.*row->on = false;
   }
@@ -327,6 +344,10 @@ CommandLine ended(std::string text, int exit_code) {
   return line;
 }
 
+CommandLine refused(const std::string& why) {
+  return ended("holdfastd: " + base::printable(why) + "\nTry holdfastd --help.\n", 2);
+}
+
 }  // namespace
 
 const MemberConfig* Config::find(base::MemberId id) const {
@@ -353,7 +374,12 @@ std::string Config::etcd_address() const {
   return net::Address{host, listen_etcd->port}.to_string();
 }
 
-Result<std::vector<MemberConfig>> parse_members(const std::string& text, const std::string& token) {
+Result<std::vector<MemberConfig>> parse_members(const std::string& typed, const std::string& token,
+                                                const std::string& self, bool tls) {
+  // A member may have been made with a space in its name. Its id depends on that.
+  const bool exact_names = base::trimmed(self) != self;
+  std::string text(exact_names ? typed : base::trimmed(typed));
+  if (text.ends_with(',')) text.pop_back();
   std::vector<MemberConfig> members;
   std::set<std::string> names;
   std::set<base::MemberId> ids;
@@ -362,20 +388,23 @@ Result<std::vector<MemberConfig>> parse_members(const std::string& text, const s
     const std::string part = text.substr(at, comma - at);
     at = comma + 1;
     const std::size_t equals = part.find('=');
-    if (equals == std::string::npos || equals == 0) {
+    MemberConfig member;
+    member.name = part.substr(0, equals);
+    if (!exact_names) member.name = std::string(base::trimmed(member.name));
+    if (equals == std::string::npos || member.name.empty()) {
       return Status(Code::kInvalidArgument,
                     "'" + part + "' is not NAME=HOST:PEERPORT[@HOST:CLIENTPORT]");
     }
-    MemberConfig member;
-    member.name = part.substr(0, equals);
     member.id = member_id_of(token, member.name);
     const std::string addresses = part.substr(equals + 1);
+    if (addresses.find('=') != std::string::npos)
+      return Status(Code::kInvalidArgument, "'" + part + "': members are parted by commas");
     const std::size_t sign = addresses.find('@');
-    auto peer = net::parse_address(addresses.substr(0, sign));
+    auto peer = net::parse_typed_address(addresses.substr(0, sign), tls);
     if (!peer) return peer.status();
     member.peer = std::move(peer).value();
     if (sign != std::string::npos) {
-      auto client = net::parse_address(addresses.substr(sign + 1));
+      auto client = net::parse_typed_address(addresses.substr(sign + 1), tls);
       if (!client) return client.status();
       member.client_address = client->to_string();
     }
@@ -405,6 +434,13 @@ std::string environment_name(std::string flag) {
   return "HOLDFAST_" + flag;
 }
 
+std::vector<std::string> environment_names() {
+  std::vector<std::string> names;
+  for (const auto& row : kOptions) names.push_back(environment_name(row.name));
+  for (const auto& row : kFlags) names.push_back(environment_name(row.name));
+  return names;
+}
+
 CommandLine parse_command_line(int argc, const char* const* argv,
                                const std::function<const char*(const char*)>& getenv) {
   Texts texts;
@@ -419,30 +455,26 @@ CommandLine parse_command_line(int argc, const char* const* argv,
   }
   for (const auto& row : kFlags) app.add_flag(std::string("--") + row.name, row.help);
   app.add_flag("--version", version, "print the version and end");
+  const auto from_environment = [&](const auto& row) {
+    const char* value = getenv(environment_name(row.name).c_str());
+    if (value != nullptr && *value != '\0') texts.*row.text = value;
+  };
+  for (const auto& row : kOptions) from_environment(row);
+  for (const auto& row : kFlags) from_environment(row);
   try {
     app.parse(argc, argv);
+    for (const auto& row : kFlags) {
+      const auto* flag = app.get_option(std::string("--") + row.name);
+      if (flag->count() > 0) texts.*row.text = flag->as<bool>() ? "true" : "false";
+    }
   } catch (const CLI::CallForHelp&) {
     return ended(app.help(), 0);
   } catch (const CLI::Error& error) {
-    return ended(std::string("holdfastd: ") + error.what() + "\nTry holdfastd --help.\n", 2);
+    return refused(error.what());
   }
   if (version) return ended("holdfastd " HOLDFAST_VERSION "\n", 0);
-  for (const auto& row : kOptions) {
-    if (app.count(std::string("--") + row.name) > 0) continue;
-    if (const char* value = getenv(environment_name(row.name).c_str())) texts.*row.text = value;
-  }
-  for (const auto& row : kFlags) {
-    const auto* flag = app.get_option(std::string("--") + row.name);
-    if (flag->count() > 0) {
-      texts.*row.text = flag->as<bool>() ? "true" : "false";
-    } else if (const char* value = getenv(environment_name(row.name).c_str())) {
-      texts.*row.text = value;
-    }
-  }
   auto config = understand(texts);
-  if (!config) {
-    return ended("holdfastd: " + config.status().detail() + "\nTry holdfastd --help.\n", 2);
-  }
+  if (!config) return refused(config.status().detail());
   CommandLine line;
   line.config = std::move(config).value();
   const char* root_token = getenv("HOLDFAST_ROOT_TOKEN");

@@ -80,9 +80,12 @@ using base::cluster_id_of;
 using base::member_id_of;
 
 /// Parses the members of --initial-cluster, such as
-/// "n1=127.0.0.1:7401@127.0.0.1:7400,n2=HOST:PEERPORT". Errors: kInvalidArgument.
-base::Result<std::vector<MemberConfig>> parse_members(const std::string& text,
-                                                      const std::string& token);
+/// "n1=127.0.0.1:7401@127.0.0.1:7400,n2=HOST:PEERPORT". `self` is the value of --name, and `tls` as
+/// for net::parse_typed_address(). Errors: kInvalidArgument.
+base::Result<std::vector<MemberConfig>> parse_members(const std::string& typed,
+                                                      const std::string& token,
+                                                      const std::string& self = "",
+                                                      bool tls = true);
 
 /// The first configuration of a new cluster. All members are voters, and none is bound to a data
 /// directory yet.
@@ -90,6 +93,8 @@ raft::Configuration initial_configuration(const std::vector<MemberConfig>& membe
 
 /// The environment variable of a flag: "data-dir" gives "HOLDFAST_DATA_DIR".
 std::string environment_name(std::string flag);
+/// Those of all flags.
+std::vector<std::string> environment_names();
 
 /// What a command line leads to: either a configuration, or a text and an exit code (for --help,
 /// --version and errors).

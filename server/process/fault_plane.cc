@@ -5,6 +5,7 @@
 
 #include "base/duration.h"
 #include "base/excerpt.h"
+#include "base/size.h"
 
 namespace server {
 namespace {
@@ -138,29 +139,18 @@ std::optional<std::uint64_t> FaultPlane::parse(Unit unit, const std::string& tex
     const auto ms = base::parse_age_ms(text);
     return ms.is_ok() ? std::optional<std::uint64_t>(ms.value()) : std::nullopt;
   }
-  struct Suffix {
-    Unit unit;
-    std::string_view text;
-    std::uint64_t factor;
-  };
-  constexpr Suffix kSuffixes[] = {{Unit::kPercent, "%", 1},
-                                  {Unit::kBytesPerSecond, "B/s", 1},
-                                  {Unit::kBytesPerSecond, "kB/s", 1000},
-                                  {Unit::kBytesPerSecond, "MB/s", 1'000'000},
-                                  {Unit::kBytes, "B", 1},
-                                  {Unit::kBytes, "kB", 1000},
-                                  {Unit::kBytes, "MB", 1'000'000},
-                                  {Unit::kBytes, "GB", 1'000'000'000}};
-  std::uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc()) return std::nullopt;
-  const std::string_view suffix(end, text.data() + text.size());
-  for (const Suffix& each : kSuffixes) {
-    if (each.unit != unit || each.text != suffix) continue;
-    if (number > UINT64_MAX / each.factor) return std::nullopt;  // the product would overflow
-    return number * each.factor;
+  std::string_view rest = text;
+  if (unit == Unit::kPercent) {
+    std::uint64_t number = 0;
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+    rest.remove_prefix(static_cast<std::size_t>(end - text.data()));
+    return error == std::errc() && rest == "%" ? std::optional(number) : std::nullopt;
   }
-  return std::nullopt;
+  if (unit == Unit::kBytesPerSecond && rest.ends_with("/s")) rest.remove_suffix(2);
+  // In a rate, Mb/s are bits.
+  if (unit == Unit::kBytesPerSecond && rest.ends_with('b')) return std::nullopt;
+  const auto bytes = base::parse_size(rest);
+  return bytes.is_ok() ? std::optional(bytes.value()) : std::nullopt;
 }
 
 std::string FaultPlane::show(const Kind& kind, std::uint64_t strength) {
@@ -188,8 +178,9 @@ Status FaultPlane::understand(const Kind& kind, const FaultParameter& parameter,
   if (kind.unit != Unit::kNone && key == kind.strength) {
     const auto value = parse(kind.unit, text);
     if (!value || *value < kind.low || *value > kind.high) {
-      return wrong(key + "=" + base::excerpt(text) + " is not within " + show(kind, kind.low) +
-                   " and " + show(kind, kind.high));
+      return wrong(key + "=" + base::excerpt(text) +
+                   (value ? " is not" : " is not understood: write a number and its unit,") +
+                   " within " + show(kind, kind.low) + " and " + show(kind, kind.high));
     }
     wish.strength = *value;
     return Status::ok();

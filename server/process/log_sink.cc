@@ -17,6 +17,7 @@
 
 #include "base/clock.h"
 #include "base/duration.h"
+#include "base/text.h"
 
 namespace server {
 namespace {
@@ -88,21 +89,14 @@ spdlog::level::level_enum to_spdlog(LogLevel level) {
   return static_cast<spdlog::level::level_enum>(level);
 }
 
-/// Each byte that is not printable ASCII becomes an escape, so that any text is valid JSON.
+/// Any text becomes valid JSON on one line, which a terminal does not obey.
 void append_escaped(std::string& out, std::string_view text) {
+  std::string quoted;
   for (const char character : text) {
-    const auto byte = static_cast<unsigned char>(character);
-    if (byte == '"' || byte == '\\') {
-      out += '\\';
-      out += character;
-    } else if (byte < 0x20 || byte >= 0x7f) {
-      char escape[8];
-      std::snprintf(escape, sizeof escape, "\\u%04x", byte);
-      out += escape;
-    } else {
-      out += character;
-    }
+    if (character == '"' || character == '\\') quoted += '\\';
+    quoted += character;
   }
+  out += base::printable_json(quoted);
 }
 
 void append_quoted(std::string& out, std::string_view text) {

@@ -238,5 +238,37 @@ TEST(Config, TicksFollowFromMilliseconds) {
   EXPECT_EQ(options.incarnation, base::Incarnation(5));
 }
 
+TEST(Config, TakesValuesAsPeopleTypeThem) {
+  const CommandLine line = parse(
+      with({"--quota-bytes", "8GiB", "--log-bytes-max", "64MB", "--scrub-ms", "1h30m",
+            "--election-ms", "400", "--log-level", "WARNING", "--listen-etcd", "http://h:2379/"}),
+      {{"HOLDFAST_LOG_FORMAT", "JSON\r"}, {"HOLDFAST_JOIN", "True"}, {"HOLDFAST_PROBE_MS", ""}});
+  ASSERT_TRUE(line.config) << line.text;
+  const Config config = line.config.value_or(Config());
+  EXPECT_EQ(config.quota_bytes, std::uint64_t{8} << 30);
+  EXPECT_EQ(config.log_bytes_max, 64'000'000U);
+  EXPECT_EQ(config.scrub_ms, 5'400'000U);
+  EXPECT_EQ(config.election_ms, 400U);
+  EXPECT_EQ(config.log_level, LogLevel::kWarn);
+  EXPECT_EQ(config.log_format, LogFormat::kJson);
+  EXPECT_EQ(config.etcd_address(), "h:2379");
+  EXPECT_TRUE(config.join);
+  for (const char* wrong : {"--listen-etcd=https://h:2379", "--probe-ms=1.5", "--join=perhaps"})
+    EXPECT_EQ(parse(with({wrong})).exit_code, 2) << wrong;
+}
+
+TEST(Config, SpacesInTheListOfMembersChangeNoMember) {
+  const auto first = [](const std::string& list) {
+    return raft::encode(initial_configuration(parse_members(list, "t").value()));
+  };
+  for (const char* list : {"n1=a:1@a:2, n2=b:1", " n1 = a:1 @ a:2,\n  n2=b:1,\r",
+                           "n1=http://a:1@http://a:2/,n2=http://b:1"})
+    EXPECT_EQ(first(list), first("n1=a:1@a:2,n2=b:1")) << list;
+  EXPECT_NE(parse_members("n1=a:1 n2=b:1", "t").status().detail().find("parted by commas"),
+            std::string::npos);
+  EXPECT_EQ(parse_members("n1=a:1, n2=b:1", "t", " n2")->back().name, " n2")
+      << "a member that has a space in its name should still start";
+}
+
 }  // namespace
 }  // namespace server

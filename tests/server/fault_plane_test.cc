@@ -139,5 +139,14 @@ TEST_F(FaultPlaneTest, EndsByItself) {
   EXPECT_FALSE(plane_.links().any());
 }
 
+TEST_F(FaultPlaneTest, ARateIsInBytesHoweverItIsWritten) {
+  for (const char* right : {"100KB/s", "100kB", "0.1MB/s", "100000"}) {
+    ASSERT_TRUE(set("narrow-link", {{"peer", "n2"}, {"rate", right}}).is_ok()) << right;
+    EXPECT_EQ(plane_.links().on(base::MemberId(2), Direction::kOut).rate_bytes_s, 100'000U);
+  }
+  const base::Status bits = set("narrow-link", {{"peer", "n2"}, {"rate", "1Mb/s"}});
+  EXPECT_NE(bits.detail().find("is not understood"), std::string::npos) << bits.detail();
+}
+
 }  // namespace
 }  // namespace server

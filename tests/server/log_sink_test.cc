@@ -125,5 +125,14 @@ TEST(LogSink, RepeatsAreLeftOutAndCounted) {
   EXPECT_LT(std::count(text.begin(), text.end(), '\n'), 11);
 }
 
+TEST(LogSink, NamesKeepTheirLetters) {
+  const auto line = [](LogFormat format) {
+    return format_line(format, LogLevel::kInfo, 0, "n1", "audit",
+                       {{"user", std::string("José 東\xfc\xc2\x9b")}});
+  };
+  EXPECT_EQ(nlohmann::json::parse(line(LogFormat::kJson))["user"], "José 東\\xfc\xc2\x9b");
+  EXPECT_TRUE(line(LogFormat::kConsole).ends_with(R"(user="José 東\\xfc\u009b")"));
+}
+
 }  // namespace
 }  // namespace server
