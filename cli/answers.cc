@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/natural_order.h"
+#include "base/text.h"
 #include "cli/cluster_status.h"
 #include "cli/report.h"
 #include "client/client.h"
@@ -100,7 +101,8 @@ int report_silence(const std::string& what, const std::vector<HealthAnswer>& ans
 std::string not_asked(const std::vector<HealthAnswer>& answers) {
   std::string text;
   for (const HealthAnswer& each : answers)
-    if (!each.answered()) text += "not asked: " + each.endpoint + ": " + each.error + "\n";
+    if (!each.answered())
+      text += "not asked: " + base::printable(each.endpoint + ": " + each.error) + "\n";
   return text;
 }
 
@@ -134,7 +136,7 @@ std::string condition_lines(const std::vector<HealthAnswer>& answers, const std:
     for (std::size_t i = 0; i < each.found_by.size(); ++i) {
       line += (i == 0 ? "" : ", ") + each.found_by[i];
     }
-    lines.push_back(line + ")\n");
+    lines.push_back(base::printable(line) + ")\n");
   }
   std::sort(lines.begin(), lines.end(), base::NaturalOrder());
   std::string text;
@@ -147,13 +149,15 @@ std::string simple_health(const std::vector<HealthAnswer>& answers, const std::s
   for (const HealthAnswer& answer : answers) {
     if (!is_meant(answer, only)) continue;
     if (!answer.answered()) {
-      text += "unreachable  " + (answer.name.empty() ? "" : answer.name + ", ") + answer.endpoint +
-              ": " + answer.error + "\n";
+      text += "unreachable  " +
+              base::printable((answer.name.empty() ? "" : answer.name + ", ") + answer.endpoint +
+                              ": " + answer.error) +
+              "\n";
       continue;
     }
     const ordered_json& document = answer.document;
-    text += document.value("member", "?") + "  " + document.value("role", "?") + "  " +
-            (document.value("healthy", false) ? "healthy" : "not healthy") + "  disk " +
+    text += base::printable(document.value("member", "?")) + "  " + document.value("role", "?") +
+            "  " + (document.value("healthy", false) ? "healthy" : "not healthy") + "  disk " +
             disk_of(document.value("speed", "unknown"), own_conditions(document)) + "\n";
   }
   return text + condition_lines(answers, only);

@@ -211,8 +211,8 @@ class BenchVerb final : public Verb {
     app.add_option("--clients", how_.clients, "logical clients (default 64)")
         ->check(CLI::Range(1, 100000));
     add_duration(app, "--duration", how_.duration_ms, "how long (default 10s)");
-    app.add_option("--value-size", how_.value_bytes, "bytes in each value (default 256)")
-        ->check(CLI::Range(0, 1536 * 1024));
+    add_size(app, "--value-size", how_.value_bytes, 1536 << 10,
+             "bytes in each value (default 256)");
     app.add_option("--key-space", how_.key_space, "how many keys (default 1000000)")
         ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1} << 40));
     app.add_option("--connections", connections_,

@@ -1,15 +1,19 @@
 // `holdfast cert …`: makes the certificates of a cluster, and revokes them.
 #include <algorithm>
 #include <filesystem>
+#include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/text.h"
 #include "cli/bad_argument.h"
 #include "cli/blocking_client.h"
+#include "cli/print.h"
 #include "cli/report.h"
 #include "cli/revocation.h"
 #include "cli/verb.h"
 #include "client/certificate_files.h"
 #include "lab/process.h"
+#include "net/address.h"
 
 namespace client::ctl {
 namespace {
@@ -42,8 +46,16 @@ class CertAuthorityVerb final : public Verb {
   int run(const Global& global) override {
     const Status status = make_authority_files(folder_, token_, days_);
     if (!status.is_ok()) return fail("cert ca", status, global.format);
+    if (global.format == Format::kJson) {
+      return print(stdout,
+                   json_line({{"cluster_token", token_},
+                              {"certificate", folder_ + "/ca.crt"},
+                              {"key", folder_ + "/ca.key"}}),
+                   kExitOk);
+    }
     return print(stdout,
-                 folder_ + "/ca.crt and " + folder_ + "/ca.key are the authority of '" + token_ +
+                 base::printable(folder_ + "/ca.crt and " + folder_ +
+                                 "/ca.key are the authority of '" + token_) +
                      "'\nnext: holdfast cert member NAME, and holdfast cert client NAME\n",
                  kExitOk);
   }
@@ -75,6 +87,13 @@ class CertVerb final : public Verb {
 
   bool needs_user() const override { return false; }
   Status prepare(const Global& /*global*/) override {
+    for (const std::string& list : std::exchange(options_.hosts, {})) {
+      for (const std::string& host : base::split_list(list)) {
+        if (host.find('/') != std::string::npos || net::parse_address(host).is_ok())
+          return bad("--host: \"" + host + "\" is no host: leave out the port and the scheme");
+        options_.hosts.push_back(host);
+      }
+    }
     const bool plain =
         options_.name.find('/') == std::string::npos && !options_.name.starts_with('.');
     return plain ? Status::ok()
@@ -86,11 +105,20 @@ class CertVerb final : public Verb {
     if (options_.is_member) complete_hosts(made + "/tls.crt");
     const Status status = make_certificate_files(folder_, options_);
     if (!status.is_ok()) return fail("cert", status, global.format);
+    if (global.format == Format::kJson) {
+      return print(stdout,
+                   json_line({{"name", options_.name},
+                              {"kind", options_.is_member ? "member" : "client"},
+                              {"dir", made},
+                              {"hosts", options_.hosts}}),
+                   kExitOk);
+    }
     return print(stdout,
-                 made + " has the certificate of the " +
-                     (options_.is_member ? "member" : "client") + " '" + options_.name +
+                 base::printable(made) + " has the certificate of the " +
+                     (options_.is_member ? "member" : "client") + " '" +
+                     base::printable(options_.name) +
                      "'\nuse it: " + (options_.is_member ? "holdfastd" : "holdfast") + " --certs " +
-                     made + " …\n" + words_on_hosts(),
+                     base::printable(base::shell_word(made)) + " …\n" + words_on_hosts(),
                  kExitOk);
   }
 
@@ -139,7 +167,8 @@ class CertRevokeVerb final : public Verb {
       change.name = serial;
       const Outcome outcome = client.value()->members(change);
       if (!outcome.status.is_ok()) return fail("cert revoke", outcome, global.format);
-      print(stdout, "revoked: " + serial + "\n", kExitOk);
+      const bool json = global.format == Format::kJson;
+      print(stdout, json ? json_line({{"revoked", serial}}) : "revoked: " + serial + "\n", kExitOk);
     }
     return kExitOk;
   }

@@ -7,6 +7,7 @@
 
 #include "base/duration.h"
 #include "base/natural_order.h"
+#include "base/text.h"
 #include "cli/faults.h"
 #include "cli/print.h"
 #include "client/client.h"
@@ -403,7 +404,7 @@ std::string authentication_of(const ClusterStatus& cluster) {
 }
 
 std::string simple_of(const ClusterStatus& cluster) {
-  std::string text = summary_of(cluster) + "\n";
+  std::string text = base::printable(summary_of(cluster)) + "\n";
   std::vector<std::vector<std::string>> rows = {
       {"NAME", "ENDPOINT", "ROLE", "TERM", "LAST", "DURABLE", "COMMIT", "APPLIED", "CONDITION"}};
   for (const auto& row : cluster.members) rows.push_back(cells_of(row));

@@ -1,10 +1,15 @@
 #include "cli/command_line.h"
 
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <optional>
 #include <string_view>
 
-#include "cli/suggestion.h"
+#include "base/size.h"
+#include "base/suggestion.h"
+#include "base/text.h"
 #include "cli/verbs.h"
 
 namespace client::ctl {
@@ -25,14 +30,15 @@ std::string missing_command(const CLI::App& top) {
   std::vector<std::string> names;
   for (const CLI::App* each : app->get_subcommands([](const CLI::App*) { return true; }))
     names.push_back(each->get_name());
-  const std::string meant = closest(words.front(), names);
+  const std::string meant = base::closest(words.front(), names);
   return "\"" + words.front() + "\" is no command" + of +
          (meant.empty() ? "" : "; did you mean `" + meant + "`?");
 }
 
 Parsed refuse(const std::string& why) {
   Parsed parsed;
-  parsed.text = "holdfast: " + why + "\nTry `holdfast --help` or `holdfast COMMAND --help`.\n";
+  parsed.text = "holdfast: " + base::printable(why) +
+                "\nTry `holdfast --help` or `holdfast COMMAND --help`.\n";
   parsed.exit_code = kExitUsage;
   return parsed;
 }
@@ -43,33 +49,40 @@ Parsed say(const std::string& text) {
   return parsed;
 }
 
-/// Without this, CLI11 takes -1 for the largest number that there is.
-void refuse_negative_numbers(CLI::App& app) {
+/// How many of the words behind it a flag with a list takes, such as --endpoints.
+enum class Lists : std::uint8_t { kOneWord, kAllWords };
+
+/// Makes CLI11 read the values of all flags as people type them.
+void tidy_values(CLI::App& app, Lists lists) {
   for (CLI::Option* option : app.get_options()) {
-    if (!option->get_type_name().starts_with("UINT")) continue;
-    option->check([](const std::string& text) {
-      return text.find('-') == std::string::npos ? "" : text + " is negative";
-    });
+    const std::string type = option->get_type_name();
+    if (type.starts_with("UINT")) option->transform(CLI::Validator(base::tidy_unsigned, ""));
+    if (!option->get_snames().empty() && option->get_expected_min() > 0) {
+      option->transform([](const std::string& typed) {
+        return typed.substr(typed.starts_with('=') ? 1 : 0);  // as in -w=json
+      });
+    }
+    if (lists == Lists::kOneWord && option->nonpositional()) option->allow_extra_args(false);
   }
   for (CLI::App* each : app.get_subcommands([](CLI::App*) { return true; }))
-    refuse_negative_numbers(*each);
+    tidy_values(*each, lists);
 }
 
 /// The whole command line. Only parse() uses it, and only once.
 class CommandLine {
  public:
-  explicit CommandLine(const std::vector<AddVerb*>& more) {
+  CommandLine(const std::vector<AddVerb*>& more, Lists lists) {
     app_.set_version_flag("--version", kVersion);
     app_.require_subcommand(1);
     app_.fallthrough();
     app_.footer(
-        "Durations: 500ms, 5s, 2m, 1h; a number without a unit is in seconds.\n"
+        "Durations: 500ms, 5s, 2m, 1h30m; a number without a unit is in seconds.\n"
         "Exit codes: 0 ok; 1 failure; 2 usage; 3 not found or compare failed; 4 unavailable,\n"
         "surely not applied; 5 outcome unknown.");
     Verbs verbs(app_, chosen_);
     add_verbs(verbs);
     for (AddVerb* add : more) add(verbs);
-    refuse_negative_numbers(app_);
+    tidy_values(app_, lists);
     app_.add_subcommand("version", "print the version")->callback([] {
       throw CLI::CallForVersion(kVersion, kExitOk);
     });
@@ -85,7 +98,8 @@ class CommandLine {
     } catch (const CLI::CallForHelp&) {
       return say(app_.help());
     } catch (const CLI::CallForVersion&) {
-      return say(std::string(kVersion) + "\n");
+      return say(global_.json_is_typed() ? "{\"version\":\"" HOLDFAST_VERSION "\"}\n"
+                                         : std::string(kVersion) + "\n");
     } catch (const CLI::ParseError& error) {
       const std::string missing = missing_command(app_);
       return refuse(missing.empty() ? error.what() : missing);
@@ -109,6 +123,35 @@ class CommandLine {
   std::shared_ptr<Verb> chosen_;
 };
 
+/// In `put KEY --endpoints A db:5432`, the last word is the value or a second endpoint. It is the
+/// value if stdin is a terminal or /dev/null, or if the list was given with `=`.
+bool may_mean_stdin(const std::vector<const char*>& words) {
+  struct stat input {};
+  if (::fstat(STDIN_FILENO, &input) != 0 || S_ISCHR(input.st_mode)) return false;
+  return std::ranges::none_of(words, [](std::string_view word) {
+    return word.starts_with("--endpoints=") || word.starts_with("--fence=");
+  });
+}
+
+Parsed read_words(const std::vector<const char*>& words, const std::vector<AddVerb*>& more,
+                  Lists lists) {
+  const auto dashes = std::find_if(words.begin(), words.end(),
+                                   [](const char* word) { return std::string_view(word) == "--"; });
+  if (dashes != words.end()) {
+    // If the verb runs a program, everything that follows `--` is that program, word for word.
+    CommandLine line(more, lists);
+    const auto no_command = line.read(static_cast<int>(dashes - words.begin()), words.data());
+    std::vector<std::string>* program = no_command ? nullptr : line.chosen().program();
+    if (program != nullptr) {
+      program->assign(dashes + 1, words.end());
+      return line.finish();
+    }
+  }
+  CommandLine line(more, lists);
+  const auto no_command = line.read(static_cast<int>(words.size()), words.data());
+  return no_command ? *no_command : line.finish();
+}
+
 }  // namespace
 
 Parsed parse(int argc, const char* const* argv, const std::vector<AddVerb*>& more) {
@@ -117,21 +160,15 @@ Parsed parse(int argc, const char* const* argv, const std::vector<AddVerb*>& mor
     words.erase(words.begin() + 1);
     words.push_back("--help");
   }
-  const auto dashes = std::find_if(words.begin(), words.end(),
-                                   [](const char* word) { return std::string_view(word) == "--"; });
-  if (dashes != words.end()) {
-    // If the verb runs a program, everything that follows `--` is that program, word for word.
-    CommandLine line(more);
-    const auto no_command = line.read(static_cast<int>(dashes - words.begin()), words.data());
-    std::vector<std::string>* program = no_command ? nullptr : line.chosen().program();
-    if (program != nullptr) {
-      program->assign(dashes + 1, words.end());
-      return line.finish();
-    }
-  }
-  CommandLine line(more);
-  const auto no_command = line.read(static_cast<int>(words.size()), words.data());
-  return no_command ? *no_command : line.finish();
+  // Both `status --endpoints A B` and `get --endpoints A KEY` are right. So a list takes all words
+  // behind it, unless the command then lacks one of its own.
+  Parsed all = read_words(words, more, Lists::kAllWords);
+  const bool makes_sense = all.exit_code == kExitOk;
+  const bool lacks_value =
+      all.verb != nullptr && all.verb->takes_value_from_stdin() && !may_mean_stdin(words);
+  if (makes_sense && !lacks_value) return all;
+  Parsed one = read_words(words, more, Lists::kOneWord);
+  return one.exit_code == kExitOk || !makes_sense ? one : all;
 }
 
 }  // namespace client::ctl

@@ -85,7 +85,7 @@ class FaultVerb final : public Verb {
     const Faults faults = change_faults(endpoints.front(), change_, global.client);
     if (!faults.is_ok()) return fail("fault", faults.status(), global.format);
     const bool json = global.format == Format::kJson;
-    return print(stdout, json ? json_of(faults.value()).dump() + "\n" : table_of(faults.value()),
+    return print(stdout, json ? json_line(json_of(faults.value())) : table_of(faults.value()),
                  kExitOk);
   }
 

@@ -6,11 +6,12 @@
 #include "base/clock.h"
 #include "base/duration.h"
 #include "cli/child.h"
+#include "cli/report.h"
 
 namespace client::ctl {
 
 void note_fencing(const std::string& text) {
-  std::fprintf(stderr, "holdfast: fence: %s\n", text.c_str());
+  note("fence: " + text);
 }
 
 bool FenceDevice::call(const std::string& action, const FenceTarget& target,

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "base/duration.h"
+#include "base/size.h"
+#include "base/text.h"
 #include "cli/bad_argument.h"
 #include "cli/escape.h"
 #include "cli/transaction_text.h"
@@ -27,7 +29,7 @@ CLI::Option* add_converted(CLI::App& app, const std::string& name, T& to, Conver
 
 base::Result<base::LeaseId> parse_lease(const std::string& text) {
   std::uint64_t id = 0;
-  if (!base::from_hex(text, &id) || id == 0)
+  if (!base::from_hex(std::string(base::trimmed(text)), &id) || id == 0)
     return bad("\"" + text + "\" is not a lease: up to 16 hex digits, as `lease grant` prints it");
   return base::LeaseId(id);
 }
@@ -68,6 +70,17 @@ CLI::Option* add_duration(CLI::App& app, const std::string& name, std::uint32_t&
 CLI::Option* add_age(CLI::App& app, const std::string& name, std::uint64_t& ms,
                      const std::string& text) {
   return add_converted(app, name, ms, base::parse_age_ms, text);
+}
+
+CLI::Option* add_size(CLI::App& app, const std::string& name, std::size_t& bytes, std::size_t most,
+                      const std::string& text) {
+  const auto convert = [most](const std::string& typed) -> base::Result<std::uint64_t> {
+    auto size = base::parse_size(typed);
+    if (size.is_ok() && size.value() > most)
+      return bad(typed + " is more than " + std::to_string(most) + " bytes");
+    return size;
+  };
+  return add_converted(app, name, bytes, convert, text);
 }
 
 CLI::Option* add_lease_id(CLI::App& app, const std::string& name, base::LeaseId& lease,

@@ -25,6 +25,9 @@ CLI::Option* add_duration(CLI::App& app, const std::string& name, std::uint32_t&
 /// A duration of up to a hundred years, which may be 0.
 CLI::Option* add_age(CLI::App& app, const std::string& name, std::uint64_t& ms,
                      const std::string& text);
+/// A number of bytes, such as 256 or 4KiB, of at most `most`.
+CLI::Option* add_size(CLI::App& app, const std::string& name, std::size_t& bytes, std::size_t most,
+                      const std::string& text);
 /// The id of a lease: up to 16 hex digits.
 CLI::Option* add_lease_id(CLI::App& app, const std::string& name, base::LeaseId& lease,
                           const std::string& text);

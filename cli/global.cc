@@ -1,16 +1,17 @@
 #include "cli/global.h"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 
 #include "base/duration.h"
+#include "base/text.h"
 #include "cli/bad_argument.h"
 #include "net/connection.h"
 
 namespace client::ctl {
 
-GlobalFlags::GlobalFlags(CLI::App& app) {
+GlobalFlags::GlobalFlags(CLI::App& app) : app_(app) {
   app.add_option("--endpoints", endpoints_, "members to ask first, HOST:PORT[,HOST:PORT…]")
-      ->delimiter(',')
       ->envname("HOLDFAST_ENDPOINTS");
   app.add_option("--timeout", timeout_,
                  "how long a command may take, with all attempts (default 5s)")
@@ -33,6 +34,11 @@ GlobalFlags::GlobalFlags(CLI::App& app) {
   app.add_flag("--hex", hex_, "keys and values are written with \\xNN escapes");
 }
 
+bool GlobalFlags::json_is_typed() const {
+  const CLI::Option* flag = app_.get_option("-w");
+  return std::ranges::count(app_.parse_order(), flag) > 0 && base::lower_case(format_) == "json";
+}
+
 base::Result<Global> GlobalFlags::convert() const {
   Global global;
   const auto timeout = base::parse_duration_ms(timeout_);
@@ -43,9 +49,11 @@ base::Result<Global> GlobalFlags::convert() const {
   global.client.dial_timeout_ms = dial.value();
   global.client.silence_ms *= time_scale_;
   global.client.leaderless_ms *= time_scale_;
-  if (format_ != "simple" && format_ != "json")
+  const std::string format = base::lower_case(base::trimmed(format_));
+  if (format != "simple" && format != "json")
     return bad("--write-out: \"" + format_ + "\" is not simple or json");
-  global.format = format_ == "json" ? Format::kJson : Format::kSimple;
+  global.format = format == "json" ? Format::kJson : Format::kSimple;
+  global.json_is_typed = json_is_typed();
   global.hex = hex_;
   global.certs = certs_;
   if (user_.find(':') != std::string::npos)
@@ -55,12 +63,15 @@ base::Result<Global> GlobalFlags::convert() const {
         "--password-file");
   global.user = user_;
   global.password_file = password_file_;
-  global.client.endpoints = endpoints_;
-  if (endpoints_.empty()) global.client.endpoints = {"127.0.0.1:7400"};
-  for (const std::string& endpoint : global.client.endpoints) {
-    const auto address = net::parse_address(endpoint);
-    if (!address.is_ok()) return bad("--endpoints: " + address.status().detail());
+  for (const std::string& list : endpoints_) {
+    for (const std::string& endpoint : base::split_list(list)) {
+      const auto address = net::parse_typed_address(endpoint, !certs_.empty());
+      if (!address.is_ok()) return bad("--endpoints: " + address.status().detail());
+      global.client.endpoints.push_back(address->to_string());
+    }
   }
+  if (endpoints_.empty()) global.client.endpoints = {"127.0.0.1:7400"};
+  if (global.client.endpoints.empty()) return bad("--endpoints: the list has no HOST:PORT");
   return global;
 }
 

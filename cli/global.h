@@ -28,6 +28,9 @@ inline constexpr int kExitUnknown = 5;
 struct Global {
   Options client;
   Format format = Format::kSimple;
+  /// -w json is on the command line, and not only in the environment. Output that scripts take as
+  /// it is, such as that of `playground env`, is JSON only then.
+  bool json_is_typed = false;
   std::string certs;  // the folder with the certificates of this client; empty: no TLS
   std::string user;   // who logs in with a password; empty: nobody does
   std::string password_file;
@@ -45,8 +48,10 @@ class GlobalFlags {
   GlobalFlags& operator=(const GlobalFlags&) = delete;
   /// Errors: kInvalidArgument, naming the flag.
   base::Result<Global> convert() const;
+  bool json_is_typed() const;
 
  private:
+  const CLI::App& app_;
   std::vector<std::string> endpoints_;
   std::string timeout_ = "5s", dial_timeout_ = "500ms", format_ = "simple";
   std::string certs_, user_, password_file_;

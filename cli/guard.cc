@@ -57,7 +57,7 @@ class GuardWriteVerb final : public GuardVerb {
     }
     const base::Status status = guard::replace_file(mark(), token_, file_, bytes.value());
     if (!status.is_ok()) return fail("guard", status, global.format);
-    return print(stdout, "OK\n", kExitOk);
+    return print(stdout, global.json_is_typed ? "{}\n" : "OK\n", kExitOk);
   }
 
  private:
@@ -126,8 +126,8 @@ class GuardProxyVerb final : public GuardVerb {
   bool needs_user() const override { return !lock_.empty(); }
 
   int run(const Global& global) override {
-    const auto listen = net::parse_address(listen_);
-    const auto to = net::parse_address(to_);
+    const auto listen = net::parse_typed_address(listen_, true);
+    const auto to = net::parse_typed_address(to_, true);
     for (const auto* address : {&listen, &to}) {
       if (!address->is_ok()) return fail("guard", address->status(), global.format);
     }
@@ -142,9 +142,7 @@ class GuardProxyVerb final : public GuardVerb {
       client = std::move(made).value();
       ask = [this, &client](std::uint64_t token) { return confirm_token(*client, lock_, token); };
     }
-    const auto told = [](const std::string& line) {
-      std::fprintf(stderr, "holdfast: guard: %s\n", line.c_str());
-    };
+    const auto told = [](const std::string& line) { note("guard: " + line); };
     auto proxy = guard::Proxy::listen(loop, listen.value(), to.value(), file, told, ask);
     if (!proxy.is_ok()) return fail("guard", proxy.status(), global.format);
     std::fprintf(stderr, "holdfast: guard: %s:%u stands before %s\n", listen->host.c_str(),

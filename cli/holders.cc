@@ -82,8 +82,8 @@ class Holders {
   }
 
   void say_nobody() const {
-    std::fprintf(stderr, "holdfast: %s: nobody %s '%s' now\n", holding_.verb.c_str(),
-                 holding_.is_election ? "leads" : "holds", holding_.name.c_str());
+    note(holding_.verb + ": nobody " + (holding_.is_election ? "leads" : "holds") + " '" +
+         holding_.name + "' now");
   }
 
   const Global& global_;

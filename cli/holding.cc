@@ -194,8 +194,7 @@ class Holder {
   void lost(const base::Status& why) {
     if (std::exchange(lost_, true)) return;
     lost_ms_ = base::boot_ms();
-    std::fprintf(stderr, "holdfast: %s: lock '%s' is lost: %s\n", how_.verb.c_str(),
-                 how_.name.c_str(), why.to_string().c_str());
+    note(how_.verb + ": lock '" + how_.name + "' is lost: " + why.to_string());
     if (how_.program.empty()) return end(kExitFailure);
     tell(SIGTERM);
   }
@@ -215,8 +214,7 @@ class Holder {
     const std::uint64_t now_ms = base::boot_ms();
     if (now_ms < noticed_ms_ + kWaitNoticeMs) return;
     noticed_ms_ = now_ms;
-    std::fprintf(stderr, "holdfast: %s: waiting for '%s', which another holds (%s)\n",
-                 how_.verb.c_str(), how_.name.c_str(), whom.c_str());
+    note(how_.verb + ": waiting for '" + how_.name + "', which another holds (" + whom + ")");
   }
 
   void signalled(int signal) {

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/clock.h"
+#include "base/text.h"
 #include "cli/bad_argument.h"
 #include "cli/escape.h"
 #include "cli/etcd_import.h"
@@ -50,11 +51,9 @@ class ImportEtcdVerb final : public Verb {
   }
 
   base::Status prepare(const Global& global) override {
-    const bool https = address_.starts_with("https://");
-    if (https || address_.starts_with("http://")) address_.erase(0, address_.find("//") + 2);
-    if (address_.ends_with('/')) address_.pop_back();
+    const bool https = base::lower_case(base::trimmed(address_)).starts_with("https://");
     if (address_.find(',') != std::string::npos) return bad("ETCD: name only one member of etcd");
-    const base::Result<net::Address> address = net::parse_address(address_);
+    const base::Result<net::Address> address = net::parse_typed_address(address_, true);
     if (!address) return bad("ETCD: " + address.status().detail());
     endpoint_.host = address->host;
     endpoint_.port = address->port;
@@ -70,24 +69,31 @@ class ImportEtcdVerb final : public Verb {
   }
 
   int run(const Global& global) override {
-    etcd::source::Login login{user_, ""};
+    std::vector<std::string> passwords = {""};
     if (!user_.empty()) {
-      const auto password = read_password("Password of " + user_ + " in etcd", password_file_,
-                                          "HOLDFAST_ETCD_PASSWORD");
-      if (!password) return fail("import", password.status(), global.format);
-      login.password = password.value();
+      auto forms = read_password("Password of " + user_ + " in etcd", password_file_,
+                                 "HOLDFAST_ETCD_PASSWORD");
+      if (!forms) return fail("import", forms.status(), global.format);
+      passwords = std::move(forms).value();
     }
     auto client = BlockingClient::open(global);
     if (!client) return fail("import", client.status(), global.format);
-    etcd::source::Reader etcd(endpoint_, login, global.client.timeout_ms);
     options_.progress = [this, &global](std::string_view step, auto done, auto all) {
       if (global.format == Format::kSimple) show_progress(step, done, all);
     };
     ImportCounts counts;
-    const base::Status status = import_keys(etcd, *client.value(), options_, counts);
-    if (!status.is_ok()) return failed(status, counts, global.format);
-    return print(stdout, global.format == Format::kJson ? json(etcd, counts) : words(etcd, counts),
-                 kExitOk);
+    base::Status status;
+    for (const std::string& password : passwords) {
+      etcd::source::Reader etcd(endpoint_, {user_, password}, global.client.timeout_ms);
+      status = import_keys(etcd, *client.value(), options_, counts);
+      if (status.is_ok()) {
+        return print(stdout,
+                     global.format == Format::kJson ? json(etcd, counts) : words(etcd, counts),
+                     kExitOk);
+      }
+      if (status.code() != base::Code::kPermissionDenied || etcd.revision() != 0) break;
+    }
+    return failed(status, counts, global.format);
   }
 
  private:

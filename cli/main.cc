@@ -1,9 +1,12 @@
 // The `holdfast` binary: parses its command line and runs one command.
+#include <unistd.h>
+
 #include <csignal>
 #include <cstdio>
 #include <string_view>
 
 #include "base/core_dumps.h"
+#include "base/variables.h"
 #include "cli/command_line.h"
 #include "cli/password.h"
 #include "cli/playground/playground.h"
@@ -17,21 +20,35 @@ namespace {
 
 /// Gets a token for the user, which all calls of this command then show.
 base::Status log_in(client::ctl::Global& global) {
-  const auto password = client::ctl::read_password("Password of " + global.user,
-                                                   global.password_file, "HOLDFAST_PASSWORD");
-  if (!password.is_ok()) return password.status();
+  const auto forms = client::ctl::read_password("Password of " + global.user, global.password_file,
+                                                "HOLDFAST_PASSWORD");
+  if (!forms.is_ok()) return forms.status();
   auto identity = std::make_shared<client::Identity>();
   identity->endpoints = global.client.endpoints;
   identity->user = global.user;
-  identity->password = password.value();
+  identity->times = global.client;
+  global.client.identity = identity;
   net::Loop loop;
-  auto told = std::make_shared<base::Status>(base::Code::kUnavailable, "no member answers");
-  (void)loop.wait(client::log_in(loop, identity).then([told](base::Status&& status) {
-    *told = std::move(status);
-  }),
-                  2 * client::Options().timeout_ms);
-  global.client.identity = std::move(identity);
-  return *told;
+  auto told = std::make_shared<base::Status>();
+  for (const std::string& password : forms.value()) {
+    identity->password = password;
+    *told = base::Status(base::Code::kUnavailable, "no member answers");
+    (void)loop.wait(client::log_in(loop, identity).then([told](base::Status&& status) {
+      *told = std::move(status);
+    }),
+                    global.client.timeout_ms + 1000);
+    if (told->code() != base::Code::kUnauthenticated) return *told;
+  }
+  const std::string odd = client::ctl::oddity_of(forms->front());
+  if (odd.empty()) return *told;
+  return {told->code(), told->detail() + "; the password that was given " + odd};
+}
+
+/// Other programs may use variables HOLDFAST_…, so only those that look like a slip are named.
+void warn_of_slips() {
+  for (const auto& [name, meant] : base::unknown_variables(environ)) {
+    if (!meant.empty()) client::ctl::note(name + " is ignored; did you mean " + meant + "?");
+  }
 }
 
 }  // namespace
@@ -47,6 +64,7 @@ int main(int argc, char** argv) {
   const Parsed parsed = parse(argc, argv, {playground::add_playground});
   if (parsed.verb == nullptr)
     return print(parsed.exit_code == kExitOk ? stdout : stderr, parsed.text, parsed.exit_code);
+  if (parsed.global.format != Format::kJson) warn_of_slips();
   base::forbid_core_dumps();  // many commands read a private key or a password
   if (!parsed.global.certs.empty()) {
     auto credentials = net::Credentials::load(parsed.global.certs);

@@ -8,6 +8,7 @@
 #include "cli/members.h"
 #include "cli/report.h"
 #include "cli/verb.h"
+#include "net/address.h"
 
 namespace client::ctl {
 namespace {
@@ -131,6 +132,18 @@ class MemberVerb final : public Verb {
       std::fprintf(stderr, "%s%s", text.empty() ? "" : "holdfast: member: ", text.c_str());
     }
     return print(stdout, simple_members(outcome.members), kExitOk);
+  }
+
+  /// Members store an address as they get it, so they get its plain form.
+  base::Status prepare(const Global& global) override {
+    for (std::string* typed : {&change_.peer_address, &change_.client_address}) {
+      if (typed->empty()) continue;
+      const auto address = net::parse_typed_address(*typed, !global.certs.empty());
+      if (address.is_ok()) *typed = address->to_string();
+      // The leader says what else is wrong.
+      if (!address.is_ok() && typed->find("://") != std::string::npos) return address.status();
+    }
+    return {};
   }
 
  private:

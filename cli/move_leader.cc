@@ -1,8 +1,10 @@
 // `holdfast move-leader`: hands the leadership to another member.
 #include <nlohmann/json.hpp>
 
+#include "base/text.h"
 #include "cli/blocking_client.h"
 #include "cli/members.h"
+#include "cli/print.h"
 #include "cli/report.h"
 #include "cli/verb.h"
 
@@ -24,7 +26,8 @@ class MoveLeaderVerb final : public Verb {
     const Outcome outcome = client.value()->move_leader(name_);
     if (!outcome.status.is_ok()) return fail("move-leader", outcome.status, format);
     const nlohmann::ordered_json json = {{"leader", name_}, {"term", outcome.header.term.value}};
-    return print(stdout, format == Format::kJson ? json.dump() + "\n" : name_ + " leads\n",
+    return print(stdout,
+                 format == Format::kJson ? json_line(json) : base::printable(name_) + " leads\n",
                  kExitOk);
   }
 

@@ -2,15 +2,22 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "base/status.h"
 
 namespace client::ctl {
 
 /// Takes the password from the first line of `file` (-: stdin), or from the environment variable,
-/// or asks for it on the terminal. Errors: kInvalidArgument, which says how to pass it.
-base::Result<std::string> read_password(const std::string& question, const std::string& file,
-                                        const char* variable);
+/// or asks for it on the terminal. A byte order mark and a CR at the end are no part of it. Earlier
+/// versions kept them, so a login tries all forms that this returns, in their order.
+/// Errors: kInvalidArgument, which says how to pass it.
+base::Result<std::vector<std::string>> read_password(const std::string& question,
+                                                     const std::string& file, const char* variable);
+
+/// What nobody sees in this password, and hardly anybody means: "ends with white space". Empty:
+/// nothing.
+std::string oddity_of(const std::string& password);
 
 /// The same for a new password of `user`. Whoever types it does so twice, since nobody sees a typo.
 base::Result<std::string> read_new_password(const std::string& user, const std::string& file,

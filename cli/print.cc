@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/duration.h"
+#include "base/text.h"
 #include "cli/escape.h"
 
 namespace client::ctl {
@@ -112,7 +113,8 @@ std::string line(const std::string& bytes, bool hex) {
 }  // namespace
 
 std::string json_line(const ordered_json& json) {
-  return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
+  return base::printable_json(json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)) +
+         "\n";
 }
 
 std::string json_of_get(const Outcome& outcome) {
@@ -239,15 +241,23 @@ std::string describe(const kv::Retention& retention) {
   return text + "what is younger than " + std::to_string(retention.age_ms / 1000) + " s";
 }
 
-std::string table(const std::vector<std::vector<std::string>>& rows) {
+std::string table(std::vector<std::vector<std::string>> rows) {
+  const auto width = [](const std::string& cell) {
+    return static_cast<std::size_t>(std::ranges::count_if(
+        cell, [](char byte) { return (static_cast<unsigned char>(byte) & 0xc0) != 0x80; }));
+  };
   std::vector<std::size_t> widths(rows.front().size(), 0);
-  for (const auto& row : rows)
-    for (std::size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], row[i].size());
+  for (auto& row : rows) {
+    for (std::size_t i = 0; i < row.size(); ++i) {
+      row[i] = base::printable(row[i]);
+      widths[i] = std::max(widths[i], width(row[i]));
+    }
+  }
   std::string text;
   for (const auto& row : rows) {
     for (std::size_t i = 0; i < row.size(); ++i) {
       text += row[i];
-      if (i + 1 < row.size()) text.append(widths[i] - row[i].size() + 2, ' ');
+      if (i + 1 < row.size()) text.append(widths[i] - width(row[i]) + 2, ' ');
     }
     text += '\n';
   }

@@ -52,8 +52,8 @@ std::string simple_history(const kv::HistoryResult& history);
 /// For people: "the last 1000 revisions, of these what is younger than 3600 s".
 std::string describe(const kv::Retention& retention);
 
-/// A table whose columns are as wide as their widest cell. Requires: all rows have the same number
-/// of cells.
-std::string table(const std::vector<std::vector<std::string>>& rows);
+/// A table whose columns are as wide as their widest cell. Cells are made base::printable().
+/// Requires: all rows have the same number of cells.
+std::string table(std::vector<std::vector<std::string>> rows);
 
 }  // namespace client::ctl

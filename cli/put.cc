@@ -37,6 +37,8 @@ class PutVerb final : public Verb {
     return {};
   }
 
+  bool takes_value_from_stdin() const override { return from_stdin_; }
+
   int run(const Global& global) override {
     if (from_stdin_) {
       auto read = read_stdin(kv::Limits{}.value_bytes, "the value");

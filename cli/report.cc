@@ -1,7 +1,10 @@
 #include "cli/report.h"
 
+#include <unistd.h>
+
 #include <nlohmann/json.hpp>
 
+#include "base/text.h"
 #include "cli/print.h"
 
 namespace client::ctl {
@@ -21,11 +24,18 @@ bool can_be_resolved(const Outcome& outcome) {
 }  // namespace
 
 int print(std::FILE* to, const std::string& text, int exit_code) {
-  if (std::fwrite(text.data(), 1, text.size(), to) == text.size() && std::fflush(to) == 0)
+  const bool for_people = to == stderr || ::isatty(::fileno(to)) != 0;
+  const std::string shown = for_people ? base::printable_lines(text) : "";
+  const std::string& bytes = for_people ? shown : text;
+  if (std::fwrite(bytes.data(), 1, bytes.size(), to) == bytes.size() && std::fflush(to) == 0)
     return exit_code;
   std::fprintf(stderr, "holdfast: the output cannot be written%s\n",
                exit_code == kExitOk ? "; the command itself succeeded" : "");
   return exit_code == kExitOk ? kExitFailure : exit_code;
+}
+
+void note(const std::string& text) {
+  std::fprintf(stderr, "holdfast: %s\n", base::printable(text).c_str());
 }
 
 int fail(const std::string& what, const base::Status& status, Format format) {
@@ -70,7 +80,7 @@ std::string failure(const std::string& what, const Outcome& outcome, Format form
     }
     return json_line({{"error", std::move(error)}});
   }
-  std::string text = "holdfast: " + what + ": " + status.to_string() + "\n";
+  std::string text = "holdfast: " + base::printable(what + ": " + status.to_string()) + "\n";
   const char* then = advice(traits.applied, traits.retryable);
   if (then != nullptr) text += std::string(then) + "\n";
   return text;

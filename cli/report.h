@@ -12,8 +12,12 @@ namespace client::ctl {
 
 /// Writes the whole text and returns `exit_code`. If the text cannot be written (a closed pipe, a
 /// full disk), this says so on stderr, and kExitOk becomes kExitFailure. Then stderr also says that
-/// nothing else has failed.
+/// nothing else has failed. A pipe or a file on stdout gets the exact bytes. A terminal and stderr
+/// get base::printable_lines() of them.
 int print(std::FILE* to, const std::string& text, int exit_code);
+
+/// Writes "holdfast: " and the text to stderr, on one line.
+void note(const std::string& text);
 
 /// Prints to stderr that the command `what` has failed, and returns the exit code of the error.
 int fail(const std::string& what, const base::Status& status, Format format);

@@ -1,5 +1,6 @@
 #include "cli/rights.h"
 
+#include "base/text.h"
 #include "cli/escape.h"
 #include "cli/report.h"
 
@@ -13,7 +14,8 @@ int change_rights(const Global& global, const std::string& what,
   for (const kv::RightsOperation& each : changes) transaction.then.emplace_back(each);
   const Outcome outcome = client.value()->write(std::move(transaction));
   if (!outcome.status.is_ok()) return fail(what, outcome, global.format);
-  return print(stdout, global.format == Format::kJson ? "{}\n" : done + "\n", kExitOk);
+  return print(stdout, global.format == Format::kJson ? "{}\n" : base::printable(done) + "\n",
+               kExitOk);
 }
 
 base::Result<kv::UsersResult> read_users(const Global& global) {

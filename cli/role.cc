@@ -1,6 +1,7 @@
 // `holdfast role …`: what the users with a role may do.
 #include <nlohmann/json.hpp>
 
+#include "base/text.h"
 #include "cli/bad_argument.h"
 #include "cli/flags.h"
 #include "cli/print.h"
@@ -86,7 +87,7 @@ class RoleShowVerb final : public Verb {
       if (one_ && role.name != name_) continue;
       const std::vector<std::string> lines = describe(role, true);
       json.push_back({{"role", role.name}, {"permissions", lines}});
-      text += (one_ ? "Role " : "") + role.name + "\n";
+      text += (one_ ? "Role " : "") + base::printable(role.name) + "\n";
       for (const std::string& line : lines) text += one_ ? "    " + line + "\n" : "";
     }
     if (one_ && json.empty()) {

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/text.h"
 #include "cli/flags.h"
 #include "cli/print.h"
 #include "cli/report.h"
@@ -129,8 +130,7 @@ Result<Saved> fetch_from_any(const Global& global, Consistency consistency, Dest
   Status failure(Code::kInvalidArgument, "no endpoint given");
   for (const std::string& endpoint : global.client.endpoints) {
     if (failure.code() != Code::kInvalidArgument) {
-      std::fprintf(stderr, "holdfast: snapshot save: %s; trying %s\n", failure.to_string().c_str(),
-                   endpoint.c_str());
+      note("snapshot save: " + failure.to_string() + "; trying " + endpoint);
     }
     auto saved = fetch(loop, global, consistency, endpoint, file);
     if (saved.is_ok() || !saved.status().retryable() || file.is_spoilt()) return saved;
@@ -140,9 +140,10 @@ Result<Saved> fetch_from_any(const Global& global, Consistency consistency, Dest
 }
 
 std::string simple_saved(const Saved& saved, const std::string& path) {
-  return "saved " + path + ": revision " + std::to_string(saved.header.revision.value) +
-         ", index " + std::to_string(saved.header.applied.value) + ", " + mebibytes(saved.bytes) +
-         " from " + saved.endpoint + "\n";
+  return "saved " + base::printable(path) + ": revision " +
+         std::to_string(saved.header.revision.value) + ", index " +
+         std::to_string(saved.header.applied.value) + ", " + mebibytes(saved.bytes) + " from " +
+         saved.endpoint + "\n";
 }
 
 std::string json_saved(const Saved& saved, const std::string& path) {

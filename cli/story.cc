@@ -9,6 +9,7 @@
 
 #include "base/duration.h"
 #include "base/natural_order.h"
+#include "base/text.h"
 #include "cli/print.h"
 
 namespace client::ctl {
@@ -405,7 +406,7 @@ std::string simple_why(const std::vector<Happening>& story) {
       day = day_of(one.at_ms);
       text += day + "\n";
     }
-    text += time_of(one.at_ms) + "  " + one.member + "  " + sentence(one) + "\n";
+    text += time_of(one.at_ms) + "  " + base::printable(one.member + "  " + sentence(one)) + "\n";
   }
   return text;
 }

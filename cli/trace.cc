@@ -4,6 +4,7 @@
 #include <fstream>
 #include <map>
 
+#include "base/text.h"
 #include "cli/print.h"
 #include "cli/report.h"
 #include "cli/story.h"
@@ -169,18 +170,20 @@ class TraceVerb final : public Verb {
     }
     if (!chrome_.empty()) return write_chrome(requests, global.format);
     const bool json = global.format == Format::kJson;
-    return print(stdout, json ? json_of(requests).dump() + "\n" : simple_traces(requests), kExitOk);
+    return print(stdout, json ? json_line(json_of(requests)) : simple_traces(requests), kExitOk);
   }
 
  private:
   int write_chrome(const std::vector<KeptRequest>& requests, Format format) const {
-    const std::string text = chrome_of(requests).dump() + "\n";
+    const std::string text = json_line(chrome_of(requests));
     if (chrome_ == "-") return print(stdout, text, kExitOk);
     std::ofstream file(chrome_, std::ios::trunc);
     file << text << std::flush;
     if (!file) return fail("trace", {base::Code::kIo, chrome_ + " cannot be written"}, format);
+    if (format == Format::kJson)
+      return print(stdout, json_line({{"file", chrome_}, {"requests", requests.size()}}), kExitOk);
     return print(stdout,
-                 std::to_string(requests.size()) + " requests are in " + chrome_ +
+                 std::to_string(requests.size()) + " requests are in " + base::printable(chrome_) +
                      "; open it with chrome://tracing or ui.perfetto.dev\n",
                  kExitOk);
   }

@@ -3,6 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/text.h"
 #include "cli/bad_argument.h"
 #include "cli/password.h"
 #include "cli/print.h"
@@ -37,6 +38,9 @@ class UserPasswordVerb final : public Verb {
     if (!without_) {
       const auto password = read_new_password(name_, file_, "HOLDFAST_NEW_PASSWORD");
       if (!password.is_ok()) return fail(what, password.status(), global.format);
+      const std::string odd = oddity_of(password.value());
+      if (!odd.empty() && global.format != Format::kJson)
+        note(what + ": the new password " + odd + "; it is taken as it is");
       auto client = BlockingClient::open(global);
       if (!client.is_ok()) return fail(what, client.status(), global.format);
       const Outcome hashed = client.value()->hash_password(password.value());
@@ -90,8 +94,9 @@ class UserShowVerb final : public Verb {
     for (const kv::User& user : known->users) {
       if (one_ && user.name != name_) continue;
       json.push_back({{"user", user.name}, {"roles", user.roles}});
-      text += one_ ? "User: " + user.name + "\nRoles:" : user.name;
-      for (const std::string& role : user.roles) text += one_ ? " " + role : "";
+      const std::string name = base::printable(user.name);
+      text += one_ ? "User: " + name + "\nRoles:" : name;
+      for (const std::string& role : user.roles) text += one_ ? " " + base::printable(role) : "";
       text += "\n";
     }
     if (one_ && json.empty()) {

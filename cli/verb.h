@@ -40,6 +40,8 @@ class Verb {
   /// Whether it makes calls that members answer only to a user with the right to them. Otherwise
   /// nobody logs in, which takes a leader: `status` must work without one.
   virtual bool needs_user() const { return true; }
+  /// Whether the command line has no value for it, so that it will read one from stdin.
+  virtual bool takes_value_from_stdin() const { return false; }
   /// Does what the command says and returns the exit code. Data goes to stdout, everything else to
   /// stderr.
   virtual int run(const Global& global) = 0;

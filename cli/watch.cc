@@ -50,7 +50,7 @@ class WatchVerb final : public Verb {
       // While no member answers, this is called many times a second.
       if (base::boot_ms() < quiet_until_ms) return;
       quiet_until_ms = base::boot_ms() + kTroubleEveryMs;
-      std::fprintf(stderr, "holdfast: watch: goes on elsewhere: %s\n", why.to_string().c_str());
+      note("watch: goes on elsewhere: " + why.to_string());
     });
     int exit_code = kExitOk;
     const auto end = [&](int code) {
@@ -124,7 +124,7 @@ class WatchVerb final : public Verb {
                    {"HOLDFAST_WATCH_KEY", item.key},
                    {"HOLDFAST_WATCH_VALUE", fits ? item.value : ""}});
     if (!started.is_ok()) {
-      std::fprintf(stderr, "holdfast: watch: %s\n", started.to_string().c_str());
+      note("watch: " + started.to_string());
       return false;
     }
     (void)child.wait();

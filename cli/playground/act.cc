@@ -51,7 +51,7 @@ class ActVerb final : public PlaygroundVerb {
     std::string order;
     for (const std::string& word : words_) order += (order.empty() ? "" : " ") + word;
     const auto done = carry_out(state.value(), order);
-    return done.is_ok() ? print(stdout, done.value() + "\n", kExitOk)
+    return done.is_ok() ? answer(global, "done", done.value())
                         : report("playground", done.status(), global.format);
   }
 

@@ -52,10 +52,8 @@ class DownVerb final : public PlaygroundVerb {
       }
     }
     const bool kept = state.is_ok() && state.value().keep_data;
-    return print(
-        stdout,
-        tag() + " is down" + (kept ? "; its data is kept in " + state.value().data : "") + "\n",
-        kExitOk);
+    return answer(global, "done",
+                  tag() + " is down" + (kept ? "; its data is kept in " + state.value().data : ""));
   }
 };
 

@@ -5,9 +5,12 @@
 
 #include <cstdio>
 #include <filesystem>
+#include <nlohmann/json.hpp>
 
 #include "base/clock.h"
+#include "base/text.h"
 #include "cli/playground/control.h"
+#include "cli/print.h"
 #include "cli/report.h"
 #include "client/client.h"
 
@@ -22,11 +25,11 @@ class PlaygroundShowVerb : public PlaygroundVerb {
  protected:
   int run_at(const Global& global, const std::string& directory) final {
     const auto state = ask_state(tag(), directory);
-    if (state.is_ok()) return show(state.value(), global.format);
+    if (state.is_ok()) return show(state.value(), global);
     (void)report("playground", state.status(), global.format);
     return kExitFailure;
   }
-  virtual int show(const State& state, Format format) = 0;
+  virtual int show(const State& state, const Global& global) = 0;
 };
 
 class PlaygroundStatusVerb final : public PlaygroundShowVerb {
@@ -34,10 +37,10 @@ class PlaygroundStatusVerb final : public PlaygroundShowVerb {
   using PlaygroundShowVerb::PlaygroundShowVerb;
 
  private:
-  int show(const State& state, Format format) override {
+  int show(const State& state, const Global& global) override {
     net::Loop loop;
     const auto cluster = combine(ask_members(loop, state.endpoints(), kMemberMs));
-    const bool json = format == Format::kJson;
+    const bool json = global.format == Format::kJson;
     return print(stdout, json ? json_of(state, cluster) : simple_of(state, cluster), kExitOk);
   }
 };
@@ -47,20 +50,24 @@ class PlaygroundEnvVerb final : public PlaygroundShowVerb {
   using PlaygroundShowVerb::PlaygroundShowVerb;
 
  private:
-  int show(const State& state, Format /*format*/) override {
+  int show(const State& state, const Global& global) override {
     std::string ours, etcd;  // etcdctl reads the second one
     for (const auto& node : state.nodes) {
       ours += (ours.empty() ? "" : ",") + node.endpoint();
       etcd += (etcd.empty() ? "" : ",") + node.etcd_endpoint();
     }
-    std::string text =
-        "export HOLDFAST_ENDPOINTS=" + ours + "\nexport ETCDCTL_ENDPOINTS=" + etcd + "\n";
+    nlohmann::ordered_json variables = {{"HOLDFAST_ENDPOINTS", ours}, {"ETCDCTL_ENDPOINTS", etcd}};
     if (!state.certs.empty()) {
       const std::string own = lab::certificates_of_user(state.certs);
-      text += "export HOLDFAST_CERTS=" + own + "\nexport ETCDCTL_CACERT=" + own +
-              "/ca.crt\nexport ETCDCTL_CERT=" + own + "/tls.crt\nexport ETCDCTL_KEY=" + own +
-              "/tls.key\n";
+      variables.update({{"HOLDFAST_CERTS", own},
+                        {"ETCDCTL_CACERT", own + "/ca.crt"},
+                        {"ETCDCTL_CERT", own + "/tls.crt"},
+                        {"ETCDCTL_KEY", own + "/tls.key"}});
     }
+    if (global.json_is_typed) return print(stdout, json_line(variables), kExitOk);
+    std::string text;
+    for (const auto& [name, value] : variables.items())
+      text += "export " + name + "=" + base::shell_word(value.get<std::string>()) + "\n";
     return print(stdout, text, kExitOk);
   }
 };
@@ -74,10 +81,10 @@ class PlaygroundPageVerb final : public PlaygroundShowVerb {
   }
 
  private:
-  int show(const State& state, Format format) override {
+  int show(const State& state, const Global& global) override {
     const auto address = request(state.directory, "page", kOrderSeconds);
-    if (!address.is_ok()) return report("playground page", address.status(), format);
-    return print(stdout, address.value() + "\n", kExitOk);
+    if (!address.is_ok()) return report("playground page", address.status(), global.format);
+    return answer(global, "page", address.value());
   }
 };
 
@@ -163,6 +170,10 @@ int report(const std::string& what, const base::Status& status, Format format) {
   if (format == Format::kJson) return fail(what, status, format);
   return print(stderr, "holdfast: " + what + ": " + status.detail() + "\n",
                base::traits(status.code()).exit_code);
+}
+
+int answer(const Global& global, const char* field, const std::string& text) {
+  return print(stdout, global.json_is_typed ? json_line({{field, text}}) : text + "\n", kExitOk);
 }
 
 void remove_if_empty(const std::string& directory) {

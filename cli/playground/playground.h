@@ -54,6 +54,8 @@ bool wait_until(std::uint32_t timeout_ms, const std::function<bool()>& holds);
 /// Prints what went wrong and returns the exit code. It prints only the detail of `status`, which
 /// the playground has written for people.
 int report(const std::string& what, const base::Status& status, Format format);
+/// Prints a line, or with -w json an object that has it as `field`. Returns the exit code.
+int answer(const Global& global, const char* field, const std::string& text);
 
 /// Removes a directory if it holds nothing but its lock. Requires: the lock is held.
 void remove_if_empty(const std::string& directory);

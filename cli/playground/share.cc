@@ -38,7 +38,7 @@ class PowerVerb final : public PlaygroundVerb {
     const auto done =
         request(directory, kPowerWord + action_ + " " + target_ + " " +
                                std::to_string(incarnation_) + " " + std::to_string(revision_));
-    return done.is_ok() ? print(stdout, done.value() + "\n", kExitOk)
+    return done.is_ok() ? answer(global, "done", done.value())
                         : report("playground power", done.status(), global.format);
   }
 

@@ -13,6 +13,7 @@
 #include <random>
 
 #include "base/clock.h"
+#include "base/text.h"
 #include "cli/bad_argument.h"
 #include "cli/flags.h"
 #include "cli/playground/control.h"
@@ -211,12 +212,23 @@ std::string wait_ready(const State& planned, std::uint32_t wait_ms, Signals& sig
 
 /// Stops the processes but keeps the files, so that people can read the logs.
 int give_up(const State& state, const std::string& why) {
-  std::fprintf(stderr, "holdfast: playground up: %s\n", why.c_str());
+  print(stderr, "holdfast: playground up: " + why + "\n", kExitFailure);
   (void)request(state.directory, "halt");
   const std::uint64_t end = base::boot_ms() + 10000;
   while (is_locked(state.directory) && base::boot_ms() < end) usleep(20'000);
-  std::fprintf(stderr, "Everything was stopped; the logs are in %s/logs.\n", state.data.c_str());
-  return kExitFailure;
+  return print(stderr, "Everything was stopped; the logs are in " + state.data + "/logs.\n",
+               kExitFailure);
+}
+
+/// The state of a playground is kept as JSON, which holds no other text.
+base::Result<State> if_utf8(State state) {
+  std::vector<std::string> texts = state.server_flags;
+  texts.insert(texts.end(), {state.directory, state.data, state.server, state.etcd});
+  for (const std::string& text : texts) {
+    if (!base::is_utf8(text))
+      return bad("\"" + text + "\" is not UTF-8; a playground needs paths and flags that are");
+  }
+  return state;
 }
 
 std::string greeting(const State& state, const ClusterStatus& cluster, const std::string& page) {
@@ -288,6 +300,7 @@ class UpVerb final : public PlaygroundVerb {
             format);
       clear_stale(directory);
       auto planned = plan(wanted_, tag(), directory);
+      if (planned.is_ok()) planned = if_utf8(std::move(planned).value());
       if (!planned.is_ok()) {
         remove_if_empty(directory);
         return report(what, planned.status(), format);

@@ -232,5 +232,51 @@ TEST_F(CommandLineTest, WorkOnFilesIsLeftToHoldfastd) {
   EXPECT_EQ(parse({"-w", "json", "snapshot", "status", "f"}).global.format, Format::kJson);
 }
 
+TEST_F(CommandLineTest, AListLeavesTheWordsOfTheCommand) {
+  for (const Line& words :
+       Lines{{"get", "--endpoints", "a:1,b:2", "k"},
+             {"get", "--endpoints", "a:1", "--endpoints", "b:2", "user:7"},
+             {"put", "--endpoints", "a:1,b:2", "--fence", "l:5", "k", "v"},
+             {"put", "k", "--endpoints=a:1,b:2", "db:5432"},
+             {"put", "--endpoints", "a:1,b:2", "--", "-k", "v"},
+             {"lease", "--endpoints", "a:1,b:2", "list"},
+             {"lock", "--endpoints", "a:1,b:2", "l", "--", "run"},
+             {"--endpoints", "a:1,b:2", "cert", "member", "--host", "h", "n1", "--dir", "d"},
+             {"del", "k", "--endpoints", "a:1", "b:2"},
+             {"--endpoints", "a:1", "b:2", "status"}}) {
+    const Parsed parsed = parse(words);
+    ASSERT_NE(parsed.verb, nullptr) << words[0] << ": " << parsed.text;
+    EXPECT_EQ(parsed.global.client.endpoints, (Words{"a:1", "b:2"})) << words[0];
+  }
+}
+
+TEST_F(CommandLineTest, EndpointsAreTheSameHoweverTheyAreTyped) {
+  for (const char* list : {"a:1, b:2", "a:1 b:2", "a:1,b:2,\r", "http://a:1/,HTTP://b:2"}) {
+    setenv("HOLDFAST_ENDPOINTS", list, 1);
+    EXPECT_EQ(parse({"status"}).global.client.endpoints, (Words{"a:1", "b:2"})) << list;
+  }
+  for (const auto& [list, why] : {std::pair{"https://a:1", "--certs"}, std::pair{"a:1/v3", "path"},
+                                  std::pair{"a:1;b:2", "commas"}, std::pair{",", "no HOST:PORT"}})
+    EXPECT_NE(parse({"status", "--endpoints", list}).text.find(why), std::string::npos) << list;
+  EXPECT_NE(parse({"status", "--endpoints", "https://a:1", "--certs", "c"}).verb, nullptr);
+}
+
+TEST_F(CommandLineTest, ValuesAreReadAsPeopleTypeThem) {
+  EXPECT_EQ(parse({"status", "-w=json"}).global.format, Format::kJson);
+  EXPECT_EQ(parse({"status", "--time-scale", "010"}).global.client.silence_ms,
+            10 * Options().silence_ms);
+  EXPECT_NE(parse({"bench", "put", "--value-size", "4KiB"}).verb, nullptr);
+  EXPECT_EQ(parse({"bench", "put", "--value-size", "2MiB"}).exit_code, kExitUsage);
+  EXPECT_EQ(parse({"get", "k", "--rev", "99999999999999999999"}).exit_code, kExitUsage);
+  EXPECT_EQ(parse({"\x1b[2J"}).text.find('\x1b'), std::string::npos);
+}
+
+TEST_F(CommandLineTest, TheVersionIsJsonOnlyByTheFlag) {
+  EXPECT_TRUE(parse({"version", "-w", "json"}).text.starts_with("{\"version\":\""));
+  EXPECT_EQ(parse({"-w=json", "--version"}).text, parse({"version", "-w", "json"}).text);
+  setenv("HOLDFAST_WRITE_OUT", "json", 1);
+  EXPECT_TRUE(parse({"version"}).text.starts_with("holdfast "));
+}
+
 }  // namespace
 }  // namespace client::ctl

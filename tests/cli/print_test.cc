@@ -87,5 +87,9 @@ TEST(Print, SimpleTxnIsEtcdctls) {
   EXPECT_EQ(simple_txn(outcome, {}, false), "FAILURE\n");
 }
 
+TEST(Table, ShowsEachNameInItsCell) {
+  EXPECT_EQ(table({{"José", "a"}, {"\n\xfc", "b"}}), "José      a\n\\x0a\\xfc  b\n");
+}
+
 }  // namespace
 }  // namespace client::ctl
