@@ -2,8 +2,10 @@
 
 #include <CLI/CLI.hpp>
 #include <cstdio>
+#include <string_view>
 
 #include "base/duration.h"
+#include "base/size.h"
 
 namespace jepsen {
 namespace {
@@ -103,6 +105,37 @@ bool read_range(const std::string& text, lab::PortRange& range) {
   return true;
 }
 
+/// Lets the number of a flag also be a duration, such as 2m. The flag counts in `unit_ms`.
+void allow_duration(CLI::Option& option, std::uint64_t unit_ms) {
+  option.transform([unit_ms](const std::string& typed) {
+    if (typed.find_first_not_of("0123456789.") == std::string::npos) return typed;
+    const auto ms = base::parse_age_ms(typed);
+    return ms.is_ok() ? std::to_string((ms.value() + unit_ms - 1) / unit_ms) : typed;
+  });
+}
+
+/// Makes CLI11 read flags as people type them.
+void tidy_flags(CLI::App& app, int argc, char** argv) {
+  for (CLI::App* verb : app.get_subcommands([](CLI::App*) { return true; })) {
+    for (CLI::Option* option : verb->get_options()) {
+      if (option->get_type_name().starts_with("UINT"))
+        option->transform(CLI::Validator(base::tidy_unsigned, ""));
+    }
+  }
+  allow_duration(*app.get_subcommand("run")->get_option("--bound-ms"), 1);
+  allow_duration(*app.get_subcommand("check")->get_option("--seconds"), 1000);
+  // If the name of the suite is still to come, --only must not take it for a cell.
+  for (int i = 1; i < argc; ++i) {
+    const std::string_view word = argv[i];
+    if (word == "ci" || word == "nightly") return;
+    if (word.starts_with("--only") && i + 2 < argc) {
+      const std::string_view next = argv[word == "--only" ? i + 2 : i + 1];
+      app.get_subcommand("suite")->get_option("--only")->allow_extra_args(next != "ci" &&
+                                                                          next != "nightly");
+    }
+  }
+}
+
 }  // namespace
 
 Parsed parse_arguments(int argc, char** argv) {
@@ -123,6 +156,7 @@ Parsed parse_arguments(int argc, char** argv) {
   auto* list = app.add_subcommand("list", "workloads, nemeses and the cells of the suites");
   list->callback([&arguments] { arguments.verb = Verb::kList; });
   add_generate(app, arguments);
+  tidy_flags(app, argc, argv);
   const auto refuse = [&](const std::string& why) {
     parsed.text = "holdfast-jepsen: " + why + "\nTry `holdfast-jepsen --help`.\n";
     parsed.exit_code = kExitUsage;
