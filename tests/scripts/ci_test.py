@@ -72,6 +72,19 @@ class SecondTry(InScratch):
             self.assertEqual(code, expected, said)
 
 
+class Fast(InScratch):
+    def test_it_runs_no_cluster_and_counts_the_suites_that_run_beside_the_others(self):
+        self.copy("scripts/test")
+        self.write("scripts/build", "#!/bin/sh\n")
+        self.write("build/good", "#!/bin/sh\necho '[==========] Running 1 test'; echo '[       OK ] A.B (1 ms)'\n")
+        self.write("build/bad", "#!/bin/sh\nbuild/good; exit 1\n")  # as after a leak
+        fast = re.search(r"^fast=(.*)", (ROOT / "scripts/test").read_text(), re.M)[1].split(",")
+        lines = [f"60 {name} build/{'bad' if name in ('net', 'cluster') else 'good'}\n" for name in [*fast, "cluster"]]
+        self.write("build/release/tests.list", "".join(lines))
+        code, said = self.shell("scripts/test --fast --no-setup")
+        self.assertEqual((code, said.splitlines()[-1]), (1, f"{len(fast)} passed, 1 failed"), said)
+
+
 class Lint(InScratch):
     DIVIDES = "int divide(int a) {\n  int zero = 0;\n  return a / zero;\n}\n"
     PLANTED = {  # file: its text, and what must be said of it
