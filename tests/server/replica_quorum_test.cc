@@ -131,5 +131,23 @@ TEST_F(QuorumOfTwo, IsNotStakedOnANewAddress) {
   expect_refused(ask(Change::kUpdate, *followers_[0], "elsewhere:1"), "its new address");
 }
 
+TEST_F(QuorumOfTwo, IsNotStakedOnALearnerThatHasJustStopped) {
+  MemberChange add = change_of(Change::kAdd, *followers_[0]);
+  const MemberChange promote = change_of(Change::kPromote, *followers_[0]);
+  add.id = leader_.status().core.peers[0].id;
+  add.peer_address = "learner:1";
+  add.learner = true;
+  ASSERT_TRUE(ask(Change::kRemove, *followers_[0]).is_ok());
+  ASSERT_TRUE(ask(add).is_ok());
+  pass(100);
+  members_.isolate(*followers_[0], true);
+  EXPECT_TRUE(ask(promote).is_ok());
+  pass(10);
+  EXPECT_TRUE(writes());
+  members_.isolate(*followers_[0], false);
+  pass(100);
+  EXPECT_EQ(leader_.status().core.configuration.voters.size(), 2U);
+}
+
 }  // namespace
 }  // namespace server
