@@ -32,12 +32,12 @@ struct Changes {
 /// The previous values of one revision may take so much; further ones are left out.
 inline constexpr std::size_t kPreviousBytes = 1 << 20;
 
-/// Reads the changes after the revision `after`, until they exceed `slice_bytes`. A revision is
-/// never split, and at least one is returned if there is one. `previous`: read also what the keys
-/// held before. If `after` is not below past.revision, the result is empty and its `through` is
-/// `after`. Errors: kCompacted, with the oldest revision that can be watched; kIo, kCorrupt,
-/// kNewerFormat.
-base::Result<Changes> changes(Revision after, bool previous, std::size_t slice_bytes,
-                              const Past& past, RowReader& rows);
+/// Reads the changes after the revision `after`, until it has read `slice_bytes`, previous values
+/// included. A revision is never split, and at least one is returned if there is one. `previous`:
+/// read also what the keys held before; if there are `ranges`, only for the keys in them. If
+/// `after` is not below past.revision, the result is empty and its `through` is `after`. Errors:
+/// kCompacted, with the oldest revision that can be watched; kIo, kCorrupt, kNewerFormat.
+base::Result<Changes> changes(Revision after, bool previous, const std::vector<KeyRange>& ranges,
+                              std::size_t slice_bytes, const Past& past, RowReader& rows);
 
 }  // namespace kv

@@ -72,6 +72,13 @@ Status check_fences(const std::vector<Fence>& fences, Overlay& rows) {
   return Status::ok();
 }
 
+/// Only a read gets here: the budget of a write has no limit in bytes.
+Status compares_too_much() {
+  return {Code::kTooLarge, "the compares of the transaction read more than " +
+                               std::to_string(kComparedBytes >> 20) +
+                               " MiB of keys and values: compare fewer keys"};
+}
+
 /// Whether the compare holds for each key of a range.
 Result<bool> holds_in_range(const Compare& compare, const Limits& limits, ReadBudget& budget,
                             Overlay& rows) {
@@ -83,7 +90,7 @@ Result<bool> holds_in_range(const Compare& compare, const Limits& limits, ReadBu
   const Status scanned =
       rows.scan(Space::kLatest, compare.key, end, [&](std::string_view key, std::string_view row) {
         if (!budget.take(key, row)) {
-          judged = visits_too_much(limits);
+          judged = budget.bytes == 0 ? compares_too_much() : visits_too_much(limits);
           return false;
         }
         const Result<KeyValue> item = decode_latest(key, row);
@@ -106,10 +113,12 @@ Result<bool> all_hold(const std::vector<Compare>& compares, const Limits& limits
       if (!all.is_ok() || !all.value()) return all;
       continue;
     }
+    if (budget.bytes == 0) return compares_too_much();
     const Wanted wanted =
         compare.target == CompareTarget::kValue ? Wanted::kEverything : Wanted::kMetadata;
     const Result<std::optional<KeyValue>> item = find_latest(compare.key, wanted, rows);
     if (!item.is_ok()) return item.status();
+    if (item.value()) budget.spend(item.value()->value.size());
     if (!holds(compare, item.value() ? &*item.value() : nullptr)) return false;
   }
   return true;

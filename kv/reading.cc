@@ -15,6 +15,8 @@ using base::Code;
 using base::Result;
 using base::Status;
 
+constexpr std::size_t kUsersBytes = 4 << 20;  // more than a message holds
+
 /// The newest revision whose timestamp is not above `time`. This is a binary search: the history
 /// has every revision above past.compacted, and their timestamps never go back.
 Result<Revision> revision_at(HybridTime time, const Past& past, RowReader& rows) {
@@ -57,9 +59,13 @@ bool ReplyRoom::take_bytes(std::size_t size_bytes) {
 bool ReadBudget::take(std::string_view key, std::string_view value, bool on_all_members) {
   if (moved && (bytes == 0 || (on_all_members && rows == 0))) return false;
   moved = true;
-  bytes -= std::min(bytes, key.size() + value.size() + kItemBytes);
+  spend(key.size() + value.size() + kItemBytes);
   if (on_all_members) rows -= std::min<std::uint64_t>(rows, 1);
   return true;
+}
+
+void ReadBudget::spend(std::size_t size_bytes) {
+  bytes -= std::min(bytes, size_bytes);
 }
 
 Result<Revision> revision_to_read(const RangeOperation& operation, const Past& past,
@@ -105,6 +111,11 @@ Result<Event> event_of(const Version& version, RowReader& rows) {
 }
 
 // ---- One range ----
+
+void RangeScan::skip_other_versions() {
+  one_version_ = at_ && operation_.range.end.empty();
+  if (one_version_) next_ = version_key(operation_.range.begin, at_);
+}
 
 Status RangeScan::advance(RowReader& rows, ReadBudget& budget) {
   const KeyRange& range = operation_.range;
@@ -189,8 +200,8 @@ Status RangeScan::advance_versions(RowReader& rows, ReadBudget& budget) {
           next_ = key;
           return false;
         }
-        added = add_version(version.value(), rows);
-        return added.is_ok() && !is_enough();
+        added = add_version(version.value(), rows, budget);
+        return added.is_ok() && !is_enough() && !one_version_;
       });
   done_ = !next_;
   return scanned.is_ok() ? added : scanned;
@@ -205,12 +216,13 @@ bool RangeScan::is_on_all_members(const Version& version) const {
 
 /// The versions of a key come newest first. The first one that is not above `at_` is what the key
 /// held at that revision.
-Status RangeScan::add_version(const Version& version, RowReader& rows) {
+Status RangeScan::add_version(const Version& version, RowReader& rows, ReadBudget& budget) {
   if (version.revision > at_ || decided_ == version.key) return Status::ok();
   decided_ = version.key;
   if (version.deleted || !wants_item()) return Status::ok();
   Result<Event> event = event_of(version, rows);
   if (!event.is_ok()) return event.status();
+  budget.spend(event->item.value.size());
   add(std::move(event->item));
   return Status::ok();
 }
@@ -227,18 +239,19 @@ Status HistoryScan::advance(RowReader& rows, ReadBudget& budget) {
   }
   if (next_) begin = *std::exchange(next_, std::nullopt);
   Status added;
-  const Status scanned = rows.scan(
-      Space::kVersions, begin, versions_end(operation_.key),
-      [&](std::string_view key, std::string_view row) {
-        if (!budget.take(key, row)) {
-          next_ = key;
-          return false;
-        }
-        Result<Version> version = decode_version(key, row);
-        Result<bool> go_on = version.is_ok() ? add(version.value(), rows) : version.status();
-        if (!go_on.is_ok()) added = go_on.status();
-        return go_on.is_ok() && go_on.value();
-      });
+  const Status scanned = rows.scan(Space::kVersions, begin, versions_end(operation_.key),
+                                   [&](std::string_view key, std::string_view row) {
+                                     if (!budget.take(key, row)) {
+                                       next_ = key;
+                                       return false;
+                                     }
+                                     Result<Version> version = decode_version(key, row);
+                                     Result<bool> go_on = version.is_ok()
+                                                              ? add(version.value(), rows, budget)
+                                                              : version.status();
+                                     if (!go_on.is_ok()) added = go_on.status();
+                                     return go_on.is_ok() && go_on.value();
+                                   });
   done_ = !next_;
   return scanned.is_ok() ? added : scanned;
 }
@@ -249,7 +262,7 @@ Status HistoryScan::advance(RowReader& rows, ReadBudget& budget) {
 ///
 /// `passed`: nobody asked for this version, because it is not older than `before`. The scan begins
 /// with such a version if `before` lies below the compacted revision.
-Result<bool> HistoryScan::add(const Version& version, RowReader& rows) {
+Result<bool> HistoryScan::add(const Version& version, RowReader& rows, ReadBudget& budget) {
   const bool passed = operation_.before && version.revision >= operation_.before;
   if (version.revision <= compacted_ && (version.deleted || passed)) return false;
   if (operation_.limit > 0 && result_.events.size() == operation_.limit) {
@@ -258,6 +271,7 @@ Result<bool> HistoryScan::add(const Version& version, RowReader& rows) {
   }
   Result<Event> event = event_of(version, rows);
   if (!event.is_ok()) return event.status();
+  budget.spend(event->item.value.size());
   if (!room_.take(event->item)) {
     result_.more = true;
     return false;
@@ -314,8 +328,7 @@ Status Reading::slice(RowReader& rows, std::size_t slice_bytes) {
     if (std::holds_alternative<LeasesOperation>(operations_[running_])) {
       status = list(rows);
     } else if (std::holds_alternative<UsersOperation>(operations_[running_])) {
-      results_.emplace_back(users_);
-      ++running_;
+      status = add_users();
     } else {
       status = std::holds_alternative<RangeOperation>(operations_[running_])
                    ? slice_range(rows, budget)
@@ -332,6 +345,7 @@ Status Reading::slice_range(RowReader& rows, ReadBudget& budget) {
     const Result<Revision> revision = revision_to_read(operation, past_, rows);
     if (!revision.is_ok()) return revision.status();
     range_.emplace(operation, revision.value(), past_.compacted, room_);
+    range_->skip_other_versions();
   }
   const Status status = range_->advance(rows, budget);
   if (!status.is_ok() || !range_->done()) return status;
@@ -348,6 +362,20 @@ Status Reading::slice_history(RowReader& rows, ReadBudget& budget) {
   if (!status.is_ok() || !history_->done()) return status;
   results_.emplace_back(history_->take());
   history_.reset();
+  ++running_;
+  return Status::ok();
+}
+
+/// The list has no pages. But a transaction may ask for it thousands of times.
+Status Reading::add_users() {
+  if (users_bytes_ > kUsersBytes)
+    return {Code::kTooLarge,
+            "the transaction lists the users so often that no reply holds them: "
+            "list them once"};
+  TransactionResult one;
+  one.results.emplace_back(users_);
+  users_bytes_ += size_bytes(one);
+  results_.push_back(std::move(one.results.front()));
   ++running_;
   return Status::ok();
 }

@@ -41,7 +41,13 @@ struct ReadBudget {
   /// Returns true and counts the row if it may still be read. `on_all_members`: false for a row
   /// that other members may have swept (compaction.h) already.
   bool take(std::string_view key, std::string_view value, bool on_all_members = true);
+  /// Counts bytes that were read beside the rows.
+  void spend(std::size_t size_bytes);
 };
+
+/// The compares of a transaction that only reads may read so much. They run in one piece, while
+/// entries wait.
+inline constexpr std::size_t kComparedBytes = 256 << 20;
 
 /// Which revisions and times can be read.
 struct Past {
@@ -74,6 +80,9 @@ class RangeScan {
         compacted_(compacted),
         room_(room),
         full_(operation.count_only) {}
+  /// For one key in the past: visit only the version that is wanted. Not for writes, whose limit
+  /// counts all versions. Call it before advance().
+  void skip_other_versions();
   /// Reads on until `budget` is used up. Errors: kIo, kCorrupt, kNewerFormat.
   base::Status advance(RowReader& rows, ReadBudget& budget);
   bool done() const { return done_; }
@@ -84,7 +93,7 @@ class RangeScan {
   base::Status advance_latest(RowReader& rows, ReadBudget& budget);
   base::Status advance_versions(RowReader& rows, ReadBudget& budget);
   base::Status add_latest(std::string_view key, std::string_view row);
-  base::Status add_version(const Version& version, RowReader& rows);
+  base::Status add_version(const Version& version, RowReader& rows, ReadBudget& budget);
   bool is_on_all_members(const Version& version) const;
   bool wants_item();
   bool is_enough() const { return full_ && operation_.uncounted; }
@@ -96,6 +105,7 @@ class RangeScan {
   ReplyRoom& room_;
   bool full_;  // the reply is full: further keys are only counted
   bool done_ = false;
+  bool one_version_ = false;
   std::optional<std::string> next_;  // the row to go on with; nullopt: the first one
   /// When the past is read: the last key whose version at `at_` was found. Its older versions,
   /// which follow, are skipped.
@@ -114,7 +124,7 @@ class HistoryScan {
   HistoryResult take() { return std::move(result_); }
 
  private:
-  base::Result<bool> add(const Version& version, RowReader& rows);
+  base::Result<bool> add(const Version& version, RowReader& rows, ReadBudget& budget);
 
   const HistoryOperation& operation_;
   const Revision compacted_;
@@ -156,6 +166,7 @@ class Reading {
   base::Status slice_range(RowReader& rows, ReadBudget& budget);
   base::Status slice_history(RowReader& rows, ReadBudget& budget);
   base::Status list(RowReader& rows);
+  base::Status add_users();
 
   const std::vector<Operation> operations_;
   const Past past_;
@@ -163,7 +174,8 @@ class Reading {
   TransactionResult result_;
   std::vector<OperationResult> results_;  // of the operations that have run
   ReplyRoom room_;
-  std::size_t running_ = 0;  // the place of the operation that runs now
+  std::size_t users_bytes_ = 0;  // of the lists of users in results_
+  std::size_t running_ = 0;      // the place of the operation that runs now
   std::optional<RangeScan> range_;
   std::optional<HistoryScan> history_;
   std::unique_ptr<EngineSnapshot> snapshot_;

@@ -51,7 +51,8 @@ class Machine final : public StateMachine {
                                    base::Ordinal log_ordinal) override;
   Result<std::unique_ptr<Reading>> begin_read(const Transaction& transaction,
                                               std::size_t slice_bytes) override;
-  Result<Changes> changes(Revision after, bool previous, std::size_t slice_bytes) override;
+  Result<Changes> changes(Revision after, bool previous, std::size_t slice_bytes,
+                          const std::vector<KeyRange>& ranges) override;
   const Position& position() const override { return position_; }
   std::shared_ptr<const Rights> rights() const override { return rights_; }
   std::optional<Position> durable_position() const override;
@@ -443,7 +444,7 @@ Result<std::unique_ptr<Reading>> Machine::begin_read(const Transaction& transact
   if (!status.is_ok()) return status;
   status = check(*rights_, transaction, &overlay_);
   if (!status.is_ok()) return status;
-  ReadBudget budget{.rows = limits_.visited_keys};
+  ReadBudget budget{.bytes = kComparedBytes, .rows = limits_.visited_keys};
   Result<Chosen> chosen = choose(transaction, limits_, budget, overlay_);
   if (!chosen.is_ok()) return chosen.status();
   std::vector<Operation> operations;
@@ -466,7 +467,8 @@ Result<std::unique_ptr<Reading>> Machine::begin_read(const Transaction& transact
   return reading;
 }
 
-Result<Changes> Machine::changes(Revision after, bool previous, std::size_t slice_bytes) {
+Result<Changes> Machine::changes(Revision after, bool previous, std::size_t slice_bytes,
+                                 const std::vector<KeyRange>& ranges) {
   if (!failure_.is_ok()) return failure_;
   Past readable = past();
   if (lacks_changes(after, readable.compacted)) {
@@ -474,7 +476,7 @@ Result<Changes> Machine::changes(Revision after, bool previous, std::size_t slic
     if (!is_whole.is_ok()) return is_whole.status();
     if (is_whole.value()) readable.compacted = after;
   }
-  return kv::changes(after, previous, slice_bytes, readable, overlay_);
+  return kv::changes(after, previous, ranges, slice_bytes, readable, overlay_);
 }
 
 Result<Swept> Machine::sweep(std::size_t slice_bytes, Revision through) {

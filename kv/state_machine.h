@@ -96,7 +96,8 @@ class StateMachine {
   base::Result<TransactionResult> read(const Transaction& transaction);
   /// The changes after a revision, as kv::changes() reads them from the latest state. Compacted
   /// ones can still be read until sweep() removes them.
-  virtual base::Result<Changes> changes(Revision after, bool previous, std::size_t slice_bytes) = 0;
+  virtual base::Result<Changes> changes(Revision after, bool previous, std::size_t slice_bytes,
+                                        const std::vector<KeyRange>& ranges = {}) = 0;
   virtual const Position& position() const = 0;
   /// Users and roles as they are now. The object does not change any more: after a change this
   /// returns another one.

@@ -32,6 +32,7 @@ struct ChangesPull {
   std::optional<base::Revision> after;  // nullopt: no changes, only the present position
   bool previous = false;                // with each change, also what was there before
   std::size_t bytes = 0;                // about how much to return at once
+  std::vector<kv::KeyRange> ranges{};   // previous values only for these keys; none: for all
 };
 struct PulledChanges {
   std::uint64_t id = 0;

@@ -55,6 +55,7 @@ class MapEngine final : public Engine {
     const auto found = rows.find(std::string(key));
     if (found == rows.end()) return std::optional<std::string>();
     if (space == Space::kLatest) ++values_read;
+    bytes_read += found->second.size();
     return std::optional<std::string>(found->second);
   }
   base::Status scan(Space space, std::string_view begin, std::string_view end,
@@ -64,6 +65,7 @@ class MapEngine final : public Engine {
     for (auto at = rows.lower_bound(std::string(begin));
          at != rows.end() && (end.empty() || at->first < end); ++at) {
       if (space == Space::kLatest) ++values_read;
+      bytes_read += at->second.size();
       if (!visit(at->first, at->second)) break;
     }
     return base::Status::ok();
@@ -101,7 +103,8 @@ class MapEngine final : public Engine {
   bool fail_reads = false;
   bool fail_commits = false;
   int commits = 0;
-  int values_read = 0;  // rows of kLatest
+  int values_read = 0;         // rows of kLatest
+  std::size_t bytes_read = 0;  // of all rows
   EngineBatch last_batch;
 
  private:

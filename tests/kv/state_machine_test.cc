@@ -387,5 +387,106 @@ TEST(StateMachineOpen, RefusesWhatItCannotRead) {
   EXPECT_EQ(StateMachine::open(std::move(failing)).status().code(), Code::kIo);
 }
 
+/// What one read may cost, in bytes. There are kKeys keys with values of kValueBytes.
+class ReadCostTest : public StateMachineTest {
+ protected:
+  static constexpr std::size_t kKeys = 200, kValueBytes = 100'000;
+
+  ReadCostTest() {
+    apply(OpenSession{session_});
+    for (std::size_t i = 0; i < kKeys; ++i)
+      run(PutOperation{key(i), std::string(kValueBytes, 'v')});
+    filled_ = machine_->position().revision;
+  }
+  static std::string key(std::size_t i) { return "k" + std::to_string(1000 + i); }
+  void run(Operation operation) {
+    ++sequence_;
+    Write write{session_, sequence_, sequence_, {}};
+    write.transaction.then.push_back(std::move(operation));
+    ASSERT_EQ(apply(std::move(write)).code, Code::kOk);
+    engine_->bytes_read = 0;
+  }
+
+  const SessionId session_{1};
+  std::uint64_t sequence_ = 0;
+  Revision filled_;
+};
+
+TEST_F(ReadCostTest, PreviousValuesCountForTheSlice) {
+  for (std::size_t i = 0; i < kKeys; ++i) run(DeleteOperation{{key(i), ""}});
+  std::size_t told = 0;
+  for (Revision after = filled_; after < machine_->position().revision;) {
+    const Changes slice = machine_->changes(after, true, 3 * kValueBytes).value();
+    ASSERT_LT(slice.bytes, 5 * kValueBytes);
+    for (const Change& each : slice.changes) told += each.previous ? 1 : 0;
+    after = slice.through;
+  }
+  EXPECT_EQ(told, kKeys);
+  EXPECT_LT(engine_->bytes_read, (kKeys + 2) * kValueBytes) << "a value was read twice";
+}
+
+TEST_F(ReadCostTest, PreviousValuesAreReadOnlyInTheRanges) {
+  for (std::size_t i = 0; i < kKeys; ++i) run(DeleteOperation{{key(i), ""}});
+  const std::vector<KeyRange> ranges = {{key(198), std::string(kToTheEnd)},
+                                        {key(5), key(8)},
+                                        {key(6), ""},
+                                        {key(7), key(9)},
+                                        {key(20), ""},
+                                        {key(40), key(30)},
+                                        {key(198), ""}};
+  const Changes all = machine_->changes(filled_, true, SIZE_MAX, ranges).value();
+  ASSERT_EQ(all.changes.size(), kKeys);
+  std::vector<std::size_t> told;
+  for (std::size_t i = 0; i < kKeys; ++i)
+    if (all.changes[i].previous) told.push_back(i);
+  EXPECT_EQ(told, (std::vector<std::size_t>{5, 6, 7, 8, 20, 198, 199}));
+  EXPECT_LT(engine_->bytes_read, 8 * kValueBytes);
+}
+
+TEST_F(ReadCostTest, OneRevisionDoesNotReadAllThatItHasDeleted) {
+  run(DeleteOperation{{"k", "l"}});
+  EXPECT_EQ(machine_->changes(filled_, true, 1).value().changes.size(), kKeys);
+  EXPECT_LT(engine_->bytes_read, 5 * kPreviousBytes);
+}
+
+TEST_F(ReadCostTest, ValuesOfThePastCountForTheSlice) {
+  const RangeOperation operation{.range = {"k", "l"}, .keys_only = true, .revision = filled_};
+  ReplyRoom room(limits_.range_bytes);
+  RangeScan scan(operation, filled_, kFirstRevision, room);
+  ReadBudget budget{.bytes = 3 * kValueBytes};
+  ASSERT_TRUE(scan.advance(*engine_, budget).is_ok());
+  EXPECT_LT(engine_->bytes_read, 5 * kValueBytes);
+}
+
+TEST_F(ReadCostTest, OneKeyInThePastCostsOneVersion) {
+  for (int i = 0; i < 500; ++i) run(PutOperation{"hot", std::to_string(i)});
+  Transaction read;
+  read.then.emplace_back(
+      RangeOperation{.range = {"hot", ""}, .revision = Revision(filled_.value + 251)});
+  const auto found = std::get<RangeResult>(machine_->read(read).value().results.at(0));
+  EXPECT_EQ(found.items.at(0).value, "250");
+  EXPECT_LT(engine_->bytes_read, 500U);
+}
+
+TEST_F(ReadCostTest, OnlyTheComparesOfAReadAreBoundedInBytes) {
+  Write write{session_, sequence_ + 1, 0, {}};
+  write.transaction.compares.assign(15,
+                                    {.key = "k", .result = CompareResult::kGreater, .end = "l"});
+  EXPECT_EQ(machine_->read(write.transaction).status().code(), Code::kTooLarge);
+  write.transaction.then.emplace_back(PutOperation{"done", ""});
+  EXPECT_EQ(apply(write).code, Code::kOk) << "members of other versions apply this entry";
+}
+
+TEST(Reading, RepeatedListsOfUsersAreBounded) {
+  const UsersResult users{.users = std::vector<User>(1000, {.name = std::string(200, 'u')})};
+  MapEngine rows(std::make_shared<MapDisk>());
+  const auto read = [&](std::size_t times) {
+    Reading reading(std::vector<Operation>(times, UsersOperation{}), {}, {}, {}, users);
+    return reading.begin(rows, SIZE_MAX).code();
+  };
+  EXPECT_EQ(read(2), Code::kOk);
+  EXPECT_EQ(read(128), Code::kTooLarge);
+}
+
 }  // namespace
 }  // namespace kv
