@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "kv/size.h"
 #include "schema/codec.h"
 #include "server/door/watch_stream.h"
 
@@ -15,6 +16,9 @@ using base::Status;
 using kv::Revision;
 
 namespace {
+
+/// What a look at one change takes of the room in a batch, whether the change is sent or not.
+constexpr std::size_t kLookBytes = 2;
 
 template <class Results>
 void answer(const Status& status, Results to) {
@@ -292,8 +296,19 @@ void WatchHub::start(const StreamPtr& stream, std::uint64_t id, Watch watch) {
   // If its right has gone since begin(), feed() judges the watches of this stream again.
   if (!may_read(stream, watch).is_ok()) stream->rights = nullptr;
   watches_ += stream->watches.emplace(id, std::move(watch)).second ? 1 : 0;
-  feed(stream);
+  plan_feed(stream);
   pull_tail(base::boot_ms());
+}
+
+/// feed() goes through all watches of the stream, and thousands may begin in one turn of the loop.
+/// So it runs once for all of them.
+void WatchHub::plan_feed(const StreamPtr& stream) {
+  if (stream->polls()) return feed(stream);
+  if (std::exchange(stream->feed_planned, true)) return;
+  tasks_.add(kj::evalLater([this, stream] {
+    stream->feed_planned = false;
+    if (streams_.contains(stream->number)) feed(stream);
+  }));
 }
 
 void WatchHub::drop(std::uint64_t number) {
@@ -351,18 +366,19 @@ void WatchHub::tail_pulled(PulledChanges pulled) {
     ring_.add(std::move(pulled.changes).value());
   }
   for (const auto& [number, stream] : std::map(streams_)) feed(stream);
+  if (ring_.through() < pulled.position.revision) tail_asked_ms_ = 0;  // more is there already
   pull_tail(base::boot_ms());
 }
 
 // ---- Feeding ----
 
-/// Collects what one watch is told next, from `slice` (a part of the history) or, if that is null,
-/// from the ring. It takes whole revisions, at least one, until `room_bytes` are used up.
-WatchHub::Batch WatchHub::collect(std::uint64_t id, Watch& watch, const kv::Changes* slice,
-                                  std::size_t& room_bytes) {
+/// Collects what one watch is told next, from its group in the ring or in a part of the history. It
+/// takes whole revisions, at least one, until `room_bytes` are used up.
+WatchHub::Batch WatchHub::collect(std::uint64_t id, Watch& watch, const WatchRing& ring,
+                                  WatchRing::Group& group, std::size_t& room_bytes) {
   Batch batch{.watch = id, .previous = watch.told};
   if (watch.previous) batch.with_previous_above = watch.compacted;
-  Revision through = slice != nullptr ? slice->through : ring_.through();
+  Revision through = ring.through();
   std::size_t bytes = 0;
   std::size_t revision_bytes = 0;
   const auto take = [&](const kv::Change& change) {
@@ -374,8 +390,10 @@ WatchHub::Batch WatchHub::collect(std::uint64_t id, Watch& watch, const kv::Chan
       through = Revision(revision.value - 1);
       return false;
     }
-    revision_bytes = (begins ? 0 : revision_bytes) + change.size_bytes();
-    bytes += change.size_bytes();
+    const std::size_t size =
+        watch.previous ? change.size_bytes() : kv::size_bytes(change.event.item);
+    revision_bytes = (begins ? 0 : revision_bytes) + size;
+    bytes += size;
     if (revision_bytes > kRevisionBytes) {
       batch.end = Status(Code::kTooLarge, "revision " + std::to_string(revision.value) +
                                               " changes more than one message can hold");
@@ -385,15 +403,7 @@ WatchHub::Batch WatchHub::collect(std::uint64_t id, Watch& watch, const kv::Chan
     batch.changes.push_back(&change);
     return true;
   };
-  if (slice != nullptr) {
-    for (const kv::Change& change : slice->changes) {
-      if (change.event.item.modify_revision <= watch.through) continue;
-      if (!kv::contains(watch.range, change.event.item.key)) continue;
-      if (!take(change)) break;
-    }
-  } else {
-    ring_.visit(*watch.group, watch.through, take);
-  }
+  const std::size_t looks = ring.visit(group, watch.through, take);
   if (!batch.end.is_ok()) {
     const Revision bad(batch.resume.value - 1);
     while (!batch.changes.empty() && batch.changes.back()->event.item.modify_revision == bad)
@@ -401,7 +411,7 @@ WatchHub::Batch WatchHub::collect(std::uint64_t id, Watch& watch, const kv::Chan
     through = Revision(bad.value - 1);
   }
   watch.through = batch.revision = through;
-  room_bytes -= std::min(room_bytes, bytes);
+  room_bytes -= std::min(room_bytes, bytes + looks * kLookBytes);
   return batch;
 }
 
@@ -412,14 +422,11 @@ void WatchHub::feed(const StreamPtr& stream) {
   if (stream->busy || stream->catching || !ring_runs_ || end_forbidden(stream)) return;
   if (!stream->polls() && stream->wants_mark(base::boot_ms())) return mark(stream);
   std::optional<Revision> oldest;  // from where the history must be read; unset: the ring suffices
-  bool previous = false;
   for (const auto& [id, watch] : stream->watches) {
     if (watch.through >= ring_.after()) continue;
     oldest = std::min(oldest.value_or(watch.through), watch.through);
-    previous = previous || watch.previous;
   }
-  if (oldest && std::exchange(stream->owes_history, false))
-    return catch_up(stream, *oldest, previous);
+  if (oldest && std::exchange(stream->owes_history, false)) return catch_up(stream, *oldest);
   std::vector<Batch> batches;
   std::size_t room_bytes = kBatchBytes;
   for (auto& [id, watch] : stream->watches) {
@@ -429,40 +436,51 @@ void WatchHub::feed(const StreamPtr& stream) {
       watch.through = ring_.through();
       continue;
     }
-    Batch batch = collect(id, watch, nullptr, room_bytes);
+    Batch batch = collect(id, watch, ring_, *watch.group, room_bytes);
     if (!batch.changes.empty() || !batch.end.is_ok()) batches.push_back(std::move(batch));
   }
-  stream->owes_history = oldest.has_value() && !batches.empty();
-  if (!batches.empty()) return send(stream, batches);
-  if (oldest) catch_up(stream, *oldest, previous);
+  // An empty batch lets the loop serve others before the search goes on.
+  const bool sends = !batches.empty() || (room_bytes == 0 && !stream->polls());
+  stream->owes_history = oldest.has_value() && sends;
+  if (sends) return send(stream, batches);
+  if (oldest) catch_up(stream, *oldest);
 }
 
 /// Reads the next part of the history, for the watches of this stream that need older changes than
 /// the ring has.
-void WatchHub::catch_up(const StreamPtr& stream, Revision after, bool previous) {
+void WatchHub::catch_up(const StreamPtr& stream, Revision after) {
   stream->catching = true;
-  const ChangesPull asked{.after = after, .previous = previous, .bytes = kBatchBytes};
-  ask(asked,
-      [this, stream, asked](PulledChanges pulled) { caught_up(stream, asked, std::move(pulled)); });
+  ChangesPull asked{.after = after, .bytes = kBatchBytes};
+  for (auto& [id, watch] : stream->watches) {
+    watch.pulls_previous = watch.previous && watch.through < ring_.after();
+    if (watch.pulls_previous) asked.ranges.push_back(watch.range);
+  }
+  asked.previous = !asked.ranges.empty();
+  ask(std::move(asked),
+      [this, stream, after](PulledChanges pulled) { caught_up(stream, after, std::move(pulled)); });
 }
 
 /// Sends the watches what they need from the part that was read. If it was compacted, those that
 /// needed its beginning end. What the others need may still be there.
-void WatchHub::caught_up(const StreamPtr& stream, const ChangesPull& asked, PulledChanges pulled) {
+void WatchHub::caught_up(const StreamPtr& stream, Revision after, PulledChanges pulled) {
   stream->catching = false;
   if (!streams_.contains(stream->number) || end_forbidden(stream)) return;
+  const Status status = pulled.changes.status();
+  WatchRing part(SIZE_MAX);
+  part.restart(after);
+  if (status.is_ok()) part.add(std::move(pulled.changes).value());
   std::vector<Batch> batches;
   std::size_t room_bytes = kBatchBytes;
   for (auto& [id, watch] : stream->watches) {
-    if (!pulled.changes.is_ok()) {
-      if (watch.through > asked.after) continue;
+    if (!status.is_ok()) {
+      if (watch.through > after) continue;
       Batch batch{.watch = id, .previous = watch.told, .revision = watch.told};
-      batch.end = pulled.changes.status();
+      batch.end = status;
       batch.resume = pulled.position.compacted.next();
       batches.push_back(std::move(batch));
-    } else if ((asked.previous || !watch.previous) && watch.through >= pulled.changes->after &&
-               watch.through < pulled.changes->through && room_bytes > 0) {
-      Batch batch = collect(id, watch, &pulled.changes.value(), room_bytes);
+    } else if ((watch.pulls_previous || !watch.previous) && watch.through >= after &&
+               watch.through < part.through() && room_bytes > 0) {
+      Batch batch = collect(id, watch, part, *part.group(watch.range), room_bytes);
       if (!batch.changes.empty() || !batch.end.is_ok()) batches.push_back(std::move(batch));
     }
   }

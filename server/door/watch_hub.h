@@ -29,6 +29,7 @@ namespace server {
 /// - A watch tells nothing that was written after its user has lost the right to read the range.
 /// - At most one batch of a stream is under way, of about kBatchBytes. Only the message that ends a
 ///   stream does not wait.
+/// - The search for one batch is bounded, too. If it has found nothing by then, the batch is empty.
 /// - Where rights are checked, one user cannot take all streams, or all watches.
 /// - A member ends its watches, and says where each can be resumed, while clients must not read its
 ///   state (hides_state() in replica.h), or when it has not been ready for kUnreadyMs. It begins no
@@ -100,9 +101,11 @@ class WatchHub : private kj::TaskSet::ErrorHandler {
   void pull_tail(std::uint64_t now_ms);
   void tail_pulled(PulledChanges pulled);
   void feed(const StreamPtr& stream);
-  void catch_up(const StreamPtr& stream, kv::Revision after, bool previous);
-  void caught_up(const StreamPtr& stream, const ChangesPull& asked, PulledChanges pulled);
-  Batch collect(std::uint64_t id, Watch& watch, const kv::Changes* slice, std::size_t& room_bytes);
+  void plan_feed(const StreamPtr& stream);
+  void catch_up(const StreamPtr& stream, kv::Revision after);
+  void caught_up(const StreamPtr& stream, kv::Revision after, PulledChanges pulled);
+  static Batch collect(std::uint64_t id, Watch& watch, const WatchRing& ring,
+                       WatchRing::Group& group, std::size_t& room_bytes);
   void mark(const StreamPtr& stream);
   void send(const StreamPtr& stream, const std::vector<Batch>& batches);
   void end(const StreamPtr& stream, const base::Status& why);

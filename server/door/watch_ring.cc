@@ -26,6 +26,7 @@ bool is_prefix(const kv::KeyRange& range) {
 void WatchRing::restart(Revision at) {
   first_ += changes_.size();
   changes_.clear();
+  index_.clear();
   bytes_ = 0;
   after_ = through_ = at;
 }
@@ -46,6 +47,9 @@ void WatchRing::add(kv::Changes changes) {
 void WatchRing::append(Group& group, std::uint64_t place) const {
   while (!group.places.empty() && group.places.front() < first_) group.places.pop_front();
   group.places.push_back(place);
+  if (group.places.size() <= kPlaces) return;
+  group.since = group.places.front() + 1;
+  group.places.pop_front();
 }
 
 /// Adds a place to the group of this key or prefix, if there is one.
@@ -113,33 +117,77 @@ void WatchRing::remove_expired() {
   slots_left_ = all();
 }
 
+/// Sorting costs about as much as kWalks walks through the ring. So the new changes are sorted in
+/// only once new groups have walked that much, as when thousands of watches move here.
+void WatchRing::update_index() {
+  constexpr std::size_t kWalks = 32;
+  if (std::exchange(index_first_, first_) != first_)
+    std::erase_if(index_, [this](const auto& each) { return each.second < first_; });
+  indexed_ = std::max(indexed_, first_);
+  walked_ += end() - indexed_;
+  if (walked_ <= kWalks * changes_.size()) return;
+  walked_ = 0;
+  const auto sorted = static_cast<std::ptrdiff_t>(index_.size());
+  for (; indexed_ < end(); ++indexed_) index_.emplace_back(at(indexed_).event.item.key, indexed_);
+  std::sort(index_.begin() + sorted, index_.end());
+  std::inplace_merge(index_.begin(), index_.begin() + sorted, index_.end());
+}
+
+/// Gives a new group the places of the changes that are here already.
+void WatchRing::fill(Group& group) {
+  update_index();
+  const kv::KeyRange& range = group.range;
+  const auto low = std::partition_point(index_.begin(), index_.end(),
+                                        [&](const auto& each) { return each.first < range.begin; });
+  const auto high = std::partition_point(
+      low, index_.end(), [&](const auto& each) { return kv::contains(range, each.first); });
+  if (static_cast<std::size_t>(high - low) > kPlaces) {
+    group.since = end();
+    return;
+  }
+  for (auto each = low; each != high; ++each) group.places.push_back(each->second);
+  std::sort(group.places.begin(), group.places.end());
+  for (std::uint64_t place = indexed_; place < end(); ++place) {
+    if (kv::contains(range, at(place).event.item.key)) append(group, place);
+  }
+}
+
 WatchRing::GroupPtr WatchRing::group(const kv::KeyRange& range) {
   remove_expired();
   Slot& slot = this->slot(range);
   if (GroupPtr known = slot.lock()) return known;
   const auto group = std::make_shared<Group>(Group{range, {}});
-  for (std::uint64_t place = first_; place < first_ + changes_.size(); ++place) {
-    if (kv::contains(range, at(place).event.item.key)) group->places.push_back(place);
-  }
+  fill(*group);
   slot = group;
   return group;
 }
 
 bool WatchRing::has_news(const Group& group, Revision after) const {
-  return !group.places.empty() && group.places.back() >= first_ &&
-         at(group.places.back()).event.item.modify_revision > after;
+  const std::uint64_t behind = group.places.empty() ? group.since : group.places.back() + 1;
+  return behind > first_ && at(behind - 1).event.item.modify_revision > after;
 }
 
-void WatchRing::visit(Group& group, Revision after,
-                      const std::function<bool(const Change& change)>& visit) const {
+std::size_t WatchRing::visit(Group& group, Revision after,
+                             const std::function<bool(const Change& change)>& visit) const {
   CHECK(after >= after_, "what is older was let go");
   while (!group.places.empty() && group.places.front() < first_) group.places.pop_front();
-  const auto begin = std::partition_point(
-      group.places.begin(), group.places.end(),
-      [&](std::uint64_t place) { return at(place).event.item.modify_revision <= after; });
-  for (auto each = begin; each != group.places.end(); ++each) {
-    if (!visit(at(*each))) return;
+  const auto is_old = [&](const Change& each) { return each.event.item.modify_revision <= after; };
+  std::size_t looks = 0;
+  if (group.since > first_) {
+    const auto listed = changes_.begin() + static_cast<std::ptrdiff_t>(group.since - first_);
+    for (auto each = std::partition_point(changes_.begin(), listed, is_old); each != listed;
+         ++each) {
+      ++looks;
+      if (kv::contains(group.range, each->event.item.key) && !visit(*each)) return looks;
+    }
   }
+  const auto begin = std::partition_point(group.places.begin(), group.places.end(),
+                                          [&](std::uint64_t place) { return is_old(at(place)); });
+  for (auto each = begin; each != group.places.end(); ++each) {
+    ++looks;
+    if (!visit(at(*each))) break;
+  }
+  return looks;
 }
 
 }  // namespace server

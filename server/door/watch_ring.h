@@ -10,6 +10,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <string_view>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -22,15 +23,18 @@ namespace server {
 /// Invariants:
 /// - It holds all changes of the revisions above after(), up to through(), and no others.
 /// - It holds about kBytes of them at most, but always the whole newest revision.
+/// - A group holds at most kPlaces places, however many changes lie in its range.
 /// The place of a change is its number, counted from the first change that was ever added.
 class WatchRing {
  public:
   static constexpr std::size_t kBytes = 8 << 20;
+  static constexpr std::size_t kPlaces = 256;
 
   /// A range that is watched. All watches of the same range share one group.
   struct Group {
     kv::KeyRange range;
-    std::deque<std::uint64_t> places;  // of the changes that lie in the range
+    std::deque<std::uint64_t> places;  // of the changes that lie in the range, from `since` on
+    std::uint64_t since = 0;  // before this place, visit() compares each key with the range
   };
   using GroupPtr = std::shared_ptr<Group>;
 
@@ -45,10 +49,10 @@ class WatchRing {
   /// The group of this range. It lives for as long as somebody holds it.
   GroupPtr group(const kv::KeyRange& range);
   /// Calls `visit` with each change of the group above revision `after`, in order, until it returns
-  /// false. Requires: after >= after().
-  void visit(Group& group, kv::Revision after,
-             const std::function<bool(const kv::Change& change)>& visit) const;
-  /// Whether the group has a change above revision `after`.
+  /// false. Returns how many changes it has looked at. Requires: after >= after().
+  std::size_t visit(Group& group, kv::Revision after,
+                    const std::function<bool(const kv::Change& change)>& visit) const;
+  /// False if the group has no change above revision `after`. True: it may have one.
   bool has_news(const Group& group, kv::Revision after) const;
 
  private:
@@ -58,11 +62,14 @@ class WatchRing {
 
   Slot& slot(const kv::KeyRange& range);
   void remove_expired();
+  void update_index();
+  void fill(Group& group);
   void append(Slots& slots, const std::string& name, std::uint64_t place) const;
   void append(Group& group, std::uint64_t place) const;
   void place(std::uint64_t at);
   void trim();
   const kv::Change& at(std::uint64_t place) const { return changes_[place - first_]; }
+  std::uint64_t end() const { return first_ + changes_.size(); }
 
   const std::size_t limit_bytes_;
   kv::Revision after_, through_;
@@ -74,6 +81,12 @@ class WatchRing {
   /// The other groups, by begin and end of their range.
   std::map<std::pair<std::string, std::string>, Slot> ranges_;
   std::size_t slots_left_ = 0;  // how many there were after expired groups were last removed
+  /// Keys and places of the changes before the place indexed_, by key. Only new groups need it, so
+  /// only they bring it up to date. Until then it may name changes that are gone.
+  std::vector<std::pair<std::string_view, std::uint64_t>> index_;
+  std::uint64_t indexed_ = 0;
+  std::uint64_t index_first_ = 0;  // what first_ was when index_ was last brought up to date
+  std::size_t walked_ = 0;         // changes that new groups have looked at without the index
 };
 
 }  // namespace server

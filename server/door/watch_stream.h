@@ -24,6 +24,8 @@ struct WatchHub::Watch {
   /// What was compacted when the watch began. It gets no values from before that revision, even if
   /// this member still has them. Otherwise its events would depend on the pace of the sweep.
   kv::Revision compacted;
+  bool pulls_previous =
+      false;  // the part of the history that is being read has its previous values
   WatchRing::GroupPtr group;
   std::shared_ptr<int> share;  // see WatchHub::Share
 
@@ -70,6 +72,7 @@ class WatchHub::Stream {
   std::map<std::uint64_t, Watch> watches;
   bool busy = false;            // the client has a batch to take
   bool catching = false;        // a part of the history is being read for it
+  bool feed_planned = false;    // for a later turn of the loop
   bool owes_history = false;    // the next turn is that of the watches that need older changes
   std::uint64_t told_ms = 0;    // when it was last sent anything
   std::uint64_t marked_ms = 0;  // when it was last sent a mark

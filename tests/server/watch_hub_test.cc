@@ -247,5 +247,24 @@ TEST_F(WatchHubTest, NobodyTakesAllWatches) {
   EXPECT_EQ(begun, 1u);
 }
 
+/// A watch that begins while the history is read for others must wait for its own previous values.
+TEST_F(WatchHubTest, PreviousValuesAreReadForTheWatchesThatWantThem) {
+  watch(1, "a", Revision(50), true);
+  watch(2, "b", Revision(50), true);
+  watch(3, "c", Revision(50));
+  const auto ranges = [this] {
+    for (const ChangesPull& each : asked_)
+      if (*each.after < kNow) return each.ranges;
+    return std::vector<kv::KeyRange>();
+  };
+  history_.push_back({.item = {.key = "b", .modify_revision = Revision(55)}});
+  EXPECT_EQ(ranges(), (std::vector<kv::KeyRange>{{"a", ""}}));
+  answer_history(Revision(60));
+  EXPECT_TRUE(told_.empty());
+  EXPECT_EQ(ranges(), (std::vector<kv::KeyRange>{{"a", ""}, {"b", ""}}));
+  answer_history(Revision(60));
+  EXPECT_EQ(told_, (std::vector<Told>{{2, Revision(55), true}}));
+}
+
 }  // namespace
 }  // namespace server

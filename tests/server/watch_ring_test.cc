@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <ctime>
+
 #include "base/random.h"
 
 namespace server {
@@ -111,6 +113,48 @@ TEST(WatchRing, DoesAsAFilterOverAll) {
     }
     if (random.chance(500)) ring.restart(Revision(revision));
   }
+}
+
+/// Enough new groups that the ring sorts its keys, and ranges with more changes than a group lists.
+TEST(WatchRing, ManyNewGroupsDoAsAFilterOverAll) {
+  base::Random random(6);
+  WatchRing ring(200'000);
+  std::vector<kv::Change> all;
+  const auto key = [&] { return std::to_string(1000 + random.below(500)); };
+  std::vector<WatchRing::GroupPtr> groups;
+  for (int round = 0; round < 20; ++round) {
+    const std::size_t after = all.size();
+    for (int i = 0; i < 300; ++i) all.push_back(change(all.size() + 1, key()));
+    ring.add(changes(after, {all.begin() + static_cast<std::ptrdiff_t>(after), all.end()}));
+    groups.resize(std::min<std::size_t>(groups.size(), 20));
+    for (int i = 0; i < 100; ++i)
+      groups.push_back(ring.group({key(), random.chance(2) ? key() : ""}));
+    for (const auto& group : groups) {
+      const std::uint64_t from = random.between(ring.after().value, all.size());
+      std::vector<std::uint64_t> expected;
+      for (std::uint64_t at = from; at < all.size(); ++at)
+        if (kv::contains(group->range, all[at].event.item.key)) expected.push_back(at + 1);
+      ASSERT_EQ(seen(ring, group, from), expected);
+      ASSERT_TRUE(expected.empty() || ring.has_news(*group, Revision(from)));
+      ASSERT_LE(group->places.size(), WatchRing::kPlaces);
+    }
+  }
+}
+
+/// Both times are of this processor, so a slow machine changes neither's share.
+TEST(WatchRing, ThousandsOfNewGroupsDoNotEachWalkTheRing) {
+  WatchRing ring;
+  std::vector<kv::Change> list;
+  for (std::uint64_t i = 1; i <= 50'000; ++i)
+    list.push_back(change(i, "data/" + std::to_string(i)));
+  ring.add(changes(0, std::move(list)));
+  const auto cost = [&](int from, int to) {
+    const std::clock_t began = std::clock();
+    for (int i = from; i < to; ++i) (void)ring.group({"node/" + std::to_string(i), ""});
+    return std::clock() - began;
+  };
+  const std::clock_t first = cost(0, 200);
+  EXPECT_LT(cost(200, 2200), 2 * first);
 }
 
 }  // namespace
