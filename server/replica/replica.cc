@@ -170,6 +170,7 @@ void Replica::dispatch(raft::Output output) {
   }
   if (output.reopen) ports_.log->reopen(std::move(*output.reopen));
   for (auto& request : output.persist) {
+    note_revokes(request);
     if (!failed_) ports_.log->append(std::move(request));
   }
   for (auto& message : output.send) ports_.transport->send(std::move(message));

@@ -30,6 +30,7 @@
 #include "server/replica/lessor.h"
 #include "server/replica/membership.h"
 #include "server/replica/ports.h"
+#include "server/replica/unapplied_revokes.h"
 
 namespace server {
 
@@ -219,7 +220,8 @@ class Replica {
     std::vector<LeaseTime> times;
     std::uint64_t asked_ms = 0;
     std::vector<std::size_t> ending;
-    Seen seen;  // kRead, kAheadOfLeader
+    base::Index barrier;  // kLeases: what was committed when the question came
+    Seen seen;            // kRead, kAheadOfLeader
     bool reads() const {
       return kind == Kind::kRead || kind == Kind::kLeases || kind == Kind::kAheadOfLeader;
     }
@@ -294,6 +296,8 @@ class Replica {
   void queue_question(Request request, base::Index barrier);
   void answer_waiting_leases();
   bool ask_for_leases(Pending& pending);
+  std::optional<LeaseTime> ask_for_lease(const Pending& pending, base::LeaseId lease);
+  void note_revokes(const raft::PersistRequest& request);
 
   // Clients that know another history (replica_history.cc).
   /// What this member has at the index of an entry that a client has seen: it cannot tell, the same
@@ -356,7 +360,8 @@ class Replica {
   std::vector<Request> moving_;    // stage kMoving
 
   Lessor lessor_;
-  base::Term leases_of_;  // the term in which lessor_ began to count
+  UnappliedRevokes revokes_;  // while this member leads
+  base::Term leases_of_;      // the term in which lessor_ began to count
   std::size_t lease_questions_ = 0;
   /// By the index that must be applied before they can be answered, and then by how many leases
   /// they are about: who renews one lease does not wait behind those who ask for thousands.

@@ -36,12 +36,29 @@ void Replica::leases(Request request, LeaseQuestion question) {
 
 /// A round of heartbeats has confirmed that this member leads. The answer to a mere question still
 /// waits until the entry at `barrier` is applied. A renewal does not, so that locks are kept while
-/// much waits to be applied. That is safe: an end of the lease which anybody was told of is applied
-/// here.
+/// much waits to be applied. It waits only for entries that can end its lease (ask_for_lease()).
 void Replica::queue_question(Request request, base::Index barrier) {
-  const LeaseQuestion& question = pending_.at(request).question;
+  Pending& pending = pending_.at(request);
+  pending.barrier = barrier;
+  const LeaseQuestion& question = pending.question;
   waiting_questions_.emplace(question.renew ? base::Index() : barrier, question.leases.size(),
                              request);
+}
+
+/// Entries of earlier leaders need no note: leases are counted only once those are applied.
+void Replica::note_revokes(const raft::PersistRequest& request) {
+  if (core_.summary().role == raft::Role::kLeader) {
+    revokes_.append(request.entries);
+  } else {
+    revokes_ = {};
+  }
+}
+
+/// nullopt: the lease may be ending. A follower may have applied a revoke, and told a watch of it,
+/// before this member has. The lease gets its time all the same, since the revoke may be refused.
+std::optional<LeaseTime> Replica::ask_for_lease(const Pending& pending, base::LeaseId lease) {
+  const auto time = lessor_.ask(lease, pending.question.renew, boot_ms_);
+  return revokes_.may_end(lease, pending.barrier) ? std::nullopt : time;
 }
 
 /// Returns whether the answer is complete. If the end of a lease was proposed, its outcome decides
@@ -56,14 +73,14 @@ bool Replica::ask_for_leases(Pending& pending) {
     const bool hidden =
         question.renew && question.user && lessor_.is_of_another(lease, *question.user);
     const LeaseTime none{.lease = lease};
-    const auto time = hidden ? none : lessor_.ask(lease, question.renew, boot_ms_);
+    const auto time = hidden ? none : ask_for_lease(pending, lease);
     if (!time) pending.ending.push_back(pending.times.size());
     pending.times.push_back(time.value_or(none));
   }
   for (; !pending.ending.empty(); pending.ending.pop_back()) {
     ++lease_looks_;
     LeaseTime& last = pending.times[pending.ending.back()];
-    const auto time = lessor_.ask(last.lease, question.renew, boot_ms_);
+    const auto time = ask_for_lease(pending, last.lease);
     if (!time) return false;
     last = *time;
   }
@@ -75,10 +92,12 @@ bool Replica::ask_for_leases(Pending& pending) {
 
 /// Answers what can be answered now. The next tick goes on if there is more than one can do.
 void Replica::answer_waiting_leases() {
+  revokes_.applied(position_.applied);
   if (waiting_questions_.empty()) return;
   if (std::exchange(lease_looks_ms_, boot_ms_) != boot_ms_) lease_looks_ = 0;
   const auto core = core_.summary();
   const bool leads = core.role == raft::Role::kLeader;
+  const bool counts = lessor_.leads() && leases_of_ == core.term;
   for (auto at = waiting_questions_.begin(); at != waiting_questions_.end();) {
     const auto [barrier, size, request] = *at;
     if (!leads) {
@@ -86,7 +105,7 @@ void Replica::answer_waiting_leases() {
       fail(request, core.leader ? Code::kNotLeader : Code::kNoLeader, "", core.leader);
       continue;
     }
-    if (barrier > position_.applied || !lessor_.leads() || lease_looks_ >= kLooksInTick) break;
+    if (barrier > position_.applied || !counts || lease_looks_ >= kLooksInTick) break;
     Pending& pending = pending_.at(request);
     if (!ask_for_leases(pending)) {
       ++at;

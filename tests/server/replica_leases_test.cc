@@ -3,6 +3,7 @@
 
 #include <ctime>
 
+#include "storage/codec.h"
 #include "tests/server/members.h"
 
 namespace server {
@@ -93,6 +94,64 @@ TEST(ReplicaLeases, LongQuestionsTakeTurnsWithHeartbeats) {
   EXPECT_LE(leader.finished.size(), 22u) << "all of them were answered in one turn of the loop";
   for (int i = 0; i < 10; ++i) members.tick();
   EXPECT_EQ(leader.finished.size(), kShort);
+}
+
+/// A leader that commits, but applies nothing until the test lets it.
+class LateRevoke : public ::testing::Test {
+ protected:
+  static constexpr base::LeaseId kRevoked{1}, kOther{2};
+
+  LateRevoke() {
+    for (const base::LeaseId lease : {kRevoked, kOther}) {
+      leader_.replica().complete(LeasesChanged{
+          {{.kind = kv::LeaseChange::Kind::kGranted, .lease = lease, .ttl_ms = 60'000}}});
+    }
+    leader_.apply_hangs = true;
+  }
+  /// Commits a revoke that stands in an inner transaction.
+  void revoke(std::uint64_t request) {
+    kv::Write write{.session = base::SessionId(1), .sequence = request};
+    write.transaction.otherwise.emplace_back(
+        kv::Transaction{.then = {kv::RevokeOperation{kRevoked}}});
+    leader_.replica().write(request, storage::encode(write));
+    leader_.replica().pump();
+    members_.tick();
+  }
+  /// Returns whether it was answered.
+  bool renew(std::uint64_t request, base::LeaseId lease) {
+    leader_.replica().leases(request, {.leases = {lease}, .renew = true});
+    leader_.replica().pump();
+    for (int i = 0; i < 3; ++i) members_.tick();
+    return leader_.finished.contains(request);
+  }
+  void apply_one() {
+    leader_.apply_hangs = false;
+    leader_.complete_apply();
+    leader_.apply_hangs = true;
+  }
+
+  Members members_{3};
+  Member& leader_ = members_.elect();
+};
+
+TEST_F(LateRevoke, HoldsUpOnlyTheRenewalOfItsLease) {
+  revoke(1);
+  EXPECT_FALSE(renew(2, kRevoked)) << "a follower may have told a watch that the lease is gone";
+  EXPECT_TRUE(renew(3, kOther));
+  leader_.replica().complete(
+      LeasesChanged{{{.kind = kv::LeaseChange::Kind::kEnded, .lease = kRevoked}}});
+  apply_one();
+  EXPECT_EQ(leader_.finished.at(2).leases.at(0).ttl_ms, 0U);
+}
+
+/// Otherwise somebody whose revokes are refused could keep the holder waiting for ever.
+TEST_F(LateRevoke, ARenewalDoesNotWaitForLaterOnes) {
+  revoke(1);
+  EXPECT_FALSE(renew(2, kRevoked));
+  revoke(3);
+  apply_one();
+  EXPECT_FALSE(leader_.finished.contains(3));
+  EXPECT_EQ(leader_.finished.at(2).leases.at(0).ttl_ms, 60'000U);
 }
 
 }  // namespace
