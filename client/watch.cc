@@ -25,6 +25,8 @@ constexpr std::uint64_t kReconnectMs = 50;  // before the next connection is mad
 /// A member is silent after this many times Options::silence_ms, which makes 2 s by default. A
 /// member that has nothing to tell says so twice a second.
 constexpr std::uint64_t kSilentFactor = 5;
+/// So often in a row the watches leave a member that has no room for some of them.
+constexpr std::uint32_t kMovesForRoom = 5;
 
 /// What a member tells one watch, copied out of its message.
 struct Told {
@@ -88,6 +90,7 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
     const auto at = watches_.find(id);
     if (at == watches_.end()) return;
     cancel_at_member(at->second);
+    waiting_bytes_ -= at->second.waiting_bytes;
     watches_.erase(at);
   }
   std::uint64_t pauses() const { return pauses_; }
@@ -111,8 +114,9 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
     std::optional<Revision> told;
     // Of the member that told it. None: no member has told it anything yet.
     std::optional<std::uint64_t> generation{};
-    std::uint64_t wire = 0;  // its id at the member; 0: the member does not have it
-    bool busy = false;       // the callback is at work on a batch
+    std::uint64_t wire = 0;       // its id at the member; 0: the member does not have it
+    std::uint64_t served_by = 0;  // the number of the connection that took it last; 0: none
+    bool busy = false;            // the callback is at work on a batch
     std::deque<Waiting> waiting{};
     std::size_t waiting_bytes = 0;  // of all in `waiting`
   };
@@ -121,6 +125,8 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
     MemberConnectionPtr connection;
     schema::WatchStream::Client stream;
     std::uint64_t heard_ms = 0;
+    std::size_t adding = 0;  // watches of which the member has yet to say whether it takes them
+    std::map<std::uint64_t, Status> without_room{};  // watches that it has refused for that reason
   };
   using StreamPtr = std::shared_ptr<Stream>;
 
@@ -265,6 +271,7 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
     }
     watch.wire = ++last_wire_;
     wires_[watch.wire] = id;
+    ++stream_->adding;
     auto request = stream_->stream.addRequest();
     request.setWatch(watch.wire);
     auto to = request.initRequest();
@@ -276,8 +283,11 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
     to.setGeneration(watch.generation.value_or(0));
     using Reply = capnp::Response<schema::WatchStream::AddResults>;
     tasks_.add(request.send()
-                   .then([this, id, number = number_](Reply&& reply) {
-                     if (number == number_) added(id, reply);
+                   .then([this, id, wire = watch.wire, number = number_](Reply&& reply) {
+                     if (number != number_) return;
+                     --stream_->adding;
+                     added(id, wire, reply);
+                     if (number == number_) settle_room();
                    })
                    .catch_([this, number = number_](kj::Exception&& exception) {
                      if (number == number_)
@@ -285,13 +295,42 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
                    }));
   }
 
-  void added(std::uint64_t id, schema::WatchStream::AddResults::Reader reply) {
+  void added(std::uint64_t id, std::uint64_t wire, schema::WatchStream::AddResults::Reader reply) {
     const auto at = watches_.find(id);
-    if (at == watches_.end()) return;
+    if (at == watches_.end() || at->second.wire != wire) return;
     const Status status(static_cast<Code>(reply.getCode()), reply.getDetail().cStr());
+    if (status.code() == Code::kOverloaded) {
+      wires_.erase(std::exchange(at->second.wire, 0));
+      stream_->without_room.emplace(id, status);
+      return;
+    }
     if (!status.is_ok()) return refused(id, status, Revision(reply.getResume()));
     if (!at->second.told) at->second.told = Revision(reply.getRevision());
     at->second.generation = stream_->connection->generation();
+    at->second.served_by = number_;
+  }
+
+  /// Ends the watches for which the member has no room. A few other members are tried first if this
+  /// one serves no watch, or if the watches have just moved here.
+  void settle_room() {
+    if (stream_->without_room.empty()) {
+      if (stream_->adding == 0) moves_for_room_ = 0;
+      return;
+    }
+    const bool serves = wires_.size() > stream_->adding;
+    if (!serves && stream_->adding > 0) return;
+    for (const auto& [id, why] : std::exchange(stream_->without_room, {})) {
+      const auto at = watches_.find(id);
+      if (at == watches_.end()) continue;
+      const bool moved = at->second.served_by != 0 && at->second.served_by != number_;
+      if ((moved || !serves) && moves_for_room_ < kMovesForRoom) {
+        ++moves_for_room_;
+        return leave(stream_->connection, why);
+      }
+      at->second.end.emplace(why, at->second.told ? at->second.told->next() : Revision());
+      end(id);
+    }
+    if (stream_->adding == 0) moves_for_room_ = 0;
   }
 
   /// The member cannot go on with this watch. If the reason lies with the member, all watches move
@@ -309,6 +348,7 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
     const auto at = watches_.find(id);
     const OnEnd on_end = std::move(at->second.on_end);
     const auto [why, resume] = *at->second.end;
+    waiting_bytes_ -= at->second.waiting_bytes;
     watches_.erase(at);
     if (on_end) on_end(why, resume);
   }
@@ -343,6 +383,10 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
                                                " the member goes on after " +
                                                std::to_string(previous.value)));
     }
+    if (watch.busy && !batch.events.empty() && waiting_bytes_ + told.bytes > kAllWaitingBytes) {
+      ++pauses_;
+      return cancel_at_member(watch);  // it gets this batch again once it is resumed
+    }
     watch.told = batch.revision;
     watch.generation = stream_->connection->generation();
     const std::uint64_t number = number_;
@@ -362,6 +406,7 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
     }
     watch.waiting.push_back({std::move(batch), bytes});
     watch.waiting_bytes += bytes;
+    waiting_bytes_ += bytes;
     // One batch may always wait, however large it is. Otherwise large ones would pause a callback
     // that keeps up.
     if (watch.waiting.size() == 1 || watch.waiting_bytes <= kWaitingBytes) return;
@@ -392,6 +437,7 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
     Waiting next = std::move(watch.waiting.front());
     watch.waiting.pop_front();
     watch.waiting_bytes -= next.bytes;
+    waiting_bytes_ -= next.bytes;
     run(id, std::move(next.batch));
   }
 
@@ -435,7 +481,9 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
   std::map<std::uint64_t, std::uint64_t> wires_;  // ids at the member to ours
   std::uint64_t last_wire_ = 0;
   std::uint64_t pauses_ = 0;
-  std::uint64_t number_ = 0;  // of the connection, or of the attempt to make one
+  std::size_t waiting_bytes_ = 0;     // of all watches
+  std::uint32_t moves_for_room_ = 0;  // in a row
+  std::uint64_t number_ = 0;          // of the connection, or of the attempt to make one
   bool connecting_ = false;
   MemberConnectionPtr trying_;  // the connection on which a stream was asked for
   std::uint64_t began_ms_ = 0;

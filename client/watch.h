@@ -50,18 +50,21 @@ struct WatchBatch {
 /// - The callback of a watch gets one batch at a time. Behind it wait one more, or several of
 ///   together kWaitingBytes. If more comes, the watch is cancelled at the member, and resumed from
 ///   the history once the callback has caught up. So a slow callback neither holds up other watches
-///   nor costs more memory.
+///   nor costs more memory. The same holds above kAllWaitingBytes for all watches together.
+/// - If a member serves other watches and has no room for a new one, only that one ends.
 /// - A watch never goes on in another generation of the cluster, or in another cluster.
 ///
 /// Callbacks may start and cancel watches. They must not destroy the Watcher.
 class Watcher {
  public:
   static constexpr std::size_t kWaitingBytes = 256 << 10;  // for each watch
+  static constexpr std::size_t kAllWaitingBytes = 32 << 20;
   /// The next batch comes once the returned promise is done. If the callback fails, the watch ends.
   using OnBatch = std::function<kj::Promise<void>(WatchBatch&& batch)>;
   /// Called when a watch has ended by itself.
   /// - kCompacted, kTooLarge: the next changes are no longer kept, or do not fit into a message. A
   ///   new watch can go on from `resume`.
+  /// - kOverloaded: there is no room for this watch, at the member or in its user's share.
   /// - kRolledBack: the cluster was restored or recovered, so it may lack what this watch has seen.
   /// - kInvalidArgument: the watch itself is not valid, or its callback has failed. In the second
   ///   case a new watch from `resume` gets the batch of the failure again.

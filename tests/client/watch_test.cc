@@ -77,7 +77,8 @@ class WatchedMember {
   /// Sends one more batch to the newest watch.
   kj::Promise<void> tell(const Told& told) { return client::tell(*receiver_, watch_, told); }
 
-  bool answers = true;  // false: it answers status calls only
+  bool answers = true;          // false: it answers status calls only
+  std::size_t room = SIZE_MAX;  // for so many watches in a stream
   std::uint64_t generation = 0;
   std::string peer;                       // the client address of another member
   std::vector<std::uint64_t> asked_from;  // the first revision that each added watch asked for
@@ -90,6 +91,10 @@ class WatchedMember {
     kj::Promise<void> add(AddContext context) override {
       const auto params = context.getParams();
       member_.asked_from.push_back(params.getRequest().getFrom());
+      if (watches_++ >= member_.room) {
+        context.getResults().setCode(static_cast<std::uint16_t>(base::Code::kOverloaded));
+        return kj::READY_NOW;
+      }
       member_.receiver_ = receiver_;
       member_.watch_ = params.getWatch();
       context.getResults().setRevision(params.getRequest().getFrom() - 1);
@@ -122,6 +127,7 @@ class WatchedMember {
 
     WatchedMember& member_;
     schema::WatchReceiver::Client receiver_;
+    std::size_t watches_ = 0;
   };
   class Member final : public schema::Holdfast::Server {
    public:
@@ -400,6 +406,44 @@ TEST(Watcher, ACallbackThatIsTooSlowIsPausedUntilItHasCaughtUp) {
   EXPECT_TRUE(setting.run_until([&] { return setting.members[0]->asked_from.size() == 2; }));
   EXPECT_EQ(setting.members[0]->asked_from, (Froms{5, 9}));
   EXPECT_EQ(setting.revisions, (Froms{5, 6, 7, 8}));
+}
+
+TEST(Watcher, OneWatchTooManyEndsAlone) {
+  Setting setting({Script{{4, 6}}});
+  for (auto& member : setting.members) member->room = 2;
+  for (int i = 0; i < 3; ++i) setting.watch();
+  ASSERT_TRUE(setting.run_until([&] { return setting.ended == base::Code::kOverloaded; }));
+  EXPECT_EQ(setting.watcher->size(), 2U);
+  EXPECT_EQ(setting.watcher->resumed(), 0U);
+}
+
+TEST(Watcher, AMemberWithoutAnyRoomIsLeft) {
+  Setting setting({}, {Script{{4, 6}}});
+  setting.members[0]->room = 0;
+  setting.watch();
+  setting.run_until_told(1);
+  EXPECT_EQ(setting.revisions, Froms{6});
+  EXPECT_EQ(setting.ended, base::Code::kOk);
+}
+
+TEST(Watcher, IfNoMemberHasRoomTheCallerIsTold) {
+  Setting setting({});
+  for (auto& member : setting.members) member->room = 0;
+  setting.watch();
+  EXPECT_TRUE(setting.run_until([&] { return setting.ended == base::Code::kOverloaded; }));
+  EXPECT_EQ(setting.resume, 5U);
+}
+
+TEST(Watcher, ManySlowCallbacksShareOneBound) {
+  constexpr std::size_t kBytes = 1 << 20, kWatches = Watcher::kAllWaitingBytes / kBytes + 1;
+  Setting setting(std::deque<Script>(
+      kWatches, {{4, 6}, {.previous = 6, .revision = 7, .value_bytes = kBytes}}));
+  for (std::size_t i = 0; i < kWatches; ++i) setting.watch_slowly();
+  ASSERT_TRUE(setting.run_until([&] { return setting.watcher->pauses() == 2; }));
+  while (!setting.batches.empty()) setting.end_batch();
+  const Froms& asked = setting.members[0]->asked_from;
+  ASSERT_TRUE(setting.run_until([&] { return asked.size() == kWatches + 2; }));
+  EXPECT_EQ(asked.back(), 7U) << "the batch that had no room must come again";
 }
 
 }  // namespace
