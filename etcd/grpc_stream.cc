@@ -118,19 +118,39 @@ bool GrpcStream::take_message() {
   return true;
 }
 
-void GrpcStream::send(const Message& message) {
-  if (finished_) return;
-  const std::size_t size = message.ByteSizeLong();
+/// Queues the head of a message. Returns the text that it ends; null if the call has ended.
+std::string* GrpcStream::begin_message(std::size_t size) {
   // The client must not hear that nothing was applied: this may be the answer to a write.
   if (memory_.is_full() && waiting_bytes() + size > kDrainedBytes)
-    return finish(grpc_status_of({base::Code::kTimeout, ""}));
+    finish(grpc_status_of({base::Code::kTimeout, ""}));
+  if (finished_) return nullptr;
   trim(waiting_, sent_);
-  const std::size_t begin = waiting_.size();
-  waiting_.resize(begin + kFrameHeadBytes + size);
-  char* to = waiting_.data() + begin;
-  *to++ = 0;  // not compressed
-  for (int shift = 24; shift >= 0; shift -= 8) *to++ = static_cast<char>(size >> shift);
-  message.SerializeWithCachedSizesToArray(reinterpret_cast<std::uint8_t*>(to));
+  std::string& to = later_.empty() ? waiting_ : later_.emplace_back();
+  to += '\0';  // not compressed
+  for (int shift = 24; shift >= 0; shift -= 8) to += static_cast<char>(size >> shift);
+  if (!later_.empty()) later_bytes_ += kFrameHeadBytes;
+  return &to;
+}
+
+void GrpcStream::send(const Message& message) {
+  const std::size_t size = message.ByteSizeLong();
+  std::string* to = begin_message(size);
+  if (to == nullptr) return;
+  const std::size_t begin = to->size();
+  to->resize(begin + size);
+  message.SerializeWithCachedSizesToArray(reinterpret_cast<std::uint8_t*>(to->data() + begin));
+  if (!later_.empty()) later_bytes_ += size;
+  count();
+  changed_();
+}
+
+/// Encoded messages that follow each other are read as one, with their lists joined.
+void GrpcStream::send_parts(std::vector<std::string> parts) {
+  std::size_t size = 0;
+  for (const std::string& part : parts) size += part.size();
+  if (begin_message(size) == nullptr) return;
+  for (std::string& part : parts) later_.push_back(std::move(part));
+  later_bytes_ += size;
   count();
   changed_();
 }
@@ -161,7 +181,12 @@ bool GrpcStream::is_abandoned() {
 }
 
 std::size_t GrpcStream::take_answer(std::uint8_t* to, std::size_t size) {
-  const std::size_t taken = std::min(size, waiting_bytes());
+  for (; sent_ == waiting_.size() && !later_.empty(); later_.pop_front()) {
+    waiting_ = std::move(later_.front());
+    later_bytes_ -= waiting_.size();
+    sent_ = 0;
+  }
+  const std::size_t taken = std::min(size, waiting_.size() - sent_);
   std::memcpy(to, waiting_.data() + sent_, taken);
   sent_ += taken;
   moved_bytes_ += taken;

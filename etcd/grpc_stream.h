@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <string>
@@ -48,6 +49,8 @@ class GrpcStream final : public Reply {
   // ---- To the client ----
 
   void send(const Message& message) override;
+  std::string encode(const Message& part) const override { return part.SerializeAsString(); }
+  void send_parts(std::vector<std::string> parts) override;
   void finish(const GrpcStatus& status) override;
   kj::Promise<void> drained() override;
   bool requires_leader() const override { return requires_leader_; }
@@ -63,7 +66,7 @@ class GrpcStream final : public Reply {
   bool finished() const { return finished_; }
   bool is_request_complete() const { return request_complete_; }
   const GrpcStatus& status() const { return status_; }
-  std::size_t waiting_bytes() const { return waiting_.size() - sent_; }
+  std::size_t waiting_bytes() const { return waiting_.size() - sent_ + later_bytes_; }
   /// Copies at most `size` bytes of the answer to `to`.
   std::size_t take_answer(std::uint8_t* to, std::size_t size);
   /// Frees what the service keeps for this call. Not to be called from inside the service.
@@ -87,6 +90,7 @@ class GrpcStream final : public Reply {
   bool is_busy() const { return call_ != nullptr && call_->is_busy(); }
   void begin_call();
   bool take_message();
+  std::string* begin_message(std::size_t size);
   GrpcStatus overloaded() const;
   void count() {
     const std::size_t open_bytes = call_ == nullptr || finished_ ? 0 : kCallBytes;
@@ -108,6 +112,8 @@ class GrpcStream final : public Reply {
   bool end_told_ = false;   // the call knows that the request is complete
   std::string waiting_;     // of the answer; the first sent_ bytes are gone
   std::size_t sent_ = 0;
+  std::deque<std::string> later_;  // what follows on waiting_, from the first send_parts() on
+  std::size_t later_bytes_ = 0;
   std::uint64_t moved_bytes_ = 0;       // in both directions
   std::uint64_t seen_moved_bytes_ = 0;  // what moved_bytes_ was at the last is_abandoned()
   int looks_ = 0;                       // how many calls of is_abandoned() have seen no progress

@@ -9,11 +9,18 @@
 
 #include <kj/compat/http.h>
 
+#include "etcd/json_request.h"
 #include "net/connection.h"
 #include "net/http_guard.h"
 
 namespace etcd {
 namespace {
+
+/// Around each message of a stream.
+constexpr const char* kLineBegin = "{\"result\":";
+constexpr const char* kLineEnd = "}\n";
+/// Some clients take each chunk of HTTP for one message. So a line is cut only after so many bytes.
+constexpr std::size_t kChunkBytes = 4 << 20;
 
 /// Bytes become base64, and numbers of 64 bits become strings. That is how Protocol Buffers define
 /// JSON.
@@ -55,7 +62,31 @@ class JsonCall final : public Reply {
     if (!finished_) call_->ended();
   }
   void send(const Message& message) override {
-    texts_.push_back(to_json(message));
+    texts_.push_back(method_.streams ? kLineBegin + to_json(message) + kLineEnd : to_json(message));
+    count();
+    wake();
+  }
+  std::string encode(const Message& part) const override {
+    std::string text = to_json(part);
+    text.shrink_to_fit();  // or it takes up to twice its size
+    return text;
+  }
+  /// Each part ends with the `]}` of its list, and each later one begins with `{"name":[`.
+  void send_parts(std::vector<std::string> parts) override {
+    texts_.emplace_back(kLineBegin);
+    bool cut = false;
+    for (std::size_t i = 0; i < parts.size(); ++i) {
+      std::string part = std::move(parts[i]);
+      if (i > 0) part.replace(0, part.find('[') + 1, ",");
+      if (i + 1 < parts.size()) part.resize(part.size() - 2);
+      cut = cut || texts_.back().size() >= kChunkBytes;
+      if (cut) {
+        texts_.push_back(std::move(part));
+      } else {
+        texts_.back() += part;
+      }
+    }
+    texts_.back() += kLineEnd;
     count();
     wake();
   }
@@ -183,13 +214,8 @@ class JsonConnection final : public kj::HttpService {
 
   kj::Promise<void> call(const Method& method, const std::string& text, Response& response) {
     auto message = method.request();
-    google::protobuf::util::JsonParseOptions options;
-    options.ignore_unknown_fields = true;
-    const auto parsed = google::protobuf::util::JsonStringToMessage(text.empty() ? "{}" : text,
-                                                                    message.get(), options);
-    if (!parsed.ok()) {
-      return fail(response, {kInvalidArgument, std::string(parsed.message())});
-    }
+    const GrpcStatus parsed = parse_json_request(text, *message);
+    if (!parsed.is_ok()) return fail(response, parsed);
     auto call = kj::heap<JsonCall>(state_, method, socket_->remote_address());
     JsonCall& made = *call;
     made.take(std::move(message));
@@ -227,7 +253,7 @@ class JsonConnection final : public kj::HttpService {
   kj::Promise<void> write_lines(JsonCall& call, kj::AsyncOutputStream& to) {
     std::string text;
     if (call.has_text()) {
-      text = "{\"result\":" + call.take_text() + "}\n";
+      text = call.take_text();
     } else if (call.finished()) {
       if (call.status().is_ok()) return kj::READY_NOW;
       text = last_failure_json(call.status());

@@ -56,22 +56,75 @@ kj::Promise<Answer> revoke(Backend& backend, std::unique_ptr<rpc::LeaseRevokeReq
   });
 }
 
-/// Adds the keys of the lease to the answer: as many as a reply holds, which is about 1 MiB of
-/// them.
+/// The keys of a lease that did not fit into the reply about it. They are looked for among the keys
+/// that follow, at the same revision.
+struct MoreKeys {
+  MoreKeys(Backend& with, const kv::Lease& found, base::Revision at, Answer so_far)
+      : backend(with),
+        lease(found.id),
+        missing(found.attached - found.keys.size()),
+        next{.range = {found.keys.back() + '\0', std::string(kv::kToTheEnd)},
+             .keys_only = true,
+             .revision = at,
+             .uncounted = true},
+        answer(std::move(so_far)),
+        held(with.state.memory) {}
+
+  Backend& backend;
+  base::LeaseId lease;
+  std::uint64_t missing;
+  kv::RangeOperation next;
+  Answer answer;
+  HeldBytes held;
+  std::size_t bytes = 0;  // of the keys that were found
+};
+
+kj::Promise<Answer> find_keys(const std::shared_ptr<MoreKeys>& search) {
+  return search->backend.client.read(single(search->next))
+      .then([search](Outcome&& outcome) -> kj::Promise<Answer> {
+        if (outcome.status.code() == base::Code::kPermissionDenied) {
+          return refuse({kResourceExhausted,
+                         "holdfast: this lease has more than 1 MiB of keys, which only a user who "
+                         "may read all keys can list: ask without `keys`"});
+        }
+        GrpcStatus status = search->backend.judge(outcome);
+        if (status.is_ok() && search->backend.state.memory.is_full())
+          status = grpc_status_of({base::Code::kOverloaded, ""});
+        if (!status.is_ok()) return refuse(std::move(status));
+        auto& response = static_cast<rpc::LeaseTimeToLiveResponse&>(*search->answer.message);
+        const auto& page = std::get<kv::RangeResult>(outcome.result.results.at(0));
+        for (const kv::KeyValue& each : page.items) {
+          if (each.lease != search->lease) continue;
+          response.add_keys(each.key);
+          search->bytes += each.key.size();
+          --search->missing;
+        }
+        search->held.set(search->bytes);
+        if (search->missing == 0 || !page.more) return std::move(search->answer);
+        search->next.range.begin = page.items.back().key + '\0';
+        return find_keys(search);
+      });
+}
+
+/// Adds the keys of the lease to the answer.
 kj::Promise<Answer> with_keys(Backend& backend, base::LeaseId lease, Answer answer) {
   kv::LeasesOperation operation;
   operation.lease = lease;
   operation.keys = true;
   return backend.client.read(single(operation))
-      .then([&backend, answer = std::move(answer)](Outcome&& outcome) mutable {
-        GrpcStatus status = backend.judge(outcome);
-        if (!status.is_ok()) return Answer{std::move(status), nullptr};
-        auto& response = static_cast<rpc::LeaseTimeToLiveResponse&>(*answer.message);
-        for (const kv::Lease& each :
-             std::get<kv::LeasesResult>(outcome.result.results.at(0)).leases)
-          for (const std::string& key : each.keys) response.add_keys(key);
-        return std::move(answer);
-      });
+      .then(
+          [&backend, answer = std::move(answer)](Outcome&& outcome) mutable -> kj::Promise<Answer> {
+            GrpcStatus status = backend.judge(outcome);
+            if (!status.is_ok()) return refuse(std::move(status));
+            auto& response = static_cast<rpc::LeaseTimeToLiveResponse&>(*answer.message);
+            const auto& listed = std::get<kv::LeasesResult>(outcome.result.results.at(0));
+            if (listed.leases.empty()) return std::move(answer);
+            const kv::Lease& found = listed.leases.front();
+            for (const std::string& key : found.keys) response.add_keys(key);
+            if (!listed.more) return std::move(answer);
+            return find_keys(std::make_shared<MoreKeys>(backend, found, outcome.result.revision,
+                                                        std::move(answer)));
+          });
 }
 
 kj::Promise<Answer> time_to_live(Backend& backend,

@@ -91,7 +91,10 @@ kj::Promise<Answer> proclaim(Backend& backend, std::unique_ptr<rpc::ProclaimRequ
   const rpc::LeaderKey& leader = request->leader();
   return change_place<rpc::ProclaimResponse>(
       backend, leader.key(), leader.rev(),
-      kv::PutOperation{.key = leader.key(), .value = request->value(), .keep_lease = true},
+      kv::PutOperation{.key = leader.key(),
+                       .value = request->value(),
+                       .lease = base::LeaseId(static_cast<std::uint64_t>(leader.lease())),
+                       .keep_lease = leader.lease() == 0},
       kNotLeader);
 }
 

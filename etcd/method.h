@@ -25,6 +25,11 @@ class Reply {
  public:
   virtual ~Reply() noexcept(false) = default;
   virtual void send(const Message& message) = 0;
+  /// For a long message of a stream, so that it is in memory only once: encode() each of its parts,
+  /// and then send them as one message. Later parts hold only more items of the message's last
+  /// field, which is a list, and its only one. Each part holds at least one item.
+  virtual std::string encode(const Message& part) const = 0;
+  virtual void send_parts(std::vector<std::string> parts) = 0;
   /// Ends the call. Nothing may be sent after that.
   virtual void finish(const GrpcStatus& status) = 0;
   /// Resolves once the client has taken nearly all that was sent. Whoever sends much waits for it.

@@ -59,6 +59,19 @@ void compare_number(std::int64_t number, kv::CompareTarget target, kv::Compare& 
   to.number = UINT64_MAX;
 }
 
+/// Whether the compare has an operand for another target than its own. An operand of 0 says the
+/// same as none.
+bool has_stray_operand(const rpc::Compare& from) {
+  const auto stray = [&](bool given, rpc::Compare::CompareTarget target) {
+    return given && from.target() != target;
+  };
+  return stray(from.version() != 0, rpc::Compare::VERSION) ||
+         stray(from.create_revision() != 0, rpc::Compare::CREATE) ||
+         stray(from.mod_revision() != 0, rpc::Compare::MOD) ||
+         stray(!from.value().empty(), rpc::Compare::VALUE) ||
+         stray(from.lease() != 0, rpc::Compare::LEASE);
+}
+
 GrpcStatus to_compare(const rpc::Compare& from, kv::Compare& to) {
   static constexpr kv::CompareResult kResults[] = {
       kv::CompareResult::kEqual, kv::CompareResult::kGreater, kv::CompareResult::kLess,
@@ -67,6 +80,11 @@ GrpcStatus to_compare(const rpc::Compare& from, kv::Compare& to) {
   if (!rpc::Compare::CompareResult_IsValid(from.result()) ||
       !rpc::Compare::CompareTarget_IsValid(from.target())) {
     return {kInvalidArgument, "etcdserver: unknown compare"};
+  }
+  if (has_stray_operand(from)) {
+    return {kInvalidArgument, "holdfast: a compare has the target " +
+                                  rpc::Compare::CompareTarget_Name(from.target()) +
+                                  " and the operand of another: set `target` to what it compares"};
   }
   to.key = from.key();
   to.end = from.range_end();

@@ -8,6 +8,7 @@
 #include "etcd/backend.h"
 #include "etcd/previous_values.h"
 #include "etcd/translate.h"
+#include "kv/size.h"
 
 namespace etcd {
 namespace {
@@ -35,6 +36,16 @@ std::string refusal_text(const GrpcStatus& status) {
   return std::string("rpc error: code = ") + code + " desc = " + status.text;
 }
 
+/// Moves an event into an answer. Returns its size there.
+std::size_t add_event(client::WatchEvent&& from, rpc::WatchResponse& to) {
+  const client::WatchEvent taken = std::move(from);
+  rpc::Event& event = *to.add_events();
+  event.set_type(taken.event.deleted ? rpc::Event::DELETE : rpc::Event::PUT);
+  to_response(taken.event.item, *event.mutable_kv());
+  if (taken.previous) to_response(*taken.previous, *event.mutable_prev_kv());
+  return event.ByteSizeLong();
+}
+
 /// Invariants:
 /// - Requests are dealt with in their order.
 /// - A watch without a start begins at the newest revision that a member has seen, as in etcd. So
@@ -42,6 +53,7 @@ std::string refusal_text(const GrpcStatus& status) {
 /// - The first answer about a watch says that it was created, and comes before its events.
 /// - All changes of one revision are in one answer, unless the client wants it in parts.
 /// - An answer without events says: all events up to its revision were sent.
+/// - Missing previous values are read for one batch at a time, and sent revision by revision.
 class WatchCall final : public Call, private kj::TaskSet::ErrorHandler {
  public:
   WatchCall(Backend& backend, Reply& reply) : backend_(backend), reply_(reply), tasks_(*this) {}
@@ -72,6 +84,28 @@ class WatchCall final : public Call, private kj::TaskSet::ErrorHandler {
     bool progress_notify = false;
     base::Revision reached;     // all events up to here were sent
     std::uint64_t told_ms = 0;  // when the client was last told something
+  };
+
+  /// A batch whose previous values are still to be read.
+  struct Incomplete {
+    Incomplete(Backend& backend, client::WatchBatch&& what)
+        : batch(std::move(what)), values(backend, batch), held(backend.state.memory) {
+      for (const client::WatchEvent& each : batch.events)
+        bytes +=
+            kv::size_bytes(each.event.item) + (each.previous ? each.previous->value.size() : 0);
+      held.set(bytes);
+    }
+
+    std::int64_t id = 0;
+    std::uint64_t watcher_id = 0;
+    client::WatchBatch batch;
+    PreviousValues values;
+    std::size_t next = 0;            // the first event that is neither sent nor in `parts`
+    std::vector<std::string> parts;  // of the revision that is being read, encoded
+    std::size_t bytes = 0;           // of the batch as it came
+    std::size_t parts_bytes = 0;
+    HeldBytes held;
+    kj::Own<kj::PromiseFulfiller<void>> sent;
   };
 
   rpc::WatchResponse response(std::int64_t id, base::Revision at) const {
@@ -160,6 +194,12 @@ class WatchCall final : public Call, private kj::TaskSet::ErrorHandler {
     if (request.start_revision() < 0) return grpc_status_of({base::Code::kCompacted, ""}).text;
     if (!allowed.is_ok()) return refusal_text(allowed);
     if (has_end && range.begin >= range.end) return "mvcc: watcher range is empty";
+    for (const int filter : request.filters()) {
+      if (!rpc::WatchCreateRequest::FilterType_IsValid(filter))
+        return "holdfast: " + std::to_string(filter) + " is no filter: use NOPUT or NODELETE";
+    }
+    if (request.watch_id() == kAllWatches)
+      return "holdfast: the watch ID -1 stands for all watches: choose another";
     if (request.watch_id() != 0 && watches_.contains(request.watch_id()))
       return "mvcc: duplicate watch ID provided on the WatchStream";
     return backend_.watcher.size() < Backend::kMostWatches ? "" : "etcdserver: too many requests";
@@ -224,30 +264,85 @@ class WatchCall final : public Call, private kj::TaskSet::ErrorHandler {
     backend_.saw(batch.revision);
     const Watch& watch = watches_.at(id);
     if (!watch.previous || !lacks_previous(batch)) return send(id, batch);
-    auto whole = std::make_shared<client::WatchBatch>(std::move(batch));
     // The watcher may live longer than this call. So it gets a promise that breaks with the call.
     auto sent = kj::newPromiseAndFulfiller<void>();
-    tasks_.add(add_previous(backend_, whole)
-                   .then([this, id, whole,
-                          number = watch.watcher_id](GrpcStatus&& read) -> kj::Promise<void> {
-                     const auto at = watches_.find(id);
-                     const bool there = at != watches_.end() && at->second.watcher_id == number;
-                     if (there && read.is_ok()) return send(id, *whole);
-                     if (there) interrupt(false);
-                     return kj::READY_NOW;
-                   })
-                   .then([done = kj::mv(sent.fulfiller)]() mutable { done->fulfill(); }));
+    auto& added =
+        *incomplete_.emplace_back(std::make_unique<Incomplete>(backend_, std::move(batch)));
+    added.id = id;
+    added.watcher_id = watch.watcher_id;
+    added.sent = kj::mv(sent.fulfiller);
+    if (backend_.state.memory.is_full()) {
+      interrupt(false);
+    } else if (incomplete_.size() == 1) {
+      complete();
+    }
     return kj::mv(sent.promise);
   }
 
-  kj::Promise<void> send(std::int64_t id, const client::WatchBatch& batch) {
+  /// Reads the next previous values of the first batch that lacks some, and sends what is whole.
+  void complete() {
+    tasks_.add(
+        incomplete_.front()->values.read().then([this](GrpcStatus&& read) -> kj::Promise<void> {
+          Incomplete& first = *incomplete_.front();
+          const auto at = watches_.find(first.id);
+          const bool there = at != watches_.end() && at->second.watcher_id == first.watcher_id;
+          if (there && (!read.is_ok() || backend_.state.memory.is_full())) {
+            interrupt(false);
+            return kj::READY_NOW;
+          }
+          while (there && first.next < first.values.complete()) add_part(first, at->second);
+          const bool done = !there || first.next == first.batch.events.size();
+          if (there && done) at->second.reached = first.batch.revision;
+          tell_progress();
+          return reply_.drained().then([this, done] {
+            if (done) {
+              incomplete_.front()->sent->fulfill();
+              incomplete_.pop_front();
+            }
+            if (!incomplete_.empty()) complete();
+          });
+        }));
+  }
+
+  /// Encodes the next events of one revision, and sends the revision if they are its last. Clients
+  /// expect nothing else between fragments, so these wait, too.
+  void add_part(Incomplete& from, Watch& watch) {
+    auto& events = from.batch.events;
+    const base::Revision revision = events[from.next].event.item.modify_revision;
+    const auto goes_on = [&] {
+      return from.next < events.size() && events[from.next].event.item.modify_revision == revision;
+    };
+    rpc::WatchResponse part;
+    if (watch.fragments || from.parts.empty()) part = response(from.id, revision);
+    for (std::size_t bytes = 0;
+         bytes < kFragmentBytes && from.next < from.values.complete() && goes_on();)
+      bytes += add_event(std::move(events[from.next++]), part);
+    part.set_fragment(watch.fragments && goes_on());
+    from.parts.push_back(reply_.encode(part));
+    from.parts_bytes = goes_on() ? from.parts_bytes + from.parts.back().size() : 0;
+    from.held.set(from.bytes + from.parts_bytes);
+    if (goes_on()) return;
+    if (watch.fragments) {
+      for (std::string& each : std::exchange(from.parts, {})) {
+        std::vector<std::string> one;
+        one.push_back(std::move(each));
+        reply_.send_parts(std::move(one));
+      }
+    } else {
+      reply_.send_parts(std::exchange(from.parts, {}));
+    }
+    watch.reached = revision;
+    watch.told_ms = base::boot_ms();
+  }
+
+  kj::Promise<void> send(std::int64_t id, client::WatchBatch& batch) {
     Watch& watch = watches_.at(id);
     watch.reached = batch.revision;
     if (!batch.events.empty()) {
       watch.told_ms = base::boot_ms();
       rpc::WatchResponse told = response(id, batch.revision);
       std::size_t bytes = 0;
-      for (const client::WatchEvent& each : batch.events) {
+      for (client::WatchEvent& each : batch.events) {
         if (watch.fragments && bytes >= kFragmentBytes) {
           told.set_fragment(true);
           reply_.send(told);
@@ -255,11 +350,7 @@ class WatchCall final : public Call, private kj::TaskSet::ErrorHandler {
           told.set_fragment(false);
           bytes = 0;
         }
-        rpc::Event& event = *told.add_events();
-        event.set_type(each.event.deleted ? rpc::Event::DELETE : rpc::Event::PUT);
-        to_response(each.event.item, *event.mutable_kv());
-        if (each.previous) to_response(*each.previous, *event.mutable_prev_kv());
-        if (watch.fragments) bytes += event.ByteSizeLong();
+        bytes += add_event(std::move(each), told);
       }
       reply_.send(told);
     }
@@ -295,6 +386,7 @@ class WatchCall final : public Call, private kj::TaskSet::ErrorHandler {
     last.set_canceled(true);
     // After a restore from a backup, the client has to read everything again.
     if (why.code() == base::Code::kRolledBack) resume = backend_.revision;
+    if (why.code() == base::Code::kOverloaded) resume = {};  // or it would hear "compacted"
     last.set_compact_revision(static_cast<std::int64_t>(resume.value));
     last.set_cancel_reason(backend_.say(why).text);
     reply_.send(last);
@@ -330,6 +422,7 @@ class WatchCall final : public Call, private kj::TaskSet::ErrorHandler {
   bool ended_ = false;                      // the client will send no more requests
   bool looks_ = false;                      // look_later() was called
   std::map<std::int64_t, Watch> watches_;
+  std::deque<std::unique_ptr<Incomplete>> incomplete_;
   std::int64_t next_id_ = 0;
   /// The newest revision when the client asked for progress. 0: the client waits for no such
   /// answer.

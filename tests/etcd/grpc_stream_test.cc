@@ -263,5 +263,25 @@ TEST_F(GrpcStreamTest, ACancelledCallIsToldOf) {
   EXPECT_EQ(ended, std::vector<int>{kCanceled});
 }
 
+TEST_F(GrpcStreamTest, PartsAreOneMessageAndKeepTheirPlace) {
+  auto stream = open("/echo");
+  rpc::PutRequest put;
+  put.set_key("k");
+  rpc::WatchResponse part;
+  part.add_events()->mutable_kv()->set_key("a");
+  const std::string encoded = stream->encode(part);
+  stream->send(put);
+  stream->send_parts({encoded, encoded});
+  stream->send(put);
+  const std::string expected = framed("k") +
+                               std::string{0, 0, 0, 0, static_cast<char>(2 * encoded.size())} +
+                               encoded + encoded + framed("k");
+  EXPECT_EQ(stream->waiting_bytes(), expected.size());
+  std::string all;
+  for (int i = 0; i < 10; ++i) all += answer(*stream);
+  EXPECT_EQ(all, expected);
+  EXPECT_EQ(stream->waiting_bytes(), 0U);
+}
+
 }  // namespace
 }  // namespace etcd
