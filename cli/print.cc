@@ -59,7 +59,9 @@ struct ResultJson {
     return {{"response_put", body}};
   }
   ordered_json operator()(const kv::DeleteResult& del) const {
-    return {{"response_delete_range", {{"deleted", del.deleted}}}};
+    ordered_json body = {{"deleted", del.deleted}};
+    for (const kv::KeyValue& item : del.previous) body["prev_kvs"].push_back(key_value_json(item));
+    return {{"response_delete_range", body}};
   }
   ordered_json operator()(const kv::HistoryResult& history) const {
     return {{"response_history", history_json(history)}};
@@ -178,9 +180,11 @@ std::string simple_txn(const Outcome& outcome, const std::vector<kv::Operation>&
       for (const auto& item : range->items)
         text += line(item.key, hex) + (keys_only ? "" : line(item.value, hex));
     } else if (const auto* del = std::get_if<kv::DeleteResult>(&result)) {
-      text += std::to_string(del->deleted) + "\n";
+      text += std::to_string(del->deleted) + "\n" + simple_pairs(del->previous, hex);
     } else {
       text += "OK\n";
+      const auto* put = std::get_if<kv::PutResult>(&result);
+      if (put != nullptr && put->previous) text += simple_pairs({*put->previous}, hex);
     }
   }
   return text;

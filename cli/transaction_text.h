@@ -9,9 +9,9 @@
 //   get config                      what to do otherwise; may be missing
 //
 // Compares: value|val|v, version|ver, create|c, modify|mod|m, lease, exists or lock of a key, then
-// = != < > and a value. Operations: put KEY VALUE, with --lease=ID; get KEY [END] and del KEY
-// [END], with --prefix; get also with --limit=N, --keys-only, --count-only. Words may be "quoted",
-// with the escapes of unescape(), or 'quoted', without escapes.
+// = != < > and a value. Operations: put KEY VALUE, get KEY [END] and del KEY [END], with the flags
+// that `holdfast txn --help` lists. Words may be "quoted", with the escapes of Go, or 'quoted',
+// without escapes. The text may be saved in any form that base::plain_text() knows.
 #pragma once
 
 #include <string_view>
@@ -22,7 +22,7 @@
 namespace client::ctl {
 
 /// Errors: kInvalidArgument, naming the line. This does not check the limits; kv::validate() does.
-base::Result<kv::Transaction> parse_transaction(std::string_view text);
+base::Result<kv::Transaction> parse_transaction(std::string_view file);
 
 /// The end of the range of all keys that begin with `prefix`. It is the prefix up to its last byte
 /// below 0xff, with that byte raised by one. If there is no such byte, it is "\0", which stands for

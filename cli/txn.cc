@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "base/text.h"
 #include "cli/blocking_client.h"
 #include "cli/flags.h"
 #include "cli/print.h"
@@ -22,8 +23,11 @@ class TxnVerb final : public Verb {
         "Compares, an empty line, what to do if all hold, an empty line, what to do otherwise:\n"
         "  version(\"lock\") = \"0\"\n\n  put lock \"me\"\n\n  get lock\n"
         "Compares: value, version, create, modify, lease, exists, lock, with = != < >, such as\n"
-        "exists(\"k\") = 1, lock(\"backup\") = TOKEN. Operations: put KEY VALUE [--lease=ID],\n"
-        "get KEY [END] and del KEY [END] with --prefix. Exit code 3 if a compare failed.");
+        "exists(\"k\") = 1, lock(\"backup\") = TOKEN. Operations:\n"
+        "  put KEY VALUE  --lease ID, --prev-kv, --ignore-value, --ignore-lease\n"
+        "  get KEY [END]  --prefix, --from-key, --limit N, --rev N, --keys-only, --count-only\n"
+        "  del KEY [END]  --prefix, --from-key, --prev-kv\n"
+        "Double quotes have the escapes of Go. Exit code 3 if a compare failed.");
   }
 
   int run(const Global& global) override {
@@ -33,7 +37,7 @@ class TxnVerb final : public Verb {
     const auto text = read_stdin(4 * kv::Limits{}.transaction_bytes, "the transaction");
     if (!text.is_ok()) return fail("txn", text.status(), format);
     // Most likely the program that should have written the transaction has failed.
-    if (text.value().empty()) {
+    if (base::plain_text(text.value()).empty()) {
       return print(stderr, "holdfast: txn: standard input is empty, so nothing was done\n",
                    kExitUsage);
     }
