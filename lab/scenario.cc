@@ -1,10 +1,12 @@
 #include "lab/scenario.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <sstream>
 
 #include "base/check.h"
 #include "base/duration.h"
+#include "base/text.h"
 #include "lab/process.h"
 
 namespace lab {
@@ -24,20 +26,37 @@ Words words_before_comment(const std::string& line) {
   return words;
 }
 
+bool is_unit(const std::string& word) {
+  return word == "ms" || word == "s" || word == "m" || word == "h";
+}
+
+/// The text as it looks: a no-break space, as in what is copied from a page, is a space.
+std::string as_it_looks(const std::string& file) {
+  constexpr std::string_view kNoBreakSpace = "\u00a0";
+  std::string text = base::plain_text(file);
+  for (std::size_t at = 0; (at = text.find(kNoBreakSpace, at)) != std::string::npos;)
+    text.replace(at, kNoBreakSpace.size(), " ");
+  return text;
+}
+
 /// A step may happen at once. Elsewhere a duration of 0 makes no sense, so parse_duration_ms()
 /// refuses it.
 base::Result<std::uint32_t> time_of(const std::string& word) {
-  if (word == "0" || word == "0s" || word == "0ms") return std::uint32_t{0};
+  const std::string unit = word.substr(std::min(word.find_first_not_of("0."), word.size()));
+  if (word.starts_with('0') && (unit.empty() || is_unit(unit))) return std::uint32_t{0};
   return base::parse_duration_ms(word);
 }
 
 class ScenarioParser {
  public:
   base::Status take(const std::string& line) {
+    if (line.find('\0') != std::string::npos)
+      return wrong("a zero byte: the file is no text, or UTF-16 without a byte order mark");
     const std::size_t text = line.find_first_not_of(" \t");
     if (text != std::string::npos && line[text] == '#' && scenario_.about.empty()) {
       const std::size_t about = line.find_first_not_of("# \t");
-      if (about != std::string::npos) scenario_.about = line.substr(about);
+      if (about != std::string::npos)
+        scenario_.about = base::printable(base::trimmed(line.substr(about)));
     }
     const Words words = words_before_comment(line);
     if (words.empty()) return base::Status::ok();
@@ -63,23 +82,29 @@ class ScenarioParser {
 
   base::Status expect(const Words& words) {
     const bool known = words.size() >= 3 && words[1] == "leader";
-    if (known && words[2] == "stays" && words.size() == 3) {
-      scenario_.leadership = Leadership::kStays;
-      return base::Status::ok();
-    }
+    if (known && words[2] == "stays" && words.size() == 3) return expect(Leadership::kStays, 0);
     if (known && words[2] == "moves" && words.size() == 5 && words[3] == "within") {
       auto within = base::parse_duration_ms(words[4]);
       if (!within.is_ok()) return within.status();
-      scenario_.leadership = Leadership::kMoves;
-      scenario_.within_ms = within.value();
-      return base::Status::ok();
+      return expect(Leadership::kMoves, within.value());
     }
     return wrong("expect: write `leader moves within TIME` or `leader stays`");
+  }
+
+  /// Each expectation must hold, so of two times the shorter one counts.
+  base::Status expect(Leadership leadership, std::uint32_t within_ms) {
+    const bool first = scenario_.leadership == Leadership::kUnsaid;
+    if (!first && scenario_.leadership != leadership)
+      return wrong("expect: the leader cannot both move and stay; remove one of the two lines");
+    scenario_.leadership = leadership;
+    scenario_.within_ms = first ? within_ms : std::min(scenario_.within_ms, within_ms);
+    return base::Status::ok();
   }
 
   base::Status at_time(const Words& words) {
     if (words.size() < 2) return wrong("write TIME ACT …");
     if (ended_) return wrong("nothing happens after `end`");
+    if (is_unit(words[1])) return wrong("write " + words[0] + words[1] + ", without a space");
     const auto at = time_of(words.front());
     if (!at.is_ok()) return at.status();
     if (at.value() < last_ms_) return wrong("it is to happen before the line above it");
@@ -123,17 +148,20 @@ bool tells_of_a_fault(std::string_view event) {
 
 base::Result<Scenario> parse_scenario(const std::string& text) {
   ScenarioParser parser;
-  std::istringstream lines(text);
+  std::istringstream lines(as_it_looks(text));
   std::size_t number = 0;
   for (std::string line; std::getline(lines, line);) {
     ++number;
     const base::Status status = parser.take(line);
-    if (!status.is_ok()) return wrong("line " + std::to_string(number) + ": " + status.detail());
+    if (!status.is_ok())
+      return wrong("line " + std::to_string(number) + ": " + base::printable(status.detail()));
   }
   return parser.end();
 }
 
 base::Result<Scenario> read_scenario(const std::string& path) {
+  if (std::error_code error; std::filesystem::is_directory(path, error))
+    return base::Status(base::Code::kIo, path + " is a folder; name a scenario file");
   auto text = read_file(path);
   if (!text.is_ok()) return text.status();
   auto scenario = parse_scenario(text.value());

@@ -88,17 +88,20 @@ class ScenarioRun {
     if (!loaded.is_ok()) return failed(loaded);
     start_ms_ = base::wall_ms();
     say(seconds(0) + "  " + std::to_string(clients_) + " clients write");
+    // Expectations count from the first fault. If there is none, they count from the first step.
+    const bool only_load = std::ranges::all_of(
+        scenario_.steps, [](const lab::Step& step) { return step.order.clients() != 0; });
     for (const lab::Step& step : scenario_.steps) {
       wait_until(step.at_ms);
+      if (first_ms_ == 0 && (only_load || step.order.clients() == 0)) {
+        leader_ = leader();
+        first_ms_ = base::wall_ms();
+      }
       if (const std::uint32_t clients = step.order.clients()) {
         loaded = begin_load(clients, step.at_ms);
         if (!loaded.is_ok()) return failed(loaded);
         say(seconds(step.at_ms) + "  " + std::to_string(clients) + " clients write");
         continue;
-      }
-      if (first_ms_ == 0) {
-        leader_ = leader();
-        first_ms_ = base::wall_ms();
       }
       const std::string at = seconds(base::wall_ms() - start_ms_);
       const auto done = carry_out(state_, step.order.text());

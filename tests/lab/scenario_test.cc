@@ -5,6 +5,9 @@
 
 #include <filesystem>
 
+#include "lab/process.h"
+#include "tests/base/saved_forms.h"
+
 namespace lab {
 namespace {
 
@@ -76,6 +79,56 @@ TEST(Scenario, NamesTheLineThatMakesNoSense) {
   EXPECT_EQ(why_not("nodes 4\n1s heal"), "line 1: nodes: 3 or 5, not 4");
   EXPECT_EQ(why_not("expect peace\n1s heal"),
             "line 1: expect: write `leader moves within TIME` or `leader stays`");
+}
+
+TEST(Scenario, DropsNoExpectation) {
+  for (const char* both : {"expect leader moves within 1s\nexpect leader stays",
+                           "expect leader stays\nexpect leader moves within 1s"})
+    EXPECT_TRUE(why_not(std::string("1s heal\n") + both)
+                    .starts_with("line 3: expect: the leader cannot both move and stay"));
+  const auto parsed =
+      parse_scenario("1s heal\nexpect leader moves within 1s\nexpect leader moves within 9s");
+  ASSERT_TRUE(parsed.is_ok());
+  EXPECT_EQ(parsed->within_ms, 1000u);
+}
+
+TEST(Scenario, NamesWhatPeopleGetWrong) {
+  EXPECT_EQ(why_not("0.0s heal\n0m heal"), "");
+  EXPECT_EQ(why_not("500 ms heal"), "line 1: write 500ms, without a space");
+  EXPECT_TRUE(why_not(base::as_utf16("1s heal", false).substr(2)).starts_with("line 1: a zero"));
+  EXPECT_EQ(why_not("1s \x1b[2J").find('\x1b'), std::string::npos);
+  EXPECT_EQ(read_scenario(HOLDFAST_SCENARIOS).status().code(), base::Code::kIo);
+}
+
+std::string all_that_it_says(const std::string& text) {
+  const auto parsed = parse_scenario(text);
+  if (!parsed.is_ok()) return parsed.status().detail();
+  std::string all = parsed->about;
+  for (const std::uint32_t nodes : parsed->nodes) all += "|" + std::to_string(nodes);
+  for (const Step& step : parsed->steps)
+    all += "|" + std::to_string(step.at_ms) + step.order.text();
+  return all + "|" + std::to_string(parsed->end_ms) + "|" +
+         std::to_string(static_cast<int>(parsed->leadership)) + std::to_string(parsed->within_ms);
+}
+
+TEST(Scenario, SaysTheSameHoweverItIsSaved) {
+  for (const auto& file : std::filesystem::directory_iterator(HOLDFAST_SCENARIOS)) {
+    std::string clean = read_file(file.path()).value();
+    std::erase_if(clean, [](char c) { return (c & 0x80) != 0; });
+    clean.insert(0, "# Caf\u00e9.\n");
+    for (std::uint64_t seed = 0; seed < 40; ++seed) {
+      base::Random random(seed);
+      std::string typed = random.chance(2) ? "\n" : "";
+      for (const char c : clean) {
+        typed += c;
+        if (c == ' ' && random.chance(8)) typed += random.chance(2) ? "\t" : "\u00a0";
+        if (c == '\n' && random.chance(8)) typed += random.chance(2) ? "\n" : "# more\n";
+      }
+      ASSERT_EQ(why_not(clean), "");
+      ASSERT_EQ(all_that_it_says(base::saved_somehow(random, typed)), all_that_it_says(clean))
+          << file.path() << ", seed " << seed;
+    }
+  }
 }
 
 TEST(Scenario, EveryOneOfTheTestsIsUnderstood) {
