@@ -6,6 +6,8 @@
 
 #include "base/duration.h"
 #include "base/size.h"
+#include "jepsen/history/edn.h"
+#include "jepsen/history/json_lines.h"
 
 namespace jepsen {
 namespace {
@@ -46,14 +48,35 @@ void add_run(CLI::App& app, Arguments& to, std::string& duration, std::string& p
   verb->add_option("--server", run.server, "holdfastd (default: the one beside this program)");
 }
 
-void add_check(CLI::App& app, Arguments& to, std::int64_t& initial, CLI::Option*& given) {
+/// A value as JSON or EDN writes it. Anything else is a string, whose quotes the shell has taken.
+Value value_of_word(const std::string& word) {
+  if (auto json = from_json(word); json.is_ok()) return std::move(json).value();
+  EdnReader reader(word);
+  auto edn = reader.next();
+  const bool whole = edn.is_ok() && !reader.more();
+  const bool symbol = whole && edn->kind == Value::Kind::kWord && !word.starts_with(':');
+  return whole && !symbol ? std::move(edn).value() : Value::text_of(word);
+}
+
+void add_check(CLI::App& app, Arguments& to) {
   CheckArguments& check = to.check;
   auto* verb = app.add_subcommand("check", "judges recorded histories, JSON lines or EDN");
   verb->callback([&to] { to.verb = Verb::kCheck; });
-  verb->add_option("FILE", check.files, "history.jsonl of a run, or EDN of Knossos or Elle")
+  verb->add_option("FILE", check.files,
+                   "history.jsonl of a run, or JSON or EDN of another program; - is stdin")
       ->required();
-  given =
-      verb->add_option("--initial", initial, "what a register holds at first (default: nothing)");
+  verb->add_option_function<std::string>(
+      "--initial", [&check](const std::string& word) { check.initial = value_of_word(word); },
+      "what a register holds at first, as JSON or EDN (default: nothing)");
+  verb->add_option_function<std::string>(
+          "--keys", [&check](const std::string& word) { check.keyed = word == "yes"; },
+          "whether values are [key value] (default: yes, if reads begin with [key nil])")
+      ->check(CLI::IsMember({"yes", "no"}));
+  verb->add_option_function<std::string>(
+          "--nil-reads",
+          [&check](const std::string& word) { check.nil_is_absent = word == "absent"; },
+          "what a read of nil has seen (default: both must be valid; with --initial, anything)")
+      ->check(CLI::IsMember({"absent", "anything"}));
   verb->add_option("--seconds", check.seconds_max, "how long each search may take (default 60)");
   verb->add_option("--states", check.states_max,
                    "how many states each search may visit (default 32000000)");
@@ -145,10 +168,8 @@ Parsed parse_arguments(int argc, char** argv) {
   app.require_subcommand(1);
   app.footer("Exit codes: 0 valid; 1 not valid, or nothing was tested; 2 usage.");
   std::string duration, ports;
-  std::int64_t initial = 0;
-  CLI::Option* initial_given = nullptr;
   add_run(app, arguments, duration, ports);
-  add_check(app, arguments, initial, initial_given);
+  add_check(app, arguments);
   add_suite(app, arguments);
   auto* report = app.add_subcommand("report", "checks a run again and writes its page anew");
   report->callback([&arguments] { arguments.verb = Verb::kReport; });
@@ -171,7 +192,6 @@ Parsed parse_arguments(int argc, char** argv) {
     refuse(error.what());
     return parsed;
   }
-  if (initial_given->count() > 0) arguments.check.initial = initial;
   if (!duration.empty()) {
     const auto ms = base::parse_duration_ms(duration);
     if (!ms.is_ok()) {

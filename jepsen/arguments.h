@@ -8,6 +8,8 @@
 
 #include "lab/ports.h"
 
+#include "jepsen/history/value.h"
+
 namespace jepsen {
 
 enum class Verb : std::uint8_t { kRun, kCheck, kSuite, kReport, kList, kGenerate };
@@ -34,7 +36,9 @@ struct RunArguments {
 
 struct CheckArguments {
   std::vector<std::string> files;
-  std::optional<std::int64_t> initial;  // what registers hold at first
+  Value initial;                      // what registers hold at first
+  std::optional<bool> keyed;          // whether values are [key value]; not set: the history tells
+  std::optional<bool> nil_is_absent;  // false: a read of nil may have seen anything
   std::uint32_t seconds_max = 60;
   std::size_t states_max = 32'000'000;
   bool expect = false;  // a file in a folder "good" or "bad" must get that verdict

@@ -1,8 +1,10 @@
 #include "jepsen/check_command.h"
 
 #include <cstdio>
+#include <iostream>
 
 #include "base/clock.h"
+#include "base/text.h"
 #include "jepsen/history/files.h"
 
 namespace jepsen {
@@ -21,21 +23,28 @@ std::optional<Verdict> expected(const std::string& path) {
 
 bool check_file(const std::string& path, const CheckArguments& how) {
   const std::uint64_t start_us = base::boot_us();
-  auto history = read_history(path);
+  auto history =
+      path == "-" ? read_history(path, std::cin, how.keyed) : read_history(path, how.keyed);
   if (!history.is_ok()) {
-    std::fprintf(stderr, "holdfast-jepsen: %s\n", history.status().to_string().c_str());
+    std::fprintf(stderr, "holdfast-jepsen: %s\n",
+                 base::printable(history.status().detail()).c_str());
     return false;
   }
   const double read_s = seconds_since(start_us);
   CheckOptions options;
-  options.initial = how.initial.value_or(kAbsent);
+  options.initial = history.value().values.number_of(how.initial);
+  // A register that begins with a value is that of Knossos, where a read of nil says nothing.
+  if (!how.initial.is_nil()) options.nil_reads = CheckOptions::NilReads::kAnything;
+  if (how.nil_is_absent)
+    options.nil_reads =
+        *how.nil_is_absent ? CheckOptions::NilReads::kNoValue : CheckOptions::NilReads::kAnything;
   options.states_max = how.states_max;
   options.expired = expires_after(how.seconds_max);
   const std::uint64_t read_us = base::boot_us();
   const Judgement judgement = check(history.value(), options);
-  std::printf("%s: %s, %zu operations, read in %.2f s, checked in %.2f s\n%s", path.c_str(),
-              name_of(judgement.verdict), history->size(), read_s, seconds_since(read_us),
-              words_of(judgement).c_str());
+  std::printf("%s: %s, %zu operations, read in %.2f s, checked in %.2f s\n%s",
+              base::printable(path).c_str(), name_of(judgement.verdict), history->size(), read_s,
+              seconds_since(read_us), words_of(judgement).c_str());
   std::fflush(stdout);
   const auto wanted = how.expect ? expected(path) : std::nullopt;
   if (!wanted) return judgement.verdict == Verdict::kValid;
@@ -57,14 +66,17 @@ std::string words_of(const Judgement& judgement) {
   std::string text;
   if (judgement.findings.empty()) text += "  " + judgement.why + "\n";
   for (const Finding& finding : judgement.findings) {
-    text += "  " + finding.checker + ": " + name_of(finding.verdict) + ": " + finding.why + "\n";
-    for (const std::string& words : finding.words) text += "      " + words + "\n";
+    text += "  " + finding.checker + ": " + name_of(finding.verdict) + ": " +
+            base::printable(finding.why) + "\n";
+    for (const std::string& words : finding.words) text += "      " + base::printable(words) + "\n";
   }
   const Outcomes& outcomes = judgement.outcomes;
   if (outcomes.resolved + outcomes.seen + outcomes.open > 0)
     text += "  unknown outcomes: " + std::to_string(outcomes.seen) + " seen later, " +
             std::to_string(outcomes.resolved) + " told by the store, " +
             std::to_string(outcomes.open) + " left open\n";
+  for (const std::string& remark : judgement.remarks)
+    text += "  note: " + base::printable(remark) + "\n";
   return text;
 }
 

@@ -114,12 +114,12 @@ bool Appends::check(const Key& key, const std::string& name) {
   std::unordered_map<std::int64_t, int> times;
   for (const std::int64_t element : key.order) {
     if (++times[element] > 1)
-      return fail("duplicate: the element " + std::to_string(element) + " of the key " + name +
-                      " is there twice",
+      return fail("duplicate: the element " + history_.values.name(element) + " of the key " +
+                      name + " is there twice",
                   {longest});
     const auto found = key.appends.find(element);
     if (found == key.appends.end())
-      return fail("garbage: the element " + std::to_string(element) + " of the key " + name +
+      return fail("garbage: the element " + history_.values.name(element) + " of the key " + name +
                       " was appended by nobody",
                   {longest});
     if (history_.operations[found->second.operation].end == End::kFail)
@@ -191,10 +191,11 @@ std::string Appends::why(const Graph::Step& step, Number to) const {
   std::string text = describe(history_, history_.operations[step.node]) + " — ";
   switch (step.edge) {
     case Edge::kWriteWrite:
-      return text + "appended before process " + std::to_string(history_.operations[to].process) +
-             " did, to the same list:";
+      return text + "appended before process " +
+             history_.process_name(history_.operations[to].process) + " did, to the same list:";
     case Edge::kWriteRead:
-      return text + "and process " + std::to_string(history_.operations[to].process) + " saw it:";
+      return text + "and process " + history_.process_name(history_.operations[to].process) +
+             " saw it:";
     case Edge::kReadWrite:
       return text + "did not see what came next:";
     case Edge::kTime:

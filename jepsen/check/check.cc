@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <tuple>
 
 #include "jepsen/check/appends.h"
 #include "jepsen/check/coverage.h"
@@ -89,6 +90,14 @@ Finding check_run(const History& history) {
   return finding;
 }
 
+Finding doubt_about_file(std::string why) {
+  Finding finding;
+  finding.checker = "file";
+  finding.verdict = Verdict::kUnknown;
+  finding.why = std::move(why);
+  return finding;
+}
+
 class Judge {
  public:
   Judge(History& history, const CheckOptions& options) : history_(history), options_(options) {}
@@ -120,8 +129,11 @@ class Judge {
         history_, judgement_.episodes,
         judgement_.outcomes.seen + judgement_.outcomes.resolved + judgement_.outcomes.open));
     take(check_digests(history_));
-    if (ours) take(check_run(history_));
+    Finding run = check_run(history_);
+    if (ours || run.verdict == Verdict::kInvalid) take(std::move(run));
+    for (const std::string& doubt : history_.doubts) take(doubt_about_file(doubt));
     conclude();
+    judgement_.remarks = history_.remarks;
     return std::move(judgement_);
   }
 
@@ -161,10 +173,68 @@ class Judge {
   Judgement judgement_;
 };
 
+void take_nil_as_absent(History& history) {
+  for (const std::uint32_t place : history.nil_reads) history.micros[place].kind = Kind::kRead;
+  history.nil_reads.clear();
+}
+
+/// Makes the times the clock. Calls that meet in one moment overlap.
+void order_by_times(History& history) {
+  std::vector<std::tuple<std::uint64_t, bool, std::size_t>> moments;  // time, is an end, operation
+  for (std::size_t i = 0; i < history.size(); ++i) {
+    const Operation& call = history.operations[i];
+    moments.emplace_back(call.invoked_ns, false, i);
+    const bool timed = call.returned_ns != 0 && call.returned_ns >= call.invoked_ns;
+    if (call.returned != kOpen)
+      moments.emplace_back(timed ? call.returned_ns : UINT64_MAX, true, i);
+  }
+  std::ranges::sort(moments);
+  std::uint32_t place = 0;
+  for (const auto& [time_ns, ends, i] : moments)
+    (ends ? history.operations[i].returned : history.operations[i].invoked) = place++;
+  std::ranges::sort(history.operations, {}, &Operation::invoked);
+}
+
+/// Judges another way to read the same file. If that is not valid, neither is `judgement`.
+void doubt_unless_valid(History other, const CheckOptions& options, const std::string& why,
+                        Judgement& judgement) {
+  if (judgement.verdict != Verdict::kValid) return;
+  const Judgement second = Judge(other, options).run();
+  if (second.verdict == Verdict::kValid) return;
+  Finding finding = doubt_about_file(why);
+  finding.words.push_back(second.why);
+  judgement.verdict = finding.verdict;
+  judgement.why = finding.checker + ": " + why;
+  judgement.findings.push_back(std::move(finding));
+}
+
 }  // namespace
 
 Judgement check(History& history, const CheckOptions& options) {
-  return Judge(history, options).run();
+  using NilReads = CheckOptions::NilReads;
+  if (options.nil_reads == NilReads::kNoValue) take_nil_as_absent(history);
+  const bool nil_is_open = !history.nil_reads.empty() && options.nil_reads == NilReads::kEither;
+  const bool two_clocks = history.times_go_back && history.resolutions.empty();
+  History as_read = nil_is_open || two_clocks ? history : History();
+  Judgement judgement = Judge(history, options).run();
+  if (nil_is_open) {
+    take_nil_as_absent(as_read);
+    doubt_unless_valid(as_read, options,
+                       "it is valid only if a read of nil may have seen anything. If so, give "
+                       "--nil-reads anything; if nil is an empty register, --nil-reads absent",
+                       judgement);
+  } else if (!history.nil_reads.empty()) {
+    judgement.remarks.push_back("not checked: " + std::to_string(history.nil_reads.size()) +
+                                " reads of nil; --nil-reads absent checks them");
+  }
+  if (two_clocks) {
+    order_by_times(as_read);
+    doubt_unless_valid(std::move(as_read), options,
+                       "it is valid in the order of its events, but not by their times. Sort it "
+                       "by time, or remove times that are not of one clock",
+                       judgement);
+  }
+  return judgement;
 }
 
 }  // namespace jepsen

@@ -20,6 +20,10 @@ struct CheckOptions {
   /// What a key holds at first. In our runs that is nothing; in histories of others it may be a
   /// number.
   std::int64_t initial = kAbsent;
+  /// What a read says that returned nil: that the register held nothing, or nothing at all, as in
+  /// Knossos. kEither: a history that is valid only in the second way is unknown.
+  enum class NilReads : std::uint8_t { kEither, kNoValue, kAnything };
+  NilReads nil_reads = NilReads::kEither;
   std::size_t states_max = 32'000'000;
   std::function<bool()> expired;  // returns true when a search must give up
   std::uint32_t time_scale = 1;   // multiplies the bounds on times
@@ -34,16 +38,18 @@ struct Judgement {
   std::vector<Finding> findings;  // from all checkers that had something to check
   Outcomes outcomes;
   std::vector<Episode> episodes;
+  std::vector<std::string> remarks;  // what was left out or assumed
 };
 
 /// Runs all checkers. First it looks for the outcomes of unknown writes and adds them to `history`.
 /// A checker that found nothing to check counts only if it is required; then it is kEmpty. The
-/// whole judgement is kEmpty if no checker found anything to check.
+/// whole judgement is kEmpty if no checker found anything to check. It is never kValid if the
+/// history has a doubt.
 Judgement check(History& history, const CheckOptions& options = {});
 
 /// Checks whether each key is linearizable, without using revisions. check_registers() does so
 /// where it can, and search() does the rest. Large parts that search() would need are left out if
-/// the history has revisions, since check_revisions() covers them. If something is wrong, the
+/// check_revisions() covers them. If something is wrong, the
 /// finding is made small: the shortest beginning of the history that is wrong, without the reads
 /// that are not needed for that.
 Finding check_linearizable(const History& history, const CheckOptions& options);

@@ -49,7 +49,7 @@ Finding check_exactly_once(const History& history, const Feed& feed) {
     const auto found = fates.find({change.key, change.value});
     if (found == fates.end())
       return wrong(history,
-                   "nobody asked for the write of " + std::to_string(change.value) + " " +
+                   "nobody asked for the write of " + history.values.name(change.value) + " " +
                        at(change.revision),
                    {});
     Fate& fate = found->second;

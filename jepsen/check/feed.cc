@@ -39,7 +39,7 @@ base::Result<Feed> read_feed(History& history) {
     feed.end = static_cast<std::uint64_t>(end->number);
     for (const Value& each : changes->items) {
       if (each.items.size() != 3) return Status(Code::kCorrupt, "a change is [revision key value]");
-      const auto [key, added] = keys.emplace(name_of(each.items[1]), keys.size());
+      const auto [key, added] = keys.emplace(name_of(each.items[1]), history.keys.size());
       if (added) history.keys.push_back(key->first);
       const auto revision = static_cast<std::uint64_t>(each.items[0].number);
       if (!feed.changes.empty() && feed.changes.back().revision > revision)

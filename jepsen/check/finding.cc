@@ -10,23 +10,20 @@ namespace {
 
 using Kind = Micro::Kind;
 
-std::string number(std::int64_t value) {
-  return value == kAbsent ? "nothing" : std::to_string(value);
-}
-
 std::string elements(const History& history, const Micro& micro) {
   constexpr std::size_t kShown = 6;
   const auto all = history.elements_of(micro);
   std::string text = "[";
   if (all.size() > kShown) text += "…" + std::to_string(all.size() - kShown) + " more… ";
   for (std::size_t i = all.size() - std::min(all.size(), kShown); i < all.size(); ++i)
-    text += std::to_string(all[i]) + (i + 1 < all.size() ? " " : "");
+    text += history.values.name(all[i]) + (i + 1 < all.size() ? " " : "");
   return text + "]";
 }
 
 std::string describe(const History& history, const Micro& micro, bool ended) {
   const std::string& name = history.key_name(micro.key);
   const std::string key = name.empty() ? "" : " " + name;
+  const auto number = [&](std::int64_t value) { return history.values.name(value); };
   switch (micro.kind) {
     case Kind::kRead:
       return "read" + key + (ended ? " = " + number(micro.value) : "");
@@ -52,9 +49,9 @@ std::string describe(const History& history, const Micro& micro, bool ended) {
              (micro.value > 0 ? " after the first " + std::to_string(micro.value) : "") + " = " +
              elements(history, micro);
     case Kind::kAcquire:
-      return "acquired the lock";
+      return "acquired the lock" + key;
     case Kind::kRelease:
-      return "released the lock";
+      return "released the lock" + key;
   }
   return "";
 }
@@ -81,7 +78,7 @@ std::string seconds(std::uint64_t ns) {
 }
 
 std::string describe(const History& history, const Operation& operation) {
-  std::string text = "process " + std::to_string(operation.process);
+  std::string text = "process " + history.process_name(operation.process);
   const bool ended = operation.end == End::kOk;
   std::string between = " ";
   for (const Micro& micro : history.micros_of(operation)) {

@@ -103,6 +103,19 @@ Finding blame(const History& history, const Part& part, const Beginning& beginni
   return finding;
 }
 
+/// Whether check_revisions() looks at all that a part says. It knows no locks, and only a feed
+/// tells it of a write that has no revision.
+bool revisions_cover(const History& history, const Part& part, bool fed) {
+  return std::ranges::all_of(part, [&](std::uint32_t number) {
+    const Operation& operation = history.operations[number];
+    const auto micros = history.micros_of(operation);
+    if (micros[0].kind == Micro::Kind::kAcquire || micros[0].kind == Micro::Kind::kRelease)
+      return false;
+    if (operation.end == End::kOk && operation.revision != 0) return true;
+    return fed && std::ranges::none_of(micros, &Micro::reads);
+  });
+}
+
 }  // namespace
 
 Finding check_linearizable(const History& history, const CheckOptions& options) {
@@ -112,9 +125,8 @@ Finding check_linearizable(const History& history, const CheckOptions& options) 
   // A search over thousands of operations may never end. If replies carry revisions,
   // check_revisions() judges such a part instead.
   constexpr std::size_t kSearchedOperations = 1000;
-  const bool judged_otherwise =
-      std::any_of(history.operations.begin(), history.operations.end(),
-                  [](const Operation& operation) { return operation.revision != 0; });
+  const bool fed =
+      std::ranges::any_of(history.notes, [](const Event& note) { return note.f == "feed"; });
   std::string undecided;
   for (const Part& part : independent_parts(history)) {
     all.checked += part.size();
@@ -123,7 +135,7 @@ Finding check_linearizable(const History& history, const CheckOptions& options) 
       ++by_order;
       continue;
     }
-    if (judged_otherwise && part.size() > kSearchedOperations) {
+    if (part.size() > kSearchedOperations && revisions_cover(history, part, fed)) {
       all.checked -= part.size();
       left += part.size();
       continue;

@@ -69,9 +69,7 @@ class Register {
   std::string name(std::uint32_t operation) const {
     return describe(history_, history_.operations[operation]);
   }
-  std::string value_name(std::int64_t value) const {
-    return value == kAbsent ? std::string("nothing") : std::to_string(value);
-  }
+  std::string value_name(std::int64_t value) const { return history_.values.name(value); }
 
   const History& history_;
   /// Pairs of a cluster and an operation. They are sorted by cluster once attach_readers() has

@@ -173,6 +173,7 @@ bool Replay::read_holds(const Operation& operation, const Micro& micro, const Ce
   switch (micro.kind) {
     case Kind::kRead:
     case Kind::kMiss:
+      if (micro.kind == Kind::kMiss && micro.value == micro.expected) return false;
       return micro.value == cell.value && (micro.modified == 0 || micro.modified == cell.modified);
     case Kind::kCas:
       return micro.expected == cell.value;
@@ -206,7 +207,7 @@ bool Replay::reads_hold(Number number) {
       if (const auto found = writers_.find(micro.key); found != writers_.end())
         witness.push_back(found->second);
       witness.push_back(number);
-      std::string what = cell.value == kAbsent ? "nothing" : std::to_string(cell.value);
+      std::string what = history_.values.name(cell.value);
       if (collections_.contains(micro.key))
         what = std::to_string(cell.elements.size()) + " elements, the last of them " + what;
       return fail("at revision " + std::to_string(operation.revision) + " the key " +

@@ -42,7 +42,11 @@ void Sets::collect() {
     for (const Micro& micro : history_.micros_of(operation)) {
       if (micro.kind == Kind::kAdd) {
         const bool ok = operation.end == End::kOk;
-        elements_[micro.value] = {i, ok ? operation.returned : kOpen, i};
+        // Of several adds, the first that may have happened counts, and the first that has ended.
+        Element& element = elements_.try_emplace(micro.value, Element{i, kOpen, i}).first->second;
+        if (history_.operations[element.adder].end == End::kFail) element = {i, kOpen, i};
+        if (ok && operation.returned < element.known)
+          element.known = operation.returned, element.by = i;
       } else if (micro.kind == Kind::kMembers && operation.end == End::kOk && !operation.stale) {
         reads_.push_back(i);
       }
@@ -62,18 +66,18 @@ bool Sets::reads_what_was_added() {
     const Operation& operation = history_.operations[read];
     const auto elements = sorted(read);
     for (std::size_t i = 0; i < elements.size(); ++i) {
-      const std::string name = "the element " + std::to_string(elements[i]);
+      const auto name = [&] { return "the element " + history_.values.name(elements[i]); };
       if (i > 0 && elements[i] == elements[i - 1])
-        return fail(name + " was read twice in one set", {read});
+        return fail(name() + " was read twice in one set", {read});
       const auto found = elements_.find(elements[i]);
-      if (found == elements_.end()) return fail(name + " was read and added by nobody", {read});
+      if (found == elements_.end()) return fail(name() + " was read and added by nobody", {read});
       Element& element = found->second;
       const Operation& adder = history_.operations[element.adder];
       if (adder.end == End::kFail)
-        return fail(name + " was read, though adding it surely did not happen",
+        return fail(name() + " was read, though adding it surely did not happen",
                     {element.adder, read});
       if (operation.returned < adder.invoked)
-        return fail(name + " was read before anybody added it", {read, element.adder});
+        return fail(name() + " was read before anybody added it", {read, element.adder});
       if (operation.returned < element.known) element.known = operation.returned, element.by = read;
     }
   }
@@ -91,7 +95,7 @@ bool Sets::reads_all() {
       std::vector<Number> witness = {element.adder};
       if (seen) witness.push_back(element.by);
       witness.push_back(read);
-      return fail("the element " + std::to_string(value) + " was " +
+      return fail("the element " + history_.values.name(value) + " was " +
                       (seen ? "seen" : "acknowledged") + ", and then not there",
                   std::move(witness));
     }

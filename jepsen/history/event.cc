@@ -40,13 +40,18 @@ base::Result<Event> to_event(Value value) {
   if (!value.is_map()) return base::Status(base::Code::kCorrupt, "an event is no map");
   Event event;
   bool typed = false, known = false;
+  event.has_value = false;
   for (std::size_t i = 0; i + 1 < value.items.size(); i += 2) {
     const std::string& key = value.items[i].text;
     Value& of = value.items[i + 1];
+    if (value.items[i].is_name() && value.find(key) != &of)
+      return base::Status(base::Code::kCorrupt, "an event has the field " + key + " twice");
     if (key == "process") {
-      known = of.is_int() || of.is_name();
-      if (of.is_int()) event.process = of.number;
-      event.actor = std::move(of.text);
+      known = !of.is_nil();
+      if (of.is_int() && of.number >= 0)
+        event.process = of.number;
+      else
+        event.actor = of.is_name() ? std::move(of.text) : spelling(of);
     } else if (key == "type") {
       for (std::size_t type = 0; type < kNames.size(); ++type) {
         if (of.text != kNames[type]) continue;
@@ -57,23 +62,27 @@ base::Result<Event> to_event(Value value) {
       event.f = std::move(of.text);
     } else if (key == "value") {
       event.value = std::move(of);
-    } else if (key == "time") {
+      event.has_value = true;
+    } else if (key == "time" && (of.is_int() || of.is_nil())) {
       event.time_ns = number(of);
     } else if (key == "error") {
       event.error = of.is_name() ? std::move(of.text) : "error";
     } else if (key == "node") {
       event.node = std::move(of.text);
-    } else if (key == "revision") {
+    } else if (key == "revision" && (of.is_int() || of.is_nil())) {
       event.revision = number(of);
     } else if (key == "term") {
       event.term = number(of);
-    } else if (key != "index") {
+    } else if (key == "index") {
+      if (of.is_int()) event.index = of.number;
+    } else {
       if (!event.more.is_map()) event.more = Value::map();
       event.more.set(key, std::move(of));
     }
   }
   if (!typed || !known)
-    return base::Status(base::Code::kCorrupt, "an event without a process or a type");
+    return base::Status(base::Code::kCorrupt,
+                        "an event without a process or a type (invoke, ok, fail or info)");
   return event;
 }
 

@@ -27,7 +27,8 @@ const char* name_of(Type type);
 ///   members   nil                  [element…]
 ///   versions  [key nil]            [key [value…]]       all that was ever written, oldest first;
 ///                                                       from the `first`th on, if it says so
-/// The key may be missing in a history of a single register, and in files of other programs. A new
+/// Keys, values and elements may be of any type. The key may stand in a field `key`.
+/// It may be missing in a history of a single register, and in files of other programs. A new
 /// word also needs a Micro::Kind (history.h). The compiler then names most places that must know
 /// it.
 struct Event {
@@ -41,7 +42,9 @@ struct Event {
   std::string node{};          // the member that answered
   std::uint64_t revision = 0;  // from the answer; 0: none
   std::uint64_t term = 0;
-  Value more{};  // a map of everything else that is known; nil: nothing
+  Value more{};             // a map of everything else that is known; nil: nothing
+  bool has_value = true;    // false: the file has no field `value` for it
+  std::int64_t index = -1;  // the number that the file gives it; -1: none
 
   bool of_client() const { return process >= 0; }
 };

@@ -2,11 +2,10 @@
 
 #include <filesystem>
 #include <fstream>
-#include <functional>
 #include <map>
-#include <sstream>
 
 #include "jepsen/history/edn.h"
+#include "jepsen/history/event_reader.h"
 #include "jepsen/history/json_lines.h"
 
 namespace jepsen {
@@ -16,63 +15,43 @@ using base::Code;
 using base::Result;
 using base::Status;
 
-Status at(const std::string& path, std::size_t line, const Status& status) {
-  return {status.code(), path + ":" + std::to_string(line) + ": " + status.detail()};
-}
+/// Holds the first events back until they have told the layout, and then builds the history.
+class Intake {
+ public:
+  Intake(const std::string& path, std::optional<bool> keyed) : path_(path), keyed_(keyed) {}
 
-Result<std::ifstream> open(const std::string& path) {
-  std::ifstream file(path, std::ios::binary);
-  if (!file) return Status(Code::kIo, path + " cannot be read");
-  return file;
-}
-
-using Take = std::function<Status(Event event)>;
-
-Status each_line(const std::string& path, std::istream& file, const Take& take) {
-  std::string line;
-  for (std::size_t number = 1; std::getline(file, line); ++number) {
-    if (line.empty()) continue;
-    auto value = from_json(line);
-    if (!value.is_ok()) return file.eof() ? Status::ok() : at(path, number, value.status());
-    auto event = to_event(std::move(value).value());
-    Status status = event.is_ok() ? take(std::move(event).value()) : event.status();
-    if (!status.is_ok()) return at(path, number, status);
+  Status add(Event event, std::size_t line) {
+    constexpr std::size_t kEventsForLayout = 10'000;
+    if (builder_) return build(std::move(event), line);
+    held_.push_back(std::move(event));
+    lines_.push_back(line);
+    return held_.size() < kEventsForLayout ? Status::ok() : release();
   }
-  return Status::ok();
-}
-
-Status each_of_edn(const std::string& path, std::istream& file, const Take& take) {
-  std::stringstream text;
-  text << file.rdbuf();
-  const std::string all = text.str();
-  EdnReader reader(all);
-  reader.enter();
-  for (std::size_t number = 0; reader.more(); ++number) {
-    auto value = reader.next();
-    if (!value.is_ok()) return {Code::kCorrupt, path + ": " + value.status().detail()};
-    auto event = to_event(std::move(value).value());
-    Status status = event.is_ok() ? take(std::move(event).value()) : event.status();
-    if (!status.is_ok())
-      return {status.code(), path + ", event " + std::to_string(number) + ": " + status.detail()};
+  Result<History> take() {
+    if (!builder_)
+      if (Status status = release(); !status.is_ok()) return status;
+    return builder_->take();
   }
-  return Status::ok();
-}
 
-/// JSON begins with {". EDN begins with {: or a bracket or a comment.
-bool is_json(std::istream& file) {
-  std::string begin(2, ' ');
-  file.read(begin.data(), 2);
-  file.clear();
-  file.seekg(0);
-  return begin == "{\"";
-}
+ private:
+  Status build(Event event, std::size_t line) {
+    const Status status = builder_->add(std::move(event));
+    return status.is_ok() ? status : at_line(path_, line, status);
+  }
+  Status release() {
+    builder_.emplace(layout_of(held_, keyed_));
+    for (std::size_t i = 0; i < held_.size(); ++i)
+      if (Status status = build(std::move(held_[i]), lines_[i]); !status.is_ok()) return status;
+    held_.clear();
+    return Status::ok();
+  }
 
-Status each_event(const std::string& path, const Take& take) {
-  auto file = open(path);
-  if (!file.is_ok()) return file.status();
-  return is_json(file.value()) ? each_line(path, file.value(), take)
-                               : each_of_edn(path, file.value(), take);
-}
+  const std::string& path_;
+  const std::optional<bool> keyed_;
+  std::vector<Event> held_;
+  std::vector<std::size_t> lines_;
+  std::optional<HistoryBuilder> builder_;
+};
 
 /// One event as EDN, in the words that other checkers know: `members` becomes `read`, and a process
 /// that is not a client becomes a keyword.
@@ -181,12 +160,21 @@ class Calls {
 
 }  // namespace
 
-Result<History> read_history(const std::string& path) {
-  HistoryBuilder builder;
-  const Status status =
-      each_event(path, [&](Event event) { return builder.add(std::move(event)); });
-  if (!status.is_ok()) return status;
-  return builder.take();
+Result<History> read_history(const std::string& path, std::istream& file,
+                             std::optional<bool> keyed) {
+  Intake intake(path, keyed);
+  const auto cut = read_events(path, file, [&](Event event, std::size_t line) {
+    return intake.add(std::move(event), line);
+  });
+  if (!cut.is_ok()) return cut.status();
+  auto history = intake.take();
+  if (history.is_ok() && !cut->empty()) history.value().doubts.push_back(cut.value());
+  return history;
+}
+
+Result<History> read_history(const std::string& path, std::optional<bool> keyed) {
+  std::ifstream file(path, std::ios::binary);
+  return read_history(path, file, keyed);
 }
 
 Result<std::size_t> export_history(const std::string& path) {
@@ -196,13 +184,14 @@ Result<std::size_t> export_history(const std::string& path) {
   Calls calls(base + "/calls.jsonl");
   KeyFiles keys(base + "/keys");
   std::uint64_t index = 0;
-  const Status status = each_event(path, [&](const Event& event) {
+  std::ifstream file(path, std::ios::binary);
+  const auto read = read_events(path, file, [&](const Event& event, std::size_t) {
     edn << edn_line(event, index++, event.value) << "\n";
     keys.add(event);
     calls.add(event);
     return Status::ok();
   });
-  if (!status.is_ok()) return status;
+  if (!read.is_ok()) return read.status();
   const auto written = keys.write();
   if (!written.is_ok()) return written;
   if (!edn.flush() || !calls.finish()) return Status(Code::kIo, base + " cannot be written");

@@ -1,6 +1,8 @@
 // Reads histories from files, and writes them in the formats of other checkers. Any thread.
 #pragma once
 
+#include <istream>
+#include <optional>
 #include <string>
 
 #include "base/status.h"
@@ -8,10 +10,13 @@
 
 namespace jepsen {
 
-/// Reads JSON lines or EDN; the beginning of the text tells which. If the last line of JSON is
-/// incomplete, it is left out, because the run died while it wrote that line. Errors: kIo;
+/// Reads what read_events() reads. A file that is cut off gives a history with a doubt. `keyed`
+/// says whether values are [key value]; if it is not set, the first events tell. Errors: kIo;
 /// kCorrupt, naming file and line.
-base::Result<History> read_history(const std::string& path);
+base::Result<History> read_history(const std::string& path, std::optional<bool> keyed = {});
+/// The same for a file that is open.
+base::Result<History> read_history(const std::string& path, std::istream& file,
+                                   std::optional<bool> keyed = {});
 
 /// Writes these files into the folder of `path`, which is a history of JSON lines:
 /// - history.edn, which Knossos and Elle read;

@@ -1,8 +1,11 @@
 #include "jepsen/history/history.h"
 
 #include <algorithm>
+#include <bit>
+#include <utility>
 
-#include "base/check.h"
+#include "base/excerpt.h"
+#include "jepsen/history/notes.h"
 
 namespace jepsen {
 namespace {
@@ -11,21 +14,103 @@ using base::Code;
 using base::Status;
 using Kind = Micro::Kind;
 
-Status wrong(const Event& event, const std::string& what) {
-  const std::string who =
-      event.of_client() ? "process " + std::to_string(event.process) : event.actor;
-  return {Code::kCorrupt, who + ", " + name_of(event.type) + " " + event.f + ": " + what};
+constexpr std::int64_t kFirstPlainInteger = INT64_MIN + (std::int64_t{1} << 40);
+
+bool is_one_of(std::string_view word, std::initializer_list<std::string_view> words) {
+  return std::ranges::find(words, word) != words.end();
 }
 
-bool is_pair(const Value& value) {
-  return value.is_list() && value.items.size() == 2;
+bool is_operation(const std::string& f) {
+  return is_one_of(
+      f, {"read", "write", "cas", "txn", "add", "members", "versions", "acquire", "release"});
 }
 
-std::int64_t number_or_absent(const Value& value) {
-  return value.is_int() ? value.number : kAbsent;
+/// Whether the end of a call tells of what its beginning asked for. The store may choose the value
+/// of a write that began without one.
+bool answers(const Micro& asked, const Micro& told) {
+  if (asked.key != told.key || asked.writes() != told.writes()) return false;
+  if (!asked.writes()) return true;
+  if (asked.kind != told.kind || asked.expected != told.expected) return false;
+  return asked.value == told.value || (asked.kind == Kind::kWrite && asked.value == kAbsent);
+}
+
+/// What a key is used as. One bit for each.
+enum Use : std::uint8_t { kAsRegister = 1, kAsList = 2, kAsSet = 4, kAsLock = 8 };
+
+/// 0: this does not tell. A list that was read may be the value of a register.
+std::uint8_t use_of(const Operation& operation, const Micro& micro) {
+  switch (micro.kind) {
+    case Kind::kRead:
+      return operation.end == End::kOk ? kAsRegister : 0;
+    case Kind::kWrite:
+    case Kind::kCas:
+    case Kind::kMiss:
+      return kAsRegister;
+    case Kind::kAppend:
+      return kAsList;
+    case Kind::kAdd:
+    case Kind::kMembers:
+      return kAsSet;
+    case Kind::kAcquire:
+    case Kind::kRelease:
+      return kAsLock;
+    case Kind::kUnread:
+    case Kind::kList:
+    case Kind::kVersions:
+      break;
+  }
+  return 0;
+}
+
+/// Keeps a few names as examples.
+void remember(std::set<std::string>& names, const std::string& name) {
+  constexpr std::size_t kExamples = 8;
+  if (names.size() < kExamples) names.insert(name);
+}
+
+std::string with_commas(const std::set<std::string>& names) {
+  std::string text;
+  for (const std::string& name : names) text += (text.empty() ? "" : ", ") + base::excerpt(name);
+  return text;
 }
 
 }  // namespace
+
+std::int64_t ValueNumbers::number_of(const Value& value) {
+  return value.is_nil() ? kAbsent : number_of_element(value);
+}
+
+std::int64_t ValueNumbers::number_of_element(const Value& value) {
+  if (value.is_int() && value.number >= kFirstPlainInteger) return value.number;
+  return number_of_spelling(spelling(value));
+}
+
+std::int64_t ValueNumbers::number_of_list(std::span<const std::int64_t> elements) {
+  std::string text;
+  for (const std::int64_t element : elements)
+    text += (text.empty() ? "" : " ") + spelling_of(element);
+  return number_of_spelling("[" + text + "]");
+}
+
+std::int64_t ValueNumbers::number_of_spelling(std::string text) {
+  const auto [found, added] = numbers_.try_emplace(text, INT64_MIN + std::ssize(spellings_));
+  if (added) spellings_.push_back(std::move(text));
+  return found->second;
+}
+
+std::string ValueNumbers::spelling_of(std::int64_t number) const {
+  if (number >= INT64_MIN + std::ssize(spellings_)) return std::to_string(number);
+  return spellings_[static_cast<std::size_t>(number - INT64_MIN)];
+}
+
+std::string ValueNumbers::name(std::int64_t number) const {
+  return number == kAbsent ? "nothing" : base::excerpt(spelling_of(number));
+}
+
+std::string History::process_name(std::uint32_t process) const {
+  return process < kFirstNamedProcess ? std::to_string(process)
+                                      : processes[process - kFirstNamedProcess];
+}
 
 bool Micro::reads() const {
   return kind == Kind::kRead || kind == Kind::kMiss || kind == Kind::kList ||
@@ -43,9 +128,9 @@ std::uint32_t HistoryBuilder::key(const Value& name) {
   const bool small = name.is_int() && name.number >= 0 && name.number < kSmall;
   const auto place = static_cast<std::size_t>(small ? name.number : 0);
   if (small && place < int_keys_.size() && int_keys_[place] != kOpen) return int_keys_[place];
-  const std::string text = name.is_int() ? std::to_string(name.number) : name.text;
-  const auto [found, added] = keys_.emplace(text, static_cast<std::uint32_t>(keys_.size()));
-  if (added) history_.keys.push_back(text);
+  const auto [found, added] =
+      keys_.emplace(spelling(name), static_cast<std::uint32_t>(keys_.size()));
+  if (added) history_.keys.push_back(name.is_name() ? name.text : found->first);
   if (small) {
     if (int_keys_.size() <= place) int_keys_.resize(place + 1, kOpen);
     int_keys_[place] = found->second;
@@ -69,18 +154,57 @@ Micro& HistoryBuilder::micro(Kind kind, std::uint32_t key, std::int64_t value) {
   return micro;
 }
 
-Status HistoryBuilder::list(Micro& micro, const Value& value) {
-  for (const Value& item : value.items)
-    if (!item.is_int()) return {Code::kCorrupt, "an element is no number"};
+Status HistoryBuilder::wrong(const Event& event, const std::string& what) const {
+  const std::string who =
+      event.actor.empty() ? std::to_string(event.process) : base::excerpt(event.actor);
+  return {Code::kCorrupt, "process " + who + ", " + name_of(event.type) + " " +
+                              base::excerpt(event.f) + ": " + what};
+}
+
+Status HistoryBuilder::list(const Event& event, Micro& micro, const Value& value) {
+  const bool tagged = !value.text.empty() && value.text != "#";
+  if (event.type == Type::kOk && !value.is_nil() && (!value.is_list() || tagged))
+    return wrong(event, base::excerpt(spelling(value)) + " is no list of elements");
   micro.list = {static_cast<std::uint32_t>(history_.elements.size()),
                 static_cast<std::uint32_t>(value.items.size())};
-  for (const Value& item : value.items) history_.elements.push_back(item.number);
+  for (const Value& item : value.items)
+    history_.elements.push_back(history_.values.number_of_element(item));
   return Status::ok();
+}
+
+/// A process that has a name may be a client, too. What it does tells.
+bool HistoryBuilder::is_call(const Event& event) const {
+  if (event.of_client() || processes_.contains(event.actor)) return true;
+  if (event.actor == "nemesis") return event.type != Type::kInfo && is_operation(event.f);
+  return event.type != Type::kInfo || is_operation(event.f);
+}
+
+void HistoryBuilder::look_at_order(const Event& event) {
+  if (event.index >= 0) {
+    // A file that is not ours may count from 1.
+    const bool follows = event.index - 1 == index_ || (history_.events == 0 && event.index == 1);
+    if (!follows && gap_.empty())
+      gap_ = "the index " + std::to_string(event.index) +
+             (index_ < 0 ? " is the first" : " follows " + std::to_string(index_));
+    index_ = event.index;
+  }
+  if (!event.of_client() || event.time_ns == 0) return;
+  history_.times_go_back = history_.times_go_back || event.time_ns < called_ns_;
+  called_ns_ = std::max(called_ns_, event.time_ns);
 }
 
 Status HistoryBuilder::add(Event event) {
   history_.end_ns = std::max(history_.end_ns, event.time_ns);
   if (history_.events == kOpen - 1) return {Code::kTooLarge, "too many events"};
+  if (event.process >= kFirstNamedProcess)
+    event.actor = std::to_string(std::exchange(event.process, -1));
+  if (!event.of_client() && is_call(event)) {
+    const auto [found, added] =
+        processes_.emplace(event.actor, kFirstNamedProcess + std::ssize(processes_));
+    if (added) history_.processes.push_back(event.actor);
+    event.process = found->second;
+  }
+  look_at_order(event);
   Status status;
   if (!event.of_client())
     status = note(std::move(event));
@@ -93,6 +217,10 @@ Status HistoryBuilder::add(Event event) {
 }
 
 Status HistoryBuilder::note(Event event) {
+  if (!is_known_note(event)) remember(other_notes_, event.actor + " " + event.f);
+  if (const std::string flaw = flaw_of_note(event); !flaw.empty() && history_.doubts.empty())
+    history_.doubts.push_back("event " + std::to_string(history_.events) +
+                              " is not understood: " + wrong(event, flaw).detail());
   if (event.f == "run" && event.value.is_map()) {
     for (std::size_t i = 0; i + 1 < event.value.items.size(); i += 2) {
       const Value& of = event.value.items[i + 1];
@@ -111,24 +239,35 @@ Status HistoryBuilder::note(Event event) {
   return Status::ok();
 }
 
-Status HistoryBuilder::begin(const Event& event) {
+Status HistoryBuilder::begin(Event& event) {
   if (pending_.contains(event.process)) return wrong(event, "its last operation has not ended");
   Operation operation;
   operation.invoked = history_.events;
   operation.process = static_cast<std::uint32_t>(event.process);
   operation.invoked_ns = event.time_ns;
+  const Value* const name = event.more.find("key");
+  Pending pending{static_cast<std::uint32_t>(history_.operations.size()), event.f,
+                  layout_.set && event.f == "read" && !event.value.is_pair(),
+                  name == nullptr ? Value::nil() : *name};
+  if (pending.reads_set) event.f = "members";
+  if (!event.has_value && event.f == "add") return wrong(event, "it has no field `value`");
   const Status status = read_value(event, operation);
   if (!status.is_ok()) return status;
-  pending_[event.process] = {static_cast<std::uint32_t>(history_.operations.size()), event.f};
+  pending_[event.process] = std::move(pending);
   history_.operations.push_back(operation);
   return Status::ok();
 }
 
-Status HistoryBuilder::end(const Event& event) {
+Status HistoryBuilder::end(Event& event) {
   const auto found = pending_.find(event.process);
   if (found == pending_.end()) return wrong(event, "it did not begin");
   if (found->second.f != event.f) return wrong(event, "it began as " + found->second.f);
   Operation& operation = history_.operations[found->second.operation];
+  if (found->second.reads_set) event.f = "members";
+  if (!found->second.key.is_nil() && event.more.find("key") == nullptr) {
+    if (!event.more.is_map()) event.more = Value::map();
+    event.more.set("key", std::move(found->second.key));
+  }
   pending_.erase(found);
   operation.revision = event.revision;
   operation.term = static_cast<std::uint32_t>(event.term);
@@ -139,39 +278,65 @@ Status HistoryBuilder::end(const Event& event) {
   operation.end = event.type == Type::kOk ? End::kOk : End::kFail;
   const Value* observed = event.more.find("observed");
   if (event.type == Type::kFail && observed == nullptr) return Status::ok();
+  Status status = read_end(event, operation);
+  if (!status.is_ok() || event.type == Type::kOk) return status;
+  // A compare that failed still shows which value the key had.
+  if (event.f != "cas") return wrong(event, "only a cas can have observed something");
+  Micro& micro = history_.micros[operation.first];
+  micro.kind = Kind::kMiss;
+  micro.value = history_.values.number_of(*observed);
+  operation.end = End::kOk;
+  return Status::ok();
+}
+
+Status HistoryBuilder::read_end(const Event& event, Operation& operation) {
+  const auto asked = history_.micros_of(operation);
+  const bool repeats = event.f == "write" || event.f == "cas" || event.f == "add";
+  const bool lock = event.f == "acquire" || event.f == "release";
+  const bool deletes = event.f == "write" && asked.front().value == kAbsent;
+  if (!event.has_value && !lock && (!repeats || deletes))
+    return wrong(event, "it has no field `value`");
+  if (lock || (repeats && event.value.is_nil())) return Status::ok();
+  asked_.assign(asked.begin(), asked.end());
   // The end says more than the beginning did, so it replaces what was stored. Mostly nothing was
   // added in the meantime, and the same place can be used again.
   if (operation.first + operation.count == history_.micros.size() &&
       (operation.count == 0 || !history_.micros.back().has_list()))
     history_.micros.resize(operation.first);
-  Status status = read_value(event, operation);
-  if (!status.is_ok() || event.type == Type::kOk) return status;
-  // A compare that failed still shows which value the key had.
-  Micro& micro = history_.micros[operation.first];
-  if (micro.kind != Kind::kCas) return wrong(event, "only a cas can have observed something");
-  micro.kind = Kind::kMiss;
-  micro.value = number_or_absent(*observed);
-  operation.end = End::kOk;
+  const Status status = read_value(event, operation);
+  if (!status.is_ok()) return status;
+  if (!std::ranges::equal(asked_, history_.micros_of(operation), answers))
+    return wrong(event, "it began with other keys, or with other values to write");
   return Status::ok();
 }
 
 Status HistoryBuilder::read_value(const Event& event, Operation& operation) {
   operation.first = static_cast<std::uint32_t>(history_.micros.size());
   operation.count = 0;
-  const Status status = event.f == "txn" ? read_transaction(event, event.value)
-                                         : read_one(event, event.f, event.value);
+  const Status status = event.f == "txn" ? read_transaction(event, event.value) : read_one(event);
   if (!status.is_ok()) return status;
   const std::size_t count = history_.micros.size() - operation.first;
   if (count > UINT16_MAX) return wrong(event, "it has too many parts");
   operation.count = static_cast<std::uint16_t>(count);
   read_at(event, operation);
+  if (operation.stale && !std::ranges::all_of(history_.micros_of(operation), [](const Micro& part) {
+        return part.reads() || part.kind == Kind::kUnread;
+      }))
+    return wrong(event, "only a read can be stale");
+  for (std::size_t i = 0; i < event.more.items.size(); i += 2) {
+    const std::string& field = event.more.items[i].text;
+    if (!is_one_of(field, {"at", "stale", "observed", "first", "version", "repeated", "key"}))
+      remember(other_fields_, field);
+  }
   return Status::ok();
 }
 
 /// Reads the field `at`. For each read of the operation, it has the revision at which the value was
 /// written.
 void HistoryBuilder::read_at(const Event& event, Operation& operation) {
-  operation.stale = operation.stale || event.more.find("stale") != nullptr;
+  const Value* const stale = event.more.find("stale");
+  operation.stale =
+      operation.stale || (stale != nullptr && !stale->is_name() && stale->number != 0);
   const Value* at = event.more.find("at");
   if (at == nullptr) return;
   std::size_t i = 0;
@@ -184,6 +349,8 @@ void HistoryBuilder::read_at(const Event& event, Operation& operation) {
 
 Status HistoryBuilder::read_transaction(const Event& event, const Value& value) {
   if (!value.is_list()) return wrong(event, "a transaction is a list");
+  if (event.more.find("key") != nullptr)
+    return wrong(event, "a transaction names its keys in its parts, and not in a field `key`");
   for (const Value& each : value.items) {
     if (!each.is_list() || each.items.size() != 3)
       return wrong(event, "a part of a transaction is [op key value]");
@@ -191,19 +358,18 @@ Status HistoryBuilder::read_transaction(const Event& event, const Value& value) 
     const Value& of = each.items[2];
     const std::uint32_t k = key(each.items[1]);
     if (op == "r" || op == "read") {
-      if (of.is_list()) {
-        const Status status = list(micro(Kind::kList, k, kAbsent), of);
-        if (!status.is_ok()) return wrong(event, status.detail());
+      if (of.is_sequence()) {
+        const Status status = list(event, micro(Kind::kList, k, kAbsent), of);
+        if (!status.is_ok()) return status;
       } else if (of.is_nil() && event.type == Type::kOk) {
         micro(Kind::kUnread, k, kAbsent);
       } else {
-        micro(Kind::kRead, k, number_or_absent(of));
+        micro(Kind::kRead, k, history_.values.number_of(of));
       }
     } else if (op == "w" || op == "write") {
-      micro(Kind::kWrite, k, number_or_absent(of));
+      micro(Kind::kWrite, k, history_.values.number_of(of));
     } else if (op == "append") {
-      if (!of.is_int()) return wrong(event, "an element is a number");
-      micro(Kind::kAppend, k, of.number);
+      micro(Kind::kAppend, k, history_.values.number_of_element(of));
     } else {
       return wrong(event, "\"" + op + "\" is none of r, w and append");
     }
@@ -211,44 +377,138 @@ Status HistoryBuilder::read_transaction(const Event& event, const Value& value) 
   return Status::ok();
 }
 
-Status HistoryBuilder::read_one(const Event& event, const std::string& f, const Value& value) {
+void HistoryBuilder::read_lock(const Event& event, const Value& name) {
+  // Programs put the name of the lock there, or its owner, or a token.
+  if (!layout_.said && !event.value.is_nil()) remember(lock_values_, spelling(event.value));
+  const bool named = layout_.said && layout_.keyed == true && !event.value.is_nil();
+  const Value& lock = !named ? name : event.value.is_pair() ? event.value.items[0] : event.value;
+  micro(event.f == "acquire" ? Kind::kAcquire : Kind::kRelease, key(lock), 0);
+}
+
+Status HistoryBuilder::read_collection(const Event& event, const Value& name) {
+  const std::uint32_t k = key(name);
+  if (set_key_.value_or(k) != k ||
+      (layout_.said && layout_.keyed == true && event.f == "add" && event.value.is_pair()))
+    return wrong(event, "a history can have only one set; make a file for each key");
+  set_key_ = k;
+  if (event.f == "members") return list(event, micro(Kind::kMembers, k, kAbsent), event.value);
+  micro(Kind::kAdd, k, history_.values.number_of_element(event.value));
+  return Status::ok();
+}
+
+Status HistoryBuilder::read_one(const Event& event) {
+  static const Value kNoKey = Value::word("");
+  const std::string& f = event.f;
+  const Value* const field = event.more.find("key");
+  const Value& name = field == nullptr ? kNoKey : *field;
   if (f == "acquire" || f == "release") {
-    micro(f == "acquire" ? Kind::kAcquire : Kind::kRelease, key(Value::word("")), 0);
+    read_lock(event, name);
     return Status::ok();
   }
-  if (f == "add") {
-    if (!value.is_int()) return wrong(event, "an element is a number");
-    micro(Kind::kAdd, key(Value::word("")), value.number);
-    return Status::ok();
-  }
-  if (f == "members") {
-    const Status status = list(micro(Kind::kMembers, key(Value::word("")), kAbsent), value);
-    return status.is_ok() ? status : wrong(event, status.detail());
-  }
-  const bool cas = f == "cas";
-  const bool keyed = cas ? is_pair(value) && is_pair(value.items[1]) : is_pair(value);
-  const std::uint32_t k = key(keyed ? value.items[0] : Value::word(""));
-  const Value& of = keyed ? value.items[1] : value;
+  if (f == "add" || f == "members") return read_collection(event, name);
+  if (!is_operation(f))
+    return wrong(event,
+                 "it is not known what it does; f is one of read, write, cas, txn, add, "
+                 "members, versions, acquire and release");
+  const bool paired = has_key(f, event.value);
+  const bool keyed = f == "versions" ? paired : layout_.keyed.value_or(paired);
+  if (keyed && !paired)
+    return wrong(event,
+                 "its value is not [key value], as in other calls. If pairs are the values "
+                 "of one register, give --keys no");
+  const std::uint32_t k = key(keyed ? event.value.items[0] : name);
+  const Value& of = keyed ? event.value.items[1] : event.value;
+  ValueNumbers& values = history_.values;
+  if (of.is_int() && of.number == kAbsent && history_.about.empty() && history_.remarks.empty())
+    history_.remarks.emplace_back("the value -1 is taken as no value, like nil");
   if (f == "versions") {
     const Value* const first = event.more.find("first");
-    const std::int64_t missing = first == nullptr ? 0 : first->number - 1;
-    const Status status = list(micro(Kind::kVersions, k, missing), of);
-    return status.is_ok() ? status : wrong(event, status.detail());
+    const std::int64_t missing =
+        first == nullptr ? 0 : std::max<std::int64_t>(first->number, 1) - 1;
+    return list(event, micro(Kind::kVersions, k, missing), of);
   }
   if (f == "read") {
     const bool anything = of.is_nil() && event.type == Type::kOk;
-    micro(anything ? Kind::kUnread : Kind::kRead, k, number_or_absent(of));
+    micro(anything ? Kind::kUnread : Kind::kRead, k, values.number_of(of));
   } else if (f == "write") {
-    micro(Kind::kWrite, k, number_or_absent(of));
-  } else if (cas && is_pair(of)) {
-    micro(Kind::kCas, k, number_or_absent(of.items[1])).expected = number_or_absent(of.items[0]);
+    micro(Kind::kWrite, k, values.number_of(of));
+  } else if (of.is_pair()) {
+    micro(Kind::kCas, k, values.number_of(of.items[1])).expected = values.number_of(of.items[0]);
   } else {
-    return wrong(event, "it is not known what it does");
+    return wrong(event, "the value of a cas is [old new]");
   }
   return Status::ok();
 }
 
+/// What a read returned depends on what others do to its key. Of a list, nil is the empty list. Of
+/// a register, a list is a value like any other.
+void HistoryBuilder::settle_keys() {
+  std::vector<std::uint8_t> uses(history_.keys.size());
+  for (const Operation& operation : history_.operations)
+    for (const Micro& micro : history_.micros_of(operation))
+      uses[micro.key] |= use_of(operation, micro);
+  const auto mixed =
+      std::ranges::find_if(uses, [](std::uint8_t use) { return std::popcount(use) > 1; });
+  if (mixed != uses.end()) {
+    const std::string& name = history_.keys[static_cast<std::size_t>(mixed - uses.begin())];
+    history_.doubts.push_back((name.empty() ? "the one object" : "the key " + name) +
+                              " is used as more than one of register, list, set and lock");
+  }
+  for (const Operation& operation : history_.operations)
+    for (const Micro& micro : history_.micros_of(operation))
+      if (micro.kind == Kind::kList && uses[micro.key] == 0) uses[micro.key] = kAsList;
+  for (const Operation& operation : history_.operations) {
+    if (operation.end != End::kOk) continue;
+    for (std::uint32_t m = operation.first; m < operation.first + operation.count; ++m) {
+      Micro& micro = history_.micros[m];
+      if (micro.kind == Kind::kList && uses[micro.key] == kAsRegister) {
+        micro.value = history_.values.number_of_list(history_.elements_of(micro));
+        micro.kind = Kind::kRead;
+      } else if (micro.kind == Kind::kUnread && uses[micro.key] == kAsList) {
+        micro.kind = Kind::kList, micro.list = {0, 0};
+      } else if (micro.kind == Kind::kUnread) {
+        history_.nil_reads.push_back(m);
+      }
+    }
+  }
+}
+
+/// Says what no checker will look at.
+void HistoryBuilder::sum_up() {
+  auto& doubts = history_.doubts;
+  auto& remarks = history_.remarks;
+  const bool ours = !history_.about.empty();
+  if (!gap_.empty()) (ours ? doubts : remarks).push_back("events are missing or moved: " + gap_);
+  if (history_.ended && !ours)
+    doubts.emplace_back("it has the end of a run, but not its first line");
+  if (lock_values_.size() > 1)
+    doubts.push_back("acquire and release have the values " + with_commas(lock_values_) +
+                     ". Give --keys yes if these name locks, and --keys no if there is one lock");
+  std::size_t stale = 0, versions = 0;
+  for (const Operation& operation : history_.operations) {
+    if (operation.end != End::kOk || operation.revision != 0 || operation.count == 0) continue;
+    stale += operation.stale ? 1 : 0;
+    versions += history_.micros[operation.first].kind == Kind::kVersions ? 1 : 0;
+  }
+  if (versions > 0) doubts.emplace_back("a read of versions cannot be judged without its revision");
+  if (stale > 0)
+    remarks.push_back("not checked: " + std::to_string(stale) + " stale reads without a revision");
+  if (!pending_.empty())
+    remarks.push_back(std::to_string(pending_.size()) +
+                      " calls have no end in the file, and may have had any; is it cut off?");
+  if (history_.times_go_back)
+    remarks.emplace_back("the times are not in the order of the events, which is what counts");
+  if (layout_.guessed)
+    remarks.emplace_back("pairs are taken as [key value]; --keys no takes them as values");
+  if (!other_fields_.empty())
+    remarks.push_back("fields not looked at: " + with_commas(other_fields_));
+  if (!other_notes_.empty())
+    remarks.push_back("events not looked at: " + with_commas(other_notes_));
+}
+
 History HistoryBuilder::take() {
+  settle_keys();
+  sum_up();
   for (Operation& operation : history_.operations) {
     if (operation.end != End::kUnknown) continue;
     operation.returned = kOpen;

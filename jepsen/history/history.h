@@ -4,17 +4,41 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <span>
 #include <string>
+#include <unordered_map>
 #include <vector>
 
 #include "base/status.h"
 #include "jepsen/history/event.h"
+#include "jepsen/history/layout.h"
 
 namespace jepsen {
 
 inline constexpr std::int64_t kAbsent = -1;  // the value of a key that does not exist
 inline constexpr std::uint32_t kOpen = UINT32_MAX;
+/// Processes that have a name, or a number that is too high, are counted from here.
+inline constexpr std::uint32_t kFirstNamedProcess = 1U << 31;
+
+/// The checkers compare numbers. An integer stands for itself, and nil for kAbsent. Any other value
+/// gets one of the lowest numbers, and so do the integers among those.
+class ValueNumbers {
+ public:
+  std::int64_t number_of(const Value& value);
+  /// Within a list or a set, nil is a value like any other.
+  std::int64_t number_of_element(const Value& value);
+  std::int64_t number_of_list(std::span<const std::int64_t> elements);
+  /// For people, so a long value is shortened. kAbsent is "nothing".
+  std::string name(std::int64_t number) const;
+
+ private:
+  std::int64_t number_of_spelling(std::string text);
+  std::string spelling_of(std::int64_t number) const;
+
+  std::vector<std::string> spellings_;
+  std::unordered_map<std::string, std::int64_t> numbers_;
+};
 
 /// One thing that an operation did to one key.
 struct Micro {
@@ -87,6 +111,7 @@ class History {
     return std::span(elements).subspan(micro.list.first, micro.list.count);
   }
   const std::string& key_name(std::uint32_t key) const { return keys[key]; }
+  std::string process_name(std::uint32_t process) const;
   std::size_t size() const { return operations.size(); }
 
   std::vector<Operation> operations;  // in the order of invocation
@@ -100,11 +125,22 @@ class History {
   std::uint64_t end_ns = 0;                  // the time of the last event
   std::uint32_t events = 0;
   bool ended = false;  // whether the run came to its end; false: it died, or is not one of ours
+  ValueNumbers values;
+  std::vector<std::string> processes;  // their names, from kFirstNamedProcess on
+  /// The places in `micros` of the reads of registers that returned nil. They are kUnread.
+  std::vector<std::uint32_t> nil_reads;
+  bool times_go_back = false;  // the times of the calls are not in the order of the events
+  /// What could not be read or understood. A history with a doubt is never valid.
+  std::vector<std::string> doubts;
+  /// What was left out or assumed. It is printed with the verdict.
+  std::vector<std::string> remarks;
 };
 
 /// Builds a history from events in their order.
 class HistoryBuilder {
  public:
+  HistoryBuilder() = default;
+  explicit HistoryBuilder(Layout layout) : layout_(layout) {}
   /// Errors: kCorrupt if the event ends a call that did not begin, begins a second call of a
   /// process that has one under way, or cannot be understood.
   base::Status add(Event event);
@@ -115,23 +151,41 @@ class HistoryBuilder {
   struct Pending {
     std::uint32_t operation = 0;
     std::string f;
+    bool reads_set = false;
+    Value key;  // from the field `key`
   };
-  base::Status begin(const Event& event);
-  base::Status end(const Event& event);
+  bool is_call(const Event& event) const;
+  void look_at_order(const Event& event);
+  base::Status wrong(const Event& event, const std::string& what) const;
+  base::Status begin(Event& event);
+  base::Status end(Event& event);
+  base::Status read_end(const Event& event, Operation& operation);
+  base::Status read_collection(const Event& event, const Value& name);
+  void read_lock(const Event& event, const Value& name);
+  void settle_keys();
+  void sum_up();
   base::Status note(Event event);
   base::Status read_value(const Event& event, Operation& operation);
   base::Status read_transaction(const Event& event, const Value& value);
-  base::Status read_one(const Event& event, const std::string& f, const Value& value);
+  base::Status read_one(const Event& event);
   void read_at(const Event& event, Operation& operation);
   std::uint32_t key(const Value& name);
   std::uint8_t node(const std::string& name);
   Micro& micro(Micro::Kind kind, std::uint32_t key, std::int64_t value);
-  base::Status list(Micro& micro, const Value& value);
+  base::Status list(const Event& event, Micro& micro, const Value& value);
 
+  Layout layout_;
   History history_;
   std::map<std::int64_t, Pending> pending_;  // by process
   std::map<std::string, std::uint32_t> keys_;
-  std::vector<std::uint32_t> int_keys_;  // the same for names that are small numbers
+  std::vector<std::uint32_t> int_keys_;            // the same for names that are small numbers
+  std::map<std::string, std::int64_t> processes_;  // the numbers of those that have names
+  std::vector<Micro> asked_;  // what the operation that now ends said when it began
+  std::optional<std::uint32_t> set_key_;
+  std::set<std::string> lock_values_, other_fields_, other_notes_;
+  std::int64_t index_ = -1;      // of the last event
+  std::uint64_t called_ns_ = 0;  // the latest time of a call's event
+  std::string gap_;              // the first place where an index does not follow the one before
 };
 
 }  // namespace jepsen

@@ -19,12 +19,11 @@ class Sax final : public nlohmann::json_sax<nlohmann::json> {
   }
   bool number_integer(number_integer_t number) override { return add(Value::of(number)); }
   bool number_unsigned(number_unsigned_t number) override {
+    if (number > INT64_MAX) return add(Value::literal(std::to_string(number)));
     return add(Value::of(static_cast<std::int64_t>(number)));
   }
-  bool number_float(number_float_t number, const string_t&) override {
-    Value value;
-    value.kind = Value::Kind::kReal, value.real = number;
-    return add(std::move(value));
+  bool number_float(number_float_t, const string_t& digits) override {
+    return add(Value::of_digits(digits));
   }
   bool string(string_t& text) override { return add(Value::text_of(std::move(text))); }
   bool binary(binary_t&) override { return false; }
@@ -35,7 +34,10 @@ class Sax final : public nlohmann::json_sax<nlohmann::json> {
   bool end_array() override { return close(); }
   bool parse_error(std::size_t, const std::string&,
                    const nlohmann::json::exception& exception) override {
+    // The library counts lines from the beginning of this value, and not of the file.
     error_ = exception.what();
+    if (const auto cause = error_.find("syntax error"); cause != std::string::npos)
+      error_.erase(0, cause);
     return false;
   }
 
@@ -45,8 +47,10 @@ class Sax final : public nlohmann::json_sax<nlohmann::json> {
     return true;
   }
   bool open(Value::Kind kind) {
+    constexpr std::size_t kDepthMax = 64;
     open_.emplace_back().kind = kind;
-    return true;
+    if (open_.size() > kDepthMax) error_ = "nested too deeply";
+    return error_.empty();
   }
   bool close() {
     Value done = std::move(open_.back());
@@ -80,6 +84,7 @@ std::string to_json(const Value& value) {
       return nlohmann::json(value.real).dump();
     case Value::Kind::kText:
     case Value::Kind::kWord:
+    case Value::Kind::kLiteral:
       return nlohmann::json(value.text)
           .dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
     case Value::Kind::kList:

@@ -10,7 +10,7 @@
 
 namespace jepsen {
 
-/// Errors: kCorrupt, with the position. JSON does not distinguish words and texts.
+/// Errors: kCorrupt, with the cause. JSON does not distinguish words and texts.
 base::Result<Value> from_json(std::string_view text);
 /// The value as JSON in one line.
 std::string to_json(const Value& value);

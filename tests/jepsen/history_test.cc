@@ -19,7 +19,7 @@ TEST(Edn, IsReadAndWritten) {
   ASSERT_TRUE(reader.more());
   const auto all = reader.next();
   ASSERT_TRUE(all.is_ok()) << all.status().to_string();
-  EXPECT_EQ(to_edn(all.value()), R"([nil true -5 1.500000 "a \"b\"" :word [1 2] {:k [1 2]}])");
+  EXPECT_EQ(to_edn(all.value()), R"([nil true -5 1.5 "a \"b\"" :word [1 2] {:k [1 2]}])");
   ASSERT_TRUE(reader.more());
   EXPECT_EQ(to_edn(reader.next().value()), "[3]");
   EXPECT_FALSE(reader.more());

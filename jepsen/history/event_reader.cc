@@ -1,0 +1,177 @@
+#include "jepsen/history/event_reader.h"
+
+#include <algorithm>
+
+#include "base/text.h"
+#include "jepsen/history/edn.h"
+#include "jepsen/history/json_lines.h"
+
+namespace jepsen {
+namespace {
+
+using base::Code;
+using base::Result;
+using base::Status;
+
+constexpr std::size_t kPieceBytes = 1 << 18;
+constexpr char kZeroByte[] =
+    "a zero byte: the file is damaged, compressed, or UTF-16 without a byte order mark";
+
+std::string next_piece(std::istream& file) {
+  std::string piece(kPieceBytes, '\0');
+  file.read(piece.data(), std::ssize(piece));
+  piece.resize(static_cast<std::size_t>(file.gcount()));
+  return piece;
+}
+
+void append_rest(std::string& text, std::istream& file) {
+  while (file) text += next_piece(file);
+}
+
+Status hand_over(const std::string& path, std::size_t line, Result<Value> value,
+                 const TakeEvent& take) {
+  if (!value.is_ok()) return at_line(path, line, value.status());
+  auto event = to_event(std::move(value).value());
+  if (!event.is_ok()) return at_line(path, line, event.status());
+  return take(std::move(event).value(), line);
+}
+
+/// In JSON a string and a colon follow the first brace. In EDN a keyword may follow a string, too.
+bool begins_as_json(std::string_view text) {
+  const auto take = [&](char sign) {
+    text = base::trimmed(text);
+    if (!text.starts_with(sign)) return false;
+    text.remove_prefix(1);
+    return true;
+  };
+  (void)take('[');
+  if (!take('{') || !take('"')) return false;
+  text.remove_prefix(std::min(text.find('"'), text.size()));
+  if (!take('"') || !take(':')) return false;
+  return text.empty() || text[0] < 'a' || text[0] > 'z' || text.starts_with("null") ||
+         text.starts_with("true") || text.starts_with("false");
+}
+
+/// Finds where each object begins and ends, however lines are broken, and has it parsed.
+class JsonObjects {
+ public:
+  JsonObjects(const std::string& path, const TakeEvent& take) : path_(path), take_(take) {}
+
+  Status add(std::string_view piece) {
+    std::size_t begin = 0;
+    for (std::size_t i = 0; i < piece.size(); ++i) {
+      const char c = piece[i];
+      if (c == '\0') return wrong(kZeroByte);
+      if (depth_ == 0) {
+        begin = i;
+        if (Status status = between(c); !status.is_ok()) return status;
+      } else if (ends_object(c)) {
+        object_ += piece.substr(begin, i + 1 - begin);
+        Status status = hand_over(path_, first_line_, from_json(object_), take_);
+        if (!status.is_ok()) return status;
+        object_.clear();
+      }
+      line_ += c == '\n' ? 1 : 0;
+    }
+    if (depth_ > 0) object_ += piece.substr(begin);
+    return Status::ok();
+  }
+
+  Result<std::string> end() const {
+    if (depth_ == 0) return std::string(in_array_ ? "it is cut off: the last ] is missing" : "");
+    if (base::trimmed(object_).find('\n') != std::string_view::npos)
+      return at_line(path_, first_line_, {Code::kCorrupt, "this event does not end"});
+    return "it is cut off within line " + std::to_string(first_line_);
+  }
+
+ private:
+  Status wrong(const std::string& what) const {
+    return at_line(path_, line_, {Code::kCorrupt, what});
+  }
+
+  Status between(char c) {
+    if (c == '{') {
+      depth_ = 1, first_line_ = line_;
+    } else if (c == (in_array_ ? ']' : '[')) {
+      in_array_ = !in_array_;
+    } else if (std::string_view(" \t\r\n,").find(c) == std::string_view::npos) {
+      return wrong(std::string("an event begins with {, and not with ") + c);
+    }
+    return Status::ok();
+  }
+
+  bool ends_object(char c) {
+    if (in_string_) {
+      if (c == '\n') return true;  // no string has one, so the parser will refuse the object
+      in_string_ = escaped_ || c != '"';
+      escaped_ = !escaped_ && c == '\\';
+      return false;
+    }
+    in_string_ = c == '"';
+    if (c == '{') ++depth_;
+    return c == '}' && --depth_ == 0;
+  }
+
+  const std::string& path_;
+  const TakeEvent& take_;
+  std::string object_;  // its part in the pieces before
+  std::size_t line_ = 1, first_line_ = 1, depth_ = 0;
+  bool in_array_ = false, in_string_ = false, escaped_ = false;
+};
+
+Result<std::string> read_json(const std::string& path, std::string piece, std::istream& file,
+                              const TakeEvent& take) {
+  JsonObjects objects(path, take);
+  for (; !piece.empty(); piece = next_piece(file))
+    if (Status status = objects.add(piece); !status.is_ok()) return status;
+  return objects.end();
+}
+
+Result<std::string> read_edn(const std::string& path, const std::string& text,
+                             const TakeEvent& take) {
+  if (const auto zero = std::ranges::find(text, '\0'); zero != text.end()) {
+    const auto lines = static_cast<std::size_t>(std::count(text.begin(), zero, '\n'));
+    return at_line(path, lines + 1, {Code::kCorrupt, kZeroByte});
+  }
+  EdnReader reader(text);
+  reader.enter();
+  while (reader.more()) {
+    const std::size_t line = reader.line();
+    auto value = reader.next();
+    if (!value.is_ok()) return Status(Code::kCorrupt, path + ": " + value.status().detail());
+    if (!value->is_map())
+      return at_line(path, line, {Code::kCorrupt, "an event is no map; a history is JSON or EDN"});
+    if (Status status = hand_over(path, line, std::move(value), take); !status.is_ok())
+      return status;
+  }
+  return std::string();
+}
+
+Result<std::string> read_either(const std::string& path, std::istream& file,
+                                const TakeEvent& take) {
+  std::string text = next_piece(file);
+  const bool utf16 = text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff");
+  if (text.starts_with("\xef\xbb\xbf")) text.erase(0, 3);
+  if (utf16 || !begins_as_json(text)) {
+    append_rest(text, file);
+    text = base::plain_text(text);
+    if (!begins_as_json(text)) return read_edn(path, text, take);
+  }
+  return read_json(path, std::move(text), file, take);
+}
+
+}  // namespace
+
+Status at_line(const std::string& path, std::size_t line, const Status& status) {
+  return {status.code(), path + ":" + std::to_string(line) + ": " + status.detail()};
+}
+
+Result<std::string> read_events(const std::string& path, std::istream& file,
+                                const TakeEvent& take) {
+  if (!file) return Status(Code::kIo, path + " cannot be read");
+  auto cut = read_either(path, file, take);
+  if (file.bad()) return Status(Code::kIo, path + " cannot be read to its end; is it a file?");
+  return cut;
+}
+
+}  // namespace jepsen

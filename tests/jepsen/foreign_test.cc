@@ -1,0 +1,339 @@
+// Histories of other systems: values of any type, files in any ordinary form, and no pass for what
+// was not understood or not read to its end.
+#include <gtest/gtest.h>
+#include <unistd.h>
+
+#include <sstream>
+
+#include "jepsen/arguments.h"
+#include "jepsen/check_command.h"
+#include "jepsen/history/edn.h"
+#include "jepsen/history/files.h"
+#include "jepsen/history/json_lines.h"
+#include "tests/base/saved_forms.h"
+
+namespace jepsen {
+namespace {
+
+/// The verdict or "refused", with a "+" if there is a remark.
+std::string verdict_on(const std::string& text, std::optional<bool> keyed = {},
+                       const CheckOptions& options = {}) {
+  std::istringstream file(text);
+  auto history = read_history("file", file, keyed);
+  if (!history.is_ok()) return "refused";
+  const Judgement judgement = check(history.value(), options);
+  return name_of(judgement.verdict) + std::string(judgement.remarks.empty() ? "" : "+");
+}
+
+std::string edn_event(const std::string& type, const std::string& f, const std::string& value,
+                      const std::string& more = "", const std::string& process = "0") {
+  return "{:process " + process + " :type :" + type + " :f :" + f + " :value " + value + " " +
+         more + "}\n";
+}
+std::string does(const std::string& f, const std::string& value, const std::string& more = "") {
+  return edn_event("invoke", f, value, more) + edn_event("ok", f, value, more);
+}
+std::string reads(const std::string& value, const std::string& more = "",
+                  const std::string& process = "0") {
+  return edn_event("invoke", "read", "nil", more, process) +
+         edn_event("ok", "read", value, more, process);
+}
+std::string reads_in_txn(const std::string& value) {
+  return edn_event("invoke", "txn", "[[:r :x nil]]") +
+         edn_event("ok", "txn", "[[:r :x " + value + "]]");
+}
+std::string json_call(const std::string& f, const std::string& asked, const std::string& told) {
+  const std::string head = R"({"process":0,"f":")" + f + R"(","type":)";
+  return head + R"("invoke","value":)" + asked + "}\n" + head + R"("ok","value":)" + told + "}\n";
+}
+
+const std::vector<std::string> kJsonValues = {"1",
+                                              "\"1\"",
+                                              "1.0",
+                                              "1.0000001",
+                                              "1.0000002",
+                                              "true",
+                                              "false",
+                                              "0",
+                                              "\"\"",
+                                              "\"a\"",
+                                              "\"nil\"",
+                                              "18446744073709551615",
+                                              "18446744073709551616",
+                                              "18446744073709551617",
+                                              "-9223372036854775808",
+                                              "-9223372036854775807",
+                                              "0.10000000000000000001",
+                                              "0.1",
+                                              "[]",
+                                              "[1]",
+                                              "[1,2]",
+                                              "[2,1]",
+                                              "[1,null]",
+                                              "[1,-1]",
+                                              "[[1,2],[3,4]]",
+                                              "[\"a\",\"b\"]",
+                                              "[\"a\\\" \\\"b\"]",
+                                              "{}",
+                                              "{\"a\":1}",
+                                              "{\"a\":2}",
+                                              "\"\\u00e9\"",
+                                              "\"u00e9\""};
+const std::vector<std::string> kEdnValues = {"1",
+                                             "\"a\"",
+                                             ":a",
+                                             "a",
+                                             "\\a",
+                                             "\\\"",
+                                             "1/2",
+                                             "1.5",
+                                             "1.5M",
+                                             "##Inf",
+                                             "#{1 2}",
+                                             "[1 2]",
+                                             "[3 4]",
+                                             "[1 nil]",
+                                             "[1 -1]",
+                                             "{1 2}",
+                                             "#uuid \"a\"",
+                                             "#inst \"a\"",
+                                             "#x [1 2]",
+                                             "false",
+                                             "99999999999999999999N",
+                                             "99999999999999999998N",
+                                             "\"\\u00e9\"",
+                                             "\"u00e9\""};
+
+TEST(ForeignHistories, ValuesOfJsonAreToldApart) {
+  for (const std::string& a : kJsonValues) {
+    for (const std::string& b : kJsonValues) {
+      const std::string text =
+          json_call("write", a, a) + json_call("write", b, b) + json_call("read", "null", a);
+      ASSERT_EQ(verdict_on(text), a == b ? "valid" : "invalid") << text;
+    }
+  }
+}
+
+TEST(ForeignHistories, ValuesOfEdnAreToldApartInEveryModel) {
+  const auto keyed = [](const std::string& key, const std::string& value) {
+    return edn_event("invoke", "read", "[" + key + " nil]") +
+           edn_event("ok", "read", "[" + key + " " + value + "]");
+  };
+  for (const std::string& a : kEdnValues) {
+    for (const std::string& b : kEdnValues) {
+      for (const std::string& text : {
+               does("write", a) + reads(b),
+               does("write", a) + does("cas", "[" + b + " 7]") + reads("7"),
+               does("write", "[:k " + a + "]") + keyed(":k", b),
+               does("write", "[" + a + " 7]") + keyed(b, "7"),
+               does("write", "7", ":key " + a) + reads("7", ":key " + b),
+               does("txn", "[[:w :x " + a + "]]") + reads_in_txn(b),
+               does("txn", "[[:append :x " + a + "]]") + reads_in_txn("[" + b + "]"),
+               does("add", a) + reads("#{" + b + "}"),
+           })
+        ASSERT_EQ(verdict_on(text), a == b ? "valid" : "invalid") << text;
+    }
+  }
+}
+
+TEST(ForeignHistories, OneValueMayHaveSeveralSpellings) {
+  for (const auto& [a, b] : {std::pair{"{:a 1 :b 2}", "{:b 2, :a 1}"},
+                             {"#{1 2}", "#{2 1}"},
+                             {"5N", "+5"},
+                             {"1.50", "15e-1"},
+                             {"[1 2 3]", "(1 #_0 2 3)"},
+                             {"\"\\u00e9\\ud83d\\ude00\"", "\"é😀\""}})
+    EXPECT_EQ(verdict_on(does("write", a) + reads(b)), "valid") << a;
+}
+
+TEST(ForeignHistories, NoCallIsDropped) {
+  const std::string two = does("write", "1") + does("write", "2");
+  for (const char* process : {"\"1\"", ":client", "-1", "4294967296", "[:n1 3]", ":nemesis"}) {
+    EXPECT_EQ(verdict_on(two + reads("1", "", process)), "invalid") << process;
+    EXPECT_EQ(verdict_on(two + reads("2", "", process)), "valid") << process;
+  }
+  EXPECT_EQ(verdict_on(two + reads("1", ":stale false")), "invalid");
+  EXPECT_EQ(verdict_on(two + reads("1", ":stale true")), "valid+");
+  EXPECT_EQ(verdict_on(two + "#_" + edn_event("invoke", "write", "3") + reads("3")), "invalid");
+  EXPECT_EQ(verdict_on(two + edn_event("info", "wrong", "\"it died\"", "", ":n1")), "invalid");
+  EXPECT_EQ(verdict_on(two + edn_event("invoke", "start", "nil", "", ":nemesis")), "valid");
+  EXPECT_EQ(verdict_on(does("add", "1") + reads("[1]") + does("add", "1") + reads("[1]")), "valid");
+}
+
+TEST(ForeignHistories, WhatIsNotUnderstoodDoesNotPass) {
+  const std::string one = does("write", "1");
+  for (const std::string& text : {
+           one + edn_event("invoke", "get", "nil", "", "\"c1\""),
+           one + edn_event("invoke", "read", "nil") + "{:process 0 :type :ok :f :read :result 2}",
+           one + edn_event("invoke", "write", "2") + edn_event("ok", "write", "3"),
+           one + reads("2", ":value 1"),
+           one + does("write", "2", ":stale 1"),
+           does("add", "1") + reads("1"),
+           does("add", "1", ":key :a") + reads("[1]", ":key :b"),
+           does("write", "[1 1]") + does("read", "[1 nil]") + does("write", "2"),
+       })
+    EXPECT_EQ(verdict_on(text), "refused") << text;
+  for (const std::string& text : {
+           does("acquire", ":a") + does("release", ":b"),
+           does("write", "0") + does("acquire", "nil"),
+           does("write", "[1 1]") + does("versions", "[1 [2]]"),
+           one + edn_event("info", "resource", "{:token 1 :admitted \"yes\"}", "", ":holder"),
+           one + edn_event("info", "end", "nil", "", ":harness"),
+       })
+    EXPECT_EQ(verdict_on(text), "unknown") << text;
+  EXPECT_EQ(verdict_on(does("acquire", ":a") + does("release", ":b"), true), "invalid");
+  EXPECT_EQ(verdict_on(does("acquire", ":a") + does("release", ":b"), false), "valid");
+  EXPECT_EQ(verdict_on(does("write", "1", ":success false")), "valid+");
+  EXPECT_EQ(verdict_on(does("write", "1", ":time \"noon\"")), "valid+");
+  EXPECT_EQ(verdict_on(reads("-1")), "valid+");
+  EXPECT_EQ(verdict_on("{\"a\":" + std::string(200'000, '[') + std::string(200'000, ']') + "}"),
+            "refused");
+}
+
+TEST(ForeignHistories, AReadOfNilMayBeALostWrite) {
+  const std::string lost = does("write", "1") + reads("nil");
+  EXPECT_EQ(verdict_on(reads("nil") + does("write", "1")), "valid");
+  EXPECT_EQ(verdict_on(lost), "unknown");
+  CheckOptions options;
+  options.nil_reads = CheckOptions::NilReads::kNoValue;
+  EXPECT_EQ(verdict_on(lost, {}, options), "invalid");
+  options.nil_reads = CheckOptions::NilReads::kAnything;
+  EXPECT_EQ(verdict_on(lost, {}, options), "valid+");
+  EXPECT_EQ(verdict_on(does("txn", "[[:append :x 1]]") + reads_in_txn("nil"), {}, options),
+            "invalid");
+}
+
+TEST(ForeignHistories, TimesThatTellAnotherOrderCount) {
+  const auto at = [](int time, const char* type, const char* f, const char* value, const char* by) {
+    return edn_event(type, f, value, ":time " + std::to_string(time), by);
+  };
+  const auto history = [&](int read_at) {
+    return at(10, "invoke", "write", "1", "0") + at(20, "ok", "write", "1", "0") +
+           at(read_at, "invoke", "read", "nil", "1") + at(60, "ok", "read", "1", "1") +
+           at(30, "invoke", "write", "2", "0") + at(40, "ok", "write", "2", "0");
+  };
+  EXPECT_EQ(verdict_on(history(35)), "valid+");
+  EXPECT_EQ(verdict_on(history(50)), "unknown+");
+}
+
+TEST(ForeignHistories, OneRevisionDoesNotExcuseALongHistory) {
+  std::string text = does("write", "[0 1]", ":revision 2");
+  for (int i = 0; i < 1200; ++i) text += does("write", "[1 " + std::to_string(i % 3) + "]");
+  text += edn_event("invoke", "read", "[1 nil]") + edn_event("ok", "read", "[1 0]");
+  EXPECT_EQ(verdict_on(text), "invalid");
+}
+
+int exit_code_through_a_pipe(const std::string& text, std::vector<const char*> flags) {
+  int ends[2];
+  EXPECT_EQ(pipe(ends), 0);
+  EXPECT_EQ(write(ends[1], text.data(), text.size()), std::ssize(text));
+  close(ends[1]);
+  const std::string path = "/dev/fd/" + std::to_string(ends[0]);
+  flags.insert(flags.begin(), {"holdfast-jepsen", "check", path.c_str()});
+  const Parsed parsed =
+      parse_arguments(static_cast<int>(flags.size()), const_cast<char**>(flags.data()));
+  const int code = parsed.arguments ? run_check(parsed.arguments->check) : parsed.exit_code;
+  close(ends[0]);
+  return code;
+}
+
+TEST(ForeignHistories, ComeThroughAPipeWithAnyInitialValue) {
+  const std::string text = json_call("read", "null", "\"a\"");
+  EXPECT_EQ(exit_code_through_a_pipe(text, {"--initial", "a"}), 0);
+  EXPECT_EQ(exit_code_through_a_pipe(text, {"--initial", "b"}), 1);
+  EXPECT_EQ(exit_code_through_a_pipe(reads("nil") + reads("0"), {"--initial", "0"}), 0);
+  EXPECT_EQ(exit_code_through_a_pipe(reads("nil"), {"--initial", "0", "--nil-reads", "absent"}), 1);
+}
+
+/// Three clients take turns at a register. If `stale`, the last read returns the first value.
+std::vector<Value> draw_events(base::Random& random, bool stale) {
+  std::vector<Value> events;
+  const auto call = [&](const char* f, const Value& asked, const Value& told) {
+    Event event;
+    event.process = static_cast<std::int64_t>(random.below(3));
+    event.type = Type::kInvoke, event.f = f, event.value = asked;
+    events.push_back(to_value(event, events.size()));
+    event.type = Type::kOk, event.value = told;
+    events.push_back(to_value(event, events.size()));
+  };
+  std::vector<Value> values;
+  for (std::uint64_t left = random.between(2, 5); left > 0; --left) {
+    const Value text = Value::text_of("é}\"{\\" + std::to_string(left));
+    values.push_back(random.chance(2) ? text : Value::list({Value::of(1), text}));
+    call("write", values.back(), values.back());
+    if (random.chance(2)) call("read", Value::nil(), values.back());
+  }
+  call("read", Value::nil(), stale ? values.front() : values.back());
+  return events;
+}
+
+/// As JSON or EDN, on one line or many, and perhaps as one vector.
+std::string in_some_form(base::Random& random, const std::vector<Value>& events, bool vector) {
+  const bool json = random.chance(2), pretty = random.chance(3);
+  std::string text = random.chance(3) ? "\n" : "";
+  if (vector) text += "[";
+  for (const Value& event : events) {
+    if (&event != &events.front()) text += vector ? ",\n" : random.chance(4) ? "\n\n" : "\n";
+    std::string line = json ? to_json(event) : to_edn(event);
+    if (pretty) line = "{\n  " + line.substr(1, line.size() - 2) + "\n}";
+    text += line;
+  }
+  return text + (vector ? "]" : "");
+}
+
+TEST(ForeignHistories, GetTheSameVerdictInEveryOrdinaryForm) {
+  for (std::uint64_t seed = 0; seed < 1500; ++seed) {
+    base::Random random(seed);
+    const bool stale = random.chance(2);
+    const auto events = draw_events(random, stale);
+    std::string text = in_some_form(random, events, random.chance(2));
+    text.append(random.below(3), '\n');
+    // A file is read in pieces, which may end anywhere.
+    if (seed % 100 == 0) text.insert(0, (std::size_t{1} << 18) - random.below(text.size()), ' ');
+    ASSERT_EQ(verdict_on(base::saved_somehow(random, text)), stale ? "invalid" : "valid")
+        << "seed " << seed << ": " << text;
+  }
+}
+
+TEST(ForeignHistories, ThatAreCutAreNeverValidWithoutAWord) {
+  for (std::uint64_t seed = 0; seed < 12; ++seed) {
+    base::Random random(seed);
+    const bool vector = random.chance(2);
+    const auto events = draw_events(random, false);
+    const std::string text = in_some_form(random, events, vector);
+    std::size_t passed = 0;
+    for (std::size_t size = 0; size < text.size(); ++size) {
+      if (size > 0 && text[size - 1] == '\n') continue;
+      passed += verdict_on(text.substr(0, size)) == "valid" ? 1 : 0;
+    }
+    // Lines that stop just after the end of a call are a whole history. Nothing tells of the cut.
+    ASSERT_EQ(passed, vector ? 0 : events.size() / 2 - 1) << "seed " << seed << ": " << text;
+  }
+}
+
+TEST(ForeignHistories, ThatAreDamagedAreNeverValidWithoutAWord) {
+  for (std::uint64_t seed = 0; seed < 5000; ++seed) {
+    base::Random random(seed);
+    std::string text = in_some_form(random, draw_events(random, true), random.chance(2));
+    // The last event stays. Damage that takes it away is a cut.
+    const std::size_t last = text.rfind('{', text.rfind("index")), at = random.below(last);
+    const std::size_t size = std::min(random.between(1, 300), last - at);
+    switch (random.below(4)) {
+      case 0:
+        text.erase(at, size);
+        break;
+      case 1:
+        text.replace(at, size, size, '\0');
+        break;
+      case 2:
+        text.insert(at, text.substr(at, size));
+        break;
+      default:
+        text[at] = static_cast<char>(random.between(0x80, 0xff));
+    }
+    ASSERT_NE(verdict_on(text), "valid") << "seed " << seed << ": " << text;
+  }
+}
+
+}  // namespace
+}  // namespace jepsen
