@@ -82,18 +82,18 @@ TEST(TransactionText, RefusesAndNamesTheLine) {
       << "a transaction has three sections, and this text has four";
 }
 
-kv::Operation operation_of(const std::string& line) {
+kv::Operation txn_operation(const std::string& line) {
   const auto parsed = parse_transaction("\n" + line + "\n");
   EXPECT_TRUE(parsed.is_ok()) << line << ": " << parsed.status().to_string();
   return parsed.is_ok() ? parsed->then.at(0) : kv::Operation();
 }
-std::string refusal_of(const std::string& text) {
+std::string txn_error(const std::string& text) {
   const auto parsed = parse_transaction(text);
   return parsed.is_ok() ? "" : parsed.status().detail();
 }
 
 TEST(TransactionText, QuotesAreThoseOfGo) {
-  const auto value = [](const std::string& word) { return operation_of("put k " + word); };
+  const auto value = [](const std::string& word) { return txn_operation("put k " + word); };
   const auto put = [](const std::string& bytes) {
     return kv::Operation(kv::PutOperation{"k", bytes});
   };
@@ -107,34 +107,34 @@ TEST(TransactionText, QuotesAreThoseOfGo) {
   EXPECT_EQ(parse_transaction("value(`a\\n`) = `b c`\n")->compares.at(0).value, "b c");
   for (const char* wrong :
        {"\\01", "\\400", "\\8", "\\u12", "\\ud800", "\\U00110000", "\\x-1", "\\"})
-    EXPECT_NE(refusal_of(std::string("\nput k \"") + wrong + "\""), "") << wrong;
+    EXPECT_NE(txn_error(std::string("\nput k \"") + wrong + "\""), "") << wrong;
 }
 
 TEST(TransactionText, WhatOnlyLooksRightIsRefusedByName) {
   for (const char* text : {"value(“k”) = \"v\"", "value(\"k\") = “v”", "value(\"k\") != ‘v’",
                            "value(\"k\") = „v w“", "\nput “k” v", "\ndel «k»"})
-    EXPECT_NE(refusal_of(text).find("typographic quote"), std::string::npos) << text;
-  EXPECT_NE(refusal_of("value(\"k\") =\u00a0\"v\"").find("no-break"), std::string::npos);
-  EXPECT_NE(refusal_of("\ndel a –prefix").find("long dash"), std::string::npos);
+    EXPECT_NE(txn_error(text).find("typographic quote"), std::string::npos) << text;
+  EXPECT_NE(txn_error("value(\"k\") =\u00a0\"v\"").find("no-break"), std::string::npos);
+  EXPECT_NE(txn_error("\ndel a –prefix").find("long dash"), std::string::npos);
 }
 
 TEST(TransactionText, FlagsAreThoseOfEtcdctl) {
   using Operation = kv::Operation;
   const std::string zero(1, '\0');
-  EXPECT_EQ(operation_of("put --lease 1f k v --prev-kv"),
+  EXPECT_EQ(txn_operation("put --lease 1f k v --prev-kv"),
             Operation(kv::PutOperation{"k", "v", true, base::LeaseId{31}}));
-  EXPECT_EQ(operation_of("put k --ignore-value --ignore-lease"),
+  EXPECT_EQ(txn_operation("put k --ignore-value --ignore-lease"),
             Operation(kv::PutOperation{"k", "", false, {}, true, true}));
-  EXPECT_EQ(operation_of("put -- k --v"), Operation(kv::PutOperation{"k", "--v"}));
-  EXPECT_EQ(operation_of("get a --from-key --limit 2 --rev=7 --order ASCEND --consistency=s"),
+  EXPECT_EQ(txn_operation("put -- k --v"), Operation(kv::PutOperation{"k", "--v"}));
+  EXPECT_EQ(txn_operation("get a --from-key --limit 2 --rev=7 --order ASCEND --consistency=s"),
             Operation(kv::RangeOperation{{"a", zero}, 2, false, false, base::Revision{7}}));
-  EXPECT_EQ(operation_of("del a --prefix=false --prev-kv=true"),
+  EXPECT_EQ(txn_operation("del a --prefix=false --prev-kv=true"),
             Operation(kv::DeleteOperation{{"a", ""}, true}));
-  EXPECT_EQ(operation_of("del \"\" --prefix"), Operation(kv::DeleteOperation{{zero, zero}}));
+  EXPECT_EQ(txn_operation("del \"\" --prefix"), Operation(kv::DeleteOperation{{zero, zero}}));
   for (const char* line : {"put k v --lease", "get k --prev-kv", "get k --order DESCEND",
                            "del k --rev 3", "del k --prefix=no", "put k v --ignore-value",
                            "get k --prefix --from-key", "get k --min-mod-rev=2"})
-    EXPECT_NE(refusal_of(std::string("\n") + line), "") << line;
+    EXPECT_NE(txn_error(std::string("\n") + line), "") << line;
 }
 
 TEST(TransactionText, PreviousValuesArePrinted) {
