@@ -12,6 +12,7 @@
 #include <string_view>
 
 #include "base/check.h"
+#include "net/pem.h"
 
 namespace net {
 
@@ -34,10 +35,14 @@ using Memory = std::unique_ptr<BIO, Free>;
 /// A machine whose clock is a little behind must be able to use a new certificate at once.
 constexpr long kBackdatedS = 3600;
 
+Status unfit(const std::string& why) {
+  ERR_clear_error();
+  return {Code::kInvalidArgument, why};
+}
+
 Status wrong(const std::string& why) {
   const char* reason = ERR_reason_error_string(ERR_peek_last_error());
-  ERR_clear_error();
-  return {Code::kInvalidArgument, why + (reason == nullptr ? "" : std::string(": ") + reason)};
+  return unfit(why + (reason == nullptr ? "" : std::string(": ") + reason));
 }
 
 std::string text_in(BIO* memory) {
@@ -122,7 +127,7 @@ std::string serial_of(const x509_st* certificate) {
 Result<std::string> serial_of(const std::string& certificate) {
   const Certificate read(
       PEM_read_bio_X509(memory_with(certificate).get(), nullptr, nullptr, nullptr));
-  if (read == nullptr) return wrong("it is no certificate");
+  if (read == nullptr) return unfit("it is no certificate: " + why_no_certificate(certificate));
   return serial_of(read.get());
 }
 
@@ -170,7 +175,13 @@ Result<CertificateTexts> make_certificate(const CertificateTexts& authority,
       PEM_read_bio_X509(memory_with(authority.certificate).get(), nullptr, nullptr, nullptr));
   const Key signer(
       PEM_read_bio_PrivateKey(memory_with(authority.key).get(), nullptr, nullptr, nullptr));
-  if (issuer == nullptr || signer == nullptr) return wrong("the authority cannot be read");
+  if (issuer == nullptr)
+    return unfit("cannot use the authority's ca.crt: " + why_no_certificate(authority.certificate));
+  if (signer == nullptr)
+    return unfit("cannot use the authority's ca.key: " + why_no_key(authority.key));
+  if (X509_check_private_key(issuer.get(), signer.get()) != 1)
+    return unfit(
+        "the authority's ca.key is not the key of its ca.crt; copy both files of the pair");
   const auto names = alternative_names(options.hosts);
   if (!names) return names.status();
   const Key key(EVP_EC_gen("P-256"));

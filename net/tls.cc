@@ -4,11 +4,8 @@
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
-#include <cstring>
 #include <ctime>
 #include <utility>
 
@@ -17,6 +14,7 @@
 #include "base/excerpt.h"
 #include "base/identity.h"
 #include "net/authority.h"
+#include "net/pem.h"
 
 namespace net {
 
@@ -117,16 +115,6 @@ std::string stamp_of(const std::string& folder) {
       stamp += std::to_string(number) + " ";
   }
   return stamp;
-}
-
-Status unreadable(const std::string& file) {
-  // If the file cannot be opened, OpenSSL's own reason is only "system lib".
-  const char* reason = ::access(file.c_str(), R_OK) != 0
-                           ? std::strerror(errno)
-                           : ERR_reason_error_string(ERR_peek_last_error());
-  return {Code::kInvalidArgument, "cannot use " + file + ": " +
-                                      (reason == nullptr ? "it is not a certificate" : reason) +
-                                      "; `holdfast cert` makes such files"};
 }
 
 Status refused(const std::string& why) {
@@ -377,19 +365,17 @@ struct Credentials::Loaded {
   Identity own;
   std::string stamp;
 
-  static Result<std::shared_ptr<const Loaded>> read(const std::string& folder) {
+  static Result<std::shared_ptr<const Loaded>> read(const std::string& folder, bool may_prompt) {
     auto loaded = std::make_shared<Loaded>();
     loaded->stamp = stamp_of(folder);
     loaded->context.reset(SSL_CTX_new(TLS_method()));
     SSL_CTX* context = loaded->context.get();
     CHECK(context != nullptr, "there is no memory for TLS");
-    const std::string authority = folder + "/ca.crt", own = folder + "/tls.crt",
-                      key = folder + "/tls.key";
-    ERR_clear_error();
-    if (SSL_CTX_load_verify_file(context, authority.c_str()) != 1) return unreadable(authority);
-    if (SSL_CTX_use_certificate_chain_file(context, own.c_str()) != 1) return unreadable(own);
-    if (SSL_CTX_use_PrivateKey_file(context, key.c_str(), SSL_FILETYPE_PEM) != 1)
-      return unreadable(key);
+    const std::string authority = folder + "/ca.crt";
+    Status status = load_authority(context, authority);
+    if (status.is_ok())
+      status = load_key_pair(context, folder + "/tls.crt", folder + "/tls.key", may_prompt);
+    if (!status.is_ok()) return status;
     // Clients with several certificates choose one by the authorities that the server names.
     SSL_CTX_set_client_CA_list(context, SSL_load_client_CA_file(authority.c_str()));
     // With TLS 1.2 whoever is connected can go on asking for new handshakes. That costs time, and
@@ -413,7 +399,7 @@ struct Credentials::Loaded {
 };
 
 Result<std::shared_ptr<Credentials>> Credentials::load(const std::string& folder) {
-  auto loaded = Loaded::read(folder);
+  auto loaded = Loaded::read(folder, /*may_prompt=*/true);
   if (!loaded) return loaded.status();
   std::shared_ptr<Credentials> credentials(new Credentials(folder));
   credentials->loaded_ = std::move(loaded).value();
@@ -428,7 +414,7 @@ std::shared_ptr<const Credentials::Loaded> Credentials::loaded() const {
 Result<bool> Credentials::refresh() {
   const auto before = loaded();
   if (stamp_of(folder_) == before->stamp) return false;
-  auto fresh = Loaded::read(folder_);
+  auto fresh = Loaded::read(folder_, /*may_prompt=*/false);
   if (!fresh) return fresh.status();
   const Identity &old = before->own, &now = fresh.value()->own;
   if (now.is_member != old.is_member || now.cluster != old.cluster || now.name != old.name) {

@@ -14,6 +14,7 @@
 #include <cstring>
 
 #include "base/clock.h"
+#include "net/pem.h"
 
 namespace etcd::source {
 namespace {
@@ -76,21 +77,14 @@ std::string openssl_reason() {
 }
 
 base::Status load_certificates(SSL_CTX* context, const Endpoint& endpoint) {
-  const auto unusable = [](const std::string& file) {
-    return base::Status(base::Code::kInvalidArgument,
-                        "the file " + file + " cannot be used: " + openssl_reason());
-  };
+  base::Status status;
   if (endpoint.ca_file.empty()) {
     SSL_CTX_set_default_verify_paths(context);
-  } else if (SSL_CTX_load_verify_file(context, endpoint.ca_file.c_str()) != 1) {
-    return unusable(endpoint.ca_file);
+  } else {
+    status = net::load_authority(context, endpoint.ca_file);
   }
-  if (endpoint.cert_file.empty()) return {};
-  if (SSL_CTX_use_certificate_chain_file(context, endpoint.cert_file.c_str()) != 1)
-    return unusable(endpoint.cert_file);
-  if (SSL_CTX_use_PrivateKey_file(context, endpoint.key_file.c_str(), SSL_FILETYPE_PEM) != 1)
-    return unusable(endpoint.key_file);
-  return {};
+  if (!status.is_ok() || endpoint.cert_file.empty()) return status;
+  return net::load_key_pair(context, endpoint.cert_file, endpoint.key_file, /*may_prompt=*/true);
 }
 
 }  // namespace

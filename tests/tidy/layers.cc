@@ -77,7 +77,7 @@ const std::vector<Layer> kLayers = {
      kNoThirdParty},
     {"etcd/source",
      "holdfast_etcd_source",
-     {"base", "kv/types.h", "etcd/grpc_status.h", "etcd/rpc.pb.h"},
+     {"base", "schema", "net", "kv/types.h", "etcd/grpc_status.h", "etcd/rpc.pb.h"},
      {"google/protobuf/", "nghttp2/", "openssl/"}},
     {"client/guard", "holdfast_guard", {"base", "schema", "net"}, {"asio", "kj/"}},
     {"lab", "holdfast_lab", {"base", "schema", "net", "client", "kv/types.h"}, {"kj/"}},
