@@ -36,6 +36,7 @@ rocksdb::DBOptions database_options(const LogDatabase::Options& asked) {
   options.max_open_files = static_cast<int>(base::open_files().each_database);
   options.stats_dump_period_sec = 0;
   options.keep_log_file_num = 2;
+  options.max_manifest_file_size = asked.manifest_bytes;
   options.info_log_level = rocksdb::WARN_LEVEL;
   set_up_compaction_threads(options);
   return options;
@@ -51,6 +52,7 @@ rocksdb::ColumnFamilyOptions family_options(const LogDatabase::Options& asked) {
   // costs nothing, as long as tables do not overlap.
   options.level0_file_num_compaction_trigger = 1;
   rocksdb::BlockBasedTableOptions table;
+  table.format_version = kTableFormatVersion;
   table.block_cache = rocksdb::NewLRUCache(4 << 20, 1);
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   return options;

@@ -16,6 +16,7 @@
 
 #include "storage/append_plan.h"
 #include "storage/log_guard.h"
+#include "storage/rocks_files.h"
 
 namespace storage {
 
@@ -26,6 +27,7 @@ class LogDatabase {
     rocksdb::Env* env = nullptr;  // outlives the database; null: the default one
     bool create = false;
     std::uint64_t memtable_bytes = 8 << 20;  // see Shares
+    std::uint64_t manifest_bytes = kMaxManifestBytes;
   };
   /// Sets `opened` only if the status is ok.
   static rocksdb::Status open(const std::string& path, const Options& options,

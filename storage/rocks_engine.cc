@@ -18,6 +18,7 @@
 #include "storage/compaction_threads.h"
 #include "storage/fault_file_system.h"
 #include "storage/files.h"
+#include "storage/rocks_files.h"
 #include "storage/rocks_status.h"
 #include "storage/volume.h"
 
@@ -76,6 +77,7 @@ rocksdb::DBOptions database_options(std::uint64_t memtable_bytes) {
   options.max_bgerror_resume_count = 0;
   options.stats_dump_period_sec = 0;
   options.keep_log_file_num = 2;
+  options.max_manifest_file_size = kMaxManifestBytes;
   options.info_log_level = rocksdb::WARN_LEVEL;
   // Files are synced in small steps. A flush that syncs hundreds of MiB at its end would delay the
   // syncs of the log.
@@ -115,6 +117,7 @@ rocksdb::ColumnFamilyOptions family_options(
   options.level0_file_num_compaction_trigger = files_before_merge(space);
   prefer_lz4(options);
   rocksdb::BlockBasedTableOptions table;
+  table.format_version = kTableFormatVersion;
   table.block_cache = std::move(cache);
   // A filter tells that a key is missing from a file or a memtable. Versions are only scanned,
   // which no filter helps.
