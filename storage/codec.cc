@@ -158,4 +158,13 @@ Result<kv::Command> decode_command(std::string_view bytes) {
   }
 }
 
+bool is_scrub(std::string_view bytes) {
+  // A scrub is a bare Command, so most writes are not decoded twice. This leaves Command room to
+  // double.
+  constexpr std::size_t kMaxScrubBytes = 112;
+  if (bytes.size() > kMaxScrubBytes) return false;
+  const Result<kv::Command> command = decode_command(bytes);
+  return command.is_ok() && std::holds_alternative<kv::Scrub>(command.value());
+}
+
 }  // namespace storage

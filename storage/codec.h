@@ -17,5 +17,7 @@ std::string encode(const kv::Command& command);
 /// in memory. Errors: kCorrupt; kNewerFormat: a newer version wrote the command. Its version number
 /// says so, or it has a part that this version does not know.
 base::Result<kv::Command> decode_command(std::string_view bytes);
+/// Whether a payload is a kv::Scrub, however its writer has laid it out. Cheap for other payloads.
+bool is_scrub(std::string_view bytes);
 
 }  // namespace storage

@@ -59,7 +59,6 @@ Replica::Replica(ReplicaOptions options, raft::Options core_options, raft::Recov
       proof_ms_(std::uint64_t{3} * core_options.check_quorum_ticks * options.tick_ms),
       core_(with_ticks(std::move(core_options), options.tick_ms), recovered),
       position_(std::move(position)),
-      scrub_payload_(storage::encode(kv::Scrub{})),
       durable_(recovered.durable_ordinal),
       handed_(recovered.applied) {
   CHECK(ports_.log && ports_.apply && ports_.snapshots && ports_.transport && ports_.clients &&
@@ -107,7 +106,7 @@ void Replica::scrub_if_due() {
   if (options_.scrub_every_ms == 0 || failed_ || boot_ms_ < next_scrub_ms_) return;
   if (core_.summary().role != raft::Role::kLeader) return;
   next_scrub_ms_ = boot_ms_ + options_.scrub_every_ms;
-  queued_writes_.push_back({kOwnRequest, {}, scrub_payload_});
+  queued_writes_.push_back({kOwnRequest, {}, storage::encode(kv::Scrub{})});
 }
 
 /// Up to where to cut the log. Usually that is as far as every member has the entries. If the log
@@ -294,7 +293,7 @@ void Replica::completed(EntriesApplied applied) {
   const Term term = core_.summary().term;
   for (std::size_t i = 0; i < entries.size(); ++i) {
     answer_write(*entries[i], std::move(replies[i]), term);
-    if (entries[i]->payload == scrub_payload_) {
+    if (entries[i]->kind == raft::EntryKind::kCommand && storage::is_scrub(entries[i]->payload)) {
       next_scrub_ms_ = boot_ms_ + options_.scrub_every_ms;
     }
     if (entries[i]->kind == raft::EntryKind::kConfiguration) finish_changes(*entries[i], term);

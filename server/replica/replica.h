@@ -339,7 +339,6 @@ class Replica {
   std::uint64_t next_bound_ms_ = 0;
   bool started_ = false;  // advance() was called
   std::uint64_t next_cut_ms_ = 0;
-  const std::string scrub_payload_;
   std::uint64_t next_scrub_ms_ = 0;
   bool proposed_rules_ = false;  // ReplicaOptions::first_retention, in this opening
 

@@ -222,7 +222,7 @@ Status ApplyThread::apply_all(ApplyWork& work) {
   for (auto& entry : work.entries) {
     bytes += entry->size_bytes();
     const bool scrubs =
-        entry->kind == raft::EntryKind::kCommand && entry->payload == scrub_payload_;
+        entry->kind == raft::EntryKind::kCommand && storage::is_scrub(entry->payload);
     slice.push_back(std::move(entry));
     const bool full = slices_ && (bytes >= kAppliedBytes || slice.size() >= slice_entries_);
     if (!full && !scrubs) continue;

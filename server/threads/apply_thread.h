@@ -218,7 +218,6 @@ class ApplyThread : public ApplyPort {
   std::uint64_t repeated_ms_ = kRepeatedMs;
   std::uint64_t next_flush_ms_ = 0;  // before that, no flush is begun for unflushed_
   base::Index flushes_through_;      // what the last flush in the background makes durable
-  const std::string scrub_payload_ = storage::encode(kv::Scrub{});
   std::function<void(kv::StateSnapshot)> scrub_;
   std::function<base::Status(const base::Status&)> judge_;
   SpaceProbe* space_ = nullptr;

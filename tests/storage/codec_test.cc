@@ -232,5 +232,18 @@ TEST(CommandCodec, ANewerVersionIsReportedAsSuch) {
   EXPECT_EQ(decode_command(flat(message)).status().code(), Code::kCorrupt);
 }
 
+/// A later release may add fields to Command. Members must still see each other's scrubs.
+TEST(Codec, AScrubIsKnownAlsoWithFieldsOfALaterRelease) {
+  const std::string today = encode(kv::Scrub{});
+  EXPECT_TRUE(is_scrub(today));
+  // One more pointer: the segment is a word longer, and the root pointer counts it.
+  std::string grown = today + std::string(8, '\0');
+  ++grown[4];
+  ++grown[14];
+  EXPECT_TRUE(is_scrub(grown));
+  for (const std::string& other : {encode(kv::Tick{}), encode(sample_write()), std::string()})
+    EXPECT_FALSE(is_scrub(other));
+}
+
 }  // namespace
 }  // namespace storage
