@@ -59,11 +59,11 @@ class Listener {
 };
 
 /// Connects to an address. A host name is resolved on another thread, so that a slow name server
-/// does not hold up the loop. Fails after `timeout_ms` at the latest, with a kj::Exception of type
-/// FAILED if the two can never connect, because one side does not accept the other's certificate or
-/// does not speak TLS, or else DISCONNECTED. If the loop
-/// has certificates, the other side must show that it is a member, unless `admits` is kPlain: then
-/// it is no part of the cluster, and nothing is encrypted.
+/// does not hold up the loop. Fails after `timeout_ms` at the latest; TLS gets three of the round
+/// trips that TCP has just measured on top. The kj::Exception is of type FAILED if the two can
+/// never connect, because one side does not accept the other's certificate or does not speak TLS,
+/// or else DISCONNECTED. If the loop has certificates, the other side must show that it is a
+/// member, unless `admits` is kPlain: then it is no part of the cluster, and nothing is encrypted.
 kj::Promise<std::shared_ptr<Socket>> dial(Loop& loop, const Address& address,
                                           std::uint32_t timeout_ms,
                                           Admits admits = Admits::kMembers);

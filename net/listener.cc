@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <asio/ip/tcp.hpp>
+#include <asio/ip/v6_only.hpp>
 #include <asio/steady_timer.hpp>
 
 #include "base/clock.h"
@@ -234,11 +235,20 @@ base::Result<std::unique_ptr<Listener>> Listener::listen(
     return base::Status(base::Code::kInvalidArgument,
                         "the host of " + address.to_string() + " is not known: " + error.message());
   }
-  const tcp::endpoint endpoint = found.begin()->endpoint();
+  tcp::endpoint endpoint = found.begin()->endpoint();
   auto acceptor =
       std::make_shared<Acceptor>(loop, max_connections, admits, std::move(on_connection));
   tcp::acceptor& socket = acceptor->acceptor;
   socket.open(endpoint.protocol(), error);
+  // [::] stands for all addresses: those of IPv4, too, and only those on a kernel without IPv6.
+  if (endpoint.address() == asio::ip::address_v6::any()) {
+    if (!error) {
+      socket.set_option(asio::ip::v6_only(false), error);
+    } else if (error == asio::error::address_family_not_supported) {
+      endpoint.address(asio::ip::address_v4::any());
+      socket.open(endpoint.protocol(), error);
+    }
+  }
   if (!error) socket.set_option(tcp::acceptor::reuse_address(true), error);
   if (!error) socket.bind(endpoint, error);
   if (!error) socket.listen(kWaiting, error);

@@ -72,7 +72,7 @@ class Loop::Impl {
   kj::WaitScope scope;
   Timer timer;
   std::vector<std::shared_ptr<Repeating>> repeating;
-  Names names;
+  Names names{io};
   std::shared_ptr<Credentials> credentials = process_credentials();
   SecuredSockets secured;
   bool checks_secured = false;

@@ -1,13 +1,16 @@
-// The addresses that host names had when they were last resolved. With them, members find each
+// Looks up host names, and keeps the addresses that they had last. With these, members find each
 // other again while the name server fails or hangs. Runs on the thread of its net::Loop; any thread
 // may switch the faults.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
+#include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
 
 #include "base/fault_switch.h"
@@ -30,6 +33,26 @@ class Names {
   static constexpr std::uint32_t kPatienceMs = 200;
 
   using Endpoints = std::vector<asio::ip::tcp::endpoint>;
+  struct Answer {
+    asio::error_code error;
+    Endpoints endpoints;
+  };
+  using Waiter = std::function<void(const Answer&)>;
+  /// May block. Called on other threads, also after the loop has gone.
+  using Resolver = std::function<Answer(const std::string& host, std::uint16_t port)>;
+
+  /// Requires: `io` runs no handler after this is destroyed.
+  explicit Names(asio::io_context& io);
+  ~Names();
+  Names(const Names&) = delete;
+  Names& operator=(const Names&) = delete;
+
+  /// Calls `waiter` on the loop, in a later turn, and remembers the answer. Each name is looked up
+  /// on a thread of its own, so a name without an answer delays no other. Whoever asks for a name
+  /// whose lookup is under way shares that one.
+  void look_up(const std::string& host, std::uint16_t port, Waiter waiter);
+  /// In place of the system's resolver.
+  void resolve_with(Resolver resolver) { resolver_ = std::move(resolver); }
 
   void remember(const std::string& host, std::uint16_t port, Endpoints endpoints) {
     known_[{host, port}] = std::move(endpoints);
@@ -46,7 +69,16 @@ class Names {
   NameFaults* faults() const { return faults_; }
 
  private:
-  std::map<std::pair<std::string, std::uint16_t>, Endpoints> known_;
+  using Name = std::pair<std::string, std::uint16_t>;
+  struct Owner;
+
+  void answered(const Name& name, const Answer& answer);
+
+  asio::io_context& io_;
+  const std::shared_ptr<Owner> owner_;
+  Resolver resolver_;
+  std::map<Name, std::vector<Waiter>> waiting_;  // for the lookups that are under way
+  std::map<Name, Endpoints> known_;
   NameFaults* faults_ = nullptr;
 };
 

@@ -72,7 +72,11 @@ Socket::Socket(asio::ip::tcp::socket socket, kj::PromiseFulfillerPair<void> clos
 std::string Socket::remote_address() const {
   asio::error_code closed;
   const auto remote = socket_.remote_endpoint(closed);
-  return closed ? "" : remote.address().to_string() + ":" + std::to_string(remote.port());
+  if (closed) return "";
+  asio::ip::address address = remote.address();
+  if (address.is_v6() && address.to_v6().is_v4_mapped())
+    address = asio::ip::make_address_v4(asio::ip::v4_mapped, address.to_v6());
+  return address.to_string() + ":" + std::to_string(remote.port());
 }
 
 Socket::~Socket() {

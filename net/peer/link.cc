@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/clock.h"
 #include "base/identity.h"
 #include "net/peer/codec.h"
 #include "net/socket.h"
@@ -13,6 +14,8 @@ namespace {
 /// What an unanswered call costs besides its message. The RPC system keeps questions and promises
 /// for it, which were measured to take 1 to 5 KB.
 constexpr std::size_t kCallBytes = 2048;
+/// A longer dial would delay the end of a partition: TCP repeats its SYN ever more rarely.
+constexpr std::uint32_t kMaxDialTimeouts = 4;
 
 }  // namespace
 
@@ -28,6 +31,7 @@ Link::Link(Loop& loop, const LinksOptions& options, const PeerAddress& peer,
       refused_(std::move(refused)),
       random_(seed),
       backoff_ms_(options.backoff_ms),
+      dial_timeout_ms_(options.dial_timeout_ms),
       calls_(*this) {
   dial();
 }
@@ -58,10 +62,24 @@ void Link::dial() {
                  .eagerlyEvaluate(nullptr);
     return;
   }
-  watch_ = net::dial(loop_, at_other_ ? other_ : peer_.address, options_.dial_timeout_ms)
-               .then([this](std::shared_ptr<Socket> socket) { connected(std::move(socket)); })
-               .catch_([this](kj::Exception&& exception) { failed(exception); })
+  const std::uint64_t began_ms = base::boot_ms();
+  watch_ = net::dial(loop_, at_other_ ? other_ : peer_.address, dial_timeout_ms_)
+               .then([this, began_ms](std::shared_ptr<Socket> socket) {
+                 note_dial(began_ms);
+                 connected(std::move(socket));
+               })
+               .catch_([this, began_ms](kj::Exception&& exception) {
+                 note_dial(began_ms);
+                 failed(exception);
+               })
                .eagerlyEvaluate(nullptr);
+}
+
+/// The next dial may take twice as long as this one took, whether it succeeded or timed out.
+void Link::note_dial(std::uint64_t began_ms) {
+  const std::uint64_t floor_ms = options_.dial_timeout_ms;
+  dial_timeout_ms_ = static_cast<std::uint32_t>(
+      std::clamp(2 * (base::boot_ms() - began_ms), floor_ms, kMaxDialTimeouts * floor_ms));
 }
 
 void Link::failed(const kj::Exception& exception) {

@@ -56,6 +56,7 @@ class Link : private kj::TaskSet::ErrorHandler {
 
  private:
   void dial();
+  void note_dial(std::uint64_t began_ms);
   bool unreachable() const;
   bool has_room(std::size_t bytes) const;
   void await(kj::Promise<void> answer, std::size_t bytes);
@@ -75,6 +76,7 @@ class Link : private kj::TaskSet::ErrorHandler {
   const std::function<void(std::string why)> refused_;
   base::Random random_;
   std::uint32_t backoff_ms_;
+  std::uint32_t dial_timeout_ms_;  // LinksOptions has its floor
 
   std::unique_ptr<RpcClient> rpc_;  // null: not connected
   kj::Maybe<schema::Peer::Client> client_;

@@ -167,7 +167,7 @@ net::Address listening_for(const net::Address& reached) {
   const bool is_number = inet_pton(AF_INET, reached.host.c_str(), &number) == 1 ||
                          inet_pton(AF_INET6, reached.host.c_str(), &number) == 1;
   if (is_number || reached.host == "localhost") return reached;
-  return {"0.0.0.0", reached.port};
+  return {"::", reached.port};
 }
 
 /// Requires: the members are read already.

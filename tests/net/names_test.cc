@@ -3,7 +3,9 @@
 
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <chrono>
+#include <future>
 
 #include <kj/timer.h>
 #include <asio/ip/address.hpp>
@@ -13,6 +15,8 @@
 
 namespace net {
 namespace {
+
+using asio::ip::tcp;
 
 constexpr std::uint64_t kForever = base::FaultSwitch::kForever;
 
@@ -75,6 +79,47 @@ TEST_F(NamesTest, ANameThatWasNeverResolvedFailsAndSaysWhy) {
   faults_.hang.set(0, kForever);
   EXPECT_NE(dial_localhost(300), "");
   faults_.hang.clear();
+  EXPECT_EQ(dial_localhost(), "");
+}
+
+tcp::endpoint endpoint_at(const char* address, std::uint16_t port) {
+  return {asio::ip::make_address(address), port};
+}
+
+TEST_F(NamesTest, ANameWithoutAnAnswerDelaysNoOtherAndIsLookedUpOnce) {
+  std::promise<void> release;
+  const auto lookups = std::make_shared<std::atomic<int>>(0);
+  loop_.names().resolve_with([lookups, released = release.get_future().share()](
+                                 const std::string& host, std::uint16_t port) {
+    if (host == "silent.test") {
+      ++*lookups;
+      released.wait();
+    }
+    return Names::Answer{{}, {endpoint_at("127.0.0.1", port)}};
+  });
+  for (int i = 0; i < 20; ++i)
+    EXPECT_THROW(loop_.wait(dial(loop_, {"silent.test", 1}, 5).ignoreResult(), 5000),
+                 kj::Exception);
+  EXPECT_EQ(dial_localhost(), "");
+  EXPECT_TRUE(run_until(loop_, [&] { return *lookups > 0; }));
+  EXPECT_EQ(*lookups, 1);
+  release.set_value();
+  EXPECT_TRUE(run_until(loop_, [&] { return loop_.names().find("silent.test", 1) != nullptr; }));
+}
+
+TEST_F(NamesTest, AddressesThatDropPacketsOrRefuseDoNotHideOneThatWorks) {
+  // The kernel drops each SYN for a listener whose backlog is full.
+  tcp::acceptor full(loop_.io(), tcp::v4());
+  full.bind(endpoint_at("127.0.0.1", 0));
+  full.listen(0);
+  const tcp::endpoint drops = full.local_endpoint();
+  const RawClient fills({"127.0.0.1", drops.port()});
+  ASSERT_THROW(loop_.wait(dial(loop_, {"127.0.0.1", drops.port()}, 100).ignoreResult(), 5000),
+               kj::Exception);
+  loop_.names().resolve_with([drops](const std::string&, std::uint16_t port) {
+    return Names::Answer{
+        {}, {drops, endpoint_at("127.0.0.2", port), drops, endpoint_at("127.0.0.1", port)}};
+  });
   EXPECT_EQ(dial_localhost(), "");
 }
 

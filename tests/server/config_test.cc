@@ -57,7 +57,7 @@ TEST(Config, FlagBeatsEnvironmentBeatsDefault) {
   ASSERT_TRUE(line.config) << line.text;
   EXPECT_EQ(line.config->listen_client.to_string(), "127.0.0.9:9");
   EXPECT_EQ(line.config->listen_http.to_string(), "e:2");
-  EXPECT_EQ(line.config->listen_peer.to_string(), "0.0.0.0:1")
+  EXPECT_EQ(line.config->listen_peer.to_string(), "[::]:1")
       << "an empty environment variable should count as not set";
   EXPECT_TRUE(line.config->allow_faults);
   EXPECT_EQ(line.config->tick_ms(), 50u);
@@ -84,7 +84,7 @@ TEST(Config, ListensWhereTheOthersReachIt) {
   EXPECT_EQ(listens("10.0.0.5:1@10.0.0.5:2"), "10.0.0.5:1 10.0.0.5:2");
   EXPECT_EQ(listens("[::1]:1@[::1]:2"), "[::1]:1 [::1]:2");
   EXPECT_EQ(listens("localhost:1@localhost:2"), "localhost:1 localhost:2");
-  EXPECT_EQ(listens("db1.example.org:1@db1:2"), "0.0.0.0:1 0.0.0.0:2")
+  EXPECT_EQ(listens("db1.example.org:1@db1:2"), "[::]:1 [::]:2")
       << "the member should listen on all addresses, since its host may resolve its own name "
          "differently";
   EXPECT_EQ(listens("10.0.0.5:1"), "10.0.0.5:1 127.0.0.1:7400")

@@ -19,7 +19,8 @@ bool is_pure(const std::string& path) {
 /// ours in which it could run.
 bool may_make_threads(const std::string& path) {
   return path.ends_with("/main.cc") || path.starts_with("tests/") || path.starts_with("jepsen/") ||
-         path.starts_with("holdfast/worker.") || path == "sim/campaign.cc";
+         path.starts_with("holdfast/worker.") || path == "sim/campaign.cc" ||
+         path == "net/names.cc";
 }
 
 struct Ban {
