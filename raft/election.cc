@@ -20,10 +20,14 @@ constexpr std::uint32_t kGiveWayTimeouts = 4;
 /// A leader that gave up for want of a majority (stands_back_) waits this many T longer than others
 /// before it campaigns again.
 constexpr std::uint32_t kStandBackTimeouts = 2;
+/// So many terms may pass without a leader, as with split votes, before elections back off. The
+/// time for an election then doubles with each term, this many times at most.
+constexpr std::uint32_t kTermsBeforeBackoff = 2, kMaxDoublings = 5;
 
 }  // namespace
 
 void Core::Impl::set_hard_state(const HardState& hard_state) {
+  if (hard_state.term > term()) ++leaderless_terms_;
   hard_state_ = hard_state;
   persistence_.write_hard_state(hard_state);
 }
@@ -34,6 +38,17 @@ void Core::Impl::reset_election_timer() {
   election_timeout_ = static_cast<std::uint32_t>(random_.between(floor, 2 * floor - 1));
   if (stall_.slow) election_timeout_ += floor;
   if (stands_back_) election_timeout_ += kStandBackTimeouts * floor;
+}
+
+/// Starts the timer after this member has voted, for itself or another. The candidate and then the
+/// voters each write term and vote, with two fsyncs. Their disks may be slower than this one, and
+/// their links long, so elections that keep failing get more time.
+void Core::Impl::await_election() {
+  reset_election_timer();
+  const std::uint32_t failed =
+      std::max(leaderless_terms_, kTermsBeforeBackoff) - kTermsBeforeBackoff;
+  election_timeout_ <<= std::min(failed, kMaxDoublings);
+  election_timeout_ += 4 * std::min(stall_.log.usual(), 4 * options_.stall_ticks);
 }
 
 /// The leader's connection was closed, so its process has probably ended. Waiting for a whole
@@ -56,6 +71,7 @@ void Core::Impl::become_follower(Term new_term, MemberId new_leader, const std::
   if (new_term > term()) set_hard_state({new_term, MemberId(), Opening()});
   role_ = Follower{new_leader};
   if (new_leader) stands_back_ = false;
+  if (new_leader) leaderless_terms_ = 0;
   if (!was_follower) trace(TraceKind::kBecameFollower, Index(), new_leader);
   if (!was_follower || new_leader) reset_election_timer();
 }
@@ -82,7 +98,7 @@ void Core::Impl::become_pre_candidate() {
 void Core::Impl::become_candidate(bool transfer) {
   set_hard_state({term().next(), options_.self, options_.opening});
   role_ = Candidate{transfer, {}, {}, 0};
-  reset_election_timer();
+  await_election();
   trace(TraceKind::kBecameCandidate, log_.last(), MemberId(), transfer ? "asked to" : "");
   ask_for_votes();
 }
@@ -98,6 +114,7 @@ void Core::Impl::become_leader() {
   }
   role_ = std::move(lead);
   stands_back_ = false;
+  leaderless_terms_ = 0;
   trace(TraceKind::kBecameLeader, log_.last());
   if (log_.last_time() > newest_stamp_) {
     const std::uint64_t ahead_ms = log_.last_time().milliseconds() - newest_stamp_.milliseconds();
@@ -270,7 +287,7 @@ void Core::Impl::on_message(const Message& message, const RequestVote& body) {
     gave_way_ticks_.erase(message.from);
     if (!hard_state_.vote) set_hard_state({term(), message.from, message.opening});
     if (follower() == nullptr) become_follower(term(), MemberId(), "voted for another");
-    reset_election_timer();
+    await_election();
   }
   const RequestVoteReply answer{body.pre_vote, granted, log_.last(), log_.last_term()};
   reply(message, answer);

@@ -102,6 +102,8 @@ struct SentSnapshot {
   std::uint64_t all_chunks = 0;        // in the whole snapshot; zero until the last one was sent
   std::uint32_t begun_anew = 0;        // how often the follower has thrown its chunks away
   std::uint32_t unanswered_ticks = 0;  // since `chunk` was sent
+  std::uint32_t chunk_ticks = 0;       // since `chunk` was first asked for
+  std::uint32_t resend_ticks = 0;      // after so long `chunk` is sent again; T at least
   std::uint32_t silent_ticks = 0;      // since the follower's last answer
 };
 struct Leader {
@@ -292,6 +294,7 @@ class Core::Impl {
   void ask_for_votes();
   void count_votes();
   void reset_election_timer();
+  void await_election();
   void shorten_election_timer();
   bool may_campaign() const;
   bool sticky() const;
@@ -448,6 +451,7 @@ class Core::Impl {
   /// timestamps, or held other entries. It then waits 2T longer before it campaigns, so that others
   /// can win. Cleared when anybody leads.
   bool stands_back_ = false;
+  std::uint32_t leaderless_terms_ = 0;  // how often the term has risen since a leader was known
   std::map<std::uint64_t, ForwardedRead> forwarded_;  // by the id of the read
   std::uint64_t remote_read_counter_ = 0;             // never reset within this opening
   std::uint64_t round_counter_ = 0;                   // of RoundTokens; likewise

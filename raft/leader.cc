@@ -26,6 +26,9 @@ void Core::Impl::tick_leader() {
     // same entries again.
     const bool busy = peers_.at(id).report.log_pending_ticks >= watchdog_ticks &&
                       peers_.at(id).silent_ticks < watchdog_ticks;
+    // Its write takes long, but no longer than is usual on its disk. So it is not stuck.
+    const ProgressReport& told = peers_.at(id).report;
+    if (busy && !told.stalled && told.log_pending_ticks > options_.stall_ticks) progress.writing();
     if (progress.tick(behind, busy, watchdog_ticks) && was_pipelined) {
       trace(TraceKind::kPeerProbing, progress.next(), id, "no answer");
     }

@@ -61,6 +61,8 @@ class Progress {
   void reset(Index next);
   /// The follower answered a heartbeat, and supports this leader.
   void supported() { unsupported_ticks_ = 0; }
+  /// The follower has taken entries in, and its slow disk is still writing them.
+  void writing() { stuck_ticks_ = 0; }
 
   /// Counts one tick. `behind`: the follower lacks entries. `busy`: the follower reports that its
   /// log write is pending, so sending the same entries again would not help. Returns true if an

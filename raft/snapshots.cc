@@ -17,6 +17,10 @@ namespace {
 /// In election timeouts. If no answer to a chunk comes for T, the leader sends it again. After 20 T
 /// without any answer it gives up. So does the follower after 20 T without a chunk.
 constexpr std::uint32_t kPatienceTimeouts = 20;
+/// In election timeouts. On a narrow link a chunk is still under way after T, and a copy would only
+/// delay the next one. So the wait doubles with each copy, and follows the time that the last chunk
+/// took, up to this.
+constexpr std::uint32_t kMaxResendTimeouts = 16;
 /// In election timeouts. For so long the follower says that it is still storing a chunk. A disk
 /// that hangs must not keep the leader's log from being cut for ever.
 constexpr std::uint32_t kStoreTimeouts = 200;
@@ -133,6 +137,10 @@ void Core::Impl::on_message(const Message& message, const InstallSnapshotReply& 
     return end_snapshot(message.from, "its chunks were thrown away again");
   }
   transfer.chunk = body.next_chunk;
+  // A prompt answer to a copy shows a link that has lost the chunk, not one that is narrow.
+  const bool prompt = transfer.unanswered_ticks < options_.heartbeat_ticks;
+  transfer.resend_ticks = prompt ? 0 : 3 * transfer.chunk_ticks;
+  transfer.chunk_ticks = 0;
   read_chunk(message.from, transfer);
 }
 
@@ -147,10 +155,15 @@ void Core::Impl::tick_snapshots() {
     // Once it has the last chunk, the follower installs the snapshot, which takes a while. Sending
     // that chunk again asks whether this is done. Since a chunk is large, it is asked less often.
     const bool last = transfer.chunk + 1 == transfer.all_chunks;
-    const std::uint32_t patience = options_.election_ticks * (last ? 4 : 1);
+    const std::uint32_t patience =
+        std::clamp(transfer.resend_ticks, options_.election_ticks * (last ? 4 : 1),
+                   options_.election_ticks * kMaxResendTimeouts);
+    ++transfer.chunk_ticks;
     if (!transfer.reading && ++transfer.unanswered_ticks >= patience) {
       transfer.unanswered_ticks = 0;
-      if (!peer_is_silent(id)) read_chunk(id, transfer);
+      if (peer_is_silent(id)) continue;
+      if (!last) transfer.resend_ticks = 2 * patience;
+      read_chunk(id, transfer);
     }
   }
   for (const MemberId id : ended) {

@@ -5,6 +5,7 @@
 // Invariant: every completed piece of work begins the count anew. So slow work is no stall.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 
@@ -14,11 +15,19 @@ namespace raft {
 class PendingAge {
  public:
   void tick(bool pending) { ticks_ = pending ? ticks_ + 1 : 0; }
-  void completed() { ticks_ = 0; }
+  void completed() {
+    usual_ = std::min(last_, ticks_);
+    last_ = ticks_;
+    ticks_ = 0;
+  }
   std::uint32_t ticks() const { return ticks_; }
+  /// How long the faster of the last two pieces of work took. So a single hang does not count.
+  std::uint32_t usual() const { return usual_; }
 
  private:
   std::uint32_t ticks_ = 0;
+  std::uint32_t last_ = 0;
+  std::uint32_t usual_ = 0;
 };
 
 /// What this member knows of its own health. Work that is slow but moves is not stalled: every
@@ -33,6 +42,8 @@ struct Stall {
   bool slow = false;
   std::string barred;
 
+  /// For how long a log write may be pending: `stall_ticks`, or longer on a disk that is slow.
+  std::uint32_t log_limit(std::uint32_t stall_ticks) const;
   /// Why this member is stalled, as a text for people; empty if it is not.
   std::string reason(std::uint32_t stall_ticks, std::uint32_t tick_ms) const;
 };

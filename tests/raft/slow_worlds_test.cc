@@ -1,0 +1,146 @@
+// Raft where every disk is slow, or links are long or narrow: it must elect a leader and keep it.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+
+#include "tests/raft/cluster.h"
+
+namespace raft::testing {
+namespace {
+
+/// A cluster in which each fsync and each message takes some ticks.
+class SlowWorld {
+ public:
+  explicit SlowWorld(std::uint64_t seed) : cluster(3, seed) {
+    cluster.keep_lines(false);
+    cluster.elect();
+    for (std::uint64_t id = 1; id <= 3; ++id) cluster.node(id).hang_log = true;
+  }
+
+  /// The leader gets a proposal every 100 ticks, as from a member's own probe.
+  void run(std::uint32_t ticks) {
+    for (std::uint32_t i = 0; i < ticks; ++i, ++now_) {
+      if (now_ % 100 == 0 && cluster.leader() != 0) cluster.propose(cluster.leader(), "value");
+      for (std::uint64_t id = 1; id <= 3; ++id)
+        if (cluster.node(id).core != nullptr) tick(id);
+      for (Message& message : std::exchange(cluster.network(), {})) send(std::move(message));
+      while (!under_way_.empty() && under_way_.begin()->first <= now_)
+        cluster.inject(under_way_.extract(under_way_.begin()).mapped());
+    }
+  }
+  bool commits_within(std::uint32_t ticks) {
+    for (std::uint32_t i = 0; i < ticks; ++i) {
+      if (cluster.leader() != 0 && cluster.status(cluster.leader()).can_read) return true;
+      run(1);
+    }
+    return false;
+  }
+
+  Cluster cluster;
+  std::map<std::uint64_t, std::uint32_t> fsync_ticks;  // by member
+  std::uint32_t one_way_ticks = 0;
+  std::uint32_t chunk_ticks = 0;  // for which a chunk of a snapshot fills its link
+  std::vector<std::uint64_t> sent_chunks;
+
+ private:
+  struct Batch {
+    std::size_t writes = 0;
+    std::uint32_t done = 0;
+  };
+
+  /// As the log thread does: one fsync for all that waits, and a second one for term and vote.
+  void tick(std::uint64_t id) {
+    cluster.tick(id);
+    Batch& batch = batches_[id];
+    if (batch.writes > 0 && batch.done <= now_) cluster.persist(id, std::exchange(batch.writes, 0));
+    const auto& writes = cluster.node(id).writes;
+    if (batch.writes == 0) {
+      const bool votes = std::any_of(writes.begin(), writes.end(),
+                                     [](const auto& each) { return each.hard_state.has_value(); });
+      batch = {writes.size(), now_ + fsync_ticks[id] * (votes ? 2 : 1)};
+    }
+    cluster.apply(id);
+    cluster.serve_loads(id);
+    cluster.serve_snapshots(id);
+  }
+  void send(Message message) {
+    if (cluster.node(message.to.value).core == nullptr) return;
+    std::uint32_t leaves = now_;
+    if (const auto* snapshot = std::get_if<InstallSnapshot>(&message.body)) {
+      sent_chunks.push_back(snapshot->chunk);
+      leaves = link_free_ = std::max(link_free_, now_) + chunk_ticks;
+    }
+    under_way_.emplace(leaves + one_way_ticks, std::move(message));
+  }
+
+  std::uint32_t now_ = 0, link_free_ = 0;
+  std::map<std::uint64_t, Batch> batches_;
+  std::multimap<std::uint32_t, Message> under_way_;
+};
+
+TEST(SlowWorlds, WhereAllDisksAreSlowALeaderStaysAndIsReplacedAfterItsDeath) {
+  for (const std::uint32_t fsync : {5u, 20u, 45u, 70u, 150u, 250u}) {
+    for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+      SCOPED_TRACE("fsync " + std::to_string(fsync) + ", seed " + std::to_string(seed));
+      SlowWorld world(seed);
+      world.one_way_ticks = seed % 2 == 0 ? 20 : 0;
+      world.fsync_ticks = {{1, fsync}, {2, fsync}, {3, fsync}};
+      const std::uint32_t bound = 600 + 40 * fsync;
+      world.run(bound);
+      const std::uint64_t leader = world.cluster.leader();
+      ASSERT_NE(leader, 0u);
+      const CoreStatus before = world.cluster.status(leader);
+      world.run(2000);
+      EXPECT_EQ(world.cluster.status(leader).role, Role::kLeader);
+      EXPECT_EQ(world.cluster.status(leader).term, before.term);
+      EXPECT_GE(world.cluster.status(leader).commit, before.commit + 15);
+      world.cluster.crash(leader);
+      EXPECT_TRUE(world.commits_within(bound));
+    }
+  }
+}
+
+TEST(SlowWorlds, AFastCandidateWaitsForTheOnlyOtherVoter) {
+  for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+    SlowWorld world(seed);
+    const std::uint64_t leader = world.cluster.leader();
+    world.fsync_ticks[leader % 3 + 1] = 150;
+    world.run(1000);
+    world.cluster.crash(leader);
+    EXPECT_TRUE(world.commits_within(6000)) << "seed " << seed;
+  }
+}
+
+TEST(SlowWorlds, ASlowDiskThatHangsStillCostsTheLeadership) {
+  SlowWorld world(1);
+  world.fsync_ticks = {{1, 70}, {2, 70}, {3, 70}};
+  world.run(3000);
+  const std::uint64_t leader = world.cluster.leader();
+  ASSERT_NE(leader, 0u);
+  world.fsync_ticks[leader] = 1'000'000;
+  world.run(200 + 3 * 70);
+  EXPECT_NE(world.cluster.status(leader).role, Role::kLeader);
+  EXPECT_TRUE(world.commits_within(1000));
+}
+
+TEST(SlowWorlds, ChunksAreNotSentAgainWhileANarrowLinkCarriesThem) {
+  for (const std::uint32_t chunk_ticks : {40u, 84u, 150u}) {
+    SlowWorld world(1);
+    Cluster& cluster = world.cluster;
+    const std::uint64_t leader = cluster.leader(), behind = leader % 3 + 1;
+    cluster.crash(behind);
+    for (int i = 0; i < 60; ++i) cluster.propose(leader, "value");
+    world.run(20);
+    cluster.cut_log(leader, cluster.status(leader).applied);
+    world.chunk_ticks = chunk_ticks;
+    cluster.restart(behind);
+    world.run(10'000);
+    ASSERT_TRUE(cluster.has_traced(behind, TraceKind::kSnapshotInstalled)) << chunk_ticks;
+    const std::set<std::uint64_t> chunks(world.sent_chunks.begin(), world.sent_chunks.end());
+    ASSERT_GE(chunks.size(), 10u);
+    EXPECT_LE(world.sent_chunks.size() * 10, chunks.size() * 13) << chunk_ticks;
+  }
+}
+
+}  // namespace
+}  // namespace raft::testing
