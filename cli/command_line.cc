@@ -11,6 +11,7 @@
 #include "base/suggestion.h"
 #include "base/text.h"
 #include "cli/verbs.h"
+#include "net/address.h"
 
 namespace client::ctl {
 namespace {
@@ -133,6 +134,22 @@ bool may_mean_stdin(const std::vector<const char*>& words) {
   });
 }
 
+/// The word after the value of --endpoints, if it may be a second endpoint and must not become a
+/// key or a value. `user:7` has the form of an address, too. So the word must share its host or
+/// port with the endpoint before it, or follow a comma, or begin a range that would be deleted.
+std::string stray_endpoint(const std::vector<const char*>& words, bool deletes) {
+  for (std::size_t i = 0; i + 2 < words.size(); ++i) {
+    if (std::string_view(words[i]) != "--endpoints") continue;
+    const std::string list = words[i + 1];
+    const auto next = net::parse_typed_address(words[i + 2], /*tls=*/true);
+    if (!next) continue;
+    const auto last = net::parse_typed_address(list.substr(list.rfind(',') + 1), /*tls=*/true);
+    const bool alike = !last || last->host == next->host || last->port == next->port;
+    if (alike || (deletes && i + 3 < words.size())) return words[i + 2];
+  }
+  return "";
+}
+
 Parsed read_words(const std::vector<const char*>& words, const std::vector<AddVerb*>& more,
                   Lists lists) {
   const auto dashes = std::find_if(words.begin(), words.end(),
@@ -168,7 +185,15 @@ Parsed parse(int argc, const char* const* argv, const std::vector<AddVerb*>& mor
       all.verb != nullptr && all.verb->takes_value_from_stdin() && !may_mean_stdin(words);
   if (makes_sense && !lacks_value) return all;
   Parsed one = read_words(words, more, Lists::kOneWord);
-  return one.exit_code == kExitOk || !makes_sense ? one : all;
+  if (one.exit_code != kExitOk) return makes_sense ? all : one;
+  const bool deletes =
+      std::ranges::any_of(words, [](std::string_view word) { return word == "del"; });
+  const std::string stray = stray_endpoint(words, deletes);
+  if (stray.empty()) return one;
+  return makes_sense ? all
+                     : refuse("'" + stray +
+                              "' may be an endpoint or a key. Part endpoints by commas, as in "
+                              "--endpoints=A,B; the words after that form are never endpoints");
 }
 
 }  // namespace client::ctl
