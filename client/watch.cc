@@ -322,7 +322,7 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
     for (const auto& [id, why] : std::exchange(stream_->without_room, {})) {
       const auto at = watches_.find(id);
       if (at == watches_.end()) continue;
-      const bool moved = at->second.served_by != 0 && at->second.served_by != number_;
+      const bool moved = at->second.served_by != 0;  // or it is resumed after a pause
       if ((moved || !serves) && moves_for_room_ < kMovesForRoom) {
         ++moves_for_room_;
         return leave(stream_->connection, why);

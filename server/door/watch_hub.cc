@@ -233,7 +233,10 @@ void WatchHub::add(const StreamPtr& stream, std::uint64_t id, Watch watch, Added
   if (may_read(stream, watch).is_ok()) return begin(stream, id, std::move(watch), std::move(added));
   fresh_([this, stream, id, watch = std::move(watch),
           added = std::move(added)](const Status& told) mutable {
-    const Status status = told.is_ok() ? may_read(stream, watch) : told;
+    Status status = told.is_ok() ? may_read(stream, watch) : told;
+    // To a client, kOverloaded means that there is no room for this watch, and it ends the watch.
+    // A full queue passes.
+    if (status.code() == Code::kOverloaded) status = {Code::kUnavailable, status.detail()};
     if (!status.is_ok()) return added(status, Revision());
     begin(stream, id, std::move(watch), std::move(added));
   });
