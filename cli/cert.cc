@@ -159,7 +159,8 @@ class CertRevokeVerb final : public Verb {
     if (!serials) return fail("cert revoke", serials.status(), global.format);
     auto client = BlockingClient::open(global);
     if (!client) return fail("cert revoke", client.status(), global.format);
-    const Status quorum = force_ ? Status() : check_revocation(*client.value(), serials.value());
+    const Status quorum =
+        force_ ? Status() : check_revocation(*client.value(), who_, serials.value());
     if (!quorum.is_ok()) return fail("cert revoke", quorum, global.format);
     for (const std::string& serial : serials.value()) {
       MemberChange change;

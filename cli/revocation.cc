@@ -41,7 +41,8 @@ bool is_working_at(net::Loop& loop, const std::string& endpoint) {
 
 }  // namespace
 
-base::Status check_revocation(BlockingClient& client, const std::vector<std::string>& serials) {
+base::Status check_revocation(BlockingClient& client, const std::string& who,
+                              const std::vector<std::string>& serials) {
   const Outcome listed = client.members({});
   if (!listed.status.is_ok()) return listed.status;
   std::size_t voters = 0;
@@ -52,7 +53,8 @@ base::Status check_revocation(BlockingClient& client, const std::vector<std::str
     if (!each.voter) continue;
     ++voters;
     const std::string& at = each.client_address;
-    const bool hit = std::ranges::count(serials, serial_at(client.loop(), at)) > 0;
+    const std::string shown = serial_at(client.loop(), at);
+    const bool hit = shown.empty() ? each.name == who : std::ranges::count(serials, shown) > 0;
     hits_a_voter = hits_a_voter || hit;
     if (!hit && (at.empty() || is_working_at(client.loop(), at))) {
       ++working;

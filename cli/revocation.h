@@ -11,8 +11,10 @@
 namespace client::ctl {
 
 /// Asks each voter how it does, and looks at the certificate that it shows. A voter without a
-/// client address cannot be asked, and counts as working. Errors: kInvalidArgument, with names: a
-/// voter uses one of `serials`, and the others that work are no majority; those of members().
-base::Status check_revocation(BlockingClient& client, const std::vector<std::string>& serials);
+/// client address cannot be asked, and counts as working. One that shows no certificate is taken to
+/// use one of `serials` if `who` is its name. Errors: kInvalidArgument, with names: a voter uses
+/// one of `serials`, and the others that work are no majority; those of members().
+base::Status check_revocation(BlockingClient& client, const std::string& who,
+                              const std::vector<std::string>& serials);
 
 }  // namespace client::ctl
