@@ -104,6 +104,8 @@ class WatchCall final : public Call, private kj::TaskSet::ErrorHandler {
     std::vector<std::string> parts;  // of the revision that is being read, encoded
     std::size_t bytes = 0;           // of the batch as it came
     std::size_t parts_bytes = 0;
+    rpc::WatchResponse open;  // the part that is being filled
+    std::size_t open_bytes = 0;
     HeldBytes held;
     kj::Own<kj::PromiseFulfiller<void>> sent;
   };
@@ -312,13 +314,14 @@ class WatchCall final : public Call, private kj::TaskSet::ErrorHandler {
     const auto goes_on = [&] {
       return from.next < events.size() && events[from.next].event.item.modify_revision == revision;
     };
-    rpc::WatchResponse part;
-    if (watch.fragments || from.parts.empty()) part = response(from.id, revision);
-    for (std::size_t bytes = 0;
-         bytes < kFragmentBytes && from.next < from.values.complete() && goes_on();)
-      bytes += add_event(std::move(events[from.next++]), part);
-    part.set_fragment(watch.fragments && goes_on());
-    from.parts.push_back(reply_.encode(part));
+    if (from.open_bytes == 0 && (watch.fragments || from.parts.empty()))
+      from.open = response(from.id, revision);
+    while (from.open_bytes < kFragmentBytes && from.next < from.values.complete() && goes_on())
+      from.open_bytes += add_event(std::move(events[from.next++]), from.open);
+    if (from.open_bytes < kFragmentBytes && goes_on()) return;
+    from.open.set_fragment(watch.fragments && goes_on());
+    from.parts.push_back(reply_.encode(std::exchange(from.open, {})));
+    from.open_bytes = 0;
     from.parts_bytes = goes_on() ? from.parts_bytes + from.parts.back().size() : 0;
     from.held.set(from.bytes + from.parts_bytes);
     if (goes_on()) return;
