@@ -110,7 +110,8 @@ std::vector<Source> read_tree(const std::string& root) {
     }
     const std::string path = fs::relative(entry->path(), root).generic_string();
     if (is_project_text(path)) sources.push_back({path, read(entry->path())});
-    if (path.ends_with(".png")) sources.push_back({path, ""});  // documents may link to it
+    // Documents may link to pictures.
+    if (path.ends_with(".png") || path.ends_with(".svg")) sources.push_back({path, ""});
   }
   std::sort(sources.begin(), sources.end(),
             [](const Source& a, const Source& b) { return a.path < b.path; });

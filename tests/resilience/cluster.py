@@ -1,0 +1,163 @@
+"""A cluster of Holdfast or of etcd, with default flags and TLS on all ports, and its clients. Runs in a sandbox."""
+import base64
+import contextlib
+import http.client
+import json
+import os
+import signal
+import ssl
+import subprocess
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, TypeVar
+
+from network import Network, Process, host_of
+from sandbox import Failed
+
+T = TypeVar("T")
+MAX_MEMBERS = 7
+TOKEN = "resilience"
+
+
+@dataclass(frozen=True)
+class Store:
+    name: str
+    server: Path  # holdfastd, with `holdfast` beside it, or etcd
+    build: str  # tells the results of two builds apart
+    rig: Path
+    certs: Path
+
+    @property
+    def is_etcd(self) -> bool:
+        return self.server.name == "etcd"
+
+
+def loopback_of(member: int) -> str:
+    return f"127.0.0.{member}"
+
+
+def make_certs(holdfast: Path, folder: Path) -> None:
+    members = [["member", f"n{i}", "--host", host_of(i), "--host", loopback_of(i)] for i in range(1, MAX_MEMBERS + 1)]
+    for words in (["ca", "--cluster-token", TOKEN], ["client", "client"], *members):
+        subprocess.run([holdfast, "cert", *words, "--dir", folder], check=True, stdout=subprocess.DEVNULL)
+
+
+def encoded(data: bytes) -> str:
+    return base64.b64encode(data).decode()
+
+
+class Cluster:
+    """Members count from 1. `fsync_ms` is how much longer fsyncs take at the start; None: they cannot be delayed."""
+
+    def __init__(self, store: Store, size: int = 3, fsync_ms: float | None = None, allow_faults: bool = False) -> None:
+        self.store, self.members = store, list(range(1, size + 1))
+        self.fsync_ms = dict.fromkeys(self.members, fsync_ms)
+        self.flags = ["--allow-faults"] if allow_faults else []
+        self.network = Network(self.members, store.rig)
+        # Holdfast allows faults only on loopback. Such members run on the router, and their links have no faults.
+        self.on_loopback = allow_faults
+        self.host_of = loopback_of if self.on_loopback else host_of
+        self.running: dict[int, Process] = {}
+        self.client_certs = store.certs / "client"
+        self.tls = ssl.create_default_context(cafile=self.client_certs / "ca.crt")
+        self.tls.load_cert_chain(self.client_certs / "tls.crt", self.client_certs / "tls.key")
+
+    def flags_of(self, i: int) -> list[str]:
+        host, certs = self.host_of(i), self.store.certs / f"n{i}"
+        if not self.store.is_etcd:
+            everybody = ",".join(f"n{k}={self.host_of(k)}:7401@{self.host_of(k)}:7400" for k in self.members)
+            return [f"--initial-cluster={everybody}", f"--cluster-token={TOKEN}", f"--certs={certs}",
+                    f"--listen-etcd={host}:2379", f"--listen-http={loopback_of(i)}:7402"]
+        everybody = ",".join(f"n{k}=https://{self.host_of(k)}:2380" for k in self.members)
+        flags = [f"--initial-cluster={everybody}", "--log-level=error",
+                 f"--listen-client-urls=https://{host}:2379", f"--advertise-client-urls=https://{host}:2379",
+                 f"--listen-peer-urls=https://{host}:2380", f"--initial-advertise-peer-urls=https://{host}:2380"]
+        for port in ("", "peer-"):
+            flags += [f"--{port}cert-file={certs}/tls.crt", f"--{port}key-file={certs}/tls.key",
+                      f"--{port}trusted-ca-file={certs}/ca.crt", f"--{port}client-cert-auth"]
+        return flags
+
+    def start(self, *members: int) -> None:
+        for i in members or self.members:
+            disk = [] if self.fsync_ms[i] is None else [self.store.rig, "disk", self.fsync_ms[i]]
+            enter = [] if self.on_loopback else self.network.enter(i)
+            self.running[i] = Process(f"n{i}", *enter, *disk, self.store.server, f"--name=n{i}", f"--data-dir=n{i}",
+                                      *self.flags_of(i), *self.flags)
+
+    def form(self, seconds: float = 30) -> int:
+        """Starts all members, and returns the leader once each has taken a write."""
+        self.start()
+        self.until("the cluster took no write", seconds, lambda: all(self.put(i, b"ready") for i in self.members))
+        return self.until("nobody leads", seconds, self.leader)
+
+    def signal(self, i: int, number: int) -> None:
+        os.killpg(self.running[i].popen.pid, number)
+
+    def kill(self, i: int) -> None:
+        self.signal(i, signal.SIGKILL)
+        process = self.running.pop(i).popen
+        process.wait()
+        with contextlib.suppress(ChildProcessError):  # below `rig disk`, the member is now a child of this process
+            os.waitpid(-process.pid, 0)
+
+    def delay_fsyncs(self, i: int, ms: float) -> None:
+        self.fsync_ms[i] = ms
+        if i in self.running:
+            self.running[i].ask(ms)
+
+    def check(self) -> None:
+        for process in self.running.values():
+            if process.popen.poll() is not None:
+                raise process.ended()
+
+    def until(self, complaint: str, seconds: float, attempt: Callable[[], T | None]) -> T:
+        began = time.monotonic()
+        while not (result := attempt()):
+            self.check()
+            waited = time.monotonic() - began
+            if waited > seconds:
+                raise Failed(f"{complaint} within {seconds:g} s")
+            time.sleep(min(0.5, 0.02 + waited / 20))
+        return result
+
+    def call(self, i: int, method: str, body: dict[str, Any], seconds: float = 2) -> dict[str, Any]:
+        """One call of etcd's API, as JSON. The reply is empty if it failed."""
+        connection = http.client.HTTPSConnection(self.host_of(i), 2379, timeout=seconds, context=self.tls)
+        try:
+            connection.request("POST", f"/v3/{method}", json.dumps(body).encode())
+            reply = connection.getresponse()
+            return json.loads(reply.read()) if reply.status == 200 else {}
+        except (OSError, http.client.HTTPException):
+            return {}
+        finally:
+            connection.close()
+
+    def put(self, i: int, key: bytes, value: bytes = b"", seconds: float = 2) -> bool:
+        return bool(self.call(i, "kv/put", {"key": encoded(key), "value": encoded(value)}, seconds))
+
+    def leader(self) -> int | None:
+        """The member that all running members take for the leader."""
+        told = {i: self.call(i, "maintenance/status", {}) for i in self.running}
+        leaders = {each.get("leader") for each in told.values()}
+        return next((i for i, each in told.items() if each and leaders == {each["header"]["member_id"]}), None)
+
+    def holdfast(self, members: list[int], *words: str) -> list[str]:
+        """The command line that asks these members."""
+        endpoints = ",".join(f"{self.host_of(i)}:7400" for i in members)
+        return [str(self.store.server.with_name("holdfast")), f"--certs={self.client_certs}",
+                f"--endpoints={endpoints}", *words]
+
+    def status(self, seconds: int = 1) -> dict[str, Any]:
+        command = self.holdfast(self.members, f"--timeout={seconds}s", "--write-out=json", "status")
+        done = subprocess.run(command, capture_output=True, text=True)
+        try:
+            return json.loads(done.stdout)
+        except ValueError:
+            return {"summary": done.stderr.strip(), "conditions": [], "members": []}
+
+    def load(self, spared: list[int], *flags: str) -> Process:
+        """Writes at all other members. Each order ends a `window` of rig/load.go, and returns it."""
+        endpoints = [f"https://{self.host_of(i)}:2379" for i in self.members if i not in spared]
+        return Process("load", self.store.rig, "load", f"-certs={self.client_certs}", *flags, *endpoints)

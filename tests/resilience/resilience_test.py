@@ -1,0 +1,102 @@
+#!/usr/bin/env python3
+"""How scripts/resilience judges, resumes and draws. No process is started."""
+import sys
+import tempfile
+import unittest
+from dataclasses import replace
+from pathlib import Path
+from xml.etree import ElementTree
+
+sys.dont_write_bytecode = True
+from calm import Count
+from curves import ETCD, HOLDFAST, Point, Results, Run, append_run, plan, read_runs, whole_map
+from drawing import draw, y_of
+
+LOSS = Point(HOLDFAST, "loss", "leader", 5)
+KILL = Point(HOLDFAST, "kill", "leader")
+SVG = "{http://www.w3.org/2000/svg}"
+
+
+def run_of(point: Point, ratio: float, build: str = "a") -> Run:
+    return Run(point, build, baseline=1000, rate=1000 * ratio)
+
+
+def sweep(results: Results, points: list[Point], ratios: dict[Point, float]) -> list[Point]:
+    ran = []
+    for point in results.to_run(points, max_runs=3):
+        ran.append(point)
+        results.add(run_of(point, ratios.get(point, 1)))
+    return ran
+
+
+class Judging(unittest.TestCase):
+    def test_a_share_is_of_the_lower_of_baseline_and_kill(self) -> None:
+        for killed, share in ((1.5, 0.4), (0.5, 0.8), (0, 0.4)):
+            self.assertAlmostEqual(Results([run_of(KILL, killed), run_of(LOSS, 0.4)]).share(LOSS), share)
+
+    def test_the_median_counts(self) -> None:
+        self.assertIsNone(Results(run_of(LOSS, each) for each in (0.1, 0.9, 0.7)).miss(LOSS))
+        self.assertEqual(Results(run_of(LOSS, each) for each in (0.69, 2, 0.6)).miss(LOSS), "below 0.7")
+
+    def test_a_fault_at_all_members_has_no_goal(self) -> None:
+        point = replace(LOSS, place="all")
+        self.assertIsNone(Results([run_of(point, 0)]).miss(point))
+
+    def test_a_fault_that_costs_the_leadership_must_be_named_in_time(self) -> None:
+        for named_s, misses in ((None, True), (5.5, True), (4.5, False)):
+            results = Results([replace(run_of(LOSS, 1), failover_s=2, named_s=named_s)])
+            self.assertEqual("MISS" in results.row(LOSS), misses)
+
+    def test_only_a_clear_lead_of_etcd_is_noted(self) -> None:
+        for own, etcd, is_below in ((0.3, 0.9, True), (0.8, 0.9, False), (0.9, 1.6, False)):
+            results = Results([run_of(LOSS, own), run_of(replace(LOSS, store=ETCD), etcd)])
+            self.assertEqual(results.is_below_etcd(LOSS), is_below)
+
+    def test_calm(self) -> None:
+        self.assertTrue(Count([], 0, "").is_calm(flaps=False))
+        self.assertFalse(Count([], 1, "").is_calm(flaps=False))
+        self.assertTrue(Count([1, 20, 90, 310], 4, "").is_calm(flaps=True))
+        self.assertFalse(Count([1, 310, 320, 330, 340], 5, "").is_calm(flaps=True))
+
+
+class Resuming(unittest.TestCase):
+    def test_misses_and_low_references_run_three_times(self) -> None:
+        self.assertEqual(sweep(Results([]), [LOSS], {}), [KILL, LOSS])
+        self.assertEqual(sweep(Results([]), [LOSS], {LOSS: 0.5}), [KILL, LOSS, LOSS, LOSS])
+        self.assertEqual(sweep(Results([]), [LOSS], {KILL: 0.5}), [KILL, LOSS, KILL, KILL])
+
+    def test_a_file_is_resumed_between_two_repeats(self) -> None:
+        path = Path(self.enterContext(tempfile.TemporaryDirectory()), "results.jsonl")
+        for run in (run_of(KILL, 1), run_of(LOSS, 0.5), run_of(LOSS, 0.9)):
+            append_run(path, run)
+        results = Results(read_runs(path))
+        self.assertEqual(sweep(results, [LOSS], {}), [LOSS])
+        self.assertEqual(sweep(results, [LOSS], {}), [])
+        path.write_text(path.read_text()[:-9])
+        self.assertRaisesRegex(ValueError, "line 3", read_runs, path)
+
+    def test_builds_are_not_mixed(self) -> None:
+        self.assertEqual(Results([run_of(LOSS, 0.1), run_of(LOSS, 0.1), run_of(LOSS, 1, "b")]).share(LOSS), 1)
+
+    def test_stores_take_turns_and_etcd_has_no_slow_apply(self) -> None:
+        points = plan([HOLDFAST, ETCD], ["loss", "apply"], ["leader"], [1, 2])
+        self.assertEqual([each.store for each in points], [HOLDFAST, ETCD, HOLDFAST, ETCD, HOLDFAST, HOLDFAST])
+
+
+class Drawing(unittest.TestCase):
+    def test_each_curve_has_a_panel(self) -> None:
+        results = Results([])
+        sweep(results, whole_map([HOLDFAST, ETCD, "<old>"]), {})
+        panels = ElementTree.fromstring(draw(results)).findall(SVG + "g")
+        self.assertEqual(len(panels), 6 * 3 + 2)
+        self.assertEqual({len(each.findall(SVG + "polyline")) for each in panels}, {2, 3})
+
+    def test_the_mildest_strength_is_on_the_left(self) -> None:
+        results = Results(run_of(Point(HOLDFAST, "cpu", "leader", cpu), cpu / 100) for cpu in (5, 50))
+        dots = ElementTree.fromstring(draw(results)).findall(f"{SVG}g/{SVG}circle")
+        places = sorted((float(each.attrib["cx"]), float(each.attrib["cy"])) for each in dots)
+        self.assertEqual([y for _, y in places], [y_of(0.5), y_of(0.05)])
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,138 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	crand "crypto/rand"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"runtime/debug"
+	"slices"
+	"sync"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/client/pkg/v3/transport"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+)
+
+const (
+	keys       = 10_000
+	valueBytes = 256
+)
+
+// What happened between two orders.
+type window struct {
+	Rate          float64   `json:"rate"` // acknowledged puts a second
+	Failed        int       `json:"failed"`
+	P99Ms         *float64  `json:"p99_ms"` // of the puts that ended, also by failing
+	MaxGapMs      float64   `json:"max_gap_ms"`
+	LeaderChanges []float64 `json:"leader_changes"` // seconds since the window began
+}
+
+type recorder struct {
+	sync.Mutex
+	window
+	began, lastAck time.Time
+	latenciesMs    []float64
+}
+
+// load puts keys with etcd's own client, at the endpoints that follow the flags. Each order ends a window.
+func load(args []string) {
+	flags := flag.NewFlagSet("load", flag.ExitOnError)
+	certs := flags.String("certs", "", "the folder with ca.crt, tls.crt and tls.key")
+	writers := flags.Int("writers", 0, "so many writers put one key after the other")
+	rate := flags.Int("rate", 0, "so many puts begin in a second, whatever became of the earlier ones")
+	timeout := flags.Duration("timeout", 0, "of a put")
+	flags.Parse(args)
+	debug.SetGCPercent(1000) // the client shares the CPU with the members
+
+	files := transport.TLSInfo{TrustedCAFile: *certs + "/ca.crt", CertFile: *certs + "/tls.crt", KeyFile: *certs + "/tls.key"}
+	tls, err := files.ClientConfig()
+	check("read the certificates", err)
+	var clients []*clientv3.Client
+	for _, endpoint := range flags.Args() {
+		client, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, TLS: tls, Logger: zap.NewNop()})
+		check("make a client", err)
+		clients = append(clients, client)
+	}
+	r := &recorder{began: time.Now(), lastAck: time.Now()}
+	for i := range *writers {
+		go func() {
+			for {
+				r.put(clients[i%len(clients)], *timeout)
+			}
+		}()
+	}
+	if *rate > 0 {
+		go func() {
+			for range time.Tick(time.Second / time.Duration(*rate)) {
+				go r.put(clients[rand.N(len(clients))], *timeout)
+			}
+		}()
+	}
+	go r.watchLeader(clientv3.RetryMaintenanceClient(clients[0], clients[0].ActiveConnection()))
+	for orders := bufio.NewScanner(os.Stdin); orders.Scan(); {
+		answer(r.endWindow())
+	}
+}
+
+func (r *recorder) put(client *clientv3.Client, timeout time.Duration) {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	value := make([]byte, valueBytes)
+	crand.Read(value)
+	began := time.Now()
+	_, err := client.Put(ctx, fmt.Sprint("key-", rand.N(keys)), string(value))
+	r.Lock()
+	r.latenciesMs = append(r.latenciesMs, msSince(began))
+	if err == nil {
+		r.MaxGapMs, r.lastAck = max(r.MaxGapMs, msSince(r.lastAck)), time.Now()
+	} else {
+		r.Failed++
+	}
+	r.Unlock()
+	if err != nil {
+		time.Sleep(10 * time.Millisecond)
+	}
+}
+
+func (r *recorder) watchLeader(member pb.MaintenanceClient) {
+	var leader uint64
+	for range time.Tick(50 * time.Millisecond) {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		status, err := member.Status(ctx, &pb.StatusRequest{})
+		cancel()
+		if err != nil || status.Leader == 0 {
+			continue
+		}
+		if leader != 0 && status.Leader != leader {
+			r.Lock()
+			r.LeaderChanges = append(r.LeaderChanges, time.Since(r.began).Seconds())
+			r.Unlock()
+		}
+		leader = status.Leader
+	}
+}
+
+func (r *recorder) endWindow() window {
+	r.Lock()
+	defer r.Unlock()
+	ended, count := r.window, len(r.latenciesMs)
+	ended.Rate = float64(count-r.Failed) / time.Since(r.began).Seconds()
+	ended.MaxGapMs = max(r.MaxGapMs, msSince(r.lastAck))
+	ended.LeaderChanges = append([]float64{}, r.LeaderChanges...) // never null
+	if count > 0 {
+		slices.Sort(r.latenciesMs)
+		ended.P99Ms = &r.latenciesMs[count*99/100]
+	}
+	r.window, r.began, r.latenciesMs = window{}, time.Now(), nil
+	return ended
+}
+
+func msSince(then time.Time) float64 {
+	return 1000 * time.Since(then).Seconds()
+}
