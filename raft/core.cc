@@ -100,8 +100,8 @@ void Core::Impl::on(const Tick& tick) {
 
 void Core::Impl::tick_once() {
   for (auto& [id, peer] : peers_) ++peer.silent_ticks;
-  stall_.log.tick(persistence_.pending());
-  stall_.apply.tick(apply_asked_ > applied_);
+  stall_.log.tick(persistence_.pending(), age_at_others(&ProgressReport::log_pending_ticks));
+  stall_.apply.tick(apply_asked_ > applied_, age_at_others(&ProgressReport::apply_pending_ticks));
   if (apply_load_ticks_ > 0) --apply_load_ticks_;
   review_health();
   tick_quarantine();
@@ -178,8 +178,11 @@ void Core::Impl::on(Propose& propose) {
 
 /// Votes and entries that have just become durable may complete an election or a commit.
 void Core::Impl::on(const Persisted& persisted) {
+  const bool voting = writes_vote();
   if (failed_ || !persistence_.complete(persisted.ordinal)) return;
   stall_.log.completed();
+  // The other voters write term and vote, too, perhaps behind another write.
+  if (voting && !writes_vote()) election_timeout_ += 2 * stall_.log.last();
   while (!deferred_.empty() && deferred_.front() <= persisted.ordinal) deferred_.pop_front();
   on_quarantine_ended();
   end_quarantine_when_repaired();

@@ -40,15 +40,21 @@ void Core::Impl::reset_election_timer() {
   if (stands_back_) election_timeout_ += kStandBackTimeouts * floor;
 }
 
-/// Starts the timer after this member has voted, for itself or another. The candidate and then the
-/// voters each write term and vote, with two fsyncs. Their disks may be slower than this one, and
-/// their links long, so elections that keep failing get more time.
+/// Starts the timer after this member has voted, for itself or another. The disks of the other
+/// voters may be slower than this one, and their links long, so elections that keep failing get
+/// more time.
 void Core::Impl::await_election() {
   reset_election_timer();
   const std::uint32_t failed =
       std::max(leaderless_terms_, kTermsBeforeBackoff) - kTermsBeforeBackoff;
   election_timeout_ <<= std::min(failed, kMaxDoublings);
-  election_timeout_ += 4 * std::min(stall_.log.usual(), 4 * options_.stall_ticks);
+}
+
+/// Whether this member's vote in an open election is on its way to a disk that may yet take it. The
+/// election has not begun for this member then, so it can neither time out nor stall.
+bool Core::Impl::writes_vote() const {
+  return hard_state_.vote && !known_leader() && !persistence_.hard_state_durable() &&
+         stall_.log.ticks() < kMaxStallFactor * options_.stall_ticks;
 }
 
 /// The leader's connection was closed, so its process has probably ended. Waiting for a whole
@@ -143,6 +149,7 @@ void Core::Impl::become_leader() {
 void Core::Impl::tick_election() {
   if (Follower* self = follower()) ++self->silent_ticks;
   for (auto& [id, ticks] : gave_way_ticks_) ++ticks;
+  if (writes_vote()) return;
   std::uint32_t* resend = nullptr;
   if (auto* candidate = std::get_if<PreCandidate>(&role_)) resend = &candidate->resend_ticks;
   if (auto* candidate = std::get_if<Candidate>(&role_)) resend = &candidate->resend_ticks;
@@ -245,12 +252,15 @@ bool Core::Impl::up_to_date(const RequestVote& body) const {
 
 /// Whether a pre-vote must be refused because this member has just asked for pre-votes itself. If
 /// two members with equal logs campaign at the same moment, they split the votes and both wait for
-/// a whole timeout. So the one with the greater id refuses. It does so for one heartbeat only: if
-/// some links are broken, perhaps only the other one can win.
+/// a whole timeout. So the one with the greater id refuses. It does so only for one heartbeat, or
+/// until the other has answered: if some links are broken, perhaps only the other one can win.
 bool Core::Impl::asks_at_once(const Message& message, const RequestVote& body) const {
-  return std::holds_alternative<PreCandidate>(role_) &&
-         election_ticks_ < options_.heartbeat_ticks && options_.self > message.from &&
-         body.last_index == log_.last() && body.last_term == log_.last_term();
+  const auto* pre = std::get_if<PreCandidate>(&role_);
+  if (pre == nullptr) return false;
+  const bool crossed =
+      election_ticks_ < options_.heartbeat_ticks || !pre->answered.contains(message.from);
+  return crossed && options_.self > message.from && body.last_index == log_.last() &&
+         body.last_term == log_.last_term();
 }
 
 /// This member answers even if it is not a voter in its own configuration. The candidate may have a
@@ -305,16 +315,18 @@ void Core::Impl::on_message(const Message& message, const RequestVote& body) {
 
 // ---- Giving up ----
 
-/// After granting a pre-vote, this member delays its own election by one heartbeat, because the
-/// real vote request needs a disk sync first. It does so at most once in 4T for each candidate.
-/// Otherwise a candidate that hears nobody would ask for ever, and block the others for ever.
-/// A member that asks for pre-votes itself gives that up, and waits for a new election timeout.
+/// After granting a pre-vote, this member delays its own election by one heartbeat and two
+/// fsyncs, which the real vote request needs first. It does so at most once in 4T for each
+/// candidate. Otherwise a candidate that hears nobody would ask for ever, and block the others for
+/// ever. A member that asks for pre-votes itself gives that up, and waits for a new election
+/// timeout.
 void Core::Impl::give_way(MemberId candidate) {
   const auto [at, first] = gave_way_ticks_.try_emplace(candidate, 0);
   if (!first && at->second < kGiveWayTimeouts * options_.election_ticks) return;
   at->second = 0;
   if (std::holds_alternative<PreCandidate>(role_)) become_follower(term(), MemberId(), "");
   election_timeout_ = std::max(election_timeout_, election_ticks_ + options_.heartbeat_ticks);
+  election_timeout_ += 2 * stall_.log.usual();
 }
 
 /// Steps down at once and asks `next`, if there is one, to campaign. This changes memory only and
@@ -446,9 +458,28 @@ void Core::Impl::review_health() {
 void Core::Impl::leave_office(const std::string& reason) {
   if (leader() != nullptr) {
     if (options_.step_down_on_stall) give_up_leadership(reason, successor());
-  } else if (follower() == nullptr) {
+  } else if (follower() == nullptr && !writes_vote()) {
     become_follower(term(), MemberId(), reason);
   }
+}
+
+/// For how long work is pending at the members with which this one compares itself. A follower has
+/// only its leader's reports. A leader takes the age that a majority has reached, itself included:
+/// the rest cannot commit faster. A member that is silent or stalled excuses nobody.
+std::uint32_t Core::Impl::age_at_others(std::uint32_t ProgressReport::*age) const {
+  const auto age_at = [&](MemberId id) -> std::uint32_t {
+    const auto found = peers_.find(id);
+    if (found == peers_.end()) return 0;
+    const Peer& peer = found->second;
+    const bool fresh = peer.silent_ticks < options_.election_ticks;
+    return peer.counts() && fresh && !peer.report.stalled ? peer.report.*age : 0;
+  };
+  if (leader() == nullptr) return age_at(known_leader());
+  const Index own(UINT64_MAX);
+  const Index reached = configuration().decided([&](const Member& voter) {
+    return voter.id == options_.self ? own : Index(age_at(voter.id));
+  });
+  return reached == own ? 0 : static_cast<std::uint32_t>(reached.value);
 }
 
 }  // namespace raft

@@ -67,13 +67,15 @@ void Core::Impl::on_message(const Message& message, const Heartbeat& body) {
 }
 
 /// Whether the leader has work waiting and has completed none of it for 2T. A leader steps down by
-/// itself at 2T. Its followers wait one heartbeat longer. A follower whose own disk is slow allows
-/// the leader's as much time as its own, since it would do no better.
+/// itself at 2T. Its followers wait one heartbeat longer. A follower whose own work is slow allows
+/// the leader as much time as itself, since it would do no better.
 bool Core::Impl::lacks_progress(const ProgressReport& report) const {
-  const std::uint32_t limit = options_.stall_ticks + options_.heartbeat_ticks;
-  const std::uint32_t log_limit = stall_.log_limit(options_.stall_ticks) + options_.heartbeat_ticks;
-  return report.stalled || report.log_pending_ticks > log_limit ||
-         report.apply_pending_ticks > limit;
+  const auto limit = [&](const PendingAge& own) {
+    return stall_limit(std::max(own.usual(), own.ticks()), options_.stall_ticks) +
+           options_.heartbeat_ticks;
+  };
+  return report.stalled || report.log_pending_ticks > limit(stall_.log) ||
+         report.apply_pending_ticks > limit(stall_.apply);
 }
 
 void Core::Impl::on_message(const Message& message, const AppendEntries& body) {

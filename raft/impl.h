@@ -90,6 +90,7 @@ struct RemoteRead {
 struct ForwardedRead {
   Index commit;             // this member's, when it asked; an honest leader names no lower index
   std::uint32_t ticks = 0;  // since it asked
+  bool failed = false;      // it took too long; the answer only tells how long answers take
 };
 /// A snapshot that this leader sends to a follower.
 struct SentSnapshot {
@@ -311,6 +312,8 @@ class Core::Impl {
   MemberId successor() const;
   bool may_succeed(const Member& voter) const;
   void review_health();
+  bool writes_vote() const;
+  std::uint32_t age_at_others(std::uint32_t ProgressReport::*age) const;
 
   // ---- pull.cc ----
   void consider_pull(const Message& message, const RequestVoteReply& body);
@@ -453,6 +456,7 @@ class Core::Impl {
   bool stands_back_ = false;
   std::uint32_t leaderless_terms_ = 0;  // how often the term has risen since a leader was known
   std::map<std::uint64_t, ForwardedRead> forwarded_;  // by the id of the read
+  std::uint32_t forwarded_ticks_ = 0;                 // how long the last one waited for its answer
   std::uint64_t remote_read_counter_ = 0;             // never reset within this opening
   std::uint64_t round_counter_ = 0;                   // of RoundTokens; likewise
   /// The ordinals that the messages in Output::send_once_persisted still wait for, sorted.

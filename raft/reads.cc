@@ -17,6 +17,9 @@ bool Core::Impl::can_read() const {
   return leader() != nullptr && commit_ >= leader()->first_index;
 }
 
+/// A forwarded read waits for its answer at most this many T.
+constexpr std::uint32_t kMaxReadTimeouts = 32;
+
 /// Set in the ids that this leader gives to reads of other members, so that they differ from the
 /// ids that its owner chose for reads of its own clients.
 constexpr std::uint64_t kRemote = std::uint64_t{1} << 63;
@@ -68,9 +71,11 @@ void Core::Impl::on_message(const Message& message, const ReadIndexReply& body) 
   if (message.from != known_leader() || found == forwarded_.end()) return;
   const bool ok = body.code == base::Code::kOk;
   // A leader has committed at least what its followers know to be committed. A lower index is wrong
-  // and is ignored; the read fails after T, as if no answer had come.
+  // and is ignored; the read fails later, as if no answer had come.
   if (ok && body.index < found->second.commit) return;
-  forwarded_.erase(found);
+  const ForwardedRead read = forwarded_.extract(found).mapped();
+  forwarded_ticks_ = read.ticks;
+  if (read.failed) return;
   // The other member refuses only if it does not lead. So naming it as the leader would not help.
   answer_read(body.id, ok ? base::Code::kOk : base::Code::kNoLeader, body.index);
 }
@@ -87,21 +92,22 @@ void Core::Impl::on_message(const Message& message, const WantTime& body) {
   output_.wanted_time = std::max(output_.wanted_time, body.time);
 }
 
-/// The question or its answer may be lost. So after T the read fails, with a code that lets the
-/// client try again.
+/// The question or its answer may be lost. So the read fails, with a code that lets the client try
+/// again: after three times as long as the last answer took, and after T at the earliest.
 void Core::Impl::tick_reads() {
-  std::vector<std::uint64_t> late;
+  const std::uint32_t max = kMaxReadTimeouts * options_.election_ticks;
+  const std::uint32_t patience = std::clamp(3 * forwarded_ticks_, options_.election_ticks, max);
   for (auto& [id, read] : forwarded_) {
-    if (++read.ticks >= options_.election_ticks) late.push_back(id);
+    if (++read.ticks >= patience && !std::exchange(read.failed, true))
+      answer_read(id, base::Code::kNoLeader, Index());
   }
-  for (const std::uint64_t id : late) {
-    forwarded_.erase(id);
-    answer_read(id, base::Code::kNoLeader, Index());
-  }
+  std::erase_if(forwarded_, [max](const auto& each) { return each.second.ticks >= max; });
 }
 
 void Core::Impl::fail_forwarded(base::Code code) {
-  for (const auto& [id, read] : std::exchange(forwarded_, {})) answer_read(id, code, Index());
+  for (const auto& [id, read] : std::exchange(forwarded_, {})) {
+    if (!read.failed) answer_read(id, code, Index());
+  }
 }
 
 void Core::Impl::answer_read(std::uint64_t id, base::Code code, Index index) {

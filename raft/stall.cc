@@ -13,16 +13,17 @@ std::string nothing(const char* has_happened, const PendingAge& age, std::uint32
 
 }  // namespace
 
-/// A write of term and vote takes two fsyncs, so twice the usual time is no stall yet. A disk that
-/// needs more than ten times the floor is as good as hung.
-std::uint32_t Stall::log_limit(std::uint32_t stall_ticks) const {
-  return std::clamp(3 * log.usual(), stall_ticks, 10 * stall_ticks);
+/// A write of term and vote takes two fsyncs, so twice the usual time is no stall yet.
+std::uint32_t stall_limit(std::uint32_t expected, std::uint32_t stall_ticks) {
+  const std::uint32_t max = kMaxStallFactor * stall_ticks;
+  return std::clamp(3 * std::min(expected, max), stall_ticks, max);
 }
 
 std::string Stall::reason(std::uint32_t stall_ticks, std::uint32_t tick_ms) const {
-  if (log.ticks() >= log_limit(stall_ticks))
+  if (log.ticks() >= stall_limit(std::max(log.usual(), log.others()), stall_ticks))
     return nothing("log write has completed", log, tick_ms);
-  if (apply.ticks() >= stall_ticks) return nothing("entry was applied", apply, tick_ms);
+  if (apply.ticks() >= stall_limit(apply.others(), stall_ticks))
+    return nothing("entry was applied", apply, tick_ms);
   if (!fit) return unfit_reason.empty() ? "unfit by its own assessment" : unfit_reason;
   return "";
 }

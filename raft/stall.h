@@ -2,7 +2,8 @@
 // completes. A disk can hang while the network of the same machine goes on, so that a leader could
 // send heartbeats for ever without committing anything. A stalled leader therefore steps down.
 // Pure; time is counted in ticks. Used on the thread of the core.
-// Invariant: every completed piece of work begins the count anew. So slow work is no stall.
+// Invariant: every completed piece of work begins the count anew. So slow work is no stall. Nor is
+// work that takes the others as long: none of them would do better.
 #pragma once
 
 #include <algorithm>
@@ -14,21 +15,37 @@ namespace raft {
 /// For how many ticks work has been pending without any completion; 0 while nothing is pending.
 class PendingAge {
  public:
-  void tick(bool pending) { ticks_ = pending ? ticks_ + 1 : 0; }
+  /// `others`: for how long the same kind of work is pending at the members that could take over.
+  void tick(bool pending, std::uint32_t others = 0) {
+    ticks_ = pending ? ticks_ + 1 : 0;
+    others_ = pending ? std::max(others_, others) : 0;
+  }
   void completed() {
-    usual_ = std::min(last_, ticks_);
+    usual_ = std::min(std::max(last_, others_), ticks_);
     last_ = ticks_;
-    ticks_ = 0;
+    ticks_ = others_ = 0;
   }
   std::uint32_t ticks() const { return ticks_; }
-  /// How long the faster of the last two pieces of work took. So a single hang does not count.
+  /// The longest that others have waited for their work while the present one was pending.
+  std::uint32_t others() const { return others_; }
+  /// How long the last piece of work took.
+  std::uint32_t last() const { return last_; }
+  /// The same, but no more than the one before or that of others took. So a single hang does not
+  /// count.
   std::uint32_t usual() const { return usual_; }
 
  private:
   std::uint32_t ticks_ = 0;
+  std::uint32_t others_ = 0;
   std::uint32_t last_ = 0;
   std::uint32_t usual_ = 0;
 };
+
+/// Work that is pending for so many times `stall_ticks` hangs, however slow the others are.
+inline constexpr std::uint32_t kMaxStallFactor = 10;
+
+/// For how long work may be pending where `expected` ticks are normal for it.
+std::uint32_t stall_limit(std::uint32_t expected, std::uint32_t stall_ticks);
 
 /// What this member knows of its own health. Work that is slow but moves is not stalled: every
 /// completed log write resets `log`, and every completed apply resets `apply`.
@@ -42,8 +59,6 @@ struct Stall {
   bool slow = false;
   std::string barred;
 
-  /// For how long a log write may be pending: `stall_ticks`, or longer on a disk that is slow.
-  std::uint32_t log_limit(std::uint32_t stall_ticks) const;
   /// Why this member is stalled, as a text for people; empty if it is not.
   std::string reason(std::uint32_t stall_ticks, std::uint32_t tick_ms) const;
 };

@@ -100,6 +100,79 @@ TEST(SlowWorlds, WhereAllDisksAreSlowALeaderStaysAndIsReplacedAfterItsDeath) {
   }
 }
 
+TEST(SlowWorlds, ALeaderStaysWhenAllDisksBecomeSlowAtOnce) {
+  for (const std::uint32_t fsync : {70u, 150u, 400u}) {
+    for (const std::uint32_t one_way : {0u, 14u}) {
+      SCOPED_TRACE("fsync " + std::to_string(fsync) + ", one way " + std::to_string(one_way));
+      SlowWorld world(1);
+      world.one_way_ticks = one_way;
+      world.run(300);
+      const std::uint64_t leader = world.cluster.leader();
+      const CoreStatus before = world.cluster.status(leader);
+      world.fsync_ticks = {{1, fsync}, {2, fsync * 4 / 5}, {3, fsync * 9 / 10}};
+      world.run(2000);
+      EXPECT_EQ(world.cluster.status(leader).term, before.term);
+      EXPECT_GE(world.cluster.status(leader).commit, before.commit + 12);
+      for (std::uint64_t id = 1; id <= 3; ++id) {
+        EXPECT_FALSE(world.cluster.has_traced(id, TraceKind::kStalled)) << id;
+        EXPECT_FALSE(world.cluster.has_traced(id, TraceKind::kSupportWithdrawn)) << id;
+      }
+    }
+  }
+}
+
+TEST(SlowWorlds, ALeaderStaysWhileAllApplySlowlyButNotWhenAllHang) {
+  Cluster cluster(3);
+  const std::uint64_t leader = cluster.elect();
+  for (std::uint64_t id = 1; id <= 3; ++id) cluster.node(id).hang_apply = true;
+  for (int i = 0; i < 5; ++i) {
+    cluster.propose(leader, "value");
+    cluster.run(150);
+    for (std::uint64_t id = 1; id <= 3; ++id) cluster.apply(id);
+  }
+  EXPECT_FALSE(cluster.has_traced(leader, TraceKind::kSteppedDown));
+  cluster.propose(leader, "value");
+  cluster.run(610);
+  EXPECT_EQ(cluster.leader(), 0u);
+}
+
+/// Two fsyncs at the candidate, two at the voter, and one for the first entry.
+TEST(SlowWorlds, TheFirstSlowWritesAreThoseOfAnElectionAndItSucceeds) {
+  for (const std::uint32_t fsync : {20u, 70u, 150u, 250u}) {
+    for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+      SlowWorld world(seed);
+      world.run(50);
+      world.fsync_ticks = {{1, fsync}, {2, fsync}, {3, fsync}};
+      world.cluster.crash(world.cluster.leader());
+      EXPECT_TRUE(world.commits_within(70 + 5 * fsync)) << "fsync " << fsync << ", seed " << seed;
+    }
+  }
+}
+
+TEST(SlowWorlds, AForwardedReadWaitsAsLongAsAnswersTake) {
+  for (const std::uint32_t one_way : {8u, 20u, 28u}) {
+    SlowWorld world(1);
+    const std::uint64_t follower = world.cluster.leader() % 3 + 1;
+    const auto read = [&](std::uint32_t ticks) {
+      const std::uint64_t id = world.cluster.read(follower);
+      world.run(ticks);
+      const auto& reads = world.cluster.node(follower).reads;
+      return reads.contains(id) ? std::optional(reads.at(id).code) : std::nullopt;
+    };
+    world.one_way_ticks = one_way / 2;
+    world.run(100);
+    world.one_way_ticks = one_way;
+    read(200);
+    EXPECT_EQ(read(200), base::Code::kOk) << one_way;
+    // Once answers are prompt again, a lost question is noticed after T.
+    world.one_way_ticks = 0;
+    world.run(100);
+    EXPECT_EQ(read(10), base::Code::kOk) << one_way;
+    world.one_way_ticks = 1000;
+    EXPECT_EQ(read(30), base::Code::kNoLeader) << one_way;
+  }
+}
+
 TEST(SlowWorlds, AFastCandidateWaitsForTheOnlyOtherVoter) {
   for (std::uint64_t seed = 1; seed <= 4; ++seed) {
     SlowWorld world(seed);
