@@ -60,6 +60,7 @@ class Cluster:
         self.on_loopback = allow_faults
         self.host_of = loopback_of if self.on_loopback else host_of
         self.running: dict[int, Process] = {}
+        self.last_error = "none"
         self.client_certs = store.certs / "client"
         self.tls = ssl.create_default_context(cafile=self.client_certs / "ca.crt")
         self.tls.load_cert_chain(self.client_certs / "tls.crt", self.client_certs / "tls.key")
@@ -128,11 +129,14 @@ class Cluster:
         try:
             connection.request("POST", f"/v3/{method}", json.dumps(body).encode())
             reply = connection.getresponse()
-            return json.loads(reply.read()) if reply.status == 200 else {}
-        except (OSError, http.client.HTTPException):
-            return {}
+            if reply.status == 200:
+                return json.loads(reply.read())
+            self.last_error = f"{method} at n{i}: {reply.read().decode(errors='replace').strip()}"
+        except (OSError, http.client.HTTPException) as error:
+            self.last_error = f"{method} at n{i}: {error}"
         finally:
             connection.close()
+        return {}
 
     def put(self, i: int, key: bytes, value: bytes = b"", seconds: float = 2) -> bool:
         return bool(self.call(i, "kv/put", {"key": encoded(key), "value": encoded(value)}, seconds))

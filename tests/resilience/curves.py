@@ -20,7 +20,7 @@ class Fault:
 
 FAULTS = {
     "fsync": Fault("Slow fsync", "ms", (10, 100, 500)),
-    "delay": Fault("Link delay, each way", "ms", (3, 20, 150)),
+    "delay": Fault("Link delay", "ms", (3, 20, 150)),
     "loss": Fault("Packet loss", "%", (1, 5, 15)),
     "bandwidth": Fault("Link bandwidth", "Mbit/s", (20, 5, 1)),
     "cpu": Fault("CPU share", "%", (50, 25, 5)),

@@ -61,8 +61,8 @@ def draw(results: Results) -> str:
     for store in stores:
         parts += [curve(store, [(x, 33), (x + 28, 33)], [(x + 14, 33)]), text(x + 34, 37, store)]
         x += 54 + 7 * len(store)
-    parts.append(text(x, 37, f"1 is the rate without the fault, or with that member killed if that is lower. "
-                             f"The goal is {MIN_SHARE}."))
+    parts.append(text(x, 37, "1 is the lower of two rates: no fault, and that member killed. "
+                             f"The goal is {MIN_SHARE}. The scale ends at {MAX_SHARE}."))
     for i, order in enumerate(sorted(panels)):
         row, column = divmod(i, COLUMNS)
         parts += [f'<g transform="translate({LEFT + column * PANEL_WIDTH} {TOP + 12 + row * PANEL_HEIGHT})">',

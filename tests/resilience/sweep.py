@@ -14,7 +14,7 @@ from sandbox import Failed, Sandboxes
 
 WRITERS = 16
 BASELINE_S, REACTION_S = 2, 3
-STATUS_EVERY_S = 0.5
+STATUS_EVERY_S = 0.4  # so that one answer comes shortly before 5 s
 
 
 def cpu_s() -> tuple[float, float]:
@@ -36,21 +36,25 @@ def names(status: dict[str, Any], victims: list[int]) -> bool:
 
 
 class StatusWatch(threading.Thread):
-    """Asks `holdfast status` until it names a victim."""
+    """Notes when `holdfast status` first names a victim. It asks from the baseline to the end, since that costs CPU."""
 
-    def __init__(self, cluster: Cluster, victims: list[int]) -> None:
+    def __init__(self, cluster: Cluster) -> None:
         super().__init__(daemon=True)
-        self.cluster, self.victims, self.began = cluster, victims, time.monotonic()
+        self.cluster, self.began = cluster, time.monotonic()
+        self.victims: list[int] = []
         self.named_s: float | None = None
         self.said = ""
 
+    def expect(self, victims: list[int]) -> None:
+        self.began, self.victims = time.monotonic(), victims
+
     def run(self) -> None:
-        while not self.cluster.store.is_etcd and self.named_s is None:
+        while not self.cluster.store.is_etcd:
             time.sleep(STATUS_EVERY_S - (time.monotonic() - self.began) % STATUS_EVERY_S)
-            status = self.cluster.status()
-            self.said = status["summary"]
-            if names(status, self.victims):
-                self.named_s = time.monotonic() - self.began
+            victims, status = self.victims, self.cluster.status()
+            if self.named_s is None:
+                self.said = status["summary"]
+                self.named_s = time.monotonic() - self.began if names(status, victims) else None
 
 
 def begin_load(cluster: Cluster, place: str, leader: int) -> tuple[list[int], Process]:
@@ -76,21 +80,24 @@ def measure(store: Store, point: Point, warm_up_s: float, seconds: float) -> Run
     leader = cluster.form()
     began, cpu_before = time.monotonic(), cpu_s()
     victims, load = begin_load(cluster, point.place, leader)
+    watch = StatusWatch(cluster)
+    watch.start()
     time.sleep(warm_up_s)
     load.ask()
     time.sleep(BASELINE_S)
     baseline = load.ask()
-    if not baseline["rate"] or cluster.leader() != leader:
-        raise Failed("the cluster took no write or changed its leader, before any fault")
+    if not baseline["rate"]:
+        raise Failed("the cluster took no write before the fault")
+    if cluster.until("nobody leads", 30, cluster.leader) != leader:
+        raise Failed("the leader changed before the fault")
     if point.fresh:
         load.popen.kill()
         victims, load = begin_load(cluster, point.place, elect_another(cluster, leader))
         time.sleep(0.2)  # the load learns who leads
 
     load.ask()
-    watch = StatusWatch(cluster, victims)
+    watch.expect(victims)
     Injection(cluster, point.fault, point.strength, victims).switch(True)
-    watch.start()
     time.sleep(max(0, watch.began + REACTION_S - time.monotonic()))
     reaction = load.ask()
     time.sleep(seconds)

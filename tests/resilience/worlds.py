@@ -155,10 +155,12 @@ def live(store: Store, world: World, seconds: float) -> tuple[bool, list[str]]:
              life.fails_over, life.serves, life.cuts_its_log, life.repairs_by_snapshot, life.serves]
     for step in steps:
         name, began = step.__name__.replace("_", " "), time.monotonic()
+        life.cluster.last_error = "none"
         try:
             words = step()
         except Failed as error:
-            return False, [*lines, f"{name:21} FAILED: {error}", f"{'status':30} {life.status()}"]
+            return False, [*lines, f"{name:21} FAILED: {error}", f"{'last failed call':30} {life.cluster.last_error}",
+                           f"{'status':30} {life.status()}"]
         lines.append(f"{name:21} {time.monotonic() - began:5.1f} s  {words}".rstrip())
     return True, lines
 
