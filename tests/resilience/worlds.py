@@ -1,5 +1,6 @@
 """Worlds in which all disks or all links are slow. In each, a cluster must live through the same steps."""
 import os
+import subprocess
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -38,7 +39,7 @@ class Life:
     def __init__(self, store: Store, world: World, seconds: float) -> None:
         self.cluster, self.world, self.seconds = Cluster(store, fsync_ms=world.fsync_ms), world, seconds
         self.payload = 0  # the bytes of all large values
-        self.dead = 0
+        self.dead = self.snapshot_bytes = 0
 
     def until(self, complaint: str, attempt: Callable[[], int | None]) -> int:
         return self.cluster.until(complaint, self.seconds, attempt)
@@ -68,9 +69,9 @@ class Life:
             raise Failed(f"a put of {size:,} bytes at n{i} failed")
         self.payload += size
 
-    def overhead_since(self, before: list[int]) -> str:
-        overhead = max(now - then for now, then in zip(self.cluster.network.carried(), before)) / self.payload
-        words = f"{overhead:.2f} times the payload of {self.payload / 1e6:.1f} MB crossed the busiest link"
+    def overhead_since(self, before: list[int], payload: int) -> str:
+        overhead = max(now - then for now, then in zip(self.cluster.network.carried(), before)) / payload
+        words = f"{overhead:.2f} times the payload of {payload / 1e6:.1f} MB crossed the busiest link"
         if overhead > MAX_OVERHEAD:
             raise Failed(words)
         return words
@@ -112,7 +113,7 @@ class Life:
             self.put_large(i, self.world.value_bytes)
         self.catch_up(*self.cluster.members)
         self.serves()  # what is still queued on a link counts, too
-        return self.overhead_since(before)
+        return self.overhead_since(before, self.payload)
 
     def status(self) -> str:
         return self.cluster.status(5)["summary"]
@@ -138,14 +139,17 @@ class Life:
             return min(self.indexes("first").values(), default=0) > dead_last + 1
 
         self.until("the log was not cut", is_cut)
-        return ""
+        save = cluster.holdfast(others, f"--timeout={CALL_S}s", "snapshot", "save", "snapshot")
+        self.until("no snapshot was saved", lambda: subprocess.run(save, capture_output=True).returncode == 0)
+        self.snapshot_bytes = os.path.getsize("snapshot")
+        return f"a snapshot has {self.snapshot_bytes / 1e6:.1f} MB, for {self.payload / 1e6:.1f} MB of values"
 
     def repairs_by_snapshot(self) -> str:
         self.slow_down(True)
         before = self.cluster.network.carried()
         self.cluster.start(self.dead)
         self.catch_up(self.dead)
-        return self.overhead_since(before) if self.world.mbit else ""
+        return self.overhead_since(before, self.snapshot_bytes) if self.world.mbit else ""
 
 
 def live(store: Store, world: World, seconds: float) -> tuple[bool, list[str]]:
