@@ -32,8 +32,8 @@ Status corrupt(const char* row) {
   return Status(Code::kCorrupt, std::string(row) + " row");
 }
 
-/// Reads the format byte and checks it. No older format was ever released, so a lower one is
-/// damage.
+/// Reads the format byte and checks it. Older formats are converted before they get here, so a
+/// lower one is damage.
 Status check_format(const char* row, BigEndianReader& reader, std::uint8_t newest = kRowFormat) {
   const std::uint8_t format = reader.u8();
   if (format == newest) return Status::ok();

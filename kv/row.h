@@ -156,8 +156,8 @@ base::Result<LeaseRow> decode_lease(LeaseId id, std::string_view bytes);
 
 inline constexpr std::string_view kPositionKey = "position";
 /// Another layout of rows that every state has, such as those of kHistory, gets a new format here.
-/// Formats 1 to 3 were never released, so nothing reads them. They stood for other layouts of the
-/// whole state.
+/// Formats 1 to 3 stood for other layouts of the whole state. Only 2 was released, and
+/// storage/format1/ converts such states.
 inline constexpr std::uint8_t kPositionFormat = 4;
 std::string encode_position(const Position& position);
 base::Result<Position> decode_position(std::string_view bytes);

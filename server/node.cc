@@ -22,6 +22,7 @@
 #include "server/threads/watchdog.h"
 #include "storage/data_directory.h"
 #include "storage/discard.h"
+#include "storage/format1/conversion.h"
 #include "storage/volume.h"
 
 namespace server {
@@ -120,6 +121,18 @@ WatchdogOptions watchdog_options(const Config& config, Node::End end) {
   options.stuck_ms *= config.time_scale;
   options.end = std::move(end);
   return options;
+}
+
+Status convert_if_old(const storage::DataDirectoryOptions& directory, LogSink& lines) {
+  if (!storage::format1::needs_conversion(directory)) return Status::ok();
+  lines.write(LogLevel::kInfo, "converting the data directory", {{"path", directory.path}});
+  const auto done = storage::format1::convert(directory.path, storage::format1::Purpose::kStart);
+  if (!done) return done.status();
+  lines.write(LogLevel::kWarn, "data directory converted from format 1",
+              {{"revision", done->position.revision.value},
+               {"original", done->kept},
+               {"advice", "start all voters with this version: the first election needs each"}});
+  return Status::ok();
 }
 
 }  // namespace
@@ -318,6 +331,7 @@ Result<std::unique_ptr<Node>> Node::open(const Config& config, LogSink& lines, F
   options.cluster = config.cluster;
   options.member = config.self;
   options.faults = config.allow_faults ? &faults.storage() : nullptr;
+  if (Status status = convert_if_old(options, lines); !status.is_ok()) return status;
   auto directory = storage::DataDirectory::open(options);
   if (!directory) return directory.status();
   const storage::LogContents& log = directory.value()->log().contents();

@@ -127,6 +127,7 @@ base::Result<std::unique_ptr<DataDirectory>> DataDirectory::open(
     const DataDirectoryOptions& options) {
   CHECK(options.cluster && options.member, "ids are not zero");
   const std::string directory = options.path + "/member";
+  if (Status status = check_not_newer(directory); !status.is_ok()) return status;
   if (Status status = check_not_being_restored(options.path); !status.is_ok()) return status;
   if (Status status = make_directory(options.path); !status.is_ok()) return status;
   if (Status status = make_directory(directory); !status.is_ok()) return status;

@@ -110,9 +110,15 @@ base::Result<bool> has_format(const std::string& member_directory) {
     return Status(Code::kUnsupported,
                   path + " says format " + std::to_string(format) +
                       ", and this version reads only " + std::to_string(kFormat) +
-                      ": start the version that wrote it, save a snapshot, and restore that here");
+                      ". Format 1 is converted at the start. No release has written format 2: copy "
+                      "the keys of such a cluster with a client");
   }
   return true;
+}
+
+Status check_not_newer(const std::string& member_directory) {
+  const Status status = has_format(member_directory).status();
+  return status.code() == Code::kNewerFormat ? status : Status::ok();
 }
 
 Status write_format(const std::string& member_directory) {

@@ -22,6 +22,9 @@ base::Result<std::optional<base::Opening>> read_opening(const std::string& membe
 /// True if the directory has the format of this version; false if it has no FORMAT yet. Errors:
 /// kIo; kCorrupt; kNewerFormat and kUnsupported: it has a newer or an older format.
 base::Result<bool> has_format(const std::string& member_directory);
+/// Call it before any other file is read or changed: a newer format may give each of them another
+/// meaning. Errors: only kNewerFormat.
+base::Status check_not_newer(const std::string& member_directory);
 
 // Writing: durable on return. Errors: kIo, kDiskFull.
 base::Status write_identity(const std::string& member_directory, const Identity& identity);

@@ -10,6 +10,7 @@
 #include <system_error>
 #include <utility>
 
+#include "storage/identity.h"
 #include "storage/volume.h"
 
 namespace storage {
@@ -60,6 +61,7 @@ Status copy_all(const fs::path& from, const fs::path& to) {
 base::Result<ScratchCopy> ScratchCopy::make(const std::string& data_dir) {
   std::error_code error;
   const fs::path member = fs::absolute(data_dir, error) / "member";
+  if (Status status = check_not_newer(data_dir + "/member"); !status.is_ok()) return status;
   if (!fs::exists(member / "IDENTITY", error))
     return Status(Code::kInvalidArgument, data_dir + " is no data directory of a member");
   auto lock = lock_for_reading((member / "LOCK").string());

@@ -11,6 +11,7 @@
 #include "base/bytes.h"
 #include "kv/row.h"
 #include "storage/files.h"
+#include "storage/format1/rows.h"
 
 namespace storage {
 namespace {
@@ -73,6 +74,37 @@ class RowCount final : public kv::IncomingEngine {
   SnapshotFileSummary& to_;
   std::optional<std::string> position_;
 };
+
+Status saved_by_newer(const std::string& path, const std::string& what) {
+  return {Code::kNewerFormat, path + ": " + what + ": use the newer version that saved it"};
+}
+
+Result<std::unique_ptr<kv::IncomingEngine>> load_chunks(
+    SnapshotFile& file, std::unique_ptr<kv::IncomingEngine> incoming) {
+  SnapshotWriter writer(std::move(incoming));
+  for (;;) {
+    const std::uint64_t at = file.bytes_read();
+    auto chunk = file.next();
+    if (!chunk) return chunk.status();
+    if (!chunk.value()) break;
+    if (Status status = writer.add(*chunk.value()); !status.is_ok()) {
+      return Status(status.code(),
+                    file.path() + ": at byte " + std::to_string(at) + ": " + status.detail());
+    }
+  }
+  return writer.finish(meta_of(file.header().position));
+}
+
+/// `keeps_rows`: whether `incoming` can read what it was given.
+Result<std::unique_ptr<kv::IncomingEngine>> load_rows(SnapshotFile& file,
+                                                      std::unique_ptr<kv::IncomingEngine> incoming,
+                                                      bool keeps_rows) {
+  if (!file.is_format_1()) return load_chunks(file, std::move(incoming));
+  const format1::RowConverter::Options options{.links = keeps_rows};
+  auto loaded = load_chunks(file, std::make_unique<format1::RowConverter>(*incoming, options));
+  if (!loaded) return loaded;
+  return incoming;
+}
 
 }  // namespace
 
@@ -142,9 +174,11 @@ Status SnapshotFile::read_header() {
   if (!fixed) return fixed.status();
   if (!fixed->starts_with(kMagic)) return corrupt(0, "this is no snapshot of Holdfast");
   LittleEndianReader numbers(std::string_view(fixed.value()).substr(kMagic.size()));
-  if (const auto version = numbers.u64(); version != kVersion) {
-    return {Code::kNewerFormat, path_ + ": a snapshot file of version " + std::to_string(version) +
-                                    ", this program knows " + std::to_string(kVersion)};
+  const std::uint64_t version = numbers.u64();
+  if (version == 0) return corrupt(kMagic.size(), "there is no version 0");
+  if (version > kVersion) {
+    return saved_by_newer(path_, "a snapshot file of version " + std::to_string(version) +
+                                     ", this program knows " + std::to_string(kVersion));
   }
   const std::uint64_t size = numbers.u64();
   if (size < kBodyBytes || size > kMostChunkBytes) return corrupt(at_ - 8, "no header is so long");
@@ -160,7 +194,12 @@ Status SnapshotFile::read_header() {
   header_.cluster = base::ClusterId(reader.u64());
   header_.member = base::MemberId(reader.u64());
   header_.created_ms = reader.u64();
-  auto position = kv::decode_position(reader.rest());
+  const std::string_view row = reader.rest();
+  is_format_1_ = format1::is_position(row);
+  auto position = is_format_1_ ? format1::decode_position(row) : kv::decode_position(row);
+  if (position.status().code() == Code::kNewerFormat) {
+    return saved_by_newer(path_, position.status().detail());
+  }
   if (!position) return corrupt(kFixedBytes + kBodyBytes, position.status().detail());
   header_.position = std::move(position).value();
   return Status::ok();
@@ -200,18 +239,7 @@ Status SnapshotFile::read_end() {
 
 Result<std::unique_ptr<kv::IncomingEngine>> load_snapshot_file(
     SnapshotFile& file, std::unique_ptr<kv::IncomingEngine> incoming) {
-  SnapshotWriter writer(std::move(incoming));
-  for (;;) {
-    const std::uint64_t at = file.bytes_read();
-    auto chunk = file.next();
-    if (!chunk) return chunk.status();
-    if (!chunk.value()) break;
-    if (Status status = writer.add(*chunk.value()); !status.is_ok()) {
-      return Status(status.code(),
-                    file.path() + ": at byte " + std::to_string(at) + ": " + status.detail());
-    }
-  }
-  return writer.finish(meta_of(file.header().position));
+  return load_rows(file, std::move(incoming), true);
 }
 
 Result<SnapshotFileSummary> summarize_snapshot_file(const std::string& path) {
@@ -219,7 +247,7 @@ Result<SnapshotFileSummary> summarize_snapshot_file(const std::string& path) {
   if (!file) return file.status();
   SnapshotFileSummary summary;
   summary.header = file->header();
-  auto loaded = load_snapshot_file(file.value(), std::make_unique<RowCount>(summary));
+  auto loaded = load_rows(file.value(), std::make_unique<RowCount>(summary), false);
   if (!loaded) return loaded.status();
   auto row = loaded.value()->get(kv::Space::kMeta, kv::kPositionKey);
   if (!row) return row.status();

@@ -70,6 +70,8 @@ class SnapshotFile {
   /// open().
   base::Result<std::optional<std::string>> next();
   const std::string& path() const { return path_; }
+  /// Whether the chunks hold rows of format 1. load_snapshot_file() converts them.
+  bool is_format_1() const { return is_format_1_; }
   std::uint64_t chunks() const { return chunks_; }
   std::uint64_t bytes_read() const { return at_; }
 
@@ -85,6 +87,7 @@ class SnapshotFile {
   std::string path_;
   Read read_;
   SnapshotFileHeader header_;
+  bool is_format_1_ = false;
   // Kept until the first chunk is read, since the checksum at the end begins with the header.
   std::string header_bytes_;
   base::Hasher checksum_;

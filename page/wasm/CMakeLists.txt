@@ -23,6 +23,7 @@ list(FILTER sources EXCLUDE REGEX "_test\\.cc$|/base/(clock|core_dumps|open_file
 list(FILTER sources EXCLUDE REGEX "/sim/(main|campaign|totals|shrink|scenario|scenario_table)\\.cc$")
 foreach(file schema/read_data schema/write_data storage/append_plan storage/codec storage/log_guard storage/log_rows storage/log_tail
              storage/memory_engine storage/memory_log storage/reconcile storage/snapshot storage/state_verdict
+             storage/format1/rows
              server/detector/observer server/detector/observer_codec server/detector/observer_self
              server/detector/own_conditions server/threads/snapshot_transfers server/offline/next_generation server/door/admission
              net/address net/revocations lab/acts lab/order jepsen/check/search

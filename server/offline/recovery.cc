@@ -1,9 +1,11 @@
 #include "server/offline/recovery.h"
 
+#include <optional>
 #include <utility>
 
 #include "server/offline/audit.h"
 #include "storage/discard.h"
+#include "storage/format1/conversion.h"
 #include "storage/identity.h"
 
 namespace server {
@@ -13,6 +15,15 @@ using base::Status;
 
 base::Result<std::unique_ptr<Recovery>> Recovery::open(const std::string& data_dir) {
   std::unique_ptr<Recovery> recovery(new Recovery(data_dir));
+  if (Status status = storage::check_not_newer(recovery->member_directory()); !status.is_ok()) {
+    return status;
+  }
+  std::optional<storage::format1::Converted> original;
+  if (storage::format1::needs_conversion({data_dir, {}, {}})) {
+    auto converted = storage::format1::convert(data_dir, storage::format1::Purpose::kRecover);
+    if (!converted) return converted.status();
+    original = std::move(converted).value();
+  }
   auto identity = storage::read_identity(recovery->member_directory());
   if (!identity) return identity.status();
   if (!identity.value()) {
@@ -35,6 +46,13 @@ base::Result<std::unique_ptr<Recovery>> Recovery::open(const std::string& data_d
   }
   recovery->machine_ = std::move(machine).value();
   if (Status status = recovery->find_survivor(); !status.is_ok()) return status;
+  if (original) {  // the conversion has applied the log, so only the original tells what was in it
+    Survivor& survivor = recovery->survivor_;
+    survivor.state = original->state;
+    survivor.last = original->last;
+    survivor.term = original->term;
+    survivor.quarantine = original->loss;
+  }
   return recovery;
 }
 
