@@ -4,6 +4,8 @@
 
 /// serves: whether the member still counts among those that can store writes.
 /// options: what follows the member in the order.
+/// strength: the option that says how bad it is, its values from mild to severe, the one that the
+///   act has without the option, and what a value means.
 /// links: the act changes links of the member.
 /// between: the act is done to the link between two members.
 const FAULTS = {
@@ -54,8 +56,44 @@ const FAULTS = {
     is: "slow disk",
     whose: "whose disk is slow",
     serves: true,
-    about: "Storing takes 0.1 s longer. Nothing has failed.",
+    about: "Storing takes longer. Nothing has failed.",
+    strength: {
+      option: "--delay",
+      values: ["3ms", "10ms", "30ms", "100ms", "300ms", "700ms", "1500ms"],
+      usual: "100ms",
+      means: (value) => `Storing takes ${value} longer.`,
+    },
     did: (member) => `You slowed the disk of ${member}`,
+  },
+  "slow-link": {
+    button: "Slow network",
+    is: "slow network",
+    whose: "whose network is slow",
+    serves: true,
+    links: true,
+    about: "Messages from and to the member take longer.",
+    strength: {
+      option: "--delay",
+      values: ["1ms", "3ms", "10ms", "40ms", "100ms", "200ms"],
+      usual: "100ms",
+      means: (value) => `Messages take ${value} longer each way.`,
+    },
+    did: (member) => `You slowed the network of ${member}`,
+  },
+  "narrow-link": {
+    button: "Narrow network",
+    is: "narrow network",
+    whose: "whose network is narrow",
+    serves: true,
+    links: true,
+    about: "Few bytes a second pass from and to the member.",
+    strength: {
+      option: "--rate",
+      values: ["10MB/s", "1MB/s", "300kB/s", "100kB/s", "30kB/s", "10kB/s"],
+      usual: "100kB/s",
+      means: (value) => `Each link carries ${value}.`,
+    },
+    did: (member) => `You narrowed the network of ${member}`,
   },
   lossy: {
     button: "Lose messages",
@@ -63,8 +101,28 @@ const FAULTS = {
     whose: "which loses messages",
     serves: true,
     links: true,
-    about: "Three in ten packets from and to the member get lost.",
+    about: "Packets from and to the member get lost.",
+    strength: {
+      option: "--loss",
+      values: ["1%", "5%", "15%", "30%", "50%"],
+      usual: "30%",
+      means: (value) => `${value} of the packets get lost.`,
+    },
     did: (member) => `You made the network of ${member} lose messages`,
+  },
+  starve: {
+    button: "Little CPU",
+    is: "little CPU",
+    whose: "which gets little CPU",
+    serves: true,
+    about: "The program runs only for a part of the time.",
+    strength: {
+      option: "--share",
+      values: ["75", "50", "25", "10", "5", "1"],
+      usual: "5",
+      means: (value) => `It gets ${value}% of a CPU.`,
+    },
+    did: (member) => `You left ${member} little CPU`,
   },
   stall: {
     button: "Get stuck",
@@ -119,6 +177,18 @@ function plain_words(order) {
   const [verb, ...words] = order.replace(/ --(one-way|\S+=\S+|\S+ \S+)/g, "").split(" ");
   if (verb === "clients") return [verb, ...words];
   return [verb, ...words.map((word) => word.replace(/(?<![^,/])\d+(?![^,/])/g, "n$&"))];
+}
+
+/// How bad the order makes its fault, such as "100ms"; undefined: the fault has no strengths.
+function strength_in(order) {
+  const { option, usual } = FAULTS[order.split(" ")[0]]?.strength ?? {};
+  return option && (order.match(new RegExp(` ${option}[ =](\\S+)`))?.[1] ?? usual);
+}
+/// The order that gives a member this fault.
+function order_of(verb, name, value) {
+  const { options, strength } = FAULTS[verb];
+  const how = strength && value !== strength.usual && `${strength.option} ${value}`;
+  return [verb, name, options, how].filter(Boolean).join(" ");
 }
 
 const pairs_of = (names) => names.flatMap((a, i) => names.slice(i + 1).map((b) => [a, b]));

@@ -119,8 +119,8 @@ class Model {
   // ---- What was done ----
 
   /// An order was carried out. It names members by their names. `leader`: who led then. `what`
-  /// explains an act that has no button.
-  did(order, at, leader = this.leader, what = "see `holdfast playground --help`") {
+  /// explains an act that has no button. `strength`: how bad the fault is.
+  did(order, at, leader = this.leader, what = "see `holdfast playground --help`", strength) {
     const [verb, word = "all"] = plain_words(order);
     const members = word === "all" ? this.names : [word];
     const links = links_cut_by(order, this.names);
@@ -128,15 +128,17 @@ class Model {
     if (links) return this.cut(order, links, at);
     if (is_cure(verb)) return this.healed(word === "all" ? null : members, at, verb);
     FAULTS[verb] ??= other_fault(verb, what);
+    strength ??= strength_in(order);
     for (const member of members)
-      if (this.faults.get(member)?.verb !== verb) this.broke(member, verb, at, member === leader);
+      if (this.faults.get(member)?.verb !== verb)
+        this.broke(member, verb, at, member === leader, strength);
   }
   /// `led`: whether the member was the leader then.
-  broke(member, verb, at, led) {
+  broke(member, verb, at, led, strength) {
     const is_first = this.begin_trouble();
-    this.faults.set(member, { verb, at, led });
+    this.faults.set(member, { verb, at, led, strength });
     this.bands.push({ member, verb, from: at, to: Infinity });
-    this.story.broke(at, member, verb, led, is_first);
+    this.story.broke(at, member, verb, led, is_first, strength);
   }
   /// `links`: pairs of members.
   cut(order, links, at) {

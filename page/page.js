@@ -40,11 +40,16 @@ let moments = []; // where one may step back to: {at, model}
 let source = null; // until the cluster can be reached
 let failure = ""; // why it cannot be reached, or not any more
 let first_end = null; // of the link that the visitor is about to cut
+const strengths = new Map(); // what the visitor has set, by fault
 
 // ---- What the visitor does ----
 
 const pace = () => Number(new FormData(element("pace")).get("pace"));
 const chosen = () => new FormData(element("faults")).get("fault");
+/// How bad the chosen fault is to be; undefined: it has no strengths.
+function strength() {
+  return strengths.get(chosen()) ?? FAULTS[chosen()].strength?.usual;
+}
 function set_pace(factor) {
   element("pace").querySelector(`[value="${factor}"]`).checked = true;
 }
@@ -60,7 +65,7 @@ const is_down = (name) =>
   model.faults.has(name) || (model.begun !== null && !model.member(name).runs);
 function click_member(name) {
   if (is_down(name)) return heal_member(name);
-  if (chosen() !== "cut") return act(order_of(chosen(), name));
+  if (chosen() !== "cut") return act(order_of(chosen(), name, strength()));
   const other = first_end;
   first_end = other ? null : name;
   if (other && other !== name) cut_links([[other, name]]);
@@ -74,8 +79,6 @@ function action(name) {
   return first_end ? `Cut the link to ${first_end}` : "Cut a link that ends here";
 }
 
-const order_of = (verb, name) => [verb, name, FAULTS[verb].options].filter(Boolean).join(" ");
-
 function cut_links(links) {
   first_end = null; // a line was drawn instead
   const uncut = links.filter(([a, b]) => !model.is_cut(a, b));
@@ -88,8 +91,8 @@ function heal_member(name) {
   const is_lost = ({ end }) => end !== name && !(IS_REAL && model.names.includes(end));
   const stay = [...model.cuts.keys()].filter((order) => is_lost(model.cuts.get(order)));
   if (!IS_REAL)
-    for (const [other, { verb }] of model.faults)
-      if (other !== name && FAULTS[verb].links) stay.push(`${verb} ${other}`);
+    for (const [other, { verb, strength }] of model.faults)
+      if (other !== name && FAULTS[verb].links) stay.push(order_of(verb, other, strength));
   act(`heal ${name}`, ...stay);
 }
 
@@ -112,7 +115,7 @@ function acted({ at, words, wrong, led, what, order = words }) {
   const named = with_names(words, model.names, model.leader, broken);
   const [verb, name] = plain_words(named);
   const leader = led ? name : model.leader;
-  model.did(named, at, leader, what);
+  model.did(named, at, leader, what, strength_in(order));
   const is_all_healed = verb === "heal" && model.is_well();
   const step = is_all_healed ? "heal" : with_roles(order, model.names, leader, broken);
   record.came([at, named, step, order === words ? named : order]);
@@ -252,6 +255,17 @@ function show_load() {
     input.checked = Number(input.value) === model.clients;
 }
 
+function show_strength() {
+  const { values, means } = FAULTS[chosen()].strength ?? {};
+  element("how-bad").classList.toggle("unused", !values);
+  if (!values) return;
+  const slider = element("strength");
+  slider.max = values.length - 1;
+  slider.value = values.indexOf(strength());
+  slider.ariaValueText = means(strength());
+  write(element("strength-means"), means(strength()));
+}
+
 function hint() {
   if (pace() === 0) return "Time stands still. Choose “Real time” to go on.";
   if (record.is_again && record.planned.length) return "In a moment the same happens again.";
@@ -271,6 +285,7 @@ function show() {
   show_newest();
   draw_chart(element("chart"), model);
   write(element("hint"), hint());
+  show_strength();
   element("heal").disabled = !is_broken();
   element("back").disabled = !moments.length;
   element("save").disabled = !record.steps.length;
@@ -323,6 +338,10 @@ function build_controls() {
   document.onvisibilitychange = () => source?.pace(document.hidden ? 0 : pace());
   element("load").onchange = ({ target }) => act(`clients ${target.value}`);
   element("faults").onchange = show;
+  element("strength").oninput = ({ target }) => {
+    strengths.set(chosen(), FAULTS[chosen()].strength.values[target.value]);
+    show();
+  };
   element("heal").onclick = heal_everything;
   element("back").onclick = step_back;
   element("save").onclick = save;

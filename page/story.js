@@ -42,17 +42,20 @@ class Story {
   }
 
   /// The visitor did `verb` to a member. If several got the same at once, one entry tells it.
-  broke(at, member, verb, led, is_first) {
+  broke(at, member, verb, led, is_first, strength) {
     const last = this.entries.at(-1);
-    const is_same = !is_first && last?.verb === verb && at - last.at < ONE_GESTURE;
+    const is_alike = last?.verb === verb && last.strength === strength;
+    const is_same = !is_first && is_alike && at - last.at < ONE_GESTURE;
     const entry = is_same ? last : this.did(at, "", "", is_first);
     entry.verb = verb;
+    entry.strength = strength;
     entry.members = [...(entry.members ?? []), member].sort(by_number);
     entry.leader ??= led ? member : undefined;
     entry.text = FAULTS[verb].did(list(entry.members));
     entry.more = entry.leader
       ? `${entry.leader} was the leader.`
       : `${entry.members.length === 1 ? `${member} was not` : "None of them was"} the leader.`;
+    if (strength) entry.more += ` ${FAULTS[verb].strength.means(strength)}`;
   }
   /// The visitor did something. `is_first`: all was well before.
   did(at, text, more, is_first) {

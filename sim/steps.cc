@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/duration.h"
+#include "base/size.h"
 
 namespace sim {
 namespace {
@@ -40,13 +41,18 @@ Time time_in(const Parameters& parameters, const std::string& name, Time otherwi
   }
   return otherwise;
 }
+/// The bytes a second in "10kB/s" or "1MB"; 0: it is no rate.
+std::uint64_t rate_in(std::string_view value) {
+  if (value.ends_with("/s")) value.remove_suffix(2);
+  const auto bytes = base::parse_size(value);
+  return bytes.is_ok() && !value.ends_with('b') ? bytes.value() : 0;
+}
 /// The number in a parameter such as "30%" or "10kB/s".
 std::uint64_t number_in(const Parameters& parameters, const std::string& name,
                         std::uint64_t otherwise) {
   for (const auto& [key, value] : parameters) {
     if (key != name) continue;
-    const std::uint64_t unit = value.find('k') != std::string::npos ? 1000 : 1;
-    return std::strtoull(value.c_str(), nullptr, 10) * unit;
+    return name == "rate" ? rate_in(value) : std::strtoull(value.c_str(), nullptr, 10);
   }
   return otherwise;
 }
@@ -65,7 +71,7 @@ std::string senseless(const Parameters& parameters) {
     const bool is_percent = name == "loss" || name == "share";
     const bool is_wrong = is_time ? !base::parse_duration_ms(value).is_ok()
                                   : is_percent && (number < 1 || number > 99);
-    if (is_wrong) return name + "=" + value;
+    if (is_wrong || (name == "rate" && rate_in(value) == 0)) return name + "=" + value;
   }
   return "";
 }

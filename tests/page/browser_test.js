@@ -94,6 +94,39 @@ test("a lesson keeps the pace, and its text belongs to its own failure", async (
   assert.doesNotMatch(await page.locator("#guide").innerText(), /noticed the silence/);
 });
 
+test("a slider sets how bad a fault is", async (t) => {
+  const page = await open(t);
+  const slider = page.getByRole("slider", { name: "How bad" });
+  assert.equal(await slider.count(), 0, "a disk hangs or does not");
+  const steps = [
+    ["Slow disk", "n1", "End", "Storing takes 1500ms longer.", "slow-disk n1 --delay 1500ms"],
+    ["Slow network", "n2", "Home", "Messages take 1ms longer", "slow-link n2 --delay 1ms"],
+    ["Narrow network", "n3", "Home", "Each link carries 10MB/s.", "narrow-link n3 --rate 10MB/s"],
+    ["Lose messages", "n4", "Home", "1% of the packets get lost.", "lossy n4 --loss 1%"],
+    ["Little CPU", "n5", "Home", "It gets 75% of a CPU.", "starve n5 --share 75"],
+  ];
+  for (const [button, member, key, means] of steps) {
+    await page.getByText(button, { exact: true }).click();
+    await slider.press(key);
+    await page.locator("#how-bad", { hasText: means }).waitFor();
+    await page.locator(`[data-member=${member}]`).click();
+    await tells(page, means);
+  }
+  const orders = steps.map((step) => step.at(-1));
+  assert.deepEqual(await done(page), orders);
+  // Healing a member heals its links, so the faults of the other ends are made again, as they were.
+  await page.locator("[data-member=n1]").click();
+  await page.locator("[data-member=n1]:not(.trouble)").waitFor();
+  assert.deepEqual((await done(page)).slice(5), ["heal n1", ...orders.slice(1, 4)]);
+  // These faults are all mild.
+  const healed = await page.evaluate(() => model.now);
+  await page.waitForFunction((time) => model.last_write > time + 2e6, healed);
+  await page.getByText("Slow disk", { exact: true }).click();
+  await page.locator("#how-bad", { hasText: "1500ms" }).waitFor();
+  await is_spoken(page);
+  await fits(page, 320);
+});
+
 test("a line across links cuts them", async (t) => {
   const page = await open(t);
   assert.equal(await leader(page), "n5", "seed 5 elects n5, on the left");

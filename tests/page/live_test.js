@@ -177,6 +177,25 @@ test("a saved run heals the member that it has broken, whoever that is now", asy
   await says(page, "All is well again.");
 });
 
+test("a slider sets how bad a real fault is", async (t) => {
+  const page = await open(t);
+  await says(page, "All is well");
+  for (const [button, means] of [
+    ["Slow disk", "Storing takes 3ms longer."],
+    ["Slow network", "Messages take 1ms longer"],
+    ["Narrow network", "Each link carries 10MB/s."],
+    ["Lose messages", "1% of the packets get lost."],
+    ["Little CPU", "It gets 75% of a CPU."],
+  ]) {
+    await page.getByText(button, { exact: true }).click();
+    await page.getByRole("slider", { name: "How bad" }).press("Home");
+    await page.locator("[data-member=n1]").click();
+    await tells(page, means); // as the playground tells it
+    await page.getByRole("button", { name: "Heal everything" }).click();
+    await page.locator("[data-member=n1]:not(.trouble)").waitFor();
+  }
+});
+
 test("one page can send more orders than a browser has connections", async (t) => {
   const page = await open(t);
   await says(page, "All is well");
