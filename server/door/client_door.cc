@@ -260,7 +260,8 @@ ClientDoor::ClientDoor(ClientDoorOptions options, Shared& shared, std::string ht
       leases_(shared_, std::move(ports.send_leases)),
       watches_(
           shared_, std::move(ports.pull),
-          [this](std::function<void(const Status&)> then) { with_fresh_rights(std::move(then)); }),
+          [this](std::function<void(const Status&)> then) { with_fresh_rights(std::move(then)); },
+          [this](const kv::Author& author) { return rights_may_be_lost(author); }),
       self_(std::make_shared<ClientDoor*>(this)),
       failed_logins_(shared_.lines) {}
 ClientDoor::~ClientDoor() {

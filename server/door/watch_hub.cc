@@ -87,10 +87,11 @@ class WatchHub::Capability final : public schema::WatchStream::Server {
   const std::uint64_t number_;
 };
 
-WatchHub::WatchHub(const Shared& shared, Pull pull, Fresh fresh)
+WatchHub::WatchHub(const Shared& shared, Pull pull, Fresh fresh, Doubts doubts)
     : shared_(shared),
       pull_(std::move(pull)),
       fresh_(std::move(fresh)),
+      doubts_(std::move(doubts)),
       self_(std::make_shared<WatchHub*>(this)),
       tasks_(*this) {}
 
@@ -224,13 +225,14 @@ Status WatchHub::may_read(const StreamPtr& stream, const Watch& watch) const {
 }
 
 /// Starts the watch if its user may read the range. This member refuses nobody by rights that may
-/// be old.
+/// be old, and admits nobody by rights that a restart may have taken back.
 void WatchHub::add(const StreamPtr& stream, std::uint64_t id, Watch watch, Added added) {
   const std::shared_ptr<int>& share = shares_[stream->author.user].watches;
   const Status fair = check_share(stream->author, share, watches_ + pulls_.size(), kWatches);
   if (!fair.is_ok()) return added(fair, Revision());
   watch.share = share;
-  if (may_read(stream, watch).is_ok()) return begin(stream, id, std::move(watch), std::move(added));
+  if (!doubts_(stream->author) && may_read(stream, watch).is_ok())
+    return begin(stream, id, std::move(watch), std::move(added));
   fresh_([this, stream, id, watch = std::move(watch),
           added = std::move(added)](const Status& told) mutable {
     Status status = told.is_ok() ? may_read(stream, watch) : told;

@@ -55,12 +55,14 @@ class WatchHub : private kj::TaskSet::ErrorHandler {
   using Pull = std::function<void(ChangesPull pull)>;
   /// Calls its argument once this member's rights are as new as the call, or with why they are not.
   using Fresh = std::function<void(std::function<void(const base::Status&)> then)>;
+  /// Whether a restart may have taken a change of this user's rights back (recovered_rights.h).
+  using Doubts = std::function<bool(const kv::Author& author)>;
   using WatchContext =
       capnp::CallContext<schema::Holdfast::WatchParams, schema::Holdfast::WatchResults>;
   using EventsCall = OpenCall<schema::Holdfast::EventsParams, schema::Holdfast::EventsResults>;
 
   /// `pull` asks the apply thread for changes. The owner passes the answer to pulled().
-  WatchHub(const Shared& shared, Pull pull, Fresh fresh);
+  WatchHub(const Shared& shared, Pull pull, Fresh fresh, Doubts doubts);
   ~WatchHub();
 
   /// Answers Holdfast.watch. Its watches are those of `author`.
@@ -117,6 +119,7 @@ class WatchHub : private kj::TaskSet::ErrorHandler {
   const Shared& shared_;
   const Pull pull_;
   const Fresh fresh_;
+  const Doubts doubts_;
   WatchRing ring_;
   bool ring_runs_ = false;         // ring_ is being fed, since somebody watches
   bool ring_previous_ = false;     // ring_ holds previous values, too

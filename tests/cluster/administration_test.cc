@@ -72,6 +72,10 @@ TEST_F(Administration, ACrashTakesNoChangeOfRightsBack) {
   nodes_.start(victim);
   ASSERT_TRUE(wait_until([&] { return nodes_.status(victim).has_value(); }));
 
+  // First the watch: after a second without a leader, a member refuses watches in any case.
+  const Ended watched = run({"timeout", "2", holdfast_path(), "--endpoints",
+                             nodes_.client_address(victim), "watch", "k", "--rev", "1"});
+  EXPECT_EQ(watched.out, "");
   const Ended read = at(victim, get);
   EXPECT_EQ(read.out, "");
   EXPECT_TRUE(has(read.err, "a change of users or roles")) << read.err;
@@ -79,9 +83,6 @@ TEST_F(Administration, ACrashTakesNoChangeOfRightsBack) {
   const Ended saved = at(victim, {"--timeout", "1s", "snapshot", "save", folder.path() + "/copy",
                                   "--consistency", "s"});
   EXPECT_NE(saved.exit_code, 0) << saved.out;
-  const Ended watched = run({"timeout", "2", holdfast_path(), "--endpoints",
-                             nodes_.client_address(victim), "watch", "k", "--rev", "1"});
-  EXPECT_EQ(watched.out, "");
 
   nodes_.start((victim + 1) % 3);
   EXPECT_TRUE(wait_until([&] {

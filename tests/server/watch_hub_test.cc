@@ -157,9 +157,12 @@ class WatchHubTest : public ::testing::Test {
   std::vector<Told> told_;
   kv::Author author_;  // who opens streams
   /// Classes with promises have destructors that may throw. A unique_ptr hides that.
+  bool rights_may_be_lost_ = false;
+  base::Status fresh_rights_;
   std::unique_ptr<WatchHub> hub_ = std::make_unique<WatchHub>(
       shared_, [this](const ChangesPull& pull) { take(pull); },
-      [](const auto& then) { then(base::Status::ok()); });
+      [this](const auto& then) { then(fresh_rights_); },
+      [this](const kv::Author&) { return rights_may_be_lost_; });
   std::unique_ptr<schema::WatchStream::Client> stream_;
 
  private:
@@ -176,6 +179,18 @@ class WatchHubTest : public ::testing::Test {
 
 /// Somebody watches a key from the first revision on, and nothing has ever changed there. The
 /// search takes long. Meanwhile the others hear what is new.
+TEST_F(WatchHubTest, NoWatchBeginsByRightsThatARestartMayHaveTakenBack) {
+  watch(1, "a", Revision());
+  rights_may_be_lost_ = true;
+  fresh_rights_ = {Code::kNoLeader, "no leader is known"};
+  watch(2, "a", Revision());
+  fresh_rights_ = base::Status::ok();
+  watch(3, "a", Revision());
+  put("a");
+  answer_newest();
+  EXPECT_EQ(told_, (std::vector<Told>{{1, Revision(101)}, {3, Revision(101)}}));
+}
+
 TEST_F(WatchHubTest, AnOldWatchDoesNotHoldUpTheOthers) {
   watch(1, "a", Revision());
   watch(2, "nothing", Revision(1));
