@@ -5,7 +5,6 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -26,9 +25,6 @@ class DurationHistogram {
     std::uint64_t sum_us = 0;
   };
   Reading read() const;
-  /// The median of the durations that were recorded between two readings, estimated within its
-  /// bucket. Nothing if none were recorded.
-  static std::optional<std::uint64_t> median_us(const Reading& before, const Reading& after);
   /// The upper bound of a bucket in microseconds.
   static constexpr std::uint64_t bound_us(std::size_t bucket) {
     return std::uint64_t{100} << bucket;

@@ -36,6 +36,7 @@ constexpr Traits kTraits[] = {
     {"nearly-full"},
     {"exposed"},
     {"certificate"},
+    {"all-slow"},
     {"slow"},
     {"suspected"},
     {"dead", Hinders::kReads, Part::kNone},

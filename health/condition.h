@@ -40,7 +40,8 @@ enum class ConditionKind : std::uint8_t {
   kNearlyFull,     // its state takes most of its quota
   kExposed,        // other machines reach it, and it has no certificates
   kCertificate,    // its certificate ends soon
-  kSlow,           // its disk or its loop is slow; or others find that several of its links are
+  kAllSlow,        // it leads, a write takes 100 ms or more, and no other member would do better
+  kSlow,           // its disk, its links, its apply or its CPU make writes cost more than elsewhere
   // Members find these from what all of them see of each other (matrix.h, swim.h).
   kSuspected,     // the subject answers no ping, and has some time left to contradict
   kDead,          // nobody hears the subject

@@ -1,29 +1,175 @@
 #include "health/leadership.h"
 
 #include <algorithm>
+#include <numeric>
 #include <tuple>
 
 namespace health {
+namespace {
 
-std::optional<Move> should_move(SpeedClass own, std::uint64_t led_ms,
-                                const std::vector<Candidate>& candidates,
-                                const std::vector<std::uint32_t>& moves_ms,
-                                const LeadershipOptions& options) {
-  if (own != SpeedClass::kSlow || led_ms < options.tenure_ms) return std::nullopt;
-  const auto recent = std::count_if(moves_ms.begin(), moves_ms.end(), [&](std::uint32_t age_ms) {
-    return age_ms < options.moves_within_ms;
-  });
-  if (static_cast<std::size_t>(recent) >= options.moves_most) return std::nullopt;
-  const Candidate* best = nullptr;
+constexpr double kTimesWorse = 1.5;
+constexpr double kWorseByMs = 2;
+/// Where followers wait for the CPU, a leader waits more often: it has more to do. So it may be
+/// worse by so many times their waits. Measured under overload, and beside twenty busy processes.
+constexpr double kLoopWaits = 4, kApplyWaits = 2;
+/// A write that takes so long is slow, even if there is nobody to compare with.
+constexpr double kSlowAnywhereMs = 100;
+constexpr std::size_t kSecondRounds = SlowScore::kSlowRounds;
+constexpr std::uint64_t kTrialMs = 15'000;
+constexpr std::uint8_t kMaxInVain = 4;  // a trial then lasts an hour
+/// The share of its predecessor's load that a successor must carry.
+constexpr double kSameLoad = 0.8;
+constexpr double kRoundWeight = 0.1;  // in the average
+
+}  // namespace
+
+const Candidate* cheapest(const std::vector<Candidate>& candidates) {
   // The id only decides between equals, so that the order of the candidates does not matter.
-  const auto rank = [](const Candidate& one) { return std::tuple(one.speed, one.lag, one.id); };
-  for (const Candidate& one : candidates) {
-    const bool cooling = one.moved_ms && *one.moved_ms < options.cooldown_ms;
-    if (!one.sound || cooling || one.speed >= own || one.lag > options.lag_most) continue;
-    if (best == nullptr || rank(one) < rank(*best)) best = &one;
+  const auto best = std::min_element(
+      candidates.begin(), candidates.end(), [](const Candidate& a, const Candidate& b) {
+        return std::tuple(a.cost.peak.total_ms(), a.id) < std::tuple(b.cost.peak.total_ms(), b.id);
+      });
+  return best == candidates.end() ? nullptr : &*best;
+}
+
+bool Leadership::is_worse(const WriteCost& own, const Estimate& other) const {
+  double above_peaks_ms = 0;
+  for (std::size_t i = 0; i < kStages; ++i) {
+    above_peaks_ms += std::max(0.0, own.stages_ms[i] - other.peak.stages_ms[i]);
   }
-  if (best == nullptr) return std::nullopt;
-  return Move{best->id, best->speed};
+  const double contention_ms =
+      kLoopWaits * other.usual[Stage::kCpu] + kApplyWaits * other.usual[Stage::kApply];
+  const double by_ms = kWorseByMs * time_scale_, usual_ms = other.usual.total_ms();
+  return own.total_ms() > std::max(kTimesWorse * usual_ms, usual_ms + by_ms) &&
+         above_peaks_ms > std::max(by_ms, contention_ms);
+}
+
+/// Whether the load explains that this stage is slow.
+bool Leadership::is_excused(Stage stage, const LeadershipRound& round) const {
+  const bool on_trial = trial_ && trial_->before.stage == stage && round.now_ms < trial_->until_ms;
+  return round.busy || on_trial || (round.sends_snapshot && stage == Stage::kNetwork);
+}
+
+std::uint64_t Leadership::log_bytes() const {
+  return std::accumulate(log_bytes_.begin(), log_bytes_.end(), std::uint64_t{0});
+}
+
+void Leadership::round(const WriteCosts& costs, const LeadershipRound& round,
+                       const NameOf& name_of) {
+  follow_term(round.led_term);
+  log_bytes_.push_back(round.log_bytes);
+  if (log_bytes_.size() > kSecondRounds) log_bytes_.pop_front();
+  const WriteCost own = costs.own();
+  for (std::size_t i = 0; i < kStages; ++i) {
+    average_.stages_ms[i] += (own.stages_ms[i] - average_.stages_ms[i]) * kRoundWeight;
+  }
+  judge_self(costs, round);
+  if (led_term_ == 0) return;
+  judge_leader(costs, round, name_of);
+  judge_all(costs, round);
+}
+
+void Leadership::follow_term(std::uint64_t led_term) {
+  if (led_term == led_term_) return;
+  led_term_ = led_term;
+  chosen_ = heard_ = false;
+  trial_.reset();
+  move_.reset();
+  outdone_ = all_slow_ = SlowScore();
+  why_all_slow_.clear();
+}
+
+void Leadership::heard_of(const Transfer& transfer, std::uint64_t led_term, std::uint64_t now_ms) {
+  follow_term(led_term);
+  if (heard_ || led_term == 0 || transfer.term != led_term - 1) return;
+  heard_ = true;
+  if (!transfer.stage) {
+    chosen_ = true;
+    return;
+  }
+  const std::uint64_t wait_ms = kTrialMs << (2 * std::min(transfer.in_vain, kMaxInVain));
+  trial_ = Trial{transfer, now_ms + wait_ms * time_scale_};
+}
+
+void Leadership::operator_chose(std::uint64_t led_term) {
+  follow_term(led_term);
+  if (led_term == 0) return;
+  chosen_ = true;  // the operator may have named this very member
+  transfer_ = Transfer{led_term, std::nullopt};
+}
+
+void Leadership::forget() {
+  if (slow_.speed() != SpeedClass::kSlow) slow_ = SlowScore();
+  outdone_ = SlowScore();
+  move_.reset();
+}
+
+void Leadership::judge_self(const WriteCosts& costs, const LeadershipRound& round) {
+  const WriteCost own = costs.own();
+  const std::optional<Estimate> other = costs.best_other();
+  const Stage stage = own.worst_beside(other.value_or(Estimate()).peak);
+  const bool worse =
+      other ? is_worse(own, *other) : own.total_ms() >= kSlowAnywhereMs * time_scale_;
+  const bool bad = worse && !is_excused(stage, round);
+  slow_.round(bad, round.count);
+  if (!bad) return;
+  slow_stage_ = stage;
+  why_slow_ = describe(own, stage);
+  if (other) why_slow_ += ", and " + in_ms(other->usual[stage]) + " at the best member";
+}
+
+void Leadership::judge_leader(const WriteCosts& costs, const LeadershipRound& round,
+                              const NameOf& name_of) {
+  const WriteCost own = costs.own();
+  const Candidate* best = cheapest(round.candidates);
+  bool worse = best != nullptr && is_worse(own, best->cost);
+  // A predecessor of 0.1.0 would not tell that an operator has asked.
+  if (worse && (chosen_ || !costs.are_complete())) {
+    worse = is_worse(own, best->cost.at_distance(own.distance_ms));
+  }
+  follow_trial(worse, round);
+  move_.reset();
+  if (worse && !is_excused(own.worst_beside(best->cost.peak), round)) {
+    move_stage_ = own.worst_beside(best->cost.peak);
+    move_ =
+        Move{best->id,
+             "slow: " + describe(own, move_stage_) + "; a write costs " + in_ms(own.total_ms()) +
+                 " here, and " + in_ms(best->cost.usual.total_ms()) + " at " + name_of(best->id),
+             own.total_ms()};
+  }
+  outdone_.round(move_.has_value(), round.count);
+}
+
+void Leadership::follow_trial(bool bad, const LeadershipRound& round) {
+  if (!trial_) return;
+  trial_->good_rounds = bad || round.busy ? 0 : trial_->good_rounds + 1;
+  const bool same_load =
+      static_cast<double>(log_bytes()) >= kSameLoad * static_cast<double>(trial_->before.log_bytes);
+  if (trial_->good_rounds >= kSecondRounds && same_load) trial_.reset();
+}
+
+void Leadership::judge_all(const WriteCosts& costs, const LeadershipRound& round) {
+  WriteCost cost = costs.own();
+  cost[Stage::kDisk] = costs.majority_disk_ms();
+  const bool bad = cost.total_ms() >= kSlowAnywhereMs * time_scale_ && !move_ && !round.busy;
+  all_slow_.round(bad, round.count);
+  // A disk that all members share has its hiccups, so this takes two seconds to begin.
+  const int needed = why_all_slow_.empty() ? 2 * SlowScore::kSlowRounds : SlowScore::kSlowRounds;
+  if (all_slow_.bad_rounds() < needed) {
+    why_all_slow_.clear();
+  } else if (bad) {
+    why_all_slow_ = "a write takes " + in_ms(cost.total_ms()) +
+                    ", and no member would do better; " +
+                    describe(cost, cost.worst_beside(WriteCost()));
+  }
+}
+
+std::optional<Leadership::Move> Leadership::move() {
+  if (!move_ || outdone_.bad_rounds() < SlowScore::kSlowRounds) return std::nullopt;
+  const bool again = trial_ && trial_->before.stage == move_stage_;
+  const int in_vain = again ? std::min(trial_->before.in_vain, kMaxInVain) + 1 : 0;
+  transfer_ = Transfer{led_term_, move_stage_, log_bytes(), static_cast<std::uint8_t>(in_vain)};
+  return move_;
 }
 
 }  // namespace health

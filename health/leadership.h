@@ -1,5 +1,6 @@
-// Whether a slow leader should hand over, and to whom. Each hand-over interrupts writes for a
-// moment. So somebody must be clearly faster, and it must not happen often.
+// Lead from where writes are fastest. Each member compares what a write costs here with what it
+// would cost elsewhere (write_cost.h). That tells whether it is slow, whether all are, and whether
+// a leader should transfer leadership.
 //
 // This is about leaders that are slow but work. A leader whose work has stopped steps down in
 // raft/, without asking here. Runs on the loop thread; times are milliseconds of the caller's
@@ -7,47 +8,116 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "base/ids.h"
 #include "health/slow_score.h"
+#include "health/write_cost.h"
 
 namespace health {
 
-struct LeadershipOptions {
-  std::uint64_t tenure_ms = 10'000;  // a leader does not hand over before it has led for so long
-  std::size_t moves_most = 3;        // hand-overs of the whole cluster within moves_within_ms
-  std::uint64_t moves_within_ms = 600'000;
-  /// A member that handed over for being slow does not lead again before this time is over.
-  std::uint64_t cooldown_ms = 60'000;
-  std::uint64_t lag_most = 1024;  // a successor may lack so many entries
-};
-
-/// Another voter that might lead instead.
+/// Another voter that can lead instead: it is heard, has nearly all entries, and nothing bars it.
 struct Candidate {
   base::MemberId id;
-  bool sound = false;  // it was heard lately, its work completes, and its clock is right
-  SpeedClass speed = SpeedClass::kHealthy;
-  std::uint64_t lag = 0;                  // how many entries it lacks
-  std::optional<std::uint64_t> moved_ms;  // how long ago it last handed over for being slow
+  Estimate cost;
 };
 
-/// A hand-over to the member `to`.
-struct Move {
-  base::MemberId to;
-  SpeedClass speed = SpeedClass::kHealthy;  // how fast `to` is
+/// The one with the lowest peak; null if there is none.
+const Candidate* cheapest(const std::vector<Candidate>& candidates);
+
+/// What a member knows of itself in one round.
+struct LeadershipRound {
+  std::uint64_t now_ms = 0;
+  int count = 1;                // see SlowScore::round()
+  std::uint64_t led_term = 0;   // 0: it does not lead
+  std::uint64_t log_bytes = 0;  // logged in this round
+  /// Its loop was on the CPU for most of the round. The load explains its delays, and would do the
+  /// same to any other leader.
+  bool busy = false;
+  /// A snapshot fills its links, and a transfer would begin that snapshot anew.
+  bool sends_snapshot = false;
+  std::vector<Candidate> candidates;
 };
 
-/// Returns the best successor, or nothing if the leader should stay: it is not slow, nobody is
-/// faster by a whole class, or a limit in `options` forbids it.
+/// A round is bad if a write costs 1.5 times what it usually would elsewhere, and the stages are 2
+/// ms above their peaks there. A second of bad rounds (SlowScore) makes a member slow, and a leader
+/// transfer.
 ///
-/// `led_ms`: for how long this leader has led. `moves_ms`: how long ago each hand-over was that
-/// counts towards `moves_most`, in the whole cluster.
-std::optional<Move> should_move(SpeedClass own, std::uint64_t led_ms,
-                                const std::vector<Candidate>& candidates,
-                                const std::vector<std::uint32_t>& moves_ms,
-                                const LeadershipOptions& options);
+/// - A member that is only far away is not slow. As a leader it transfers all the same, unless an
+///   operator chose it.
+/// - The load can make one stage slow wherever the leader is, for example if all links are narrow.
+///   So a transfer is a trial. It has helped once the successor has carried the same load for a
+///   second without a bad round. Until then the successor does not blame itself for that stage: for
+///   15 s, and four times as long after each transfer in vain.
+class Leadership {
+ public:
+  explicit Leadership(std::uint32_t time_scale) : time_scale_(time_scale) {}
+
+  void round(const WriteCosts& costs, const LeadershipRound& round, const NameOf& name_of);
+  /// Takes what another member's row says of its last transfer.
+  void heard_of(const Transfer& transfer, std::uint64_t led_term, std::uint64_t now_ms);
+  /// An operator has asked this leader for a transfer.
+  void operator_chose(std::uint64_t led_term);
+  /// A stall says nothing of speed.
+  void forget();
+
+  struct Move {
+    base::MemberId to;
+    std::string reason;
+    double cost_ms = 0;  // of a write here
+  };
+  /// Whether to transfer now. The caller does so, and asks again if it still leads.
+  std::optional<Move> move();
+
+  /// For the row of this member.
+  const std::optional<Transfer>& transfer() const { return transfer_; }
+  /// The reasons of the conditions kSlow and kAllSlow. Empty: it is not so.
+  std::string why_slow() const { return slow_.speed() == SpeedClass::kSlow ? why_slow_ : ""; }
+  const std::string& why_all_slow() const { return why_all_slow_; }
+  /// How slow the machine of this member is. Slow links do not count.
+  SlowScore machine() const { return slow_stage_ == Stage::kNetwork ? SlowScore() : slow_; }
+  /// What a write costs here, averaged over about a second.
+  const WriteCost& cost() const { return average_; }
+
+ private:
+  struct Trial {
+    Transfer before;
+    std::uint64_t until_ms = 0;
+    std::size_t good_rounds = 0;  // in a row
+  };
+
+  bool is_worse(const WriteCost& own, const Estimate& other) const;
+  bool is_excused(Stage stage, const LeadershipRound& round) const;
+  void follow_term(std::uint64_t led_term);
+  void follow_trial(bool bad, const LeadershipRound& round);
+  void judge_self(const WriteCosts& costs, const LeadershipRound& round);
+  void judge_leader(const WriteCosts& costs, const LeadershipRound& round, const NameOf& name_of);
+  void judge_all(const WriteCosts& costs, const LeadershipRound& round);
+  std::uint64_t log_bytes() const;
+
+  const std::uint32_t time_scale_;
+  WriteCost average_;
+  std::deque<std::uint64_t> log_bytes_;  // of each round in the last second
+
+  SlowScore slow_;
+  Stage slow_stage_ = Stage::kDisk;
+  std::string why_slow_;
+
+  // Of the term in which this member leads.
+  std::uint64_t led_term_ = 0;
+  bool chosen_ = false;  // by an operator
+  bool heard_ = false;   // of the transfer that began this term
+  std::optional<Trial> trial_;
+  SlowScore outdone_;
+  std::optional<Move> move_;  // if the last round was bad
+  Stage move_stage_ = Stage::kDisk;
+  SlowScore all_slow_;
+  std::string why_all_slow_;
+
+  std::optional<Transfer> transfer_;
+};
 
 }  // namespace health

@@ -117,7 +117,6 @@ class Judgement {
     for (const Condition& own : known->second.row->conditions) {
       if (!is_repeated(own.kind)) continue;
       report(own.kind, id, MemberId(), own.reason);
-      if (own.kind == ConditionKind::kSlow) slow_nodes_.insert(id);
     }
     judge_gray(id, *known->second.row);
   }
@@ -239,8 +238,7 @@ class Judgement {
     return slow;
   }
 
-  /// Finds what makes round trips slow. If a member has only one slow link, the link is to blame.
-  /// If it has several, the member is.
+  /// If most links of a member are slow, the member is to blame and says so itself (write_cost.h).
   void judge_round_trips() {
     const std::map<Link, std::string> slow = slow_links();
     std::map<MemberId, std::size_t> links;  // how many slow ones each member has
@@ -249,13 +247,8 @@ class Judgement {
       ++links[link.second];
     }
     for (const auto& [link, reason] : slow) {
-      const MemberId busier = links[link.first] >= links[link.second] ? link.first : link.second;
-      if (links[busier] < 2) {
-        report(ConditionKind::kSlowLink, link.first, link.second, reason);
-      } else if (slow_nodes_.insert(busier).second) {
-        report(ConditionKind::kSlow, busier, MemberId(),
-               "to " + std::to_string(links[busier]) + " others " + reason);
-      }
+      if (std::max(links[link.first], links[link.second]) >= quorum()) continue;
+      report(ConditionKind::kSlowLink, link.first, link.second, reason);
     }
   }
 
@@ -321,7 +314,6 @@ class Judgement {
   const NameOf& name_of_;
   std::map<MemberId, Fresh> fresh_;
   std::set<MemberId> dead_;
-  std::set<MemberId> slow_nodes_;
   std::vector<Condition> conditions_;
 };
 

@@ -20,6 +20,7 @@
 #include "base/ids.h"
 #include "health/agreed_time.h"
 #include "health/condition.h"
+#include "health/delay.h"
 #include "health/headroom.h"
 #include "health/slow_score.h"
 
@@ -35,6 +36,31 @@ struct LinkView {
   std::uint32_t append_age_ms = 0;
   /// Since the last silence of `peer` ended: for how long its rows have come without a break.
   std::uint32_t heard_for_ms = 0;
+  Delay trip = {};  // of rows, there and back
+  /// If the observer leads: from an append to its answer, less the time that `peer` needs itself.
+  /// Unlike rows, appends show a link that is narrow or loses a few packets.
+  Delay append = {};
+};
+
+/// The stages of a write.
+enum class Stage : std::uint8_t { kDisk, kNetwork, kApply, kCpu };
+inline constexpr std::size_t kStages = 4;
+
+/// What a member measures of the stages that do not depend on others.
+struct OwnDelays {
+  Delay disk;   // from a log write to the end of its fsync
+  Delay apply;  // what the apply thread waits within a batch; time on the CPU is load
+  Delay cpu;    // the longest time for which its loop stood still
+  bool operator==(const OwnDelays&) const = default;
+};
+
+/// Why a leader last transferred leadership. Its successor reads this (leadership.h).
+struct Transfer {
+  std::uint64_t term = 0;       // in which it led
+  std::optional<Stage> stage;   // that was slow; nothing: an operator asked
+  std::uint64_t log_bytes = 0;  // what it logged in its last second
+  std::uint8_t in_vain = 0;     // how many transfers in a row have not helped before
+  bool operator==(const Transfer&) const = default;
 };
 
 /// What one member, the observer, says of itself and of the others.
@@ -44,7 +70,7 @@ struct Row {
   std::uint64_t sequence = 0;  // counts its rows since that start
   SpeedClass speed = SpeedClass::kHealthy;
   double score = 0;               // 0 to 100; see SlowScore
-  std::optional<double> sync_ms;  // how long its log syncs take: the median of the last second
+  std::optional<double> sync_ms;  // how long its log writes take: the median of late
   bool starved = false;  // its loop stood still lately, so its word about others is no evidence
   bool leads = false;
   std::optional<ThreadLoad> load;  // of the last minute
@@ -55,6 +81,8 @@ struct Row {
   std::vector<std::uint64_t> scrub;     // digests of the parts of its state; empty: none yet
   std::vector<std::uint32_t> moves_ms;  // how long ago it gave up leadership for being slow
   std::vector<LinkView> links;
+  std::optional<OwnDelays> delays;  // nothing from members of 0.1.0
+  std::optional<Transfer> transfer;
 
   const LinkView* find(base::MemberId peer) const;
   bool has(ConditionKind kind) const;

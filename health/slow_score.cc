@@ -1,21 +1,13 @@
 #include "health/slow_score.h"
 
 #include <algorithm>
+#include <bit>
 
 namespace health {
 namespace {
 
-constexpr double kFloorMs = 5;
-constexpr double kTimesUsual = 8;
-constexpr double kMost = 100;
-/// The score after one bad round. Each further one doubles it, so seven reach 100.
-constexpr double kFirst = 1.6;
-/// How much a good round takes off the score: 100 in a minute.
-constexpr double kFall = kMost / (60 * 4);
-constexpr double kHealthyBelow = 20;
-constexpr double kSlowFrom = 80;
-constexpr std::uint32_t kSlowRounds = 4;       // one second
-constexpr std::uint32_t kHealthyRounds = 120;  // half a minute
+constexpr int kWindowRounds = 30;
+constexpr int kLingerRounds = 50;
 
 }  // namespace
 
@@ -37,33 +29,24 @@ std::string in_ms(double ms) {
   return std::to_string(tenths / 10) + "." + std::to_string(tenths % 10) + " ms";
 }
 
-std::optional<double> slow_above_ms(std::vector<double> peers_p99_ms,
-                                    std::optional<double> usual_p99_ms) {
-  if (usual_p99_ms) peers_p99_ms.push_back(*usual_p99_ms);
-  if (peers_p99_ms.empty()) return std::nullopt;
-  std::sort(peers_p99_ms.begin(), peers_p99_ms.end());
-  const std::size_t half = peers_p99_ms.size() / 2;
-  const double median = peers_p99_ms.size() % 2 == 1
-                            ? peers_p99_ms[half]
-                            : (peers_p99_ms[half - 1] + peers_p99_ms[half]) / 2;
-  return std::max(kFloorMs, kTimesUsual * median);
+void SlowScore::round(bool bad, int count) {
+  for (int i = 0; i < count; ++i)
+    rounds_ = (rounds_ << 1 | (bad ? 1u : 0u)) & ((1u << kWindowRounds) - 1);
+  slow_for_rounds_ =
+      bad_rounds() >= kSlowRounds ? kLingerRounds : std::max(0, slow_for_rounds_ - 1);
 }
 
-void SlowScore::round(bool bad) {
-  score_ = bad ? std::min(kMost, std::max(kFirst, 2 * score_)) : std::max(0.0, score_ - kFall);
-  slow_rounds_ = score_ >= kSlowFrom ? slow_rounds_ + 1 : 0;
-  healthy_rounds_ = score_ < kHealthyBelow ? healthy_rounds_ + 1 : 0;
-  settle();
+int SlowScore::bad_rounds() const {
+  return std::popcount(rounds_);
 }
 
-void SlowScore::settle() {
-  if (slow_rounds_ >= kSlowRounds) {
-    speed_ = SpeedClass::kSlow;
-  } else if (healthy_rounds_ >= kHealthyRounds) {
-    speed_ = SpeedClass::kHealthy;
-  } else if (speed_ == SpeedClass::kHealthy && score_ >= kHealthyBelow) {
-    speed_ = SpeedClass::kDegraded;
-  }
+SpeedClass SlowScore::speed() const {
+  if (slow_for_rounds_ > 0) return SpeedClass::kSlow;
+  return bad_rounds() >= kSlowRounds / 2 ? SpeedClass::kDegraded : SpeedClass::kHealthy;
+}
+
+double SlowScore::score() const {
+  return slow_for_rounds_ > 0 ? 100 : 80.0 * bad_rounds() / kSlowRounds;
 }
 
 }  // namespace health

@@ -200,7 +200,7 @@ struct StepDown {
   std::string reason;
 };
 /// Asks a leader to hand over to `to`. It accepts no proposals meanwhile. If `to` has not caught up
-/// after T, this leader stays.
+/// after T, or after `patience_ticks` if that is longer, this leader stays.
 ///
 /// The ProposalOutcome says whether the hand-over has begun. kInvalidArgument: `to` is not another
 /// voter. kUnavailable: `to` is not healthy, or another hand-over is under way.
@@ -208,6 +208,7 @@ struct TransferLeadership {
   std::uint64_t id = 0;  // like a proposal's
   MemberId to;
   std::string reason = {};  // recorded as the reason to step down; empty: a standard text
+  std::uint32_t patience_ticks = 0;
 };
 
 /// The member `by` says that this one is no member, but not with a message: it refuses connections.

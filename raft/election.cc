@@ -349,7 +349,8 @@ void Core::Impl::leave_when_caught_up() {
   const MemberId next = lead->requested_successor ? lead->requested_successor : successor();
   const bool caught_up =
       commit_ == log_.last() && (!next || lead->progress.at(next).match() == log_.last());
-  const bool late = lead->handover_ticks >= options_.election_ticks;
+  const std::uint32_t patience_ticks = lead->requested_successor ? lead->patience_ticks : 0;
+  const bool late = lead->handover_ticks >= std::max(options_.election_ticks, patience_ticks);
   if (!caught_up && !late) return;
   if (!caught_up && lead->requested_successor)
     return abort_handover("it has not caught up in time");
@@ -385,6 +386,7 @@ void Core::Impl::on(const TransferLeadership& transfer) {
                                   ? "asked to hand over to member " + show(transfer.to)
                                   : transfer.reason;
       lead->requested_successor = transfer.to;
+      lead->patience_ticks = transfer.patience_ticks;
       lead->handover_ticks = 0;
     }
   }

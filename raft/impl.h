@@ -136,6 +136,7 @@ struct Leader {
   std::optional<std::string> handover_reason;
   MemberId requested_successor;      // zero: the best one
   std::uint32_t handover_ticks = 0;  // since `handover_reason` was set
+  std::uint32_t patience_ticks = 0;  // with `requested_successor`
 };
 
 /// A snapshot that a leader sends to this member. Only the same opening of the same sender can

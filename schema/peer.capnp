@@ -292,6 +292,23 @@ struct ObserverRow {
   loadKnown @18 :Bool;
   workPercent @19 :UInt8;   # how busy its threads were in the last minute (health/headroom.h)
   doorPercent @20 :UInt8;
+  disk @21 :Delay;          # these three are missing in rows of 0.1.0
+  apply @22 :Delay;
+  cpu @23 :Delay;
+  transfer @24 :LeadershipTransfer;  # the last one that it began; missing: none
+}
+struct Delay {
+  # How long a stage of a write takes (health/delay.h).
+  nowUs @0 :UInt32;
+  usualUs @1 :UInt32;
+  peakUs @2 :UInt32;
+}
+struct LeadershipTransfer {
+  # See health/leadership.h.
+  term @0 :UInt64;      # in which the observer led
+  cause @1 :UInt8;      # 0 an operator; else the slow stage: 1 disk, 2 network, 3 apply, 4 CPU
+  logBytes @2 :UInt64;  # what it logged in its last second
+  inVain @3 :UInt8;     # how many transfers in a row have not helped before
 }
 struct OwnCondition {
   kind @0 :Text;    # such as "stalled", see health/condition.h; unknown ones are ignored
@@ -308,4 +325,6 @@ struct ObservedPeer {
   echoUs @5 :UInt64;        # `sentUs` of the last row that came from it; 0: none came
   heldUs @6 :UInt32;        # the time between that row's arrival and this row's departure
   heardForMs @7 :UInt32;    # for how long its rows have come without a break; 0: none came yet
+  trip @8 :Delay;           # the round trip of rows
+  append @9 :Delay;         # if the observer leads: that of appends
 }

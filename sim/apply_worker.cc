@@ -65,6 +65,7 @@ void ApplyWorker::push(Work work) {
 void ApplyWorker::schedule() {
   if (scheduled_ || failed_ || behaviour_.hangs || idle()) return;
   const Time delay = (installs() ? behaviour_.install_delay : behaviour_.delay).draw(random_);
+  waited_ = delay;
   serve_after(delay + std::exchange(owed_, 0));
 }
 
@@ -103,7 +104,11 @@ void ApplyWorker::serve() {
     const base::Status status = read.reading->advance(random_.between(1, kSliceBytes));
     return go_on(std::move(read), status);
   }
-  if (auto* work = std::get_if<ApplyWork>(&queue_of_work_.front())) return serve_slice(*work);
+  if (auto* work = std::get_if<ApplyWork>(&queue_of_work_.front())) {
+    ++times_.apply_batches;
+    times_.apply_waited_us += waited_;
+    return serve_slice(*work);
+  }
   Work work = std::move(queue_of_work_.front());
   queue_of_work_.pop_front();
   if (const auto* read_work = std::get_if<ReadWork>(&work)) return serve_read(*read_work);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "server/detector/write_meter.h"
 #include "server/replica/ports.h"
 #include "sim/event_queue.h"
 #include "sim/options.h"
@@ -66,6 +67,7 @@ class ApplyWorker : public server::ApplyPort {
   /// Call this when a fault was healed: work that hung goes on.
   void wake();
   bool idle() const { return queue_of_work_.empty() && long_reads_.empty(); }
+  const server::ThreadTimes& times() const { return times_; }
   kv::StateMachine& machine() { return *machine_; }
 
  private:
@@ -114,6 +116,8 @@ class ApplyWorker : public server::ApplyPort {
   std::deque<Work> queue_of_work_;
   std::deque<LongRead> long_reads_;
   bool scheduled_ = false;
+  Time waited_ = 0;  // before the piece of work that is scheduled
+  server::ThreadTimes times_;
   Time owed_ = 0;  // CPU time of the last piece of work, which the next one waits for
   /// Number of the newest scheduled call of serve(). Earlier ones do nothing.
   std::uint64_t turn_ = 0;

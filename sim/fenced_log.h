@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "server/detector/write_meter.h"
 #include "server/replica/generation_fence.h"
 #include "server/replica/ports.h"
 
@@ -15,8 +16,12 @@ class FencedLog final : public server::LogPort {
  public:
   FencedLog(server::LogPort& log, server::GenerationFence& fence) : log_(log), fence_(fence) {}
 
+  /// From now on each write is also shown to the meter.
+  void measure(server::WriteMeter& meter) { meter_ = &meter; }
+
   void append(raft::PersistRequest request) override {
     fence_.observe(request);
+    if (meter_ != nullptr) meter_->logging(request);
     log_.append(std::move(request));
   }
   void load(raft::LoadRequest request) override { log_.load(std::move(request)); }
@@ -28,6 +33,7 @@ class FencedLog final : public server::LogPort {
  private:
   server::LogPort& log_;
   server::GenerationFence& fence_;
+  server::WriteMeter* meter_ = nullptr;
 };
 
 }  // namespace sim

@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "base/random.h"
-#include "server/detector/observer.h"
 #include "server/replica/ports.h"
 #include "sim/event_queue.h"
 #include "sim/options.h"
@@ -61,8 +60,6 @@ class LogDisk : public server::LogPort {
   void wake();
   /// Whether a sync hangs until wake().
   bool hung() const { return hung_; }
-  /// How long syncs took and how long the present one has been running, for the observer.
-  server::SyncReading syncs() const;
   /// Whether every write is synced. An orderly shutdown needs to know.
   bool idle() const { return waiting_.empty() && in_sync_.empty(); }
 
@@ -89,8 +86,6 @@ class LogDisk : public server::LogPort {
   /// After this entry the log is to be cut. The replica asks for one cut at a time.
   std::optional<raft::EntryId> cut_;
   bool hung_ = false;  // a sync hangs until wake()
-  base::DurationHistogram durations_;
-  Time sync_began_ = 0;  // when the present sync began
   bool failed_ = false;
 };
 

@@ -152,6 +152,7 @@ void Node::make_process(std::unique_ptr<storage::MemoryLog> log,
                                  [this](const health::Condition& condition, bool stands) {
                                    condition_changed(condition, stands);
                                  }});
+  process_->fenced_log->measure(process_->observation->meter());
 }
 
 void Node::crash(Crash how) {

@@ -34,7 +34,7 @@ void Node::turn(Work work) {
   if (process_->observation != nullptr)
     process_->observation->end(boot_us(), [&] {
       server::OwnReading own;
-      own.syncs = process_->log->syncs();
+      own.times = process_->apply->times();
       return own;
     });
   process_->turning = false;
@@ -103,7 +103,10 @@ void Node::receive(raft::Message message) {
       return surroundings_.journal->count("message of another generation refused");
     }
     surroundings_.checks->heard(place_, message);
-    turn([&] { process_->replica->receive(std::move(message)); });
+    turn([&] {
+      if (process_->observation != nullptr) process_->observation->meter().received(message);
+      process_->replica->receive(std::move(message));
+    });
   });
 }
 void Node::receive_rows(base::MemberId from, std::string rows) {
@@ -121,7 +124,12 @@ void Node::link_down(base::MemberId peer) {
 
 void Node::complete(server::Completion completion) {
   post([this, completion = std::move(completion)]() mutable {
-    turn([&] { process_->replica->complete(std::move(completion)); });
+    turn([&] {
+      const auto* persisted = std::get_if<raft::Persisted>(&completion);
+      if (persisted != nullptr && process_->observation != nullptr)
+        process_->observation->meter().logged(persisted->ordinal);
+      process_->replica->complete(std::move(completion));
+    });
   });
 }
 
@@ -343,6 +351,7 @@ bool Node::installs() const {
 
 void Node::send(raft::Message message) {
   message.generation = process_->fence->own();
+  if (process_->observation != nullptr) process_->observation->meter().sending(message);
   // A running installation ends soon after a pull is sent. So a snapshot sometimes replaces the log
   // while the member waits for entries that continue the old one.
   constexpr Time kRoundTrip = 3 * kMillisecond;

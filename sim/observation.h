@@ -38,6 +38,7 @@ class Observation : private server::ObserverPort {
   void receive(base::MemberId from, const std::string& rows, std::uint64_t now_us) {
     observer_.receive(from, rows, now_us);
   }
+  server::WriteMeter& meter() { return observer_.meter(); }
 
  private:
   void send_rows(base::MemberId to, const std::string& rows) override {
@@ -46,8 +47,9 @@ class Observation : private server::ObserverPort {
   void assess(raft::SelfAssessment assessment) override {
     ports_.replica->assess(std::move(assessment));
   }
-  void yield_leadership(base::MemberId to, const std::string& reason) override {
-    ports_.replica->yield_leadership(to, reason);
+  void yield_leadership(base::MemberId to, const std::string& reason,
+                        std::uint32_t patience_ms) override {
+    ports_.replica->yield_leadership(to, reason, patience_ms);
   }
   std::string name_of(base::MemberId id) const override {
     return "n" + std::to_string(number_of(id));

@@ -42,7 +42,7 @@ groups:
         for: 10s
         labels: {severity: warning}
         annotations:
-          summary: "The disk of {{ $labels.instance }} is slow, by what its peers need."
+          summary: "The disk, apply thread or CPU of {{ $labels.instance }} is slow, beside its peers."
           action: holdfast matrix
       - alert: HoldfastClockFarOff
         expr: holdfast_clock_offset_seconds > 0.05 or holdfast_clock_offset_seconds < -0.05

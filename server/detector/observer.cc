@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "health/write_cost.h"
 #include "kv/scrub.h"
 
 namespace server {
@@ -11,8 +12,11 @@ namespace {
 using base::MemberId;
 
 constexpr std::uint32_t kElectionMs = 300;  // T, the lowest election timeout
-constexpr std::uint32_t kLateMs = 50;  // a longer gap between two turns is late; 10 ms are usual
 constexpr std::uint64_t kJitterMs = 20;
+/// A follower's time for an append varies, and its row is up to a round old.
+constexpr double kFollowerMargin = 1.5;
+/// TCP resends after 200 ms at the earliest. Rounds see such a wait as at least this long.
+constexpr std::uint64_t kStallMs = 80;
 
 health::PhiOptions phi_options(std::uint32_t time_scale) {
   health::PhiOptions options;
@@ -48,20 +52,15 @@ Observer::Observer(ObserverOptions options, ObserverPort& port)
       matrix_options_(matrix_options(options_.time_scale)),
       port_(port),
       swim_(options_.self, options_.self.value ^ options_.epoch, swim_options(options_.time_scale)),
-      clock_(options_.time_scale) {}
-
-std::optional<double> Observer::Peer::round_trip_ms() const {
-  if (trips == 0) return std::nullopt;
-  std::vector<double> known(trips_ms.begin(), trips_ms.begin() + std::min(trips, trips_ms.size()));
-  std::nth_element(known.begin(), known.begin() + known.size() / 2, known.end());
-  return known[known.size() / 2];
-}
+      clock_(options_.time_scale),
+      leadership_(options_.time_scale) {}
 
 bool Observer::advance(std::uint64_t now_us, std::uint64_t clock_ms) {
   clock_ms_ = clock_ms;
   const std::uint64_t gap_us = turned_us_ == 0 ? 0 : now_us - turned_us_;
   if (gap_us > scaled_us(kElectionMs)) starved_until_us_ = now_us + scaled_us(2 * kElectionMs);
-  if (gap_us > scaled_us(kLateMs)) late_us_ += gap_us;
+  const std::uint64_t tick_us = std::uint64_t{options_.limits.tick_ms} * 1000;
+  meter_.advance(now_us, gap_us > tick_us ? gap_us - tick_us : 0);
   turned_us_ = now_us;
   send(swim_.tick(now_us / 1000));
   return now_us >= next_us_;
@@ -77,7 +76,8 @@ void Observer::observe(std::uint64_t now_us, const ReplicaStatus& status, OwnRea
   next_us_ = now_us + scaled_us(kEveryMs - kJitterMs + jitter_ms);
   follow_members(now_us, core);
   follow_clock(now_us);
-  follow_speed(own_.syncs, core.stalled, now_us);
+  measured_ = meter_.end_round(own_.times, core);
+  for (auto& [id, peer] : peers_) peer.trips.end_round(now_us);
   look_at_self(now_us, status);
   const health::Row row = own_row(now_us, core);
   (void)matrix_.take(row, now_us / 1000, 0);
@@ -85,7 +85,7 @@ void Observer::observe(std::uint64_t now_us, const ReplicaStatus& status, OwnRea
   judge(now_us, core);
   assess();
   count_stops(now_us, core);
-  consider_moving(now_us, core);
+  judge_cost(now_us, core);
 }
 
 void Observer::follow_members(std::uint64_t now_us, const raft::CoreStatus& core) {
@@ -122,9 +122,9 @@ health::Row Observer::own_row(std::uint64_t now_us, const raft::CoreStatus& core
   row.observer = options_.self;
   row.epoch = options_.epoch;
   row.sequence = sequence_ + 1;
-  row.speed = score_.speed();
-  row.score = score_.score();
-  row.sync_ms = sync_ms_;
+  row.speed = leadership_.machine().speed();
+  row.score = leadership_.machine().score();
+  row.sync_ms = measured_.sync_ms;
   row.starved = now_us < starved_until_us_;
   row.leads = core.role == raft::Role::kLeader;
   row.load = own_.load;
@@ -133,7 +133,11 @@ health::Row Observer::own_row(std::uint64_t now_us, const raft::CoreStatus& core
   row.conditions = own_conditions_;
   row.scrub_index = scrub_index_;
   row.scrub = scrub_;
-  row.moves_ms = own_moves_ms(now_us);
+  row.delays = measured_.delays;
+  row.transfer = leadership_.transfer();
+  if (moved_us_ != 0 && now_us - moved_us_ < scaled_us(kRestMs)) {
+    row.moves_ms = {static_cast<std::uint32_t>((now_us - moved_us_) / 1000)};
+  }
   for (const auto& [id, peer] : peers_) {
     health::LinkView link;
     link.peer = id;
@@ -142,7 +146,9 @@ health::Row Observer::own_row(std::uint64_t now_us, const raft::CoreStatus& core
       link.heard_for_ms = static_cast<std::uint32_t>((now_us - peer.back_us) / 1000);
     }
     link.phi = peer.phi.value(now_us / 1000);
-    link.round_trip_ms = peer.round_trip_ms();
+    link.round_trip_ms = peer.trips.median_ms();
+    link.trip = peer.trips.delay();
+    link.append = appends_to(id);
     for (const raft::PeerStatus& known : core.peers) {
       const bool waits = row.leads && known.id == id && !known.progress.needs_snapshot;
       if (waits) link.append_age_ms = known.stuck_ticks * options_.limits.tick_ms;
@@ -150,6 +156,21 @@ health::Row Observer::own_row(std::uint64_t now_us, const raft::CoreStatus& core
     row.links.push_back(link);
   }
   return row;
+}
+
+/// What appends to this peer take on the link. The rest of their time is the peer's own.
+health::Delay Observer::appends_to(MemberId peer) const {
+  const auto known = matrix_.rows().find(peer);
+  if (known == matrix_.rows().end()) return {};
+  const health::OwnDelays theirs = health::delays_of(known->second.row);
+  const double theirs_ms = kFollowerMargin * theirs.disk.peak_ms + theirs.cpu.peak_ms;
+  const health::Delay all = meter_.appends_to(peer);
+  const auto net = [&](double ms) { return std::max(0.0, ms - theirs_ms); };
+  // A link that loses packets is fast, except that it stands still again and again. Clients' calls
+  // meet the same loss. So it counts as slow in between, too.
+  const double stalls_ms = net(all.peak_ms) - measured_.delays.cpu.peak_ms;
+  const bool stalls = stalls_ms > static_cast<double>(scaled_ms(kStallMs));
+  return {std::max(net(all.now_ms), stalls ? stalls_ms : 0), net(all.usual_ms), net(all.peak_ms)};
 }
 
 /// Whose rows the member `to` needs from this one: those of everybody whom `to` does not hear
@@ -207,7 +228,7 @@ void Observer::receive(MemberId from, const std::string& bytes, std::uint64_t no
   const std::uint64_t silent_us = std::uint64_t{matrix_options_.fresh_ms} * 1000;
   if (peer.sent_us == 0 || now_us - peer.heard_us > silent_us) {
     peer.back_us = now_us;
-    peer.trips = 0;
+    peer.trips.forget();
   }
   peer.phi.heard(now_us / 1000);
   peer.heard_us = now_us;
@@ -216,9 +237,7 @@ void Observer::receive(MemberId from, const std::string& bytes, std::uint64_t no
     if (echo.peer != options_.self || now_us < echo.echo_us + echo.held_us) continue;
     const auto trip_us = static_cast<double>(now_us - echo.echo_us - echo.held_us);
     // A row that left before the silence ended has waited for that, and tells nothing of the link.
-    if (echo.echo_us >= peer.back_us) {
-      peer.trips_ms[peer.trips++ % peer.trips_ms.size()] = trip_us / 1000;
-    }
+    if (echo.echo_us >= peer.back_us) peer.trips.add(trip_us / 1000);
     if (first.wall_us == 0) continue;
     clock_.sample(from, now_us, first.wall_us, now_us - echo.echo_us - echo.held_us);
   }
@@ -243,6 +262,7 @@ ObserverReport Observer::report(std::uint64_t now_us) const {
     }
   }
   report.conditions = conditions();
+  report.write_cost = leadership_.cost();
   if (in_pool_) report.swim = swim_.figures();
   report.stops_to_outage = stops_to_outage_;
   report.load_after_a_stop = load_after_a_stop(now_us);

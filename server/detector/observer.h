@@ -9,28 +9,27 @@
 // | File | Holds |
 // |---|---|
 // | observer.cc | one round, and the rows that members send each other |
-// | observer_self.cc | what this member finds of itself: its speed, its clock, its conditions |
-// | observer_findings.cc | which conditions stand, how many members may stop, the hand-over |
+// | observer_self.cc | what this member finds of itself: its clock, its conditions |
+// | observer_findings.cc | which conditions stand, how many members may stop |
+// | observer_transfer.cc | what a write costs here, and the transfer of leadership |
 // | observer_pool.cc | SWIM, by which more than nine members find out who is alive |
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
-#include "base/metrics.h"
 #include "health/agreed_time.h"
 #include "health/leadership.h"
 #include "health/matrix.h"
 #include "health/phi.h"
-#include "health/slow_score.h"
 #include "health/swim.h"
 #include "raft/core.h"
 #include "server/detector/observer_codec.h"
 #include "server/detector/own_conditions.h"
+#include "server/detector/write_meter.h"
 #include "server/replica/replica.h"
 
 namespace server {
@@ -40,7 +39,6 @@ struct ObserverOptions {
   std::uint64_t epoch = 0;       // counts the starts of this member
   std::uint32_t time_scale = 1;  // all time limits are multiplied by it
   ConditionLimits limits;
-  health::LeadershipOptions leadership;
 };
 
 /// Where the effects of an observer go. It makes these calls from within observe(). send_rows() is
@@ -51,8 +49,9 @@ class ObserverPort {
   virtual void send_rows(base::MemberId to, const std::string& rows) = 0;
   /// Tells the Raft core how this member is.
   virtual void assess(raft::SelfAssessment assessment) = 0;
-  /// Hands leadership over to another member.
-  virtual void yield_leadership(base::MemberId to, const std::string& reason) = 0;
+  /// Hands leadership over to another member, which has `patience_ms` to catch up.
+  virtual void yield_leadership(base::MemberId to, const std::string& reason,
+                                std::uint32_t patience_ms) = 0;
   /// The name of a member, or its id if it has none.
   virtual std::string name_of(base::MemberId id) const = 0;
   /// A condition now stands, or has ended.
@@ -61,15 +60,9 @@ class ObserverPort {
   virtual void diverged(const std::string& reason) = 0;
 };
 
-/// How long syncs of the Raft log take, in pieces as append_times.h has them.
-struct SyncReading {
-  base::DurationHistogram::Reading done;    // all since the process began
-  std::optional<std::uint64_t> pending_us;  // how long the one under way has taken so far
-};
-
 /// What a member measures of itself, apart from the status of its replica.
 struct OwnReading {
-  SyncReading syncs;
+  ThreadTimes times;
   std::string unserved;  // why its own calls as a client fail (probe_complaint()); empty: they work
   std::optional<health::ThreadLoad> load;  // of the last minute
   std::string nearly_full;                 // how much of its quota is used; empty: there is room
@@ -101,6 +94,7 @@ struct ObserverReport {
   std::optional<health::SwimFigures> swim;
   /// The clock of each other voter, compared with that of this member.
   std::vector<std::pair<base::MemberId, health::OffsetSample>> clock_offsets;
+  health::WriteCost write_cost;  // here, in about the last second
 };
 
 /// A round is one call of observe(). T is the lowest election timeout, 300 ms.
@@ -112,17 +106,14 @@ struct ObserverReport {
 ///   the others may have sent rows that it has not read yet.
 /// - Calls to its own client port that began while something else kept this member from serving
 ///   prove nothing.
-/// - A member is slow if the syncs of its log are slow, or if its loop is late for half of the
-///   time.
 /// - A member must not lead while the condition kClock stands: its clock is far from the time on
 ///   which a majority agrees; or it has had no agreed time for ten seconds, although it hears a
 ///   majority and another member has one.
 /// - Up to kMostInMatrix members all send rows to each other. Of more members, only the voters do,
 ///   because the cost grows with the square of their number. Then SWIM finds out who is alive
 ///   (health/swim.h). Among each other, voters go by their rows all the same.
-/// - A leader hands over to a better member if it is slow, its disk is full, or it does not serve
-///   clients. health::LeadershipOptions say how often. Only slow leaders are bound by the number of
-///   hand-overs in the whole cluster.
+/// - A leader hands over if writes would cost clearly less elsewhere (health/leadership.h), if its
+///   disk is full, or if it does not serve clients.
 class Observer {
  public:
   static constexpr std::uint32_t kEveryMs = 100;
@@ -142,6 +133,12 @@ class Observer {
   /// Takes the rows that another member has sent. Malformed ones are ignored.
   void receive(base::MemberId from, const std::string& rows, std::uint64_t now_us);
   ObserverReport report(std::uint64_t now_us) const;
+  /// The owner shows it all writes of the log, and all messages of Raft.
+  WriteMeter& meter() { return meter_; }
+  /// How long a successor may take to catch up. It follows what a write costs here.
+  std::uint32_t patience_ms(double cost_ms = 0) const;
+  /// An operator asks for a transfer of leadership. Only a fault undoes it.
+  void operator_chose(const raft::CoreSummary& core) { leadership_.operator_chose(led_term(core)); }
   /// Takes digests of the state of this member after entry `index`. The members compare theirs, to
   /// notice a state that differs.
   void scrubbed(base::Index index, std::vector<std::uint64_t> digests) {
@@ -150,16 +147,18 @@ class Observer {
   }
 
  private:
+  /// A member that has handed over tells so for this long. Meanwhile it succeeds only a slow
+  /// leader.
+  static constexpr std::uint64_t kRestMs = 60'000;
+
   struct Peer {
     explicit Peer(const health::PhiOptions& options) : phi(options) {}
     base::Incarnation directory;  // of the member, as the configuration has it
     health::PhiAccrual phi;
-    std::uint64_t heard_us = 0;         // when its last row came, or at first when it was added
-    std::uint64_t sent_us = 0;          // when it sent that row, by its own clock; 0: none came yet
-    std::uint64_t back_us = 0;          // when the first row came after the last silence
-    std::array<double, 16> trips_ms{};  // the round trips since then; a ring buffer
-    std::size_t trips = 0;              // how many were measured since then
-    std::optional<double> round_trip_ms() const;
+    std::uint64_t heard_us = 0;  // when its last row came, or at first when it was added
+    std::uint64_t sent_us = 0;   // when it sent that row, by its own clock; 0: none came yet
+    std::uint64_t back_us = 0;   // when the first row came after the last silence
+    health::DelayMeter trips;    // the round trips since then
   };
   struct Finding {
     health::Condition condition;
@@ -171,6 +170,9 @@ class Observer {
   std::uint64_t scaled_ms(std::uint64_t ms) const { return ms * options_.time_scale; }
   bool is_fresh(const health::Matrix::Known& known, std::uint64_t now_us) const {
     return known.age_ms(now_us / 1000) <= matrix_options_.fresh_ms;
+  }
+  static std::uint64_t led_term(const raft::CoreSummary& core) {
+    return core.role == raft::Role::kLeader ? core.term.value : 0;
   }
   void follow_members(std::uint64_t now_us, const raft::CoreStatus& core);
   std::vector<base::MemberId> row_partners(const raft::Configuration& configuration) const;
@@ -185,11 +187,9 @@ class Observer {
   std::vector<health::Condition> judge_times() const;
   void doubt_own_time(SelfReading& reading) const;
   SelfReading read_self(std::uint64_t now_us) const;
-  std::string why_slow() const;
   void assess();
-  void follow_speed(const SyncReading& syncs, bool stalled, std::uint64_t now_us);
-  void score_round(std::uint64_t late_percent);
   health::Row own_row(std::uint64_t now_us, const raft::CoreStatus& core) const;
+  health::Delay appends_to(base::MemberId peer) const;
   std::vector<base::MemberId> rows_for(base::MemberId to, std::uint64_t now_us) const;
   void send(std::uint64_t now_us, const health::Row& own);
   void judge(std::uint64_t now_us, const raft::CoreStatus& core);
@@ -200,12 +200,13 @@ class Observer {
   void count_stops(std::uint64_t now_us, const raft::CoreStatus& core);
   std::optional<double> load_after_a_stop(std::uint64_t now_us) const;
   std::vector<health::Condition> conditions() const;
-  void consider_moving(std::uint64_t now_us, const raft::CoreStatus& core);
+  void judge_cost(std::uint64_t now_us, const raft::CoreStatus& core);
+  void consider_moving(std::uint64_t now_us, const raft::CoreStatus& core,
+                       std::vector<health::Candidate> candidates);
   const health::Condition* why_hand_over(std::uint64_t now_us) const;
   const health::Condition* standing(health::ConditionKind kind, base::MemberId subject) const;
-  std::vector<health::Candidate> candidates(std::uint64_t now_us, const raft::CoreStatus& core,
-                                            std::vector<std::uint32_t>& moves_ms) const;
-  std::vector<std::uint32_t> own_moves_ms(std::uint64_t now_us) const;
+  std::vector<health::Candidate> candidates(const raft::CoreStatus& core,
+                                            const health::WriteCosts& costs) const;
 
   const ObserverOptions options_;
   const health::MatrixOptions matrix_options_;
@@ -229,17 +230,10 @@ class Observer {
   raft::SelfAssessment assessed_;       // what the Raft core was told last
   std::uint64_t starved_until_us_ = 0;  // until then this member accuses nobody
   std::uint64_t next_us_ = 0;
-  std::uint64_t next_round_us_ = 0;
 
-  // How slow this member is. The rounds of these fields are those of score_, 250 ms each.
-  std::vector<base::DurationHistogram::Reading> readings_;  // one for each round of the last second
-  std::optional<double> sync_ms_;                           // the median sync of the last second
-  std::optional<double> usual_ms_;  // the average of sync_ms_ over good rounds
-  std::optional<double> limit_ms_;  // with a higher sync_ms_ the last round was bad
-  std::uint64_t late_us_ = 0;       // how long the loop stood still since the last round
-  std::uint64_t round_began_us_ = 0;
-  std::string slow_reason_;  // why the last round was bad; empty: it was good
-  health::SlowScore score_;
+  WriteMeter meter_;
+  WriteMeter::Round measured_;  // in the last round
+  health::Leadership leadership_;
   std::uint64_t scrub_index_ = 0;
   std::vector<std::uint64_t> scrub_;
   OwnReading own_;
@@ -247,8 +241,8 @@ class Observer {
   std::uint64_t led_since_us_ = 0;  // 0: this member does not lead
   base::Term led_term_;
   std::uint64_t next_move_us_ = 0;
-  std::vector<std::uint64_t> moves_us_;  // when this member handed leadership over
-  base::Term moved_in_;                  // the term of the last of them
+  std::uint64_t move_again_ms_ = 0;
+  std::uint64_t moved_us_ = 0;  // when this member last began to hand over; 0: never
 };
 
 }  // namespace server

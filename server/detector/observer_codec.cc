@@ -28,6 +28,43 @@ T bounded(double value) {
   return static_cast<T>(std::clamp(value, 0.0, most));
 }
 
+void write_delay(const health::Delay& delay, schema::Delay::Builder to) {
+  to.setNowUs(bounded<std::uint32_t>(delay.now_ms * 1000));
+  to.setUsualUs(bounded<std::uint32_t>(delay.usual_ms * 1000));
+  to.setPeakUs(bounded<std::uint32_t>(delay.peak_ms * 1000));
+}
+
+health::Delay read_delay(schema::Delay::Reader from) {
+  return {from.getNowUs() / 1000.0, from.getUsualUs() / 1000.0, from.getPeakUs() / 1000.0};
+}
+
+void write_cost(const health::Row& row, schema::ObserverRow::Builder to) {
+  if (row.delays) {
+    write_delay(row.delays->disk, to.initDisk());
+    write_delay(row.delays->apply, to.initApply());
+    write_delay(row.delays->cpu, to.initCpu());
+  }
+  if (!row.transfer) return;
+  auto transfer = to.initTransfer();
+  transfer.setTerm(row.transfer->term);
+  if (const auto stage = row.transfer->stage)
+    transfer.setCause(static_cast<std::uint8_t>(*stage) + 1);
+  transfer.setLogBytes(row.transfer->log_bytes);
+  transfer.setInVain(row.transfer->in_vain);
+}
+
+/// A transfer of an unknown cause is left out.
+void read_cost(schema::ObserverRow::Reader from, health::Row& to) {
+  if (from.hasDisk()) {
+    to.delays = {read_delay(from.getDisk()), read_delay(from.getApply()),
+                 read_delay(from.getCpu())};
+  }
+  const auto transfer = from.getTransfer();
+  if (!from.hasTransfer() || transfer.getCause() > health::kStages) return;
+  to.transfer = {transfer.getTerm(), std::nullopt, transfer.getLogBytes(), transfer.getInVain()};
+  if (transfer.getCause() != 0) to.transfer->stage = health::Stage(transfer.getCause() - 1);
+}
+
 void write_link(const health::LinkView& link, const SentRow& sent,
                 schema::ObservedPeer::Builder to) {
   to.setMember(link.peer.value);
@@ -36,6 +73,8 @@ void write_link(const health::LinkView& link, const SentRow& sent,
   to.setRoundTripUs(link.round_trip_ms ? bounded<std::uint32_t>(*link.round_trip_ms * 1000) : 0);
   to.setAppendAgeMs(link.append_age_ms);
   to.setHeardForMs(link.heard_for_ms);
+  write_delay(link.trip, to.initTrip());
+  if (sent.row.leads) write_delay(link.append, to.initAppend());
   const auto echo = std::find_if(sent.echoes.begin(), sent.echoes.end(),
                                  [&](const Echo& each) { return each.peer == link.peer; });
   if (echo == sent.echoes.end()) return;
@@ -53,6 +92,7 @@ void write_row(const SentRow& sent, schema::ObserverRow::Builder to) {
   to.setSpeed(static_cast<std::uint8_t>(row.speed));
   to.setScore(bounded<std::uint8_t>(row.score));
   to.setSyncUs(row.sync_ms ? bounded<std::uint32_t>(*row.sync_ms * 1000) : 0);
+  write_cost(row, to);
   to.setStarved(row.starved);
   to.setLeads(row.leads);
   to.setLoadKnown(row.load.has_value());
@@ -87,6 +127,8 @@ void read_link(schema::ObservedPeer::Reader from, SentRow& to) {
   if (from.getRoundTripUs() != 0) link.round_trip_ms = from.getRoundTripUs() / 1000.0;
   link.append_age_ms = from.getAppendAgeMs();
   link.heard_for_ms = from.getHeardForMs();
+  link.trip = read_delay(from.getTrip());
+  link.append = read_delay(from.getAppend());
   if (from.getEchoUs() != 0) to.echoes.push_back({link.peer, from.getEchoUs(), from.getHeldUs()});
   to.row.links.push_back(link);
 }
@@ -134,6 +176,7 @@ base::Result<SentRow> read_row(schema::ObserverRow::Reader from) {
   row.speed = static_cast<health::SpeedClass>(from.getSpeed());
   row.score = from.getScore();
   if (from.getSyncUs() != 0) row.sync_ms = from.getSyncUs() / 1000.0;
+  read_cost(from, row);
   row.starved = from.getStarved();
   row.leads = from.getLeads();
   if (from.getLoadKnown()) {

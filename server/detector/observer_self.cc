@@ -1,5 +1,5 @@
-// What an observer finds of its own member: how fast its disk and its loop are, whether its clock
-// is right, and every other condition of itself.
+// What an observer finds of its own member: whether its clock is right, and every other condition
+// of itself.
 #include <algorithm>
 #include <utility>
 
@@ -12,67 +12,10 @@ using base::MemberId;
 using health::ClockState;
 using health::Condition;
 using health::ConditionKind;
-using health::SpeedClass;
 
-constexpr std::uint64_t kLatePercent = 50;  // a round is bad if the loop was late for so much of it
-constexpr std::size_t kReadings = 5;        // they span four rounds, which is one second
-constexpr double kUsualWeight = 1.0 / 64;   // of the newest round in the average
 constexpr std::uint64_t kNoTimeMs = 10'000;  // a member may be without an agreed time for so long
 
 }  // namespace
-
-// ---- How slow the own disk is, and the own loop ----
-
-/// Ends a round of the score every 250 ms. A stalled member is not scored: the Raft core reacts to
-/// a stall itself, and a stall does not tell how fast the disk is.
-void Observer::follow_speed(const SyncReading& syncs, bool stalled, std::uint64_t now_us) {
-  if (stalled) readings_.clear();
-  if (stalled || now_us < next_round_us_) return;
-  next_round_us_ = now_us + scaled_us(health::SlowScore::kRoundMs);
-  const std::uint64_t late_us = std::exchange(late_us_, 0);
-  const std::uint64_t round_us = now_us - std::exchange(round_began_us_, now_us);
-  readings_.push_back(syncs.done);
-  if (readings_.size() > kReadings) readings_.erase(readings_.begin());
-  const auto median_us = base::DurationHistogram::median_us(readings_.front(), readings_.back());
-  sync_ms_.reset();
-  if (median_us) sync_ms_ = static_cast<double>(*median_us) / 1000;
-  // A sync that is still under way counts with the time that it has taken so far.
-  if (syncs.pending_us) {
-    sync_ms_ = std::max(sync_ms_.value_or(0), static_cast<double>(*syncs.pending_us) / 1000);
-  }
-  score_round(round_us == 0 ? 0 : std::min<std::uint64_t>(100, late_us * 100 / round_us));
-}
-
-/// Decides whether the last round was bad. If there was no sync in the last second, only a late
-/// loop can make it bad.
-void Observer::score_round(std::uint64_t late_percent) {
-  std::vector<double> others;
-  for (const auto& [id, known] : matrix_.rows()) {
-    const bool fresh = known.age_ms(turned_us_ / 1000) <= 2000 * options_.time_scale;
-    if (id != options_.self && fresh && known.row.sync_ms) others.push_back(*known.row.sync_ms);
-  }
-  limit_ms_ = health::slow_above_ms(std::move(others), usual_ms_);
-  const bool late = late_percent >= kLatePercent;
-  const bool bad = late || (sync_ms_ && limit_ms_ && *sync_ms_ > *limit_ms_ * options_.time_scale);
-  if (late) {
-    slow_reason_ = "its loop stood still for " + std::to_string(late_percent) + "% of the time";
-  } else if (bad) {
-    slow_reason_ = "its log syncs take " + health::in_ms(*sync_ms_) + ", and above " +
-                   health::in_ms(*limit_ms_) + " they count as slow";
-  } else {
-    slow_reason_.clear();
-  }
-  if (sync_ms_ && !bad) {
-    usual_ms_ = usual_ms_ ? *usual_ms_ + (*sync_ms_ - *usual_ms_) * kUsualWeight : *sync_ms_;
-  }
-  score_.round(bad);
-}
-
-/// Empty if this member is not slow. It counts as slow for some time after the last bad round.
-std::string Observer::why_slow() const {
-  if (score_.speed() != SpeedClass::kSlow) return "";
-  return slow_reason_.empty() ? "it was slow until less than two minutes ago" : slow_reason_;
-}
 
 // ---- The clock ----
 
@@ -158,7 +101,8 @@ SelfReading Observer::read_self(std::uint64_t now_us) const {
   reading.nearly_full = own_.nearly_full;
   reading.exposed = own_.exposed;
   reading.certificate = own_.certificate;
-  reading.slow = why_slow();
+  reading.slow = leadership_.why_slow();
+  reading.all_slow = leadership_.why_all_slow();
   // Probes that failed while something else hindered writes say nothing new. But a member that was
   // unserved before stays so until its probes succeed, also while the leadership changes.
   const bool was_unserved =
@@ -202,7 +146,7 @@ void Observer::look_at_self(std::uint64_t now_us, const ReplicaStatus& status) {
 /// The texts are not compared, because they hold figures that change all the time.
 void Observer::assess() {
   const Condition* clock = standing(ConditionKind::kClock, options_.self);
-  const raft::SelfAssessment now{true, "", score_.speed() == SpeedClass::kSlow,
+  const raft::SelfAssessment now{true, "", !leadership_.why_slow().empty(),
                                  clock == nullptr ? "" : clock->reason};
   if (now.barred.empty() == assessed_.barred.empty() && now.slow == assessed_.slow) return;
   assessed_ = now;

@@ -118,6 +118,7 @@ std::vector<Condition> own_conditions(const ReplicaStatus& status, const SelfRea
       "whoever reaches " + reading.exposed +
           " can read and change everything: it runs without certificates (--insecure)");
   add_if(ConditionKind::kCertificate, reading.certificate);
+  add_if(ConditionKind::kAllSlow, reading.all_slow);
   add_if(ConditionKind::kSlow, reading.slow);
   return found;
 }

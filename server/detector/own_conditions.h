@@ -32,7 +32,8 @@ struct SelfReading {
   std::string clock;        // why its clock keeps it from leading
   std::string no_time;      // why there is no agreed time, although it hears a majority
   std::string nearly_full;  // how much of its quota is used
-  std::string slow;         // why its disk or its loop is slow
+  std::string slow;         // why writes would cost more here than elsewhere
+  std::string all_slow;     // why writes are slow, although no member would do better
   std::string exposed;      // where other machines reach it without TLS
   std::string certificate;  // that its certificate ends soon, or is refused
 };

@@ -168,7 +168,7 @@ bool Replica::try_change(const HeldChange& held) {
   return true;
 }
 
-void Replica::move_leader(Request request, const std::string& to) {
+void Replica::move_leader(Request request, const std::string& to, std::uint32_t patience_ms) {
   Pending* pending = take_in(request, Kind::kMoveLeader, to.size());
   if (pending == nullptr) return;
   const auto core = core_.status();
@@ -184,7 +184,7 @@ void Replica::move_leader(Request request, const std::string& to) {
   }
   pending->stage = Stage::kInCore;
   pending->to = member->id;
-  step(raft::TransferLeadership{request, member->id});
+  step(raft::TransferLeadership{request, member->id, {}, patience_ms / options_.tick_ms});
 }
 
 /// The first leader of a cluster sets the rules of automatic compaction, as a client would: in a

@@ -122,6 +122,10 @@ std::string health_page(const Shared& shared, const HealthQuery& query) {
     json["speed"] = health::name_of(report.rows.front().row.speed);
     json["score"] = rounded(report.rows.front().row.score);
   }
+  for (std::size_t i = 0; i < health::kStages; ++i) {
+    json["write_cost_ms"][std::string(name_of(health::Stage(i)))] =
+        optional_ms(report.write_cost.stages_ms[i]);
+  }
   const ProbeResult probe = shared.probes.read();
   json["probe"] = {{"dial_ms", optional_ms(probe.dial_ms)},
                    {"write_ms", optional_ms(probe.write_ms)},

@@ -93,7 +93,7 @@ double busy_seconds(const Activity& activity) {
 
 void disk_metrics(base::MetricsText& text, const Shared& shared) {
   text.histogram("holdfast_disk_wal_fsync_duration_seconds",
-                 "A write of the log with its one sync.", shared.append_times.whole.read());
+                 "A write of the log with its one sync.", shared.append_times.read());
   text.counter("holdfast_disk_wal_syncs_total", "Syncs of the log.", number(shared.log.syncs()));
   text.gauge("holdfast_disk_wal_size_bytes", "Bytes of entries in the log.",
              number(shared.log.size_bytes()));
@@ -177,8 +177,19 @@ void door_metrics(base::MetricsText& text, const Shared& shared, const DoorCount
                number(shared.lines.suppressed()));
 }
 
+void write_cost_metrics(base::MetricsText& text, const health::WriteCost& cost) {
+  text.family("holdfast_write_cost_seconds",
+              "What each stage adds to a write if this member leads: disk, network, apply, cpu.",
+              "gauge");
+  for (std::size_t i = 0; i < health::kStages; ++i) {
+    text.sample("holdfast_write_cost_seconds", {{"stage", std::string(name_of(health::Stage(i)))}},
+                cost.stages_ms[i] / 1000);
+  }
+}
+
 /// What the observer of this member finds (observer.h), about the others and about itself.
 void observer_metrics(base::MetricsText& text, const Shared& shared, const ObserverReport& report) {
+  write_cost_metrics(text, report.write_cost);
   if (report.stops_to_outage) {
     text.gauge("holdfast_health_stops_to_outage",
                "How many members must stop, at worst, until nobody can write.",
@@ -215,7 +226,8 @@ void observer_metrics(base::MetricsText& text, const Shared& shared, const Obser
   text.gauge("holdfast_scrub_index",
              "The entry after which this member last took digests of its state; 0: none yet.",
              static_cast<double>(own.scrub_index));
-  text.gauge("holdfast_health_slow_score", "Of the own disk: 0 is well, 100 is slow.", own.score);
+  text.gauge("holdfast_health_slow_score",
+             "Of the own disk, apply and CPU: 0 is well, 100 is slow.", own.score);
   text.family("holdfast_network_peer_phi", "How unusual the silence of a peer is.", "gauge");
   for (const health::LinkView& link : own.links) {
     text.sample("holdfast_network_peer_phi", {{"peer", known_member(shared, link.peer).name}},

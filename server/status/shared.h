@@ -17,7 +17,6 @@
 #include "server/process/fault_plane.h"
 #include "server/process/log_sink.h"
 #include "server/status/activity.h"
-#include "server/status/append_times.h"
 #include "server/status/apply_backlog.h"
 #include "server/status/journal.h"
 #include "server/status/load_meter.h"
@@ -47,13 +46,13 @@ struct Shared {
   RightsBoard rights;                                // written by the apply thread
   /// With it this member proves to itself who it is. Nobody else ever learns it.
   const std::string own_token = net::draw_token();
-  Timelines timelines;         // written by the loop
-  Journal journal;             // written by the loop and the door
-  AppendTimes append_times;    // written by the log thread
-  ApplyBacklog apply_backlog;  // written by the loop
-  SpaceProbe space;            // written by disk and apply thread
-  LoadMeter load;              // written by the disk thread
-  ProbeBoard probes;           // written by the door
+  Timelines timelines;                   // written by the loop
+  Journal journal;                       // written by the loop and the door
+  base::DurationHistogram append_times;  // of log writes; written by the log thread
+  ApplyBacklog apply_backlog;            // written by the loop
+  SpaceProbe space;                      // written by disk and apply thread
+  LoadMeter load;                        // written by the disk thread
+  ProbeBoard probes;                     // written by the door
   /// The number of open sessions. The apply thread counts them; Node sets this before any thread
   /// runs.
   std::function<std::uint64_t()> sessions = [] { return std::uint64_t{0}; };

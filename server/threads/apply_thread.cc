@@ -121,7 +121,7 @@ void ApplyThread::run() {
     if (batch.empty() && queue_.finished()) break;
     Status status;
     for (auto work = batch.begin(); work != batch.end() && status.is_ok(); ++work) {
-      status = serve(*work);
+      if (work + 1 == batch.end() || !merge(*work, work[1])) status = serve(*work);
     }
     if (status.is_ok()) status = serve_pulls_that_wait();
     if (status.is_ok()) status = continue_read();
@@ -151,11 +151,30 @@ void ApplyThread::end(Status status) {
   fatal_(status);
 }
 
+/// If both are entries, puts those of `work` before those of `next`. So a delay that each batch
+/// has is paid once, however many have queued up behind it.
+bool ApplyThread::merge(Work& work, Work& next) {
+  auto* first = std::get_if<ApplyWork>(&work);
+  auto* second = std::get_if<ApplyWork>(&next);
+  if (first == nullptr || second == nullptr) return false;
+  first->entries.insert(first->entries.end(), second->entries.begin(), second->entries.end());
+  second->entries = std::move(first->entries);
+  return true;
+}
+
 Status ApplyThread::serve(Work& work) {
-  const Busy busy(activity_, base::boot_ms());
+  const std::uint64_t began_us = base::boot_us();
+  const Busy busy(activity_, began_us / 1000);
   faults_.stall_apply.hold();
   faults_.slow_apply.delay();
-  if (auto* apply_work = std::get_if<ApplyWork>(&work)) return apply_all(*apply_work);
+  if (auto* apply_work = std::get_if<ApplyWork>(&work)) {
+    const std::uint64_t used_us = processor_us(activity_).value_or(0);
+    Status status = apply_all(*apply_work);
+    const std::uint64_t due_us = began_us + processor_us(activity_).value_or(0) - used_us;
+    activity_.waited_us += std::max(base::boot_us(), due_us) - due_us;
+    ++activity_.batches;
+    return status;
+  }
   if (auto* read_work = std::get_if<ReadWork>(&work)) return serve_read(*read_work);
   if (auto* freeze_work = std::get_if<FreezeWork>(&work)) return serve_freeze(*freeze_work);
   if (auto* install_work = std::get_if<InstallWork>(&work)) return serve_install(*install_work);

@@ -177,6 +177,7 @@ class ApplyThread : public ApplyPort {
   using Work =
       std::variant<ApplyWork, ReadWork, AbandonWork, FlushWork, FreezeWork, InstallWork, PullWork>;
 
+  static bool merge(Work& work, Work& next);
   base::Status serve(Work& work);
   base::Status apply_all(ApplyWork& work);
   base::Status begin_scrub();

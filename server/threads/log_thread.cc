@@ -7,7 +7,7 @@
 namespace server {
 
 LogThread::LogThread(storage::LogStore& log, PostToLoop post, Fatal fatal, Activity& activity,
-                     AppendTimes& times, ProcessFaults& faults, SpaceProbe& space)
+                     base::DurationHistogram& times, ProcessFaults& faults, SpaceProbe& space)
     : log_(log),
       post_(std::move(post)),
       fatal_(std::move(fatal)),
@@ -58,19 +58,11 @@ base::Status LogThread::serve(std::vector<Work> batch) {
 
 base::Status LogThread::append_all(std::span<const raft::PersistRequest> requests) {
   const std::uint64_t start_us = base::boot_us();
-  std::size_t bytes = 0;
-  for (const auto& request : requests) {
-    for (const auto& entry : request.entries) bytes += entry->size_bytes();
-  }
-  const auto pieces = static_cast<std::uint32_t>(1 + bytes / AppendTimes::kPieceBytes);
-  times_.pieces_now.store(pieces, std::memory_order_relaxed);
   const Busy busy(activity_, start_us / 1000);
   faults_.stall_log.hold();
   base::Status status = log_.append(requests);
   space_.look();
-  const std::uint64_t took_us = base::boot_us() - start_us;
-  times_.whole.record_us(took_us);
-  times_.piece.record_us(took_us / pieces);
+  times_.record_us(base::boot_us() - start_us);
   return status;
 }
 

@@ -7,10 +7,10 @@
 #include <string>
 #include <variant>
 
+#include "base/metrics.h"
 #include "raft/core.h"
 #include "server/process/process_faults.h"
 #include "server/status/activity.h"
-#include "server/status/append_times.h"
 #include "server/status/space_probe.h"
 #include "server/threads/events.h"
 #include "server/threads/work_queue.h"
@@ -28,7 +28,7 @@ namespace server {
 class LogThread {
  public:
   LogThread(storage::LogStore& log, PostToLoop post, Fatal fatal, Activity& activity,
-            AppendTimes& times, ProcessFaults& faults, SpaceProbe& space);
+            base::DurationHistogram& times, ProcessFaults& faults, SpaceProbe& space);
 
   /// Any thread; never waits for the disk.
   void append(raft::PersistRequest request) { queue_.push(std::move(request)); }
@@ -54,7 +54,7 @@ class LogThread {
   const PostToLoop post_;
   const Fatal fatal_;
   Activity& activity_;
-  AppendTimes& times_;
+  base::DurationHistogram& times_;
   ProcessFaults& faults_;
   SpaceProbe& space_;
   WorkQueue<Work> queue_;

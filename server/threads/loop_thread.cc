@@ -181,13 +181,10 @@ class LoopThread::Host : private LogPort,
 
   OwnReading read_self() const {
     OwnReading own;
-    SyncReading& syncs = own.syncs;
-    syncs.done = shared_.append_times.piece.read();
-    const std::uint64_t since_ms = shared_.activities.log.at_ms.load(std::memory_order_relaxed);
-    if (since_ms != 0 && now_us_ / 1000 >= since_ms) {
-      const std::uint32_t pieces = shared_.append_times.pieces_now.load(std::memory_order_relaxed);
-      syncs.pending_us = (now_us_ - since_ms * 1000) / pieces;
-    }
+    const Activity& apply = shared_.activities.apply;
+    own.times = {apply.batches.load(std::memory_order_acquire),
+                 apply.waited_us.load(std::memory_order_relaxed),
+                 processor_us(shared_.activities.loop).value_or(0)};
     own.load = shared_.load.read(now_us_ / 1000);
     own.nearly_full = shared_.space.warning();
     own.exposed = shared_.config.exposed();
@@ -296,6 +293,8 @@ class LoopThread::Host : private LogPort,
       }
       if (std::holds_alternative<StateReplaced>(*completion)) changed_ = true;
       if (std::holds_alternative<EntriesApplied>(*completion)) applied_ms_ = now_us_ / 1000;
+      if (const auto* persisted = std::get_if<raft::Persisted>(completion))
+        observer_.meter().logged(persisted->ordinal);
       replica_.complete(std::move(*completion));
     } else if (const auto* scrubbed = std::get_if<ScrubbedEvent>(&event)) {
       take_scrub(*scrubbed);
@@ -330,7 +329,8 @@ class LoopThread::Host : private LogPort,
       return replica_.change_members(request.id, *change);
     }
     if (const auto* move = std::get_if<MoveLeaderRequest>(&request.body)) {
-      return replica_.move_leader(request.id, move->to);
+      observer_.operator_chose(replica_.summary());
+      return replica_.move_leader(request.id, move->to, observer_.patience_ms());
     }
     if (auto* leases = std::get_if<LeasesRequest>(&request.body)) {
       return replica_.leases(request.id, std::move(leases->question));
@@ -347,6 +347,7 @@ class LoopThread::Host : private LogPort,
   // LogPort
   void append(raft::PersistRequest request) override {
     generation_.observe(request);
+    observer_.meter().logging(request);
     ports_.log.append(std::move(request));
   }
   void load(raft::LoadRequest request) override { ports_.disk.load(std::move(request)); }
@@ -387,9 +388,11 @@ class LoopThread::Host : private LogPort,
   // Transport
   void send(raft::Message message) override {
     message.generation = generation_.own();
+    observer_.meter().sending(message);
     links_->send(std::move(message));
   }
   void receive(raft::Message message) {
+    observer_.meter().received(message);
     const auto* append = std::get_if<raft::AppendEntries>(&message.body);
     std::uint64_t bytes = 0;
     for (std::size_t i = 0; append != nullptr && i < append->entries.size(); ++i)
@@ -436,8 +439,9 @@ class LoopThread::Host : private LogPort,
     links_->send_rows(to, rows);
   }
   void assess(raft::SelfAssessment assessment) override { replica_.assess(std::move(assessment)); }
-  void yield_leadership(base::MemberId to, const std::string& reason) override {
-    replica_.yield_leadership(to, reason);
+  void yield_leadership(base::MemberId to, const std::string& reason,
+                        std::uint32_t patience_ms) override {
+    replica_.yield_leadership(to, reason, patience_ms);
   }
   void diverged(const std::string& reason) override { discard_state(reason); }
   /// The whole state is replaced. To repair only the damaged rows would not be enough, because what

@@ -147,8 +147,7 @@ AcceptanceRun run_until_met(std::unique_ptr<Nodes>& nodes, const AcceptanceRow& 
 }
 
 /// Runs each scenario once before any of them runs again, so that an interrupted series has results
-/// for all. In a series each run has a new cluster, because a cluster moves its leader for slowness
-/// at most three times in ten minutes.
+/// for all. In a series each run has a new cluster.
 void run_rows(std::size_t nodes_count, std::size_t runs, bool series) {
   Results results;
   const std::vector<AcceptanceRow> rows = chosen_rows(nodes_count, series);

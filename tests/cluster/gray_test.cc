@@ -52,7 +52,6 @@ class Gray : public UnderLoad {
 };
 
 TEST_F(Gray, ALeaderWithASlowDiskHandsOverAndSaysWhy) {
-  // This takes a while: a leader is not moved for slowness in its first ten seconds.
   ASSERT_EQ(fault(leader_, {"slow-log-sync", "delay=60ms"}).exit_code, 0);
   ASSERT_TRUE(wait_until([&] {
     const auto now = nodes_.leader();
@@ -69,6 +68,28 @@ TEST_F(Gray, ALeaderWithASlowDiskHandsOverAndSaysWhy) {
   for (int i = 0; i < 10; ++i) EXPECT_TRUE(writing_goes_on());
   EXPECT_EQ(nodes_.status(next)->header.term.value, settled);
 }
+
+struct Slowness {
+  std::vector<std::string> fault;
+  std::string stage;
+};
+class SlowLeader : public Gray, public ::testing::WithParamInterface<Slowness> {};
+
+/// The faults are strong enough to stand out on a busy machine. scripts/resilience has weaker ones.
+TEST_P(SlowLeader, TransfersAndNamesTheStage) {
+  ASSERT_EQ(fault(leader_, GetParam().fault).exit_code, 0);
+  const std::string why = "slow: " + GetParam().stage;
+  EXPECT_TRUE(wait_until([&] {
+    const auto status = nodes_.status(leader_);
+    return status && status->step_down_reason.starts_with(why);
+  })) << last_change();
+  EXPECT_TRUE(found("slow", leader_, 2));
+  EXPECT_TRUE(writing_goes_on());
+}
+INSTANTIATE_TEST_SUITE_P(Of, SlowLeader,
+                         ::testing::Values(Slowness{{"slow-apply", "delay=150ms"}, "apply"},
+                                           Slowness{{"slow-link", "peer=all", "delay=60ms"}, "network"},
+                                           Slowness{{"narrow-link", "peer=all", "rate=15kB/s"}, "network"}));
 
 TEST_F(Gray, IfAllDisksAreSlowNothingMoves) {
   const std::uint64_t before = term();

@@ -1,77 +1,277 @@
-// To whom a slow leader hands over, and when it stays.
+// Who is slow, and where leadership goes. The members' rows are made up here, round by round.
 #include "health/leadership.h"
 
 #include <gtest/gtest.h>
+
+#include <functional>
+#include <map>
+
+#include "base/random.h"
 
 namespace health {
 namespace {
 
 using base::MemberId;
 
-Candidate well(std::uint64_t id) {
-  Candidate candidate;
-  candidate.id = MemberId(id);
-  candidate.sound = true;
-  return candidate;
-}
-
-class Leadership : public ::testing::Test {
- protected:
-  std::uint64_t chosen(SpeedClass own = SpeedClass::kSlow) {
-    const auto move = should_move(own, led_ms_, candidates_, moves_ms_, LeadershipOptions());
-    return move ? move->to.value : 0;
-  }
-  std::uint64_t led_ms_ = 60'000;
-  std::vector<Candidate> candidates_ = {well(2), well(3)};
-  std::vector<std::uint32_t> moves_ms_;
+struct Machine {
+  double disk_ms = 1, apply_ms = 0, cpu_ms = 0;
+  double link_ms = 0.1;  // a round trip takes the sum of both ends
+  double append_ms = 0;  // what its links add to appends, and not to rows
+  bool busy = false, released = false;
+  Leadership leadership{1};
 };
 
-TEST_F(Leadership, OnlySlowOnesMove) {
-  EXPECT_EQ(chosen(SpeedClass::kHealthy), 0u);
-  EXPECT_EQ(chosen(SpeedClass::kDegraded), 0u);
-  EXPECT_EQ(chosen(), 2u);
+class Leaders : public ::testing::TestWithParam<unsigned> {
+ protected:
+  void SetUp() override {
+    for (unsigned id = 1; id <= GetParam(); ++id) voters_.emplace_back(id);
+    for (const MemberId id : voters_) machines_[id];
+  }
+  Machine& at(unsigned id) { return machines_.at(MemberId(id)); }
+  void everywhere(double Machine::*stage, double ms) {
+    for (auto& [id, machine] : machines_) machine.*stage = ms;
+  }
+  void run_ms(std::uint64_t ms) {
+    for (const std::uint64_t end_ms = now_ms_ + ms; now_ms_ < end_ms; now_ms_ += 100) round();
+  }
+  void operator_moves_to(unsigned id) {
+    machines_.at(leader_).leadership.operator_chose(term_++);
+    leader_ = MemberId(id);
+  }
+  std::string slow() {
+    std::string names;
+    for (const auto& [id, machine] : machines_) {
+      if (!machine.leadership.why_slow().empty()) names += name(id);
+    }
+    return names;
+  }
+  static std::string name(MemberId id) { return "n" + std::to_string(id.value); }
+
+  MemberId leader_{1};
+  std::vector<std::string> moves_;  // their reasons
+  std::uint64_t log_bytes_ = 100'000;
+  bool sends_snapshot_ = false;
+  std::function<double(double)> noise_ = [](double ms) { return ms; };
+
+ private:
+  Delay measure(MemberId id, std::uint64_t what, double ms) {
+    DelayMeter& meter = meters_[{id, what}];
+    meter.add(noise_(ms));
+    meter.end_round(now_ms_ * 1000);
+    return meter.delay();
+  }
+  Row row_of(MemberId id, const Machine& own) {
+    Row row;
+    row.observer = id;
+    row.sequence = now_ms_;
+    row.leads = id == leader_;
+    row.sync_ms = own.disk_ms;
+    if (!own.released) {
+      row.delays = {measure(id, 0, own.disk_ms), measure(id, 1, own.apply_ms),
+                    measure(id, 2, own.cpu_ms)};
+    }
+    for (const auto& [peer, other] : machines_) {
+      if (peer == id) continue;
+      const double trip_ms = own.link_ms + other.link_ms;
+      LinkView link{peer, 50, 0, trip_ms, 0, 60'000, measure(id, 10 + peer.value, trip_ms)};
+      if (row.leads) link.append = measure(id, 20 + peer.value, own.append_ms + other.append_ms);
+      row.links.push_back(link);
+    }
+    return row;
+  }
+  void round() {
+    for (const auto& [id, machine] : machines_)
+      ASSERT_TRUE(matrix_.take(row_of(id, machine), now_ms_, 0));
+    for (auto& [id, machine] : machines_) {
+      const WriteCosts costs(matrix_, id, voters_, now_ms_, options_);
+      LeadershipRound round{now_ms_,         1, id == leader_ ? term_ : 0, log_bytes_, machine.busy,
+                            sends_snapshot_, {}};
+      for (const auto& [other, its] : machines_) {
+        if (other == id) continue;
+        round.candidates.push_back({other, costs.of(other).value()});
+        if (const auto& told = its.leadership.transfer())
+          machine.leadership.heard_of(*told, round.led_term, now_ms_);
+      }
+      machine.leadership.round(costs, round, name);
+    }
+    if (const auto move = machines_.at(leader_).leadership.move()) {
+      moves_.push_back(move->reason);
+      leader_ = move->to;
+      ++term_;
+    }
+  }
+
+  const MatrixOptions options_;
+  std::vector<MemberId> voters_;
+  std::map<MemberId, Machine> machines_;
+  std::map<std::pair<MemberId, std::uint64_t>, DelayMeter> meters_;
+  Matrix matrix_;
+  std::uint64_t now_ms_ = 1000, term_ = 1;
+};
+
+TEST_P(Leaders, EachStageAtEachStrengthMovesTheLeaderAfterASecond) {
+  const std::pair<double Machine::*, std::string> kStagesOf[] = {{&Machine::disk_ms, "disk"},
+                                                                 {&Machine::link_ms, "network"},
+                                                                 {&Machine::append_ms, "network"},
+                                                                 {&Machine::apply_ms, "apply"},
+                                                                 {&Machine::cpu_ms, "cpu"}};
+  for (const auto& [stage, word] : kStagesOf) {
+    for (const double ms : {3.5, 10.0, 100.0, 1000.0}) {
+      SCOPED_TRACE(word + " " + std::to_string(ms));
+      run_ms(10'000);
+      const MemberId sick = leader_;
+      at(sick.value).*stage += ms;
+      run_ms(900);
+      ASSERT_EQ(leader_, sick);
+      run_ms(200);
+      ASSERT_NE(leader_, sick);
+      EXPECT_TRUE(moves_.back().starts_with("slow: " + word)) << moves_.back();
+      run_ms(20'000);
+      EXPECT_EQ(slow(), name(sick));
+      EXPECT_TRUE(at(sick.value).leadership.why_slow().starts_with(word));
+      at(sick.value).*stage -= ms;
+    }
+  }
+  run_ms(8000);
+  EXPECT_EQ(moves_.size(), 20u);
+  EXPECT_EQ(slow(), "");
 }
 
-TEST_F(Leadership, NotBeforeItsTenure) {
-  led_ms_ = 9'999;
-  EXPECT_EQ(chosen(), 0u);
+TEST_P(Leaders, ASmallGainIsNoCause) {
+  run_ms(3000);
+  at(1).apply_ms = 1.9;
+  run_ms(10'000);
+  everywhere(&Machine::disk_ms, 40);
+  at(1).apply_ms = 19;
+  run_ms(10'000);
+  EXPECT_EQ(moves_.size(), 0u);
 }
 
-TEST_F(Leadership, ToNobodyWhoIsAsSlow) {
-  candidates_[0].speed = SpeedClass::kSlow;
-  candidates_[1].speed = SpeedClass::kDegraded;
-  EXPECT_EQ(chosen(), 3u);
-  candidates_[1].speed = SpeedClass::kSlow;
-  EXPECT_EQ(chosen(), 0u) << "a slow leader should stay if all members are slow";
+TEST_P(Leaders, ASlowFollowerIsNamedAndNeverChosen) {
+  run_ms(3000);
+  at(2).disk_ms = 50;
+  run_ms(10'000);
+  EXPECT_EQ(moves_.size(), 0u);
+  EXPECT_EQ(slow(), "n2");
+  EXPECT_EQ(at(2).leadership.why_slow(),
+            "disk: its log syncs take 50 ms, and 1.0 ms at the best member");
+  EXPECT_EQ(at(2).leadership.machine().score(), 100);
+  at(1).apply_ms = 500;
+  run_ms(2000);
+  EXPECT_EQ(leader_, MemberId(3));
 }
 
-TEST_F(Leadership, TheFastestAndThenTheOneWithTheLongestLog) {
-  candidates_[0].speed = SpeedClass::kDegraded;
-  candidates_[1].lag = 500;
-  EXPECT_EQ(chosen(), 3u);
-  candidates_[0].speed = SpeedClass::kHealthy;
-  EXPECT_EQ(chosen(), 2u);
+TEST_P(Leaders, WhereAllAreSlowTheLeaderStaysAndSaysSo) {
+  for (const auto stage : {&Machine::disk_ms, &Machine::link_ms}) {
+    run_ms(6000);
+    EXPECT_EQ(at(1).leadership.why_all_slow(), "");
+    everywhere(stage, 200);
+    run_ms(3000);
+    EXPECT_NE(at(1).leadership.why_all_slow().find(stage == &Machine::disk_ms ? "disk" : "network"),
+              std::string::npos);
+    EXPECT_EQ(slow(), "");
+    everywhere(stage, 1);
+  }
+  EXPECT_EQ(moves_.size(), 0u);
 }
 
-TEST_F(Leadership, ToNobodyWhoIsUnsoundOrFarBehind) {
-  candidates_[0].sound = false;
-  candidates_[1].lag = 2000;
-  EXPECT_EQ(chosen(), 0u);
+/// Each figure is drawn anew in each round, with a long tail. Ten minutes pass.
+TEST_P(Leaders, NoiseThatAllHaveIsNoCause) {
+  base::Random random(7);
+  noise_ = [&](double ms) {
+    return ms + static_cast<double>(random.below(random.chance(20) ? 80 : 10));
+  };
+  for (int second = 0; second < 600; ++second) {
+    run_ms(1000);
+    ASSERT_EQ(slow(), "") << second;
+  }
+  EXPECT_EQ(moves_.size(), 0u);
 }
 
-TEST_F(Leadership, NotBackToWhoHasJustGivenItUp) {
-  candidates_[0].moved_ms = 59'000;
-  EXPECT_EQ(chosen(), 3u);
-  candidates_[1].moved_ms = 61'000;
-  EXPECT_EQ(chosen(), 3u) << "a minute after it gave up, a member may lead again";
+TEST_P(Leaders, WhereAllWaitForTheCpuTheLeaderMayWaitLonger) {
+  everywhere(&Machine::cpu_ms, 8);
+  at(1).append_ms = 35;
+  run_ms(10'000);
+  EXPECT_EQ(moves_.size(), 0u);
+  at(1).append_ms = 100;
+  run_ms(1100);
+  EXPECT_EQ(moves_.size(), 1u);
 }
 
-TEST_F(Leadership, ThreeMovesInTenMinutesAreEnough) {
-  moves_ms_ = {599'000, 300'000, 20'000};
-  EXPECT_EQ(chosen(), 0u);
-  moves_ms_ = {600'001, 300'000, 20'000};
-  EXPECT_EQ(chosen(), 2u);
+TEST_P(Leaders, AFaultThatComesAndGoesCostsOneTransfer) {
+  for (int i = 0; i < 60; ++i) {
+    at(1).disk_ms = i % 2 == 0 ? 1 : 100;
+    run_ms(5000);
+  }
+  EXPECT_EQ(moves_.size(), 1u);
 }
+
+TEST_P(Leaders, AFarLeaderMovesToTheMiddleUnlessAnOperatorChoseIt) {
+  at(1).link_ms = 40;
+  run_ms(2000);
+  EXPECT_NE(leader_, MemberId(1));
+  EXPECT_EQ(slow(), "") << "distance is no fault";
+  operator_moves_to(1);
+  run_ms(600'000);
+  EXPECT_EQ(leader_, MemberId(1));
+  at(1).link_ms = 100;
+  run_ms(2000);
+  EXPECT_NE(leader_, MemberId(1));
+  EXPECT_EQ(slow(), "n1");
+}
+
+/// Only the leader sends appends, so each leader finds its links worse than those of the others.
+TEST_P(Leaders, IfAllLinksAreNarrowTransfersBecomeRare) {
+  everywhere(&Machine::append_ms, 300);
+  run_ms(10'000);
+  EXPECT_EQ(moves_.size(), 1u);
+  EXPECT_NE(at(leader_.value).leadership.why_all_slow(), "");
+  run_ms(3'600'000);
+  EXPECT_EQ(moves_.size(), 5u);
+  at(leader_.value).disk_ms = 2000;
+  run_ms(2000);
+  ASSERT_GT(moves_.size(), 5u);
+  EXPECT_TRUE(moves_[5].starts_with("slow: disk")) << "the trial should excuse only the network";
+}
+
+TEST_P(Leaders, ATrialIsNotPassedWithLessLoad) {
+  everywhere(&Machine::append_ms, 300);
+  run_ms(2000);
+  everywhere(&Machine::append_ms, 0);
+  log_bytes_ /= 2;
+  run_ms(5000);
+  everywhere(&Machine::append_ms, 300);
+  run_ms(5000);
+  EXPECT_EQ(moves_.size(), 1u);
+}
+
+TEST_P(Leaders, LoadAndSnapshotsExcuseALeader) {
+  run_ms(3000);
+  at(1).append_ms = 50;
+  at(1).busy = true;
+  run_ms(10'000);
+  at(1).busy = false;
+  sends_snapshot_ = true;
+  run_ms(10'000);
+  EXPECT_EQ(moves_.size(), 0u);
+  sends_snapshot_ = false;
+  run_ms(1100);
+  EXPECT_EQ(moves_.size(), 1u);
+}
+
+TEST_P(Leaders, BesideReleasedMembersOnlyAClearFaultMovesTheLeader) {
+  for (unsigned id = 2; id <= GetParam(); ++id) at(id).released = true;
+  at(1).link_ms = 40;
+  run_ms(10'000);
+  at(1).disk_ms = 8;
+  run_ms(10'000);
+  EXPECT_EQ(moves_.size(), 0u);
+  at(1).disk_ms = 100;
+  run_ms(1100);
+  EXPECT_EQ(moves_.size(), 1u);
+}
+
+INSTANTIATE_TEST_SUITE_P(Sizes, Leaders, ::testing::Values(3u, 5u));
 
 }  // namespace
 }  // namespace health

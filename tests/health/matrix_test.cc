@@ -132,21 +132,19 @@ TEST_P(FoundConditions, OneSlowLinkIsNoSlowMember) {
   EXPECT_EQ(names(3), Names{"slow-link 1 2"});
 }
 
-TEST_P(FoundConditions, AMemberThatIsSlowToAllIsASlowMember) {
+TEST_P(FoundConditions, AMemberThatIsSlowToAllHasNoSlowLinks) {
   set_up(GetParam());
   for (unsigned other = 2; other <= members_.size(); ++other) {
     link(1, other).round_trip_ms = link(other, 1).round_trip_ms = 500;
   }
-  EXPECT_EQ(names(3), Names{"slow 1"});
+  EXPECT_EQ(names(3), Names{}) << "the member says itself that it is slow";
 }
 
-/// n2 is in another city. Its links were never faster.
-TEST_P(FoundConditions, AMemberThatIsFarAwayIsNotSlow) {
+/// This link leads to another city, and was never faster.
+TEST_P(FoundConditions, ALongLinkIsNotSlow) {
   set_up(GetParam());
   const auto round_trips_take = [&](double ms) {
-    for (unsigned other = 1; other <= members_.size(); ++other) {
-      if (other != 2) link(2, other).round_trip_ms = link(other, 2).round_trip_ms = ms;
-    }
+    link(1, 2).round_trip_ms = link(2, 1).round_trip_ms = ms;
   };
   round_trips_take(25);
   before_ = rows_;
@@ -154,17 +152,7 @@ TEST_P(FoundConditions, AMemberThatIsFarAwayIsNotSlow) {
   round_trips_take(190);
   EXPECT_EQ(names(1), Names{});
   round_trips_take(210);
-  EXPECT_EQ(names(1), Names{"slow 2"}) << "that is more than eight times as long as before";
-}
-
-TEST_P(FoundConditions, ASlowDiskAndSlowLinksAreOneCondition) {
-  set_up(GetParam());
-  says(1, ConditionKind::kSlow, "its log syncs take 120 ms");
-  for (unsigned other = 2; other <= members_.size(); ++other) {
-    link(1, other).round_trip_ms = link(other, 1).round_trip_ms = 500;
-  }
-  EXPECT_EQ(judged_by(3).size(), 1u)
-      << "one member should have one `slow` condition, or its metric would appear twice";
+  EXPECT_EQ(names(1), Names{"slow-link 1 2"}) << "that is more than eight times as long as before";
 }
 
 TEST_P(FoundConditions, IfAllLinksAreSlowNobodyStandsOut) {

@@ -24,7 +24,9 @@ TEST(ObserverCodec, KeepsWhatItWasGiven) {
       {health::ConditionKind::kStalled, MemberId(7), MemberId(), "log sync pending"},
       {health::ConditionKind::kSlow, MemberId(7), MemberId(), std::string(500, 'x')}};
   sent.row.moves_ms = {1, 2};
-  sent.row.links = {{MemberId(8), 12, 3.4, 0.7, 5, 6000}};
+  sent.row.links = {{MemberId(8), 12, 3.4, 0.7, 5, 6000, {1, 2, 3}, {4, 5, 6}}};
+  sent.row.delays = {{7, 8, 9}, {10, 11, 12}, {13, 14, 15}};
+  sent.row.transfer = {11, health::Stage::kCpu, 12, 3};
   sent.age_ms = 11;
   sent.sent_us = 123;
   sent.wall_us = 456;
@@ -51,6 +53,10 @@ TEST(ObserverCodec, KeepsWhatItWasGiven) {
   EXPECT_DOUBLE_EQ(row.row.links[0].phi, 3.4);
   EXPECT_DOUBLE_EQ(*row.row.links[0].round_trip_ms, 0.7);
   EXPECT_EQ(row.row.links[0].heard_for_ms, 6000u);
+  EXPECT_EQ(row.row.links[0].trip, (health::Delay{1, 2, 3}));
+  EXPECT_EQ(row.row.links[0].append, (health::Delay{4, 5, 6}));
+  EXPECT_EQ(row.row.delays, sent.row.delays);
+  EXPECT_EQ(row.row.transfer, sent.row.transfer);
   ASSERT_EQ(row.echoes.size(), 1u);
   EXPECT_EQ(row.echoes[0].echo_us, 77u);
   EXPECT_EQ(row.sent_us, 123u);

@@ -22,6 +22,25 @@ class Observers : public ::testing::Test, protected testing::ObservedMembers {
     member(id).own.unserved = reason;
     member(id).own.unserved_since_ms = now_ms();
   }
+  /// Member 1 sends both others an entry, and they answer after this time.
+  void append(std::uint64_t answer_ms) {
+    auto entry = std::make_shared<raft::Entry>();
+    entry->index = base::Index(now_ms());
+    raft::Message message;
+    message.body.emplace<raft::AppendEntries>().entries = {entry};
+    for (const std::uint64_t to : {2, 3}) {
+      message.to = MemberId(to);
+      member(1).observer.meter().sending(message);
+    }
+    run_ms(answer_ms);
+    auto& reply = message.body.emplace<raft::AppendEntriesReply>();
+    reply.success = true;
+    reply.match = entry->index;
+    for (const std::uint64_t from : {2, 3}) {
+      message.from = MemberId(from);
+      member(1).observer.meter().received(message);
+    }
+  }
 };
 
 TEST_F(Observers, WhereAllIsWellNothingIsFound) {
@@ -213,13 +232,14 @@ TEST_F(Observers, ASlowLeaderYieldsToAFastOneOnce) {
 }
 
 /// A hand-over may fail because the successor has not caught up in time. The leader then tries
-/// again. Only successful hand-overs count against the limit of three in ten minutes.
-TEST_F(Observers, AnAttemptThatFailedIsRepeatedAndCostsNothing) {
+/// again.
+TEST_F(Observers, AnAttemptThatFailedIsRepeatedEverMoreRarely) {
   leads(1);
   run_ms(10'000);
   sync_us_[MemberId(1)] = 100'000;
   run_ms(20'000);
-  EXPECT_GE(member(1).yielded.size(), 10u);
+  EXPECT_GE(member(1).yielded.size(), 5u);
+  EXPECT_LE(member(1).yielded.size(), 8u) << "each attempt holds up writes";
 }
 
 TEST_F(Observers, ALeaderWithHardlyAnyTurnsYields) {
@@ -232,6 +252,46 @@ TEST_F(Observers, ALeaderWithHardlyAnyTurnsYields) {
       << member(1).yielded.front().second;
   EXPECT_TRUE(member(1).slow);
   EXPECT_TRUE(member(2).standing.contains("slow 1"));
+}
+
+TEST_F(Observers, ALeaderWhoseApplyWaitsYields) {
+  leads(1);
+  for (int round = 0; round < 15; ++round) {
+    member(1).own.times.apply_batches += 2;
+    member(1).own.times.apply_waited_us += 100'000;
+    run_ms(100);
+  }
+  ASSERT_FALSE(member(1).yielded.empty());
+  EXPECT_NE(member(1).yielded.front().second.find("apply: each batch waits for 50 ms"),
+            std::string::npos)
+      << member(1).yielded.front().second;
+}
+
+/// Rows pass as fast as ever, as on a link that is narrow or loses a few packets.
+TEST_F(Observers, ALeaderWhoseAppendsAreLateYieldsUnlessTheFollowersDisksAre) {
+  leads(1);
+  sync_us_[MemberId(2)] = sync_us_[MemberId(3)] = 200'000;
+  for (int i = 0; i < 50; ++i) append(200);
+  EXPECT_TRUE(member(1).yielded.empty());
+  EXPECT_FALSE(member(1).ever.contains("slow 1"));
+  sync_us_[MemberId(2)] = sync_us_[MemberId(3)] = 500;
+  for (int i = 0; i < 20; ++i) append(200);
+  ASSERT_FALSE(member(1).yielded.empty());
+  EXPECT_NE(member(1).yielded.front().second.find("network"), std::string::npos);
+}
+
+TEST_F(Observers, OneLostPacketIsNoCauseAndTwoInASecondAre) {
+  leads(1);
+  const auto lose_one = [&] {
+    append(220);
+    for (int i = 0; i < 80; ++i) append(10);
+  };
+  lose_one();
+  for (int i = 0; i < 500; ++i) append(10);
+  lose_one();
+  EXPECT_TRUE(member(1).yielded.empty());
+  lose_one();
+  EXPECT_FALSE(member(1).yielded.empty());
 }
 
 TEST_F(Observers, OneLongPauseMakesNobodySlow) {
@@ -248,9 +308,10 @@ TEST_F(Observers, OneLongPauseMakesNobodySlow) {
 TEST_F(Observers, NotToOneThatIsSlowToo) {
   leads(1);
   run_ms(10'000);
-  sync_us_[MemberId(1)] = sync_us_[MemberId(2)] = sync_us_[MemberId(3)] = 100'000;
+  sync_us_[MemberId(1)] = sync_us_[MemberId(2)] = sync_us_[MemberId(3)] = 200'000;
   run_ms(20'000);
   EXPECT_TRUE(member(1).yielded.empty()) << "a slow leader should stay if all members are slow";
+  EXPECT_EQ(member(3).standing, std::set<std::string>{"all-slow 1"});
 }
 
 TEST_F(Observers, ASlowFollowerMovesNothing) {
@@ -293,12 +354,10 @@ TEST_F(Observers, WhoIsFullCountsForNoWrite) {
   for (auto& each : members_) EXPECT_EQ(each->observer.report(now_us_).stops_to_outage, 0u);
 }
 
-/// Each member in turn leads, is full and hands over. The fourth of these hand-overs comes within
-/// ten minutes, too. After so many, a leader that is only slow stays.
+/// Each member in turn leads, is full and hands over.
 TEST_F(Observers, ALeaderWithoutRoomYieldsHoweverOftenOthersDid) {
   const auto elect = [&](std::uint64_t id) {
     leads(id);
-    for (auto& each : members_) each->core.term = each->core.term + 1;
     member(id).yielded.clear();
   };
   for (const std::uint64_t id : {1, 2, 3, 1}) {
@@ -308,11 +367,6 @@ TEST_F(Observers, ALeaderWithoutRoomYieldsHoweverOftenOthersDid) {
     EXPECT_FALSE(member(id).yielded.empty()) << id;
     member(id).status.full_reason.clear();
   }
-  elect(2);
-  sync_us_[MemberId(2)] = 100'000;
-  run_ms(80'000);
-  EXPECT_TRUE(member(2).slow);
-  EXPECT_TRUE(member(2).yielded.empty());
 }
 
 TEST_F(Observers, ALeaderThatServesNoClientsYieldsToOneThatDoes) {
@@ -372,11 +426,13 @@ TEST_F(Observers, AFollowerThatIsSlowToAllMovesNothing) {
 TEST_F(Observers, AStallSaysNothingOfSpeed) {
   member(2).core.stalled = true;
   member(2).core.stall_reason = "log sync pending for 600 ms";
-  member(2).own.syncs.pending_us = 5'000'000;
-  idle_ = true;
+  sync_us_[MemberId(2)] = 100'000'000;
   run_ms(10'000);
-  EXPECT_FALSE(member(2).slow);
   EXPECT_TRUE(member(1).standing.contains("stalled 2"));
+  member(2).core.stalled = false;
+  sync_us_[MemberId(2)] = 500;
+  run_ms(5000);
+  EXPECT_FALSE(member(1).ever.contains("slow 2"));
 }
 
 TEST_F(Observers, BytesThatMakeNoSenseChangeNothing) {

@@ -48,7 +48,7 @@ struct Observed : ObserverPort {
     slow = assessment.slow;
     barred = assessment.barred;
   }
-  void yield_leadership(base::MemberId to, const std::string& reason) override {
+  void yield_leadership(base::MemberId to, const std::string& reason, std::uint32_t) override {
     yielded.emplace_back(to, reason);
   }
   std::string name_of(base::MemberId id) const override { return "n" + std::to_string(id.value); }
@@ -102,9 +102,9 @@ class ObservedMembers {
       for (auto& each : members_) {
         if (paused_.contains(each->self)) continue;
         if (!has_turn(each->self)) continue;
-        record_sync(*each);
-        if (!each->observer.advance(now_us_, clock_ms(*each))) continue;
-        each->observer.observe(now_us_, each->status, each->own);
+        const bool due = each->observer.advance(now_us_, clock_ms(*each));
+        write_log(*each);
+        if (due) each->observer.observe(now_us_, each->status, each->own);
       }
       deliver();
       arrive();
@@ -119,6 +119,7 @@ class ObservedMembers {
       each->core.role = leader ? raft::Role::kLeader : raft::Role::kFollower;
       each->core.leader = base::MemberId(id);
       each->core.can_read = leader;
+      each->core.term = each->core.term + 1;
     }
   }
   /// Cuts the link between these two members in both directions.
@@ -143,18 +144,18 @@ class ObservedMembers {
   std::set<base::MemberId> paused_;
   std::map<base::MemberId, std::uint64_t> starved_us_;  // these members run only once in this time
   std::map<base::MemberId, std::uint64_t> sync_us_;
-  bool idle_ = false;
   std::uint64_t turn_us_ = 10'000;
   std::uint64_t now_us_ = 1'000'000'000;
 
  private:
-  void record_sync(Observed& one) {
-    if (now_us_ % 100'000 != 0 || idle_) return;
-    const std::uint64_t us = sync_us_[one.self];
-    std::size_t bucket = 0;
-    while (base::DurationHistogram::bound_us(bucket) < us) ++bucket;
-    ++one.own.syncs.done.counts[bucket];
-    ++one.own.syncs.done.count;
+  /// The ordinal of a write is the time at which it began.
+  void write_log(Observed& one) {
+    if (now_us_ % 100'000 == 0) {
+      raft::PersistRequest request;
+      request.ordinal = {1, now_us_};
+      one.observer.meter().logging(request);
+    }
+    one.observer.meter().logged({1, now_us_ - sync_us_[one.self] / turn_us_ * turn_us_});
   }
   bool has_turn(base::MemberId id) const {
     const auto starved = starved_us_.find(id);

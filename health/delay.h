@@ -1,0 +1,57 @@
+// How long one stage of a write takes: an fsync, a round trip, a batch of apply. Pure.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <vector>
+
+namespace health {
+
+/// A member is judged by its own `now_ms`, and by the other two figures of the others. So noise
+/// that all of them have, as on a busy machine, speaks against nobody. Those two are of the last
+/// twenty rounds with work, and never below `now_ms`.
+struct Delay {
+  double now_ms = 0;    // in the last round
+  double usual_ms = 0;  // the median
+  double peak_ms = 0;   // the second highest crest: one hiccup does not count, however long it is
+  bool operator==(const Delay&) const = default;
+};
+
+/// Measures one stage. Work that is still pending counts with its age. A round without work has the
+/// lowest figure of the last three: an idle member is slow only if it was so three times in a row.
+class DelayMeter {
+ public:
+  /// Work begins. Keys grow. Work that begins a second time keeps its first time.
+  void begin(std::uint64_t key, std::uint64_t bytes, std::uint64_t now_us);
+  /// All work up to `key` has ended.
+  void end(std::uint64_t key, std::uint64_t now_us);
+  /// Takes a duration that was measured elsewhere.
+  void add(double ms);
+  /// Pending work will never end.
+  void abandon();
+  /// Forgets the figures, and keeps pending work.
+  void forget();
+
+  void end_round(std::uint64_t now_us);
+  Delay delay() const { return delay_; }
+  /// Of the last twenty rounds in which work ended. Nothing before the first.
+  std::optional<double> median_ms() const;
+
+ private:
+  struct Pending {
+    std::uint64_t key = 0;
+    std::uint64_t bytes = 0;
+    std::uint64_t late_from_us = 0;  // when it began, plus the time that its bytes may take
+  };
+
+  std::deque<Pending> pending_;
+  std::uint64_t pending_bytes_ = 0;
+  double sum_ms_ = 0;  // of this round
+  std::uint64_t count_ = 0;
+  std::vector<double> means_ms_;  // of the last rounds in which work ended; the oldest first
+  std::vector<double> nows_ms_;   // of the last rounds in which work ended or was pending
+  Delay delay_;
+};
+
+}  // namespace health

@@ -1,0 +1,185 @@
+#include "health/write_cost.h"
+
+#include <algorithm>
+#include <numeric>
+#include <utility>
+
+namespace health {
+namespace {
+
+using base::MemberId;
+
+/// Over a slow link rows come late. They count for so many times MatrixOptions::fresh_ms.
+constexpr std::uint32_t kRowLives = 3;
+constexpr double kAsFastTimes = 2, kAsFastMs = 1;
+
+/// Members of 0.1.0 tell medians and no peaks. This leaves room for their noise.
+Delay from_median(std::optional<double> median_ms) {
+  const double high_ms = 4 * median_ms.value_or(0) + 2;
+  return {median_ms.value_or(0), high_ms, high_ms};
+}
+
+}  // namespace
+
+std::string_view name_of(Stage stage) {
+  constexpr std::string_view kNames[kStages] = {"disk", "network", "apply", "cpu"};
+  return kNames[static_cast<std::size_t>(stage)];
+}
+
+double WriteCost::total_ms() const {
+  return std::accumulate(stages_ms.begin(), stages_ms.end(), 0.0);
+}
+
+Stage WriteCost::worst_beside(const WriteCost& other) const {
+  Stage worst = Stage::kDisk;
+  for (const Stage stage : {Stage::kNetwork, Stage::kApply, Stage::kCpu}) {
+    if ((*this)[stage] - other[stage] > (*this)[worst] - other[worst]) worst = stage;
+  }
+  return worst;
+}
+
+Estimate Estimate::at_distance(double ms) const {
+  Estimate moved = *this;
+  for (WriteCost* cost : {&moved.usual, &moved.peak}) {
+    (*cost)[Stage::kNetwork] += ms - std::exchange(cost->distance_ms, ms);
+  }
+  return moved;
+}
+
+std::string describe(const WriteCost& cost, Stage stage) {
+  constexpr std::string_view kTexts[kStages] = {
+      "its log syncs take ", "a round trip on its links takes ", "each batch waits for ",
+      "its loop stood still for "};
+  return std::string(name_of(stage)) + ": " + std::string(kTexts[static_cast<std::size_t>(stage)]) +
+         in_ms(cost[stage]);
+}
+
+OwnDelays delays_of(const Row& row) {
+  return row.delays.value_or(OwnDelays{from_median(row.sync_ms), from_median(0), from_median(0)});
+}
+
+WriteCosts::WriteCosts(const Matrix& matrix, MemberId self, const std::vector<MemberId>& voters,
+                       std::uint64_t now_ms, const MatrixOptions& options)
+    : matrix_(matrix),
+      own_(matrix.rows().at(self).row),
+      voters_(voters),
+      now_ms_(now_ms),
+      options_(options) {
+  for (const MemberId id : voters) {
+    const Row* row = row_of(id);
+    if (row != nullptr && row->leads && leader_ != &own_) leader_ = row;
+  }
+}
+
+const Row* WriteCosts::row_of(MemberId id) const {
+  const auto known = matrix_.rows().find(id);
+  if (known == matrix_.rows().end()) return nullptr;
+  const bool recent = known->second.age_ms(now_ms_) <= kRowLives * options_.fresh_ms;
+  return recent ? &known->second.row : nullptr;
+}
+
+/// Nothing if the link does not work. Only the leader sends appends, so both ends of its links go
+/// by its figure.
+std::optional<double> WriteCosts::link_ms(const Row& row, const LinkView& link,
+                                          Figure figure) const {
+  const bool is_silent = link.silent_ms > options_.silent_ms;
+  const double trip_ms = (row.delays ? link.trip : from_median(link.round_trip_ms)).*figure;
+  // A leader waits for a silent link, too: one that is full is silent at times.
+  if (row.leads) return std::max({trip_ms, link.append.*figure, is_silent ? link.silent_ms : 0.0});
+  if (is_silent) return std::nullopt;
+  const bool to_leader = leader_ != nullptr && link.peer == leader_->observer;
+  const LinkView* fed = to_leader ? leader_->find(row.observer) : nullptr;
+  // A link that has just come back delivers what was waiting.
+  const auto is_settled = [&](const LinkView* each) {
+    return each == nullptr ||
+           (each->heard_for_ms >= options_.settled_ms && each->silent_ms <= options_.silent_ms);
+  };
+  if (&row == &own_ && !(is_settled(&link) && is_settled(fed))) return 0;
+  return std::max(trip_ms, fed == nullptr ? 0 : fed->append.*figure);
+}
+
+std::optional<WriteCost> WriteCosts::cost_of(const Row& row, Figure figure) const {
+  const auto votes = [&](MemberId id) { return std::count(voters_.begin(), voters_.end(), id); };
+  std::vector<std::pair<double, double>> links;  // what each costs, and its distance
+  std::pair<double, double> to_leader;
+  if (votes(row.observer) != 0) links.emplace_back();
+  for (const LinkView& link : row.links) {
+    const auto ms = votes(link.peer) == 0 ? std::nullopt : link_ms(row, link, figure);
+    if (!ms) continue;
+    const double distance_ms = matrix_.shortest_trip_ms(row.observer, link.peer).value_or(0);
+    links.emplace_back(*ms, std::min(*ms, distance_ms));
+    if (leader_ != nullptr && link.peer == leader_->observer) to_leader = links.back();
+  }
+  const bool hears_majority = links.size() > voters_.size() / 2;
+  if (!hears_majority && &row != &own_) return std::nullopt;
+  std::sort(links.begin(), links.end());
+  auto network = hears_majority ? links[voters_.size() / 2] : std::pair(0.0, 0.0);
+  // A narrow link shows only where entries pass. So followers compare their links to the leader.
+  if (!own_.leads && to_leader.first - to_leader.second > network.first - network.second) {
+    network = to_leader;
+  }
+  const OwnDelays delays = delays_of(row);
+  return WriteCost{{delays.disk.*figure, network.first, delays.apply.*figure, delays.cpu.*figure},
+                   network.second};
+}
+
+WriteCost WriteCosts::own() const {
+  WriteCost cost = cost_of(own_, &Delay::now_ms).value_or(WriteCost());
+  // A process that stands still is late in every stage.
+  for (const Stage stage : {Stage::kDisk, Stage::kNetwork, Stage::kApply}) {
+    cost[stage] = std::max(0.0, cost[stage] - cost[Stage::kCpu]);
+  }
+  return cost;
+}
+
+std::optional<Estimate> WriteCosts::of(MemberId id) const {
+  const Row* row = row_of(id);
+  if (row == nullptr) return std::nullopt;
+  const auto usual = cost_of(*row, &Delay::usual_ms), peak = cost_of(*row, &Delay::peak_ms);
+  if (!usual || !peak) return std::nullopt;
+  Estimate estimate{*usual, *peak};
+  // Hiccups are rare, and this member may just have been lucky. So it also gets those of the others
+  // that are usually as fast.
+  for (const MemberId other : voters_) {
+    const Row* theirs = other == own_.observer ? nullptr : row_of(other);
+    if (theirs == nullptr) continue;
+    const OwnDelays delays = delays_of(*theirs);
+    for (const auto& [stage, delay] :
+         {std::pair(Stage::kDisk, delays.disk), std::pair(Stage::kApply, delays.apply),
+          std::pair(Stage::kCpu, delays.cpu)}) {
+      const bool as_fast = delay.usual_ms <= kAsFastTimes * estimate.usual[stage] + kAsFastMs;
+      if (as_fast) estimate.peak[stage] = std::max(estimate.peak[stage], delay.peak_ms);
+    }
+  }
+  return estimate;
+}
+
+std::optional<Estimate> WriteCosts::best_other() const {
+  const double distance_ms = own().distance_ms;
+  std::optional<Estimate> best;
+  for (const MemberId id : voters_) {
+    const auto cost = id == own_.observer ? std::nullopt : of(id);
+    if (!cost) continue;
+    const Estimate here = cost->at_distance(distance_ms);
+    if (!best || here.peak.total_ms() < best->peak.total_ms()) best = here;
+  }
+  return best;
+}
+
+double WriteCosts::majority_disk_ms() const {
+  std::vector<double> disks_ms;
+  for (const MemberId id : voters_) {
+    if (const Row* row = row_of(id)) disks_ms.push_back(delays_of(*row).disk.now_ms);
+  }
+  std::sort(disks_ms.begin(), disks_ms.end());
+  return disks_ms.size() > voters_.size() / 2 ? disks_ms[voters_.size() / 2] : 0;
+}
+
+bool WriteCosts::are_complete() const {
+  return std::all_of(voters_.begin(), voters_.end(), [&](MemberId id) {
+    const Row* row = row_of(id);
+    return row == nullptr || row->delays.has_value();
+  });
+}
+
+}  // namespace health

@@ -1,0 +1,78 @@
+// What a write would cost if a member led, stage by stage, as the rows of the members have it. This
+// is the one measure of slowness, whatever its cause. Pure.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "health/matrix.h"
+
+namespace health {
+
+/// "disk", "network", "apply" or "cpu". These names never change.
+std::string_view name_of(Stage stage);
+
+struct WriteCost {
+  std::array<double, kStages> stages_ms{};
+  /// The part of the network stage that these links always had. Distance is no fault.
+  double distance_ms = 0;
+
+  double& operator[](Stage stage) { return stages_ms[static_cast<std::size_t>(stage)]; }
+  double operator[](Stage stage) const { return stages_ms[static_cast<std::size_t>(stage)]; }
+  double total_ms() const;
+  /// The stage in which this costs most above `other`.
+  Stage worst_beside(const WriteCost& other) const;
+};
+
+/// What a write would cost at another member.
+struct Estimate {
+  WriteCost usual, peak;
+
+  /// The same member at another distance from a majority.
+  Estimate at_distance(double ms) const;
+};
+
+/// "disk: its log syncs take 60 ms".
+std::string describe(const WriteCost& cost, Stage stage);
+
+/// The delays of a member. Those of 0.1.0 tell only the median of their fsyncs.
+OwnDelays delays_of(const Row& row);
+
+/// The costs of one moment, as the member `self` sees them.
+class WriteCosts {
+ public:
+  /// Requires: `matrix` has the row of `self`. All arguments outlive this object.
+  WriteCosts(const Matrix& matrix, base::MemberId self, const std::vector<base::MemberId>& voters,
+             std::uint64_t now_ms, const MatrixOptions& options);
+
+  /// Of `self`, in the last round.
+  WriteCost own() const;
+  /// Of another member. Nothing without a recent row, or if it hears no majority.
+  std::optional<Estimate> of(base::MemberId id) const;
+  /// The cheapest of the other voters, if it were as far from a majority as `self` is.
+  std::optional<Estimate> best_other() const;
+  /// How long a majority of the voters needs for its fsyncs.
+  double majority_disk_ms() const;
+  /// Whether all voters measure their delays. Those of 0.1.0 do not.
+  bool are_complete() const;
+
+ private:
+  using Figure = double Delay::*;
+
+  const Row* row_of(base::MemberId id) const;
+  std::optional<double> link_ms(const Row& row, const LinkView& link, Figure figure) const;
+  std::optional<WriteCost> cost_of(const Row& row, Figure figure) const;
+
+  const Matrix& matrix_;
+  const Row& own_;
+  const std::vector<base::MemberId>& voters_;
+  const std::uint64_t now_ms_;
+  const MatrixOptions& options_;
+  const Row* leader_ = nullptr;
+};
+
+}  // namespace health

@@ -1,0 +1,111 @@
+// What a write costs at this member, and when this leader transfers leadership.
+#include <algorithm>
+#include <utility>
+
+#include "server/detector/observer.h"
+
+namespace server {
+namespace {
+
+using base::MemberId;
+using health::Candidate;
+using health::Condition;
+using health::ConditionKind;
+
+/// A leader takes no writes while it tries to transfer. So the time between attempts doubles.
+constexpr std::uint64_t kMoveAgainMs = 300, kMaxMoveAgainMs = 60'000;
+/// A leader that does not serve clients waits for so long before it hands over. If the cause
+/// affects all members, their own probes have noticed it by then, and none of them is better.
+constexpr std::uint64_t kUnservedMs = 2500;
+/// A leader that is full or does not serve clients hands over only once it has led for so long.
+constexpr std::uint64_t kTenureMs = 10'000;
+constexpr std::uint64_t kMaxLag = 1024;  // a successor may lack so many entries
+/// A successor has the time of so many writes to catch up.
+constexpr double kPatienceWrites = 8;
+constexpr double kMaxPatienceMs = 10'000;
+
+}  // namespace
+
+void Observer::judge_cost(std::uint64_t now_us, const raft::CoreStatus& core) {
+  const std::uint64_t now_ms = now_us / 1000;
+  for (const auto& [id, known] : matrix_.rows()) {
+    if (known.row.transfer) leadership_.heard_of(*known.row.transfer, led_term(core), now_ms);
+  }
+  if (core.stalled) return leadership_.forget();
+  const health::WriteCosts costs(matrix_, options_.self, voters_, now_ms, matrix_options_);
+  health::LeadershipRound round;
+  round.now_ms = now_ms;
+  round.count = measured_.took_us > scaled_us(kEveryMs * 3 / 2) ? 2 : 1;
+  round.led_term = led_term(core);
+  round.log_bytes = measured_.log_bytes;
+  round.busy = measured_.busy;
+  round.sends_snapshot = std::any_of(core.peers.begin(), core.peers.end(),
+                                     [](const auto& peer) { return bool(peer.snapshot); });
+  if (round.led_term != 0) round.candidates = candidates(core, costs);
+  leadership_.round(costs, round, [this](MemberId id) { return port_.name_of(id); });
+  if (round.led_term != 0) consider_moving(now_us, core, std::move(round.candidates));
+}
+
+void Observer::consider_moving(std::uint64_t now_us, const raft::CoreStatus& core,
+                               std::vector<Candidate> candidates) {
+  if (std::exchange(led_term_, core.term) != core.term || led_since_us_ == 0) {
+    led_since_us_ = next_move_us_ = now_us;
+    move_again_ms_ = kMoveAgainMs;
+  }
+  if (now_us < next_move_us_) return;
+  auto move = leadership_.move();
+  const Condition* why = why_hand_over(now_us);
+  if (!move && why != nullptr && now_us - led_since_us_ >= scaled_us(kTenureMs)) {
+    std::erase_if(candidates, [&](const Candidate& each) {
+      const health::Row& row = matrix_.rows().at(each.id).row;
+      const auto rests = [&](std::uint32_t age_ms) { return age_ms < scaled_ms(kRestMs); };
+      return row.has(ConditionKind::kUnserved) ||
+             std::any_of(row.moves_ms.begin(), row.moves_ms.end(), rests);
+    });
+    if (const Candidate* best = health::cheapest(candidates)) {
+      move = {best->id, to_string(*why) + "; " + port_.name_of(best->id) + " is healthy"};
+    }
+  }
+  if (!move) return;
+  next_move_us_ = now_us + scaled_us(move_again_ms_);
+  move_again_ms_ = std::min(2 * move_again_ms_, kMaxMoveAgainMs);
+  moved_us_ = now_us;
+  port_.yield_leadership(move->to, move->reason, patience_ms(move->cost_ms));
+}
+
+std::uint32_t Observer::patience_ms(double cost_ms) const {
+  const double write_ms = std::max(cost_ms, leadership_.cost().total_ms());
+  return static_cast<std::uint32_t>(std::min(kPatienceWrites * write_ms, kMaxPatienceMs));
+}
+
+/// Why this leader should hand over however fast it is; null if it should not.
+const Condition* Observer::why_hand_over(std::uint64_t now_us) const {
+  for (const Condition& each : own_conditions_) {
+    const std::uint64_t age_ms = now_us / 1000 - each.since_ms;
+    const bool lasts = each.kind == ConditionKind::kUnserved && age_ms >= scaled_ms(kUnservedMs);
+    if (lasts || each.kind == ConditionKind::kFull) return &each;
+  }
+  return nullptr;
+}
+
+/// The other voters that can lead. The reads of a follower wait for this leader. So a follower
+/// whose probes fail is left out only if there is a better one.
+std::vector<Candidate> Observer::candidates(const raft::CoreStatus& core,
+                                            const health::WriteCosts& costs) const {
+  std::vector<Candidate> serving, unserved;
+  for (const raft::PeerStatus& peer : core.peers) {
+    const auto cost = costs.of(peer.id);
+    if (!cost || core.configuration.find_voter(peer.id) == nullptr) continue;
+    const health::Matrix::Known& known = matrix_.rows().at(peer.id);
+    const bool fit = std::all_of(
+        known.row.conditions.begin(), known.row.conditions.end(),
+        [](const Condition& each) { return part_of(each.kind) == health::Part::kLeads; });
+    const bool keeps_up = peer.link_up && !peer.progress.stalled && !peer.progress.needs_snapshot &&
+                          peer.match + kMaxLag >= core.commit;
+    if (!fit || !keeps_up) continue;
+    (known.row.has(ConditionKind::kUnserved) ? unserved : serving).push_back({peer.id, *cost});
+  }
+  return serving.empty() ? unserved : serving;
+}
+
+}  // namespace server

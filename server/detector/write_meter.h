@@ -1,0 +1,55 @@
+// Measures the stages of writes at one member (health/delay.h). The owner of the observer shows it
+// what goes to the log and to the followers, and what comes back. It reads no clock. Loop thread.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+
+#include "health/delay.h"
+#include "health/matrix.h"
+#include "raft/core.h"
+
+namespace server {
+
+/// What other threads have counted since the process began.
+struct ThreadTimes {
+  std::uint64_t apply_batches = 0;
+  std::uint64_t apply_waited_us = 0;  // within those batches, off the CPU
+  std::uint64_t loop_cpu_us = 0;
+};
+
+class WriteMeter {
+ public:
+  /// A turn of the loop begins. The loop was late for it by `late_us`.
+  void advance(std::uint64_t now_us, std::uint64_t late_us);
+  void logging(const raft::PersistRequest& request);
+  void logged(base::Ordinal ordinal);
+  void sending(const raft::Message& message);
+  void received(const raft::Message& message);
+
+  struct Round {
+    health::OwnDelays delays;
+    std::optional<double> sync_ms;
+    std::uint64_t took_us = 0;
+    std::uint64_t log_bytes = 0;
+    bool busy = false;  // the loop was on the CPU for more than half of the time
+  };
+  Round end_round(const ThreadTimes& times, const raft::CoreStatus& core);
+  /// From an append to its answer, as of the last round.
+  health::Delay appends_to(base::MemberId peer) const;
+
+ private:
+  std::uint64_t now_us_ = 0;
+  health::DelayMeter disk_, apply_, cpu_;
+  std::map<base::MemberId, health::DelayMeter> appends_;  // while this member leads
+  base::Term term_;                                       // of these appends
+
+  // Of this round.
+  std::uint64_t began_us_ = 0;
+  ThreadTimes began_with_;
+  std::uint64_t max_late_us_ = 0;
+  std::uint64_t log_bytes_ = 0;
+};
+
+}  // namespace server

@@ -1,0 +1,63 @@
+// What a DelayMeter makes of work that ends, waits, or does not come.
+#include "health/delay.h"
+
+#include <gtest/gtest.h>
+
+namespace health {
+namespace {
+
+class Delays : public ::testing::Test {
+ protected:
+  Delay round(std::optional<double> ms = std::nullopt) {
+    if (ms) meter_.add(*ms);
+    meter_.end_round(now_us_ += 100'000);
+    return meter_.delay();
+  }
+  DelayMeter meter_;
+  std::uint64_t now_us_ = 0;
+};
+
+TEST_F(Delays, PendingWorkCountsWithItsAge) {
+  meter_.begin(1, 0, now_us_);
+  EXPECT_EQ(round().now_ms, 100);
+  meter_.begin(1, 0, now_us_);  // it is sent again
+  EXPECT_EQ(round().now_ms, 200);
+  meter_.end(1, now_us_ + 50'000);
+  EXPECT_EQ(round().now_ms, 250);
+  EXPECT_EQ(meter_.median_ms(), 250);
+}
+
+TEST_F(Delays, OneHiccupOfAnIdleMemberDoesNotLast) {
+  for (const double ms : {1, 1, 500}) round(ms);
+  EXPECT_EQ(round().now_ms, 1);
+  for (const double ms : {400, 600}) round(ms);
+  EXPECT_EQ(round().now_ms, 400) << "three in a row are no hiccup";
+}
+
+TEST_F(Delays, ThePeakIsWhatHasHappenedTwice) {
+  for (const double ms : {1, 100, 200, 300, 90, 1, 1, 1, 1, 1}) round(ms);
+  EXPECT_EQ(round(1), (Delay{1, 1, 1}));
+  for (const double ms : {7, 7, 1}) round(ms);
+  EXPECT_EQ(round(2), (Delay{2, 2, 7}));
+  for (int i = 0; i < 50; ++i) round();
+  EXPECT_EQ(meter_.delay().peak_ms, 7) << "rounds without work should not lower it";
+  for (int i = 0; i < 20; ++i) round(1);
+  EXPECT_EQ(meter_.delay().peak_ms, 1);
+}
+
+TEST_F(Delays, ManyBytesMayTakeTheirTime) {
+  meter_.begin(1, 1'000'000, now_us_);
+  meter_.begin(2, 1'000'000, now_us_);
+  meter_.end(1, now_us_ + 40'000);
+  meter_.end(2, now_us_ + 90'000);
+  EXPECT_EQ(round().now_ms, 5) << "at 25 MB/s they take 40 and 80 ms";
+}
+
+TEST_F(Delays, AbandonedWorkDoesNotAge) {
+  meter_.begin(1, 0, now_us_);
+  meter_.abandon();
+  EXPECT_EQ(round(), Delay());
+}
+
+}  // namespace
+}  // namespace health
