@@ -105,6 +105,9 @@ WatchHub::~WatchHub() {
 Status WatchHub::admit() const {
   const auto status = shared_.board.read();
   if (Status refusal = why_state_is_hidden(status->replica.core); !refusal.is_ok()) return refusal;
+  // A state that was converted from format 1 may hold writes that the first leader does not have.
+  if (status->replica.position.applied && status->replica.core.configuration.unbound())
+    return {Code::kUnavailable, "no leader has confirmed the state of this member yet: try again"};
   const std::uint64_t since_ms = status->unready_since_ms;
   if (since_ms != 0 && base::boot_ms() >= since_ms + kUnreadyMs)
     return {Code::kUnavailable, "this member is not ready, so its state may be old: ask another"};

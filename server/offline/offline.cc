@@ -16,6 +16,8 @@
 #include "server/offline/recovery.h"
 #include "server/offline/restore.h"
 #include "server/process/log_sink.h"
+#include "storage/format1/conversion.h"
+#include "storage/format1/original.h"
 #include "storage/scratch_copy.h"
 #include "storage/snapshot_file.h"
 
@@ -249,8 +251,18 @@ int survey(const std::string& data_dir, std::uint64_t chosen) {
   return print(simple_of(survivor, generation.value()));
 }
 
+/// Recovery::open() converts a directory of format 1, so a wrong generation must be found before.
+base::Status check_before_conversion(const std::string& data_dir, std::uint64_t chosen) {
+  if (!storage::format1::needs_conversion({data_dir, {}, {}})) return base::Status::ok();
+  const auto original = storage::format1::Original::open(data_dir + "/member");
+  if (!original) return base::Status::ok();  // the conversion reports it, with advice
+  return choose_generation(chosen, original.value()->position().generation).status();
+}
+
 int carry_out(const std::string& data_dir, const std::string& reason, std::uint64_t chosen,
               bool json) {
+  if (const auto status = check_before_conversion(data_dir, chosen); !status.is_ok())
+    return fail("recover", status);
   auto recovery = Recovery::open(data_dir);
   if (!recovery) return fail("recover", recovery.status());
   const Survivor survivor = recovery.value()->survivor();

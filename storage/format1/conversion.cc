@@ -8,6 +8,7 @@
 
 #include "kv/transaction_hash.h"
 #include "storage/codec.h"
+#include "storage/evidence.h"
 #include "storage/format1/original.h"
 #include "storage/format1/replay.h"
 #include "storage/format1/rows.h"
@@ -45,20 +46,33 @@ raft::Configuration unbound(raft::Configuration configuration) {
   return configuration;
 }
 
-/// The member's place among the voters of its newest configuration, from 1 on; 0: it is no voter.
-Result<std::uint64_t> rank_of(const Original& original, base::MemberId member) {
-  std::string newest = original.position().configuration;
-  for (Index at = original.position().applied.next(); at <= original.last(); at = at.next()) {
-    const auto entry = original.entry(at);
-    if (!entry) return entry.status();
-    if (entry.value()->kind == raft::EntryKind::kConfiguration) newest = entry.value()->payload;
-  }
+/// The member's place among the voters, from 1 on; 0: it is no voter.
+std::uint64_t rank_in(const std::string& configuration, base::MemberId member) {
   const auto voters =
-      unbound(raft::decode_configuration(newest).value_or(raft::Configuration())).voters;
+      unbound(raft::decode_configuration(configuration).value_or(raft::Configuration())).voters;
   for (std::uint64_t i = 0; i < voters.size(); ++i) {
     if (voters[i].id == member) return i + 1;
   }
-  return std::uint64_t{0};
+  return 0;
+}
+
+/// The member's rank in its newest configuration. If only an uncommitted entry makes it a voter,
+/// the others elect a leader without it, and its log may be ahead of that leader's.
+Result<std::uint64_t> rank_of(const Original& original, base::MemberId member, Purpose purpose) {
+  std::string newest = original.position().configuration, committed = newest;
+  for (Index at = original.position().applied.next(); at <= original.last(); at = at.next()) {
+    const auto entry = original.entry(at);
+    if (!entry) return entry.status();
+    if (entry.value()->kind != raft::EntryKind::kConfiguration) continue;
+    // A leader appends a configuration only once the one before it is committed.
+    committed = std::exchange(newest, entry.value()->payload);
+  }
+  const std::uint64_t rank = rank_in(newest, member);
+  if (rank == 0 || committed.empty() || rank_in(committed, member) != 0) return rank;
+  if (purpose == Purpose::kRecover) return std::uint64_t{0};
+  return Status(Code::kUnsupported,
+                "this member is a voter only by a change that may not be committed. Finish the "
+                "change with the old version, or start it with an empty data directory and --join");
 }
 
 /// Orders logs as an election does: by last term, then by last index. The rank decides between
@@ -159,7 +173,7 @@ Result<std::unique_ptr<NewDirectory>> build(const std::string& from, Purpose pur
   const Original& original = *opened.value();
   const bool starts = purpose == Purpose::kStart;
   if (starts && !original.loss().empty()) return Status(Code::kCorrupt, original.loss());
-  const auto rank = rank_of(original, identity.value()->member);
+  const auto rank = rank_of(original, identity.value()->member, purpose);
   if (!rank) return rank.status();
   result.state = original.position();
   // A learner has no vote, so its log may be ahead of the leader's. Its state is not.
@@ -187,17 +201,23 @@ Result<std::unique_ptr<NewDirectory>> build(const std::string& from, Purpose pur
   if (status.is_ok()) status = made.value()->finish(result.position, audit.value());
   // The configuration knows a learner by its incarnation.
   if (status.is_ok()) status = write_identity(to, *identity.value());
+  // The recovery may fail after the exchange. No member must then run on what a start would have
+  // refused, or converted in another way.
+  if (status.is_ok() && !starts && (!result.loss.empty() || !index || rank.value() == 0)) {
+    status = write_quarantine(
+        to, result.loss.empty() ? "`holdfast recover` did not finish: run it again" : result.loss);
+  }
   if (status.is_ok()) status = check_state(to + "/state", result.position);
   if (!status.is_ok()) return status;
   return made;
 }
 
 std::string advice(Code code, Purpose purpose) {
-  if (code == Code::kDiskFull) return ". Make room for a second copy of the state";
+  if (code == Code::kDiskFull) return ". Make room for two more copies of the state";
   if (code != Code::kCorrupt) return "";
   if (purpose == Purpose::kRecover) return ". Choose another survivor";
-  return ". Start this member with an empty data directory, and it gets the state from the others. "
-         "If a majority is damaged, use `holdfast recover`";
+  return ". Start this member with an empty data directory and --join, and it gets the state from "
+         "the others. If it is the only voter, or a majority is damaged, use `holdfast recover`";
 }
 
 }  // namespace

@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "storage/discard.h"
+#include "storage/evidence.h"
 #include "storage/format1/conversion.h"
 #include "storage/identity.h"
 #include "storage/memory_engine.h"
@@ -260,6 +261,27 @@ TEST_F(Format1, AChangeOfVotersAsksAllAndALearnerKeepsOnlyItsState) {
   EXPECT_EQ(convert_with(false).last, kLast);
 }
 
+TEST_F(Format1, AVoterWhosePromotionMayNotBeCommittedIsRefused) {
+  const raft::Configuration all =
+      *raft::decode_configuration(converted(copy_of("n1")).state.configuration);
+  const std::string n1 = copy_of("n1"), recovered = copy_of("n1");
+  for (const std::string& each : {n1, recovered}) {
+    const raft::Member self = *all.find(storage::read_identity(each + "/member").value()->member);
+    raft::Configuration before = all;
+    std::erase(before.voters, self);
+    before.learners = {self};
+    Format1Log log(each);
+    log.append(raft::EntryKind::kConfiguration, raft::encode(before));
+    log.append(raft::EntryKind::kConfiguration, raft::encode({all.voters, before.voters}));
+  }
+  EXPECT_THAT(convert(n1, Purpose::kStart).status().detail(), HasSubstr("may not be committed"));
+  ASSERT_TRUE(needs_conversion({n1, {}, {}}));
+  Format1Log(n1).append(raft::EntryKind::kConfiguration, raft::encode(all));
+  EXPECT_EQ(converted(n1).last, kLast + 3);
+  EXPECT_EQ(convert(recovered, Purpose::kRecover)->last, kLast + 2);
+  EXPECT_TRUE(storage::read_quarantine(recovered + "/member").value());
+}
+
 TEST_F(Format1, AMemberThatLostDataIsConvertedOnlyByRecover) {
   const std::string log = copy_of("n1"), short_log = copy_of("n1"), quarantined = copy_of("n1");
   Format1Log(log).damage(Index(100));
@@ -272,6 +294,7 @@ TEST_F(Format1, AMemberThatLostDataIsConvertedOnlyByRecover) {
     const auto recovered = convert(each, Purpose::kRecover);
     EXPECT_EQ(recovered->position.revision, kRevision);
     EXPECT_NE(recovered->loss, "");
+    EXPECT_EQ(storage::read_quarantine(each + "/member").value(), recovered->loss);
   }
 }
 
