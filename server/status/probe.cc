@@ -13,6 +13,7 @@ namespace server {
 namespace {
 
 constexpr std::uint32_t kGoodToForget = 2;
+constexpr std::uint64_t kMaxCallTimeouts = 16;   // times ProbeOptions::timeout_ms
 constexpr std::uint64_t kAcknowledgeBehind = 1;  // how many earlier outcomes the session keeps
 
 /// The pause before a probe is drawn within a fifth of the period around it.
@@ -22,6 +23,15 @@ std::uint32_t jitter_ms(const ProbeOptions& options) {
 
 double since_ms(std::uint64_t start_us) {
   return static_cast<double>(base::boot_us() - start_us) / 1000;
+}
+
+template <class T>
+kj::Promise<T> within(net::Loop& loop, std::uint32_t ms, kj::Promise<T> work) {
+  return work.exclusiveJoin(
+      loop.timer().afterDelay(ms * kj::MILLISECONDS).then([ms]() -> kj::Promise<T> {
+        return kj::Exception(kj::Exception::Type::OVERLOADED, __FILE__, __LINE__,
+                             kj::str("no answer within ", ms, " ms"));
+      }));
 }
 
 /// The outcome of the only call. If it is an error, this throws it, which ends the probe as a
@@ -74,6 +84,11 @@ void ProbeBoard::passed(std::uint64_t now_ms, double dial_ms, std::optional<doub
   result_.read_ms = read_ms;
 }
 
+void ProbeBoard::set_call_timeout(std::uint32_t ms) {
+  std::lock_guard lock(mutex_);
+  result_.call_timeout_ms = ms;
+}
+
 ProbeResult ProbeBoard::read() const {
   std::lock_guard lock(mutex_);
   return result_;
@@ -88,8 +103,8 @@ std::optional<ProbeComplaint> probe_complaint(const ProbeResult& result, std::ui
                           result.failed_from_ms.front()};
   }
   const std::uint64_t age_ms = now_ms > result.ended_ms ? now_ms - result.ended_ms : 0;
-  const std::uint64_t longest_ms =
-      std::uint64_t{options.every_ms} + jitter_ms(options) + options.timeout_ms;
+  const std::uint64_t longest_ms = std::uint64_t{options.every_ms} + jitter_ms(options) +
+                                   std::max(options.timeout_ms, result.call_timeout_ms);
   if (age_ms <= kProbeFailures * longest_ms) return std::nullopt;
   return ProbeComplaint{"no probe has ended for " + std::to_string(age_ms) + " ms",
                         result.ended_ms};
@@ -101,7 +116,6 @@ struct Probe::Attempt {
   kj::Maybe<schema::Holdfast::Client> member;
   double dial_ms = 0;
   std::optional<double> write_ms;
-  kj::Promise<void> identified = nullptr;  // calls are carried out in order, so none waits for it
 
   schema::Holdfast::Client& client() { return KJ_ASSERT_NONNULL(member); }
 };
@@ -114,7 +128,8 @@ Probe::Probe(net::Loop& loop, net::Address address, ProbeOptions options, std::u
       token_(std::move(token)),
       leads_(std::move(leads)),
       board_(board),
-      random_(seed) {
+      random_(seed),
+      call_timeout_ms_(options.timeout_ms) {
   if (options_.every_ms != 0) task_ = again().eagerlyEvaluate(nullptr);
 }
 Probe::~Probe() noexcept(false) = default;
@@ -136,26 +151,49 @@ kj::Promise<void> Probe::again() {
 
 kj::Promise<void> Probe::once() {
   auto attempt = std::make_shared<Attempt>();
+  return within(loop_, options_.timeout_ms, connect(attempt))
+      .then(
+          [this, attempt] { return leads_() ? write(attempt) : kj::Promise<void>(kj::READY_NOW); })
+      .then([this, attempt] { return read(attempt); });
+}
+
+kj::Promise<void> Probe::connect(std::shared_ptr<Attempt> attempt) {
   const std::uint64_t start_us = base::boot_us();
-  auto work = net::dial(loop_, address_, options_.timeout_ms)
-                  .then([this, attempt, start_us](std::shared_ptr<net::Socket> socket) {
-                    attempt->dial_ms = since_ms(start_us);
-                    attempt->rpc =
-                        net::RpcClient::make(loop_, std::move(socket), net::ConnectionLimits{});
-                    attempt->member = attempt->rpc->bootstrap().castAs<schema::Holdfast>();
-                    auto identify = attempt->client().identifyRequest();
-                    identify.setToken(token_);
-                    attempt->identified = identify.send().ignoreResult();
-                    return leads_() ? write(attempt) : kj::Promise<void>(kj::READY_NOW);
-                  })
-                  .then([this, attempt] { return read(attempt); });
-  auto late = loop_.timer()
-                  .afterDelay(options_.timeout_ms * kj::MILLISECONDS)
-                  .then([this]() -> kj::Promise<void> {
-                    return kj::Exception(kj::Exception::Type::OVERLOADED, __FILE__, __LINE__,
-                                         kj::str("no answer within ", options_.timeout_ms, " ms"));
-                  });
-  return work.exclusiveJoin(kj::mv(late));
+  return net::dial(loop_, address_, options_.timeout_ms)
+      .then([this, attempt, start_us](std::shared_ptr<net::Socket> socket) {
+        attempt->dial_ms = since_ms(start_us);
+        attempt->rpc = net::RpcClient::make(loop_, std::move(socket), net::ConnectionLimits{});
+        attempt->member = attempt->rpc->bootstrap().castAs<schema::Holdfast>();
+        auto identify = attempt->client().identifyRequest();
+        identify.setToken(token_);
+        return identify.send().ignoreResult();
+      });
+}
+
+kj::Promise<Probe::Reply> Probe::send(Submit request) {
+  request.setDeadlineMs(call_timeout_ms_);
+  const std::uint64_t began_ms = base::boot_ms();
+  return within<Reply>(loop_, call_timeout_ms_, request.send())
+      .then(
+          [this, began_ms](Reply&& reply) {
+            note_call(began_ms);
+            return kj::mv(reply);
+          },
+          [this, began_ms](kj::Exception&& exception) -> Reply {
+            note_call(began_ms);
+            kj::throwFatalException(kj::mv(exception));
+          });
+}
+
+/// Where all disks or links are slow, so are the calls, and no other member would serve better. The
+/// timeout falls slowly, since a fast read follows each slow write.
+void Probe::note_call(std::uint64_t began_ms) {
+  const std::uint64_t wanted_ms =
+      std::max<std::uint64_t>(3 * (base::boot_ms() - began_ms), call_timeout_ms_ * 7 / 8);
+  const std::uint64_t floor_ms = options_.timeout_ms;
+  call_timeout_ms_ =
+      static_cast<std::uint32_t>(std::clamp(wanted_ms, floor_ms, kMaxCallTimeouts * floor_ms));
+  board_.set_call_timeout(call_timeout_ms_);
 }
 
 /// Writes an empty transaction. It goes the whole way of a write, and stores nothing but its
@@ -163,41 +201,35 @@ kj::Promise<void> Probe::once() {
 kj::Promise<void> Probe::write(std::shared_ptr<Attempt> attempt) {
   if (session_ == 0) {
     auto request = attempt->client().submitRequest();
-    request.setDeadlineMs(options_.timeout_ms);
     request.initCalls(1)[0].setOpenSession();
-    return request.send().then(
-        [this, attempt](capnp::Response<schema::Holdfast::SubmitResults>&& reply) {
-          session_ = only_outcome(reply, "opening a session").getSession();
-          sequence_ = 0;
-          return write(attempt);
-        });
+    return send(kj::mv(request)).then([this, attempt](Reply&& reply) {
+      session_ = only_outcome(reply, "opening a session").getSession();
+      sequence_ = 0;
+      return write(attempt);
+    });
   }
   const std::uint64_t start_us = base::boot_us();
   auto request = attempt->client().submitRequest();
-  request.setDeadlineMs(options_.timeout_ms);
   auto call = request.initCalls(1)[0].initWrite();
   call.setSession(session_);
   call.setSequence(++sequence_);
   call.setAcknowledgedBelow(sequence_ - kAcknowledgeBehind);
   call.initTransaction();
-  return request.send().then(
-      [this, attempt, start_us](capnp::Response<schema::Holdfast::SubmitResults>&& reply) {
-        if (session_is_gone(reply)) session_ = 0;
-        (void)only_outcome(reply, "a write");
-        attempt->write_ms = since_ms(start_us);
-      });
+  return send(kj::mv(request)).then([this, attempt, start_us](Reply&& reply) {
+    if (session_is_gone(reply)) session_ = 0;
+    (void)only_outcome(reply, "a write");
+    attempt->write_ms = since_ms(start_us);
+  });
 }
 
 kj::Promise<void> Probe::read(std::shared_ptr<Attempt> attempt) {
   const std::uint64_t start_us = base::boot_us();
   auto request = attempt->client().submitRequest();
-  request.setDeadlineMs(options_.timeout_ms);
   request.initCalls(1)[0].initRead().initTransaction();
-  return request.send().then(
-      [this, attempt, start_us](capnp::Response<schema::Holdfast::SubmitResults>&& reply) {
-        (void)only_outcome(reply, "a read");
-        board_.passed(base::boot_ms(), attempt->dial_ms, attempt->write_ms, since_ms(start_us));
-      });
+  return send(kj::mv(request)).then([this, attempt, start_us](Reply&& reply) {
+    (void)only_outcome(reply, "a read");
+    board_.passed(base::boot_ms(), attempt->dial_ms, attempt->write_ms, since_ms(start_us));
+  });
 }
 
 }  // namespace server

@@ -29,9 +29,10 @@ struct ProbeResult {
   std::string reason;          // of the last failure
   /// When each of the last kProbeFailures probes that failed began, on the boot-time clock.
   std::array<std::uint64_t, kProbeFailures> failed_from_ms{};
-  std::optional<double> dial_ms;   // of the last success
-  std::optional<double> write_ms;  // of the last success; nothing if it made no write
-  std::optional<double> read_ms;   // of the last success
+  std::uint32_t call_timeout_ms = 0;  // of the next probe; 0: that of ProbeOptions
+  std::optional<double> dial_ms;      // of the last success
+  std::optional<double> write_ms;     // of the last success; nothing if it made no write
+  std::optional<double> read_ms;      // of the last success
 };
 
 /// Holds the results for all threads. Any thread.
@@ -39,6 +40,7 @@ class ProbeBoard {
  public:
   void failed(std::uint64_t began_ms, std::uint64_t now_ms, std::string reason);
   void passed(std::uint64_t now_ms, double dial_ms, std::optional<double> write_ms, double read_ms);
+  void set_call_timeout(std::uint32_t ms);
   ProbeResult read() const;
 
  private:
@@ -47,8 +49,10 @@ class ProbeBoard {
 };
 
 struct ProbeOptions {
-  std::uint32_t every_ms = 1000;    // give or take a fifth; 0: never
-  std::uint32_t timeout_ms = 1000;  // of one probe
+  std::uint32_t every_ms = 1000;  // give or take a fifth; 0: never
+  /// For the connection and its first answer, which need neither disk nor peers. A write or read
+  /// has at least as long, and three times what the last ones took or were given.
+  std::uint32_t timeout_ms = 1000;
 };
 
 /// That this member does not serve clients, and why.
@@ -75,6 +79,11 @@ class Probe {
   struct Attempt;
   kj::Promise<void> again();
   kj::Promise<void> once();
+  kj::Promise<void> connect(std::shared_ptr<Attempt> attempt);
+  using Submit = capnp::Request<schema::Holdfast::SubmitParams, schema::Holdfast::SubmitResults>;
+  using Reply = capnp::Response<schema::Holdfast::SubmitResults>;
+  kj::Promise<Reply> send(Submit request);
+  void note_call(std::uint64_t began_ms);
   kj::Promise<void> write(std::shared_ptr<Attempt> attempt);
   kj::Promise<void> read(std::shared_ptr<Attempt> attempt);
 
@@ -85,6 +94,7 @@ class Probe {
   const std::function<bool()> leads_;
   ProbeBoard& board_;
   base::Random random_;
+  std::uint32_t call_timeout_ms_;
   std::uint64_t session_ = 0;  // 0: none is open
   std::uint64_t sequence_ = 0;
   kj::Promise<void> task_ = nullptr;
