@@ -232,7 +232,8 @@ class Replica {
     Request request = 0;
     MemberChange change;
     base::Index proof;  // the first entry after the request came in
-    std::uint64_t until_ms = 0;
+    std::uint64_t since_ms = 0;
+    std::uint64_t commit_ms = 0;  // how long `proof` has taken to be committed, so far
   };
   /// How far a timestamp may be ahead of this member's time. Members whose clocks are further off
   /// do not lead.
@@ -257,7 +258,7 @@ class Replica {
   void take_proposal_outcomes(const std::vector<raft::ProposalOutcome>& outcomes);
   void note_appended(const raft::ProposalOutcome& outcome);
   void take_read_outcomes(const std::vector<raft::ReadOutcome>& outcomes);
-  bool try_change(const HeldChange& held);
+  bool try_change(HeldChange& held);
   void try_held_changes();
   void step_of_change(Request request, const raft::Entry& entry, base::Term term);
   void finish_changes(const raft::Entry& entry, base::Term term);
@@ -325,7 +326,7 @@ class Replica {
   const ReplicaOptions options_;
   const ReplicaPorts ports_;
   const base::MemberId self_;
-  const std::uint64_t proof_ms_;  // how long a HeldChange waits
+  const std::uint64_t proof_ms_;  // how long a HeldChange waits at least
   raft::Core core_;
   /// Clients tell which time they have seen, and the clock moves beyond that. Followers refuse a
   /// leader that is kClocksDifferMs ahead. But their bound is up to 100 ms old, so this leaves

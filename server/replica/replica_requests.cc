@@ -117,7 +117,7 @@ void Replica::read_serializable(Request request, kv::Transaction transaction,
 
 void Replica::change_members(Request request, const MemberChange& change) {
   if (take_in(request, Kind::kMembers, sizeof(MemberChange)) == nullptr) return;
-  HeldChange held{request, change, core_.summary().last.next(), boot_ms_ + proof_ms_};
+  HeldChange held{request, change, core_.summary().last.next(), boot_ms_};
   if (try_change(held)) return;
   // What the leader has heard so far proves nothing: a member may have died a moment ago. So the
   // members get an entry to acknowledge.
@@ -133,7 +133,7 @@ void Replica::try_held_changes() {
 }
 
 /// Proposes the change, or finishes its request. Returns false if it has to wait for the members.
-bool Replica::try_change(const HeldChange& held) {
+bool Replica::try_change(HeldChange& held) {
   const MemberChange& change = held.change;
   const auto core = core_.status();
   const auto ends = [&](const Status& status) {
@@ -159,7 +159,10 @@ bool Replica::try_change(const HeldChange& held) {
   }
   const Status quorum = change.force ? Status::ok() : check_quorum(core, next.value(), held.proof);
   if (!quorum.is_ok()) {
-    if (boot_ms_ < held.until_ms) return false;
+    // On slow disks the last member may need twice as long as the majority.
+    if (core.commit < held.proof)
+      held.commit_ms = std::min(boot_ms_ - held.since_ms, 5 * proof_ms_);
+    if (boot_ms_ < held.since_ms + proof_ms_ + 2 * held.commit_ms) return false;
     // The core has noticed by now that a learner is gone, and lets it vote only once it is back.
     if (change.kind != MemberChange::Kind::kPromote) return ends(quorum);
   }

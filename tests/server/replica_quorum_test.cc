@@ -83,6 +83,17 @@ TEST_F(Quorum, DoesNotCountAMemberWhoseLogHangs) {
   EXPECT_TRUE(ask(Change::kReplace, *followers_[0]).is_ok());
 }
 
+TEST_F(Quorum, WaitsLongerForAProofWhereCommitsAreSlow) {
+  for (testing::Member* each : followers_) each->log_hangs = true;
+  leader_.replica().change_members(100, change_of(Change::kRemove, *followers_[1]));
+  pass(50);
+  followers_[1]->log_hangs = false;
+  pass(180);
+  followers_[0]->log_hangs = false;
+  pass(20);
+  EXPECT_EQ(code_of(leader_, 100), base::Code::kOk);
+}
+
 TEST_F(Quorum, DoesNotCountAMemberInQuarantine) {
   raft::CoreStatus core = leader_.status().core;
   raft::Configuration next = core.configuration;
