@@ -24,7 +24,7 @@ struct ConnectionLimits {
   std::uint64_t message_bytes = 4 << 20;     // the largest message, in either direction
   std::size_t write_buffer_bytes = 4 << 20;  // a server reads no requests while more is queued
   std::size_t write_buffer_hard_bytes = 64 << 20;  // the connection fails if more is queued
-  std::uint32_t incomplete_message_ms = 10000;     // half a message waits so long: closed
+  std::uint32_t incomplete_message_ms = 10000;     // half a message hardly grows so long: closed
   /// Whether no caller waits for an answer before it goes on. Answers may then leave a little
   /// later, many in one write.
   bool answers_are_receipts = false;
@@ -92,6 +92,8 @@ class RpcClient {
   virtual const std::string& refusal() const = 0;
   /// How many bytes the RPC system has written that the kernel has not taken yet.
   virtual std::size_t queued_bytes() const = 0;
+  /// Whether a large message, in either direction, has moved on since the last call.
+  virtual bool moved() = 0;
 };
 
 }  // namespace net

@@ -97,9 +97,17 @@ kj::Promise<MessageStream::Message> MessageStream::read(capnp::ReaderOptions opt
   return socket_->fill(1).then([this, options](bool more) -> kj::Promise<Message> {
     if (!more) return Message(nullptr);
     if (complete()) return take(options, size_bytes());
-    return loop_.timer().timeoutAfter(limits_.incomplete_message_ms * kj::MILLISECONDS,
-                                      read_rest(options, size_bytes()));
+    return read_rest(options, size_bytes()).exclusiveJoin(fail_when_stuck());
   });
+}
+
+kj::Promise<MessageStream::Message> MessageStream::fail_when_stuck() {
+  return loop_.timer()
+      .afterDelay(limits_.incomplete_message_ms * kj::MILLISECONDS)
+      .then([this, before = socket_->available()]() -> kj::Promise<Message> {
+        if (socket_->available() >= before + kMinGrowthBytes) return fail_when_stuck();
+        return KJ_EXCEPTION(OVERLOADED, "the rest of a message did not come in time");
+      });
 }
 
 kj::Promise<MessageStream::Message> MessageStream::read_rest(capnp::ReaderOptions options,

@@ -24,12 +24,14 @@ namespace net {
 ///   unfinished. Cap'n Proto keeps something of each call until the other side sends Finish. Their
 ///   memory counts in Socket::buffer_bytes().
 /// - With `gate`, the work of reading a message is bounded by the bytes that were sent for it.
-/// - The stream fails on a message above message_bytes, and on one that is incomplete for
-///   incomplete_message_ms.
+/// - The stream fails on a message above message_bytes, and on an incomplete one that grows by less
+///   than kMinGrowthBytes in incomplete_message_ms.
 class MessageStream final : public capnp::MessageStream {
  public:
   /// Honest clients have at most 4,096 calls under way, and finish each of them.
   static constexpr std::size_t kMostUnfinished = 16'384;
+  /// A narrow link carries much more. A sender that only keeps its buffer here has to pay for it.
+  static constexpr std::size_t kMinGrowthBytes = 64 << 10;
 
   MessageStream(Loop& loop, std::shared_ptr<Socket> socket, const ConnectionLimits& limits,
                 bool gate);
@@ -54,6 +56,7 @@ class MessageStream final : public capnp::MessageStream {
   using Message = kj::Maybe<capnp::MessageReaderAndFds>;
   kj::Promise<Message> read(capnp::ReaderOptions options);
   kj::Promise<Message> read_rest(capnp::ReaderOptions options, std::size_t bytes_wanted);
+  kj::Promise<Message> fail_when_stuck();
   Message take(capnp::ReaderOptions options, std::size_t bytes);
   void count_unfinished(capnp::MessageReader& message);
   bool complete() const;

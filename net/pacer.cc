@@ -9,6 +9,8 @@ constexpr std::uint64_t kRetransmitUs = 200'000;  // the shortest time after whi
 constexpr std::uint64_t kMostRetransmits = 6;
 constexpr std::uint64_t kRoundTripUs = 1000;
 constexpr std::uint64_t kLookUs = 5'000;  // how often to see whether a fault has ended
+/// On a narrow link a large write arrives bit by bit: in pieces of this size, up to twice as much.
+constexpr std::size_t kPieceBytes = 4096;
 
 }  // namespace
 
@@ -48,6 +50,10 @@ void Pacer::written(std::size_t bytes, std::uint64_t now_us, const Impairment& i
     due_us = std::max(due_us, stalled_until_us_);
   }
   due_us = std::max(due_us, last_due_us_);
+  for (; impairment.rate_bytes_s > 0 && bytes >= 2 * kPieceBytes; bytes -= kPieceBytes) {
+    due_us += kPieceBytes * 1'000'000 / impairment.rate_bytes_s;
+    held_.push_back({kPieceBytes, due_us});
+  }
   if (impairment.rate_bytes_s > 0) due_us += bytes * 1'000'000 / impairment.rate_bytes_s;
   // Without a fault, and with nothing ahead of them, these bytes hold up nothing that follows.
   last_due_us_ = impairment.any() || !held_.empty() ? due_us : 0;

@@ -57,12 +57,21 @@ class TwoPartyClient final : public RpcClient {
   }
   const std::string& refusal() const override { return socket_->refusal(); }
   std::size_t queued_bytes() const override { return socket_->queued_bytes(); }
+  bool moved() override {
+    const std::size_t arrived = std::exchange(arrived_, socket_->available());
+    const std::size_t left = std::exchange(left_, socket_->unacknowledged_bytes());
+    // The kernel of a stopped process acknowledges small messages, too, but leaves no rest of them.
+    return arrived_ > arrived || (left_ > 0 && left_ < left);
+  }
 
  private:
   const std::shared_ptr<Socket> socket_;
   MessageStream stream_;
   capnp::TwoPartyVatNetwork network_;
   capnp::RpcSystem<capnp::rpc::twoparty::VatId> system_;
+  // At the last moved(), in bytes: of an incomplete message, and of what was sent.
+  std::size_t arrived_ = 0;
+  std::size_t left_ = 0;
 };
 
 }  // namespace

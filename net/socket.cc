@@ -1,6 +1,8 @@
 #include "net/socket.h"
 
+#include <linux/sockios.h>
 #include <netinet/tcp.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -77,6 +79,11 @@ std::string Socket::remote_address() const {
   if (address.is_v6() && address.to_v6().is_v4_mapped())
     address = asio::ip::make_address_v4(asio::ip::v4_mapped, address.to_v6());
   return address.to_string() + ":" + std::to_string(remote.port());
+}
+
+std::size_t Socket::unacknowledged_bytes() {
+  int bytes = 0;
+  return ::ioctl(descriptor(), SIOCOUTQ, &bytes) == 0 ? static_cast<std::size_t>(bytes) : 0;
 }
 
 Socket::~Socket() {
@@ -209,6 +216,7 @@ bool Socket::only_one_speaks_tls(std::size_t bytes) {
 }
 
 void Socket::on_read(std::size_t bytes, bool end) {
+  received_bytes_ += bytes;
   if (tls_ == nullptr) {
     if (only_one_speaks_tls(bytes)) return;
     read_end_ += bytes;

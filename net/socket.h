@@ -84,6 +84,10 @@ class Socket : public std::enable_shared_from_this<Socket> {
   void free_empty_buffers();
   /// When bytes last came in or were taken by the kernel, on the clock of base::boot_us().
   std::uint64_t last_active_us() const { return last_active_us_; }
+  /// How many bytes have come in, as they were on the wire.
+  std::uint64_t received_bytes() const { return received_bytes_; }
+  /// How many bytes the kernel has taken that the other side has not acknowledged. A system call.
+  std::size_t unacknowledged_bytes();
   /// How many writes were given to the kernel.
   std::uint64_t flushes() const { return flushes_; }
   /// From now on, bytes meet these faults in both directions. Bytes that are queued already get no
@@ -161,6 +165,7 @@ class Socket : public std::enable_shared_from_this<Socket> {
   std::vector<Drain> drains_;
   kj::Promise<void> flush_task_ = nullptr;
   std::uint64_t flushes_ = 0;
+  std::uint64_t received_bytes_ = 0;
   std::uint64_t last_active_us_;
 
   kj::Own<kj::PromiseFulfiller<void>> closed_fulfiller_;

@@ -91,11 +91,37 @@ Output Core::Impl::step(Input input) {
 
 void Core::Impl::on(const Tick& tick) {
   if (failed_) return;
+  note_lanes(tick.lanes);
   if (tick.count > options_.election_ticks) {
     slept(tick.count);
     return;
   }
   for (std::uint32_t i = 0; i < tick.count; ++i) tick_once();
+}
+
+/// A large message fills a narrow link, and heartbeats are then late or lost. So its bytes count as
+/// a sign of life. The kernel goes on sending for a process that has stopped or ended, but its
+/// liveness link is then down, or soon will be.
+void Core::Impl::note_lanes(const std::vector<BulkLane>& lanes) {
+  lanes_ = lanes;
+  for (const BulkLane& each : lanes) {
+    if (!peers_.contains(each.peer)) continue;
+    if (each.sending && leader() != nullptr) leader()->progress.at(each.peer).receiving();
+    if (!each.receiving) continue;
+    if (incoming_ && incoming_->from == each.peer) incoming_->silent_ticks = 0;
+    if (!links_up_.contains(each.peer)) continue;
+    Follower* self = follower();
+    if (self != nullptr && self->leader == each.peer && !self->withdrawn) {
+      self->silent_ticks = election_ticks_ = 0;
+    }
+    const auto* pre = std::get_if<PreCandidate>(&role_);
+    if (pre != nullptr && pre->pull && pre->pull->from == each.peer) election_ticks_ = 0;
+  }
+}
+
+BulkLane Core::Impl::lane(MemberId peer) const {
+  const auto found = std::ranges::find(lanes_, peer, &BulkLane::peer);
+  return found == lanes_.end() ? BulkLane{peer} : *found;
 }
 
 void Core::Impl::tick_once() {
@@ -134,12 +160,12 @@ void Core::Impl::on(const Receive& receive_input) {
 }
 
 /// Messages that were in flight when the connection broke may be lost. So the leader sends them
-/// again at once, and does not wait until the answers are late.
+/// again at once, and does not wait until the answers are late. The bulk lane may have stayed open.
 void Core::Impl::on(const LinkUp& link) {
   links_up_.insert(link.peer);
   Leader* lead = leader();
   if (failed_ || lead == nullptr || !peers_.contains(link.peer)) return;
-  lead->progress.at(link.peer).resend();
+  if (!lane(link.peer).in_flight) lead->progress.at(link.peer).resend();
   replicate(link.peer);
 }
 
@@ -147,7 +173,7 @@ void Core::Impl::on(const LinkDown& link) {
   links_up_.erase(link.peer);
   if (failed_ || !peers_.contains(link.peer)) return;
   if (Leader* lead = leader()) {
-    lead->progress.at(link.peer).resend();
+    if (!lane(link.peer).in_flight) lead->progress.at(link.peer).resend();
   } else if (follower() != nullptr && follower()->leader == link.peer) {
     follower()->leader = MemberId();
     shorten_election_timer();

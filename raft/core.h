@@ -89,6 +89,7 @@ struct Recovered {
 /// (a suspended machine, for example). A leader then steps down.
 struct Tick {
   std::uint32_t count = 1;
+  std::vector<BulkLane> lanes = {};  // idle ones may be left out
 };
 struct Receive {
   Message message;
@@ -338,7 +339,8 @@ struct PeerStatus {
   Index match;     // matchIndex of the paper; zero unless this member leads
   Index snapshot;  // of the snapshot that this leader is sending to the peer; zero: none
   std::uint32_t silent_ticks = 0;  // since the peer's last message
-  /// Known to a leader only: for how long the peer has lacked entries and acknowledged none.
+  /// Known to a leader only: for how long the peer has lacked entries and acknowledged none,
+  /// while no bytes of them moved.
   std::uint32_t stuck_ticks = 0;
   ProgressReport progress;
 };

@@ -96,14 +96,16 @@ struct ForwardedRead {
 struct SentSnapshot {
   std::uint64_t id = 0;                // unique within this opening
   Index index;                         // of the snapshot; zero until it is opened
+  SnapshotMeta meta;                   // likewise
   Index floor;                         // the snapshot will not be older than this
   std::uint64_t chunk = 0;             // the one that the follower waits for
   bool reading = false;                // `chunk` is being read from the disk
   std::uint64_t sent_chunks = 0;       // an honest follower cannot have more than these
   std::uint64_t all_chunks = 0;        // in the whole snapshot; zero until the last one was sent
   std::uint32_t begun_anew = 0;        // how often the follower has thrown its chunks away
-  std::uint32_t unanswered_ticks = 0;  // since `chunk` was sent
-  std::uint32_t chunk_ticks = 0;       // since `chunk` was first asked for
+  bool stored = false;                 // the follower has all chunks, and installs them
+  std::uint32_t unanswered_ticks = 0;  // since `chunk` has arrived or was lost
+  std::uint32_t chunk_ticks = 0;       // the same, with all copies of `chunk`
   std::uint32_t resend_ticks = 0;      // after so long `chunk` is sent again; T at least
   std::uint32_t silent_ticks = 0;      // since the follower's last answer
 };
@@ -227,6 +229,8 @@ class Core::Impl {
   void on(const TransferLeadership& transfer);
   void on(const Disowned& disowned);
   void tick_once();
+  void note_lanes(const std::vector<BulkLane>& lanes);
+  BulkLane lane(MemberId peer) const;
   void slept(std::uint32_t ticks);
   void finish_step();
   void hand_to_apply();
@@ -327,6 +331,7 @@ class Core::Impl {
   bool has_quorum() const;
   void send_heartbeats();
   void send_heartbeat(MemberId peer, const Progress& progress);
+  void ask_again(MemberId peer, Progress& progress);
   void replicate(MemberId peer);
   void replicate_all();
   bool send_append(MemberId peer, Progress& progress);
@@ -428,6 +433,7 @@ class Core::Impl {
   std::vector<SetConfiguration> configurations_;
   std::map<MemberId, Peer> peers_;  // every other member of the configuration in force
   std::set<MemberId> links_up_;     // members whose link is up, also outside of the configuration
+  std::vector<BulkLane> lanes_;     // as of the last tick
   /// Members that were heard but are not in the configuration in force, which may be outdated here.
   /// The one that was heard last stands at the end.
   std::vector<std::pair<MemberId, Peer>> strangers_;

@@ -15,23 +15,19 @@ namespace raft {
 
 void Core::Impl::tick_leader() {
   Leader& lead = *leader();
-  // Without an answer for so long, a message is taken for lost.
+  // So long after a message has left its link without an answer, it may be lost.
   const std::uint32_t watchdog_ticks = std::max(options_.election_ticks / 2, 1u);
   for (const MemberId id : configuration().ids()) {
     if (id == options_.self) continue;
     Progress& progress = lead.progress.at(id);
-    const bool was_pipelined = progress.state() == Progress::State::kReplicate;
     const bool behind = progress.match() < log_.last();
     // A follower whose log write is pending has the entries already. It needs time, and not the
     // same entries again.
-    const bool busy = peers_.at(id).report.log_pending_ticks >= watchdog_ticks &&
-                      peers_.at(id).silent_ticks < watchdog_ticks;
-    // Its write takes long, but no longer than is usual on its disk. So it is not stuck.
     const ProgressReport& told = peers_.at(id).report;
+    const bool busy = told.log_pending_ticks > 0 && peers_.at(id).silent_ticks < watchdog_ticks;
+    // Its write takes long, but no longer than is usual on its disk. So it is not stuck.
     if (busy && !told.stalled && told.log_pending_ticks > options_.stall_ticks) progress.writing();
-    if (progress.tick(behind, busy, watchdog_ticks) && was_pipelined) {
-      trace(TraceKind::kPeerProbing, progress.next(), id, "no answer");
-    }
+    if (progress.tick(behind, busy || lane(id).in_flight, watchdog_ticks)) ask_again(id, progress);
     replicate(id);
   }
   if (!has_quorum()) {
@@ -59,7 +55,7 @@ void Core::Impl::tick_leader() {
 /// Check-quorum: whether a majority of the voters supports this leader. A voter supports it by
 /// answering heartbeats: the last time at most 2T ago. A voter that lacks entries must also have
 /// taken some in during the last 4T, or have said that it takes none for now. That finds links on
-/// which heartbeats pass and entries do not.
+/// which heartbeats pass and entries do not. Both also hold while it receives a large message.
 bool Core::Impl::has_quorum() const {
   return configuration().decides([&](const Member& voter) {
     if (voter.id == options_.self) return is_voter() && !quarantined_;
@@ -107,6 +103,15 @@ void Core::Impl::on_message(const Message& message, const HeartbeatReply& body) 
 }
 
 // ---- AppendEntries ----
+
+/// An answer is late. Perhaps only the answer is lost or slow. So a pipeline goes on with an empty
+/// AppendEntries, and its entries are sent again only if the follower refuses that.
+void Core::Impl::ask_again(MemberId peer, Progress& progress) {
+  if (progress.state() != Progress::State::kReplicate || progress.next() < log_.first()) {
+    return progress.resend();
+  }
+  send_entries(peer, progress, progress.next(), {});
+}
 
 void Core::Impl::replicate_all() {
   for (const auto& [id, peer] : peers_) replicate(id);

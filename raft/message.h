@@ -230,6 +230,16 @@ struct Message {
 /// would campaign with a log that is too short, and lose.
 enum class Lane : std::uint8_t { kLiveness = 0, kBulk = 1 };
 Lane lane_of(const Message& message);
+/// What the transport knows of the bulk lanes to and from one member. On a narrow or long link a
+/// message is under way for longer than any timeout, and a copy would only wait behind it.
+struct BulkLane {
+  MemberId peer;
+  bool in_flight = false;        // a message to `peer` is on an open connection, without a receipt
+  bool chunk_in_flight = false;  // one of these is a chunk of a snapshot
+  // Since the last report:
+  bool sending = false;    // `peer` has said that it got more of a large message
+  bool receiving = false;  // this member got more of a large message from `peer`
+};
 /// About how much memory the message takes in a queue.
 std::size_t size_bytes(const Message& message);
 /// One line for golden files and logs: "AppendEntries 1->2 term=3 prev=4/2 entries=[5..7]

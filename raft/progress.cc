@@ -7,6 +7,12 @@
 #include "base/check.h"
 
 namespace raft {
+namespace {
+
+/// A longer wait than 2T would let a few lost messages look like a follower that is stuck.
+constexpr std::uint32_t kMaxBackoff = 2;
+
+}  // namespace
 
 bool Progress::may_send(std::size_t window_messages, std::size_t window_bytes) const {
   if (state_ == State::kProbe) return !probe_sent_;
@@ -17,8 +23,10 @@ bool Progress::may_send(std::size_t window_messages, std::size_t window_bytes) c
 void Progress::sent(Index last, std::size_t bytes) {
   if (state_ == State::kProbe) {
     probe_sent_ = true;
+    if (bytes > 0) ++filled_probes_;
     return;
   }
+  if (last.next() == next_) return;
   in_flight_.push_back({last, bytes});
   in_flight_bytes_ += bytes;
   next_ = last.next();
@@ -30,6 +38,7 @@ bool Progress::acknowledged(Index match) {
   if (match > match_ || entering) {
     silent_ticks_ = 0;
     stuck_ticks_ = 0;
+    filled_probes_ = 0;
   }
   match_ = std::max(match_, match);
   if (entering) {
@@ -52,13 +61,14 @@ bool Progress::rejected(Index previous, Index hint, bool wait) {
   if (previous <= match_ || state_ == State::kSnapshot) return false;
   if (state_ == State::kProbe && previous.next() != next_) return false;
   if (state_ == State::kReplicate && previous >= next_) return false;
+  // Finding out where the logs agree is progress, too. To learn that entries were lost is none.
+  if (!wait && state_ == State::kProbe) stuck_ticks_ = 0;
   state_ = State::kProbe;
   forget_flight();
+  filled_probes_ = 0;
   // Go back by one entry at least, as in the paper, and at once to where the hint leads.
   next_ = std::max(match_.next(), std::min(previous, hint.next()));
   probe_sent_ = wait;
-  // Finding out where the logs agree is progress, too.
-  if (!wait) stuck_ticks_ = 0;
   return true;
 }
 
@@ -66,6 +76,7 @@ void Progress::postponed() {
   if (state_ == State::kSnapshot) return;
   resend();
   probe_sent_ = true;
+  filled_probes_ = 0;
   stuck_ticks_ = 0;
 }
 
@@ -97,6 +108,7 @@ void Progress::reset(Index next) {
   match_ = Index();
   probe();
   next_ = next;
+  filled_probes_ = 0;
   load_wait_ticks_ = 0;
 }
 
@@ -117,8 +129,9 @@ bool Progress::tick(bool behind, bool busy, std::uint32_t watchdog_ticks) {
     silent_ticks_ = 0;
     return false;
   }
-  if (++silent_ticks_ < watchdog_ticks) return false;
-  resend();
+  const std::uint32_t doublings = std::clamp(filled_probes_, 1u, kMaxBackoff + 1) - 1;
+  if (++silent_ticks_ < watchdog_ticks << doublings) return false;
+  silent_ticks_ = 0;
   return true;
 }
 

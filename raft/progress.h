@@ -16,7 +16,7 @@ namespace raft {
 /// - kSnapshot: the follower needs entries that were cut off the log. The leader sends no entries
 ///   until the follower has installed a snapshot.
 ///
-/// Any message may be lost. If an answer does not come in time, tick() goes back to probing.
+/// Any message may be lost. If an answer does not come in time, tick() says so.
 ///
 /// Invariants (each CHECKed): match < next; the bytes in flight are zero when no message is.
 class Progress {
@@ -63,10 +63,12 @@ class Progress {
   void supported() { unsupported_ticks_ = 0; }
   /// The follower has taken entries in, and its slow disk is still writing them.
   void writing() { stuck_ticks_ = 0; }
+  /// The follower gets more and more of a large message.
+  void receiving() { stuck_ticks_ = unsupported_ticks_ = 0; }
 
-  /// Counts one tick. `behind`: the follower lacks entries. `busy`: the follower reports that its
-  /// log write is pending, so sending the same entries again would not help. Returns true if an
-  /// answer has not come for `watchdog_ticks`; then probing has started again.
+  /// Counts one tick. `behind`: the follower lacks entries. `busy`: they are on the link, or in
+  /// the follower's log write, so sending them again would not help. Returns true if an answer has
+  /// not come for `watchdog_ticks` since. That time doubles while probes with entries are lost.
   bool tick(bool behind, bool busy, std::uint32_t watchdog_ticks);
 
   // Entries that are no longer in memory are loaded from the disk, one load at a time for each
@@ -88,6 +90,7 @@ class Progress {
   Index match_;  // raised by acknowledged(), zeroed by reset()
   Index next_;
   bool probe_sent_ = false;
+  std::uint32_t filled_probes_ = 0;  // probes with entries since the last answer
   std::deque<InFlight> in_flight_;
   std::size_t in_flight_bytes_ = 0;
   std::uint32_t silent_ticks_ = 0;  // since an answer is awaited and none has come

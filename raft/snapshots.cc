@@ -15,10 +15,11 @@ namespace raft {
 namespace {
 
 /// In election timeouts. If no answer to a chunk comes for T, the leader sends it again. After 20 T
-/// without any answer it gives up. So does the follower after 20 T without a chunk.
+/// without any answer it gives up. So does the follower after 20 T without a chunk. The time that a
+/// chunk spends on its link does not count.
 constexpr std::uint32_t kPatienceTimeouts = 20;
-/// In election timeouts. On a narrow link a chunk is still under way after T, and a copy would only
-/// delay the next one. So the wait doubles with each copy, and follows the time that the last chunk
+/// In election timeouts. A slow disk is still storing a chunk after T, and a copy would be
+/// wasted. So the wait doubles with each copy, and follows the time that the last chunk
 /// took, up to this.
 constexpr std::uint32_t kMaxResendTimeouts = 16;
 /// In election timeouts. For so long the follower says that it is still storing a chunk. A disk
@@ -99,6 +100,7 @@ void Core::Impl::on(const SnapshotRead& read) {
     trace(TraceKind::kSnapshotSending, transfer.index, read.peer);
   }
   transfer.unanswered_ticks = 0;
+  transfer.meta = read.snapshot;
   transfer.sent_chunks = std::max(transfer.sent_chunks, read.chunk + 1);
   if (read.done) transfer.all_chunks = read.chunk + 1;
   send(read.peer, InstallSnapshot{transfer.id, read.snapshot, read.chunk, read.data, read.done});
@@ -128,6 +130,7 @@ void Core::Impl::on_message(const Message& message, const InstallSnapshotReply& 
   // There is nothing to do if the chunk that the follower waits for was sent or is being read, or
   // if the follower has all chunks and is installing them. tick_snapshots() repeats what was lost.
   const bool all = transfer.all_chunks != 0 && body.next_chunk == transfer.all_chunks;
+  transfer.stored = all;
   if (transfer.reading || body.next_chunk == transfer.chunk || all) return;
   if (body.next_chunk > transfer.sent_chunks) return;  // no honest follower has more
   // This may also go back: the follower may have lost its chunks, or this answer may be an old one.
@@ -137,7 +140,7 @@ void Core::Impl::on_message(const Message& message, const InstallSnapshotReply& 
     return end_snapshot(message.from, "its chunks were thrown away again");
   }
   transfer.chunk = body.next_chunk;
-  // A prompt answer to a copy shows a link that has lost the chunk, not one that is narrow.
+  // A prompt answer to a copy shows a link that has lost the chunk, not a slow disk.
   const bool prompt = transfer.unanswered_ticks < options_.heartbeat_ticks;
   transfer.resend_ticks = prompt ? 0 : 3 * transfer.chunk_ticks;
   transfer.chunk_ticks = 0;
@@ -148,12 +151,12 @@ void Core::Impl::tick_snapshots() {
   Leader& lead = *leader();
   std::vector<MemberId> ended;
   for (auto& [id, transfer] : lead.snapshots) {
+    if (lane(id).chunk_in_flight) continue;
     if (++transfer.silent_ticks >= kPatienceTimeouts * options_.election_ticks) {
       ended.push_back(id);
       continue;
     }
-    // Once it has the last chunk, the follower installs the snapshot, which takes a while. Sending
-    // that chunk again asks whether this is done. Since a chunk is large, it is asked less often.
+    // The last chunk takes longer, since the follower then syncs all of them.
     const bool last = transfer.chunk + 1 == transfer.all_chunks;
     const std::uint32_t patience =
         std::clamp(transfer.resend_ticks, options_.election_ticks * (last ? 4 : 1),
@@ -162,6 +165,12 @@ void Core::Impl::tick_snapshots() {
     if (!transfer.reading && ++transfer.unanswered_ticks >= patience) {
       transfer.unanswered_ticks = 0;
       if (peer_is_silent(id)) continue;
+      if (transfer.stored) {
+        // An empty chunk behind the last one is never stored. It asks whether the install is done.
+        send(id, InstallSnapshot{transfer.id, transfer.meta, transfer.all_chunks,
+                                 std::make_shared<const std::string>(), false});
+        continue;
+      }
       if (!last) transfer.resend_ticks = 2 * patience;
       read_chunk(id, transfer);
     }

@@ -24,6 +24,10 @@ interface Peer {
   # configuration, when it has connected and every three seconds. The receiver may not know the
   # sender: it may have lost its disk, or missed a change of the membership. It connects back, so
   # that it can answer.
+
+  receiving @3 (cluster :UInt64, from :UInt64, bytes :UInt64) -> ();
+  # The caller has got so many more bytes of a large message from the callee, which therefore waits
+  # on. Sent ten times a second at most. With 0 bytes it only says whose connection this is.
 }
 
 struct Opening {

@@ -43,6 +43,16 @@ std::unique_ptr<Node> Cluster::make_node(std::size_t number,
   surroundings.send_rows = [this, number](base::MemberId to, const std::string& rows) {
     network_.send_rows(number, number_of(to), rows);
   };
+  surroundings.lanes = [this, number] {
+    std::vector<raft::BulkLane> lanes;
+    for (std::size_t peer = 0; peer < nodes_.size(); ++peer) {
+      raft::BulkLane lane = network_.bulk_lane(number, peer);
+      lane.peer = node(peer).id();
+      if (node(peer).paused()) lane.sending = lane.receiving = false;
+      if (lane.in_flight || lane.receiving) lanes.push_back(lane);
+    }
+    return lanes;
+  };
   surroundings.noted = [this](std::size_t noted, std::string_view what) {
     if (noted_) noted_(noted, what);
   };

@@ -12,6 +12,8 @@ constexpr Time kRetransmit = 200 * kMillisecond;
 constexpr Time kRetransmitMost = 120 * kSecond;  // as in Linux
 /// A connection is given up if nothing was answered on it for so long (as in net/peer/link.h).
 constexpr Time kGivenUp = 2 * kSecond;
+/// A receiver tells the progress of a message that takes longer than this to come in.
+constexpr Time kLarge = 100 * kMillisecond;
 constexpr Range kStraggle{1 * kMillisecond, 300 * kMillisecond};
 
 }  // namespace
@@ -117,25 +119,47 @@ Time Network::arrival(Ends ends, raft::Lane lane, std::size_t bytes) {
   Link& on = link(ends.from, ends.to);
   const auto number = static_cast<std::size_t>(lane);
   Time& last = on.last_delivery[number];
-  if (last > queue_.now() + kGivenUp) {
+  const bool moves = lane == raft::Lane::kBulk && on.bytes_per_second > 0;
+  if (last > queue_.now() + kGivenUp && !moves) {
     journal_.count("connection given up");
     ++on.stream[number];
     last = queue_.now() + kReconnect.high;
   }
   last = std::max(last, queue_.now() + delay_[number].draw(random_) + on.more_delay);
   if (on.bytes_per_second > 0) last += bytes * kSecond / on.bytes_per_second;
+  if (moves && bytes * kSecond / on.bytes_per_second > kLarge) on.last_large = last;
   return last;
+}
+
+raft::BulkLane Network::bulk_lane(std::size_t node, std::size_t peer) {
+  constexpr auto kBulk = static_cast<std::size_t>(raft::Lane::kBulk);
+  const Link &out = link(node, peer), &in = link(peer, node);
+  const Time now = queue_.now();
+  raft::BulkLane lane;
+  if (!pair(node, peer).up || !running_[peer] || out.cut || in.cut) return lane;
+  const auto moves = [&](const Link& on) {
+    return on.bytes_per_second > 0 && now < on.last_large && !on.stalls[kBulk];
+  };
+  const Time last = out.last_delivery[kBulk], receipt = delay_[kBulk].low + in.more_delay;
+  lane.in_flight = now < last + receipt && (out.bytes_per_second > 0 || last <= now + kGivenUp);
+  lane.chunk_in_flight = lane.in_flight && now < out.last_chunk + receipt;
+  lane.sending = moves(out);
+  lane.receiving = moves(in);
+  return lane;
 }
 
 void Network::transmit(Ends ends, raft::Message message) {
   const std::size_t bytes = raft::size_bytes(message);
   const raft::Lane lane = raft::lane_of(message);
   if (swallowed(ends, lane, bytes)) return;
+  const bool chunk = std::holds_alternative<raft::InstallSnapshot>(message.body);
   put_on_the_wire(
       ends, lane, bytes,
       [this, ends, sent = stream_of(ends, lane), message = std::move(message)]() mutable {
         arrive(ends, sent, std::move(message));
       });
+  Link& on = link(ends.from, ends.to);
+  if (chunk) on.last_chunk = on.last_delivery[static_cast<std::size_t>(lane)];
 }
 
 void Network::arrive(Ends ends, std::uint64_t stream, raft::Message message) {

@@ -41,6 +41,9 @@ class Network {
   /// are lost, and none arrives after its connection broke.
   void send_rows(std::size_t from, std::size_t to, std::string rows);
 
+  /// What the links of `node` know of the bulk lanes to and from `peer`, without its id.
+  raft::BulkLane bulk_lane(std::size_t node, std::size_t peer);
+
   /// The process of a node started: its connections come up one by one.
   void start(std::size_t node);
   /// The process ended. `silent`: its machine lost power, so that its peers are not told.
@@ -103,6 +106,8 @@ class Network {
     std::array<bool, 2> stalls{};
     std::vector<raft::Message> held;
     std::array<Time, 2> last_delivery{};  // when the last message of each lane arrives
+    Time last_chunk = 0;                  // when the last chunk of a snapshot does
+    Time last_large = 0;                  // and the last message whose progress is told
   };
   struct Ends {
     std::size_t from;

@@ -55,6 +55,7 @@ struct NodeSurroundings {
   Checks* checks = nullptr;
   std::function<void(raft::Message)> send;
   std::function<void(base::MemberId to, const std::string& rows)> send_rows;
+  std::function<std::vector<raft::BulkLane>()> lanes = [] { return std::vector<raft::BulkLane>(); };
   /// Told of each trace event by its kind, and "condition" when the node finds one that stands.
   std::function<void(std::size_t node, std::string_view what)> noted;
   /// Told when the process has ended by itself.
@@ -219,6 +220,7 @@ class Node : private server::Transport, private server::ClientPort, private serv
 
   // Transport, ClientPort, TraceSink
   void send(raft::Message message) override;
+  std::vector<raft::BulkLane> take_lanes() override { return surroundings_.lanes(); }
   void members_changed(const raft::Configuration&) override {}  // the network reaches everybody
   void finish(std::uint64_t request, server::RequestOutcome outcome) override;
   void trace(const raft::TraceEvent& event) override;

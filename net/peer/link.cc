@@ -101,10 +101,11 @@ void Link::connected(std::shared_ptr<Socket> socket) {
   if (options_.faults != nullptr) {
     socket->meet(std::make_shared<SocketFaults>(*options_.faults, peer_.id, random_.next()));
   }
+  const bool socket_names_nobody = socket->other() == nullptr;
   rpc_ = RpcClient::make(loop_, std::move(socket), options_.limits);
   client_ = rpc_->bootstrap().castAs<schema::Peer>();
   ++connection_;
-  under_way_bytes_ = 0;
+  under_way_bytes_ = chunks_ = 0;
   unanswered_checks_ = 0;
   calls_.add(rpc_->on_disconnect().then([this, mine = connection_] {
     if (mine == connection_) lost();
@@ -116,6 +117,8 @@ void Link::connected(std::shared_ptr<Socket> socket) {
       [this, mine = connection_](kj::Exception&&) {
         if (mine == connection_) lost();
       }));
+  // The first message may be a large one, and the peer must know whom to tell of its progress.
+  if (socket_names_nobody) tell_receiving(0);
 }
 
 /// An answer proves that the loop of the peer works and speaks our protocol.
@@ -164,7 +167,8 @@ bool Link::send(const raft::Message& message) {
   auto request = KJ_ASSERT_NONNULL(client_).deliverRequest(
       capnp::MessageSize{message_bytes / sizeof(capnp::word), 0});
   encode(message, options_.cluster, request.initEnvelope());
-  await(request.send().ignoreResult(), message_bytes + kCallBytes);
+  await(request.send().ignoreResult(), message_bytes + kCallBytes,
+        std::holds_alternative<raft::InstallSnapshot>(message.body));
   return true;
 }
 
@@ -189,18 +193,30 @@ void Link::introduce() {
   await(request.send().ignoreResult(), kCallBytes);
 }
 
-void Link::await(kj::Promise<void> answer, std::size_t bytes) {
+void Link::tell_receiving(std::uint64_t bytes) {
+  if (!has_room(kCallBytes)) return;
+  auto request = KJ_ASSERT_NONNULL(client_).receivingRequest();
+  request.setCluster(options_.cluster.value);
+  request.setFrom(options_.self.value);
+  request.setBytes(bytes);
+  await(request.send().ignoreResult(), kCallBytes);
+}
+
+void Link::await(kj::Promise<void> answer, std::size_t bytes, bool chunk) {
   under_way_bytes_ += bytes;
+  chunks_ += chunk;
   const auto mine = connection_;
   calls_.add(answer.then(
-      [this, bytes, mine] {
+      [this, bytes, chunk, mine] {
         if (mine != connection_) return;
         under_way_bytes_ -= bytes;
+        chunks_ -= chunk;
         answered();
       },
-      [this, bytes, mine](kj::Exception&& exception) {
+      [this, bytes, chunk, mine](kj::Exception&& exception) {
         if (mine != connection_) return;
         under_way_bytes_ -= bytes;
+        chunks_ -= chunk;
         // A peer fails no call that it knows. So whatever made this call fail may make all others
         // fail, too, and the connection is given up.
         if (exception.getType() != kj::Exception::Type::UNIMPLEMENTED) lost();

@@ -28,7 +28,8 @@ namespace net::peer {
 /// If something is under way and nothing is answered for silent_ms, the connection is closed and
 /// dialled again. Otherwise a peer that hangs would keep our memory. Also, after a network cut a
 /// new connection works at once, while the old one waits for TCP to send again. silent_ms is
-/// several election timeouts long, so Raft has dealt with the silence long before.
+/// several election timeouts long, so Raft has dealt with the silence long before. A large message
+/// may take longer, while the peer says that it receives more of it.
 ///
 /// The silence is measured in calls of check(), not by a clock. If this process itself was asleep,
 /// there were no such calls, and so it does not blame the peer.
@@ -48,6 +49,12 @@ class Link : private kj::TaskSet::ErrorHandler {
   bool send_rows(const std::string& rows);
   /// Tells the peer where this member can be reached, if there is a connection.
   void introduce();
+  /// Tells the peer that more of its large message has arrived. With 0 bytes: only who is calling.
+  void tell_receiving(std::uint64_t bytes);
+  /// The peer has said that of a message on this link.
+  void moved() { unanswered_checks_ = 0; }
+  bool in_flight() const { return under_way_bytes_ > 0; }
+  bool chunk_in_flight() const { return in_flight() && chunks_ > 0; }
   /// The peer says that it is reached there. This member's configuration may be old, and name
   /// another address. So while nobody answers at the one, the other is tried.
   void also_at(const Address& address);
@@ -59,7 +66,7 @@ class Link : private kj::TaskSet::ErrorHandler {
   void note_dial(std::uint64_t began_ms);
   bool unreachable() const;
   bool has_room(std::size_t bytes) const;
-  void await(kj::Promise<void> answer, std::size_t bytes);
+  void await(kj::Promise<void> answer, std::size_t bytes, bool chunk = false);
   bool reset_by_fault();
   void connected(std::shared_ptr<Socket> socket);
   void failed(const kj::Exception& exception);
@@ -85,6 +92,7 @@ class Link : private kj::TaskSet::ErrorHandler {
   bool at_other_ = false;         // the next attempt goes there
   std::uint64_t connection_ = 0;  // number of the connection, to recognise late answers of old ones
   std::size_t under_way_bytes_ = 0;
+  std::size_t chunks_ = 0;               // of snapshots, among these bytes
   std::uint32_t unanswered_checks_ = 0;  // since the last answer, or since something is under way
   kj::Promise<void> watch_ = nullptr;    // the attempt to connect
   kj::TaskSet calls_;

@@ -78,6 +78,15 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     if (found != peers_.end()) found->second.liveness->introduce();
   }
 
+  std::vector<raft::BulkLane> take_lanes() override {
+    std::vector<raft::BulkLane> lanes;
+    for (auto& [id, peer] : peers_) {
+      lanes.push_back({id, peer.bulk->in_flight(), peer.bulk->chunk_in_flight(),
+                       std::exchange(peer.sending, false), std::exchange(peer.receiving, false)});
+    }
+    return lanes;
+  }
+
   LinkCounters counters(base::MemberId id) const override {
     const auto found = peers_.find(id);
     return found == peers_.end() ? LinkCounters() : found->second.counters;
@@ -133,12 +142,28 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     if (callbacks_.rows) callbacks_.rows(found->first, std::string(rows.begin(), rows.size()));
   }
 
+  void take_progress(schema::Peer::ReceivingParams::Reader told) {
+    const auto found = peers_.find(base::MemberId(told.getFrom()));
+    if (found == peers_.end() || told.getCluster() != options_.cluster.value) return;
+    if (told.getBytes() == 0 || !found->second.bulk->in_flight()) return;
+    found->second.bulk->moved();
+    found->second.sending = true;
+  }
+
  private:
+  /// A connection that another member has made to this one.
+  struct Inflow {
+    std::weak_ptr<Socket> socket;
+    base::MemberId from;            // zero: not known yet
+    std::uint64_t noted_bytes = 0;  // of the socket, at the last call or notice of progress
+    bool called = false;            // since the last check
+  };
   struct Peer {
     PeerAddress address;
     std::unique_ptr<Link> liveness;
     std::unique_ptr<Link> bulk;
     LinkCounters counters;
+    bool sending = false, receiving = false;  // as in raft::BulkLane
   };
 
   using Peers = std::map<base::MemberId, Peer>;
@@ -168,8 +193,9 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
   class Door final : public schema::Peer::Server {
    public:
     /// `proven` is the member that the certificate of the connection names; zero without one.
-    Door(TcpLinks& links, base::MemberId proven, std::shared_ptr<SocketFaults> faults)
-        : links_(links), proven_(proven), faults_(std::move(faults)) {}
+    Door(TcpLinks& links, base::MemberId proven, std::shared_ptr<SocketFaults> faults,
+         std::shared_ptr<Inflow> inflow)
+        : links_(links), proven_(proven), faults_(std::move(faults)), inflow_(std::move(inflow)) {}
     kj::Promise<void> deliver(DeliverContext context) override {
       const auto envelope = context.getParams().getEnvelope();
       if (hears(base::MemberId(envelope.getFrom()))) links_.deliver(envelope);
@@ -185,6 +211,11 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
       if (hears(base::MemberId(introduced.getFrom()))) links_.take_introduction(introduced);
       return kj::READY_NOW;
     }
+    kj::Promise<void> receiving(ReceivingContext context) override {
+      const auto told = context.getParams();
+      if (hears(base::MemberId(told.getFrom()))) links_.take_progress(told);
+      return kj::READY_NOW;
+    }
 
    private:
     /// Whether to take what claims to come from this member.
@@ -193,6 +224,8 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
         ++links_.strangers_;
         return false;
       }
+      inflow_->from = from;
+      inflow_->called = true;
       if (faults_ == nullptr) return true;
       faults_->identified(from);
       // The message was read only to learn who sent it. Behind a cut link it must not arrive.
@@ -202,6 +235,7 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     TcpLinks& links_;
     const base::MemberId proven_;
     const std::shared_ptr<SocketFaults> faults_;  // null: none can be injected
+    const std::shared_ptr<Inflow> inflow_;
   };
 
   void accept(std::shared_ptr<Socket> socket) {
@@ -213,8 +247,20 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     const Identity* other = socket->other();
     const auto proven =
         other == nullptr ? base::MemberId() : base::member_id_of(other->cluster, other->name);
+    inflows_.push_back(std::make_shared<Inflow>(Inflow{socket, proven}));
     incoming_.add(serve_rpc(loop_, std::move(socket),
-                            kj::heap<Door>(*this, proven, std::move(faults)), options_.limits));
+                            kj::heap<Door>(*this, proven, std::move(faults), inflows_.back()),
+                            options_.limits));
+  }
+  /// If bytes come and no call does, a large message is arriving. Its sender is told. It cannot
+  /// know from TCP, since a proxy and the kernel of a stopped process acknowledge bytes, too.
+  void check(Inflow& inflow, std::uint64_t received_bytes) {
+    if (std::exchange(inflow.called, false)) inflow.noted_bytes = received_bytes;
+    const auto found = peers_.find(inflow.from);
+    if (found == peers_.end() || received_bytes <= inflow.noted_bytes + kPacketBytes) return;
+    found->second.liveness->tell_receiving(received_bytes - inflow.noted_bytes);
+    found->second.receiving = true;
+    inflow.noted_bytes = received_bytes;
   }
   kj::Promise<void> check_again() {
     return loop_.timer().afterDelay(Link::kCheckMs * kj::MILLISECONDS).then([this] {
@@ -222,6 +268,8 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
         peer.liveness->check();
         peer.bulk->check();
       }
+      std::erase_if(inflows_, [](const auto& each) { return each->socket.expired(); });
+      for (const auto& each : inflows_) check(*each, each->socket.lock()->received_bytes());
       return check_again();
     });
   }
@@ -232,6 +280,7 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
   const Callbacks callbacks_;
   Peers peers_;
   std::uint64_t links_;  // counts connections; each number seeds the random pauses of one
+  std::vector<std::shared_ptr<Inflow>> inflows_;
   kj::TaskSet incoming_;
   kj::TaskSet retired_;
   std::unique_ptr<Listener> listener_;

@@ -33,7 +33,7 @@ struct LinksOptions {
   std::size_t queue_bytes = 16 << 20;          // bulk, for each peer; what is above it is dropped
   std::size_t liveness_queue_bytes = 1 << 20;  // liveness, likewise
   std::uint32_t dial_timeout_ms = 500;
-  std::uint32_t silent_ms = 2000;  // a peer that answers nothing for so long is dialled again
+  std::uint32_t silent_ms = 2000;  // without an answer or progress for so long: dialled again
   std::uint32_t backoff_ms = 20;   // pause between dials; doubles up to backoff_max_ms
   std::uint32_t backoff_max_ms = 500;
   std::uint64_t seed = 1;
@@ -89,6 +89,8 @@ class Links {
   virtual void send_rows(base::MemberId to, const std::string& rows) = 0;
   /// Tells a peer where this member can be reached, on the liveness connection.
   virtual void introduce(base::MemberId to) = 0;
+  /// The state of the bulk lanes. Each movement of bytes is reported once.
+  virtual std::vector<raft::BulkLane> take_lanes() = 0;
   virtual LinkCounters counters(base::MemberId peer) const = 0;
   /// Refused messages of senders that are not dialled. Most of them belong to another cluster.
   virtual std::uint64_t refused_from_strangers() const = 0;

@@ -112,6 +112,8 @@ class Transport {
   virtual ~Transport() = default;
   /// May lose the message: Raft sends again what matters.
   virtual void send(raft::Message message) = 0;
+  /// Asked at each tick. A transport that knows nothing of its lanes leaves it to Raft's timers.
+  virtual std::vector<raft::BulkLane> take_lanes() { return {}; }
   /// A new configuration is in force, so there may be other members to connect to.
   virtual void members_changed(const raft::Configuration& configuration) = 0;
 };

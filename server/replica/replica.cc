@@ -87,7 +87,8 @@ void Replica::advance(std::uint64_t boot_ms, std::uint64_t wall_ms,
   const std::uint64_t ticks = (boot_ms - boot_ms_) / options_.tick_ms;
   boot_ms_ += ticks * options_.tick_ms;
   bound_stamps();
-  step(raft::Tick{static_cast<std::uint32_t>(std::min<std::uint64_t>(ticks, UINT32_MAX))});
+  step(raft::Tick{static_cast<std::uint32_t>(std::min<std::uint64_t>(ticks, UINT32_MAX)),
+                  ports_.transport->take_lanes()});
   resign_if_drained();
   try_held_changes();
   fail_late_reads();

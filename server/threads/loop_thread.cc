@@ -391,6 +391,7 @@ class LoopThread::Host : private LogPort,
     observer_.meter().sending(message);
     links_->send(std::move(message));
   }
+  std::vector<raft::BulkLane> take_lanes() override { return links_->take_lanes(); }
   void receive(raft::Message message) {
     observer_.meter().received(message);
     const auto* append = std::get_if<raft::AppendEntries>(&message.body);

@@ -8,6 +8,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "tests/cluster/lateness.h"
 #include "tests/cluster/under_load.h"
 
 namespace cluster {
@@ -99,6 +100,17 @@ TEST_F(Gray, IfAllDisksAreSlowNothingMoves) {
   const std::uint64_t end_ms = now_ms() + 15000 * time_scale();
   while (now_ms() < end_ms) ASSERT_TRUE(writing_goes_on());
   EXPECT_EQ(term(), before);
+}
+
+/// The value takes 3 s on each link, which is longer than any timeout of a link or of Raft.
+TEST_F(Gray, NarrowLinksCarryALargeValueUnderOneLeader) {
+  writers_->stop();
+  const std::uint64_t before = term();
+  ASSERT_EQ(fault(leader_, {"narrow-link", "peer=all", "rate=40kB"}).exit_code, 0);
+  const Ended put = nodes_.holdfast({"put", "large", std::string(120'000, 'x'), "--timeout=20s"});
+  EXPECT_EQ(put.exit_code, 0) << put.err << kLate;
+  EXPECT_EQ(term(), before) << kLate;
+  writers_.reset();
 }
 
 /// Heartbeats reach this follower, but AppendEntries with data do not. The follower itself

@@ -121,6 +121,31 @@ TEST_F(LinkFaultsTest, ACutIsOfOneDirectionAndSilent) {
   EXPECT_TRUE(both_ways());
 }
 
+/// The message takes 2 s, which is three times silent_ms.
+TEST_F(LinkFaultsTest, ALargeMessageOnANarrowLinkArrivesAndBothSidesSeeItMove) {
+  a_.faults.set(LinkFault::kRate, kB, Direction::kOut, 100'000, kForever);
+  a_sends(200'000);
+  EXPECT_TRUE(a_.links->take_lanes().at(0).in_flight);
+  bool sending = false, receiving = false;
+  ASSERT_TRUE(run_until(loop_, [&] {
+    sending = a_.links->take_lanes().at(0).sending || sending;
+    receiving = b_.links->take_lanes().at(0).receiving || receiving;
+    return !a_.links->take_lanes().at(0).in_flight;
+  }));
+  EXPECT_GT(raft::size_bytes(b_.received.back()), 200'000u);
+  EXPECT_TRUE(sending && receiving);
+}
+
+TEST_F(LinkFaultsTest, ALargeMessageThatIsLostDoesNotMove) {
+  a_.faults.set(LinkFault::kLargeLost, kB, Direction::kOut, 0, kForever);
+  a_sends(200'000);
+  EXPECT_TRUE(run_until(loop_, [&] {
+    const raft::BulkLane lane = a_.links->take_lanes().at(0);
+    EXPECT_FALSE(lane.sending);
+    return !lane.in_flight;
+  }));
+}
+
 TEST_F(LinkFaultsTest, ACutAtTheReceiverWorksAsWell) {
   b_.faults.set(LinkFault::kCut, kA, Direction::kIn, 0, kForever);
   const std::size_t at_a = a_.received.size(), at_b = b_.received.size();

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "lab/ports.h"
+#include "net/names.h"
 #include "net/peer/codec.h"
 #include "tests/net/echo.h"
 
@@ -247,6 +248,22 @@ TEST_F(LinksTest, APeerThatDropsConnectionsIsNotDialledWithoutPause) {
   // Without growing pauses there would be a hundred dials a second.
   EXPECT_LE(static_cast<double>(drops.accepted()), 20 + 9 * took_s.count());
   EXPECT_TRUE(a.events.empty());
+}
+
+/// The resolver never answers, so each dial takes all of its time. With 100 ms each, and pauses of
+/// 1 ms, the two connections would be dialled twenty times a second.
+TEST_F(LinksTest, ADialThatTimesOutGetsUpToFourTimesAsLong) {
+  NameFaults faults;
+  faults.hang.set(0, base::FaultSwitch::kForever);
+  loop_.names().meet(&faults);
+  LinksOptions far = options(1, kLinkedCluster);
+  far.peers = {{MemberId(2), {"far.test", 1}}};
+  far.dial_timeout_ms = 100;
+  far.backoff_ms = far.backoff_max_ms = 1;
+  const auto begin = std::chrono::steady_clock::now();
+  const auto links = Links::start(loop_, far, {});
+  ASSERT_TRUE(run_until(loop_, [&] { return faults.hang.hits() >= 10; }));
+  EXPECT_GE(std::chrono::steady_clock::now() - begin, std::chrono::milliseconds(1000));
 }
 
 TEST_F(LinksTest, OnlySilenceWithSomethingUnderWayEndsALink) {

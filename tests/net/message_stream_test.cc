@@ -76,6 +76,18 @@ TEST(Abuse, ATrickleDoesNotKeepHalfAMessageAlive) {
   }));
 }
 
+TEST(Abuse, AMessageThatGrowsMayTakeLongerThanItsTime) {
+  Loop loop;
+  EchoServer server(loop, {.incomplete_message_ms = 500});
+  RawClient raw(server.address());
+  raw.send(std::string("\0\0\0\0\0\0\x07\0", 8));  // announces 3.5 MiB
+  for (int i = 0; i < 24 && !raw.closed(); ++i) {
+    raw.send(std::string(70'000, 'x'));
+    loop.wait(kj::NEVER_DONE, 50);
+  }
+  EXPECT_FALSE(raw.closed());
+}
+
 TEST(Abuse, AClaimedLengthCostsNothingUntilTheBytesCome) {
   Loop loop;
   EchoServer server(loop, {.incomplete_message_ms = 60000});

@@ -80,6 +80,7 @@ TEST(ProgressOfABacklog, WaitsForTheWatchdogAndIsNotStuck) {
   EXPECT_FALSE(progress.may_send(3, 100));
   for (int i = 0; i < 14; ++i) EXPECT_FALSE(progress.tick(true, false, 15));
   EXPECT_TRUE(progress.tick(true, false, 15));
+  progress.resend();
   EXPECT_TRUE(progress.may_send(3, 100));
 }
 

@@ -62,11 +62,12 @@ TEST(Progress, BacktrackingAlwaysGoesOn) {
   }
 }
 
-TEST(Progress, TheWatchdogFallsBackToProbing) {
+TEST(Progress, TheWatchdogFiresUnlessTheFollowerIsBusy) {
   Progress progress = replicating(7);
   progress.sent(Index(8), 10);
   for (int i = 0; i < 14; ++i) EXPECT_FALSE(progress.tick(true, false, 15));
   EXPECT_TRUE(progress.tick(true, false, 15));
+  progress.resend();
   EXPECT_EQ(progress.state(), Progress::State::kProbe);
   EXPECT_EQ(progress.next(), Index(8));
   // The follower reports that its write is pending. So it has the entries, and sending them again
