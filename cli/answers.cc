@@ -70,7 +70,7 @@ std::vector<HealthAnswer> ask_each(const Global& global, Question question) {
                        one.error = one.document.is_object() ? "" : "its answer is no JSON";
                      }));
   }
-  (void)loop.wait(kj::joinPromises(promises.finish()), timeout_ms + kMemberMs);
+  (void)loop.wait(kj::joinPromises(promises.finish()), max_question_ms(timeout_ms));
   return *answers;
 }
 

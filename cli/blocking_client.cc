@@ -87,7 +87,7 @@ Outcome BlockingClient::wait(kj::Promise<Outcome> promise) {
   auto outcome = std::make_shared<Outcome>();
   outcome->status = base::Status(base::Code::kInternal, "the client did not keep its deadline");
   (void)loop_.wait(promise.then([outcome](Outcome&& o) { *outcome = std::move(o); }),
-                   timeout_ms_ + kGraceMs);
+                   2 * std::uint64_t{timeout_ms_} + kGraceMs);
   return *outcome;
 }
 

@@ -354,7 +354,7 @@ Answers ask_members(net::Loop& loop, const std::vector<std::string>& endpoints,
                          answers->emplace(endpoint, std::move(answer));
                        }));
     }
-    (void)loop.wait(kj::joinPromises(promises.finish()), timeout_ms + 1000);
+    (void)loop.wait(kj::joinPromises(promises.finish()), max_question_ms(timeout_ms));
     for (const auto& endpoint : next)
       answers->emplace(endpoint, base::Status(base::Code::kUnavailable, endpoint + ": no answer"));
     next.clear();

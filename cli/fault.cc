@@ -35,12 +35,11 @@ std::string table_of(const std::vector<Fault>& faults) {
 Faults change_faults(const std::string& endpoint, const FaultChange& change,
                      const Options& options) {
   const std::uint32_t timeout_ms = options.timeout_ms;
-  constexpr std::uint32_t kMoreMs = 1000;  // the call ends by itself before this is over
   net::Loop loop;
   auto faults = std::make_shared<Faults>(base::Status(base::Code::kUnavailable, "no answer"));
   auto answered = fault(loop, endpoint, change, timeout_ms, options.identity);
   (void)loop.wait(answered.then([faults](Faults&& answer) { *faults = std::move(answer); }),
-                  timeout_ms + kMoreMs);
+                  max_question_ms(timeout_ms));
   return *faults;
 }
 

@@ -13,6 +13,7 @@
 namespace client::ctl {
 namespace {
 
+/// The round trips to a distant voter come on top.
 constexpr std::uint32_t kAskVoterMs = 2000;
 
 /// The serial number of the certificate that a member shows; empty if it shows none in time.
@@ -26,7 +27,7 @@ std::string serial_at(net::Loop& loop, const std::string& endpoint) {
                            if (socket->other() != nullptr) serial = socket->other()->serial;
                          },
                          [](kj::Exception&&) {});
-  (void)loop.wait(kj::mv(dialled), kAskVoterMs);
+  (void)loop.wait(kj::mv(dialled), max_question_ms(kAskVoterMs));
   return serial;
 }
 
@@ -35,7 +36,7 @@ bool is_working_at(net::Loop& loop, const std::string& endpoint) {
   auto asked = status(loop, endpoint, kAskVoterMs).then([&](base::Result<MemberStatus>&& told) {
     works = told.is_ok() && told->leader && !told->stalled && !told->quarantined;
   });
-  (void)loop.wait(kj::mv(asked), kAskVoterMs);
+  (void)loop.wait(kj::mv(asked), max_question_ms(kAskVoterMs));
   return works;
 }
 

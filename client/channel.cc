@@ -117,7 +117,17 @@ std::uint64_t Channel::silent_ms(std::uint64_t now_ms) const {
   return now_ms > heard_ms_ ? now_ms - heard_ms_ : 0;
 }
 
+void Channel::note_progress(std::uint64_t now_ms) {
+  for (const auto& each : connections_)
+    if (each->moved()) heard(now_ms);
+}
+
+void Channel::end_round_trip(std::uint64_t now_ms) {
+  round_trip_ms_ = std::min(now_ms - asked_ms_, verified_ ? round_trip_ms_ : kMaxRoundTripMs);
+}
+
 void Channel::asking(bool on, std::uint64_t now_ms) {
+  if (on) begin_round_trip(now_ms);
   if (on && in_flight_ == 0 && !asking_) heard_ms_ = now_ms;
   asking_ = on;
 }

@@ -75,6 +75,12 @@ class Channel {
   bool left() const { return left_; }
   /// For how long the endpoint has owed an answer without sending anything; 0 if it owes none.
   std::uint64_t silent_ms(std::uint64_t now_ms) const;
+  /// Counts it as heard if a large message has moved on since the last call.
+  void note_progress(std::uint64_t now_ms);
+  /// The fastest answer to a status question. Before the first one: how long the dial took.
+  std::uint64_t round_trip_ms() const { return round_trip_ms_; }
+  void begin_round_trip(std::uint64_t now_ms) { asked_ms_ = now_ms; }
+  void end_round_trip(std::uint64_t now_ms);
   /// Whether a status question is open. Its answer is a sign of life, like that of a submit.
   bool asking() const { return asking_; }
   void asking(bool on, std::uint64_t now_ms);
@@ -107,8 +113,13 @@ class Channel {
   bool asking_ = false;
   bool left_ = false;
   std::uint64_t heard_ms_ = 0;
+  std::uint64_t asked_ms_ = 0;  // when the dial or the last status question began
+  std::uint64_t round_trip_ms_ = 0;
   std::vector<kj::Promise<void>> watches_;  // last, so that they end before what they use
 };
+
+/// A longer wait is taken for a busy or paused process, not for distance.
+inline constexpr std::uint64_t kMaxRoundTripMs = 1000;
 
 /// What a person should read about a failed call, or a failed connection to `address`. The C++
 /// expressions in KJ's text are left out. So is the address, which callers put in front.

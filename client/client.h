@@ -121,8 +121,13 @@ class Client {
 /// What one member says about itself, asked over a connection of its own. Errors: kInvalidArgument
 /// if `endpoint` is not "host:port"; kUnavailable if the member gives no answer within
 /// `timeout_ms`; kUnauthenticated if it refuses the certificate of this client, or its lack of one.
+/// The time for a distant member's round trips comes on top.
 kj::Promise<base::Result<MemberStatus>> status(net::Loop& loop, std::string endpoint,
                                                std::uint32_t timeout_ms);
+/// status() and the three questions below end by themselves before this is over.
+constexpr std::uint64_t max_question_ms(std::uint64_t timeout_ms) {
+  return 5 * timeout_ms + 3000;
+}
 /// One member's view of its own health and that of the others, as a JSON document
 /// (server/status/health_page.h). Errors: as status().
 kj::Promise<base::Result<std::string>> health(net::Loop& loop, std::string endpoint,

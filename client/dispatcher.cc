@@ -193,7 +193,12 @@ void Dispatcher::session_opened(const Outcome& outcome, base::SessionId session)
   if (status.is_ok()) {
     session_ = session;
     sequences_ = std::make_unique<Sequences>(kv::Limits{}.session_window);
-    for (const auto& call : waiting) enqueue(call);
+    const std::uint64_t more_ms = options_.session_extends_timeout ? session_ms_ : 0;
+    for (const auto& call : waiting) {
+      call->deadline_ms =
+          std::max(call->deadline_ms, call->started_ms + options_.timeout_ms + more_ms);
+      enqueue(call);
+    }
     return;
   }
   // Opening a session has failed. Writes that began to wait later than the first one may have time
@@ -322,6 +327,7 @@ Channel* Dispatcher::channel(const std::string& address) {
     endpoints_.failed(address, opened.status().detail(), now_ms());
     return nullptr;
   }
+  opened.value()->begin_round_trip(now_ms());
   return channels_.emplace(address, opened.value()).first->second.get();
 }
 
@@ -330,6 +336,7 @@ void Dispatcher::channel_changed(Channel& channel) {
     eject(channel.address(), channel.reason());
     return;
   }
+  if (!channel.verified()) channel.end_round_trip(now_ms());
   // Each member first says which cluster it belongs to, and whether it leads. Its address may have
   // been given to a member of another cluster, which would take a write as well.
   if (!channel.asking() && !(channel.verified() && endpoints_.confirmed())) ask(channel);

@@ -121,6 +121,7 @@ class Dispatcher final : private kj::TaskSet::ErrorHandler {
   void end_calls(std::uint64_t now);
   void end_hopeless_calls(std::uint64_t now);
   bool ends_early(const Call& call, std::uint64_t now) const;
+  std::uint64_t leaderless_ms() const;
   base::Code why_hopeless(std::uint64_t now) const;
   void watch_channels(std::uint64_t now);
   void watch_attempts(std::uint64_t now);
@@ -152,6 +153,7 @@ class Dispatcher final : private kj::TaskSet::ErrorHandler {
   std::uint64_t retries_ = 0;
   SendWindow window_;                 // for the calls of all attempts_
   std::uint64_t slow_answer_ms_ = 0;  // how long the slowest of the last answers has taken
+  std::uint64_t session_ms_ = 0;      // how long the answer with the last session has taken
   std::uint64_t last_tick_ms_ = 0;
   std::uint64_t looked_ms_ = 0;  // when end_calls() last looked at all calls
   bool armed_ = false;

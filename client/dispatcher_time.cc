@@ -48,7 +48,8 @@ void Dispatcher::tick() {
 /// thousands of calls under way. So this looks at each of them only now and then, and otherwise at
 /// those that are next.
 void Dispatcher::end_calls(std::uint64_t now) {
-  // All calls have equally much time, so the oldest one ends first.
+  // The oldest call ends first, unless it has waited for a session. Then the others are found
+  // below.
   while (!calls_.empty() && now >= calls_.begin()->second->deadline_ms) {
     const CallPtr oldest = calls_.begin()->second;
     finish(oldest, at_deadline(*oldest, options_.timeout_ms));
@@ -69,10 +70,13 @@ void Dispatcher::end_calls(std::uint64_t now) {
 /// If a caller has dropped its promise, the fulfiller is not waiting any more.
 void Dispatcher::end_hopeless_calls(std::uint64_t now) {
   std::vector<CallPtr> hopeless;
+  const auto is_over = [now](Call& call) {
+    return !call.fulfiller->isWaiting() || now >= call.deadline_ms;
+  };
   for (const auto& [id, call] : calls_)
-    if (!call->fulfiller->isWaiting() || ends_early(*call, now)) hopeless.push_back(call);
+    if (is_over(*call) || ends_early(*call, now)) hopeless.push_back(call);
   for (const auto& call : hopeless) {
-    if (!call->fulfiller->isWaiting()) {
+    if (is_over(*call)) {
       finish(call, at_deadline(*call, options_.timeout_ms));
       continue;
     }
@@ -89,19 +93,27 @@ base::Code Dispatcher::why_hopeless(std::uint64_t now) const {
   const auto credentials = loop_.credentials();
   const bool member = credentials != nullptr && credentials->own().is_member;
   if (endpoints_.refused_for_good() && !member) return base::Code::kUnauthenticated;
-  const bool heard =
-      !endpoints_.refused_by_all() && endpoints_.heard_since(now - options_.leaderless_ms);
+  const bool heard = !endpoints_.refused_by_all() && endpoints_.heard_since(now - leaderless_ms());
   return heard ? base::Code::kNoLeader : base::Code::kUnavailable;
 }
 
-/// Whether a call ends before its deadline. It does if it has waited for Options::leaderless_ms,
+/// To reach a member takes three round trips: TCP, TLS and the status. The first may name another.
+std::uint64_t Dispatcher::leaderless_ms() const {
+  std::uint64_t round_trip_ms = 0;
+  for (const auto& [address, channel] : channels_)
+    round_trip_ms = std::max(round_trip_ms, channel->round_trip_ms());
+  return options_.leaderless_ms + 6 * round_trip_ms;
+}
+
+/// Whether a call ends before its deadline. It does if it has waited for leaderless_ms(),
 /// and nobody has led in that time. For a read that any member can answer, it takes that nobody has
 /// answered at all. More waiting is then unlikely to help. Nor does it help if all endpoints refuse
 /// this client's certificate, or its lack of one.
 bool Dispatcher::ends_early(const Call& call, std::uint64_t now) const {
   if (endpoints_.refused_by_all()) return true;
   if (now <= call.started_ms + options_.leaderless_ms) return false;
-  const std::uint64_t since = now - options_.leaderless_ms;
+  const std::uint64_t since = now - std::min(now, leaderless_ms());
+  if (since <= call.started_ms) return false;
   if (call.anywhere()) return !endpoints_.heard_since(since);
   if (call.attempt != 0) return false;  // its connection is open, and a late leader is no lost one
   return !endpoints_.confirmed() && !endpoints_.leader_seen_since(since);
@@ -109,7 +121,7 @@ bool Dispatcher::ends_early(const Call& call, std::uint64_t now) const {
 
 /// Sends calls elsewhere if a member is silent. A member that works on a long write says nothing
 /// either. So after half of the time it is asked for its status, which it can tell at once if it is
-/// well.
+/// well. A member is not silent while a large call or answer moves.
 ///
 /// Its connections stay open for longer. Perhaps thousands of clients ask this member in the same
 /// moment. If each of them gave up and connected again, the member would only have more to do.
@@ -118,11 +130,13 @@ void Dispatcher::watch_channels(std::uint64_t now) {
   std::vector<std::string> silent, gone;
   for (const auto& [address, channel] : channels_) {
     if (channel->state() != Channel::State::kOpen) continue;
+    if (channel->silent_ms(now) >= options_.silence_ms / 8) channel->note_progress(now);
     const std::uint64_t silent_ms = channel->silent_ms(now);
-    const std::uint64_t close_ms = kCloseAfter * options_.silence_ms * endpoints_.patience(address);
+    const std::uint64_t limit_ms = options_.silence_ms + 2 * channel->round_trip_ms();
+    const std::uint64_t close_ms = kCloseAfter * limit_ms * endpoints_.patience(address);
     if (silent_ms >= close_ms)
       gone.push_back(address);
-    else if (silent_ms >= options_.silence_ms && !channel->left())
+    else if (silent_ms >= limit_ms && !channel->left())
       silent.push_back(address);
     else if (silent_ms >= options_.silence_ms / 2 && !channel->asking())
       ask(*channel);
@@ -167,6 +181,7 @@ void Dispatcher::ask(Channel& channel) {
     if (open == nullptr || open->state() != Channel::State::kOpen) return nullptr;
     open->asking(false, now_ms());
     if (answered) open->heard(now_ms());
+    if (answered) open->end_round_trip(now_ms());
     return open;
   };
   auto request = channel.member().statusRequest();

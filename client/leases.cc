@@ -14,7 +14,8 @@ using base::LeaseId;
 using base::Status;
 
 namespace {
-constexpr std::uint32_t kAttemptMs = 400;  // without an answer; then another member is asked, too
+/// So long without an answer, and twice the time that answers take: another member is asked, too.
+constexpr std::uint32_t kAttemptMs = 400;
 constexpr std::uint32_t kAskAgainMs = 30;  // between two attempts
 /// With less time left, no further attempt begins. A renewal that is broken off has an unknown
 /// outcome, which is worse than a refusal.
@@ -102,6 +103,7 @@ kj::Promise<LeaseCaller::Answer> LeaseCaller::send(std::shared_ptr<Question> que
   const std::uint64_t left_ms = question->until_ms > now_ms ? question->until_ms - now_ms : 0;
   request.setDeadlineMs(std::max(static_cast<std::uint32_t>(left_ms), kAttemptMs));
   question->sent = true;
+  const std::uint64_t limit_ms = kAttemptMs + 2 * std::max(answer_ms_, connection->round_trip_ms());
   using Reply = capnp::Response<schema::Holdfast::LeasesResults>;
   auto told = request.send().then([](Reply&& reply) {
     Told answer;
@@ -119,7 +121,8 @@ kj::Promise<LeaseCaller::Answer> LeaseCaller::send(std::shared_ptr<Question> que
     return again(question, Status(Code::kUnavailable, connection->address() + ": " + why));
   };
   auto answered = told.then(
-      [this, question, connection, open](Told&& answer) -> kj::Promise<Answer> {
+      [this, question, connection, open, now_ms](Told&& answer) -> kj::Promise<Answer> {
+        if (answer.status.is_ok()) answer_ms_ = std::min(base::boot_ms() - now_ms, kMaxRoundTripMs);
         if (!std::exchange(*open, false) && !answer.status.is_ok()) return kj::NEVER_DONE;
         return settle(question, connection, std::move(answer));
       },
@@ -128,8 +131,8 @@ kj::Promise<LeaseCaller::Answer> LeaseCaller::send(std::shared_ptr<Question> que
         return fail(describe(exception, connection->address()));
       });
   auto silence =
-      loop_.timer().afterDelay((kAttemptMs + kAskAgainMs) * kj::MILLISECONDS).then([fail] {
-        return fail("no answer for " + std::to_string(kAttemptMs) + " ms");
+      loop_.timer().afterDelay((limit_ms + kAskAgainMs) * kj::MILLISECONDS).then([fail, limit_ms] {
+        return fail("no answer for " + std::to_string(limit_ms) + " ms");
       });
   return answered.exclusiveJoin(kj::mv(silence));
 }
@@ -220,8 +223,12 @@ void LeaseKeeper::renew(const std::vector<LeaseId>& due, std::uint64_t now_ms) {
 }
 
 void LeaseKeeper::ask(std::vector<LeaseId> leases, std::uint64_t now_ms) {
-  auto asked = caller_.ask(leases, true, kRenewMs);
+  auto asked = caller_.ask(leases, true, renew_ms_);
   tasks_.add(asked.then([this, now_ms, leases = std::move(leases)](auto&& answer) {
+    const auto wanted_ms =
+        answer.is_ok() ? 2 * caller_.answer_ms() : 2 * (base::boot_ms() - now_ms);
+    renew_ms_ =
+        static_cast<std::uint32_t>(std::clamp<std::uint64_t>(wanted_ms, kRenewMs, kMaxRenewMs));
     renewed(leases, now_ms, answer);
   }));
 }

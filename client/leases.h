@@ -36,6 +36,8 @@ class LeaseCaller final : private kj::TaskSet::ErrorHandler {
   /// - any other: nothing was renewed. The status names what the last attempt met.
   kj::Promise<base::Result<std::vector<LeaseTime>>> ask(std::vector<base::LeaseId> leases,
                                                         bool renew, std::uint32_t timeout_ms);
+  /// How long the last answer of a leader took. It includes a round of heartbeats.
+  std::uint64_t answer_ms() const { return answer_ms_; }
 
  private:
   using Answer = base::Result<std::vector<LeaseTime>>;
@@ -51,6 +53,7 @@ class LeaseCaller final : private kj::TaskSet::ErrorHandler {
 
   net::Loop& loop_;
   MemberConnector connector_;
+  std::uint64_t answer_ms_ = 0;
   kj::TaskSet tasks_;  // last, so that its tasks are cancelled before what they use goes
 };
 
@@ -87,9 +90,9 @@ class LeaseKeeper final : private kj::TaskSet::ErrorHandler {
 
  private:
   static constexpr std::uint32_t kTickMs = 20;
-  /// How long one question goes on. A renewal counts from when its question began, so a long one
-  /// would give away time.
-  static constexpr std::uint32_t kRenewMs = 1000;
+  /// How long one question goes on at least. A renewal counts from when its question began, so a
+  /// long one would give away time. It doubles after each failure, up to kMaxRenewMs.
+  static constexpr std::uint32_t kRenewMs = 1000, kMaxRenewMs = 4000;
   struct Kept {
     std::uint64_t ttl_ms = 0;
     std::uint64_t renewed_ms = 0;  // when the last successful renewal was asked for
@@ -113,6 +116,7 @@ class LeaseKeeper final : private kj::TaskSet::ErrorHandler {
   const Lost lost_;
   std::map<base::LeaseId, Kept> leases_;
   std::uint64_t renewals_ = 0;
+  std::uint32_t renew_ms_ = kRenewMs;
   bool ticking_ = false;
   kj::TaskSet tasks_;
 };

@@ -2,6 +2,7 @@
 // client/client.h.
 #include <kj/timer.h>
 
+#include "base/clock.h"
 #include "client/channel.h"
 #include "client/client.h"
 #include "client/identity.h"
@@ -25,44 +26,44 @@ base::Status refused(const std::string& endpoint, const std::string& why) {
 }
 
 /// Connects, asks with `question`, and returns the answer. A failure or a time-out becomes
-/// kUnavailable, and a refusal of this client kUnauthenticated.
+/// kUnavailable, and a refusal of this client kUnauthenticated. The dial has `timeout_ms`, and so
+/// has the question, with twice the time of the dial on top: that is the distance.
 template <class T, class Question>
 kj::Promise<base::Result<T>> ask(net::Loop& loop, const std::string& endpoint,
                                  std::uint32_t timeout_ms, Question question,
                                  IdentityPtr identity = nullptr) {
   auto address = net::parse_address(endpoint);
   if (!address.is_ok()) return base::Result<T>(address.status());
-  auto answer =
-      net::dial(loop, address.value(), timeout_ms)
-          .then([&loop, endpoint, question, identity](std::shared_ptr<net::Socket> socket) mutable {
-            auto rpc = net::RpcClient::make(loop, std::move(socket), net::ConnectionLimits{});
-            auto member = rpc->bootstrap().castAs<schema::Holdfast>();
-            auto connection = kj::heap<Connection>(Connection{std::move(rpc), kj::mv(member)});
-            const net::RpcClient& rpc_client = *connection->rpc;
-            auto promise =
-                introduce(loop, connection->member, identity)
-                    .then([question](schema::Holdfast::Client&& known) mutable {
-                      return question(known);
-                    })
-                    .catch_([&rpc_client, endpoint](kj::Exception&& e) -> base::Result<T> {
-                      if (!rpc_client.refusal().empty())
-                        return refused(endpoint, rpc_client.refusal());
-                      return unavailable(endpoint, describe(e, endpoint));
-                    });
-            return promise.attach(kj::mv(connection));
-          })
-          .catch_([endpoint](kj::Exception&& e) -> base::Result<T> {
-            const std::string why = describe(e, endpoint);
-            return e.getType() == kj::Exception::Type::FAILED ? refused(endpoint, why)
-                                                              : unavailable(endpoint, why);
-          });
-  auto timeout =
-      loop.timer()
-          .afterDelay(timeout_ms * kj::MILLISECONDS)
-          .then([endpoint, timeout_ms]() -> base::Result<T> {
-            return unavailable(endpoint, "no answer within " + std::to_string(timeout_ms) + " ms");
-          });
-  return answer.exclusiveJoin(kj::mv(timeout));
+  const auto late = [endpoint, timeout_ms]() -> base::Result<T> {
+    return unavailable(endpoint, "no answer within " + std::to_string(timeout_ms) + " ms");
+  };
+  const std::uint64_t began_ms = base::boot_ms();
+  return net::dial(loop, address.value(), timeout_ms)
+      .then([=, &loop](std::shared_ptr<net::Socket> socket) mutable {
+        auto rpc = net::RpcClient::make(loop, std::move(socket), net::ConnectionLimits{});
+        auto member = rpc->bootstrap().castAs<schema::Holdfast>();
+        auto connection = kj::heap<Connection>(Connection{std::move(rpc), kj::mv(member)});
+        const net::RpcClient& rpc_client = *connection->rpc;
+        auto promise = introduce(loop, connection->member, identity)
+                           .then([question](schema::Holdfast::Client&& known) mutable {
+                             return question(known);
+                           })
+                           .catch_([&rpc_client, endpoint](kj::Exception&& e) -> base::Result<T> {
+                             if (!rpc_client.refusal().empty())
+                               return refused(endpoint, rpc_client.refusal());
+                             return unavailable(endpoint, describe(e, endpoint));
+                           });
+        const std::uint64_t wait_ms =
+            timeout_ms + 2 * std::min(base::boot_ms() - began_ms, kMaxRoundTripMs);
+        return promise.attach(kj::mv(connection))
+            .exclusiveJoin(loop.timer().afterDelay(wait_ms * kj::MILLISECONDS).then(late));
+      })
+      .catch_([=](kj::Exception&& e) -> base::Result<T> {
+        if (base::boot_ms() >= began_ms + timeout_ms) return late();
+        const std::string why = describe(e, endpoint);
+        return e.getType() == kj::Exception::Type::FAILED ? refused(endpoint, why)
+                                                          : unavailable(endpoint, why);
+      });
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <kj/debug.h>
 
 #include "base/check.h"
+#include "base/clock.h"
 #include "client/channel.h"
 #include "client/identity.h"
 #include "schema/members_codec.h"
@@ -34,27 +35,37 @@ kj::Promise<MemberConnectionPtr> MemberConnector::connection() {
   return branch;
 }
 
+/// The timeouts double each time that as many attempts have timed out as there are endpoints.
+std::uint32_t MemberConnector::patience() const {
+  return 1u << std::min<std::size_t>(timeouts_ / endpoints_.size(), 2);
+}
+
 kj::Promise<MemberConnectionPtr> MemberConnector::connect() {
+  const std::uint64_t began_ms = base::boot_ms();
   const std::string address = endpoints_[next_ % endpoints_.size()];
   auto parsed = net::parse_address(address);
-  auto dialled = parsed.is_ok() ? net::dial(loop_, parsed.value(), options_.dial_timeout_ms)
-                                : kj::Promise<std::shared_ptr<net::Socket>>(
-                                      KJ_EXCEPTION(FAILED, parsed.status().detail().c_str()));
+  auto dialled = parsed.is_ok()
+                     ? net::dial(loop_, parsed.value(), options_.dial_timeout_ms * patience())
+                     : kj::Promise<std::shared_ptr<net::Socket>>(
+                           KJ_EXCEPTION(FAILED, parsed.status().detail().c_str()));
   return dialled
-      .then([this, address](std::shared_ptr<net::Socket> socket) {
-        return greet(std::make_shared<MemberConnection>(loop_, std::move(socket), address));
+      .then([this, address, began_ms](std::shared_ptr<net::Socket> socket) {
+        return greet(std::make_shared<MemberConnection>(loop_, std::move(socket), address),
+                     base::boot_ms() - began_ms);
       })
       .then(
           [this, address](MemberConnectionPtr connection) {
             connection_ = std::move(connection);
             refusals_.clear();
+            timeouts_ = 0;
             if (silent_ == address) silent_.clear();
             // The promise in connecting_ is still running this callback, so it is destroyed in a
             // later turn.
             tasks_.add(kj::evalLater([this] { connecting_ = nullptr; }));
             return connection_;
           },
-          [this, address](kj::Exception&& exception) -> MemberConnectionPtr {
+          [this, address, began_ms](kj::Exception&& exception) -> MemberConnectionPtr {
+            if (base::boot_ms() + 1 >= began_ms + options_.dial_timeout_ms) ++timeouts_;
             if (exception.getType() == kj::Exception::Type::FAILED)
               refusals_[address] = describe(exception, address);
             silent_ = address;
@@ -66,13 +77,15 @@ kj::Promise<MemberConnectionPtr> MemberConnector::connect() {
 
 /// Asks the member who it is. Addresses are given to other machines: the one at this address may be
 /// of another cluster by now, where the same leases and revisions mean something else.
-kj::Promise<MemberConnectionPtr> MemberConnector::greet(MemberConnectionPtr connection) {
+kj::Promise<MemberConnectionPtr> MemberConnector::greet(MemberConnectionPtr connection,
+                                                        std::uint64_t dial_ms) {
   using Reply = capnp::Response<schema::Holdfast::StatusResults>;
   auto known = introduce(loop_, connection->member(), options_.identity);
   auto asked = known.then([](schema::Holdfast::Client&& member) {
     return member.statusRequest().send().then([](Reply&& reply) { return kj::mv(reply); });
   });
-  auto greeted = asked.then([this, connection](Reply&& reply) {
+  auto greeted = asked.then([this, connection, began_ms = base::boot_ms()](Reply&& reply) {
+    connection->set_round_trip_ms(std::min(base::boot_ms() - began_ms, kMaxRoundTripMs));
     const MemberStatus status = schema::read(reply.getStatus());
     if (!cluster_) cluster_ = status.header.cluster;
     if (status.header.cluster != cluster_) {
@@ -83,7 +96,8 @@ kj::Promise<MemberConnectionPtr> MemberConnector::greet(MemberConnectionPtr conn
     learn(status, connection->address());
     return connection;
   });
-  const std::uint32_t patience_ms = std::max(options_.dial_timeout_ms, options_.silence_ms);
+  const std::uint64_t patience_ms =
+      std::max(options_.dial_timeout_ms, options_.silence_ms) * patience() + 2 * dial_ms;
   return loop_.timer()
       .timeoutAfter(patience_ms * kj::MILLISECONDS, kj::mv(greeted))
       .catch_([connection](kj::Exception&& exception) -> MemberConnectionPtr {

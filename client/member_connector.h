@@ -27,6 +27,10 @@ class MemberConnection {
   /// The generation of the member's history. It stays the same while the member runs.
   std::uint64_t generation() const { return generation_; }
   void set_generation(std::uint64_t generation) { generation_ = generation; }
+  /// How long the member took to say who it is.
+  std::uint64_t round_trip_ms() const { return round_trip_ms_; }
+  void set_round_trip_ms(std::uint64_t ms) { round_trip_ms_ = ms; }
+  bool moved() { return rpc_->moved(); }
   /// Resolves when the connection is gone.
   kj::Promise<void> on_disconnect() { return rpc_->on_disconnect(); }
   /// Why the member will never talk to this client: Socket::refusal().
@@ -37,6 +41,7 @@ class MemberConnection {
   std::unique_ptr<net::RpcClient> rpc_;
   schema::Holdfast::Client member_;
   std::uint64_t generation_ = 0;
+  std::uint64_t round_trip_ms_ = 0;
 };
 using MemberConnectionPtr = std::shared_ptr<MemberConnection>;
 
@@ -69,7 +74,8 @@ class MemberConnector final : private kj::TaskSet::ErrorHandler {
 
  private:
   kj::Promise<MemberConnectionPtr> connect();
-  kj::Promise<MemberConnectionPtr> greet(MemberConnectionPtr connection);
+  kj::Promise<MemberConnectionPtr> greet(MemberConnectionPtr connection, std::uint64_t dial_ms);
+  std::uint32_t patience() const;
   void learn(const MemberStatus& status, const std::string& address);
   std::size_t add(const std::string& address);
   bool give_up(const MemberConnectionPtr& connection);
@@ -81,6 +87,7 @@ class MemberConnector final : private kj::TaskSet::ErrorHandler {
   std::size_t next_ = 0;                         // whom to ask next, modulo the number of endpoints
   std::string silent_;                           // the last one that did not answer
   std::map<std::string, std::string> refusals_;  // by endpoint, since a member answered last
+  std::size_t timeouts_ = 0;  // attempts that took their whole time, since a member answered last
   base::ClusterId cluster_;
   MemberConnectionPtr connection_;
   kj::Maybe<kj::ForkedPromise<MemberConnectionPtr>> connecting_;

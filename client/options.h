@@ -10,7 +10,8 @@ namespace client {
 
 struct Identity;  // see client/identity.h
 
-/// All times are in milliseconds of the monotonic clock.
+/// All times are in milliseconds of the monotonic clock. Those after timeout_ms are floors: the
+/// round trips that a client measures come on top.
 struct Options {
   std::vector<std::string> endpoints;  // "host:port", at least one; members name the others
   std::uint32_t timeout_ms = 5000;     // for a call with all its attempts
@@ -25,6 +26,9 @@ struct Options {
   /// Serializable reads go to the first of `endpoints` that answers, not to the leader. So clients
   /// with different lists share the reads out among the members.
   bool reads_in_order = false;
+  /// The first write waits for a session, and so for two commits. With this, the time of the first
+  /// commit comes on top of timeout_ms. For callers whose user has not chosen that time.
+  bool session_extends_timeout = false;
   std::shared_ptr<Identity> identity = nullptr;  // null: a certificate says enough, or nothing does
   std::uint64_t seed = 0;  // for the random part of pauses; 0: from the system
 };

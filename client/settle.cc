@@ -85,7 +85,10 @@ void Dispatcher::settle(const Attempt& attempt, const CallPtr& call, Answer&& an
                                    "it was applied, but its results found no room in the answer");
       return;
     }
-    if (call->kind == Call::Kind::kOpenSession) call->session = answer.session;
+    if (call->kind == Call::Kind::kOpenSession) {
+      call->session = answer.session;
+      session_ms_ = now_ms() - attempt.sent_ms;
+    }
     finish(call, std::move(outcome));
     return;
   }

@@ -23,7 +23,7 @@ using base::Status;
 constexpr std::uint32_t kTickMs = 100;
 constexpr std::uint64_t kReconnectMs = 50;  // before the next connection is made
 /// A member is silent after this many times Options::silence_ms, which makes 2 s by default. A
-/// member that has nothing to tell says so twice a second.
+/// member that has nothing to tell says so twice a second. Nor is it silent while a batch arrives.
 constexpr std::uint64_t kSilentFactor = 5;
 /// So often in a row the watches leave a member that has no room for some of them.
 constexpr std::uint32_t kMovesForRoom = 5;
@@ -148,7 +148,6 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
   void connect() {
     if (connecting_ || stream_ != nullptr || watches_.empty()) return;
     connecting_ = true;
-    began_ms_ = base::boot_ms();
     const std::uint64_t number = ++number_;
     tasks_.add(connector_.connection().then(
         [this, number](MemberConnectionPtr connection) { begin(number, connection); },
@@ -160,6 +159,7 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
   void begin(std::uint64_t number, const MemberConnectionPtr& connection) {
     if (number != number_) return;
     trying_ = connection;
+    began_ms_ = base::boot_ms();
     auto request = connection->member().watchRequest();
     request.setReceiver(kj::heap<Receiver>(self_, number));
     using Reply = capnp::Response<schema::Holdfast::WatchResults>;
@@ -461,11 +461,12 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
       const bool slept = now_ms > ticked_ms_ + silent_ms_ / 2;
       ticked_ms_ = now_ms;
       if (slept) began_ms_ = heard_ms_ = now_ms;
-      if (slept && stream_ != nullptr) stream_->heard_ms = now_ms;
+      if (stream_ != nullptr && (slept || stream_->connection->moved()))
+        stream_->heard_ms = heard_ms_ = now_ms;
       if (stream_ != nullptr && !watches_.empty() && now_ms > stream_->heard_ms + silent_ms_) {
         leave(stream_->connection,
               Status(Code::kUnavailable, stream_->connection->address() + " is silent"));
-      } else if (connecting_ && now_ms > began_ms_ + silent_ms_) {
+      } else if (trying_ != nullptr && now_ms > began_ms_ + silent_ms_) {
         leave(trying_, Status(Code::kUnavailable, "the member does not answer"));
       }
     }));

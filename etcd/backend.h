@@ -25,7 +25,10 @@ namespace etcd {
 inline constexpr char kEtcdVersion[] = "3.6.0";
 
 struct Backend {
-  static constexpr std::uint32_t kStatusMs = 500;  // for a question to one member
+  /// For a question to this member, on a machine that may be busy. Nobody else could answer it.
+  static constexpr std::uint32_t kStatusMs = 5000;
+  /// For a question to another member, which may be dead. client::status() adds the distance.
+  static constexpr std::uint32_t kPeerStatusMs = 500;
   /// Of all clients of this port. A member serves 20,000, and the ports of three members may all
   /// watch at the same one.
   static constexpr std::size_t kMostWatches = 6'000;

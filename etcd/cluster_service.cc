@@ -22,7 +22,7 @@ kj::Promise<void> ask_addresses(Backend& backend, const std::vector<Member>& mem
   kj::Vector<kj::Promise<void>> asked;
   for (const Member& each : members) {
     if (each.id == backend.member || each.client_address.empty()) continue;
-    asked.add(client::status(backend.loop, each.client_address, Backend::kStatusMs)
+    asked.add(client::status(backend.loop, each.client_address, Backend::kPeerStatusMs)
                   .then([&backend, id = each.id](base::Result<client::MemberStatus>&& status) {
                     if (status) {
                       backend.addresses[id] = status->etcd_address;
@@ -88,7 +88,7 @@ kj::Promise<bool> is_in_sync(Backend& backend, std::vector<Member> members,
           return own.is_ok() && each.id == own->leader;
         });
         if (leader == members.end()) return true;
-        return client::status(backend.loop, leader->client_address, Backend::kStatusMs)
+        return client::status(backend.loop, leader->client_address, Backend::kPeerStatusMs)
             .then([learner](Told&& told) {
               if (!told) return true;
               for (const client::PeerStatus& each : told->peers) {

@@ -24,6 +24,7 @@ client::Options client_options(const PortOptions& options) {
   client::Options made;
   made.endpoints = {options.endpoint};
   made.timeout_ms = kCallMs;
+  made.session_extends_timeout = true;
   return made;
 }
 

@@ -136,6 +136,36 @@ TEST_F(ClientTest, AMemberThatAnswersLateIsGivenMoreTime) {
   EXPECT_EQ(member(0).connections, 1u);
 }
 
+/// The first member names the leader, and each answer takes longer than Options::silence_ms.
+TEST_F(ClientTest, DistantMembersAreNeitherSilentNorLeaderless) {
+  make_three();
+  for (const auto& each : members_) {
+    each->peers = {member(0).address()};
+    each->before_status =
+        each->before_outcomes = [this] { return time_->afterDelay(900 * kj::MILLISECONDS); };
+  }
+  Options options;
+  options.endpoints = {member(1).address()};
+  open(options);
+  EXPECT_TRUE(put("a", "1").status.is_ok());
+  for (int i = 0; i < 3; ++i)
+    EXPECT_TRUE(wait(client_->read({}, Consistency::kSerializable)).status.is_ok());
+  EXPECT_EQ(member(0).reads + member(1).reads, 3u) << "a read was sent twice";
+  run(kj::NEVER_DONE, 2000);  // no late answer may outlive the clock
+}
+
+TEST_F(ClientTest, ASlowSessionExtendsTheTimeoutOnlyIfThatIsAskedFor) {
+  add().leads = true;
+  member(0).before_outcomes = [this] { return time_->afterDelay(600 * kj::MILLISECONDS); };
+  for (const bool extends : {true, false}) {
+    Options options = timeout(1000);
+    options.session_extends_timeout = extends;
+    open(options);
+    EXPECT_EQ(put("a", "1").status.is_ok(), extends);
+  }
+  run(kj::NEVER_DONE, 1000);  // no late answer may outlive the clock
+}
+
 TEST_F(ClientTest, OnlyWhoGetsTheCallsGetsManyConnections) {
   make_three();
   Options options;

@@ -61,6 +61,13 @@ TEST_F(LeasesTest, TheLeaderTellsThemInTheirOrder) {
   EXPECT_EQ(answer.value()[1].ttl_ms, 10'000u);
 }
 
+TEST_F(LeasesTest, AreKeptAtALeaderThatTakesLongerThanASecond) {
+  member(0).leases_after_ms = 1200;
+  LeaseKeeper keeper(loop_, options(1), [](LeaseId, const base::Status&) {});
+  keeper.keep(LeaseId(1), 40'000, base::boot_ms() - 10'000);
+  EXPECT_TRUE(run_until([&] { return keeper.renewals() > 0; }));
+}
+
 /// The leader may have renewed the leases although its answer is missing, so the outcome is
 /// unknown. It was once reported as "not applied".
 TEST_F(LeasesTest, ARenewalWithoutAnAnswerMayHaveHappened) {
