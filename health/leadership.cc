@@ -12,7 +12,7 @@ constexpr double kWorseByMs = 2;
 /// Where followers wait for the CPU, a leader waits more often: it has more to do. So it may be
 /// worse by so many times their waits. Measured under overload, and beside twenty busy processes.
 constexpr double kLoopWaits = 4, kApplyWaits = 2;
-/// A write that takes so long is slow, even if there is nobody to compare with.
+/// A write that takes so long is slow, even if nobody does better.
 constexpr double kSlowAnywhereMs = 100;
 constexpr std::size_t kSecondRounds = SlowScore::kSlowRounds;
 constexpr std::uint64_t kTrialMs = 15'000;
@@ -20,6 +20,12 @@ constexpr std::uint8_t kMaxInVain = 4;  // a trial then lasts an hour
 /// The share of its predecessor's load that a successor must carry.
 constexpr double kSameLoad = 0.8;
 constexpr double kRoundWeight = 0.1;  // in the average
+
+/// Whether a stage is so slow that no load explains it: the others log and apply the same entries.
+bool is_grave(Stage stage, const WriteCost& own, const Estimate& other) {
+  return (stage == Stage::kDisk || stage == Stage::kApply) &&
+         own[stage] > 2 * other.peak[stage] + kSlowAnywhereMs;
+}
 
 }  // namespace
 
@@ -46,7 +52,8 @@ bool Leadership::is_worse(const WriteCost& own, const Estimate& other) const {
 
 /// Whether the load explains that this stage is slow.
 bool Leadership::is_excused(Stage stage, const LeadershipRound& round) const {
-  const bool on_trial = trial_ && trial_->before.stage == stage && round.now_ms < trial_->until_ms;
+  const bool on_trial = trial_ && round.now_ms < trial_->until_ms &&
+                        (trial_->before.stage == stage || trial_->before.in_vain > 0);
   return round.busy || on_trial || (round.sends_snapshot && stage == Stage::kNetwork);
 }
 
@@ -108,14 +115,12 @@ void Leadership::judge_self(const WriteCosts& costs, const LeadershipRound& roun
   const WriteCost own = costs.own();
   const std::optional<Estimate> other = costs.best_other();
   const Stage stage = own.worst_beside(other.value_or(Estimate()).peak);
-  const bool worse =
-      other ? is_worse(own, *other) : own.total_ms() >= kSlowAnywhereMs * time_scale_;
-  const bool bad = worse && !is_excused(stage, round);
+  const bool bad =
+      other && is_worse(own, *other) && (!is_excused(stage, round) || is_grave(stage, own, *other));
   slow_.round(bad, round.count);
   if (!bad) return;
   slow_stage_ = stage;
-  why_slow_ = describe(own, stage);
-  if (other) why_slow_ += ", and " + in_ms(other->usual[stage]) + " at the best member";
+  why_slow_ = describe(own, stage) + ", and " + in_ms(other->usual[stage]) + " at the best member";
 }
 
 void Leadership::judge_leader(const WriteCosts& costs, const LeadershipRound& round,
@@ -129,8 +134,9 @@ void Leadership::judge_leader(const WriteCosts& costs, const LeadershipRound& ro
   }
   follow_trial(worse, round);
   move_.reset();
-  if (worse && !is_excused(own.worst_beside(best->cost.peak), round)) {
-    move_stage_ = own.worst_beside(best->cost.peak);
+  const Stage stage = worse ? own.worst_beside(best->cost.peak) : Stage::kDisk;
+  if (worse && (!is_excused(stage, round) || is_grave(stage, own, best->cost))) {
+    move_stage_ = stage;
     move_ =
         Move{best->id,
              "slow: " + describe(own, move_stage_) + "; a write costs " + in_ms(own.total_ms()) +
@@ -166,8 +172,7 @@ void Leadership::judge_all(const WriteCosts& costs, const LeadershipRound& round
 
 std::optional<Leadership::Move> Leadership::move() {
   if (!move_ || outdone_.bad_rounds() < SlowScore::kSlowRounds) return std::nullopt;
-  const bool again = trial_ && trial_->before.stage == move_stage_;
-  const int in_vain = again ? std::min(trial_->before.in_vain, kMaxInVain) + 1 : 0;
+  const int in_vain = trial_ ? std::min(trial_->before.in_vain, kMaxInVain) + 1 : 0;
   transfer_ = Transfer{led_term_, move_stage_, log_bytes(), static_cast<std::uint8_t>(in_vain)};
   return move_;
 }

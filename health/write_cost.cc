@@ -134,7 +134,8 @@ WriteCost WriteCosts::own() const {
 
 std::optional<Estimate> WriteCosts::of(MemberId id) const {
   const Row* row = row_of(id);
-  if (row == nullptr) return std::nullopt;
+  // A member that has just started seems to cost nothing.
+  if (row == nullptr || (row->delays && !row->sync_ms)) return std::nullopt;
   const auto usual = cost_of(*row, &Delay::usual_ms), peak = cost_of(*row, &Delay::peak_ms);
   if (!usual || !peak) return std::nullopt;
   Estimate estimate{*usual, *peak};

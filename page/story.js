@@ -8,6 +8,7 @@ const FINDINGS = {
   dead: "is silent",
   gray: "answers, but does no work",
   slow: "is slow",
+  "all-slow": "leads slowly, and nobody would do better",
   isolated: "hears too few others",
   partial: "is out of reach for some",
   "one-way": "hears members that do not hear it",

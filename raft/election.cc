@@ -349,7 +349,10 @@ void Core::Impl::leave_when_caught_up() {
   const MemberId next = lead->requested_successor ? lead->requested_successor : successor();
   const bool caught_up =
       commit_ == log_.last() && (!next || lead->progress.at(next).match() == log_.last());
-  const std::uint32_t patience_ticks = lead->requested_successor ? lead->patience_ticks : 0;
+  // Only a named successor that still answers gets more than T.
+  const Member* named = configuration().find_voter(lead->requested_successor);
+  const std::uint32_t patience_ticks =
+      named != nullptr && may_succeed(*named) ? lead->patience_ticks : 0;
   const bool late = lead->handover_ticks >= std::max(options_.election_ticks, patience_ticks);
   if (!caught_up && !late) return;
   if (!caught_up && lead->requested_successor)

@@ -168,7 +168,8 @@ health::Delay Observer::appends_to(MemberId peer) const {
   const auto net = [&](double ms) { return std::max(0.0, ms - theirs_ms); };
   // A link that loses packets is fast, except that it stands still again and again. Clients' calls
   // meet the same loss. So it counts as slow in between, too.
-  const double stalls_ms = net(all.peak_ms) - measured_.delays.cpu.peak_ms;
+  const double stalls_ms =
+      net(all.peak_ms) - std::max(measured_.delays.cpu.peak_ms, measured_.delays.disk.peak_ms);
   const bool stalls = stalls_ms > static_cast<double>(scaled_ms(kStallMs));
   return {std::max(net(all.now_ms), stalls ? stalls_ms : 0), net(all.usual_ms), net(all.peak_ms)};
 }

@@ -91,7 +91,7 @@ void write_row(const SentRow& sent, schema::ObserverRow::Builder to) {
   to.setSentUs(sent.sent_us);
   to.setSpeed(static_cast<std::uint8_t>(row.speed));
   to.setScore(bounded<std::uint8_t>(row.score));
-  to.setSyncUs(row.sync_ms ? bounded<std::uint32_t>(*row.sync_ms * 1000) : 0);
+  to.setSyncUs(row.sync_ms ? bounded<std::uint32_t>(std::max(1.0, *row.sync_ms * 1000)) : 0);
   write_cost(row, to);
   to.setStarved(row.starved);
   to.setLeads(row.leads);

@@ -67,10 +67,13 @@ void Observer::consider_moving(std::uint64_t now_us, const raft::CoreStatus& cor
     }
   }
   if (!move) return;
+  // The first attempt may be refused at once, so the second does not wait for its end.
+  const std::uint32_t patience = patience_ms(move->cost_ms);
   next_move_us_ = now_us + scaled_us(move_again_ms_);
+  if (move_again_ms_ > kMoveAgainMs) next_move_us_ += std::uint64_t{patience} * 1000;
   move_again_ms_ = std::min(2 * move_again_ms_, kMaxMoveAgainMs);
   moved_us_ = now_us;
-  port_.yield_leadership(move->to, move->reason, patience_ms(move->cost_ms));
+  port_.yield_leadership(move->to, move->reason, patience);
 }
 
 std::uint32_t Observer::patience_ms(double cost_ms) const {
@@ -88,11 +91,11 @@ const Condition* Observer::why_hand_over(std::uint64_t now_us) const {
   return nullptr;
 }
 
-/// The other voters that can lead. The reads of a follower wait for this leader. So a follower
-/// whose probes fail is left out only if there is a better one.
+/// The other voters that can lead. Some count only if there is no other: those whose probes fail,
+/// which may be this leader's fault, and those that were slow lately, whose fault may come back.
 std::vector<Candidate> Observer::candidates(const raft::CoreStatus& core,
                                             const health::WriteCosts& costs) const {
-  std::vector<Candidate> serving, unserved;
+  std::vector<Candidate> proven, doubtful;
   for (const raft::PeerStatus& peer : core.peers) {
     const auto cost = costs.of(peer.id);
     if (!cost || core.configuration.find_voter(peer.id) == nullptr) continue;
@@ -103,9 +106,11 @@ std::vector<Candidate> Observer::candidates(const raft::CoreStatus& core,
     const bool keeps_up = peer.link_up && !peer.progress.stalled && !peer.progress.needs_snapshot &&
                           peer.match + kMaxLag >= core.commit;
     if (!fit || !keeps_up) continue;
-    (known.row.has(ConditionKind::kUnserved) ? unserved : serving).push_back({peer.id, *cost});
+    const bool in_doubt = known.row.has(ConditionKind::kUnserved) ||
+                          known.row.has(ConditionKind::kSlow) || !known.row.moves_ms.empty();
+    (in_doubt ? doubtful : proven).push_back({peer.id, *cost});
   }
-  return serving.empty() ? unserved : serving;
+  return proven.empty() ? doubtful : proven;
 }
 
 }  // namespace server

@@ -329,7 +329,8 @@ class LoopThread::Host : private LogPort,
       return replica_.change_members(request.id, *change);
     }
     if (const auto* move = std::get_if<MoveLeaderRequest>(&request.body)) {
-      observer_.operator_chose(replica_.summary());
+      const raft::CoreStatus core = replica_.status().core;
+      if (find_member(core.configuration, move->to) != nullptr) observer_.operator_chose(core);
       return replica_.move_leader(request.id, move->to, observer_.patience_ms());
     }
     if (auto* leases = std::get_if<LeasesRequest>(&request.body)) {

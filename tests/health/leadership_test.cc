@@ -231,7 +231,7 @@ TEST_P(Leaders, IfAllLinksAreNarrowTransfersBecomeRare) {
   at(leader_.value).disk_ms = 2000;
   run_ms(2000);
   ASSERT_GT(moves_.size(), 5u);
-  EXPECT_TRUE(moves_[5].starts_with("slow: disk")) << "the trial should excuse only the network";
+  EXPECT_TRUE(moves_[5].starts_with("slow: disk")) << "no trial should excuse such a disk";
 }
 
 TEST_P(Leaders, ATrialIsNotPassedWithLessLoad) {
@@ -257,6 +257,10 @@ TEST_P(Leaders, LoadAndSnapshotsExcuseALeader) {
   sends_snapshot_ = false;
   run_ms(1100);
   EXPECT_EQ(moves_.size(), 1u);
+  at(leader_.value).busy = true;
+  at(leader_.value).disk_ms = 400;
+  run_ms(1100);
+  EXPECT_EQ(moves_.size(), 2u) << "no load explains a disk that is so much slower than the others";
 }
 
 TEST_P(Leaders, BesideReleasedMembersOnlyAClearFaultMovesTheLeader) {

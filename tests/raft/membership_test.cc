@@ -472,6 +472,21 @@ TEST_F(Membership, AfterAFailedTransferTheLeaderGoesOn) {
   EXPECT_EQ(outcome_of(9004, other).code, base::Code::kNotLeader);
 }
 
+TEST_F(Membership, APatientTransferWaitsOnlyForAMemberThatAnswers) {
+  start(3);
+  const std::uint64_t to = leader_ % 3 + 1;
+  cluster_->node(to).hang_log = true;
+  cluster_->propose(leader_, "value");
+  cluster_->run(1);
+  cluster_->step(leader_, TransferLeadership{9001, MemberId(to), "", 1000});
+  cluster_->run(45);
+  EXPECT_FALSE(cluster_->has_traced(leader_, TraceKind::kTransferAborted));
+  cluster_->crash(to);
+  cluster_->run(65);
+  EXPECT_TRUE(cluster_->has_traced(leader_, TraceKind::kTransferAborted));
+  expect_commits();
+}
+
 TEST_F(Membership, FollowersAskTheLeaderBeforeARead) {
   start(3);
   const std::uint64_t follower = leader_ % 3 + 1;

@@ -323,6 +323,20 @@ TEST_F(Observers, ASlowFollowerMovesNothing) {
   EXPECT_TRUE(member(2).slow);
 }
 
+/// Member 2 has the fastest disk, but only half of the time.
+TEST_F(Observers, LeadershipDoesNotGoToAFaultThatComesAndGoes) {
+  sync_us_[MemberId(1)] = sync_us_[MemberId(3)] = 50'000;
+  for (int i = 0; i < 20; ++i) {
+    sync_us_[MemberId(2)] = i % 2 == 0 ? 500'000 : 500;
+    run_ms(5000);
+    if (i == 0) leads(1);
+  }
+  EXPECT_TRUE(member(1).yielded.empty());
+  run_ms(10'000);
+  ASSERT_FALSE(member(1).yielded.empty());
+  EXPECT_EQ(member(1).yielded.front().first, MemberId(2));
+}
+
 TEST_F(Observers, AFastDiskMakesAMemberWellAgain) {
   sync_us_[MemberId(2)] = 100'000;
   run_ms(20'000);
