@@ -8,7 +8,6 @@ namespace sim {
 namespace {
 
 constexpr Range kTryDelay{100, 2 * kMillisecond};
-constexpr Range kTryAgainAfter{3 * kMillisecond, 40 * kMillisecond};
 
 }  // namespace
 
@@ -59,7 +58,7 @@ void Caller::on_answer(std::uint64_t attempt, const server::RequestOutcome& outc
   const bool hint = outcome.leader && number_of(outcome.leader) != target_;
   target_ = hint ? number_of(outcome.leader) : random_.below(workload_.nodes.size());
   const std::uint64_t ended = attempt_;
-  workload_.queue.after(hint ? 0 : kTryAgainAfter.draw(random_), [this, ended] {
+  workload_.queue.after(hint ? 0 : workload_.options.back_off.draw(random_), [this, ended] {
     if (ended == attempt_) this->attempt();
   });
 }

@@ -30,9 +30,14 @@ double seconds_of(clockid_t clock) {
 }
 
 Options options_of(const CampaignOptions& campaign, std::uint64_t seed) {
-  Options options = draw_options(seed, nodes_of(campaign, seed), campaign.length);
+  Options options = draw_options(seed, nodes_of(campaign, seed), campaign.length, campaign.worlds);
   options.only_faults = campaign.only_faults;
   return options;
+}
+
+std::string flag_of(Worlds worlds) {
+  if (worlds == Worlds::kFast) return "";
+  return worlds == Worlds::kMixed ? " --worlds mixed" : " --worlds drawn";
 }
 
 std::string numbers(const std::vector<PlannedFault>& faults) {
@@ -47,18 +52,19 @@ void print_shrunk(const CampaignOptions& campaign, std::uint64_t seed, const Shr
   std::fprintf(stderr, "it still fails with only these %zu faults%s, found in %llu runs:\n",
                shrunk.faults.size(), shrunk.minimal ? "" : " (perhaps fewer)",
                static_cast<Seed>(shrunk.runs));
+  const Time calm = options_of(campaign, seed).calm;
   for (const PlannedFault& fault : shrunk.faults) {
-    std::fprintf(stderr, "  %s fault %llu %s\n", show_time(kCalm + fault.after).c_str(),
+    std::fprintf(stderr, "  %s fault %llu %s\n", show_time(calm + fault.after).c_str(),
                  static_cast<Seed>(fault.number), std::string(name_of(fault.fault)).c_str());
   }
   std::fprintf(stderr, "replay: %s --only-faults %s --trace\n", command_of(campaign, seed).c_str(),
                numbers(shrunk.faults).c_str());
 }
 
-std::vector<PlannedFault> planned_before(const Simulation& simulation) {
+std::vector<PlannedFault> planned_before(const Simulation& simulation, Time calm) {
   std::vector<PlannedFault> planned;
   for (const PlannedFault& fault : simulation.planned()) {
-    if (kCalm + fault.after <= simulation.now()) planned.push_back(fault);
+    if (calm + fault.after <= simulation.now()) planned.push_back(fault);
   }
   return planned;
 }
@@ -84,7 +90,7 @@ void explain(const CampaignOptions& campaign, std::uint64_t seed) {
   std::fprintf(stderr, "looking for fewer faults, in up to %llu runs; --no-shrink skips this\n",
                static_cast<Seed>(kShrinkRuns));
   const Shrunk shrunk = shrink(
-      planned_before(again),
+      planned_before(again, options.calm),
       [&](const std::set<std::uint64_t>& only) {
         Options fewer = options;
         fewer.only_faults = only;
@@ -106,7 +112,8 @@ class Campaign {
         what_("holdfast-sim seeds " + std::to_string(options.first) + ".." +
               std::to_string(options.last) +
               (options.length == Length::kShort ? " short" : " whole") + " nodes " +
-              std::to_string(options.nodes) + " commit " + HOLDFAST_COMMIT) {
+              std::to_string(options.nodes) + flag_of(options.worlds) + " commit " +
+              HOLDFAST_COMMIT) {
     totals_.floor = options.first;
   }
 
@@ -247,7 +254,7 @@ std::size_t nodes_of(const CampaignOptions& options, std::uint64_t seed) {
 std::string command_of(const CampaignOptions& options, std::uint64_t seed) {
   return "holdfast-sim --seed " + std::to_string(seed) + " --nodes " +
          std::to_string(nodes_of(options, seed)) +
-         (options.length == Length::kShort ? " --short" : "");
+         (options.length == Length::kShort ? " --short" : "") + flag_of(options.worlds);
 }
 
 const char* last_words() {

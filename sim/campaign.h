@@ -17,6 +17,7 @@ struct CampaignOptions {
   std::uint64_t last = 200;
   std::size_t nodes = 0;  // 0: drawn from the seed, 5 for a quarter of them and 3 for the others
   Length length = Length::kWhole;
+  Worlds worlds = Worlds::kFast;
   unsigned jobs = 1;
   bool coverage = false;   // at the end, prints how often each thing happened
   bool trace = false;      // prints every event; for a single seed

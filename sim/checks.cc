@@ -147,7 +147,7 @@ void Checks::check_stale_leader(std::size_t number, base::Term term, Time now) {
   if (term > newest_term_) {
     newest_term_ = term;
     newest_since_ = now;
-  } else if (term < newest_term_ && now > newest_since_ + kEnough) {
+  } else if (term < newest_term_ && now > newest_since_ + kEnough + round_trip_) {
     journal_.violation(show(number) + " still leads in term " + std::to_string(term.value) +
                        ", long after somebody did in term " + std::to_string(newest_term_.value));
   }

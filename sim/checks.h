@@ -65,6 +65,9 @@ class Checks {
         members_(nodes),
         nodes_(nodes) {}
 
+  /// Answers to a deposed leader may be under way for so long, also without a fault.
+  void allow_for(Time round_trip) { round_trip_ = round_trip; }
+
   // A node calls these when something happens to it.
   /// A process started. `held`: the highest ordinal that is in the log on its disk.
   void opened(std::size_t node, const raft::Recovered& recovered, base::Ordinal held);
@@ -193,6 +196,7 @@ class Checks {
   base::Index highest_commit_;
   base::Term newest_term_;  // the highest term in which a node was seen to lead
   Time newest_since_ = 0;
+  Time round_trip_ = 0;
 };
 
 }  // namespace sim

@@ -85,6 +85,7 @@ Node& Cluster::displace(std::size_t number, base::Incarnation incarnation, Time 
   displaced_.emplace_back(number, std::move(nodes_[number]));
   nodes_[number] = make_node(number, raft::Configuration());
   nodes_[number]->replace_disks(incarnation, id);
+  nodes_[number]->disk().fsync = displaced_.back().second->disk().fsync;
   restart_after(number, down);
   return *displaced_.back().second;
 }
@@ -106,6 +107,13 @@ std::optional<std::size_t> Cluster::leader() const {
     term = other;
   }
   return leader;
+}
+
+void Cluster::enter(const World& world) {
+  journal_.line("the world has " + to_string(world));
+  journal_.count("world entered");
+  for (std::size_t i = 0; i < nodes_.size(); ++i) node(i).disk().fsync = world[i].fsync;
+  network_.enter(world);
 }
 
 void Cluster::start(std::size_t number) {

@@ -26,6 +26,7 @@ class Cluster {
   const Node& node(std::size_t number) const { return *nodes_[number]; }
   std::size_t size() const { return nodes_.size(); }
   Network& network() { return network_; }
+  const Options& options() const { return options_; }
 
   /// `noted` is called with the kind of each trace event of a node, and with "condition" when the
   /// node finds a condition that stands.
@@ -36,6 +37,8 @@ class Cluster {
   /// The node that leads in the highest term; nullopt: none leads.
   std::optional<std::size_t> leader() const;
 
+  /// From now on disks and links have these speeds.
+  void enter(const World& world);
   void start(std::size_t number);
   /// Ends the process. It starts again after `down`, unless it was started before.
   void crash(std::size_t number, Crash how, Time down);

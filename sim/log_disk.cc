@@ -54,11 +54,21 @@ void LogDisk::start_sync() {
     completions_.persisted(in_sync_.back().ordinal);
   }
   if (base::Status status = log_->write(in_sync_); !status.is_ok()) return fail(std::move(status));
-  const Time delay = behaviour_.sync_delay.draw(random_);
+  const Time delay = draw_sync_time();
   later(delay, [this] { finish_sync(); });
   // If a cut is waiting, it is done while the log thread is replacing entries. In the server these
   // two threads can meet like that.
   if (cut_ && truncates()) later(random_.below(delay + 1), [this] { serve_cut(); });
+}
+
+/// As in storage::RocksLog, term and vote are synced to the watermark, too.
+Time LogDisk::draw_sync_time() {
+  const Time delay = behaviour_.sync_delay.draw(random_);
+  if (behaviour_.fsync == 0) return delay;
+  const bool votes = std::any_of(in_sync_.begin(), in_sync_.end(), [](const auto& request) {
+    return request.hard_state.has_value();
+  });
+  return delay + (votes ? 2 : 1) * random_.between(behaviour_.fsync * 3 / 4, behaviour_.fsync);
 }
 
 bool LogDisk::truncates() const {

@@ -34,6 +34,7 @@ struct LogCompletions {
 struct DiskBehaviour {
   Range sync_delay;
   Range cut_delay;
+  Time fsync = 0;  // what the world adds to `sync_delay`, at most; twice for term and vote
   bool hangs = false;
   bool hangs_at_truncations = false;  // only syncs that truncate the log hang
   bool fails = false;                 // the next write fails
@@ -64,6 +65,7 @@ class LogDisk : public server::LogPort {
   bool idle() const { return waiting_.empty() && in_sync_.empty(); }
 
  private:
+  Time draw_sync_time();
   bool hangs_now() const;
   bool truncates() const;
   void start_sync();

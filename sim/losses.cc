@@ -217,7 +217,7 @@ void Losses::roll_back(std::size_t target, base::Random& random) {
   if (!cluster_.node(target).roll_back()) return;
   rolled_back_ = target;
   new_ids_ = base::Random(random.next());
-  wait_until_ = queue_.now() + kWord;
+  wait_until_ = queue_.now() + kWord + 4 * cluster_.options().write_time();
   if (leader != target && random.chance(2)) leave_alone(leader, target);
 }
 

@@ -56,6 +56,7 @@ int main(int argc, char** argv) {
   std::uint64_t seed = 0;
   std::string seeds;
   std::string faults;
+  std::string worlds;
   std::vector<std::string> scenarios;
   bool shorter = false;
   bool shrinks = false;
@@ -70,6 +71,11 @@ int main(int argc, char** argv) {
   app.add_option("--nodes", options.nodes, "3 or 5; by the seed if not given")
       ->check(CLI::IsMember({3, 5}));
   app.add_flag("--short", shorter, "4 to 11 simulated seconds a seed, not 60 and more");
+  app.add_option(
+         "--worlds", worlds,
+         "drawn: each seed draws round trips, fsync times and link rates; fast (default): none "
+         "does; mixed: a third do")
+      ->check(CLI::IsMember({"mixed", "fast", "drawn"}));
   app.add_option("--jobs", options.jobs, "Seeds side by side")->check(CLI::Range(1, 256));
   app.add_option("--resume", options.resume,
                  "Keeps the progress in this file, and resumes from it");
@@ -91,6 +97,9 @@ int main(int argc, char** argv) {
     return app.exit(error) == 0 ? 0 : 2;
   }
   options.length = shorter ? sim::Length::kShort : sim::Length::kWhole;
+  if (worlds == "mixed") options.worlds = sim::Worlds::kMixed;
+  if (worlds == "fast") options.worlds = sim::Worlds::kFast;
+  if (worlds == "drawn") options.worlds = sim::Worlds::kDrawn;
   options.shrinks = !whole_only && !options.trace;
   if (one->count() > 0) options.first = options.last = seed;
   if (many->count() > 0 && !parse_seeds(seeds, options)) {

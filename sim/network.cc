@@ -120,14 +120,19 @@ Time Network::arrival(Ends ends, raft::Lane lane, std::size_t bytes) {
   const auto number = static_cast<std::size_t>(lane);
   Time& last = on.last_delivery[number];
   const bool moves = lane == raft::Lane::kBulk && on.bytes_per_second > 0;
-  if (last > queue_.now() + kGivenUp && !moves) {
+  // Messages queue up before a narrow link. That alone costs no connection, since bytes move.
+  Time& busy_until = on.busy_until[number];
+  busy_until = std::max(busy_until, queue_.now()) + on.speeds.transmission(bytes);
+  const Time without_faults = busy_until + on.speeds.round_trip / 2;
+  if (last > without_faults + kGivenUp && !moves) {
     journal_.count("connection given up");
     ++on.stream[number];
     last = queue_.now() + kReconnect.high;
   }
-  last = std::max(last, queue_.now() + delay_[number].draw(random_) + on.more_delay);
+  last = std::max(last, without_faults + delay_[number].draw(random_) + on.more_delay);
   if (on.bytes_per_second > 0) last += bytes * kSecond / on.bytes_per_second;
   if (moves && bytes * kSecond / on.bytes_per_second > kLarge) on.last_large = last;
+  if (lane == raft::Lane::kBulk && on.speeds.transmission(bytes) > kLarge) on.last_large = last;
   return last;
 }
 
@@ -138,17 +143,34 @@ raft::BulkLane Network::bulk_lane(std::size_t node, std::size_t peer) {
   raft::BulkLane lane;
   if (!pair(node, peer).up || !running_[peer] || out.cut || in.cut) return lane;
   const auto moves = [&](const Link& on) {
-    return on.bytes_per_second > 0 && now < on.last_large && !on.stalls[kBulk];
+    const bool narrow = on.bytes_per_second > 0 || on.speeds.bytes_per_second > 0;
+    return narrow && now < on.last_large && !on.stalls[kBulk];
   };
-  const Time last = out.last_delivery[kBulk], receipt = delay_[kBulk].low + in.more_delay;
-  lane.in_flight = now < last + receipt && (out.bytes_per_second > 0 || last <= now + kGivenUp);
+  const Time one_way = out.speeds.round_trip / 2;
+  const Time last = out.last_delivery[kBulk], receipt = delay_[kBulk].low + in.more_delay + one_way;
+  const Time given_up = std::max(now, out.busy_until[kBulk]) + one_way + kGivenUp;
+  lane.in_flight = now < last + receipt && (out.bytes_per_second > 0 || last <= given_up);
   lane.chunk_in_flight = lane.in_flight && now < out.last_chunk + receipt;
   lane.sending = moves(out);
   lane.receiving = moves(in);
   return lane;
 }
 
+void Network::count_traffic(Ends ends, const raft::Message& message) {
+  link(ends.from, ends.to).sender = message.from;
+  // A real link to a member that is gone would be down, and carry none of the leader's probes.
+  if (link(ends.to, ends.from).sender != message.to) return;
+  Traffic& traffic = link(ends.from, ends.to).traffic;
+  traffic.add(message);
+  if (!traffic.flooded()) return;
+  journal_.violation(
+      "the link from node " + std::to_string(ends.from) + " to node " + std::to_string(ends.to) +
+      " is flooded: " + std::to_string(traffic.repeated()) +
+      " bytes were sent again for a payload of " + std::to_string(traffic.payload()));
+}
+
 void Network::transmit(Ends ends, raft::Message message) {
+  if (checks_traffic_) count_traffic(ends, message);
   const std::size_t bytes = raft::size_bytes(message);
   const raft::Lane lane = raft::lane_of(message);
   if (swallowed(ends, lane, bytes)) return;
@@ -188,6 +210,13 @@ void Network::straggle(Ends ends, const raft::Message& message) {
 
 // ---- Connections ----
 
+void Network::enter(const World& world) {
+  for (std::size_t from = 0; from < nodes_; ++from) {
+    for (std::size_t to = 0; to < nodes_; ++to)
+      link(from, to).speeds = slower(world[from], world[to]);
+  }
+}
+
 void Network::start(std::size_t node) {
   running_[node] = true;
   for (std::size_t peer = 0; peer < nodes_; ++peer) {
@@ -218,13 +247,20 @@ void Network::disconnect(std::size_t a, std::size_t b, bool tell_a, bool tell_b)
   if (!between.up) return;
   between.up = false;
   ++between.connection;
-  for (Link* on : {&link(a, b), &link(b, a)}) on->held.clear();
+  for (Link* on : {&link(a, b), &link(b, a)}) {
+    on->held.clear();
+    if (on->speeds.bytes_per_second == 0) continue;
+    // The next connection does not wait behind what this one had queued.
+    on->busy_until = on->last_delivery = {};
+    on->last_chunk = on->last_large = 0;
+  }
   if (tell_a) ports_.link_down(a, b);
   if (tell_b) ports_.link_down(b, a);
 }
 
 void Network::connect_later(std::size_t a, std::size_t b) {
-  queue_.after(kReconnect.draw(random_), [this, a, b] {
+  const Time handshakes = 3 * link(a, b).speeds.round_trip;  // TCP, TLS and the greeting
+  queue_.after(kReconnect.draw(random_) + handshakes, [this, a, b] {
     Pair& between = pair(a, b);
     if (between.up || !running_[a] || !running_[b]) return;
     if (link(a, b).cut || link(b, a).cut) return connect_later(a, b);

@@ -15,6 +15,7 @@
 #include "sim/event_queue.h"
 #include "sim/journal.h"
 #include "sim/options.h"
+#include "sim/traffic.h"
 
 namespace sim {
 
@@ -48,6 +49,13 @@ class Network {
   void start(std::size_t node);
   /// The process ended. `silent`: its machine lost power, so that its peers are not told.
   void stop(std::size_t node, bool silent);
+
+  /// From now on links are as long and as narrow as in this world. No fault or healing changes
+  /// that.
+  void enter(const World& world);
+  /// From now on it is a violation if a link carries many times its payload. Requires: no fault is
+  /// left, so that nothing has to be sent again.
+  void check_traffic() { checks_traffic_ = true; }
 
   // Faults.
   void set_loss(std::uint64_t one_in) { loss_one_in_ = one_in; }  // 0: none
@@ -90,6 +98,9 @@ class Network {
     std::uint64_t connection = 0;  // grows whenever the connections break
   };
   struct Link {
+    Speeds speeds;
+    Traffic traffic;
+    base::MemberId sender;  // of the last message that was counted
     bool cut = false;
     bool holds = false;
     Time more_delay = 0;
@@ -98,6 +109,7 @@ class Network {
     bool drops_large = false;
     bool corrupts = false;
     // One element for each lane:
+    std::array<Time, 2> busy_until{};  // when all that was sent has left, at the world's rate
     std::array<Time, 2> deaf_until{};
     std::array<std::uint64_t, 2> stream{};  // grows whenever the connection is given up
     std::array<std::uint64_t, 2> stall{};   // counts how often a lost packet has held up the lane
@@ -124,6 +136,7 @@ class Network {
   bool arrives(const Link& on) { return random_.below(100) >= on.loss_percent; }
   void stall(Ends ends, raft::Lane lane);
   void recover(Ends ends, raft::Lane lane);
+  void count_traffic(Ends ends, const raft::Message& message);
   void transmit(Ends ends, raft::Message message);
   /// Identifies the connection that carries this lane now. It differs once that connection has
   /// broken.
@@ -144,6 +157,7 @@ class Network {
   const Range calm_delay_;
   std::array<Range, 2> delay_;  // of each lane
   std::uint64_t loss_one_in_ = 0;
+  bool checks_traffic_ = false;
   std::vector<bool> running_;
   std::vector<Pair> pairs_;
   std::vector<Link> links_;

@@ -134,8 +134,9 @@ void Node::make_process(std::unique_ptr<storage::MemoryLog> log,
   process_->apply = std::make_unique<ApplyWorker>(
       *surroundings_.queue, random_, apply_behaviour_, std::move(machine),
       options_.mistakes.skip_entry && number_ == 0, apply_completions());
-  process_->snapshots = std::make_unique<SnapshotWorker>(*surroundings_.queue, random_,
-                                                         *process_->apply, snapshot_completions());
+  process_->snapshots =
+      std::make_unique<SnapshotWorker>(*surroundings_.queue, random_, *process_->apply,
+                                       options_.chunk_bytes, snapshot_completions());
   process_->replica = std::make_unique<server::Replica>(
       replica, core, std::move(recovered), position,
       server::ReplicaPorts{process_->fenced_log.get(), process_->apply.get(),

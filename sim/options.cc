@@ -1,5 +1,7 @@
 #include "sim/options.h"
 
+#include <algorithm>
+
 #include "base/check.h"
 
 namespace sim {
@@ -24,12 +26,46 @@ std::size_t draw_nodes(std::uint64_t seed) {
 
 namespace {
 
+/// After the faults, a cluster may need as long as so many writes take: for elections, of which
+/// some fail, for a member to catch up, and for a client to time out and try again.
+constexpr Time kWritesToRecover = 16;
+
 Ending draw_ending(std::uint64_t seed, std::uint64_t generation) {
   base::Random random(seed ^ 0x656e64696e67u);
   // Only a few runs have more than two generations.
   if (generation > 0 && !random.chance(4)) return Ending::kNone;
   if (random.chance(4)) return Ending::kRecovery;
   return random.chance(5) ? Ending::kRestore : Ending::kNone;
+}
+
+/// Draws the worlds, and fits clients, faults and bounds to them.
+void enter_worlds(base::Random& random, Options& options) {
+  options.worlds = draw_worlds(random, options.nodes, random.between(2, 4));
+  for (const World& world : options.worlds)
+    options.slowest = slower(options.slowest, slowest(world));
+  options.link_delay = options.sync_delay = {0, 20};
+  // Raft gets the server's timeouts and windows. With one entry a round trip no member would ever
+  // catch up.
+  raft::Options raft;
+  raft.cache_bytes = options.raft.cache_bytes;
+  raft.step_down_on_stall = options.raft.step_down_on_stall;
+  options.raft = raft;
+  // A value and a chunk may each fill the narrowest link for longer than an election timeout.
+  if (random.chance(2)) options.max_value_bytes <<= random.below(6);
+  options.chunk_bytes =
+      static_cast<std::size_t>(random.between(1, 4) * options.max_value_bytes * 2);
+
+  const Time write = options.write_time();
+  options.client_timeout.low += 2 * write;
+  options.client_timeout.high += 4 * write;
+  options.back_off.high += write / 4;
+  const Speeds first = slowest(options.worlds.front());
+  options.calm += 4 * first.round_trip + 6 * first.fsync;
+  // Faults come further apart, or no election would end between them.
+  const Time percent = std::min<Time>(100 + write / (2 * kMillisecond), 400);
+  options.fault_time = options.fault_time * percent / 100;
+  options.fault_gap.high = options.fault_gap.high * percent / 100;
+  options.write_bound += kWritesToRecover * write;
 }
 
 }  // namespace
@@ -55,7 +91,7 @@ static void draw_sessions(base::Random random, Options& options) {
   if (random.chance(2)) options.limits.session_window = random.between(3, 8);
 }
 
-Options draw_options(std::uint64_t seed, std::size_t nodes, Length length) {
+Options draw_options(std::uint64_t seed, std::size_t nodes, Length length, Worlds worlds) {
   CHECK(nodes == 3 || nodes == 5);
   base::Random random(seed ^ 0x6f7074696f6e73u);
   Options options;
@@ -116,6 +152,9 @@ Options draw_options(std::uint64_t seed, std::size_t nodes, Length length) {
   options.request_cost = base::Random(seed ^ 0x636f7374u).between(1, 500);
   // The leader then does not step down when it stalls, and its followers must notice.
   if (random.chance(4)) options.raft.step_down_on_stall = false;
+  base::Random world(seed ^ 0x776f726c64u);
+  const bool drawn = world.chance(3);
+  if (worlds == Worlds::kMixed ? drawn : worlds == Worlds::kDrawn) enter_worlds(world, options);
   return options;
 }
 

@@ -7,11 +7,13 @@
 #include <optional>
 #include <set>
 #include <string_view>
+#include <vector>
 
 #include "base/random.h"
 #include "kv/types.h"
 #include "raft/core.h"
 #include "sim/event_queue.h"
+#include "sim/world.h"
 
 namespace sim {
 
@@ -85,6 +87,9 @@ struct Mistakes {
   bool ignore_quarantine = false;  // a node that lost data goes on as if it had not
 };
 
+/// How long a run in the fast world goes on before the first fault.
+inline constexpr Time kCalm = 1 * kSecond;
+
 struct Options {
   std::size_t nodes = 3;
   std::array<bool, kFaults> live{};  // the faults that may happen in this run
@@ -92,6 +97,7 @@ struct Options {
   /// faults that are enough for a failure.
   std::optional<std::set<std::uint64_t>> only_faults;
   std::uint64_t first_fault = 1;  // the number of the first planned one
+  Time calm = kCalm;              // the time before the first fault
   Time fault_time = 5 * kSecond;  // for how long faults happen
   Range fault_gap{50 * kMillisecond, 900 * kMillisecond};
   /// Bounds after the last fault is healed: until a write commits, and then until all members hold
@@ -114,7 +120,16 @@ struct Options {
   std::size_t key_life = 250;  // after so many operations, clients use other keys
   Range think{2 * kMillisecond, 30 * kMillisecond};  // pause of a client between two operations
   Range client_timeout{150 * kMillisecond, 600 * kMillisecond};
+  Range back_off{3 * kMillisecond, 40 * kMillisecond};  // pause of a client after a refusal
+  std::uint64_t max_value_bytes = 3000;                 // one value in twenty is large
+  /// Chunks of snapshots are small, so that a transfer has many steps.
+  std::size_t chunk_bytes = 2000;
 
+  /// The worlds that follow one another. The last begins after the faults, all others before their
+  /// end. Empty: the fast world, which has only the delays below.
+  std::vector<World> worlds;
+  /// The worst of each speed in any of them.
+  Speeds slowest;
   Range link_delay{100, 800};
   Range sync_delay{200, 2 * kMillisecond};
   Range apply_delay{20, 300};
@@ -146,6 +161,11 @@ struct Options {
   /// future, and the next generation must continue after them.
   bool inherits_true_time = true;
 
+  /// What the slowest world adds to one write: a round trip, its own fsync and the one before it,
+  /// and a large value.
+  Time write_time() const {
+    return slowest.round_trip + 2 * slowest.fsync + slowest.transmission(max_value_bytes);
+  }
   bool is_live(Fault fault) const { return live[static_cast<std::size_t>(fault)]; }
   void set(Fault fault, bool on = true) { live[static_cast<std::size_t>(fault)] = on; }
 };
@@ -154,12 +174,17 @@ struct Options {
 /// seconds, to run many seeds in little time.
 enum class Length : std::uint8_t { kShort, kWhole };
 
+/// Which seeds draw their worlds (world.h). kMixed: a third of them. The others keep the fast
+/// world, where most happens in a second, so that it is the best place to look for bugs in safety.
+enum class Worlds : std::uint8_t { kMixed, kFast, kDrawn };
+
 /// The number of nodes: 5 for a quarter of the seeds, otherwise 3.
 std::size_t draw_nodes(std::uint64_t seed);
 /// The options of the next generation, after Options::ending. It is short, whatever the length of
 /// the first one.
 Options options_of_next(Options options, std::uint64_t seed);
 /// Draws which faults may happen, and how fast everything is.
-Options draw_options(std::uint64_t seed, std::size_t nodes, Length length = Length::kShort);
+Options draw_options(std::uint64_t seed, std::size_t nodes, Length length = Length::kShort,
+                     Worlds worlds = Worlds::kFast);
 
 }  // namespace sim

@@ -47,10 +47,12 @@ Simulation::Simulation(std::uint64_t seed, Options options, Time begin, const In
   for (std::size_t i = 0; i < options_.clients; ++i) {
     clients_.push_back(std::make_unique<Client>(workload_, i + 1));
   }
+  checks_.allow_for(options_.slowest.round_trip);
   if (from != nullptr) inherit(*from);
 }
 
 void Simulation::start() {
+  if (!options_.worlds.empty()) cluster_.enter(options_.worlds.front());
   for (std::size_t i = 0; i < cluster_.size(); ++i) {
     queue_.after(random_.below(100) * kMillisecond, [this, i] { cluster_.start(i); });
   }
@@ -102,7 +104,7 @@ void Simulation::await_write_after(Time healed_at) {
   constexpr std::uint64_t kFarBehind = 1000;
   const base::Index committed = checks_.ledger().last();
   base::Index replayed;
-  Time deadline = healed_at + options_.write_bound;
+  Time deadline = healed_at + options_.write_bound + time_to_copy();
   while (!journal_.violation() && first_write_after(healed_at) == kOpen && now() < deadline) {
     run_until(std::max(now() + kStep, queue_.next_at()));
     const auto leader = cluster_.leader();
@@ -110,16 +112,51 @@ void Simulation::await_write_after(Time healed_at) {
     const base::Index applied = cluster_.node(*leader).summary().applied;
     if (applied <= replayed || applied + kFarBehind >= committed) continue;
     replayed = applied;
-    deadline = now() + options_.write_bound;
+    deadline = std::max(deadline, now() + options_.write_bound);
+  }
+}
+
+/// How long the slowest link needs for all values, as entries and as a snapshot. Each chunk waits
+/// for the answer to the one before.
+Time Simulation::time_to_copy() const {
+  constexpr std::uint64_t kEntryBytes = 200;
+  const auto& ledger = checks_.ledger();
+  const std::uint64_t bytes =
+      workload_.value_bytes + (ledger.last() - ledger.before()) * kEntryBytes;
+  return 2 * options_.slowest.transmission(bytes) +
+         bytes / options_.chunk_bytes * options_.slowest.round_trip;
+}
+
+void Simulation::plan_worlds() {
+  for (std::size_t i = 1; i + 1 < options_.worlds.size(); ++i) {
+    queue_.after(options_.fault_time * i / (options_.worlds.size() - 1),
+                 [this, i] { cluster_.enter(options_.worlds[i]); });
+  }
+}
+
+/// The last world begins while nothing is broken. Writes must go on in it, and no link may be
+/// flooded.
+void Simulation::write_in_the_last_world() {
+  constexpr int kWrites = 8;
+  cluster_.enter(options_.worlds.back());
+  for (int i = 0; i < kWrites && !journal_.violation(); ++i) {
+    // A leader takes no answer from a directory that it refuses, and so it goes on probing.
+    if (nemesis_.restore_members()) cluster_.network().check_traffic();
+    const Time since = now();
+    await_write_after(since);
+    if (first_write_after(since) != kOpen) continue;
+    journal_.violation("liveness: writes stop without a fault, in a world with " +
+                       to_string(options_.worlds.back()));
   }
 }
 
 void Simulation::run() {
   start();
-  run_until(began_ + kCalm);
+  run_until(began_ + options_.calm);
   nemesis_.begin();
   plan_ending();
-  run_until(began_ + kCalm + options_.fault_time);
+  plan_worlds();
+  run_until(began_ + options_.calm + options_.fault_time);
   if (journal_.violation()) return;
   const Time healed_at = now();
   await_write_after(healed_at);
@@ -128,8 +165,9 @@ void Simulation::run() {
   }
   journal_.count("simulated milliseconds to a write after the last fault",
                  (now() - healed_at) / kMillisecond);
+  if (!options_.worlds.empty()) write_in_the_last_world();
   run_until(now() + kSecond / 2);
-  const Time enough = now() + 60 * kSecond;
+  const Time enough = now() + 60 * kSecond + 20 * options_.write_time();
   while (!journal_.violation() && workload_.history.size() < options_.operations_min &&
          now() < enough) {
     run_until(std::max(now() + kStep, queue_.next_at()));
@@ -160,7 +198,10 @@ void Simulation::finish() {
   // A member with a new directory fetches the whole log, in the worst case 200 entries a second.
   constexpr Time kEntry = 5 * kMillisecond;
   const auto& ledger = checks_.ledger();
-  const Time end = now() + options_.converge_bound + (ledger.last() - ledger.before()) * kEntry;
+  // Members are taken back one at a time, each with several writes.
+  constexpr Time kWrites = 40;
+  const Time end = now() + options_.converge_bound + kWrites * options_.write_time() +
+                   2 * time_to_copy() + (ledger.last() - ledger.before()) * kEntry;
   bool restored = false;
   Time ask_at = now();
   while (!journal_.violation() && !(restored && unsettled().empty()) && now() < end) {
@@ -217,7 +258,8 @@ void Simulation::read_part(const std::vector<std::string>& keys) {
   }
   if (!done) journal_.violation("liveness: the last read is not answered within the bound");
   // `reader` must live until its last event has happened.
-  const Time rest = now() + kSecond;
+  const Time rest =
+      now() + std::max(kSecond, options_.client_timeout.high + options_.back_off.high);
   while (!journal_.violation() && now() < rest)
     run_until(std::max(now() + kStep, queue_.next_at()));
 }

@@ -45,9 +45,6 @@
 
 namespace sim {
 
-/// How long a run goes on before the first fault.
-inline constexpr Time kCalm = 1 * kSecond;
-
 /// Invariant: the same seed and options give the same events in every build type.
 class Simulation {
  public:
@@ -94,6 +91,10 @@ class Simulation {
   Simulation(std::uint64_t seed, Options options, Time begin, const Inheritance* from);
   static std::vector<PlannedFault> plan(std::uint64_t seed, const Options& options);
   void await_write_after(Time healed_at);
+  Time time_to_copy() const;
+  /// Lets all worlds but the first and the last begin while faults happen.
+  void plan_worlds();
+  void write_in_the_last_world();
   static std::uint64_t seed_of_next(std::uint64_t seed) {
     return base::Random(seed ^ 0x6e65787420676eu).next();
   }

@@ -13,12 +13,12 @@ constexpr std::uint64_t kChunkEveryMs = 5;
 }  // namespace
 
 SnapshotWorker::SnapshotWorker(EventQueue& queue, base::Random& random, ApplyWorker& apply,
-                               SnapshotCompletions completions)
+                               std::size_t chunk_bytes, SnapshotCompletions completions)
     : queue_(queue),
       random_(random),
       apply_(apply),
       completions_(std::move(completions)),
-      transfers_([this] { return apply_.machine().begin_install(); }, kChunkBytes),
+      transfers_([this] { return apply_.machine().begin_install(); }, chunk_bytes),
       chunks_(kChunkEveryMs) {}
 
 void SnapshotWorker::later(std::function<void()> work) {

@@ -25,11 +25,8 @@ struct SnapshotCompletions {
 /// Belongs to one process. Invariant: requests are served in their order.
 class SnapshotWorker : public server::SnapshotPort {
  public:
-  /// Chunks are small, so that a transfer has many steps.
-  static constexpr std::size_t kChunkBytes = 2000;
-
   SnapshotWorker(EventQueue& queue, base::Random& random, ApplyWorker& apply,
-                 SnapshotCompletions completions);
+                 std::size_t chunk_bytes, SnapshotCompletions completions);
   ~SnapshotWorker() override { *alive_ = false; }
 
   void read(raft::SnapshotReadRequest request) override;

@@ -8,7 +8,6 @@ namespace sim {
 namespace {
 
 constexpr Range kClientDelay{100, 2 * kMillisecond};
-constexpr Range kBackOff{3 * kMillisecond, 40 * kMillisecond};
 constexpr std::uint64_t kMaxAttempts = 60;
 constexpr std::size_t kSeenRevisions = 40;
 /// A client gives up after one in so many tries with an unknown outcome.
@@ -37,7 +36,8 @@ void Workload::later(Time pause, std::function<void()> work) {
 }
 std::string Workload::new_value() {
   std::string value = "v" + std::to_string(next_value++);
-  if (random.chance(20)) value.append(random.below(3000), '.');
+  if (random.chance(20)) value.append(random.below(options.max_value_bytes), '.');
+  value_bytes += value.size();
   return value;
 }
 
@@ -195,7 +195,7 @@ void Client::send(Attempt attempt) {
   };
   if (!node.running()) {
     target_ = random_.below(workload_.nodes.size());
-    return try_again(kBackOff.draw(random_));
+    return try_again(workload_.options.back_off.draw(random_));
   }
   Judge& judge = workload_.judge;
   if (opening_) return judge.open_session(node, answer);
@@ -221,7 +221,7 @@ void Client::on_timeout(Attempt attempt) {
   target_ = random_.below(workload_.nodes.size());
   if (!done_ && random_.chance(kGiveUpOneIn)) return give_up();
   if (workload_.options.mistakes.retry_as_new) ++sequence_;
-  try_again(kBackOff.draw(random_));
+  try_again(workload_.options.back_off.draw(random_));
 }
 
 /// The operation stays open in the history, and the client never uses its session again. For half
@@ -287,7 +287,7 @@ void Client::on_answer(Attempt attempt, const server::RequestOutcome& outcome) {
   if (unknown && workload_.options.mistakes.retry_as_new) ++sequence_;
   const bool hint = outcome.leader && number_of(outcome.leader) != target_;
   target_ = hint ? number_of(outcome.leader) : random_.below(workload_.nodes.size());
-  try_again(hint ? 0 : kBackOff.draw(random_));
+  try_again(hint ? 0 : workload_.options.back_off.draw(random_));
 }
 
 /// Whether the answer says that the revision was compacted. It is a violation if no client has

@@ -37,7 +37,8 @@ struct Workload {
   History history{};
   std::vector<kv::Write> writes{};
   std::uint64_t next_value = 1;
-  base::Revision compacted{};  // the highest revision that a client has asked to compact
+  std::uint64_t value_bytes = 0;  // of all values so far
+  base::Revision compacted{};     // the highest revision that a client has asked to compact
   bool stopping = false;
   /// The newest sequence numbers that clients write under, for the strangers (strangers.h).
   std::deque<std::pair<base::SessionId, std::uint64_t>> in_use{};

@@ -153,7 +153,7 @@ TEST(Seeds, WholeOnesAreLongAndFull) {
     ASSERT_FALSE(simulation.journal().violation().has_value()) << explain(seed, options);
     EXPECT_GE(simulation.now(), 60 * kSecond) << seed;
     EXPECT_GE(simulation.journal().counts().at("fault"), 20u) << seed;
-    EXPECT_GE(simulation.history().size(), 2000u) << seed;
+    EXPECT_GE(simulation.history().size(), options.worlds.empty() ? 2000u : 100u) << seed;
   }
 }
 
@@ -171,7 +171,7 @@ TEST(Seeds, ThatFailedOncePass) {
       // It expected a write while the leader still applied 6,000 old entries again.
       {1433, Length::kWhole}};
   for (const auto& [seed, length] : seeds) {
-    const Options options = draw_options(seed, draw_nodes(seed), length);
+    const Options options = draw_options(seed, draw_nodes(seed), length, Worlds::kFast);
     Simulation simulation(seed, options);
     simulation.run();
     EXPECT_FALSE(simulation.journal().violation().has_value()) << explain(seed, options);
@@ -201,7 +201,7 @@ TEST(FalseAlarms, NoneInAThousandCrashesWithTruncations) {
   std::uint64_t cuts = 0;
   for (std::uint64_t seed = 1; crashes < effort(1000) || truncations < effort(100); ++seed) {
     ASSERT_LE(seed, 200u) << "too few truncations";
-    Options options = draw_options(seed, draw_nodes(seed));
+    Options options = draw_options(seed, draw_nodes(seed), Length::kShort, Worlds::kFast);
     options.live = {};
     for (const Fault fault : {Fault::kCrashOne, Fault::kCrashSome, Fault::kCrashAll,
                               Fault::kIsolateLeader, Fault::kPartition, Fault::kSlowLog}) {
