@@ -319,7 +319,11 @@ void Node::change_members(server::MemberChange change) {
 
 void Node::move_leader(std::string to) {
   post([this, to = std::move(to)] {
-    turn([&] { process_->replica->move_leader(take_in(count_answer()), to); });
+    turn([&] {
+      const std::uint32_t patience_ms =
+          process_->observation == nullptr ? 0 : process_->observation->operator_chose();
+      process_->replica->move_leader(take_in(count_answer()), to, patience_ms);
+    });
   });
 }
 

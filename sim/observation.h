@@ -38,6 +38,11 @@ class Observation : private server::ObserverPort {
   void receive(base::MemberId from, const std::string& rows, std::uint64_t now_us) {
     observer_.receive(from, rows, now_us);
   }
+  /// An operator asks for a transfer. Returns how long the successor may take to catch up.
+  std::uint32_t operator_chose() {
+    observer_.operator_chose(ports_.replica->summary());
+    return observer_.patience_ms();
+  }
   server::WriteMeter& meter() { return observer_.meter(); }
 
  private:
