@@ -22,8 +22,8 @@ constexpr std::uint32_t kPatienceTimeouts = 20;
 /// wasted. So the wait doubles with each copy, and follows the time that the last chunk
 /// took, up to this.
 constexpr std::uint32_t kMaxResendTimeouts = 16;
-/// In election timeouts. For so long the follower says that it is still storing a chunk. A disk
-/// that hangs must not keep the leader's log from being cut for ever.
+/// In election timeouts. For so long a chunk may be read by the leader, or stored by the follower.
+/// A disk that hangs must not keep the leader's log from being cut for ever.
 constexpr std::uint32_t kStoreTimeouts = 200;
 /// In election timeouts. After a snapshot was installed, the leader's log keeps what the follower
 /// still lacks: for 100 T at most, and only while the follower takes in something every 4 T.
@@ -152,6 +152,16 @@ void Core::Impl::tick_snapshots() {
   std::vector<MemberId> ended;
   for (auto& [id, transfer] : lead.snapshots) {
     if (lane(id).chunk_in_flight) continue;
+    // The own disk may be slow, too. The follower must not give up meanwhile, so it gets an empty
+    // chunk that it does not wait for.
+    if (transfer.reading && transfer.chunk_ticks < kStoreTimeouts * options_.election_ticks) {
+      ++transfer.chunk_ticks;
+      if (transfer.index && ++transfer.unanswered_ticks % options_.election_ticks == 0) {
+        send(id, InstallSnapshot{transfer.id, transfer.meta, transfer.sent_chunks + 1,
+                                 std::make_shared<const std::string>(), false});
+      }
+      continue;
+    }
     if (++transfer.silent_ticks >= kPatienceTimeouts * options_.election_ticks) {
       ended.push_back(id);
       continue;

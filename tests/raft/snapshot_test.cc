@@ -236,6 +236,20 @@ TEST_F(Snapshot, AChunkMayTakeLongToBeStored) {
       << "it began again and again";
 }
 
+TEST_F(Snapshot, AChunkMayTakeLongToBeReadButNotForEver) {
+  heal();
+  run_to_chunk(1);
+  cluster_.node(leader_).hang_snapshots = true;
+  cluster_.run(60 * 30);
+  EXPECT_FALSE(cluster_.has_traced(leader_, TraceKind::kSnapshotDropped));
+  EXPECT_FALSE(cluster_.has_traced(behind_, TraceKind::kSnapshotDropped));
+  cluster_.run(170 * 30);
+  EXPECT_TRUE(cluster_.has_traced(leader_, TraceKind::kSnapshotDropped));
+  cluster_.node(leader_).hang_snapshots = false;
+  cluster_.run(200);
+  EXPECT_TRUE(caught_up());
+}
+
 TEST_F(Snapshot, ATransferThatIsNotAnsweredIsGivenUp) {
   heal();
   run_to_chunk(1);
