@@ -92,10 +92,11 @@ const Condition* Observer::why_hand_over(std::uint64_t now_us) const {
 }
 
 /// The other voters that can lead. Some count only if there is no other: those whose probes fail,
-/// which may be this leader's fault, and those that were slow lately, whose fault may come back.
+/// which may be this leader's fault, and after them those that were slow leaders lately, whose
+/// fault may come back.
 std::vector<Candidate> Observer::candidates(const raft::CoreStatus& core,
                                             const health::WriteCosts& costs) const {
-  std::vector<Candidate> proven, doubtful;
+  std::vector<Candidate> proven, unserved, relapsing;
   for (const raft::PeerStatus& peer : core.peers) {
     const auto cost = costs.of(peer.id);
     if (!cost || core.configuration.find_voter(peer.id) == nullptr) continue;
@@ -106,11 +107,15 @@ std::vector<Candidate> Observer::candidates(const raft::CoreStatus& core,
     const bool keeps_up = peer.link_up && !peer.progress.stalled && !peer.progress.needs_snapshot &&
                           peer.match + kMaxLag >= core.commit;
     if (!fit || !keeps_up) continue;
-    const bool in_doubt = known.row.has(ConditionKind::kUnserved) ||
-                          known.row.has(ConditionKind::kSlow) || !known.row.moves_ms.empty();
-    (in_doubt ? doubtful : proven).push_back({peer.id, *cost});
+    const health::Row& row = known.row;
+    const bool still_slow = row.transfer && row.transfer->stage && row.has(ConditionKind::kSlow);
+    if (still_slow || !row.moves_ms.empty()) {
+      relapsing.push_back({peer.id, *cost});
+    } else {
+      (row.has(ConditionKind::kUnserved) ? unserved : proven).push_back({peer.id, *cost});
+    }
   }
-  return proven.empty() ? doubtful : proven;
+  return !proven.empty() ? proven : !unserved.empty() ? unserved : relapsing;
 }
 
 }  // namespace server

@@ -40,9 +40,20 @@ TEST(ApplyThread, ServesEntriesAndReadsInTheirOrder) {
   EXPECT_EQ(fixture.apply.sessions(), 1u);
 }
 
+TEST(ApplyThread, EntriesThatHaveQueuedUpAreOneBatch) {
+  ApplyFixture fixture;
+  fixture.apply.apply({fixture.open_session()}, {1, 1});
+  fixture.apply.apply({fixture.put(1, "old")}, {1, 2});
+  fixture.apply.apply({fixture.put(2, "new")}, {1, 3});
+  fixture.start();
+  ASSERT_TRUE(fixture.posts.wait_for(1));
+  EXPECT_EQ(std::get<EntriesApplied>(fixture.posts.events()[0]).entries.size(), 3u);
+}
+
 TEST(ApplyThread, AnEntryThatIsNoCommandStopsTheNode) {
   ApplyFixture fixture;
   fixture.apply.apply({fixture.open_session()}, {1, 1});
+  fixture.apply.flush();  // or both would be one batch
   fixture.apply.apply({fixture.entry("not a command")}, {1, 1});
   fixture.apply.read(1, get_k());
   fixture.start();

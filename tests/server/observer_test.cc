@@ -324,13 +324,15 @@ TEST_F(Observers, ASlowFollowerMovesNothing) {
 }
 
 /// Member 2 has the fastest disk, but only half of the time.
-TEST_F(Observers, LeadershipDoesNotGoToAFaultThatComesAndGoes) {
+TEST_F(Observers, LeadershipDoesNotGoBackToAFaultThatComesAndGoes) {
+  leads(2);
   sync_us_[MemberId(1)] = sync_us_[MemberId(3)] = 50'000;
   for (int i = 0; i < 20; ++i) {
     sync_us_[MemberId(2)] = i % 2 == 0 ? 500'000 : 500;
     run_ms(5000);
     if (i == 0) leads(1);
   }
+  EXPECT_FALSE(member(2).yielded.empty());
   EXPECT_TRUE(member(1).yielded.empty());
   run_ms(10'000);
   ASSERT_FALSE(member(1).yielded.empty());

@@ -94,6 +94,7 @@ TEST(ReplicaLog, CutsBeyondAMemberThatIsAwayAndSendsItASnapshot) {
       << "the newest part of the log should stay";
   leader.replica().complete(raft::LogCut{leader.cuts.back().index});
   members.isolate(away, false);
+  leader.replica().link_up(id_of(away));
   for (int i = 0; i < 100 && leader.snapshot_reads.empty(); ++i) members.tick();
   ASSERT_FALSE(leader.snapshot_reads.empty());
 }
