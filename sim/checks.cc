@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "kv/size.h"
 
 namespace sim {
 namespace {
@@ -445,12 +446,16 @@ void Checks::read(std::size_t number, base::Index applied, base::Index committed
 }
 
 void Checks::replied(const kv::Write& write, kv::Reply reply) {
+  // A session keeps a large reply without its results, and says so in the detail.
+  const bool shortened = reply.repeated && reply.code == base::Code::kOk && !reply.detail.empty();
   reply.detail.clear();
   const std::vector<Judgement>& said = ledger_.judgements(write.session, write.sequence);
   if (said.empty() && ledger_.has_forgotten(write.session, write.sequence)) return;
   std::string others;
   for (const Judgement& one : said) {
     if (one.transaction != write.transaction || one.seal != write.seal) continue;
+    if (shortened && kv::size_bytes(one.reply.result) > kv::kOutcomeBytes / 2)
+      reply.result.results = one.reply.result.results;
     if (one.reply == reply) return;
     others += (others.empty() ? "" : ", ") + show(one.reply);
   }

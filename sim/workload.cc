@@ -327,7 +327,12 @@ void Client::complete(const server::RequestOutcome& outcome) {
   }
   if (done.verb != Verb::kCompact && !done.refused) {
     if (done.writes()) {
-      complete_write(done, result);
+      // A retry gets no results if they were too large to keep. Checks has judged the rest.
+      const Judgement* run =
+          result.results.empty() && outcome.reply.repeated
+              ? workload_.checks.ledger().run_of(workload_.writes[current_ - workload_.forgotten])
+              : nullptr;
+      complete_write(done, run == nullptr ? result : run->reply.result);
     } else {
       note_seen(done, result);
     }
