@@ -9,9 +9,6 @@ namespace {
 
 constexpr double kTimesWorse = 1.5;
 constexpr double kWorseByMs = 2;
-/// Where followers wait for the CPU, a leader waits more often: it has more to do. So it may be
-/// worse by so many times their waits. Measured under overload, and beside twenty busy processes.
-constexpr double kLoopWaits = 4, kApplyWaits = 2;
 /// A write that takes so long is slow, even if nobody does better.
 constexpr double kSlowAnywhereMs = 100;
 constexpr std::size_t kSecondRounds = SlowScore::kSlowRounds;

@@ -125,6 +125,15 @@ std::optional<WriteCost> WriteCosts::cost_of(const Row& row, Figure figure) cons
 
 WriteCost WriteCosts::own() const {
   WriteCost cost = cost_of(own_, &Delay::now_ms).value_or(WriteCost());
+  // The queue of a narrow link is empty in some rounds, so the median shows it best. Clients' calls
+  // wait in the same queue, so it counts twice.
+  const auto usual = own_.leads ? cost_of(own_, &Delay::usual_ms) : std::nullopt;
+  if (const auto other = usual ? best_other() : std::nullopt) {
+    const double elsewhere_ms = other->usual[Stage::kNetwork];
+    const double queue_ms = (*usual)[Stage::kNetwork] - (*usual)[Stage::kCpu] - elsewhere_ms;
+    if (queue_ms > elsewhere_ms + kLoopWaits * other->usual[Stage::kCpu])
+      cost[Stage::kNetwork] = std::max(cost[Stage::kNetwork], elsewhere_ms + 2 * queue_ms);
+  }
   // A process that stands still is late in every stage.
   for (const Stage stage : {Stage::kDisk, Stage::kNetwork, Stage::kApply}) {
     cost[stage] = std::max(0.0, cost[stage] - cost[Stage::kCpu]);
@@ -156,7 +165,7 @@ std::optional<Estimate> WriteCosts::of(MemberId id) const {
 }
 
 std::optional<Estimate> WriteCosts::best_other() const {
-  const double distance_ms = own().distance_ms;
+  const double distance_ms = cost_of(own_, &Delay::now_ms).value_or(WriteCost()).distance_ms;
   std::optional<Estimate> best;
   for (const MemberId id : voters_) {
     const auto cost = id == own_.observer ? std::nullopt : of(id);

@@ -13,6 +13,10 @@
 
 namespace health {
 
+/// Where followers wait for the CPU, a leader waits more often: it has more to do. So it may be
+/// worse by so many times their waits. Measured under overload, and beside twenty busy processes.
+inline constexpr double kLoopWaits = 4, kApplyWaits = 2;
+
 /// "disk", "network", "apply" or "cpu". These names never change.
 std::string_view name_of(Stage stage);
 
