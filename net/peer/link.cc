@@ -102,6 +102,7 @@ void Link::connected(std::shared_ptr<Socket> socket) {
     socket->meet(std::make_shared<SocketFaults>(*options_.faults, peer_.id, random_.next()));
   }
   const bool socket_names_nobody = socket->other() == nullptr;
+  socket_ = socket;
   rpc_ = RpcClient::make(loop_, std::move(socket), options_.limits);
   client_ = rpc_->bootstrap().castAs<schema::Peer>();
   ++connection_;
@@ -234,6 +235,11 @@ bool Link::reset_by_fault() {
     return true;
   }
   return false;
+}
+
+Segments Link::segments() const {
+  const std::shared_ptr<Socket> socket = socket_.lock();
+  return socket == nullptr ? Segments() : segments_of(socket->descriptor());
 }
 
 void Link::check() {

@@ -55,6 +55,8 @@ class Link : private kj::TaskSet::ErrorHandler {
   void moved() { unanswered_checks_ = 0; }
   bool in_flight() const { return under_way_bytes_ > 0; }
   bool chunk_in_flight() const { return in_flight() && chunks_ > 0; }
+  /// Of the present connection.
+  Segments segments() const;
   /// The peer says that it is reached there. This member's configuration may be old, and name
   /// another address. So while nobody answers at the one, the other is tried.
   void also_at(const Address& address);
@@ -86,6 +88,7 @@ class Link : private kj::TaskSet::ErrorHandler {
   std::uint32_t dial_timeout_ms_;  // LinksOptions has its floor
 
   std::unique_ptr<RpcClient> rpc_;  // null: not connected
+  std::weak_ptr<Socket> socket_;    // of rpc_
   kj::Maybe<schema::Peer::Client> client_;
   bool is_up_ = false;
   Address other_;                 // see also_at(); port 0: none

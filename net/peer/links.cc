@@ -89,7 +89,10 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
 
   LinkCounters counters(base::MemberId id) const override {
     const auto found = peers_.find(id);
-    return found == peers_.end() ? LinkCounters() : found->second.counters;
+    if (found == peers_.end()) return {};
+    LinkCounters counters = found->second.counters;
+    counters.segments = found->second.bulk->segments();
+    return counters;
   }
 
   std::uint64_t refused_from_strangers() const override { return strangers_; }

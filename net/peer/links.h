@@ -14,6 +14,7 @@
 #include "net/connection.h"
 #include "net/link_faults.h"
 #include "net/loop.h"
+#include "net/peer/segments.h"
 #include "raft/message.h"
 
 namespace net::peer {
@@ -44,6 +45,7 @@ struct LinksOptions {
 /// Counts messages, for metrics.
 struct LinkCounters {
   std::uint64_t sent = 0, dropped = 0, received = 0, refused = 0;
+  Segments segments = {};  // of the present connection for entries
 };
 
 /// Messages that are sent in one turn of the loop leave in one write.

@@ -77,7 +77,10 @@ void Observer::observe(std::uint64_t now_us, const ReplicaStatus& status, OwnRea
   follow_members(now_us, core);
   follow_clock(now_us);
   measured_ = meter_.end_round(own_.times, core);
-  for (auto& [id, peer] : peers_) peer.trips.end_round(now_us);
+  for (auto& [id, peer] : peers_) {
+    peer.trips.end_round(now_us);
+    peer.loss.end_round(own_.segments[id].first, own_.segments[id].second);
+  }
   look_at_self(now_us, status);
   const health::Row row = own_row(now_us, core);
   (void)matrix_.take(row, now_us / 1000, 0);
@@ -171,7 +174,8 @@ health::Delay Observer::appends_to(MemberId peer) const {
   const double stalls_ms =
       net(all.peak_ms) - std::max(measured_.delays.cpu.peak_ms, measured_.delays.disk.peak_ms);
   const bool stalls = stalls_ms > static_cast<double>(scaled_ms(kStallMs));
-  return {std::max(net(all.now_ms), stalls ? stalls_ms : 0), net(all.usual_ms), net(all.peak_ms)};
+  return {std::max({net(all.now_ms), stalls ? stalls_ms : 0, peers_.at(peer).loss.cost_ms()}),
+          net(all.usual_ms), net(all.peak_ms)};
 }
 
 /// Whose rows the member `to` needs from this one: those of everybody whom `to` does not hear

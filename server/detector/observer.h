@@ -24,6 +24,7 @@
 #include "health/agreed_time.h"
 #include "health/leadership.h"
 #include "health/matrix.h"
+#include "health/packet_loss.h"
 #include "health/phi.h"
 #include "health/swim.h"
 #include "raft/core.h"
@@ -63,6 +64,8 @@ class ObserverPort {
 /// What a member measures of itself, apart from the status of its replica.
 struct OwnReading {
   ThreadTimes times;
+  /// For each peer: TCP's totals of sent and of lost segments, on the connection for entries.
+  std::map<base::MemberId, std::pair<std::uint64_t, std::uint64_t>> segments;
   std::string unserved;  // why its own calls as a client fail (probe_complaint()); empty: they work
   std::optional<health::ThreadLoad> load;  // of the last minute
   std::string nearly_full;                 // how much of its quota is used; empty: there is room
@@ -159,6 +162,7 @@ class Observer {
     std::uint64_t sent_us = 0;   // when it sent that row, by its own clock; 0: none came yet
     std::uint64_t back_us = 0;   // when the first row came after the last silence
     health::DelayMeter trips;    // the round trips since then
+    health::LossMeter loss;
   };
   struct Finding {
     health::Condition condition;

@@ -185,6 +185,10 @@ class LoopThread::Host : private LogPort,
     own.times = {apply.batches.load(std::memory_order_acquire),
                  apply.waited_us.load(std::memory_order_relaxed),
                  processor_us(shared_.activities.loop).value_or(0)};
+    for (const auto& peer : contacts_.members()) {
+      const net::peer::Segments segments = links_->counters(peer.id).segments;
+      own.segments[peer.id] = {segments.sent, segments.lost};
+    }
     own.load = shared_.load.read(now_us_ / 1000);
     own.nearly_full = shared_.space.warning();
     own.exposed = shared_.config.exposed();

@@ -294,6 +294,25 @@ TEST_F(Observers, OneLostPacketIsNoCauseAndTwoInASecondAre) {
   EXPECT_FALSE(member(1).yielded.empty());
 }
 
+/// No append is late here. Only TCP knows of the loss.
+TEST_F(Observers, ALeaderWhoseLinksLoseSegmentsYieldsButNotForABurstOrOneLink) {
+  leads(1);
+  const auto run_with = [&](std::initializer_list<std::uint64_t> lossy, int rounds) {
+    for (int round = 0; round < rounds; ++round) {
+      for (const std::uint64_t id : {2, 3}) member(1).own.segments[MemberId(id)].first += 100;
+      for (const std::uint64_t id : lossy) member(1).own.segments[MemberId(id)].second += 5;
+      run_ms(100);
+    }
+  };
+  run_with({2, 3}, 1);
+  run_with({}, 40);
+  run_with({2}, 40);
+  EXPECT_TRUE(member(1).yielded.empty());
+  run_with({2, 3}, 20);
+  ASSERT_FALSE(member(1).yielded.empty());
+  EXPECT_NE(member(1).yielded.front().second.find("network"), std::string::npos);
+}
+
 TEST_F(Observers, OneLongPauseMakesNobodySlow) {
   leads(1);
   run_ms(10'000);
