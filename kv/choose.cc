@@ -72,13 +72,6 @@ Status check_fences(const std::vector<Fence>& fences, Overlay& rows) {
   return Status::ok();
 }
 
-/// Only a read gets here: the budget of a write has no limit in bytes.
-Status compares_too_much() {
-  return {Code::kTooLarge, "the compares of the transaction read more than " +
-                               std::to_string(kComparedBytes >> 20) +
-                               " MiB of keys and values: compare fewer keys"};
-}
-
 /// Whether the compare holds for each key of a range.
 Result<bool> holds_in_range(const Compare& compare, const Limits& limits, ReadBudget& budget,
                             Overlay& rows) {
@@ -90,7 +83,7 @@ Result<bool> holds_in_range(const Compare& compare, const Limits& limits, ReadBu
   const Status scanned =
       rows.scan(Space::kLatest, compare.key, end, [&](std::string_view key, std::string_view row) {
         if (!budget.take(key, row)) {
-          judged = budget.bytes == 0 ? compares_too_much() : visits_too_much(limits);
+          judged = visits_too_much(limits, budget);
           return false;
         }
         const Result<KeyValue> item = decode_latest(key, row);
@@ -113,7 +106,7 @@ Result<bool> all_hold(const std::vector<Compare>& compares, const Limits& limits
       if (!all.is_ok() || !all.value()) return all;
       continue;
     }
-    if (budget.bytes == 0) return compares_too_much();
+    if (budget.bytes == 0) return visits_too_much(limits, budget);
     const Wanted wanted =
         compare.target == CompareTarget::kValue ? Wanted::kEverything : Wanted::kMetadata;
     const Result<std::optional<KeyValue>> item = find_latest(compare.key, wanted, rows);
@@ -179,9 +172,19 @@ void fill(TransactionResult& result, Revision revision, std::vector<OperationRes
   CHECK(next == results.end(), "each operation that ran has one result");
 }
 
-Status visits_too_much(const Limits& limits) {
-  return Status(Code::kTooLarge, "the compares and ranges of the transaction hold more than " +
-                                     std::to_string(limits.visited_keys) + " keys");
+Status visits_too_much(const Limits& limits, const ReadBudget& budget) {
+  if (budget.bytes > 0) {
+    return Status(Code::kTooLarge, "the compares and ranges of the transaction hold more than " +
+                                       std::to_string(limits.visited_keys) + " keys");
+  }
+  if (budget.replicated) {
+    return Status(Code::kTooLarge, "the transaction writes, and visits more than " +
+                                       std::to_string(limits.visited_bytes >> 20) +
+                                       " MiB of keys and values: split it, or read them first");
+  }
+  return Status(Code::kTooLarge, "the compares of the transaction read more than " +
+                                     std::to_string(kComparedBytes >> 20) +
+                                     " MiB of keys and values: compare fewer keys");
 }
 
 Result<std::optional<KeyValue>> find_latest(std::string_view key, Wanted wanted, Overlay& rows,

@@ -31,8 +31,8 @@ base::Result<Chosen> choose(const Transaction& transaction, const Limits& limits
 /// result for each operation.
 void fill(TransactionResult& result, Revision revision, std::vector<OperationResult> results);
 
-/// The refusal of a transaction whose compares and ranges hold too many keys.
-base::Status visits_too_much(const Limits& limits);
+/// The refusal of a transaction that has used up its budget.
+base::Status visits_too_much(const Limits& limits, const ReadBudget& budget);
 
 /// What find_latest() returns. The metadata are mostly in memory, and the rest is mostly in a file.
 enum class Wanted { kMetadata, kEverything };

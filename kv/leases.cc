@@ -20,6 +20,13 @@ Result<std::optional<LeaseRow>> find_lease(LeaseId lease, RowReader& rows) {
   return std::optional<LeaseRow>(std::move(found).value());
 }
 
+Result<std::optional<LeaseRow>> find_grant(const LeaseGrant& grant, RowReader& rows) {
+  Result<std::optional<LeaseRow>> found = find_lease(grant.lease, rows);
+  if (found.is_ok() && found.value() && found.value()->granted != grant.granted)
+    return std::optional<LeaseRow>();
+  return found;
+}
+
 /// Begins behind the row of the lease itself, whose key is the id alone. No id follows the highest
 /// one, so its keys go on to the end of the space.
 Status scan_attached(LeaseId lease, RowReader& rows,

@@ -35,6 +35,10 @@ base::Status scan_leases(LeaseId from, RowReader& rows,
 base::Result<LeasesResult> list_leases(const LeasesOperation& operation, ReplyRoom& room,
                                        RowReader& rows);
 
+/// The lease, if it is still this grant of it. nullopt: it has ended, and another may have been
+/// granted under its id.
+base::Result<std::optional<LeaseRow>> find_grant(const LeaseGrant& grant, RowReader& rows);
+
 void put_lease(const LeaseRow& lease, Overlay& overlay);
 /// Requires: no key is attached to it any more.
 void remove_lease(LeaseId lease, Overlay& overlay);

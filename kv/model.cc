@@ -21,6 +21,15 @@ Reply Model::apply_command(const AppliedEntry& entry) {
   Reply reply;
   if (!entry.command || std::holds_alternative<Tick>(*entry.command)) return reply;
   if (std::holds_alternative<Scrub>(*entry.command)) return reply;
+  if (const auto* upgrade = std::get_if<Upgrade>(&*entry.command)) {
+    cluster_version = std::max(cluster_version, upgrade->version);
+    return reply;
+  }
+  if (const auto* checkpoint = std::get_if<Checkpoint>(&*entry.command)) {
+    if (checkpoint->term != entry.term || cluster_version < kLeaseCheckpoints)
+      reply.code = Code::kSuperseded;
+    return reply;
+  }
   if (const auto* ended = std::get_if<Expire>(&*entry.command)) return expire(*ended, entry);
   if (const auto* open = std::get_if<OpenSession>(&*entry.command)) {
     while (sessions.size() >= limits_.sessions)

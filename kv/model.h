@@ -39,6 +39,7 @@ class Model {
   Revision compacted = kFirstRevision;
   HybridTime compacted_time;
   Retention retention;
+  ClusterVersion cluster_version = kFirstClusterVersion;
   std::map<std::uint64_t, ModelLease> leases;
 
   struct Outcome {

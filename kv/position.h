@@ -28,6 +28,7 @@ struct Position {
   Revision compacted = kFirstRevision;  // the oldest revision that can be read
   HybridTime compacted_time;            // the timestamp of that revision
   Retention retention;
+  ClusterVersion cluster_version = kFirstClusterVersion;
   bool operator==(const Position&) const = default;
 };
 

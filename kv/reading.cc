@@ -57,6 +57,7 @@ bool ReplyRoom::take_bytes(std::size_t size_bytes) {
 }
 
 bool ReadBudget::take(std::string_view key, std::string_view value, bool on_all_members) {
+  if (replicated && !on_all_members) return true;
   if (moved && (bytes == 0 || (on_all_members && rows == 0))) return false;
   moved = true;
   spend(key.size() + value.size() + kItemBytes);

@@ -37,6 +37,8 @@ struct ReadBudget {
   std::size_t bytes = SIZE_MAX;
   std::uint64_t rows = UINT64_MAX;  // without those that only some members may have
   bool moved = false;               // a row was read
+  /// That of a write: every member must use it up at the same row.
+  bool replicated = false;
 
   /// Returns true and counts the row if it may still be read. `on_all_members`: false for a row
   /// that other members may have swept (compaction.h) already.

@@ -13,6 +13,7 @@ using base::Status;
 
 constexpr std::uint8_t kPut = 1;
 constexpr std::uint8_t kDelete = 2;
+constexpr std::uint8_t kCheckpointedLeaseFormat = 2;
 constexpr std::size_t kHistoryKeyBytes = 12;
 constexpr std::string_view kKeyEnd("\0\1", 2);
 
@@ -32,14 +33,22 @@ Status corrupt(const char* row) {
   return Status(Code::kCorrupt, std::string(row) + " row");
 }
 
-/// Reads the format byte and checks it. Older formats are converted before they get here, so a
-/// lower one is damage.
-Status check_format(const char* row, BigEndianReader& reader, std::uint8_t newest = kRowFormat) {
-  const std::uint8_t format = reader.u8();
-  if (format == newest) return Status::ok();
-  if (format < newest) return corrupt(row);
+/// Older formats are converted before they get here, so a lower one is damage.
+Status check_format(const char* row, std::uint8_t format, std::uint8_t oldest,
+                    std::uint8_t newest) {
+  if (format < oldest) return corrupt(row);
+  if (format <= newest) return Status::ok();
   return Status(Code::kNewerFormat,
                 std::string("a ") + row + " row has format " + std::to_string(format));
+}
+
+/// Reads the format byte of a row that has only one format, and checks it.
+Status check_format(const char* row, BigEndianReader& reader) {
+  return check_format(row, reader.u8(), kRowFormat, kRowFormat);
+}
+
+constexpr std::uint8_t position_format(ClusterVersion version) {
+  return static_cast<std::uint8_t>(kPositionFormat + version - kFirstClusterVersion);
 }
 
 void write_item(const KeyValue& item, BigEndianWriter& to) {
@@ -381,22 +390,29 @@ Result<LeaseRowKey> decode_lease_key(std::string_view row_key) {
 }
 
 std::string encode_lease(const LeaseRow& lease) {
-  BigEndianWriter to(37 + lease.user.size());
-  to.u8(kRowFormat).u64(lease.ttl_ms).u64(lease.session.value).u64(lease.granted.value);
-  to.u64(lease.attached);
+  BigEndianWriter to(53 + lease.user.size());
+  to.u8(lease.left_ms == 0 ? kRowFormat : kCheckpointedLeaseFormat);
+  to.u64(lease.ttl_ms).u64(lease.session.value).u64(lease.granted.value).u64(lease.attached);
+  if (lease.left_ms != 0) to.u64(lease.left_ms).u64(lease.checkpointed.value);
   if (!lease.user.empty()) to.sized(lease.user);
   return to.take();
 }
 
 Result<LeaseRow> decode_lease(LeaseId id, std::string_view bytes) {
   BigEndianReader from(bytes);
-  Status status = check_format("lease", from);
+  const std::uint8_t format = from.u8();
+  Status status = check_format("lease", format, kRowFormat, kCheckpointedLeaseFormat);
   if (!status.is_ok()) return status;
   LeaseRow lease{.id = id};
   lease.ttl_ms = from.u64();
   lease.session = SessionId(from.u64());
   lease.granted = Index(from.u64());
   lease.attached = from.u64();
+  if (format == kCheckpointedLeaseFormat) {
+    lease.left_ms = from.u64();
+    lease.checkpointed = Index(from.u64());
+    if (lease.left_ms == 0) return corrupt("lease");
+  }
   if (from.ok() && !from.at_end()) lease.user = from.sized();
   if (!from.at_end()) return corrupt("lease");
   return lease;
@@ -457,9 +473,18 @@ Result<Outcome> decode_outcome_head(std::string_view bytes) {
   return outcome;
 }
 
+std::string without_detail(std::string_view outcome) {
+  constexpr std::size_t kBeforeDetail = 1 + 3 * 8 + 2;
+  BigEndianReader from(outcome);
+  std::string kept(from.raw(kBeforeDetail));
+  (void)from.sized();
+  kept += from.rest();
+  return from.ok() ? kept : std::string(outcome);
+}
+
 std::string encode_position(const Position& position) {
   BigEndianWriter to(140 + position.configuration.size());
-  to.u8(kPositionFormat)
+  to.u8(position_format(position.cluster_version))
       .u64(position.applied.value)
       .u64(position.term.value)
       .u64(position.hash.value);
@@ -472,9 +497,12 @@ std::string encode_position(const Position& position) {
 
 Result<Position> decode_position(std::string_view bytes) {
   BigEndianReader from(bytes);
-  Status status = check_format("position", from, kPositionFormat);
+  const std::uint8_t format = from.u8();
+  Status status =
+      check_format("position", format, kPositionFormat, position_format(kMaxClusterVersion));
   if (!status.is_ok()) return status;
   Position position;
+  position.cluster_version = kFirstClusterVersion + format - kPositionFormat;
   position.applied = Index(from.u64());
   position.term = Term(from.u64());
   position.hash = base::ChainHash{from.u64()};

@@ -4,7 +4,7 @@
 // Each value begins with a format byte. Released versions have stored these rows and nothing
 // rewrites them, so a decoder reads every released layout. A new format byte is not enough to
 // change a layout: scrubs compare raw rows (scrub.h), so a member that writes other bytes than the
-// majority loses its state. All members must switch at the same entry (docs/formats.md).
+// majority loses its state. A new layout needs a new cluster version (docs/formats.md).
 #pragma once
 
 #include <cstdint>
@@ -120,6 +120,8 @@ std::string encode_outcome(const Outcome& outcome);
 base::Result<Outcome> decode_outcome(std::string_view bytes);
 /// Leaves the reply empty. A start reads all outcomes and does not need their replies.
 base::Result<Outcome> decode_outcome_head(std::string_view bytes);
+/// The row of an outcome without the detail of its reply. A damaged row is returned as it is.
+std::string without_detail(std::string_view outcome);
 
 // ---- kLeases: a lease, then the keys attached to it ----
 
@@ -145,19 +147,21 @@ struct LeaseRow {
   Index granted{};             // the entry that granted it
   std::uint64_t attached = 0;  // how many keys it has
   std::string user{};          // who granted it; empty: nobody knows
+  std::uint64_t left_ms = 0;   // by its checkpoint; 0: it has none
+  Index checkpointed{};        // the entry with that checkpoint
   bool operator==(const LeaseRow&) const = default;
 };
 /// format, ttl, session, granted, attached (8 bytes each), and the user with its length, if it has
-/// a name.
+/// a name. A lease with a checkpoint has format 2, and left and checkpointed before the user.
 std::string encode_lease(const LeaseRow& lease);
 base::Result<LeaseRow> decode_lease(LeaseId id, std::string_view bytes);
 
 // ---- kMeta: the position, and how far compaction has come here ----
 
 inline constexpr std::string_view kPositionKey = "position";
-/// Another layout of rows that every state has, such as those of kHistory, gets a new format here.
-/// Formats 1 to 3 stood for other layouts of the whole state. Only 2 was released, and
-/// storage/format1/ converts such states.
+/// The format at cluster version 1. Each later version adds one, so a program refuses the state of
+/// a version that it does not know. Formats 1 to 3 stood for other layouts of the whole state. Only
+/// 2 was released, and storage/format1/ converts such states.
 inline constexpr std::uint8_t kPositionFormat = 4;
 std::string encode_position(const Position& position);
 base::Result<Position> decode_position(std::string_view bytes);

@@ -5,6 +5,7 @@
 #include "base/bytes.h"
 #include "base/hash.h"
 #include "kv/rights_rows.h"
+#include "kv/row.h"
 
 namespace kv {
 namespace {
@@ -51,7 +52,11 @@ void ScrubReading::add(const EngineRow& row) {
   if (row.space == Space::kMeta && !row.key.starts_with(kRightsPrefix)) return;
   if (revision && *revision <= frozen_.position.compacted) return;
   std::uint64_t& digest = digests_[range_of(row)];
-  digest = base::Hasher().add(digest).add(row.key).add(row.value).value();
+  const bool skips_text = frozen_.position.cluster_version >= kScrubSkipsTexts &&
+                          row.space == Space::kSessions && row.key.size() > session_key({}).size();
+  base::Hasher hasher;
+  hasher.add(digest).add(row.key);
+  digest = (skips_text ? hasher.add(without_detail(row.value)) : hasher.add(row.value)).value();
 }
 
 base::Result<bool> ScrubReading::advance(std::size_t slice_bytes) {

@@ -25,7 +25,7 @@ std::string name_of_scrub_range(std::size_t range);
 /// Invariant: rows that may differ between healthy members are not part of any digest. These are
 /// the compacted history, which each member removes when it has time, and the rows of kMeta except
 /// those of users and roles. Of the position, only the running digest counts: it is part of the
-/// history's digest.
+/// history's digest. From kScrubSkipsTexts on, the texts of stored refusals do not count either.
 class ScrubReading {
  public:
   explicit ScrubReading(StateSnapshot frozen) : frozen_(std::move(frozen)) {}

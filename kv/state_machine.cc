@@ -33,7 +33,9 @@ enum Effect : std::uint64_t {
   kTicked = 5,
   kExpired = 6,
   kScrubbed = 7,
-  kLoggedIn = 8
+  kLoggedIn = 8,
+  kUpgraded = 9,
+  kCheckpointed = 10
 };
 
 class Machine final : public StateMachine {
@@ -47,6 +49,9 @@ class Machine final : public StateMachine {
 
   Status load();
 
+  void before_upgrade(std::function<Status(ClusterVersion)> gate) override {
+    gate_ = std::move(gate);
+  }
   Result<std::vector<Reply>> apply(std::span<const AppliedEntry> entries,
                                    base::Ordinal log_ordinal) override;
   Result<std::unique_ptr<Reading>> begin_read(const Transaction& transaction,
@@ -87,6 +92,8 @@ class Machine final : public StateMachine {
   Reply seal(const Write& write, Effects& effects);
   Result<Reply> run(const Expire& expire, const AppliedEntry& entry, Effects& effects);
   Reply run(const LogIn& login, Effects& effects);
+  Result<Reply> run(const Upgrade& upgrade, Effects& effects);
+  Result<Reply> run(const Checkpoint& checkpoint, const AppliedEntry& entry, Effects& effects);
   Result<Reply> run_transaction(const Transaction& transaction, SessionId session,
                                 Effects& effects);
   /// Whether the session belongs to somebody else than `author`.
@@ -105,6 +112,7 @@ class Machine final : public StateMachine {
   const Limits limits_;
   const std::size_t pending_bytes_;  // so much may wait in the overlay
   const std::unique_ptr<Engine> engine_;
+  std::function<Status(ClusterVersion)> gate_ = [](ClusterVersion) { return Status::ok(); };
   Overlay overlay_;
   Sessions sessions_;
   Position position_;
@@ -142,8 +150,10 @@ Status Machine::load_leases() {
   leases_of_.clear();
   lease_changes_ = {LeaseChange{}};
   return scan_leases(LeaseId(), *engine_, [&](const LeaseRow& lease) {
+    // A restore or a recovery may have lost the renewal that came after a checkpoint.
+    const bool is_current = generation_of(lease.checkpointed) == position_.generation;
     add({LeaseChange::Kind::kGranted, lease.id, lease.ttl_ms, lease.session, lease.granted,
-         lease.user});
+         lease.user, is_current ? lease.left_ms : 0});
     return true;
   });
 }
@@ -165,7 +175,8 @@ Basis Machine::basis(const Author& author, SessionId session) const {
           session,
           leases_,
           own == leases_of_.end() ? 0 : own->second,
-          *rights_};
+          *rights_,
+          position_.cluster_version};
 }
 
 /// Checks that the history ends at the revision of the position. If it went on, the next
@@ -199,6 +210,7 @@ Status Machine::install(std::unique_ptr<IncomingEngine> incoming) {
   if (position->applied <= position_.applied) {
     return Status(Code::kInvalidArgument, "the snapshot is not newer than this state");
   }
+  if (const Status status = gate_(position->cluster_version); !status.is_ok()) return fail(status);
   overlay_.clear();
   pending_ = false;
   Status status = engine_->install(std::move(incoming));
@@ -285,6 +297,10 @@ Result<Reply> Machine::apply_entry(const AppliedEntry& entry) {
     reply = run(*expire, entry, effects);
   } else if (const auto* login = std::get_if<LogIn>(&*entry.command)) {
     reply = run(*login, effects);
+  } else if (const auto* upgrade = std::get_if<Upgrade>(&*entry.command)) {
+    reply = run(*upgrade, effects);
+  } else if (const auto* checkpoint = std::get_if<Checkpoint>(&*entry.command)) {
+    reply = run(*checkpoint, entry, effects);
   } else if (std::holds_alternative<Scrub>(*entry.command)) {
     effects.add(kScrubbed);
   } else {
@@ -314,6 +330,34 @@ Reply Machine::run(const LogIn& login, Effects& effects) {
   effects.add(login.token_hash);
   store_rights(*rights_, *next, overlay_);
   rights_ = std::move(next);
+  return Reply();
+}
+
+Result<Reply> Machine::run(const Upgrade& upgrade, Effects& effects) {
+  effects.add(kUpgraded).add(std::uint64_t{upgrade.version});
+  if (upgrade.version <= position_.cluster_version) return Reply();
+  CHECK(upgrade.version <= kMaxClusterVersion, "the decoder refuses a newer version");
+  if (const Status status = gate_(upgrade.version); !status.is_ok()) return status;
+  position_.cluster_version = upgrade.version;
+  return Reply();
+}
+
+Result<Reply> Machine::run(const Checkpoint& checkpoint, const AppliedEntry& entry,
+                           Effects& effects) {
+  effects.add(kCheckpointed).add(checkpoint.term.value);
+  if (checkpoint.term != entry.term || position_.cluster_version < kLeaseCheckpoints)
+    return refused({Code::kSuperseded, "checkpoints of leases"});
+  for (const auto& [grant, left_ms] : checkpoint.leases) {
+    Result<std::optional<LeaseRow>> lease = find_grant(grant, overlay_);
+    if (!lease.is_ok()) return lease.status();
+    if (!lease.value()) continue;
+    lease.value()->left_ms = left_ms;
+    lease.value()->checkpointed = entry.index;
+    put_lease(*lease.value(), overlay_);
+    effects.add(grant.lease.value).add(left_ms);
+    lease_changes_.push_back(
+        {.kind = LeaseChange::Kind::kCheckpointed, .lease = grant.lease, .left_ms = left_ms});
+  }
   return Reply();
 }
 
@@ -413,11 +457,9 @@ Result<Reply> Machine::run(const Expire& expire, const AppliedEntry& entry, Effe
   std::uint64_t deleted = 0;
   for (const LeaseGrant& ended : expire.leases) {
     if (deleted >= limits_.deleted_keys) break;
-    const Result<std::optional<LeaseRow>> lease = find_lease(ended.lease, overlay_);
+    const Result<std::optional<LeaseRow>> lease = find_grant(ended, overlay_);
     if (!lease.is_ok()) return lease.status();
-    // Skip the lease unless it is still the one that the leader saw end.
-    // It ended before, and another may have been granted under its id.
-    if (!lease.value() || lease.value()->granted != ended.granted) continue;
+    if (!lease.value()) continue;
     Transaction end{.by = {.own = true}};
     end.then.push_back(RevokeOperation{ended.lease});
     Result<Executed> executed = execute(end, basis(end.by, SessionId()), limits_, overlay_);

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -80,9 +81,12 @@ class StateMachine {
                                                           std::size_t pending_bytes = 256 << 10);
   virtual ~StateMachine() = default;
 
+  /// `gate` is called before the state rises to a cluster version, by an entry or by a snapshot. It
+  /// keeps older programs from opening the data. If it fails, apply() or install() fails with it.
+  virtual void before_upgrade(std::function<base::Status(ClusterVersion)> gate) = 0;
   /// Applies the entries and returns one reply for each. `log_ordinal`: how far the log is durable
-  /// now. Errors: kIo, kCorrupt, kDiskFull. They concern only this member, so the process must end:
-  /// its state would differ from the others' if it went on.
+  /// now. Errors: kIo, kCorrupt, kDiskFull, kNewerFormat. They concern only this member, so the
+  /// process must end: its state would differ from the others' if it went on.
   virtual base::Result<std::vector<Reply>> apply(std::span<const AppliedEntry> entries,
                                                  base::Ordinal log_ordinal) = 0;
   /// Begins a read: a transaction for which writes() is false. It reads the latest state, at first
@@ -116,7 +120,7 @@ class StateMachine {
   /// Begins to do so, without waiting: see Engine::begin_flush.
   virtual base::Status begin_flush() = 0;
   virtual std::uint64_t sessions() const = 0;
-  /// The leases that were granted or have ended since the last call, in order. After open() and
+  /// What has become of leases since the last call, in order. After open() and
   /// install(): a kReset, followed by all leases.
   virtual std::vector<LeaseChange> take_lease_changes() = 0;
 

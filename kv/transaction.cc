@@ -170,7 +170,7 @@ Status Execution::operator()(const RangeOperation& operation) {
   RangeScan scan(operation, at.value(), past_.compacted, room_);
   const Status status = scan.advance(overlay_, budget_);
   if (!status.is_ok()) return status;
-  if (!scan.done()) return visits_too_much(limits_);
+  if (!scan.done()) return visits_too_much(limits_, budget_);
   results_.emplace_back(scan.take());
   return Status::ok();
 }
@@ -220,6 +220,10 @@ Status Execution::operator()(const PutOperation& operation) {
   std::optional<KeyValue>& previous = found.value();
   if ((operation.keep_value || operation.keep_lease) && !previous)
     return Status(Code::kKeyNotFound, "key '" + operation.key + "'");
+  if (operation.keep_value) {
+    budget_.spend(3 * previous->value.size());
+    if (budget_.bytes == 0) return visits_too_much(limits_, budget_);
+  }
   Event event;
   event.item.key = operation.key;
   event.item.value = operation.keep_value ? previous->value : operation.value;
@@ -416,7 +420,8 @@ Result<Executed> execute(const Transaction& transaction, const Basis& basis, con
     executed.refusal = may;
     return executed;
   }
-  ReadBudget budget{.rows = limits.visited_keys};
+  ReadBudget budget{.rows = limits.visited_keys, .replicated = true};
+  if (basis.cluster_version >= kWritesCountBytes) budget.bytes = limits.visited_bytes;
   Result<Chosen> chosen = choose(transaction, limits, budget, overlay);
   if (is_refusal(chosen.status().code())) {
     executed.refusal = chosen.status();

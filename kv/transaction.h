@@ -23,6 +23,7 @@ struct Basis {
   std::uint64_t leases = 0;            // how many leases there are
   std::uint64_t own_leases = 0;        // how many of them the author has granted
   const Rights& rights = kNotChecked;  // before the transaction
+  ClusterVersion cluster_version = kFirstClusterVersion;
 };
 
 /// The result of a transaction, and how the state has changed.

@@ -13,6 +13,7 @@
 #include "base/hlc.h"
 #include "base/ids.h"
 #include "base/status.h"
+#include "kv/cluster_version.h"
 
 namespace kv {
 
@@ -25,7 +26,7 @@ using base::Term;
 
 /// The bounds of the data model. The server checks them before it proposes a command, and the state
 /// machine checks them again. They must be the same on every member, or the states would differ. So
-/// a version with another limit must not run beside older ones.
+/// a limit changes only with the cluster version.
 struct Limits {
   std::size_t key_bytes = 4096;
   std::size_t value_bytes = 1536 * 1024;
@@ -59,6 +60,9 @@ struct Limits {
   std::uint64_t logins = 100;            // tokens of one user; one more ends the oldest
   std::uint64_t lease_ttl_min_ms = 500;  // a shorter lease could end during an election
   std::uint64_t lease_ttl_max_ms = 10ULL * 365 * 24 * 3600 * 1000;
+  /// The same as visited_keys, in bytes of keys and values. It also counts the values that puts
+  /// keep, three times: they are read once and written twice. From kWritesCountBytes on.
+  std::size_t visited_bytes = 128 << 20;
 };
 
 /// The revision of a store in which nothing was written yet. It is 1, as in etcd, so that 0 always
@@ -477,7 +481,7 @@ struct LeaseGrant {
 
 /// Ends leases that nobody renewed in time, as the leader of `term` saw it. Each of them ends in a
 /// revision of its own, if it has keys. In an entry of another term the command does nothing
-/// (kSuperseded), since a new leader gives every lease its whole time again. After
+/// (kSuperseded), since a new leader counts the time of each lease anew. After
 /// Limits::deleted_keys deleted keys the other leases stay; the leader proposes their end again.
 struct Expire {
   Term term{};
@@ -500,20 +504,43 @@ struct LogIn {
   bool operator==(const LogIn&) const = default;
 };
 
-using Command = std::variant<OpenSession, CloseSession, Write, Tick, Expire, Scrub, LogIn>;
+/// Raises the cluster version. It does nothing if that is as high already.
+struct Upgrade {
+  ClusterVersion version = kFirstClusterVersion;
+  bool operator==(const Upgrade&) const = default;
+};
 
-/// Tells server::Lessor, which measures the time of leases, that a lease was granted or has ended.
+struct LeaseCheckpoint {
+  LeaseGrant grant{};
+  std::uint64_t left_ms = 0;  // 0: the lease was renewed, and has no checkpoint any more
+  bool operator==(const LeaseCheckpoint&) const = default;
+};
+/// Stores how long leases have left, as the leader of `term` saw it. The next leader goes on from
+/// there, instead of giving them their whole time again. In an entry of another term, and before
+/// kLeaseCheckpoints, the command does nothing (kSuperseded).
+struct Checkpoint {
+  Term term{};
+  std::vector<LeaseCheckpoint> leases{};
+  bool operator==(const Checkpoint&) const = default;
+};
+
+using Command =
+    std::variant<OpenSession, CloseSession, Write, Tick, Expire, Scrub, LogIn, Upgrade, Checkpoint>;
+
+/// Tells server::Lessor, which measures the time of leases, what has become of a lease.
 struct LeaseChange {
   /// kReset: forget all leases. Those that there are follow as kGranted.
-  enum class Kind : std::uint8_t { kReset, kGranted, kEnded };
+  enum class Kind : std::uint8_t { kReset, kGranted, kEnded, kCheckpointed };
   Kind kind = Kind::kReset;
   LeaseId lease{};
   // Only for kGranted:
   std::uint64_t ttl_ms = 0;
   SessionId session{};  // each write of this session renews the lease; 0: none does
   Index granted{};      // the entry that granted it
-  // For both:
+  // For kGranted and kEnded:
   std::string user{};  // who has granted it; empty: nobody knows
+  // For kGranted and kCheckpointed:
+  std::uint64_t left_ms = 0;  // by its checkpoint; 0: it has none
   bool operator==(const LeaseChange&) const = default;
 };
 

@@ -58,6 +58,8 @@ struct Options {
   /// Without the first, a leader that is barred from leading stays, too.
   bool step_down_on_stall = true;
   bool withdraw_support = true;
+  /// The newest cluster version that the owner can apply. The core only tells it to the others.
+  std::uint32_t max_cluster_version = 1;
 };
 
 /// What the owner found in the data directory at the start.

@@ -158,6 +158,7 @@ ProgressReport Core::Impl::report() const {
   report.needs_snapshot = !log_reaches_state_;
   // A barred member must not lead, so a leader that hands over should choose it last.
   report.slow = stall_.slow || !stall_.barred.empty();
+  report.max_cluster_version = options_.max_cluster_version;
   return report;
 }
 

@@ -32,6 +32,8 @@ struct ProgressReport {
   bool quarantined = false;     // the sender lost synced data, so it counts for no majority
   bool needs_snapshot = false;  // the log begins above the state, so nothing can be applied
   bool slow = false;            // the sender should be chosen last when a leader hands over
+  /// Options::max_cluster_version of the sender; 0: no report has come yet.
+  std::uint32_t max_cluster_version = 0;
   bool operator==(const ProgressReport&) const = default;
 };
 

@@ -225,6 +225,8 @@ struct MemberChange $Cxx.name("MemberChangeMessage") {
   # 5 update: change the member's addresses
   # 6 revoke: all members refuse the certificate with the serial number `name`, in hex digits, and
   #   end its connections
+  # 7 finalize: raises the cluster version to the newest one. Refused, with names, unless every
+  #   member has shown that it can apply that version.
   name @1 :Text;           # of the member; except for `add`, also its id in 16 hex digits
   peerAddress @2 :Text;    # HOST:PORT for the other members; empty: unchanged
   clientAddress @3 :Text;  # HOST:PORT for clients; empty: unchanged
@@ -370,4 +372,12 @@ struct MemberStatus $Cxx.name("MemberStatusMessage") {
   etcdAddress @33 :Text;  # HOST:PORT of etcd's API; empty: the member does not serve it
   stateBytes @34 :UInt64;  # what the state takes on this member's disk
   authentication @35 :Bool;  # rights are checked: each call needs a user who may make it
+  clusterVersion @36 :UInt32 = 1;     # of this member's state
+  maxClusterVersion @37 :UInt32 = 1;  # the newest one that this member can apply
+  agreedWith @38 :List(UInt64);
+  # The members that had the same state as this one, in the last scrub that any of them shared.
+  agreedEntries @39 :UInt64;  # how many entries this process had applied itself by then
+  diverged @40 :Text;
+  # Not empty: during an unfinished upgrade, this very program has made a state that differed from
+  # the majority's. The text says where.
 }

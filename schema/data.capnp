@@ -177,7 +177,7 @@ struct Transaction {
   # Bounds: 128 compares, 128 fences, 128 operations in each list, about 1.5 MiB in all. With inner
   # transactions 4,096 compares and operations together, and 8 transactions within each other. No
   # key may be written twice. If the transaction writes, its compares and range operations may visit
-  # at most 100,000 keys together.
+  # at most 100,000 keys together, and from cluster version 2 on at most 128 MiB.
   compares @0 :List(Compare);
   then @1 :List(Operation);
   otherwise @2 :List(Operation);

@@ -56,9 +56,10 @@ struct MemberChange {
     kAdd = 1,      // adds a learner, which becomes a voter by itself unless `learner` is set
     kPromote = 2,  // lets a learner become a voter once it has caught up
     kRemove = 3,
-    kReplace = 4,  // expects a new data directory: the voter leaves, and comes back as a learner
-    kUpdate = 5,   // changes its addresses
-    kRevoke = 6,   // refuses a certificate, whose number is in `name`
+    kReplace = 4,   // expects a new data directory: the voter leaves, and comes back as a learner
+    kUpdate = 5,    // changes its addresses
+    kRevoke = 6,    // refuses a certificate, whose number is in `name`
+    kFinalize = 7,  // raises the cluster version to the newest one
   };
   Kind kind = Kind::kList;
   std::string name;          // the member's name; its id in 16 hex digits will do, except for kAdd
@@ -112,6 +113,12 @@ struct Condition {
   bool hinders_writes = false;  // while it lasts, `member` is no good for writes
 };
 
+/// The last scrub in which a member had the same state as others.
+struct ScrubAgreement {
+  std::vector<base::MemberId> with;  // empty: there was none yet
+  std::uint64_t entries = 0;         // that its process had applied itself by then
+};
+
 /// What a member says about itself. It needs neither its disk nor a quorum for that.
 struct MemberStatus {
   Header header;
@@ -147,6 +154,12 @@ struct MemberStatus {
   /// Nothing if that is not known.
   std::optional<double> load_after_a_stop;
   std::vector<Fault> faults;
+  kv::ClusterVersion cluster_version = kv::kFirstClusterVersion;      // of its state
+  kv::ClusterVersion max_cluster_version = kv::kFirstClusterVersion;  // that it can apply
+  ScrubAgreement agreement{};
+  /// Not empty: during an unfinished upgrade, this very program has made a state that differed
+  /// from the majority's. The text says where.
+  std::string diverged{};
   bool leads() const { return role == "leader"; }
 };
 

@@ -91,7 +91,7 @@ void write(const Seen& from, SeenMessage::Builder to) {
 }
 
 base::Result<MemberChange> read(MemberChangeMessage::Reader from) {
-  if (from.getKind() > static_cast<std::uint8_t>(MemberChange::Kind::kRevoke)) {
+  if (from.getKind() > static_cast<std::uint8_t>(MemberChange::Kind::kFinalize)) {
     return base::Status(base::Code::kUnsupported,
                         "this kind of membership change is not known here");
   }
@@ -152,6 +152,11 @@ MemberStatus read(MemberStatusMessage::Reader from) {
   const auto load = from.getLoadAfterAStop();
   if (load.isPercent()) to.load_after_a_stop = load.getPercent() / 100.0;
   to.faults = read(from.getFaults());
+  to.cluster_version = from.getClusterVersion();
+  to.max_cluster_version = from.getMaxClusterVersion();
+  for (const std::uint64_t id : from.getAgreedWith()) to.agreement.with.emplace_back(id);
+  to.agreement.entries = from.getAgreedEntries();
+  to.diverged = text(from.getDiverged());
   return to;
 }
 
@@ -197,6 +202,12 @@ void write(const MemberStatus& from, MemberStatusMessage::Builder to) {
     to.getLoadAfterAStop().setPercent(static_cast<std::uint32_t>(percent));
   }
   write(from.faults, to.initFaults(length_of(from.faults.size())));
+  to.setClusterVersion(from.cluster_version);
+  to.setMaxClusterVersion(from.max_cluster_version);
+  auto agreed = to.initAgreedWith(length_of(from.agreement.with.size()));
+  for (unsigned i = 0; i < agreed.size(); ++i) agreed.set(i, from.agreement.with[i].value);
+  to.setAgreedEntries(from.agreement.entries);
+  to.setDiverged(from.diverged);
 }
 
 std::vector<Member> read(capnp::List<MemberMessage>::Reader from) {

@@ -104,6 +104,7 @@ struct ProgressReport {
   quarantined @7 :Bool;    # it lost synced data, so its votes and acknowledgements do not count
   needsSnapshot @8 :Bool;  # its state lacks entries that its log no longer has
   slow @9 :Bool;           # its disk is slow or its clock wrong, so another member should lead
+  maxClusterVersion @10 :UInt32 = 1;  # the newest one that it can apply; 0.1.0 leaves it out
 }
 struct RoundToken {
   # Names one round of heartbeats. Followers send it back. A majority of them proves that the leader

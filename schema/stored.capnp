@@ -23,6 +23,8 @@ struct Command {
     # Changes nothing. Each member computes digests of its state as it is after this entry, and the
     # members compare them.
     logIn @7 :LogIn;
+    upgrade @11 :UInt32;  # raises the cluster version to this one
+    checkpoint @12 :Checkpoint;  # from cluster version 2 on
   }
   user @8 :Text;
   passwordSet @9 :UInt64;
@@ -43,7 +45,7 @@ struct Expire {
   # The leader saw these leases end. Each of them is revoked, unless it has ended already.
   term @0 :UInt64;
   # The term in which the leader saw it. In an entry of another term the command does nothing, since
-  # a new leader gives each lease its whole time again.
+  # a new leader counts the time of each lease anew.
   leases @1 :List(LeaseGrant);
 }
 struct LeaseGrant {
@@ -51,4 +53,15 @@ struct LeaseGrant {
   granted @1 :UInt64;
   # The index of the entry that granted the lease. It tells the lease apart from a later one that
   # was granted under the same id.
+}
+
+struct Checkpoint {
+  # How long leases have left. The next leader goes on from there.
+  term @0 :UInt64;  # as in Expire
+  leases @1 :List(LeaseCheckpoint);
+}
+struct LeaseCheckpoint {
+  lease @0 :UInt64;
+  granted @1 :UInt64;  # as in LeaseGrant
+  leftMs @2 :UInt64;   # 0: the lease was renewed, and has no checkpoint any more
 }

@@ -135,6 +135,16 @@ Status convert_if_old(const storage::DataDirectoryOptions& directory, LogSink& l
   return Status::ok();
 }
 
+/// `log` and `lines` outlive the result.
+auto upgrade_gate(const Config& config, storage::LogStore& log, LogSink& lines) {
+  return [max = config.max_cluster_version, &log, &lines](kv::ClusterVersion version) {
+    if (version > max) return storage::above_max_cluster_version(version, max);
+    if (version > log.cluster_version())
+      lines.write(LogLevel::kInfo, "cluster version rises", {{"to", std::uint64_t{version}}});
+    return log.upgrade(version);
+  };
+}
+
 }  // namespace
 
 /// The fields are in the order in which they need each other. They are destroyed in the opposite
@@ -331,6 +341,7 @@ Result<std::unique_ptr<Node>> Node::open(const Config& config, LogSink& lines, F
   options.cluster = config.cluster;
   options.member = config.self;
   options.faults = config.allow_faults ? &faults.storage() : nullptr;
+  options.max_cluster_version = config.max_cluster_version;
   if (Status status = convert_if_old(options, lines); !status.is_ok()) return status;
   auto directory = storage::DataDirectory::open(options);
   if (!directory) return directory.status();
@@ -352,6 +363,7 @@ Result<std::unique_ptr<Node>> Node::open(const Config& config, LogSink& lines, F
                  {"reason", state->damage}});
   }
   const std::unique_ptr<kv::StateMachine>& machine = state->machine;
+  machine->before_upgrade(upgrade_gate(config, directory.value()->log(), lines));
   auto recovered = storage::reconcile(
       directory.value()->log(), machine->position(),
       config.join ? raft::Configuration() : initial_configuration(config.members));
@@ -363,6 +375,7 @@ Result<std::unique_ptr<Node>> Node::open(const Config& config, LogSink& lines, F
                {"epoch", directory.value()->log().opening().epoch},
                {"term", recovered->hard_state.term.value},
                {"applied", recovered->applied.value},
+               {"cluster_version", std::uint64_t{directory.value()->log().cluster_version()}},
                {"generation", machine->position().generation},
                {"entries", std::uint64_t{recovered->metas.size()}},
                {"quarantined", recovered->quarantined},

@@ -63,7 +63,7 @@ base::Result<AppendPlan> plan_append(std::span<const raft::PersistRequest> reque
   return plan;
 }
 
-std::vector<RowChange> AppendPlan::changes(base::Index last) const {
+std::vector<RowChange> AppendPlan::changes(base::Index last, kv::ClusterVersion version) const {
   std::vector<RowChange> changes;
   if (hard_state) {
     changes.push_back({std::string(kHardStateKey), encode_row(*hard_state), {}});
@@ -87,6 +87,8 @@ std::vector<RowChange> AppendPlan::changes(base::Index last) const {
   // Entries carry the ordinal in their own rows (log_rows.h).
   if (entries.empty()) {
     changes.push_back({std::string(kOrdinalKey), encode_row(after.ordinal), {}});
+    if (version >= kv::kLogStoresClaims)
+      changes.push_back({std::string(kClaimKey), encode_claim(after), {}});
   }
   return changes;
 }

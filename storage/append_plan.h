@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "kv/cluster_version.h"
 #include "raft/core.h"
 #include "storage/log_rows.h"
 #include "storage/log_tail.h"
@@ -32,7 +33,7 @@ struct AppendPlan {
   Claim after;  // what is durable once the batch is
 
   /// The rows to write. `last`: the last entry of the log before this batch.
-  std::vector<RowChange> changes(base::Index last) const;
+  std::vector<RowChange> changes(base::Index last, kv::ClusterVersion version) const;
   /// Call this before the batch is written. Readers can then no longer load the entries that the
   /// batch replaces. `tail` still counts them: they are on the disk until the batch is durable, and
   /// the log may be cut in the meantime.

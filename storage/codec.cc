@@ -51,6 +51,17 @@ struct WriteCommand {
     login.setPasswordSet(from.password_set.value);
     login.setTokenHash(from.token_hash);
   }
+  void operator()(const kv::Upgrade& from) { to.setUpgrade(from.version); }
+  void operator()(const kv::Checkpoint& from) {
+    auto checkpoint = to.initCheckpoint();
+    checkpoint.setTerm(from.term.value);
+    auto leases = checkpoint.initLeases(static_cast<unsigned>(from.leases.size()));
+    for (unsigned i = 0; i < leases.size(); ++i) {
+      leases[i].setLease(from.leases[i].grant.lease.value);
+      leases[i].setGranted(from.leases[i].grant.granted.value);
+      leases[i].setLeftMs(from.leases[i].left_ms);
+    }
+  }
 
  private:
   void write_author(const kv::Author& by) {
@@ -112,6 +123,18 @@ Result<kv::Command> read_command(schema::Command::Reader from) {
         expire.leases.push_back({kv::LeaseId(ended.getLease()), kv::Index(ended.getGranted())});
       }
       return kv::Command(std::move(expire));
+    }
+    case schema::Command::UPGRADE:
+      if (from.getUpgrade() <= kv::kMaxClusterVersion)
+        return kv::Command(kv::Upgrade{from.getUpgrade()});
+      return newer("it begins cluster version " + std::to_string(from.getUpgrade()));
+    case schema::Command::CHECKPOINT: {
+      kv::Checkpoint checkpoint{kv::Term(from.getCheckpoint().getTerm()), {}};
+      for (auto each : from.getCheckpoint().getLeases()) {
+        checkpoint.leases.push_back(
+            {{kv::LeaseId(each.getLease()), kv::Index(each.getGranted())}, each.getLeftMs()});
+      }
+      return kv::Command(std::move(checkpoint));
     }
   }
   return newer("it is of kind " + std::to_string(from.which()) +

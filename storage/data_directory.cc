@@ -91,12 +91,15 @@ base::Result<Identity> identify(const std::string& directory, const DataDirector
 }
 
 /// Writes FORMAT into a new directory. In a used one it must be there.
-Status settle_format(const std::string& directory, bool initialised) {
-  auto has = has_format(directory);
-  if (!has) return has.status();
-  if (has.value()) return Status::ok();
-  if (!initialised) return write_format(directory);
-  return {Code::kCorrupt, directory + "/FORMAT is missing, though the directory is in use"};
+base::Result<kv::ClusterVersion> settle_format(const std::string& directory, bool initialised) {
+  const auto found = read_format(directory);
+  if (!found) return found.status();
+  if (found.value()) return *found.value();
+  if (initialised)
+    return Status(Code::kCorrupt, directory + "/FORMAT is missing, though the directory is in use");
+  if (Status status = write_format(directory, kv::kFirstClusterVersion); !status.is_ok())
+    return status;
+  return kv::kFirstClusterVersion;
 }
 
 /// After an interrupted restore there is no member/ yet. A start would then make an empty member in
@@ -110,6 +113,13 @@ Status check_not_being_restored(const std::string& path) {
 }
 
 }  // namespace
+
+Status above_max_cluster_version(kv::ClusterVersion version, kv::ClusterVersion max) {
+  return {Code::kNewerFormat,
+          "the cluster has version " + std::to_string(version) + ", and --max-cluster-version is " +
+              std::to_string(max) +
+              ", which refuses a newer version: start this member without that flag"};
+}
 
 base::Result<File> lock_member_directory(const std::string& member_directory) {
   const std::string path = member_directory + "/LOCK";
@@ -141,13 +151,17 @@ base::Result<std::unique_ptr<DataDirectory>> DataDirectory::open(
   bool initialised = false;
   auto identity = identify(directory, options, &initialised);
   if (!identity) return identity.status();
-  if (Status status = settle_format(directory, initialised); !status.is_ok()) return status;
+  const auto version = settle_format(directory, initialised);
+  if (!version) return version.status();
+  if (version.value() > options.max_cluster_version)
+    return above_max_cluster_version(version.value(), options.max_cluster_version);
   auto opening = raise_epoch(directory, initialised);
   if (!opening) return opening.status();
 
   if (Status status = discard_marked_log(directory); !status.is_ok()) return status;
-  auto log = RocksLog::open({directory, identity.value(), opening.value(), initialised,
-                             options.faults == nullptr ? nullptr : &options.faults->log});
+  auto log =
+      RocksLog::open({directory, identity.value(), opening.value(), initialised,
+                      options.faults == nullptr ? nullptr : &options.faults->log, version.value()});
   if (!log) return log.status();
   // IDENTITY is written last. So a directory that has one also had a log and a watermark, and if
   // either is missing now, it was lost.

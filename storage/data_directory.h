@@ -3,7 +3,7 @@
 //
 // DIR/member/ holds:
 //   LOCK         locked while a process uses the directory
-//   FORMAT       the version of this layout
+//   FORMAT       the cluster version, which older programs refuse (identity.h)
 //   IDENTITY     cluster, member and incarnation (identity.h)
 //   EPOCH        counts how often the directory was opened (identity.h)
 //   log/         the Raft log, with term and vote (rocks_log.h)
@@ -13,6 +13,7 @@
 //   discarded-log/, discarded-state/   what was damaged and set aside (discard.h)
 //   AUDIT        restores and recoveries that a person has done here (new_directory.h)
 //   QUARANTINE   exists while the member is in quarantine (evidence.h)
+//   DIVERGED     a new program has failed a scrub (server/status/divergence.h)
 //   reserve      takes up room on a volume that fills up (volume.h)
 //   journal      what happened in the last day, for people (server/status/journal_file.h)
 //
@@ -44,7 +45,11 @@ struct DataDirectoryOptions {
   base::ClusterId cluster;          // an existing directory must belong to this cluster
   base::MemberId member;            // and to this member
   StorageFaults* faults = nullptr;  // injected ones; outlives the directory; null: none
+  kv::ClusterVersion max_cluster_version = kv::kMaxClusterVersion;  // a newer directory is refused
 };
+
+/// The error of a member that was told to stay below the version of its cluster.
+base::Status above_max_cluster_version(kv::ClusterVersion version, kv::ClusterVersion max);
 
 /// Invariant: a directory is open only once at a time, across all processes. The lock on LOCK
 /// ensures it.
@@ -78,8 +83,8 @@ base::Result<raft::Recovered> reconcile(LogStore& log, const kv::Position& posit
 /// one, committed or not.
 raft::Configuration newest_configuration(const raft::Recovered& recovered);
 
-/// Lets the empty log of a new directory begin right after `position`, in the same term. Errors: as
-/// LogStore::append.
+/// Lets the empty log of a new directory begin right after `position`, in the same term and cluster
+/// version. Errors: as LogStore::append.
 base::Status begin_log_after(LogStore& log, const kv::Position& position);
 
 }  // namespace storage

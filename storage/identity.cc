@@ -14,7 +14,12 @@ namespace {
 using base::Code;
 using base::Status;
 
-constexpr int kFormat = 3;
+/// Cluster version 1 has format 3, and each later version the next one.
+constexpr int format_of(kv::ClusterVersion version) {
+  return static_cast<int>(version) + 2;
+}
+constexpr int kFirstFormat = format_of(kv::kFirstClusterVersion);
+constexpr int kMaxFormat = format_of(kv::kMaxClusterVersion);
 constexpr std::string_view kFormatName = "holdfast";
 constexpr std::string_view kChecksumName = "checksum ";
 
@@ -92,38 +97,39 @@ Status write_opening(const std::string& member_directory, const base::Opening& o
                       with_checksum(line("epoch", opening.epoch) + line("nonce", opening.nonce)));
 }
 
-base::Result<bool> has_format(const std::string& member_directory) {
+base::Result<std::optional<kv::ClusterVersion>> read_format(const std::string& member_directory) {
   const std::string path = path_of(member_directory, "FORMAT");
   auto bytes = read_file(path);
   if (!bytes) return bytes.status();
-  if (!bytes.value()) return false;
+  if (!bytes.value()) return std::optional<kv::ClusterVersion>();
   std::istringstream in(*bytes.value());
   std::string name;
   int format = 0;
   if (!(in >> name >> format) || name != kFormatName || format < 1) return damaged(path);
-  if (format > kFormat) {
+  if (format > kMaxFormat) {
     return Status(Code::kNewerFormat, path + " says format " + std::to_string(format) +
-                                          ", this version knows up to " + std::to_string(kFormat) +
-                                          ": start the newer version");
+                                          ", this version knows up to " +
+                                          std::to_string(kMaxFormat) + ": start the newer version");
   }
-  if (format < kFormat) {
+  if (format < kFirstFormat) {
     return Status(Code::kUnsupported,
                   path + " says format " + std::to_string(format) +
-                      ", and this version reads only " + std::to_string(kFormat) +
+                      ", and this version reads only " + std::to_string(kFirstFormat) + " to " +
+                      std::to_string(kMaxFormat) +
                       ". Format 1 is converted at the start. No release has written format 2: copy "
                       "the keys of such a cluster with a client");
   }
-  return true;
+  return std::optional(kv::kFirstClusterVersion + static_cast<unsigned>(format - kFirstFormat));
 }
 
 Status check_not_newer(const std::string& member_directory) {
-  const Status status = has_format(member_directory).status();
+  const Status status = read_format(member_directory).status();
   return status.code() == Code::kNewerFormat ? status : Status::ok();
 }
 
-Status write_format(const std::string& member_directory) {
+Status write_format(const std::string& member_directory, kv::ClusterVersion version) {
   return replace_file(path_of(member_directory, "FORMAT"),
-                      std::string(kFormatName) + " " + std::to_string(kFormat) + "\n");
+                      std::string(kFormatName) + " " + std::to_string(format_of(version)) + "\n");
 }
 
 EpochFence::EpochFence(std::string member_directory, base::Opening opening)

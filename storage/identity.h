@@ -19,9 +19,9 @@ namespace storage {
 // Reading: nullopt if there is no such file. Errors: kIo; kCorrupt.
 base::Result<std::optional<Identity>> read_identity(const std::string& member_directory);
 base::Result<std::optional<base::Opening>> read_opening(const std::string& member_directory);
-/// True if the directory has the format of this version; false if it has no FORMAT yet. Errors:
-/// kIo; kCorrupt; kNewerFormat and kUnsupported: it has a newer or an older format.
-base::Result<bool> has_format(const std::string& member_directory);
+/// The cluster version that FORMAT stands for. Errors also: kNewerFormat and kUnsupported: this
+/// program does not read that format.
+base::Result<std::optional<kv::ClusterVersion>> read_format(const std::string& member_directory);
 /// Call it before any other file is read or changed: a newer format may give each of them another
 /// meaning. Errors: only kNewerFormat.
 base::Status check_not_newer(const std::string& member_directory);
@@ -29,7 +29,7 @@ base::Status check_not_newer(const std::string& member_directory);
 // Writing: durable on return. Errors: kIo, kDiskFull.
 base::Status write_identity(const std::string& member_directory, const Identity& identity);
 base::Status write_opening(const std::string& member_directory, const base::Opening& opening);
-base::Status write_format(const std::string& member_directory);
+base::Status write_format(const std::string& member_directory, kv::ClusterVersion version);
 
 /// Notices that another process has opened the directory. LOCK should prevent that; this is a
 /// second guard, which the log thread asks before each write. A check costs one stat(): each

@@ -9,7 +9,7 @@ std::string number(base::Index index) {
   return std::to_string(index.value);
 }
 
-/// Reads one of the four small rows. Sets log.damage if it is missing or damaged.
+/// Reads one of the small rows. Sets log.damage if it is missing or damaged.
 template <class T>
 std::optional<T> read_row(const LogRows& rows, std::string_view key, std::string_view name,
                           std::optional<T> (*decode)(std::string_view), ReadableLog& log) {
@@ -83,6 +83,8 @@ ReadableLog read_log(const LogRows& rows) {
       rows, kOpeningsKey, "list of earlier openings", decode_openings, log);
   const auto marker =
       read_row<raft::EntryId>(rows, kMarkerKey, "first-index marker", decode_marker, log);
+  if (const auto claim = rows.get(kClaimKey); !claim.is_ok() || claim.value())
+    log.claim = read_row<Claim>(rows, kClaimKey, "claim", decode_claim, log);
   if (hard_state) log.hard_state = *hard_state;
   if (ordinal) log.recovered.ordinal = *ordinal;
   if (openings) log.openings = *openings;
@@ -120,6 +122,7 @@ std::optional<std::string> find_loss(const ReadableLog& log, const Evidence& evi
   if (!loss && evidence.claim) {
     loss = find_shortfall(log.recovered, *evidence.claim, "its own write-ahead log says");
   }
+  if (!loss && log.claim) loss = find_shortfall(log.recovered, *log.claim, "its last batch says");
   if (loss) return loss;
   if (evidence.watermark->hard_state.term > log.hard_state.term) {
     return "synced data is lost: the log knows of term " +

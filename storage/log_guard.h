@@ -47,6 +47,7 @@ struct ReadableLog {
   std::vector<raft::EntryMeta> metas;          // from marker.index + 1 on
   std::vector<raft::EarlierOpening> openings;  // since the last quarantine, oldest first
   Claim recovered;                             // the highest ordinal in it, and its last entry
+  std::optional<Claim> claim;                  // of the last batch without entries (kClaimKey)
   std::optional<std::string> damage;           // what is damaged; nullopt: nothing is
 };
 

@@ -1,8 +1,8 @@
 // The format of the Raft log in a key-value store: the keys and values of its rows, and the claims
 // that stand in front of each batch. RocksLog and MemoryLog both use it. Any thread.
 //
-// There is one row for each entry, and four small rows for everything else. The first byte of a key
-// is the kind of row. An entry's key continues with its index, big-endian, so entries sort by
+// There is one row for each entry, and a few small rows for everything else. The first byte of a
+// key is the kind of row. An entry's key continues with its index, big-endian, so entries sort by
 // index, after the small rows. Each value ends with a checksum over key and value.
 //
 // An entry's row also holds the ordinal of the batch that wrote it. Only a batch without entries
@@ -26,6 +26,10 @@ inline constexpr std::string_view kHardStateKey = "H";  // raft::HardState
 inline constexpr std::string_view kMarkerKey = "M";
 inline constexpr std::string_view kOrdinalKey = "O";   // base::Ordinal
 inline constexpr std::string_view kOpeningsKey = "P";  // raft::EarlierOpening, several
+/// encode_claim(): where the log ended after the last batch without entries. Without it, such a
+/// batch would hide that the disk has dropped the entries before it. It is missing before
+/// kv::kLogStoresClaims, and until the first such batch.
+inline constexpr std::string_view kClaimKey = "C";
 
 std::string entry_key(base::Index index);
 /// nullopt: this is not the key of an entry.
@@ -58,7 +62,7 @@ struct Claim {
   bool operator==(const Claim&) const = default;
 };
 /// The claim as bytes with a checksum. WriteBatch::PutLogData puts them into RocksDB's write-ahead
-/// log, and nowhere else.
+/// log.
 std::string encode_claim(const Claim& claim);
 std::optional<Claim> decode_claim(std::string_view bytes);
 inline constexpr std::size_t kClaimBytes = 8 + 4 * 8 + 8;

@@ -90,6 +90,12 @@ class LogStore {
   /// return. It is used when the log ends before the state's last applied entry, or disagrees with
   /// it. Sets a new durable_ordinal; recovered_ordinal stays as it was.
   virtual base::Status restart_after(const raft::EntryId& entry) = 0;
+  /// Marks the directory as one of this cluster version, so that older programs refuse it. Durable
+  /// on return. It never lowers the mark. From then on the log may use the formats of that version.
+  /// Apply thread, or before the threads start. Errors: kIo, kDiskFull.
+  virtual base::Status upgrade(kv::ClusterVersion version) = 0;
+  /// The version with which the directory is marked. Any thread.
+  virtual kv::ClusterVersion cluster_version() const = 0;
   /// How often the log was synced since it was opened. Any thread.
   virtual std::uint64_t syncs() const = 0;
   /// The size of all entries in the log. Any thread.

@@ -179,6 +179,7 @@ void MemoryLog::adopt(MemoryLogDisk::Rows rows, const Evidence& evidence) {
     rows[std::string(kMarkerKey)] = encode_row(readable.marker);
     rows[std::string(kOrdinalKey)] = encode_row(readable.recovered.ordinal);
     rows[std::string(kOpeningsKey)] = encode_row(readable.openings);
+    rows.erase(std::string(kClaimKey));
     disk.rows_ = rows;
     disk.wal_.clear();
     disk.synced_ = 0;
@@ -211,7 +212,7 @@ Status MemoryLog::write(std::span<const raft::PersistRequest> requests) {
   finish_write();
   auto plan = plan_append(requests, tail_, written_.ordinal, hard_state_.term);
   if (!plan) return plan.status();
-  disk_->wal_.push_back({durable_, plan->changes(tail_.last()), true});
+  disk_->wal_.push_back({durable_, plan->changes(tail_.last(), cluster_version()), true});
   plan->hide_replaced(tail_);
   ends_quarantine_ |= plan->end_quarantine;
   if (plan->hard_state) {
@@ -291,6 +292,11 @@ Status MemoryLog::sync_watermark() {
 
 Status MemoryLog::quarantine(const std::string& reason) {
   if (!disk_->quarantine_) disk_->quarantine_ = reason;
+  return Status::ok();
+}
+
+Status MemoryLog::upgrade(kv::ClusterVersion version) {
+  disk_->cluster_version_ = std::max(disk_->cluster_version_, version);
   return Status::ok();
 }
 

@@ -64,6 +64,7 @@ class MemoryLogDisk {
 
   const Identity& identity() const { return identity_; }
   std::uint64_t epoch() const { return epoch_; }
+  kv::ClusterVersion cluster_version() const { return cluster_version_; }
   const std::optional<std::string>& quarantine() const { return quarantine_; }
   /// How many batches were written, but not synced.
   std::size_t unsynced() const { return wal_.size() - synced_; }
@@ -87,6 +88,7 @@ class MemoryLogDisk {
 
   const Identity identity_;
   std::uint64_t epoch_ = 0;
+  kv::ClusterVersion cluster_version_ = kv::kFirstClusterVersion;
   bool initialised_ = false;
   std::optional<std::string> quarantine_;
   Rows rows_;                               // the log before the first batch of wal_
@@ -113,6 +115,8 @@ class MemoryLog final : public LogStore {
   base::Status sync_watermark() override;
   base::Status quarantine(const std::string& reason) override;
   base::Status restart_after(const raft::EntryId& entry) override;
+  base::Status upgrade(kv::ClusterVersion version) override;
+  kv::ClusterVersion cluster_version() const override { return disk_->cluster_version(); }
   std::uint64_t syncs() const override { return syncs_; }
   std::uint64_t size_bytes() const override { return tail_.size_bytes(); }
 

@@ -153,6 +153,7 @@ raft::Configuration newest_configuration(const raft::Recovered& recovered) {
 }
 
 Status begin_log_after(LogStore& log, const kv::Position& position) {
+  if (Status status = log.upgrade(position.cluster_version); !status.is_ok()) return status;
   raft::PersistRequest request;
   request.ordinal = {log.opening().epoch, 1};
   request.term = position.term;

@@ -33,7 +33,7 @@ Status RocksLog::append_once(std::span<const raft::PersistRequest> requests) {
   std::unique_lock lock(mutex_);
   auto plan = plan_append(requests, tail_, durable_.ordinal, hard_state_.term);
   if (!plan) return plan.status();
-  const std::vector<RowChange> changes = plan->changes(tail_.last());
+  const std::vector<RowChange> changes = plan->changes(tail_.last(), cluster_version());
   plan->hide_replaced(tail_);
   lock.unlock();
 
@@ -137,6 +137,13 @@ Status RocksLog::settle_evidence() {
 Status RocksLog::quarantine(const std::string& reason) {
   Status status = write_quarantine(options_.member_directory, reason);
   if (status.is_ok()) quarantined_ = true;
+  return status;
+}
+
+Status RocksLog::upgrade(kv::ClusterVersion version) {
+  if (version <= cluster_version()) return Status::ok();
+  Status status = write_format(options_.member_directory, version);
+  if (status.is_ok()) cluster_version_ = version;
   return status;
 }
 

@@ -3,8 +3,8 @@
 // Everything after that is in rocks_log.cc. log_store.h says which thread may call what.
 //
 // It uses these files in DIR/member: log/ (the database), watermark, evidence/ and
-// evidence.undecided/ (evidence.h), QUARANTINE, and EPOCH, which it only reads, to notice that
-// another process has opened the directory.
+// evidence.undecided/ (evidence.h), QUARANTINE, FORMAT, and EPOCH, which it only reads, to notice
+// that another process has opened the directory.
 #pragma once
 
 #include <atomic>
@@ -35,6 +35,7 @@ struct RocksLogOptions {
   base::Opening opening;           // already written to EPOCH
   bool initialised = true;         // false: a new directory, whose log is yet to be made
   VolumeFaults* faults = nullptr;  // injected ones; outlives the log; null: none
+  kv::ClusterVersion cluster_version = kv::kFirstClusterVersion;  // by FORMAT
 };
 
 /// Invariants:
@@ -61,6 +62,8 @@ class RocksLog final : public LogStore {
   base::Status sync_watermark() override;
   base::Status quarantine(const std::string& reason) override;
   base::Status restart_after(const raft::EntryId& entry) override;
+  base::Status upgrade(kv::ClusterVersion version) override;
+  kv::ClusterVersion cluster_version() const override { return cluster_version_.load(); }
   std::uint64_t syncs() const override { return syncs_.load(); }
   std::uint64_t size_bytes() const override { return size_bytes_.load(); }
 
@@ -106,6 +109,7 @@ class RocksLog final : public LogStore {
 
   // True once this opening was in quarantine, even if that has ended: the evidence is then kept.
   std::atomic<bool> quarantined_{false};
+  std::atomic<kv::ClusterVersion> cluster_version_{options_.cluster_version};
   std::atomic<std::uint64_t> syncs_{0};
   std::atomic<std::uint64_t> size_bytes_{0};
 };

@@ -15,15 +15,15 @@ using base::LittleEndianWriter;
 using base::Result;
 using base::Status;
 
-constexpr std::uint8_t kFormat = 1;
 constexpr std::size_t kChunkChecksumBytes = 8;
 
 /// A chunk's bytes, and the checksum with which they end.
-std::pair<std::string, std::uint64_t> encode_chunk(std::uint64_t number,
+std::pair<std::string, std::uint64_t> encode_chunk(kv::ClusterVersion version, std::uint64_t number,
                                                    std::uint64_t checksum_before,
                                                    const std::vector<kv::EngineRow>& rows) {
   LittleEndianWriter out;
-  out.u8(kFormat).u64(number).u64(checksum_before).u32(static_cast<std::uint32_t>(rows.size()));
+  out.u8(static_cast<std::uint8_t>(version));
+  out.u64(number).u64(checksum_before).u32(static_cast<std::uint32_t>(rows.size()));
   for (const kv::EngineRow& row : rows) {
     out.u8(static_cast<std::uint8_t>(row.space)).sized(row.key).sized(row.value);
   }
@@ -55,7 +55,8 @@ Result<SnapshotReader::Chunk> SnapshotReader::read(std::uint64_t number) {
   const Place place = places_[number];
   auto page = snapshot_.rows->read(place.cursor, chunk_bytes_);
   if (!page.is_ok()) return page.status();
-  auto [bytes, checksum] = encode_chunk(number, place.checksum_before, page->rows);
+  auto [bytes, checksum] =
+      encode_chunk(position().cluster_version, number, place.checksum_before, page->rows);
   const bool newest = number + 1 == places_.size();
   if (newest && page->next) places_.push_back({*page->next, checksum});
   return Chunk{std::make_shared<const std::string>(std::move(bytes)), !page->next.has_value()};
@@ -69,7 +70,7 @@ Status SnapshotWriter::add(const std::string& chunk) {
       LittleEndianReader(std::string_view(chunk).substr(body.size())).u64();
   if (base::hash64(body) != checksum) return corrupt(next_, "fails its checksum");
   LittleEndianReader reader(body);
-  if (const auto format = reader.u8(); format != kFormat) {
+  if (const auto format = reader.u8(); format == 0 || format > kv::kMaxClusterVersion) {
     return {Code::kNewerFormat, "a snapshot of format " + std::to_string(format)};
   }
   const bool follows = reader.u64() == next_ && reader.u64() == checksum_before_;

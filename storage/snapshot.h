@@ -1,10 +1,10 @@
 // Snapshots as they are sent between members (InstallSnapshot in the Raft paper). SnapshotReader
 // divides a state into chunks. SnapshotWriter checks the chunks and builds a new state from them.
-// The format is the same for every engine. The rows in it keep the layout of the sender's version
-// (kv/row.h), so an older version may be unable to read them. One thread at a time.
+// The format is the same for every engine. The rows in it keep the layout of the state's cluster
+// version (kv/row.h), so an older program refuses the first chunk. One thread at a time.
 //
 // A chunk holds rows, in the order of the state. Numbers are little-endian:
-//   u8 format, u64 number of the chunk, u64 checksum of the chunk before it (0 for the first);
+//   u8 cluster version, u64 number of the chunk, u64 checksum of the one before (0 for the first);
 //   u32 count of rows; each row: u8 space, u32 size and bytes of the key, the same for the value;
 //   u64 XXH3-64 checksum of everything before it.
 #pragma once

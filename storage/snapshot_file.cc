@@ -25,7 +25,6 @@ using base::Status;
 /// It contains both kinds of line ends. A program that converts these damages it, which is noticed
 /// at once.
 constexpr std::string_view kMagic = "HOLDFAST\r\n\x1a\n";
-constexpr std::uint64_t kVersion = 1;
 constexpr std::size_t kFixedBytes = kMagic.size() + 8 + 8;  // magic, version, size
 constexpr std::size_t kBodyBytes = 3 * 8;  // the header's fields before the position
 /// No chunk or header is as long as this. A larger size is damage, and no memory must be reserved
@@ -41,7 +40,7 @@ kv::Position without_claim(kv::Position position) {
 std::string encode_header(const SnapshotFileHeader& header) {
   const std::string position = kv::encode_position(header.position);
   LittleEndianWriter out;
-  out.raw(kMagic).u64(kVersion).u64(kBodyBytes + position.size());
+  out.raw(kMagic).u64(header.position.cluster_version).u64(kBodyBytes + position.size());
   out.u64(header.cluster.value).u64(header.member.value).u64(header.created_ms).raw(position);
   return out.checksum().take();
 }
@@ -176,9 +175,10 @@ Status SnapshotFile::read_header() {
   LittleEndianReader numbers(std::string_view(fixed.value()).substr(kMagic.size()));
   const std::uint64_t version = numbers.u64();
   if (version == 0) return corrupt(kMagic.size(), "there is no version 0");
-  if (version > kVersion) {
+  if (version > kv::kMaxClusterVersion) {
     return saved_by_newer(path_, "a snapshot file of version " + std::to_string(version) +
-                                     ", this program knows " + std::to_string(kVersion));
+                                     ", this program knows " +
+                                     std::to_string(kv::kMaxClusterVersion));
   }
   const std::uint64_t size = numbers.u64();
   if (size < kBodyBytes || size > kMostChunkBytes) return corrupt(at_ - 8, "no header is so long");

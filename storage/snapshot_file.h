@@ -3,8 +3,8 @@
 //
 // A file holds the chunks of snapshot.h between a header and an end. Numbers are u64,
 // little-endian:
-//   header: 12 bytes of magic, version, size of the next four fields; cluster, member, milliseconds
-//     since 1970, position (as kv::encode_position writes it); checksum of the header
+//   header: 12 bytes of magic, cluster version, size of the next four fields; cluster, member,
+//     milliseconds since 1970, position (as kv::encode_position writes it); checksum of the header
 //   each chunk: its size, its bytes
 //   end: 0, the number of chunks, checksum of the header and of all chunks with their sizes
 #pragma once

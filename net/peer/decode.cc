@@ -53,7 +53,8 @@ raft::ProgressReport get(schema::ProgressReport::Reader from) {
           from.getStalled(),
           from.getQuarantined(),
           from.getNeedsSnapshot(),
-          from.getSlow()};
+          from.getSlow(),
+          from.getMaxClusterVersion()};
 }
 
 /// nullopt if an entry is of an unknown kind, or if the entries do not follow `previous` without a

@@ -48,6 +48,7 @@ void put(const raft::ProgressReport& from, schema::ProgressReport::Builder to) {
   to.setQuarantined(from.quarantined);
   to.setNeedsSnapshot(from.needs_snapshot);
   to.setSlow(from.slow);
+  to.setMaxClusterVersion(from.max_cluster_version);
 }
 
 void put(const std::vector<raft::EntryPtr>& from, capnp::List<schema::Entry>::Builder to) {

@@ -86,6 +86,7 @@ void Observer::observe(std::uint64_t now_us, const ReplicaStatus& status, OwnRea
   (void)matrix_.take(row, now_us / 1000, 0);
   send(now_us, row);
   judge(now_us, core);
+  compare_scrubs(status.applied_from);
   assess();
   count_stops(now_us, core);
   judge_cost(now_us, core);
@@ -267,6 +268,7 @@ ObserverReport Observer::report(std::uint64_t now_us) const {
     }
   }
   report.conditions = conditions();
+  report.agreement = agreement_;
   report.write_cost = leadership_.cost();
   if (in_pool_) report.swim = swim_.figures();
   report.stops_to_outage = stops_to_outage_;

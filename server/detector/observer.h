@@ -98,6 +98,7 @@ struct ObserverReport {
   /// The clock of each other voter, compared with that of this member.
   std::vector<std::pair<base::MemberId, health::OffsetSample>> clock_offsets;
   health::WriteCost write_cost;  // here, in about the last second
+  schema::ScrubAgreement agreement;
 };
 
 /// A round is one call of observe(). T is the lowest election timeout, 300 ms.
@@ -200,6 +201,7 @@ class Observer {
   std::vector<health::Condition> judge_rows(std::uint64_t now_us,
                                             const raft::CoreStatus& core) const;
   std::vector<base::MemberId> learners_with_rows(const raft::CoreStatus& core) const;
+  void compare_scrubs(base::Index applied_from);
   void follow(std::vector<health::Condition> found);
   void count_stops(std::uint64_t now_us, const raft::CoreStatus& core);
   std::optional<double> load_after_a_stop(std::uint64_t now_us) const;
@@ -240,6 +242,8 @@ class Observer {
   health::Leadership leadership_;
   std::uint64_t scrub_index_ = 0;
   std::vector<std::uint64_t> scrub_;
+  schema::ScrubAgreement agreement_;
+  std::uint64_t agreed_index_ = 0;  // the scrub of agreement_
   OwnReading own_;
 
   std::uint64_t led_since_us_ = 0;  // 0: this member does not lead

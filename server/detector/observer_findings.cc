@@ -78,6 +78,20 @@ std::vector<MemberId> Observer::learners_with_rows(const raft::CoreStatus& core)
   return found;
 }
 
+/// Notes who had the same state in this member's last scrub. That is the evidence for an upgrade.
+/// A state that came by a snapshot proves nothing, so only the entries since count.
+void Observer::compare_scrubs(base::Index applied_from) {
+  if (scrub_index_ <= applied_from.value) return;
+  std::vector<MemberId>& with = agreement_.with;
+  for (const auto& [id, known] : matrix_.rows()) {
+    if (id == options_.self || known.row.scrub_index != scrub_index_ || known.row.scrub != scrub_)
+      continue;
+    if (std::exchange(agreed_index_, scrub_index_) != scrub_index_)
+      agreement_ = {{}, scrub_index_ - applied_from.value};
+    if (std::find(with.begin(), with.end(), id) == with.end()) with.push_back(id);
+  }
+}
+
 /// Compares what was found in this round with the rounds before.
 void Observer::follow(std::vector<Condition> found) {
   for (Finding& each : findings_) {

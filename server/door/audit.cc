@@ -88,8 +88,9 @@ std::string audited(const schema::MemberChange& change) {
   static constexpr const char* kKinds[] = {"",        "add",    "promote", "remove",
                                            "replace", "update", "revoke"};
   static_assert(std::size(kKinds) ==
-                static_cast<std::size_t>(schema::MemberChange::Kind::kRevoke) + 1);
+                static_cast<std::size_t>(schema::MemberChange::Kind::kFinalize));
   if (change.kind == schema::MemberChange::Kind::kList) return "";
+  if (change.kind == schema::MemberChange::Kind::kFinalize) return "upgrade finalize";
   // Each part is shortened by itself, so that a long name cannot push the others out of the line.
   std::string all = std::string("member ") + kKinds[static_cast<std::size_t>(change.kind)] + " " +
                     base::excerpt(change.name, 300);

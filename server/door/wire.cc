@@ -185,6 +185,10 @@ schema::MemberStatus status_of(const Shared& shared, const std::string& http_add
   to.compacted = replica.position.compacted;
   to.retention = replica.position.retention;
   to.version = HOLDFAST_VERSION;
+  to.cluster_version = replica.position.cluster_version;
+  to.max_cluster_version = shared.config.max_cluster_version;
+  to.agreement = status->observer.agreement;
+  if (to.cluster_version < to.max_cluster_version) to.diverged = shared.diverged;
   to.http_address = http_address;
   to.etcd_address = shared.config.etcd_address();
   to.applied_entries = replica.applied_entries;

@@ -46,7 +46,9 @@ struct Texts {
   std::string scrub_ms = "3600000";
   std::string heartbeat_ms = "50";
   std::string election_ms = "300";
+  std::string max_cluster_version = "2";
 };
+static_assert(kv::kMaxClusterVersion == 2, "the default above is the newest cluster version");
 
 struct OptionRow {
   const char* name;  // without the two dashes
@@ -97,6 +99,9 @@ constexpr OptionRow kOptions[] = {
      "of shedding,turns,slices,ceiling: protections against overload that this\n"
      "member lacks; for showing what they are for, with --allow-faults"},
     {"election-ms", &Texts::election_ms, "the shortest election timeout; at least four heartbeats"},
+    {"max-cluster-version", &Texts::max_cluster_version,
+     "the newest cluster version to which this member agrees; with 1, a new\n"
+     "cluster can go back to Holdfast 0.1.0"},
 };
 /// With less, the newest rows, which are still in memory, would matter more than those on the disk.
 constexpr std::uint64_t kLeastQuotaBytes = 16 << 20;
@@ -265,6 +270,9 @@ Status read_numbers(const Texts& texts, Config* config) {
   if (config->scrub_ms != 0 && config->scrub_ms < 1000) {
     return wrong("scrub-ms", "at least 1000, or 0 for none");
   }
+  status = read_number("max-cluster-version", texts.max_cluster_version, kv::kFirstClusterVersion,
+                       kv::kMaxClusterVersion, &config->max_cluster_version);
+  if (!status.is_ok()) return status;
   status = read_number("heartbeat-ms", texts.heartbeat_ms, 10u, 10'000u, &config->heartbeat_ms);
   if (!status.is_ok()) return status;
   return read_number("election-ms", texts.election_ms, 4 * config->heartbeat_ms, 60'000u,
@@ -514,6 +522,7 @@ raft::Options core_options(const Config& config, base::Opening opening,
   options.check_quorum_ticks = 2 * options.election_ticks;
   options.stall_ticks = 2 * options.election_ticks;
   options.step_down_on_stall = options.withdraw_support = config.stall_reactions;
+  options.max_cluster_version = config.max_cluster_version;
   return options;
 }
 

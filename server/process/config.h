@@ -10,6 +10,7 @@
 
 #include "base/identity.h"
 #include "base/ids.h"
+#include "kv/cluster_version.h"
 #include "net/connection.h"
 #include "raft/core.h"
 #include "server/process/log_sink.h"
@@ -66,6 +67,8 @@ struct Config {
   std::uint32_t probe_ms = 1000;
   std::uint32_t heartbeat_ms = 50;  // 10 … 10,000
   std::uint32_t election_ms = 300;  // at least four heartbeats, at most 60,000
+  /// This member acts like a program that knows no newer cluster version.
+  kv::ClusterVersion max_cluster_version = kv::kMaxClusterVersion;
 
   const MemberConfig* find(base::MemberId id) const;
   /// Where clients reach etcd's API on this member. Empty if it does not serve it.

@@ -154,6 +154,11 @@ Result<Configuration> update(Configuration next, const MemberChange& change, bas
   return next;
 }
 
+std::string shown_name(const Member& member) {
+  return base::printable(
+      base::excerpt(member.name.empty() ? base::to_hex(member.id.value) : member.name));
+}
+
 /// Why the leader cannot count on this member; empty if it can.
 std::string why_not_working(const raft::CoreStatus& leader, base::MemberId id, base::Index proof) {
   if (id == leader.leader) {
@@ -194,8 +199,7 @@ Status check_quorum(const raft::CoreStatus& leader, const Configuration& next, b
       ++working;
       continue;
     }
-    const std::string name = voter.name.empty() ? base::to_hex(voter.id.value) : voter.name;
-    others += (others.empty() ? "" : ", ") + base::printable(base::excerpt(name)) + " " + why;
+    others += (others.empty() ? "" : ", ") + shown_name(voter) + " " + why;
   }
   const std::size_t needed = voters.size() / 2 + 1;
   if (!changes || working >= needed) return Status::ok();
@@ -206,6 +210,25 @@ Status check_quorum(const raft::CoreStatus& leader, const Configuration& next, b
               std::to_string(needed) + ": " + others +
               ". Nothing was changed. First repair or remove what has failed, or add a voter; "
               "`holdfast member` with --force makes the change anyway"};
+}
+
+Status check_upgrade(const raft::CoreStatus& leader, kv::ClusterVersion leaders_max,
+                     kv::ClusterVersion version, base::Index proof) {
+  std::string others;
+  for (const base::MemberId id : leader.configuration.ids()) {
+    kv::ClusterVersion max = leaders_max;
+    for (const raft::PeerStatus& peer : leader.peers) {
+      if (peer.id == id) max = peer.progress.max_cluster_version;
+    }
+    std::string why = why_not_working(leader, id, proof);
+    if (why.empty() && max < version) why = "can apply only version " + std::to_string(max);
+    if (why.empty()) continue;
+    others += (others.empty() ? "" : ", ") + shown_name(*leader.configuration.find(id)) + " " + why;
+  }
+  if (others.empty()) return Status::ok();
+  return {Code::kInvalidArgument,
+          "not every member can follow to cluster version " + std::to_string(version) + ": " +
+              others + ". Nothing was changed. Start each with the new program, or remove it"};
 }
 
 const Member* find_member(const Configuration& configuration, const std::string& name) {

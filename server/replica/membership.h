@@ -31,4 +31,10 @@ base::Result<raft::Configuration> apply_change(const raft::Configuration& now,
 base::Status check_quorum(const raft::CoreStatus& leader, const raft::Configuration& next,
                           base::Index proof);
 
+/// Refuses `version` unless every member can apply it, and works, as in check_quorum(). A member
+/// that has synced `proof` has told its version since then. `leaders_max`: the newest version that
+/// the leader can apply. Errors: kInvalidArgument, naming the members that cannot follow, and why.
+base::Status check_upgrade(const raft::CoreStatus& leader, kv::ClusterVersion leaders_max,
+                           kv::ClusterVersion version, base::Index proof);
+
 }  // namespace server

@@ -57,8 +57,10 @@ Replica::Replica(ReplicaOptions options, raft::Options core_options, raft::Recov
       ports_(ports),
       self_(core_options.self),
       proof_ms_(std::uint64_t{3} * core_options.check_quorum_ticks * options.tick_ms),
+      max_cluster_version_(core_options.max_cluster_version),
       core_(with_ticks(std::move(core_options), options.tick_ms), recovered),
       position_(std::move(position)),
+      began_empty_(recovered.metas.empty()),
       durable_(recovered.durable_ordinal),
       handed_(recovered.applied) {
   CHECK(ports_.log && ports_.apply && ports_.snapshots && ports_.transport && ports_.clients &&
@@ -86,6 +88,7 @@ void Replica::advance(std::uint64_t boot_ms, std::uint64_t wall_ms,
   if (boot_ms < boot_ms_ + options_.tick_ms) return;
   const std::uint64_t ticks = (boot_ms - boot_ms_) / options_.tick_ms;
   boot_ms_ += ticks * options_.tick_ms;
+  if (core_.summary().leader) led_ms_ += ticks * options_.tick_ms;
   bound_stamps();
   step(raft::Tick{static_cast<std::uint32_t>(std::min<std::uint64_t>(ticks, UINT32_MAX)),
                   ports_.transport->take_lanes()});
@@ -219,6 +222,7 @@ void Replica::fail_everything() {
   appended_.clear();
   waiting_reads_.clear();
   waiting_questions_.clear();
+  renewing_writes_.clear();
   held_changes_.clear();
   changing_.clear();
   moving_.clear();
@@ -287,7 +291,9 @@ void Replica::completed(EntriesApplied applied) {
   auto& [entries, replies, position] = applied;
   CHECK(!entries.empty() && entries.size() == replies.size(), "one reply an entry");
   CHECK(position.applied == entries.back()->index);
+  if (position.term != position_.term) tenure_ms_ = std::exchange(led_ms_, 0);
   position_ = std::move(position);
+  follow_leadership();
   clock_.observe(position_.time);
   release_times();
   applied_entries_ += entries.size();
@@ -313,13 +319,10 @@ void Replica::answer_write(const raft::Entry& entry, kv::Reply reply, Term term)
                 core_.summary().leader);
   }
   if (pending_.at(request).kind == Kind::kMembers) return step_of_change(request, entry, term);
-  // A majority has acknowledged this entry after the write came in. That proves that this member
-  // still led, as a round of heartbeats would. So the session's leases can be renewed.
-  if (lessor_.leads()) lessor_.renew(pending_.at(request).session, boot_ms_);
   RequestOutcome outcome;
   outcome.reply = std::move(reply);
   outcome.header = header(term);
-  finish(request, std::move(outcome));
+  confirm_write(request, std::move(outcome));
 }
 
 // ---- Snapshots ----
@@ -339,7 +342,7 @@ void Replica::end_install(StateReplaced replaced) {
   const Index index = replaced.snapshot.index;
   CHECK(replaced.position.applied == index && index > handed_,
         "a snapshot moves the state forward");
-  handed_ = index;
+  handed_ = applied_from_ = index;
   position_ = std::move(replaced.position);
   clock_.observe(position_.time);
   while (!appended_.empty() && appended_.begin()->first <= index) {
@@ -408,6 +411,7 @@ ReplicaStatus Replica::status() const {
   status.proposals = proposals_;
   status.failed_proposals = failed_proposals_;
   status.failed_reads = failed_reads_;
+  status.applied_from = applied_from_;
   status.leases = lessor_.size();
   status.expired_leases = lessor_.expired();
   return status;

@@ -7,8 +7,9 @@
 // |---|---|
 // | replica.cc | time, the effects of the core's steps, the results of the ports |
 // | replica_requests.cc | clients' requests from their arrival to their answer |
-// | replica_leases.cc | how long leases have left, and their end |
+// | replica_leases.cc | how long leases have left, their checkpoints, and their end |
 // | replica_history.cc | clients that know another history |
+// | replica_upgrade.cc | the cluster version |
 // | replica_times.cc | timestamps, and reads of a past time |
 #pragma once
 
@@ -85,6 +86,8 @@ struct ReplicaStatus {
   std::uint64_t failed_reads = 0;
   std::uint64_t leases = 0;
   std::uint64_t expired_leases = 0;  // ended because this member proposed it
+  /// This process has applied the entries after this one itself, and not got them by a snapshot.
+  base::Index applied_from;
 };
 
 /// Whether clients must not read the state of this member, not even as an old one. It is so if the
@@ -115,7 +118,7 @@ class Replica {
                std::optional<health::ClockVerdict> agreed = std::nullopt);
 
   // Messages and links, from the transport.
-  void receive(raft::Message message) { step(raft::Receive{std::move(message)}); }
+  void receive(raft::Message message);
   void link_up(base::MemberId peer) { step(raft::LinkUp{peer}); }
   void link_down(base::MemberId peer) { step(raft::LinkDown{peer}); }
 
@@ -141,7 +144,8 @@ class Replica {
   /// configuration, once that is in force. It does not wait for a learner to become a voter: the
   /// leader sees to that later, when the learner has caught up. Unless it is forced, a change that
   /// could take the quorum away first waits until enough members have shown that they work, and is
-  /// refused if they do not (check_quorum).
+  /// refused if they do not (check_quorum). So does the finalization of an upgrade, for all
+  /// members.
   void change_members(std::uint64_t request, const MemberChange& change);
   /// Only the leader answers. These requests have a limit of their own, so that many reads and
   /// writes cannot keep a client from renewing its lease.
@@ -241,6 +245,8 @@ class Replica {
   /// The request id of what the server asks for itself: entries (scrub, tick, lease expiry) and
   /// hand-overs of leadership. All of these share it, since nobody waits for their outcomes.
   static constexpr Request kOwnRequest = UINT64_MAX;
+  /// That of the one kv::Checkpoint in flight. Renewals may wait for its commit.
+  static constexpr Request kCheckpointRequest = kOwnRequest - 1;
 
   void step(raft::Input input) { dispatch(core_.step(std::move(input))); }
 
@@ -259,6 +265,7 @@ class Replica {
   void note_appended(const raft::ProposalOutcome& outcome);
   void take_read_outcomes(const std::vector<raft::ReadOutcome>& outcomes);
   bool try_change(HeldChange& held);
+  bool waits_for_members(HeldChange& held, const raft::CoreStatus& core) const;
   void try_held_changes();
   void step_of_change(Request request, const raft::Entry& entry, base::Term term);
   void finish_changes(const raft::Entry& entry, base::Term term);
@@ -293,12 +300,22 @@ class Replica {
   void scrub_if_due();
 
   // Leases (replica_leases.cc).
+  void follow_leadership();
   void count_leases();
+  std::uint64_t lease_clock_ms() const;
+  void confirm_write(Request request, RequestOutcome outcome);
+  void confirm_renewals();
+  void follow_checkpoints();
+  void take_checkpoint_outcome(const raft::ProposalOutcome& outcome);
   void queue_question(Request request, base::Index barrier);
   void answer_waiting_leases();
   bool ask_for_leases(Pending& pending);
   std::optional<LeaseTime> ask_for_lease(const Pending& pending, base::LeaseId lease);
   void note_revokes(const raft::PersistRequest& request);
+
+  // The cluster version (replica_upgrade.cc).
+  bool try_finalize(HeldChange& held, const raft::CoreStatus& core);
+  void upgrade_new_cluster();
 
   // Clients that know another history (replica_history.cc).
   /// What this member has at the index of an entry that a client has seen: it cannot tell, the same
@@ -327,6 +344,7 @@ class Replica {
   const ReplicaPorts ports_;
   const base::MemberId self_;
   const std::uint64_t proof_ms_;  // how long a HeldChange waits at least
+  const kv::ClusterVersion max_cluster_version_;
   raft::Core core_;
   /// Clients tell which time they have seen, and the clock moves beyond that. Followers refuse a
   /// leader that is kClocksDifferMs ahead. But their bound is up to 100 ms old, so this leaves
@@ -342,6 +360,8 @@ class Replica {
   std::uint64_t next_cut_ms_ = 0;
   std::uint64_t next_scrub_ms_ = 0;
   bool proposed_rules_ = false;  // ReplicaOptions::first_retention, in this opening
+  const bool began_empty_;       // the log had no entry at this opening
+  bool founding_ = false;  // the first leader of a new cluster waits for the members' versions
 
   std::unordered_map<Request, Pending> pending_;
   std::size_t pending_bytes_ = 0;
@@ -362,6 +382,13 @@ class Replica {
   Lessor lessor_;
   UnappliedRevokes revokes_;  // while this member leads
   base::Term leases_of_;      // the term in which lessor_ began to count
+  /// For how long a leader was known: since the first entry of the newest term was applied, and
+  /// in the term before.
+  std::uint64_t led_ms_ = 0, tenure_ms_ = 0;
+  base::Index checkpoint_at_;  // the entry of kCheckpointRequest; zero: none is in the log
+  std::uint64_t checkpoint_after_ms_ = 0;  // after a refusal
+  /// Applied writes whose answers wait until the checkpoints of their sessions' leases are cleared.
+  std::vector<std::pair<Request, RequestOutcome>> renewing_writes_;
   std::size_t lease_questions_ = 0;
   /// By the index that must be applied before they can be answered, and then by how many leases
   /// they are about: who renews one lease does not wait behind those who ask for thousands.
@@ -391,6 +418,7 @@ class Replica {
   /// sent that waited for a sync.
   bool failed_ = false;
 
+  base::Index applied_from_ = position_.applied;
   std::uint64_t applied_entries_ = 0;
   std::uint64_t proposals_ = 0;
   std::uint64_t failed_proposals_ = 0;

@@ -1,7 +1,8 @@
 // Replica, part 3: leases on the leader. It answers how long leases have left, renews them, and
 // proposes the end of those that have run out. A renewal is confirmed only after a round of
 // heartbeats that began after it arrived. Otherwise a leader that was deposed without noticing
-// could confirm a renewal while the new leader ends the lease. Loop thread.
+// could confirm a renewal while the new leader ends the lease. For the same reason it waits until
+// a checkpoint of the lease is cleared (lessor.h). Loop thread.
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -120,9 +121,8 @@ void Replica::answer_waiting_leases() {
   }
 }
 
-/// Runs at each tick and after entries were applied. Starts or stops the counting when leadership
-/// changes, and proposes the end of leases that have run out.
-void Replica::count_leases() {
+/// Starts or stops the counting when leadership changes.
+void Replica::follow_leadership() {
   const auto core = core_.summary();
   // A leader counts only once the first entry of its term is applied, since it may not know all
   // leases before. That entry is applied if the last applied entry is of this term.
@@ -132,15 +132,70 @@ void Replica::count_leases() {
     lessor_.follow();
   } else if (!lessor_.leads() || leases_of_ != core.term) {
     leases_of_ = core.term;
-    lessor_.lead(boot_ms_);
+    checkpoint_at_ = base::Index();
+    lessor_.lead(boot_ms_, tenure_ms_);
   }
+}
+
+/// boot_ms_ lags by up to a tick, so a renewal may have come that much later than the lessor knows.
+/// Time runs out by this clock, which allows for that.
+std::uint64_t Replica::lease_clock_ms() const {
+  return boot_ms_ - std::min<std::uint64_t>(boot_ms_, options_.tick_ms);
+}
+
+/// A majority has acknowledged the entry of this write after it came in. That proves that this
+/// member still led, as a round of heartbeats would. So the answer confirms a renewal of the
+/// session's leases.
+void Replica::confirm_write(Request request, RequestOutcome outcome) {
+  const base::SessionId session = pending_.at(request).session;
+  if (lessor_.leads()) lessor_.renew(session, boot_ms_);
+  if (!lessor_.has_checkpoint(session)) return finish(request, std::move(outcome));
+  if (lessor_.leads()) return void(renewing_writes_.emplace_back(request, std::move(outcome)));
+  fail(request, Code::kLeadershipLost, "the next leader must renew the leases of this session",
+       core_.summary().leader);
+}
+
+void Replica::confirm_renewals() {
+  for (auto& [request, outcome] : std::exchange(renewing_writes_, {}))
+    confirm_write(request, std::move(outcome));
   answer_waiting_leases();
-  if (!leads) return;
-  std::vector<kv::LeaseGrant> due = lessor_.due(boot_ms_);
+}
+
+/// Runs at the end of each turn, since renewals wait for it. A commit is enough: they do not wait
+/// for apply.
+void Replica::follow_checkpoints() {
+  if (position_.cluster_version < kv::kLeaseCheckpoints) return;
+  follow_leadership();
+  if (!lessor_.leads()) return;
+  if (checkpoint_at_ && core_.summary().commit >= checkpoint_at_) {
+    checkpoint_at_ = base::Index();
+    lessor_.checkpointed(true);
+    confirm_renewals();
+  }
+  if (boot_ms_ < checkpoint_after_ms_) return;
+  kv::Checkpoint checkpoint{leases_of_, lessor_.take_checkpoints(lease_clock_ms())};
+  if (checkpoint.leases.empty()) return;
+  queued_writes_.push_back({kCheckpointRequest, {}, storage::encode(std::move(checkpoint)), true});
+}
+
+void Replica::take_checkpoint_outcome(const raft::ProposalOutcome& outcome) {
+  const bool appended = outcome.code == Code::kOk;
+  checkpoint_at_ = appended ? outcome.index : base::Index();
+  if (appended) return;
+  lessor_.checkpointed(false);
+  checkpoint_after_ms_ = boot_ms_ + options_.tick_ms;
+}
+
+/// Runs at each tick and after entries were applied. Proposes the end of leases that have run out.
+void Replica::count_leases() {
+  follow_leadership();
+  confirm_renewals();
+  if (!lessor_.leads()) return;
+  std::vector<kv::LeaseGrant> due = lessor_.due(lease_clock_ms());
   if (due.empty()) return;
   // Proposed as urgent (`true`), so that many uncommitted writes do not hold it up.
   queued_writes_.push_back(
-      {kOwnRequest, {}, storage::encode(kv::Expire{core.term, std::move(due)}), true});
+      {kOwnRequest, {}, storage::encode(kv::Expire{leases_of_, std::move(due)}), true});
 }
 
 }  // namespace server

@@ -151,6 +151,7 @@ bool Replica::try_change(HeldChange& held) {
   if (core.configuration.joint()) {
     return ends({Code::kUnavailable, "another change of the membership is under way"});
   }
+  if (change.kind == MemberChange::Kind::kFinalize) return try_finalize(held, core);
   auto next = apply_change(core.configuration, change);
   if (!next) return ends(next.status());
   // A client has repeated a request whose answer was lost. There is nothing left to do.
@@ -159,16 +160,20 @@ bool Replica::try_change(HeldChange& held) {
   }
   const Status quorum = change.force ? Status::ok() : check_quorum(core, next.value(), held.proof);
   if (!quorum.is_ok()) {
-    // On slow disks the last member may need twice as long as the majority.
-    if (core.commit < held.proof)
-      held.commit_ms = std::min(boot_ms_ - held.since_ms, 5 * proof_ms_);
-    if (boot_ms_ < held.since_ms + proof_ms_ + 2 * held.commit_ms) return false;
+    if (waits_for_members(held, core)) return false;
     // The core has noticed by now that a learner is gone, and lets it vote only once it is back.
     if (change.kind != MemberChange::Kind::kPromote) return ends(quorum);
   }
   pending_.at(held.request).stage = Stage::kInCore;
   step(raft::ChangeMembership{held.request, core.configuration, std::move(next).value()});
   return true;
+}
+
+/// Whether members still have time to acknowledge the proof. On slow disks the last one may need
+/// twice as long as the majority.
+bool Replica::waits_for_members(HeldChange& held, const raft::CoreStatus& core) const {
+  if (core.commit < held.proof) held.commit_ms = std::min(boot_ms_ - held.since_ms, 5 * proof_ms_);
+  return boot_ms_ < held.since_ms + proof_ms_ + 2 * held.commit_ms;
 }
 
 void Replica::move_leader(Request request, const std::string& to, std::uint32_t patience_ms) {
@@ -198,6 +203,7 @@ void Replica::propose_first_rules() {
   const raft::CoreSummary core = core_.summary();
   if (core.role != raft::Role::kLeader || core.last > kFirstEntries) return;
   proposed_rules_ = true;
+  founding_ = began_empty_;
   if (options_.first_retention == kv::Retention()) return;
   const base::SessionId session(1);
   kv::Write write{.session = session, .sequence = 1};
@@ -211,11 +217,13 @@ void Replica::propose_first_rules() {
 
 void Replica::pump() {
   propose_first_rules();
+  if (founding_) upgrade_new_cluster();
+  follow_checkpoints();
   if (!queued_writes_.empty()) {
     raft::Propose propose{std::exchange(queued_writes_, {})};
     for (auto& proposal : propose.proposals) {
       proposal.stamp = stamp();
-      if (proposal.id == kOwnRequest) continue;
+      if (proposal.id == kOwnRequest || proposal.id == kCheckpointRequest) continue;
       pending_.at(proposal.id).stage = Stage::kInCore;
     }
     proposals_ += propose.proposals.size();
@@ -273,8 +281,10 @@ Header Replica::header(Term term) const {
 // ---- Membership ----
 
 /// The first entry of a membership change is applied. If its configuration is joint, the request
-/// waits for the final one.
+/// waits for the final one. The entry of a finalization is a command.
 void Replica::step_of_change(Request request, const raft::Entry& entry, Term term) {
+  if (entry.kind == raft::EntryKind::kCommand)
+    return finish_members(request, core_.status().configuration, term);
   const auto configuration = raft::decode_configuration(entry.payload);
   CHECK(configuration.has_value(), "a change of the membership is a configuration");
   if (!configuration->joint()) return finish_members(request, *configuration, term);
@@ -345,7 +355,8 @@ void Replica::take_proposal_outcomes(const std::vector<raft::ProposalOutcome>& o
   if (outcomes.empty()) return;
   std::optional<base::MemberId> leader;
   for (const auto& outcome : outcomes) {
-    if (outcome.id == kOwnRequest) continue;
+    if (outcome.id == kCheckpointRequest) take_checkpoint_outcome(outcome);
+    if (outcome.id == kOwnRequest || outcome.id == kCheckpointRequest) continue;
     if (outcome.code == Code::kOk) {
       note_appended(outcome);
       continue;

@@ -103,6 +103,12 @@ void disk_metrics(base::MetricsText& text, const Shared& shared) {
              number(shared.space.reserve_bytes()));
   text.gauge("holdfast_disk_state_bytes", "What the state takes on the disk.",
              number(shared.space.state_bytes()));
+  text.gauge("holdfast_cluster_version", "The cluster version of the data directory.",
+             shared.log.cluster_version());
+  text.gauge(
+      "holdfast_max_cluster_version",
+      "The newest one that this member can apply. If it is higher, an upgrade is unfinished.",
+      shared.config.max_cluster_version);
   text.gauge("holdfast_disk_quota_bytes", "The quota of the state (--quota-bytes); 0: none.",
              number(shared.space.quota_bytes()));
   text.family("holdfast_thread_busy_seconds", "How long the current piece of work has taken.",

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "server/status/divergence.h"
 
 namespace server {
 namespace {
@@ -24,6 +25,7 @@ Shared::Shared(const Config& its_config, LogSink& its_lines, FaultPlane& its_fau
       log(its_log),
       limits(condition_limits(its_config)),
       probe(probe_options(its_config)),
+      diverged(read_divergence(its_config.data_dir + "/member")),
       board(std::move(at_opening)),
       space(its_config.data_dir, its_faults.process(), its_config.quota_bytes) {}
 

@@ -41,6 +41,7 @@ struct Shared {
   const ConditionLimits limits;
   const ProbeOptions probe;
   const std::uint64_t started_ms = base::wall_ms();  // when the process started, about
+  const std::string diverged;                        // see divergence.h
   Activities activities;                             // each thread writes its own
   StatusBoard board;                                 // written by the loop
   RightsBoard rights;                                // written by the apply thread

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "server/status/divergence.h"
 #include "storage/discard.h"
 #include "storage/snapshot.h"
 
@@ -95,7 +96,8 @@ Status DiskThread::continue_scrub() {
 }
 
 Status DiskThread::serve_discard(const DiscardWork& work) {
-  Status status = storage::mark_state_for_discard(work.member_directory, work.reason);
+  Status status = work.upgrading ? write_divergence(work.member_directory, work.reason) : Status();
+  if (status.is_ok()) status = storage::mark_state_for_discard(work.member_directory, work.reason);
   if (!status.is_ok()) return status;
   return {Code::kCorrupt, work.reason + std::string(storage::kSetAsideNext)};
 }

@@ -73,8 +73,9 @@ class DiskThread {
   void scrub(kv::StateSnapshot frozen) { queue_.push(ScrubWork{std::move(frozen)}); }
   /// Ends the member because its state is wrong. The next start sets the state aside and gets a new
   /// one.
-  void discard_state(std::string member_directory, std::string reason) {
-    queue_.push(DiscardWork{std::move(member_directory), std::move(reason)});
+  /// `upgrading`: the program may be to blame (server/status/divergence.h).
+  void discard_state(std::string member_directory, std::string reason, bool upgrading = false) {
+    queue_.push(DiscardWork{std::move(member_directory), std::move(reason), upgrading});
   }
 
   /// Ends the member so that the next start repairs its data. If `reopening` says so, that start
@@ -108,6 +109,7 @@ class DiskThread {
   };
   struct DiscardWork {
     std::string member_directory, reason;
+    bool upgrading = false;
   };
   struct ReopenWork {
     std::string member_directory;

@@ -455,7 +455,8 @@ class LoopThread::Host : private LogPort,
   void discard_state(const std::string& why) {
     shared_.lines.write(LogLevel::kError, "the own state is not trusted any more",
                         {{"reason", why}});
-    ports_.disk.discard_state(shared_.config.data_dir + "/member", why);
+    const bool upgrading = shared_.log.cluster_version() < shared_.config.max_cluster_version;
+    ports_.disk.discard_state(shared_.config.data_dir + "/member", why, upgrading);
   }
   void condition_changed(const health::Condition& condition, bool stands) override {
     changed_ = true;

@@ -73,6 +73,8 @@ class RocksHost {
     Status sync_watermark() override { return log().sync_watermark(); }
     Status quarantine(const std::string& reason) override { return log().quarantine(reason); }
     Status restart_after(const raft::EntryId& entry) override { return log().restart_after(entry); }
+    Status upgrade(kv::ClusterVersion version) override { return log().upgrade(version); }
+    kv::ClusterVersion cluster_version() const override { return log().cluster_version(); }
     std::uint64_t syncs() const override { return log().syncs(); }
     std::uint64_t size_bytes() const override { return log().size_bytes(); }
 

@@ -241,7 +241,7 @@ TEST(Row, FormatsAreToldApart) {
   for (const Row& row : rows()) {
     std::string bytes = row.bytes;
     EXPECT_EQ(row.decode(bytes), Code::kOk) << row.name;
-    ++bytes[0];
+    bytes[0] += 2;  // positions and leases have two formats
     EXPECT_EQ(row.decode(bytes), Code::kNewerFormat) << row.name;
     bytes[0] = 0;
     EXPECT_EQ(row.decode(bytes), Code::kCorrupt) << row.name;

@@ -47,6 +47,20 @@ TEST(Lessor, ARenewalGivesTheWholeTimeAgain) {
   EXPECT_EQ(lessor.due(1900).size(), 1u);
 }
 
+TEST(Lessor, ShortTermsGetToAllOfManyLeases) {
+  constexpr std::uint64_t kLeases = 4 * Lessor::kCheckpointsAtOnce;
+  Lessor lessor;
+  for (std::uint64_t id = 1; id <= kLeases; ++id) lessor.change({granted(id, 60'000)}, 0);
+  std::set<LeaseId> checkpointed;
+  for (std::uint64_t now_ms = 1000; now_ms < 60'000; now_ms += 1000) {
+    lessor.lead(now_ms, 300);
+    EXPECT_TRUE(lessor.due(now_ms + 200).empty());
+    for (const auto& each : lessor.take_checkpoints(now_ms + 200))
+      checkpointed.insert(each.grant.lease);
+  }
+  EXPECT_EQ(checkpointed.size(), kLeases);
+}
+
 TEST(Lessor, KnowsWhoHasGrantedALease) {
   Lessor lessor;
   LeaseChange alices = granted(1, 1000);

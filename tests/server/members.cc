@@ -2,11 +2,14 @@
 
 #include <gtest/gtest.h>
 
+#include "storage/codec.h"
+
 namespace server::testing {
 
-Member::Member(base::MemberId id, const raft::Configuration& configuration,
-               ReplicaOptions options) {
+Member::Member(base::MemberId id, const raft::Configuration& configuration, ReplicaOptions options,
+               kv::ClusterVersion max_version) {
   raft::Options core;
+  core.max_cluster_version = max_version;
   core.self = id;
   core.incarnation = base::Incarnation(1000 + id.value);
   core.opening = {1, id.value};
@@ -47,6 +50,21 @@ bool Member::complete_log() {
   return true;
 }
 
+/// Does what the state machine does with upgrades and checkpoints.
+void Member::follow_command(const raft::Entry& entry) {
+  const auto command = storage::decode_command(entry.payload);
+  if (!command) return;
+  if (const auto* upgrade = std::get_if<kv::Upgrade>(&command.value()))
+    position_.cluster_version = upgrade->version;
+  const auto* checkpoint = std::get_if<kv::Checkpoint>(&command.value());
+  if (checkpoint == nullptr) return;
+  for (const auto& [grant, left_ms] : checkpoint->leases) {
+    replica_->complete(LeasesChanged{{{.kind = kv::LeaseChange::Kind::kCheckpointed,
+                                       .lease = grant.lease,
+                                       .left_ms = left_ms}}});
+  }
+}
+
 bool Member::complete_apply() {
   if (applies.empty() || apply_hangs) return false;
   auto work = std::move(applies.front());
@@ -63,6 +81,7 @@ bool Member::complete_apply() {
     replies[i].session = base::SessionId(entries[i]->index.value);
     if (entries[i]->kind == raft::EntryKind::kCommand) {
       position_.revision = position_.revision.next();
+      follow_command(*entries[i]);
     }
   }
   position_.applied = entries.back()->index;
@@ -73,13 +92,16 @@ bool Member::complete_apply() {
   return true;
 }
 
-Members::Members(std::size_t count, ReplicaOptions options) {
+Members::Members(std::size_t count, ReplicaOptions options, std::size_t new_programs) {
   raft::Configuration configuration;
   for (std::size_t i = 1; i <= count; ++i) {
     configuration.voters.push_back({base::MemberId(i), {}});
   }
   for (const auto& voter : configuration.voters) {
-    members_.push_back(std::make_unique<Member>(voter.id, configuration, options));
+    const bool is_new = voter.id.value + new_programs > count;
+    members_.push_back(
+        std::make_unique<Member>(voter.id, configuration, options,
+                                 is_new ? kv::kMaxClusterVersion : kv::kFirstClusterVersion));
     by_id_[voter.id] = members_.back().get();
   }
   for (auto& member : members_) {

@@ -21,7 +21,8 @@ class Member : public LogPort,
                public ClientPort,
                public TraceSink {
  public:
-  Member(base::MemberId id, const raft::Configuration& configuration, ReplicaOptions options);
+  Member(base::MemberId id, const raft::Configuration& configuration, ReplicaOptions options,
+         kv::ClusterVersion max_version = kv::kFirstClusterVersion);
 
   Replica& replica() { return *replica_; }
   ReplicaStatus status() const { return replica_->status(); }
@@ -85,6 +86,8 @@ class Member : public LogPort,
   bool is_watched = true;  // so that followers apply at once
 
  private:
+  void follow_command(const raft::Entry& entry);
+
   base::Index handed_;
   kv::Position position_;
   std::unique_ptr<Replica> replica_;
@@ -93,7 +96,8 @@ class Member : public LogPort,
 /// A cluster whose messages need no time, and whose members share one clock.
 class Members {
  public:
-  explicit Members(std::size_t count, ReplicaOptions options = {});
+  /// The last `new_programs` members can apply the newest cluster version.
+  explicit Members(std::size_t count, ReplicaOptions options = {}, std::size_t new_programs = 0);
 
   Member& at(std::size_t i) { return *members_[i]; }
   std::size_t size() const { return members_.size(); }

@@ -97,6 +97,8 @@ class ScriptedLog final : public storage::LogStore {
     marked = true;
     return base::Status::ok();
   }
+  base::Status upgrade(kv::ClusterVersion) override { return base::Status::ok(); }
+  kv::ClusterVersion cluster_version() const override { return kv::kFirstClusterVersion; }
   base::Status restart_after(const raft::EntryId&) override { return base::Status::ok(); }
   std::uint64_t syncs() const override { return 0; }
   std::uint64_t size_bytes() const override { return 0; }

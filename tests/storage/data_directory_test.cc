@@ -86,8 +86,21 @@ TEST_F(DataDirectoryTest, BelongsToOneMemberOfOneCluster) {
 
 TEST_F(DataDirectoryTest, ANewerFormatIsRefused) {
   open_well();
-  write(member() + "/FORMAT", "holdfast 4\n");
+  write(member() + "/FORMAT", "holdfast 5\n");
   expect_refused(Code::kNewerFormat, "newer");
+}
+
+TEST_F(DataDirectoryTest, AnUpgradeRaisesTheFormatForGood) {
+  ASSERT_TRUE(open_well()->log().upgrade(2).is_ok());
+  EXPECT_EQ(read(member() + "/FORMAT"), "holdfast 4\n");
+  ASSERT_TRUE(open_well()->log().upgrade(1).is_ok());
+  EXPECT_EQ(open_well()->log().cluster_version(), 2u);
+
+  const std::string epoch = read(member() + "/EPOCH");
+  const auto held_back = DataDirectory::open(
+      {.path = path(), .cluster = ClusterId(1), .member = MemberId(2), .max_cluster_version = 1});
+  EXPECT_EQ(held_back.status().code(), Code::kNewerFormat);
+  EXPECT_EQ(read(member() + "/EPOCH"), epoch);
 }
 
 TEST_F(DataDirectoryTest, DamagedOrMissingSmallFilesAreRefused) {

@@ -8,6 +8,7 @@
 #include <map>
 #include <string>
 
+#include "storage/append_plan.h"
 #include "storage/log_rows.h"
 
 namespace storage_test {
@@ -91,6 +92,25 @@ TEST(ReadLog, TheOrdinalRowCountsWhereItIsHigher) {
   Rows rows = make_rows();
   rows.rows[std::string(storage::kOrdinalKey)] = storage::encode_row(Ordinal{2, 99});
   EXPECT_EQ(read_log(rows.reader()).recovered.ordinal, (Ordinal{2, 99}));
+}
+
+/// The disk drops the last batch with entries, a later vote is there, and the watermark is old.
+TEST(ReadLog, AVoteHidesNoDroppedEntriesFromClusterVersion2On) {
+  const auto loss_with = [](kv::ClusterVersion version, std::uint64_t last_written) {
+    storage::AppendPlan vote;
+    vote.hard_state = raft::HardState{Term(5), MemberId(1), {}};
+    vote.after = {{2, 17}, Index(last_written), Term(4)};
+    Rows rows = make_rows();
+    for (const auto& change : vote.changes(Index(last_written), version))
+      rows.rows[change.key] = *change.value;
+    Evidence evidence;
+    evidence.watermark = WatermarkRecord{1, {{2, 15}, Index(15), Term(4)}, {}};
+    evidence.claim = Claim{{2, 16}, Index(last_written), Term(4)};
+    return find_loss(read_log(rows.reader()), evidence);
+  };
+  EXPECT_EQ(loss_with(2, 15), std::nullopt);
+  EXPECT_NE(loss_with(2, 16), std::nullopt);
+  EXPECT_EQ(loss_with(1, 16), std::nullopt) << "version 1 stores what 0.1.0 stores";
 }
 
 TEST(ReadLog, RowsBelowTheMarkerAreIgnored) {

@@ -1,0 +1,23 @@
+// The cluster version says by which rules all members apply and store entries. It is part of the
+// state, and rises with an Upgrade entry (types.h), so all members switch at the same index.
+// docs/formats.md says what each version changes. Plain values: any thread.
+#pragma once
+
+#include <cstdint>
+
+namespace kv {
+
+using ClusterVersion = std::uint32_t;
+
+/// That of release 0.1.0, and of a state that has applied no Upgrade.
+inline constexpr ClusterVersion kFirstClusterVersion = 1;
+/// The newest one that this program can apply. It knows all earlier ones, too.
+inline constexpr ClusterVersion kMaxClusterVersion = 2;
+
+// The version from which on each rule holds.
+inline constexpr ClusterVersion kScrubSkipsTexts = 2;   // of refusals, in sessions
+inline constexpr ClusterVersion kWritesCountBytes = 2;  // Limits::visited_bytes
+inline constexpr ClusterVersion kLeaseCheckpoints = 2;
+inline constexpr ClusterVersion kLogStoresClaims = 2;  // storage/log_rows.h
+
+}  // namespace kv

@@ -1,0 +1,58 @@
+// How a leader raises the cluster version (kv/cluster_version.h): at the request of an operator, or
+// by itself in a new cluster. It does so only if every member can apply the new version, learners
+// included. Loop thread.
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "server/replica/replica.h"
+#include "storage/codec.h"
+
+namespace server {
+
+/// A program that is too old for the cluster ends at the first entry that it does not know, and
+/// says why. Until then it counts as stalled, so that it is neither promoted nor made the leader.
+void Replica::receive(raft::Message message) {
+  std::visit(
+      [this](auto& body) {
+        if constexpr (requires { body.progress; }) {
+          const kv::ClusterVersion max = body.progress.max_cluster_version;
+          if (max != 0 && max < position_.cluster_version) body.progress.stalled = true;
+        }
+      },
+      message.body);
+  step(raft::Receive{std::move(message)});
+}
+
+/// Proposes the upgrade, or finishes its request. Returns false if it has to wait for the members.
+bool Replica::try_finalize(HeldChange& held, const raft::CoreStatus& core) {
+  if (position_.cluster_version == kv::kMaxClusterVersion) {
+    finish_members(held.request, core.configuration, core.term);
+    return true;
+  }
+  const base::Status ready =
+      check_upgrade(core, max_cluster_version_, kv::kMaxClusterVersion, held.proof);
+  if (ready.is_ok()) {
+    queued_writes_.push_back(
+        {held.request, {}, storage::encode(kv::Upgrade{kv::kMaxClusterVersion}), true});
+    return true;
+  }
+  if (waits_for_members(held, core)) return false;
+  fail(held.request, ready.code(), ready.detail(), core.leader);
+  return true;
+}
+
+/// All voters have elected the first leader, so their first reports come a round trip later.
+void Replica::upgrade_new_cluster() {
+  const raft::CoreStatus core = core_.status();
+  kv::ClusterVersion version = max_cluster_version_;
+  for (const raft::PeerStatus& peer : core.peers)
+    version = std::min(version, peer.progress.max_cluster_version);
+  const bool leads = core.role == raft::Role::kLeader;
+  founding_ = leads && version == 0;
+  if (leads && version > position_.cluster_version)
+    queued_writes_.push_back({kOwnRequest, {}, storage::encode(kv::Upgrade{version}), true});
+}
+
+}  // namespace server
