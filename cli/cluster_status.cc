@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "cli/faults.h"
 #include "cli/print.h"
+#include "cli/upgrade_status.h"
 #include "client/client.h"
 
 namespace client::ctl {
@@ -169,6 +170,8 @@ ordered_json member_json(const MemberRow& row) {
                {"sessions", s.sessions},
                {"authentication", s.authentication},
                {"version", s.version},
+               {"cluster_version", s.cluster_version},
+               {"max_cluster_version", s.max_cluster_version},
                {"http_address", s.http_address}});
   json["faults"] = json_of(s.faults);
   ordered_json peers = ordered_json::array();
@@ -385,6 +388,7 @@ std::string json_of(const ClusterStatus& cluster) {
                        {"load_after_a_stop", nullptr},   {"size", cluster.size}};
   if (const auto more = cluster.tolerates()) json["tolerates"] = *more;
   if (cluster.load_after_a_stop) json["load_after_a_stop"] = *cluster.load_after_a_stop;
+  json["upgrade_unfinished"] = upgrade_of(cluster).is_unfinished();
   json["conditions"] = ordered_json::array();
   for (const FoundCondition& each : cluster.conditions) json["conditions"].push_back(json_of(each));
   json["members"] = std::move(members);
@@ -408,7 +412,8 @@ std::string simple_of(const ClusterStatus& cluster) {
   std::vector<std::vector<std::string>> rows = {
       {"NAME", "ENDPOINT", "ROLE", "TERM", "LAST", "DURABLE", "COMMIT", "APPLIED", "CONDITION"}};
   for (const auto& row : cluster.members) rows.push_back(cells_of(row));
-  return text + table(rows) + authentication_of(cluster) + headroom_of(cluster);
+  return text + table(rows) + reminder_of(upgrade_of(cluster)) + authentication_of(cluster) +
+         headroom_of(cluster);
 }
 
 }  // namespace client::ctl

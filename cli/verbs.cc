@@ -24,6 +24,7 @@
   add(bench);               \
   add(member);              \
   add(move_leader);         \
+  add(upgrade);             \
   add(snapshot);            \
   add(recover);             \
   add(import);              \

@@ -1,0 +1,86 @@
+// `holdfast upgrade`: says how far an upgrade has come, or finalizes it.
+#include <algorithm>
+
+#include "base/clock.h"
+#include "cli/blocking_client.h"
+#include "cli/report.h"
+#include "cli/upgrade_status.h"
+#include "cli/verb.h"
+
+namespace client::ctl {
+namespace {
+
+class UpgradeVerb final : public Verb {
+ public:
+  explicit UpgradeVerb(CLI::App& app) {
+    app.add_option("STEP", step_,
+                   "finalize: raise the cluster version; the old program then cannot start again")
+        ->check(CLI::IsMember({"status", "finalize"}));
+  }
+  bool needs_user() const override { return step_ == "finalize"; }
+
+  /// Without `finalize`, the exit code is 1 if the new program has failed a scrub, and 4 if nobody
+  /// answers.
+  int run(const Global& global) override {
+    net::Loop loop;
+    const Answers answers = ask(loop, global);
+    if (const base::Status refusal = refusal_of(answers); !refusal.is_ok())
+      return fail("upgrade", refusal, global.format);
+    const UpgradeStatus upgrade = upgrade_of(combine(answers));
+    return step_ == "finalize" ? finalize(loop, global, upgrade) : show(global, upgrade);
+  }
+
+ private:
+  using Stage = UpgradeStatus::Stage;
+
+  static Answers ask(net::Loop& loop, const Global& global) {
+    constexpr std::uint32_t kMemberMs = 1000;
+    return ask_members(loop, global.client.endpoints,
+                       std::min(kMemberMs, global.client.timeout_ms));
+  }
+
+  static int show(const Global& global, const UpgradeStatus& upgrade) {
+    return print(stdout, global.format == Format::kJson ? json_of(upgrade) : simple_of(upgrade),
+                 upgrade.stage == Stage::kUnknown    ? kExitUnavailable
+                 : upgrade.stage == Stage::kDiverged ? kExitFailure
+                                                     : kExitOk);
+  }
+
+  /// Returns once every member that answers shows the new version, or after --timeout.
+  static int finalize(net::Loop& loop, const Global& global, const UpgradeStatus& before) {
+    const auto failed = [&](const auto& why) {
+      return fail("upgrade finalize", why, global.format);
+    };
+    if (const base::Status may = check_finalize(before); !may.is_ok()) return failed(may);
+    auto client = BlockingClient::open(global, loop);
+    if (!client.is_ok()) return failed(client.status());
+    MemberChange change;
+    change.kind = MemberChange::Kind::kFinalize;
+    const Outcome outcome = client.value()->members(change);
+    if (!outcome.status.is_ok()) return failed(outcome);
+    if (before.version < before.target)
+      note("the old program cannot start any more; the way back is a snapshot from before");
+    constexpr std::uint32_t kAgainMs = 50;
+    for (const std::uint64_t end_ms = base::boot_ms() + global.client.timeout_ms;;) {
+      const UpgradeStatus now = upgrade_of(combine(ask(loop, global)));
+      const bool all_know = std::all_of(now.rows.begin(), now.rows.end(), [&](const auto& row) {
+        return !row.member.reachable || row.member.status.cluster_version == now.target;
+      });
+      if (all_know || base::boot_ms() >= end_ms) {
+        return print(stdout, global.format == Format::kJson ? json_of(now) : simple_of(now),
+                     kExitOk);
+      }
+      client.value()->sleep_ms(kAgainMs);
+    }
+  }
+
+  std::string step_;
+};
+
+}  // namespace
+
+void add_upgrade(Verbs& to) {
+  to.add<UpgradeVerb>("upgrade", "each member's program and cluster version, and what to do next");
+}
+
+}  // namespace client::ctl
