@@ -1,5 +1,6 @@
 #include "sim/holders.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace sim {
@@ -37,7 +38,7 @@ void Holders::holds(const Holder& one) {
 void Holders::lease_ended(base::LeaseId lease) {
   workload_.journal.count("lease ended by time");
   for (const auto& holder : holders_) {
-    if (holder->lease() == lease && holder->believes()) {
+    if (holder->lease() == lease && holder->counts_on_lease()) {
       workload_.journal.violation("lease " + std::to_string(lease.value) +
                                   " ended although it was renewed in time");
     }
@@ -51,11 +52,13 @@ Holder::Holder(Workload& workload, Holders& all, std::size_t number)
       random_(workload.random.next()),
       caller_(workload) {}
 
-bool Holder::believes() const {
-  // Clocks of members may run up to a fifth too fast (Fault::kClockDrift). So a holder counts on
-  // three quarters of the lease's time only.
+bool Holder::counts_on_lease() const {
+  const bool drifts = workload_.options.is_live(Fault::kClockDrift) ||
+                      std::any_of(workload_.nodes.begin(), workload_.nodes.end(),
+                                  [](const auto& node) { return !node->kept_time(); });
+  // With Fault::kClockDrift, clocks of members may run up to a fifth too fast.
   const Time ttl = ttl_ms_ * kMillisecond;
-  return token_ && workload_.queue.now() < renewed_at_ + ttl - ttl / 4;
+  return workload_.queue.now() < renewed_at_ + ttl - (drifts ? ttl / 4 : 0);
 }
 
 void Holder::write(kv::Transaction transaction, std::function<void(const kv::Reply& reply)> done) {
@@ -65,7 +68,10 @@ void Holder::write(kv::Transaction transaction, std::function<void(const kv::Rep
       [this, write](Node& node, const Node::Answer& answer) {
         workload_.judge.write(node, write, answer);
       },
-      [this, done = std::move(done)](const server::RequestOutcome& outcome) {
+      [this, asked = workload_.queue.now(),
+       done = std::move(done)](const server::RequestOutcome& outcome) {
+        // The answer does not say whether the lease had ended before the write.
+        if (of_session_ && counts_on_lease()) renewed_at_ = asked;
         if (!ends_session(outcome.reply.code)) return done(outcome.reply);
         workload_.journal.count("holder's session evicted");
         session_ = base::SessionId();
@@ -101,8 +107,9 @@ void Holder::grant() {
   renewed_at_ = workload_.queue.now();
   // Half of the time the holder chooses the id of the lease. It may have used that id before.
   const base::LeaseId chosen(random_.chance(2) ? kFirstChosen + number_ : 0);
+  of_session_ = random_.chance(3);
   kv::Transaction transaction;
-  transaction.then = {kv::GrantOperation{chosen, ttl_ms_, random_.chance(3)}};
+  transaction.then = {kv::GrantOperation{chosen, ttl_ms_, of_session_}};
   write(std::move(transaction), [this, chosen](const kv::Reply& reply) {
     if (reply.code == base::Code::kLeaseExists && chosen) return start_over();
     if (reply.code != base::Code::kOk) {
@@ -130,8 +137,14 @@ void Holder::acquire() {
   });
 }
 
+/// Now and then it is silent for so long that its lease gets a checkpoint.
+Time Holder::pause() {
+  if (!random_.chance(6)) return kThink.draw(random_);
+  return ttl_ms_ * kMillisecond * random_.between(60, 95) / 100;
+}
+
 void Holder::go_on() {
-  workload_.later(kThink.draw(random_), [this] {
+  workload_.later(pause(), [this] {
     if (workload_.stopping) return;
     if (!token_) return acquire();
     if (!frozen_ && random_.chance(12)) {

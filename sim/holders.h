@@ -21,7 +21,7 @@ class Holder;
 
 /// Each of these is a violation when broken:
 /// - No two holders have the lock at once, each judging by its own clock.
-/// - A lease does not expire while its holder, by its own clock, may still count on it.
+/// - No lease ends before its last confirmed renewal plus its time to live.
 /// - A write under a fence is applied only while the lock has that very token. (The ledger's model
 ///   checks this for each acknowledged reply.)
 class Holders {
@@ -46,14 +46,17 @@ class Holder {
   Holder(Workload& workload, Holders& all, std::size_t number);
 
   void begin();
-  /// Whether this client may still count on its lock, by its own clock.
-  bool believes() const;
+  /// Whether its last confirmed renewal plus the time to live is still to come.
+  bool counts_on_lease() const;
+  /// Whether this client may still count on its lock.
+  bool believes() const { return token_ && counts_on_lease(); }
   base::LeaseId lease() const { return lease_; }
 
  private:
   void write(kv::Transaction transaction, std::function<void(const kv::Reply& reply)> done);
   void grant();
   void acquire();
+  Time pause();
   void go_on();
   void renew();
   void write_fenced();
@@ -68,7 +71,8 @@ class Holder {
   std::uint64_t sequence_ = 0;
   base::LeaseId lease_;
   std::uint64_t ttl_ms_ = 0;
-  Time renewed_at_ = 0;  // when the last successful renewal was sent
+  bool of_session_ = false;  // its writes renew the lease
+  Time renewed_at_ = 0;      // when the last successful renewal was sent
   base::Revision token_;
   bool frozen_ = false;  // it has stopped renewing its lease
 };

@@ -152,6 +152,11 @@ void Ledger::run(const raft::Entry& entry) {
   kv::Reply reply = model_.apply(applied.value());
   take_events(events_before);
   if (!applied->command) return;
+  if (std::holds_alternative<kv::Checkpoint>(*applied->command)) {
+    journal_.count("checkpoint of leases");
+    if (model_.cluster_version < kv::kLeaseCheckpoints)
+      journal_.violation("an old program could meet the checkpoint at " + show(entry));
+  }
   if (const auto* write = std::get_if<kv::Write>(&*applied->command)) {
     judgements_[{write->session, write->sequence}].push_back(
         {write->transaction, write->seal, std::move(reply), model_.revision > before, last()});

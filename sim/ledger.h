@@ -36,6 +36,7 @@ bool ends_session(base::Code code);
 /// - All members commit the same entry at an index (log matching, compared by chain hash).
 /// - The chain of hashes has no gap, terms never fall, and hybrid times grow.
 /// - A value that a client wrote takes effect once.
+/// - No command is committed before its cluster version has begun.
 /// - Members that have applied the same index have the same digest, revision and hash.
 class Ledger {
  public:

@@ -21,6 +21,7 @@ Nemesis::Nemesis(EventQueue& queue, Journal& journal, Checks& checks, const Opti
       operator_(cluster, checks),
       losses_(queue, journal, checks, cluster, operator_),
       disasters_(journal, cluster, losses_),
+      upgrades_(queue, journal, cluster, losses_, ~seed),
       planned_(plan_faults(options, seed)),
       random_(seed) {}
 
@@ -38,6 +39,7 @@ void Nemesis::begin() {
                               options_.is_live(Fault::kRollBack) ||
                               options_.is_live(Fault::kNewMember);
   if (needs_operator) mend_losses();
+  if (options_.upgrades) upgrades_.go_on(end_);
 }
 
 void Nemesis::heal_later(Range after, std::function<void()> heal) {

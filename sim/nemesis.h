@@ -13,6 +13,7 @@
 #include "sim/losses.h"
 #include "sim/operator.h"
 #include "sim/schedule.h"
+#include "sim/upgrades.h"
 
 namespace sim {
 
@@ -64,6 +65,7 @@ class Nemesis {
   Operator operator_;
   Losses losses_;
   Disasters disasters_;
+  Upgrades upgrades_;
   const std::vector<PlannedFault> planned_;
   base::Random random_;  // draws the details of the fault that is being injected
   Time end_ = 0;

@@ -79,11 +79,20 @@ bool Node::leads() const {
 void Node::start() {
   CHECK(!running());
   Journal& journal = *surroundings_.journal;
+  if (log_disk_->cluster_version() > program_) replace_old_program();
+  has_run_new_program_ = has_run_new_program_ || program_ == kv::kMaxClusterVersion;
   auto log = storage::MemoryLog::open(log_disk_, random_.next());
   CHECK(log.is_ok(), log.status().to_string());
   const base::Ordinal held = log.value()->contents().recovered_ordinal;
   auto machine = open_state();
   if (machine == nullptr) return surroundings_.ended(number_);  // the supervisor tries again
+  if (machine->position().cluster_version > log_disk_->cluster_version()) {
+    journal.violation("node " + std::to_string(number_) +
+                      " has a state of a version that its directory does not announce");
+  }
+  machine->before_upgrade([max = program_, &log = *log.value()](kv::ClusterVersion version) {
+    return version > max ? base::Status(base::Code::kNewerFormat, "too old") : log.upgrade(version);
+  });
   auto recovered = storage::reconcile(*log.value(), machine->position(), configuration_);
   if (!recovered) {
     journal.violation("node " + std::to_string(number_) +
@@ -107,11 +116,18 @@ void Node::start() {
   tick();
 }
 
+void Node::replace_old_program() {
+  surroundings_.journal->count("old program refuses a newer cluster version");
+  surroundings_.journal->line("n" + std::to_string(number_) + " needs the new program");
+  program_ = kv::kMaxClusterVersion;
+}
+
 raft::Options Node::core_options(base::Opening opening) {
   raft::Options options = options_.raft;
   options.self = id();
   options.incarnation = log_disk_->identity().incarnation;
   options.opening = opening;
+  options.max_cluster_version = program_;
   options.seed = opening.nonce ^ options.self.value;
   return options;
 }

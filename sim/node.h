@@ -156,6 +156,14 @@ class Node : private server::Transport, private server::ClientPort, private serv
   /// An operator calls these and does not wait for an answer. Require: running().
   void change_members(server::MemberChange change);
   void move_leader(std::string to);
+  /// The same, with an answer.
+  void finalize(Answer answer);
+
+  /// The newest cluster version that the installed program can apply. Processes keep the program
+  /// with which they began. One that is too old ends, and an operator then installs the new one.
+  kv::ClusterVersion program() const { return program_; }
+  void install_program(kv::ClusterVersion max) { program_ = max; }
+  bool has_run_new_program() const { return has_run_new_program_; }
 
   // Faults.
   void pause();
@@ -208,6 +216,7 @@ class Node : private server::Transport, private server::ClientPort, private serv
   base::Status judge_state(const base::Status& failure);
   void set_state_aside();
   void end_by_state(const base::Status& failure);
+  void replace_old_program();
   void count_crash(const raft::CoreStatus& core);
   /// The time on the node's own clock, which may run fast or slow. It never goes back.
   Time local_now() const;
@@ -244,6 +253,9 @@ class Node : private server::Transport, private server::ClientPort, private serv
   std::int64_t clock_gain_ppm_ = 0;
   Time clock_set_at_ = 0;      // when the gain was last changed
   Time clock_shown_then_ = 0;  // what the node's clock showed at that moment
+  kv::ClusterVersion program_ =
+      options_.upgrades ? kv::kFirstClusterVersion : kv::kMaxClusterVersion;
+  bool has_run_new_program_ = false;
   bool paused_ = false;
   bool full_ = false;
   base::Index last_configuration_index_;  // when the process last ended

@@ -217,7 +217,11 @@ void Node::end_later(Time delay, bool orderly) {
 void Node::end_by_state(const base::Status& failure) {
   // Only the first verdict counts, whatever else fails until the process has ended.
   if (std::exchange(process_->state_failed, true)) return;
-  (void)judge_state(failure);
+  if (failure.code() == base::Code::kNewerFormat) {
+    replace_old_program();
+  } else {
+    (void)judge_state(failure);
+  }
   end_later(kGrace, false);
 }
 
@@ -272,7 +276,9 @@ std::optional<base::Result<kv::Changes>> Node::changes(kv::Revision after, bool 
     return std::nullopt;
   }
   auto changes = process_->apply->machine().changes(after, previous, slice_bytes);
-  if (changes.is_ok() || !storage::may_be_the_states_fault(changes.status())) return changes;
+  const bool has_failed = storage::may_be_the_states_fault(changes.status()) ||
+                          changes.status().code() == base::Code::kNewerFormat;
+  if (!has_failed) return changes;
   end_by_state(changes.status());
   return std::nullopt;
 }
@@ -314,6 +320,14 @@ void Node::change_members(server::MemberChange change) {
   change.force = true;  // Raft must stay safe also through changes that no operator should make
   post([this, change = std::move(change)] {
     turn([&] { process_->replica->change_members(take_in(count_answer()), change); });
+  });
+}
+
+void Node::finalize(Answer answer) {
+  post([this, answer = std::move(answer)] {
+    server::MemberChange change;
+    change.kind = server::MemberChange::Kind::kFinalize;
+    turn([&] { process_->replica->change_members(take_in(answer), change); });
   });
 }
 

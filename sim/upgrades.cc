@@ -1,0 +1,52 @@
+#include "sim/upgrades.h"
+
+#include <string>
+
+namespace sim {
+
+void Upgrades::go_on(Time end) {
+  queue_.after(random_.between(20, 600) * kMillisecond, [this, end] {
+    if (queue_.now() >= end) return;
+    if (random_.chance(3)) {
+      finalize();
+    } else if (!finalized_ || random_.chance(4)) {
+      swap(random_.below(cluster_.size()),
+           random_.chance(5) ? kv::kFirstClusterVersion : kv::kMaxClusterVersion);
+    }
+    go_on(end);
+  });
+}
+
+void Upgrades::swap(std::size_t number, kv::ClusterVersion max) {
+  Node& node = cluster_.node(number);
+  if (node.program() == max || losses_.waits_for_word() || !losses_.may_end(number)) return;
+  const std::string what = max == kv::kMaxClusterVersion ? "upgraded" : "rolled back";
+  journal_.count("program " + what);
+  journal_.line("n" + std::to_string(number) + " is " + what);
+  node.install_program(max);
+  cluster_.crash(number, Crash::kKill, random_.between(5, 200) * kMillisecond);
+}
+
+void Upgrades::finalize() {
+  const auto leader = cluster_.leader();
+  if (!leader || finalized_) return;
+  const bool is_due =
+      cluster_.node(*leader).status().position.cluster_version < kv::kMaxClusterVersion;
+  cluster_.node(*leader).finalize([this, is_due](const server::RequestOutcome& outcome) {
+    if (!outcome.status.is_ok()) return journal_.count("finalize refused");
+    finalized_ = true;
+    // A later generation may have inherited its version.
+    if (!is_due || cluster_.options().generation > 0) return;
+    journal_.count("upgrade finalized");
+    for (const base::MemberId id : outcome.members->ids()) {
+      const Node& node = cluster_.node(number_of(id));
+      const raft::Member* voter = outcome.members->find_voter(id);
+      const bool is_same = voter != nullptr && voter->incarnation == node.incarnation();
+      if (is_same && !node.has_run_new_program())
+        journal_.violation("finalized beside the old program of node " +
+                           std::to_string(number_of(id)));
+    }
+  });
+}
+
+}  // namespace sim
