@@ -46,6 +46,10 @@ void add_run(CLI::App& app, Arguments& to, std::string& duration, std::string& p
                    "how long writes may fail when one member is hit (default: 1500)");
   verb->add_option("--ports", ports, "the range of the members' ports (default 12000-31999)");
   verb->add_option("--server", run.server, "holdfastd (default: the one beside this program)");
+  verb->add_option("--old-server", run.old_server,
+                   "the holdfastd of a release, for the nemeses upgrade and swap (default: "
+                   "--server with --max-cluster-version 1)")
+      ->check(CLI::ExistingFile);
 }
 
 /// A value as JSON or EDN writes it. Anything else is a string, whose quotes the shell has taken.

@@ -31,7 +31,8 @@ struct RunArguments {
   bool secure = false;         // everybody has certificates, and all connections use TLS
   std::uint32_t bound_ms = 0;  // replaces the bounds of the acts (lab/act.h); 0: it does not
   lab::PortRange ports;
-  std::string server;  // the path of holdfastd; empty: the one in the folder of this program
+  std::string server;      // the path of holdfastd; empty: the one in the folder of this program
+  std::string old_server;  // see lab::ClusterOptions
 };
 
 struct CheckArguments {

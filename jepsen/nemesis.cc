@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <sstream>
 
+#include "lab/upgrades.h"
+
 namespace jepsen {
 
 using base::Status;
@@ -104,12 +106,21 @@ base::Result<std::vector<const lab::Act*>> acts_of(const std::string& nemesis) {
   for (std::string name; std::getline(stream, name, '+');) {
     if (name == "none") continue;
     const lab::Act* act = lab::find_act(name);
+    for (const lab::Act& each : lab::upgrade_acts())
+      if (name == each.name) act = &each;
     if (act == nullptr || !act->suits_runs())
       return Status(base::Code::kInvalidArgument,
                     "there is no nemesis \"" + name + "\"; `holdfast-jepsen list` names them");
     acts.push_back(act);
   }
   return acts;
+}
+
+bool swaps_programs(const std::string& nemesis) {
+  const auto acts = acts_of(nemesis).value();
+  return std::any_of(lab::upgrade_acts().begin(), lab::upgrade_acts().end(), [&](const auto& act) {
+    return std::find(acts.begin(), acts.end(), &act) != acts.end();
+  });
 }
 
 std::vector<Strike> make_plan(const std::string& nemesis, const std::string& target,
@@ -141,6 +152,12 @@ std::vector<Strike> make_plan(const std::string& nemesis, const std::string& tar
     // at least once, however short the run is.
     if (at_ms > duration_ms && i >= acts.size()) break;
     plan.push_back(strike);
+  }
+  if (swaps_programs(nemesis)) {
+    const lab::Act& last = lab::finalize_act();
+    plan.push_back(
+        {{&last, {}}, Target::kAll, kCalmMinMs, kForMinMs, bound_of(last, Target::kAll, bound_ms)});
+    plan.back().for_ms = std::max(kForMinMs, plan.back().bound_ms * 5 / 4);
   }
   return plan;
 }

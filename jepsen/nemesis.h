@@ -20,6 +20,9 @@ const char* name_of(Target target);
 /// Parses names of acts that are joined by "+". "none" stands for no act. Errors: kInvalidArgument
 /// if a run cannot do one of them.
 base::Result<std::vector<const lab::Act*>> acts_of(const std::string& nemesis);
+/// Whether one of the acts swaps programs (lab/upgrades.h). The cluster then begins with the old
+/// one, and the plan ends with a finalization. Requires: acts_of(nemesis) is no error.
+bool swaps_programs(const std::string& nemesis);
 
 /// One entry of a plan: an act, and how long it lasts. What the history says about it afterwards is
 /// an Episode (check/availability.h).

@@ -63,6 +63,7 @@ class Run {
 
   Status run() {
     note_about();
+    for (const std::size_t i : cluster_.all()) cluster_.let_be_old(i, swaps_programs(how_.nemesis));
     Status status = cluster_.start_all();
     if (!status.is_ok()) return status;
     say("starting " + std::to_string(how_.nodes) + " members");
@@ -82,6 +83,7 @@ class Run {
   lab::ClusterOptions options(const std::string& token) {
     lab::ClusterOptions options;
     options.server = how_.server;
+    options.old_server = how_.old_server;
     options.data = how_.out + "/data";
     options.logs = how_.out + "/logs";
     options.token = token;
@@ -267,7 +269,10 @@ Status understand(const RunArguments& how) {
   if (std::none_of(texts.begin(), texts.end(),
                    [&](const WorkloadText& text) { return how.workload == text.name; }))
     return bad("there is no workload \"" + how.workload + "\"; `holdfast-jepsen list` names them");
-  return acts_of(how.nemesis).status();
+  if (const auto acts = acts_of(how.nemesis); !acts.is_ok()) return acts.status();
+  if (!how.old_server.empty() && !swaps_programs(how.nemesis))
+    return bad("--old-server needs the nemesis `upgrade` or `swap`");
+  return Status::ok();
 }
 
 }  // namespace

@@ -18,6 +18,7 @@
 #include "lab/act.h"
 #include "lab/ports.h"
 #include "lab/process.h"
+#include "lab/upgrades.h"
 
 namespace jepsen {
 namespace {
@@ -321,6 +322,7 @@ int run_list() {
   for (const lab::Act& act : lab::acts())
     if (act.suits_runs())
       std::printf("  %-16s %s %s\n", act.name, act.bound_ms != 0 ? "*" : " ", act.what);
+  for (const lab::Act& act : lab::upgrade_acts()) std::printf("  %-16s * %s\n", act.name, act.what);
   for (const char* const suite : {"ci", "nightly"}) {
     const auto cells = cells_of(suite);
     std::printf("\nSuite %s, %zu cells\n", suite, cells.size());

@@ -317,6 +317,8 @@ std::vector<std::string> Cluster::arguments(std::size_t i) const {
   if (options_.etcd) words.insert(words.end(), {"--listen-etcd", node.etcd_endpoint()});
   if (!options_.certs.empty()) words.insert(words.end(), {"--certs", options_.certs});
   if (node.joins) words.emplace_back("--join");
+  if (node.is_old && options_.old_server.empty()) words.emplace_back("--max-cluster-version=1");
+  if (node.is_old && !options_.old_server.empty()) words.front() = options_.old_server;
   words.insert(words.end(), options_.flags.begin(), options_.flags.end());
   return words;
 }

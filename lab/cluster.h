@@ -25,6 +25,7 @@ struct Node {
   std::uint16_t client_port = 0, peer_port = 0, http_port = 0;
   std::uint16_t etcd_port = 0;   // for clients of etcd, if ClusterOptions::etcd
   bool joins = false;            // started on an empty directory, it waits until it is added
+  bool is_old = false;           // it is started with ClusterOptions::old_server
   std::size_t knows = SIZE_MAX;  // how many members its flags name, in their order
   ProcessId process;             // empty while the member does not run
   /// "running", "paused" or "starved"; "stopping" after it was asked to end, and then "down";
@@ -71,6 +72,8 @@ struct ClusterOptions {
   /// The folder that use_certificates() has made. Each member gets a certificate there before it is
   /// started. Empty: no TLS.
   std::string certs = "";
+  /// The holdfastd of an earlier release. Empty: `server` with --max-cluster-version 1.
+  std::string old_server = "";
   std::string launcher = "";  // see Spawn
   bool restarts = false;      // a member that crashed is started again; this needs a loop
   /// Called after a member was started or has ended. It may read the cluster, but must not change
@@ -165,6 +168,8 @@ class Cluster final : private kj::TaskSet::ErrorHandler {
   ClusterOptions& options() { return options_; }
   /// When the member is started the next time on an empty directory, it waits until it is added.
   void let_join(std::size_t i) { nodes_[i].joins = true; }
+  /// Which program the member gets at its next start.
+  void let_be_old(std::size_t i, bool is_old) { nodes_[i].is_old = is_old; }
   /// From its next start on, the flags of the member name only the first `count` members.
   void let_know(std::size_t i, std::size_t count) { nodes_[i].knows = count; }
   /// Makes one more node, which waits until it is added to the cluster. Returns its index. Errors:

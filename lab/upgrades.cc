@@ -1,0 +1,94 @@
+#include "lab/upgrades.h"
+
+#include <utility>
+
+#include "lab/caller.h"
+#include "lab/effect.h"
+
+namespace lab {
+namespace {
+
+using base::Status;
+
+/// Restarts its victims with another program, one at a time, as the manual says.
+class Restarts final : public Effect {
+ public:
+  enum class Kind { kRound, kSwap, kFinalize };
+  Restarts(Kind kind, std::vector<std::size_t> victims)
+      : kind_(kind), victims_(std::move(victims)) {}
+
+  Status begin(Scene& scene) override {
+    Cluster& cluster = scene.cluster;
+    const Status status =
+        restart(cluster, kind_ == Kind::kSwap && !cluster.node(victims_[0]).is_old);
+    if (!status.is_ok() || kind_ != Kind::kFinalize) return status;
+    client::MemberChange change;
+    change.kind = client::MemberChange::Kind::kFinalize;
+    Caller caller(cluster);
+    return caller.wait(caller.client().members(change)).status;
+  }
+  std::vector<std::string> prove(Scene& scene) override {
+    const auto wanted =
+        kind_ == Kind::kFinalize ? kv::kMaxClusterVersion : kv::kFirstClusterVersion;
+    std::vector<std::string> proofs;
+    for (const std::size_t i : victims_) {
+      const auto status = scene.cluster.status(i);
+      if (!status) continue;
+      const bool is_old = status->max_cluster_version < kv::kMaxClusterVersion;
+      if (is_old != scene.cluster.node(i).is_old || status->cluster_version != wanted) return {};
+      proofs.push_back(status->name + " runs " + status->version + " at cluster version " +
+                       std::to_string(status->cluster_version) + " of " +
+                       std::to_string(status->max_cluster_version));
+    }
+    return proofs;
+  }
+  Status end(Scene& scene) override {
+    return kind_ == Kind::kRound ? restart(scene.cluster, true) : Status::ok();
+  }
+
+ private:
+  Status restart(Cluster& cluster, bool is_old) const {
+    constexpr std::uint64_t kStopMs = 5000, kWholeMs = 60'000;
+    for (const std::size_t i : victims_) {
+      if (cluster.node(i).is_old == is_old) continue;
+      cluster.stop({i}, kStopMs * cluster.time_scale());
+      cluster.let_be_old(i, is_old);
+      Status status = cluster.start(i);
+      if (status.is_ok()) status = cluster.wait_until(Well::kWhole, kWholeMs);
+      if (!status.is_ok()) return status;
+    }
+    return Status::ok();
+  }
+
+  const Kind kind_;
+  const std::vector<std::size_t> victims_;
+};
+
+template <Restarts::Kind kKind>
+Act restarts(const char* name, const char* what, Reach reach) {
+  constexpr std::uint32_t kPauseMs = 1500;
+  Deed::Make* make = [](const Order&, const Aim& aim) -> std::unique_ptr<Effect> {
+    return std::make_unique<Restarts>(kKind, aim.victims);
+  };
+  return {name, what, reach, {}, kPauseMs, make};
+}
+
+}  // namespace
+
+const std::vector<Act>& upgrade_acts() {
+  static const std::vector<Act> kUpgradeActs = {
+      restarts<Restarts::Kind::kRound>(
+          "upgrade", "all members get the new program, one at a time, and then the old one again",
+          Reach::kCluster),
+      restarts<Restarts::Kind::kSwap>(
+          "swap", "it is restarted with the other program, and keeps it", Reach::kMember)};
+  return kUpgradeActs;
+}
+
+const Act& finalize_act() {
+  static const Act kFinalize = restarts<Restarts::Kind::kFinalize>(
+      "finalize", "all members get the new program, and the upgrade is finalized", Reach::kCluster);
+  return kFinalize;
+}
+
+}  // namespace lab
