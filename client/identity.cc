@@ -21,7 +21,11 @@ kj::Promise<bool> identify(net::Loop& loop, Known member, const Identity& identi
   request.setToken(identity.token);
   request.setUser(identity.speaks_for);
   auto answer = request.send().then([](capnp::Response<schema::Holdfast::IdentifyResults>&& reply) {
-    return static_cast<base::Code>(reply.getCode()) == base::Code::kOk;
+    const auto code = static_cast<base::Code>(reply.getCode());
+    // Otherwise a valid token would leave this a connection of nobody.
+    if (code == base::Code::kUnavailable)
+      kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "the member cannot check the token now"));
+    return code == base::Code::kOk;
   });
   return loop.timer().timeoutAfter(kIdentifyMs * kj::MILLISECONDS, kj::mv(answer));
 }

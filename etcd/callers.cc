@@ -9,6 +9,7 @@
 namespace etcd {
 namespace {
 constexpr std::uint32_t kForgetEveryMs = 10'000;
+constexpr std::uint32_t kRenewEveryMs = 60'000;
 constexpr char kInvalidToken[] = "invalid.0";
 constexpr char kMachine[] = "machine ";  // begins the names of those who do not say who they are
 }  // namespace
@@ -37,25 +38,55 @@ Callers::Callers(net::Loop& loop, client::Options options, std::function<bool()>
       backend_(std::move(backend)),
       everybody_(std::make_shared<Caller>(loop, options_, backend_)),
       tasks_(*this) {
-  loop.every(kForgetEveryMs, [this] { forget_idle(); });
+  loop.every(kForgetEveryMs, [this] {
+    forget_idle();
+    renew_tokens();
+  });
 }
 
 /// Returns the token, or one that is refused in its place: all that cannot be valid share a caller.
-/// A client may write "Bearer" before it, as in etcd since 3.7.
-std::string Callers::valid(const std::string& sent) const {
+/// A client may write "Bearer" before it, as in etcd since 3.7. nullopt: the member cannot tell
+/// yet, and too many such tokens wait.
+std::optional<std::string> Callers::valid(const std::string& sent) {
   constexpr std::string_view kBearer = "Bearer ";
   const std::string token = sent.starts_with(kBearer) ? sent.substr(kBearer.size()) : sent;
   if (token.empty() || callers_.contains("token " + token)) return token;
   const std::optional<bool> known = knows_token_(token);
-  const auto unknown = std::count_if(callers_.begin(), callers_.end(),
-                                     [](const auto& each) { return !each.second->known; });
-  return known.value_or(unknown < kMostUnknown) ? token : kInvalidToken;
+  if (known) return *known ? token : kInvalidToken;
+  return look_up_unknown() < kMostUnknown ? std::optional(token) : std::nullopt;
+}
+
+/// Notes which tokens the member knows by now. Returns how many others there are.
+std::ptrdiff_t Callers::look_up_unknown() {
+  std::ptrdiff_t unknown = 0;
+  for (auto& [name, caller] : callers_) {
+    if (!caller->known) caller->known = knows_token_(caller->backend.identity->token) == true;
+    unknown += caller->known ? 0 : 1;
+  }
+  return unknown;
+}
+
+/// The leader renews a token that is used there. Watches and serializable reads may never get
+/// there.
+void Callers::renew_tokens() {
+  for (auto& [name, caller] : callers_) {
+    const client::IdentityPtr& identity = caller->backend.identity;
+    if (identity == nullptr || identity->token.empty() || identity->token == kInvalidToken)
+      continue;
+    if (caller->renewed_ms != 0 && base::boot_ms() < caller->renewed_ms + kRenewEveryMs) continue;
+    caller->renewed_ms = base::boot_ms();
+    caller->background.add(caller->client->read({}).ignoreResult());
+  }
 }
 
 std::shared_ptr<const PortState::Methods> Callers::methods_for(const std::string& token,
                                                                const std::string& user,
                                                                const std::string& address) {
-  const auto caller = checks_rights_() ? find(valid(token), user, address) : everybody_;
+  std::shared_ptr<Caller> caller = everybody_;
+  if (checks_rights_()) {
+    const std::optional<std::string> shown = valid(token);
+    caller = shown ? find(*shown, user, address) : nullptr;
+  }
   if (caller == nullptr) return nullptr;
   caller->used_ms = base::boot_ms();
   return {caller, &caller->methods};
@@ -91,6 +122,7 @@ std::shared_ptr<Caller> Callers::find(const std::string& token, const std::strin
 /// Ends the clients of users who have made no call for a while. If there are too many users, it
 /// does not wait so long.
 void Callers::forget_idle() {
+  look_up_unknown();
   const std::uint64_t idle_ms = callers_.size() >= kMost ? 0 : kIdleMs;
   for (auto at = callers_.begin(); at != callers_.end();) {
     const std::shared_ptr<Caller>& caller = at->second;

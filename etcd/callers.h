@@ -27,7 +27,8 @@ class Caller final : private kj::TaskSet::ErrorHandler {
   kj::TaskSet background;  // after the backend, which its tasks use
   PortState::Methods methods;
   std::uint64_t used_ms = 0;
-  bool known = true;  // the member knew the token when this was made
+  std::uint64_t renewed_ms = 0;  // when the leader was last shown the token; 0: never
+  bool known = true;             // false: the member has not found the token valid yet
 
  private:
   /// Work in the background ends only with the client of the cluster.
@@ -65,10 +66,12 @@ class Callers final : private kj::TaskSet::ErrorHandler {
                                                         const std::string& address);
 
  private:
-  std::string valid(const std::string& sent) const;
+  std::optional<std::string> valid(const std::string& sent);
   std::shared_ptr<Caller> find(const std::string& token, const std::string& user,
                                const std::string& address);
+  std::ptrdiff_t look_up_unknown();
   void forget_idle();
+  void renew_tokens();
   void taskFailed(kj::Exception&&) override {}
 
   net::Loop& loop_;

@@ -10,6 +10,7 @@
 #include "net/password.h"
 #include "schema/codec.h"
 #include "schema/members_codec.h"
+#include "server/door/tokens.h"
 #include "server/door/wire.h"
 #include "server/status/health_page.h"
 
@@ -84,6 +85,7 @@ class ClientDoor::Connection final : public schema::Holdfast::Server {
   DispatchCallResult dispatchCall(std::uint64_t interface, std::uint16_t method,
                                   AnyContext context) override {
     if (method >= kMethodRights.size()) return internalUnimplemented("Holdfast", interface, method);
+    keep_token_alive();
     const Needs needs = kMethodRights[method].needs;
     const bool by_rights = needs != Needs::kNothing || is_events(method);
     if (may(needs).is_ok() && !(by_rights && door().rights_may_be_lost(caller_->author)))
@@ -120,10 +122,11 @@ class ClientDoor::Connection final : public schema::Holdfast::Server {
       return kj::READY_NOW;
     }
     if (user.empty()) {
-      return door().find_login(token).then([this, context](Result<kv::Author>&& found) mutable {
-        if (found.is_ok()) call_it(found.value());
-        answer(found.status(), context.getResults());
-      });
+      return door().find_login(token).then(
+          [this, context, token](Result<kv::Author>&& found) mutable {
+            if (found.is_ok()) call_it(found.value(), token_hash(token));
+            answer(found.status(), context.getResults());
+          });
     }
     // A member could change all data anyway. So it may speak for its own clients.
     if (caller_->is_member) call_it({.user = user});
@@ -211,7 +214,14 @@ class ClientDoor::Connection final : public schema::Holdfast::Server {
                                             kj::str(why.to_string().c_str())));
     }
   }
-  void call_it(kv::Author author) {
+  void keep_token_alive() {
+    constexpr std::uint64_t kEveryMs = 1000;
+    if (token_hash_.empty() || base::boot_ms() < next_renewal_ms_) return;
+    next_renewal_ms_ = base::boot_ms() + kEveryMs;
+    door().renew_login(caller_->author, token_hash_);
+  }
+  void call_it(kv::Author author, std::string token_hash = "") {
+    token_hash_ = std::move(token_hash);
     Caller known = *caller_;
     known.author = std::move(author);
     caller_ = std::make_shared<const Caller>(std::move(known));
@@ -242,6 +252,8 @@ class ClientDoor::Connection final : public schema::Holdfast::Server {
   const std::shared_ptr<kj::Canceler> calls_;
   const InFlight in_flight_ = std::make_shared<std::size_t>(0);
   CallerPtr caller_;
+  std::string token_hash_;  // of the token that has proved who the caller is; empty: none has
+  std::uint64_t next_renewal_ms_ = 0;
 };
 
 ClientDoor::ClientDoor(ClientDoorOptions options, Shared& shared, std::string http_address,

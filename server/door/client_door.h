@@ -157,6 +157,7 @@ class ClientDoor {
   void send_if_allowed(ClientRequest request, std::size_t size_bytes);
   void end_call(std::uint64_t id, RequestOutcome outcome);
   kj::Promise<base::Result<kv::Author>> find_login(std::string token, std::uint64_t until_ms = 0);
+  void renew_login(const kv::Author& author, const std::string& token_hash);
   void look_at_rights();
   // client_passwords.cc
   std::string quick_hash(const PasswordCall& asked) const;
@@ -213,7 +214,8 @@ class ClientDoor {
   std::vector<std::uint64_t> crowded_out_;                     // those that will get none
   /// Logins whose password was right, by request, with the user. They are on their way to the log.
   std::unordered_map<std::uint64_t, std::pair<std::string, Proof>> logins_;
-  std::map<std::string, Proof> proofs_;  // by user
+  std::map<std::string, Proof> proofs_;       // by user
+  std::unordered_set<std::string> renewals_;  // hashes of tokens whose renewal is under way
   FailedLogins failed_logins_;
   std::vector<kj::Own<kj::PromiseFulfiller<void>>> awaited_logins_;
   std::uint64_t next_look_ms_ = 0;  // at the rights, for these logins

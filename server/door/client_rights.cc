@@ -13,6 +13,7 @@
 #include "server/door/call_rights.h"
 #include "server/door/client_door.h"
 #include "server/door/tokens.h"
+#include "storage/codec.h"
 
 namespace server {
 
@@ -103,11 +104,28 @@ void ClientDoor::end_call(std::uint64_t id, RequestOutcome outcome) {
 kj::Promise<Result<kv::Author>> ClientDoor::find_login(std::string token, std::uint64_t until_ms) {
   if (until_ms == 0) until_ms = base::boot_ms() + kLoginMs;
   if (const auto found = server::find_login(shared_, token)) return Result<kv::Author>(*found);
-  if (awaited_logins_.size() >= kMostAwaitedLogins || base::boot_ms() >= until_ms)
+  const bool late = base::boot_ms() >= until_ms;
+  if (late && hindering(shared_, health::Purpose::kRead).empty())
     return Result<kv::Author>(Status(Code::kUnauthenticated, "the token is not valid any more"));
+  if (late || awaited_logins_.size() >= kMostAwaitedLogins)
+    return Result<kv::Author>(
+        Status(Code::kUnavailable, "this member cannot check the token now: ask another"));
   auto pair = kj::newPromiseAndFulfiller<void>();
   awaited_logins_.push_back(kj::mv(pair.fulfiller));
   return pair.promise.then([this, token, until_ms] { return find_login(token, until_ms); });
+}
+
+/// To be called while a token is in use. Some clients of etcd log in only once.
+void ClientDoor::renew_login(const kv::Author& author, const std::string& token_hash) {
+  if (shared_.board.read()->replica.core.role != raft::Role::kLeader) return;
+  const auto renewal = login_renewal(shared_, author, token_hash);
+  if (!renewal || renewals_.contains(token_hash)) return;
+  const std::uint64_t id = next_own_id_++;
+  std::vector<ClientRequest> one;
+  one.push_back({id, WriteRequest{storage::encode(*renewal), true}});
+  if (!send_(std::move(one), sizeof(ClientRequest))) return;
+  renewals_.insert(token_hash);
+  own_reads_.emplace(id, [this, token_hash](const Status&) { renewals_.erase(token_hash); });
 }
 
 /// To be called at each tick.

@@ -13,5 +13,11 @@ namespace server {
 /// Whose login the token stands for. Errors: kUnauthenticated. nullopt: the token says that it was
 /// given out by an entry which this member will apply soon.
 std::optional<base::Result<kv::Author>> find_login(const Shared& shared, const std::string& token);
+/// What the state knows of a token.
+std::string token_hash(const std::string& token);
+/// The entry that gives a token in use another day: the same login once more. nullopt: it has more
+/// than half a day left, or has made room for newer ones.
+std::optional<kv::LogIn> login_renewal(const Shared& shared, const kv::Author& author,
+                                       const std::string& hash);
 
 }  // namespace server
