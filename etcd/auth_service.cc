@@ -95,7 +95,7 @@ kj::Promise<Answer> disable(Backend& backend, std::unique_ptr<rpc::AuthDisableRe
 /// As in etcd, this needs no user. Whoever is refused knows by that that rights are checked.
 kj::Promise<Answer> auth_status(Backend& backend, std::unique_ptr<rpc::AuthStatusRequest>) {
   if (backend.identity == nullptr && backend.checks_rights()) {
-    auto [answer, response] = answer_at<rpc::AuthStatusResponse>(backend, backend.revision);
+    auto [answer, response] = answer_at<rpc::AuthStatusResponse>(backend, backend.now());
     response->set_enabled(true);
     return std::move(answer);
   }
@@ -132,7 +132,7 @@ kj::Promise<Answer> log_in(Backend& backend, const rpc::AuthenticateRequest& req
           status = {kInvalidArgument,
                     "etcdserver: authentication failed, invalid user ID or password"};
         if (!status.is_ok()) return Answer{std::move(status), nullptr};
-        auto [answer, response] = answer_at<rpc::AuthenticateResponse>(backend, backend.revision);
+        auto [answer, response] = answer_at<rpc::AuthenticateResponse>(backend, backend.now());
         response->set_token(outcome.secret);
         return std::move(answer);
       });

@@ -82,12 +82,17 @@ struct Backend {
     return checks_rights() && identity == nullptr ? say({base::Code::kUnauthenticated, ""})
                                                   : GrpcStatus();
   }
-  void saw(base::Revision at) { revision = std::max(revision, at); }
+  void saw(base::Revision at) {
+    revision = std::max(revision, at);
+    state.revision = std::max(state.revision, at);
+  }
+  /// For the header of an answer that reads no keys: the newest revision that this member knows.
+  base::Revision now() const { return std::max(state.revision, state.member().revision); }
   void write_header(base::Revision at, rpc::ResponseHeader* to) const {
     to->set_cluster_id(cluster.value);
     to->set_member_id(member.value);
     to->set_revision(static_cast<std::int64_t>(at.value));
-    to->set_raft_term(term.value);
+    to->set_raft_term(std::max(term, state.member().term).value);
   }
 };
 

@@ -63,7 +63,7 @@ kj::Promise<Answer> answer_with_members(Backend& backend, Outcome&& outcome) {
   if (!status.is_ok()) return refuse(std::move(status));
   auto asked = ask_addresses(backend, outcome.members);
   return asked.then([&backend, members = std::move(outcome.members)] {
-    auto [answer, response] = answer_at<Response>(backend, backend.revision);
+    auto [answer, response] = answer_at<Response>(backend, backend.now());
     for (const Member& each : members) tell(each, backend, *response->add_members());
     return std::move(answer);
   });

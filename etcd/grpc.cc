@@ -2,6 +2,7 @@
 
 #include <nghttp2/nghttp2.h>
 
+#include <algorithm>
 #include <iterator>
 #include <map>
 #include <set>
@@ -9,6 +10,8 @@
 #include <utility>
 
 #include "etcd/grpc_stream.h"
+#include "etcd/http_stream.h"
+#include "etcd/send_timeout.h"
 
 namespace etcd {
 namespace {
@@ -18,25 +21,15 @@ constexpr std::uint32_t kStreams = 10'000;  // at once on one connection
 /// frame.
 constexpr std::uint32_t kStreamWindowBytes = PortState::kRequestBytes + (64 << 10);
 constexpr std::uint32_t kConnectionWindowBytes = 8 << 20;
-constexpr std::uint32_t kHeadersBytes = 16 << 10;
 constexpr std::size_t kQueuedBytes = 256 << 10;  // in the socket, before nghttp2 is asked for more
 constexpr std::uint64_t kLookMs = 10'000;     // how often answers are looked at that nobody takes
 constexpr std::uint64_t kLastWordsMs = 1000;  // for what is still to be sent when a connection ends
-
-/// gRPC sends the text of a status with every byte that is not plain ASCII as %XX.
-std::string percent_encoded(const std::string& text) {
-  static const char kDigits[] = "0123456789ABCDEF";
-  std::string out;
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (byte >= 0x20 && byte < 0x7f && c != '%') {
-      out += c;
-    } else {
-      out += {'%', kDigits[byte >> 4], kDigits[byte & 15]};
-    }
-  }
-  return out;
-}
+constexpr std::uint64_t kThrottleMs = 20;     // until streams go on that wait for Peer::inflation
+/// A stream that is reset before its answer has begun may leave work behind, and frees its place
+/// for the next one: "rapid reset". A client may cancel all its kStreams calls at once, and then so
+/// many a second. A call counts once more for each kResetBytes of its request.
+constexpr std::uint32_t kResetsPerSecond = 1000;
+constexpr std::size_t kResetBytes = 64 << 10;
 
 /// The name in the certificate of the client. That of a member names no user.
 std::string user_of(const net::Socket& socket) {
@@ -44,12 +37,16 @@ std::string user_of(const net::Socket& socket) {
   return other == nullptr || other->is_member ? "" : other->name;
 }
 
-/// nghttp2 copies names and values, so both may be temporary.
-nghttp2_nv header(std::string_view name, std::string_view value) {
+/// The result points into `headers`. nghttp2 copies names and values.
+std::vector<nghttp2_nv> to_nghttp2(const Http2Stream::Headers& headers) {
   const auto bytes = [](std::string_view text) {
     return reinterpret_cast<std::uint8_t*>(const_cast<char*>(text.data()));
   };
-  return {bytes(name), bytes(value), name.size(), value.size(), NGHTTP2_NV_FLAG_NONE};
+  std::vector<nghttp2_nv> all;
+  all.reserve(headers.size());
+  for (const auto& [name, value] : headers)
+    all.push_back({bytes(name), bytes(value), name.size(), value.size(), NGHTTP2_NV_FLAG_NONE});
+  return all;
 }
 
 }  // namespace
@@ -59,16 +56,25 @@ nghttp2_nv header(std::string_view name, std::string_view value) {
 class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
  public:
   Impl(PortState& state, std::shared_ptr<net::Socket> socket)
-      : state_(state), socket_(std::move(socket)), tasks_(*this) {
+      : state_(state),
+        socket_(std::move(socket)),
+        peer_(state),
+        resets_(state.timer, kStreams, kResetsPerSecond),
+        tasks_(*this) {
+    peer_.user = user_of(*socket_);
+    peer_.address = socket_->remote_address();
     open_session();
     const nghttp2_settings_entry settings[] = {
         {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, kStreams},
         {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, kStreamWindowBytes},
-        {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, kHeadersBytes}};
+        {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, HeaderCheck::kMaxBytes}};
     nghttp2_submit_settings(session_, NGHTTP2_FLAG_NONE, settings, std::size(settings));
     nghttp2_session_set_local_window_size(session_, NGHTTP2_FLAG_NONE, 0, kConnectionWindowBytes);
     plan_send();
     look_later();
+    tasks_.add(allow_pauses(state.timer, *socket_, peer_.memory, [this] {
+      return std::ranges::any_of(streams_, [](const auto& each) { return each.second->streams(); });
+    }));
   }
   ~Impl() noexcept(false) {
     streams_.clear();
@@ -84,6 +90,11 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
           session_, reinterpret_cast<const std::uint8_t*>(socket_->data()), socket_->available());
       if (taken < 0) return last_words();
       socket_->consume(static_cast<std::size_t>(taken));
+      if (resets_.is_empty()) {
+        nghttp2_session_terminate_session(session_, NGHTTP2_ENHANCE_YOUR_CALM);
+        send();
+        return last_words();
+      }
       call_services();
       plan_send();
       return is_over() ? last_words() : run();
@@ -94,9 +105,7 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
     nghttp2_submit_goaway(session_, NGHTTP2_FLAG_NONE,
                           nghttp2_session_get_last_proc_stream_id(session_), NGHTTP2_NO_ERROR,
                           nullptr, 0);
-    for (const auto& [id, stream] : streams_) {
-      if (!stream->ends_by_itself()) stream->finish({kUnavailable, "etcdserver: server stopped"});
-    }
+    for (const auto& [id, stream] : streams_) stream->stop();
     plan_send();
   }
 
@@ -116,12 +125,15 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
     nghttp2_option_new(&option);
     nghttp2_option_set_no_closed_streams(option, 1);      // otherwise it keeps them, for priorities
     nghttp2_option_set_no_auto_window_update(option, 1);  // handle() says what was dealt with
+    nghttp2_option_set_no_http_messaging(option, 1);      // HeaderCheck does that
+    // nghttp2 would also count resets after the answer, as each KeepAliveOnce of Go's client sends.
+    nghttp2_option_set_stream_reset_rate_limit(option, UINT32_MAX, UINT32_MAX);
     nghttp2_session_server_new2(&session_, callbacks, this, option);
     nghttp2_option_del(option);
     nghttp2_session_callbacks_del(callbacks);
   }
 
-  GrpcStream* find(std::int32_t id) {
+  Http2Stream* find(std::int32_t id) {
     const auto at = streams_.find(id);
     return at == streams_.end() ? nullptr : at->second.get();
   }
@@ -141,73 +153,79 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
   }
 
   static int on_begin(nghttp2_session*, const nghttp2_frame* frame, void* user) {
-    if (!is_request(frame)) return 0;
-    Impl& self = of(user);
-    const std::int32_t id = frame->hd.stream_id;
-    self.streams_[id] = std::make_unique<GrpcStream>(
-        self.state_, self.memory_,
-        [&self, id] {
-          self.changed_.insert(id);
-          self.plan_send();
-        },
-        user_of(*self.socket_), self.socket_->remote_address());
-    self.headers_bytes_ = 0;
+    of(user).check_ = HeaderCheck(!is_request(frame));
+    of(user).head_ = {};
     return 0;
   }
-  static int on_header(nghttp2_session*, const nghttp2_frame* frame, const std::uint8_t* name,
-                       std::size_t name_bytes, const std::uint8_t* value, std::size_t value_bytes,
-                       std::uint8_t, void* user) {
-    GrpcStream* stream = is_request(frame) ? of(user).find(frame->hd.stream_id) : nullptr;
-    if (stream == nullptr) return 0;
-    of(user).headers_bytes_ += name_bytes + value_bytes;
-    if (of(user).headers_bytes_ > kHeadersBytes) return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
-    stream->header({reinterpret_cast<const char*>(name), name_bytes},
-                   {reinterpret_cast<const char*>(value), value_bytes});
+  static int on_header(nghttp2_session*, const nghttp2_frame* frame, const std::uint8_t* name_bytes,
+                       std::size_t name_size, const std::uint8_t* value_bytes,
+                       std::size_t value_size, std::uint8_t, void* user) {
+    const std::string_view name(reinterpret_cast<const char*>(name_bytes), name_size);
+    const std::string_view value(reinterpret_cast<const char*>(value_bytes), value_size);
+    if (!of(user).check_.add(name, value)) {
+      of(user).refuse_malformed(frame->hd.stream_id);
+      return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+    }
+    of(user).head_.add(name, value);
     return 0;
   }
   static int on_frame(nghttp2_session*, const nghttp2_frame* frame, void* user) {
+    Impl& self = of(user);
     const std::int32_t id = frame->hd.stream_id;
-    if (is_request(frame)) of(user).received_.emplace_back(id, Received::kHeaders);
-    if (ends_stream(frame)) of(user).received_.emplace_back(id, Received::kEnd);
+    if (is_request(frame)) {
+      self.check_.is_complete() ? self.open_stream(id) : self.refuse_malformed(id);
+    } else if (frame->hd.type == NGHTTP2_HEADERS && !ends_stream(frame)) {
+      self.refuse_malformed(id);  // only trailers may follow the head
+    }
+    const Http2Stream* stream = ends_stream(frame) ? self.find(id) : nullptr;
+    if (stream == nullptr) return 0;
+    if (stream->content_length.value_or(stream->body_bytes) == stream->body_bytes) {
+      self.received_.emplace_back(id, Received::kEnd);
+    } else {
+      self.refuse_malformed(id);
+    }
     return 0;
   }
   static int on_data(nghttp2_session* session, std::uint8_t, std::int32_t id,
                      const std::uint8_t* bytes, std::size_t size, void* user) {
     // The window of the connection opens at once, so that streams do not wait for each other.
     nghttp2_session_consume_connection(session, size);
-    GrpcStream* stream = of(user).find(id);
-    if (stream == nullptr || stream->finished()) return 0;
-    stream->data({reinterpret_cast<const char*>(bytes), size});
-    of(user).received_.emplace_back(id, Received::kData);
+    Http2Stream* stream = of(user).find(id);
+    if (stream == nullptr) return 0;
+    stream->body_bytes += size;
+    if (stream->body_bytes > stream->content_length.value_or(UINT64_MAX)) {
+      of(user).refuse_malformed(id);
+    } else if (!stream->finished()) {
+      stream->data({reinterpret_cast<const char*>(bytes), size});
+      of(user).received_.emplace_back(id, Received::kData);
+    }
     return 0;
   }
   /// Once the whole answer was sent, the rest of the request means nothing.
   static int on_sent(nghttp2_session* session, const nghttp2_frame* frame, void* user) {
     const std::int32_t id = frame->hd.stream_id;
-    GrpcStream* stream = ends_stream(frame) ? of(user).find(id) : nullptr;
+    Http2Stream* stream = ends_stream(frame) ? of(user).find(id) : nullptr;
     if (stream != nullptr && !stream->is_request_complete()) {
       nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, id, NGHTTP2_NO_ERROR);
     }
     return 0;
   }
-  /// Destroying the stream also destroys the call at its service, which must not happen inside
-  /// nghttp2.
   static int on_close(nghttp2_session*, std::int32_t id, std::uint32_t, void* user) {
-    Impl& self = of(user);
-    const auto at = self.streams_.find(id);
-    if (at == self.streams_.end()) return 0;
-    self.closed_.push_back(std::move(at->second));
-    self.streams_.erase(at);
+    of(user).close_stream(id);
     return 0;
   }
   static ssize_t on_read(nghttp2_session* session, std::int32_t id, std::uint8_t* to,
                          std::size_t size, std::uint32_t* flags, nghttp2_data_source*, void* user) {
-    GrpcStream* stream = of(user).find(id);
+    Http2Stream* stream = of(user).find(id);
     if (stream == nullptr) return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
     const std::size_t taken = stream->take_answer(to, size);
     if (stream->finished() && stream->waiting_bytes() == 0) {
-      *flags |= NGHTTP2_DATA_FLAG_EOF | NGHTTP2_DATA_FLAG_NO_END_STREAM;
-      submit_trailers(session, id, stream->status());
+      *flags |= NGHTTP2_DATA_FLAG_EOF;
+      const Http2Stream::Headers trailers = stream->trailers();
+      if (!trailers.empty()) {
+        *flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
+        nghttp2_submit_trailer(session, id, to_nghttp2(trailers).data(), trailers.size());
+      }
     } else if (taken == 0) {
       return NGHTTP2_ERR_DEFERRED;  // until answer() resumes it
     }
@@ -216,30 +234,72 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
 
   // ---- Requests ----
 
+  void open_stream(std::int32_t id) {
+    const auto changed = [this, id] {
+      changed_.insert(id);
+      plan_send();
+    };
+    if (head_.expects_continue) {
+      const Http2Stream::Headers go_on = {{":status", "100"}};
+      nghttp2_submit_headers(session_, NGHTTP2_FLAG_NONE, id, nullptr, to_nghttp2(go_on).data(),
+                             go_on.size(), nullptr);
+    }
+    std::unique_ptr<Http2Stream>& stream = streams_[id];
+    if (head_.is_grpc()) {
+      stream = std::make_unique<GrpcStream>(peer_, std::move(head_), changed);
+    } else {
+      stream = std::make_unique<HttpStream>(peer_, std::move(head_), changed);
+    }
+    stream->content_length = check_.content_length();
+    received_.emplace_back(id, Received::kHeaders);
+  }
+
+  /// Destroying the stream also destroys the call at its service, which must not happen inside
+  /// nghttp2.
+  void close_stream(std::int32_t id) {
+    const auto at = streams_.find(id);
+    if (at == streams_.end()) return;
+    if (!at->second->response_submitted) resets_.take(1 + at->second->body_bytes / kResetBytes);
+    closed_.push_back(std::move(at->second));
+    streams_.erase(at);
+  }
+
+  void refuse_malformed(std::int32_t id) {
+    nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, id, NGHTTP2_PROTOCOL_ERROR);
+    resets_.take(1);
+    close_stream(id);
+  }
+
   void call_services() {
     for (const auto& [id, what] : std::exchange(received_, {})) {
-      GrpcStream* stream = find(id);
+      Http2Stream* stream = find(id);
       if (stream == nullptr) continue;
-      if (what == Received::kHeaders) stream->headers_complete();
+      if (what == Received::kHeaders) stream->begin();
       if (what == Received::kEnd) stream->request_complete();
       handle(id, *stream);
     }
     closed_.clear();
   }
 
-  void handle(std::int32_t id, GrpcStream& stream) {
+  void handle(std::int32_t id, Http2Stream& stream) {
     const std::size_t used = stream.handle_request();
     if (used > 0) nghttp2_session_consume_stream(session_, id, used);
     if (stream.is_blocked()) blocked_.insert(id);
+    if (!std::exchange(peer_.throttled, false) || std::exchange(retry_planned_, true)) return;
+    tasks_.add(state_.timer.afterDelay(kThrottleMs * kj::MILLISECONDS).then([this] {
+      retry_planned_ = false;
+      handle_blocked();
+      plan_send();
+    }));
+  }
+
+  void handle_blocked() {
+    for (const std::int32_t id : std::exchange(blocked_, {})) {
+      if (Http2Stream* stream = find(id)) handle(id, *stream);
+    }
   }
 
   // ---- Answers ----
-
-  static void submit_trailers(nghttp2_session* session, std::int32_t id, const GrpcStatus& status) {
-    const std::string code = std::to_string(status.code), text = percent_encoded(status.text);
-    const nghttp2_nv trailers[] = {header("grpc-status", code), header("grpc-message", text)};
-    nghttp2_submit_trailer(session, id, trailers, status.is_ok() ? 1 : 2);
-  }
 
   /// Something waits to be sent. It goes out in the next turn of the loop, together with all else.
   void plan_send() {
@@ -261,28 +321,25 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
     if (socket_->queued_bytes() >= kQueuedBytes && !std::exchange(send_planned_, true)) {
       tasks_.add(socket_->drained_to(kQueuedBytes / 2).then([this] { send(); }));
     }
-    for (const std::int32_t id : std::exchange(blocked_, {})) {
-      if (GrpcStream* stream = find(id)) handle(id, *stream);
-    }
+    handle_blocked();
     if (is_over()) tasks_.add(last_words().then([this] { socket_->close("it is over"); }));
   }
 
   void answer(std::int32_t id) {
-    GrpcStream* stream = find(id);
+    Http2Stream* stream = find(id);
     if (stream == nullptr) return;
     if (stream->finished()) stream->end_call();
     if (std::exchange(stream->response_submitted, true)) {
       nghttp2_session_resume_data(session_, id);
       return;
     }
-    const std::string code = std::to_string(stream->status().code);
-    const std::string text = percent_encoded(stream->status().text);
-    const nghttp2_nv head[] = {header(":status", "200"), header("content-type", "application/grpc"),
-                               header("grpc-status", code), header("grpc-message", text)};
-    // An answer without a message has its status in the head.
+    Http2Stream::Headers head = stream->head();
+    // An answer without a body has its trailers in the head.
     const bool only_head = stream->finished() && stream->waiting_bytes() == 0;
+    if (only_head) std::ranges::move(stream->trailers(), std::back_inserter(head));
     const nghttp2_data_provider body{{.ptr = nullptr}, on_read};
-    nghttp2_submit_response(session_, id, head, only_head ? 4 : 2, only_head ? nullptr : &body);
+    nghttp2_submit_response(session_, id, to_nghttp2(head).data(), head.size(),
+                            only_head ? nullptr : &body);
   }
 
   /// Resolves when all that was written is sent, or after a moment.
@@ -292,12 +349,15 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
   }
 
   /// Ends streams whose client does not go on. Otherwise a few of them could hold all the memory
-  /// that the port may use.
+  /// that the port may use. A watch may wait for a paused client while there is enough memory. gRPC
+  /// reports REFUSED_STREAM as UNAVAILABLE, after which clients repeat the call. So a write must
+  /// not get that code.
   void look_later() {
     tasks_.add(state_.timer.afterDelay(kLookMs * kj::MILLISECONDS).then([this] {
       for (const auto& [id, stream] : streams_) {
-        if (!stream->is_abandoned()) continue;
-        nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, id, NGHTTP2_ENHANCE_YOUR_CALM);
+        if (!stream->is_abandoned() || (stream->streams() && !peer_.memory.is_short())) continue;
+        const auto code = stream->streams() ? NGHTTP2_REFUSED_STREAM : NGHTTP2_ENHANCE_YOUR_CALM;
+        nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, id, code);
       }
       plan_send();
       look_later();
@@ -309,13 +369,17 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
   PortState& state_;
   const std::shared_ptr<net::Socket> socket_;
   nghttp2_session* session_ = nullptr;
-  Memory memory_{PortState::kHeldBytesOfConnection, &state_.memory};
-  std::map<std::int32_t, std::unique_ptr<GrpcStream>> streams_;
-  std::vector<std::unique_ptr<GrpcStream>> closed_;          // to be destroyed outside of nghttp2
+  Peer peer_;
+  TokenBucket resets_;
+  std::map<std::int32_t, std::unique_ptr<Http2Stream>> streams_;
+  std::vector<std::unique_ptr<Http2Stream>> closed_;         // to be destroyed outside of nghttp2
   std::vector<std::pair<std::int32_t, Received>> received_;  // what the services were not told yet
   std::set<std::int32_t> changed_;                           // streams with something new to send
   std::set<std::int32_t> blocked_;  // streams that are heard again once their client takes answers
-  std::size_t headers_bytes_ = 0;   // of the request whose headers are just arriving
+  // Of the header block that is just arriving.
+  HeaderCheck check_;
+  RequestHead head_;
+  bool retry_planned_ = false;
   bool send_planned_ = false;
   kj::TaskSet tasks_;  // last, so that its tasks go before what they use
 };

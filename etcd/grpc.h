@@ -1,5 +1,5 @@
-// Serves gRPC on one connection: HTTP/2 by nghttp2, and on top of it gRPC's frames, statuses and
-// trailers. Runs on the thread of the port.
+// Serves one HTTP/2 connection, by nghttp2. Its streams are gRPC calls (grpc_stream.h), or plain
+// HTTP (http_stream.h). Runs on the thread of the port.
 #pragma once
 
 #include <memory>

@@ -4,8 +4,27 @@
 #include <cstring>
 #include <utility>
 
+#include "etcd/gzip.h"
+
 namespace etcd {
 namespace {
+
+constexpr std::size_t kQuotedBytes = 200;  // of a path, in an error
+
+/// gRPC sends the text of a status with every byte that is not plain ASCII as %XX.
+std::string percent_encoded(const std::string& text) {
+  static const char kDigits[] = "0123456789ABCDEF";
+  std::string out;
+  for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (byte >= 0x20 && byte < 0x7f && c != '%') {
+      out += c;
+    } else {
+      out += {'%', kDigits[byte >> 4], kDigits[byte & 15]};
+    }
+  }
+  return out;
+}
 
 /// The size of a message, as gRPC writes it: four bytes, the highest first.
 std::size_t read_size(std::string_view head) {
@@ -26,22 +45,20 @@ void trim(std::string& text, std::size_t& gone) {
 
 GrpcStream::~GrpcStream() noexcept(false) {
   if (has_asked_ && !finished_)
-    state_.ended(*method_, address_, {kCanceled, "the client has cancelled the call, or is gone"});
+    peer_.state.ended(*method_, peer_.address,
+                      {kCanceled, "the client has cancelled the call, or is gone"});
 }
 
-void GrpcStream::header(std::string_view name, std::string_view value) {
-  if (name == ":path") path_ = value;
-  if (name == "content-type") content_type_ = value;
-  // As in etcd, `token` counts if there are both.
-  if (name == "token" || (name == "authorization" && token_.empty())) token_ = value;
-  if (name == "hasleader") requires_leader_ = value == "true";
-}
-
-void GrpcStream::headers_complete() {
+void GrpcStream::begin() {
+  const std::string& encoding = head_.grpc_encoding;
+  if (!encoding.empty() && encoding != "identity")
+    encoding_ = encoding == "gzip" ? Encoding::kGzip : Encoding::kUnknown;
   begin_call();
   count();
   // A client can repeat long headers in a few bytes, in each of thousands of calls.
-  for (std::string* each : {&path_, &content_type_, &token_}) std::string().swap(*each);
+  for (std::string* each :
+       {&head_.method, &head_.url, &head_.content_type, &head_.grpc_encoding, &head_.token})
+    std::string().swap(*each);
 }
 
 /// After any other code than kUnavailable, a client gives up all watches of the call for good.
@@ -50,34 +67,35 @@ GrpcStatus GrpcStream::overloaded() const {
 }
 
 void GrpcStream::begin_call() {
-  watches_ = path_ == kWatchPath;
-  methods_ = state_.methods_for(token_, user_, address_);
-  if (methods_ != nullptr) method_ = find_method(*methods_, &Method::grpc_path, path_);
-  if (!content_type_.starts_with("application/grpc")) {
-    finish({kInvalidArgument, "this is a port for gRPC, and for JSON over HTTP/1.1"});
-  } else if (methods_ == nullptr) {
+  watches_ = head_.url == kWatchPath;
+  methods_ = peer_.state.methods_for(head_.token, peer_.user, peer_.address);
+  if (methods_ != nullptr) method_ = find_method(*methods_, &Method::grpc_path, head_.url);
+  if (methods_ == nullptr || peer_.memory.is_full()) {
     finish(overloaded());
   } else if (method_ == nullptr) {
-    finish({kUnimplemented, "holdfast: " + path_ + " is not supported"});
-  } else if (memory_.is_full()) {
-    finish(overloaded());
+    finish(
+        {kUnimplemented, "holdfast: " + head_.url.substr(0, kQuotedBytes) + " is not supported"});
+  } else if (head_.requires_leader && !peer_.state.member().has_leader) {
+    finish(no_leader());
   } else {
     call_ = method_->begin(*this);
+    if (head_.requires_leader && streams()) leader_lost_ = end_without_leader(peer_.state, *this);
   }
 }
 
 void GrpcStream::data(std::string_view bytes) {
   if (finished_) return;
   received_.append(bytes);
-  moved_bytes_ += bytes.size();
+  moved(bytes.size());
   count();
 }
 
 std::size_t GrpcStream::handle_request() {
   const std::size_t before = received_.size() - used_;
+  throttled_ = false;
   while (!finished_ && !is_blocked() && take_message()) {
   }
-  if (!finished_ && request_complete_ && !end_told_ && !is_blocked()) {
+  if (!finished_ && is_request_complete() && !end_told_ && !is_blocked()) {
     end_told_ = true;
     if (used_ == received_.size()) {
       call_->ended();
@@ -97,31 +115,47 @@ bool GrpcStream::take_message() {
   const std::string_view rest = std::string_view(received_).substr(used_);
   if (rest.size() < kFrameHeadBytes) return false;
   const std::size_t size = read_size(rest.substr(1, 4));
-  if (rest[0] != 0) {
-    finish({kUnimplemented, "this server takes no compressed messages"});
+  const bool compressed = rest[0] != 0;
+  if (compressed && encoding_ == Encoding::kUnknown) {
+    finish({kUnimplemented, "holdfast: this compression is not supported: use gzip, or none"});
+  } else if (compressed && (encoding_ == Encoding::kIdentity || rest[0] != 1)) {
+    finish({kInternal, "the flag of the message does not fit the header grpc-encoding"});
   } else if (size > PortState::kRequestBytes) {
     finish(grpc_status_of({base::Code::kTooLarge, ""}));
   } else if (rest.size() < kFrameHeadBytes + size) {
-    if (memory_.is_full()) finish(overloaded());
+    if (peer_.memory.is_full()) finish(overloaded());
     return false;
+  } else if (compressed && peer_.inflation.is_empty()) {
+    throttled_ = peer_.throttled = true;
   } else {
-    auto message = method_->request();
     used_ += kFrameHeadBytes + size;
-    if (!method_->streams) working_bytes_ += size;
-    if (message->ParseFromArray(rest.data() + kFrameHeadBytes, static_cast<int>(size))) {
-      has_asked_ = true;
-      call_->take(std::move(message));
-    } else {
-      finish({kInternal, "the request is no message of the expected type"});
-    }
+    const std::string_view bytes = rest.substr(kFrameHeadBytes, size);
+    compressed ? take_compressed(bytes) : hand_on(bytes);
   }
   return true;
+}
+
+void GrpcStream::take_compressed(std::string_view bytes) {
+  if (peer_.memory.is_full()) return finish(overloaded());
+  std::string inflated;
+  const GrpcStatus status = gunzip(bytes, PortState::kRequestBytes, inflated);
+  peer_.inflation.take(inflated.size());
+  status.is_ok() ? hand_on(inflated) : finish(status);
+}
+
+void GrpcStream::hand_on(std::string_view bytes) {
+  auto message = method_->request();
+  if (!method_->streams) working_bytes_ += bytes.size();
+  if (!message->ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
+    return finish({kInternal, "the request is no message of the expected type"});
+  has_asked_ = true;
+  call_->take(std::move(message));
 }
 
 /// Queues the head of a message. Returns the text that it ends; null if the call has ended.
 std::string* GrpcStream::begin_message(std::size_t size) {
   // The client must not hear that nothing was applied: this may be the answer to a write.
-  if (memory_.is_full() && waiting_bytes() + size > kDrainedBytes)
+  if (peer_.memory.is_full() && waiting_bytes() + size > kDrainedBytes)
     finish(grpc_status_of({base::Code::kTimeout, ""}));
   if (finished_) return nullptr;
   trim(waiting_, sent_);
@@ -160,7 +194,7 @@ void GrpcStream::finish(const GrpcStatus& status) {
   status_ = status;
   working_bytes_ = 0;
   count();
-  if (has_asked_) state_.ended(*method_, address_, status);
+  if (has_asked_) peer_.state.ended(*method_, peer_.address, status);
   changed_();
 }
 
@@ -171,13 +205,25 @@ kj::Promise<void> GrpcStream::drained() {
   return kj::mv(pair.promise);
 }
 
-bool GrpcStream::is_abandoned() {
-  constexpr int kLooks = 3;
-  const bool owes = waiting_bytes() > kDrainedBytes || (received_.size() > used_ && !is_busy());
-  const bool stands = owes && moved_bytes_ == seen_moved_bytes_;
-  seen_moved_bytes_ = moved_bytes_;
-  looks_ = stands ? looks_ + 1 : 0;
-  return looks_ > kLooks;
+void GrpcStream::stop() {
+  if (method_ != nullptr && (method_->streams || method_->waits))
+    finish({kUnavailable, "etcdserver: server stopped"});
+}
+
+bool GrpcStream::waits_for_client() const {
+  return waiting_bytes() > kDrainedBytes || (received_.size() > used_ && !is_busy() && !throttled_);
+}
+
+Http2Stream::Headers GrpcStream::head() const {
+  Headers all = {{":status", "200"}, {"content-type", "application/grpc"}};
+  if (encoding_ == Encoding::kUnknown) all.emplace_back("grpc-accept-encoding", "gzip");
+  return all;
+}
+
+Http2Stream::Headers GrpcStream::trailers() const {
+  Headers all = {{"grpc-status", std::to_string(status_.code)}};
+  if (!status_.is_ok()) all.emplace_back("grpc-message", percent_encoded(status_.text));
+  return all;
 }
 
 std::size_t GrpcStream::take_answer(std::uint8_t* to, std::size_t size) {
@@ -189,7 +235,7 @@ std::size_t GrpcStream::take_answer(std::uint8_t* to, std::size_t size) {
   const std::size_t taken = std::min(size, waiting_.size() - sent_);
   std::memcpy(to, waiting_.data() + sent_, taken);
   sent_ += taken;
-  moved_bytes_ += taken;
+  moved(taken);
   count();
   if (waiting_bytes() <= kDrainedBytes) {
     for (auto& each : std::exchange(drains_, {})) each->fulfill();

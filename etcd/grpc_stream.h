@@ -12,8 +12,9 @@
 
 #include <kj/async.h>
 
+#include "etcd/http2_stream.h"
 #include "etcd/method.h"
-#include "etcd/port_state.h"
+#include "etcd/request_head.h"
 
 namespace etcd {
 
@@ -21,30 +22,17 @@ namespace etcd {
 /// - The call gets each message once and in order, and none after finish().
 /// - While the client does not take its answers, or the service is busy, the client's messages wait
 ///   here. Then HTTP/2 lets the client send no more.
-/// - `changed` is called whenever there is something new to send.
-class GrpcStream final : public Reply {
+class GrpcStream final : public Http2Stream, public Reply {
  public:
-  /// `memory`: of the connection. `user`: the name in the client's certificate, if it has one.
-  /// `address`: of the client.
-  GrpcStream(const PortState& state, Memory& memory, std::function<void()> changed,
-             std::string user = "", std::string address = "")
-      : state_(state),
-        memory_(memory),
-        changed_(std::move(changed)),
-        user_(std::move(user)),
-        address_(std::move(address)),
-        held_(memory) {}
-  ~GrpcStream() noexcept(false);
+  GrpcStream(Peer& peer, RequestHead head, std::function<void()> changed)
+      : peer_(peer), changed_(std::move(changed)), head_(std::move(head)), held_(peer.memory) {}
+  ~GrpcStream() noexcept(false) override;
 
-  // ---- From the client. Only handle_request() calls the service. ----
+  // ---- From the client ----
 
-  void header(std::string_view name, std::string_view value);
-  /// From here on the call counts as kCallBytes of memory, until it is finished.
-  void headers_complete();
-  void data(std::string_view bytes);
-  void request_complete() { request_complete_ = true; }
-  /// Hands the complete messages to the call. Returns how many bytes of the request were used up.
-  std::size_t handle_request();
+  void begin() override;
+  void data(std::string_view bytes) override;
+  std::size_t handle_request() override;
 
   // ---- To the client ----
 
@@ -53,43 +41,35 @@ class GrpcStream final : public Reply {
   void send_parts(std::vector<std::string> parts) override;
   void finish(const GrpcStatus& status) override;
   kj::Promise<void> drained() override;
-  bool requires_leader() const override { return requires_leader_; }
-
+  bool requires_leader() const override { return head_.requires_leader; }
   void ready() override { changed_(); }
 
-  /// Whether the client is not heard for now: it takes too little of its answers, or has asked for
-  /// more than the service gets done.
-  bool is_blocked() const { return waiting_bytes() > kUntakenBytes || is_busy(); }
-  /// To be called every few seconds. Returns true if the client has taken nothing of a long answer,
-  /// and sent nothing of a request that it has begun, since the third call before this one.
-  bool is_abandoned();
-  bool finished() const { return finished_; }
-  bool is_request_complete() const { return request_complete_; }
-  const GrpcStatus& status() const { return status_; }
-  std::size_t waiting_bytes() const { return waiting_.size() - sent_ + later_bytes_; }
-  /// Copies at most `size` bytes of the answer to `to`.
-  std::size_t take_answer(std::uint8_t* to, std::size_t size);
-  /// Frees what the service keeps for this call. Not to be called from inside the service.
-  void end_call() { call_ = nullptr; }
-  /// Whether the call ends soon by itself.
-  bool ends_by_itself() const {
-    return method_ == nullptr || (!method_->streams && !method_->waits);
+  /// The client takes too little of its answers, or has asked for more than the port gets done.
+  bool is_blocked() const override {
+    return waiting_bytes() > kUntakenBytes || is_busy() || throttled_;
   }
-
-  bool response_submitted = false;  // nghttp2 has the head of the answer
-
-  /// What a call takes besides its request and its answer: this object, and what the service and
-  /// nghttp2 keep for it.
-  static constexpr std::size_t kCallBytes = 4 << 10;
+  Headers head() const override;
+  Headers trailers() const override;
+  bool finished() const override { return finished_; }
+  const GrpcStatus& status() const { return status_; }
+  std::size_t waiting_bytes() const override { return waiting_.size() - sent_ + later_bytes_; }
+  std::size_t take_answer(std::uint8_t* to, std::size_t size) override;
+  bool streams() const override { return method_ != nullptr && method_->streams; }
+  /// Ends the call, unless it ends soon by itself.
+  void stop() override;
+  void end_call() override { call_ = nullptr; }
 
  private:
   static constexpr std::size_t kFrameHeadBytes = 5;  // a flag, and the size of the message
-  static constexpr std::size_t kDrainedBytes = 64 << 10;
   static constexpr std::size_t kUntakenBytes = 1 << 20;
+  enum class Encoding : std::uint8_t { kIdentity, kGzip, kUnknown };
 
+  bool waits_for_client() const override;
   bool is_busy() const { return call_ != nullptr && call_->is_busy(); }
   void begin_call();
   bool take_message();
+  void take_compressed(std::string_view bytes);
+  void hand_on(std::string_view bytes);
   std::string* begin_message(std::size_t size);
   GrpcStatus overloaded() const;
   void count() {
@@ -97,30 +77,26 @@ class GrpcStream final : public Reply {
     held_.set(open_bytes + received_.size() - used_ + working_bytes_ + waiting_bytes());
   }
 
-  const PortState& state_;
-  Memory& memory_;
+  Peer& peer_;
   const std::function<void()> changed_;
-  const std::string user_, address_;
-  std::string path_, content_type_, token_;  // only until the headers are complete
-  bool requires_leader_ = false;
-  bool watches_ = false;  // this is a call of etcd's service Watch
-  std::string received_;  // of the request; the first used_ bytes were handed to the call
+  RequestHead head_;  // its texts only until begin()
+  Encoding encoding_ = Encoding::kIdentity;
+  bool throttled_ = false;  // the next message waits for Peer::inflation
+  bool watches_ = false;    // this is a call of etcd's service Watch
+  std::string received_;    // of the request; the first used_ bytes were handed to the call
   std::size_t used_ = 0;
   std::size_t working_bytes_ = 0;  // of the request that a call with one answer works on
-  bool request_complete_ = false;
-  bool has_asked_ = false;  // the call has got a message, and may have done what it asks for
-  bool end_told_ = false;   // the call knows that the request is complete
-  std::string waiting_;     // of the answer; the first sent_ bytes are gone
+  bool has_asked_ = false;         // the call has got a message, and may have done what it asks for
+  bool end_told_ = false;          // the call knows that the request is complete
+  std::string waiting_;            // of the answer; the first sent_ bytes are gone
   std::size_t sent_ = 0;
   std::deque<std::string> later_;  // what follows on waiting_, from the first send_parts() on
   std::size_t later_bytes_ = 0;
-  std::uint64_t moved_bytes_ = 0;       // in both directions
-  std::uint64_t seen_moved_bytes_ = 0;  // what moved_bytes_ was at the last is_abandoned()
-  int looks_ = 0;                       // how many calls of is_abandoned() have seen no progress
   bool finished_ = false;
   GrpcStatus status_;
   std::vector<kj::Own<kj::PromiseFulfiller<void>>> drains_;
   HeldBytes held_;
+  kj::Promise<void> leader_lost_ = nullptr;
   PortState::MethodsPtr methods_;
   const Method* method_ = nullptr;  // one of methods_
   std::unique_ptr<Call> call_;      // last, so that it goes before what it uses

@@ -2,16 +2,10 @@
 
 #include <google/protobuf/util/json_util.h>
 
-#include <strings.h>
-
 #include <deque>
 #include <utility>
 
-#include <kj/compat/http.h>
-
 #include "etcd/json_request.h"
-#include "net/connection.h"
-#include "net/http_guard.h"
 
 namespace etcd {
 namespace {
@@ -32,12 +26,6 @@ std::string to_json(const Message& message) {
   return status.ok() ? text : "{}";
 }
 
-/// A failure of a method that returns one message. Older clients read `error`, newer ones
-/// `message`.
-std::string failure_json(const GrpcStatus& status) {
-  return "{\"error\":" + json_string(status.text) + ",\"code\":" + std::to_string(status.code) +
-         ",\"message\":" + json_string(status.text) + "}";
-}
 /// A failure after which no more messages come.
 std::string last_failure_json(const GrpcStatus& status) {
   return "{\"error\":{\"grpc_code\":" + std::to_string(status.code) +
@@ -49,19 +37,24 @@ std::string last_failure_json(const GrpcStatus& status) {
 class JsonCall final : public Reply {
  public:
   /// `address`: of the client.
-  JsonCall(PortState& state, const Method& method, std::string address)
+  JsonCall(PortState& state, const Method& method, std::string address, bool requires_leader)
       : state_(state),
         method_(method),
         address_(std::move(address)),
+        requires_leader_(requires_leader),
         held_(state.memory),
-        call_(method.begin(*this)) {}
+        call_(method.begin(*this)) {
+    if (requires_leader && method.streams) leader_lost_ = end_without_leader(state, *this);
+  }
   ~JsonCall() noexcept(false) = default;
 
   void take(std::unique_ptr<Message> message) {
     call_->take(std::move(message));
     if (!finished_) call_->ended();
   }
+  bool requires_leader() const override { return requires_leader_; }
   void send(const Message& message) override {
+    if (finished_) return;
     texts_.push_back(method_.streams ? kLineBegin + to_json(message) + kLineEnd : to_json(message));
     count();
     wake();
@@ -73,6 +66,7 @@ class JsonCall final : public Reply {
   }
   /// Each part ends with the `]}` of its list, and each later one begins with `{"name":[`.
   void send_parts(std::vector<std::string> parts) override {
+    if (finished_) return;
     texts_.emplace_back(kLineBegin);
     bool cut = false;
     for (std::size_t i = 0; i < parts.size(); ++i) {
@@ -134,165 +128,59 @@ class JsonCall final : public Reply {
   const PortState& state_;
   const Method& method_;
   const std::string address_;
+  const bool requires_leader_;
   std::deque<std::string> texts_;
   bool finished_ = false;
   GrpcStatus status_;
   kj::Own<kj::PromiseFulfiller<void>> woken_, drained_;
   HeldBytes held_;
+  kj::Promise<void> leader_lost_ = nullptr;
   std::unique_ptr<Call> call_;  // last, so that it goes before what it uses
 };
 
-/// One connection. It has a server of its own, since only this object knows the socket.
-class JsonConnection final : public kj::HttpService {
- public:
-  JsonConnection(PortState& state, const Pages& pages, std::shared_ptr<net::Socket> socket)
-      : state_(state),
-        pages_(pages),
-        socket_(std::move(socket)),
-        headers_(kj::HttpHeaderTable::Builder().build()),
-        server_(state.timer, *headers_, *this) {}
-
-  kj::Promise<void> run() {
-    return server_.listenHttp(net::guard_http(net::byte_stream(socket_), PortState::kRequestBytes));
+/// Without the query. etcd still answers under the older names /v3beta and /v3alpha.
+std::string method_path(const std::string& url) {
+  std::string path = url.substr(0, url.find('?'));
+  for (const std::string_view older : {"/v3beta/", "/v3alpha/"}) {
+    if (path.starts_with(older)) path.replace(0, older.size(), "/v3/");
   }
+  return path;
+}
 
-  kj::Promise<void> request(kj::HttpMethod method, kj::StringPtr url,
-                            const kj::HttpHeaders& headers, kj::AsyncInputStream& body,
-                            Response& response) override {
-    const std::string path = path_of(url.cStr());
-    if (method == kj::HttpMethod::GET) {
-      return pages_(url.cStr()).then([this, &response](Page&& page) {
-        return write(response, page.status, std::move(page.body), page.type);
+kj::Promise<void> fail(HttpResponse& response, const GrpcStatus& status) {
+  return send_page(response, failure_page(status));
+}
+
+kj::Promise<void> write_lines(JsonCall& call, HttpResponse& to) {
+  if (call.has_text())
+    return to.write(call.take_text()).then([&call, &to] { return write_lines(call, to); });
+  if (!call.finished()) return call.writable().then([&call, &to] { return write_lines(call, to); });
+  if (call.status().is_ok()) return kj::READY_NOW;
+  return to.write(last_failure_json(call.status()));
+}
+
+/// A stream has a line for each message, until the call ends.
+kj::Promise<void> write_answer(JsonCall& call, bool streams, HttpResponse& response) {
+  if (!call.status().is_ok() && !(streams && call.has_text())) return fail(response, call.status());
+  if (!streams) return send_page(response, {200, call.has_text() ? call.take_text() : "{}"});
+  response.send_head(200, "application/json", std::nullopt);
+  return write_lines(call, response);
+}
+
+/// Load balancers check health with all three methods. As in etcd, OPTIONS knows every path.
+kj::Promise<void> answer_with_page(PortState& state, const RequestHead& head,
+                                   HttpResponse& response) {
+  return state.page(head.url).then(
+      [&response, method = head.method](Page&& page) -> kj::Promise<void> {
+        if (method == "GET") return send_page(response, std::move(page));
+        if (method == "HEAD") {
+          response.send_head(page.status, page.type, page.body.size());
+        } else {
+          response.send_head(page.status == 404 ? 200 : page.status, page.type, 0);
+        }
+        return kj::READY_NOW;
       });
-    }
-    // A page of any site can send a form here, and a form can hold JSON. Browsers then name the
-    // site in this header. Clients of etcd never send it.
-    if (!header_of(headers, "origin").empty()) {
-      return fail(response, {kPermissionDenied,
-                             "holdfast: web pages may not call this port, and this request has the "
-                             "header Origin, which browsers send"});
-    }
-    // As in etcd, a certificate says nothing here: a gateway may stand before many users.
-    const PortState::MethodsPtr methods =
-        state_.methods_for(header_of(headers, "authorization"), "", socket_->remote_address());
-    if (methods == nullptr) {
-      return fail(response, {kResourceExhausted, "etcdserver: too many requests"});
-    }
-    const Method* found = find_method(*methods, &Method::json_path, path);
-    if (method != kj::HttpMethod::POST || found == nullptr) {
-      return fail(response, {kUnimplemented, "holdfast: " + path + " is not supported"});
-    }
-    if (state_.memory.is_full()) {
-      return fail(response, {kResourceExhausted, "etcdserver: too many requests"});
-    }
-    auto held = kj::heap<HeldBytes>(state_.memory);
-    KJ_IF_MAYBE (bytes, body.tryGetLength()) held->set(*bytes);
-    return body.readAllText(PortState::kRequestBytes)
-        .then([this, found, &response](kj::String&& text) {
-          return call(*found, {text.begin(), text.size()}, response);
-        })
-        .attach(kj::mv(held), PortState::MethodsPtr(methods));
-  }
-
- private:
-  /// Empty if there is no such header.
-  static std::string header_of(const kj::HttpHeaders& headers, const char* wanted) {
-    std::string found;
-    headers.forEach([&](kj::StringPtr name, kj::StringPtr value) {
-      if (::strcasecmp(name.cStr(), wanted) == 0) found = value.cStr();
-    });
-    return found;
-  }
-  /// Without the query. etcd still answers under the older names /v3beta and /v3alpha.
-  static std::string path_of(const std::string& url) {
-    std::string path = url.substr(0, url.find('?'));
-    for (const std::string_view older : {"/v3beta/", "/v3alpha/"}) {
-      if (path.starts_with(older)) path.replace(0, older.size(), "/v3/");
-    }
-    return path;
-  }
-
-  kj::Promise<void> call(const Method& method, const std::string& text, Response& response) {
-    auto message = method.request();
-    const GrpcStatus parsed = parse_json_request(text, *message);
-    if (!parsed.is_ok()) return fail(response, parsed);
-    auto call = kj::heap<JsonCall>(state_, method, socket_->remote_address());
-    JsonCall& made = *call;
-    made.take(std::move(message));
-    auto done = method.streams ? stream(made, response) : single(made, response);
-    if (method.streams || method.waits) done = done.exclusiveJoin(client_gone());
-    return done.attach(kj::mv(call));
-  }
-
-  kj::Promise<void> single(JsonCall& call, Response& response) {
-    return call.writable().then([this, &call, &response] {
-      if (!call.status().is_ok()) return fail(response, call.status());
-      return write(response, 200, call.has_text() ? call.take_text() : "{}");
-    });
-  }
-
-  /// Answers with a line for each message, until the call ends or the client is gone.
-  kj::Promise<void> stream(JsonCall& call, Response& response) {
-    return call.writable().then([this, &call, &response]() -> kj::Promise<void> {
-      if (!call.has_text() && !call.status().is_ok()) return fail(response, call.status());
-      auto body = response.send(200, "OK", json_headers());
-      kj::AsyncOutputStream& to = *body;
-      return write_lines(call, to).attach(kj::mv(body));
-    });
-  }
-
-  /// kj-http does not read while an answer is being written, so it would not notice that the client
-  /// has closed the connection. A client that only sends its next request early is still there.
-  kj::Promise<void> client_gone() {
-    return socket_->fill(socket_->available() + 1).then([](bool more) -> kj::Promise<void> {
-      if (more) return kj::NEVER_DONE;
-      return KJ_EXCEPTION(DISCONNECTED, "the client has closed the connection");
-    });
-  }
-
-  kj::Promise<void> write_lines(JsonCall& call, kj::AsyncOutputStream& to) {
-    std::string text;
-    if (call.has_text()) {
-      text = call.take_text();
-    } else if (call.finished()) {
-      if (call.status().is_ok()) return kj::READY_NOW;
-      text = last_failure_json(call.status());
-    } else {
-      return call.writable().then([this, &call, &to] { return write_lines(call, to); });
-    }
-    auto kept = kj::heap<std::string>(std::move(text));
-    auto written = to.write(kept->data(), kept->size()).attach(kj::mv(kept));
-    if (!call.has_text() && call.finished()) return written;
-    return written.then([this, &call, &to] { return write_lines(call, to); });
-  }
-
-  kj::HttpHeaders json_headers() const {
-    kj::HttpHeaders headers(*headers_);
-    headers.set(kj::HttpHeaderId::CONTENT_TYPE, "application/json");
-    return headers;
-  }
-
-  kj::Promise<void> fail(Response& response, const GrpcStatus& status) {
-    return write(response, static_cast<unsigned>(http_status_of(status.code)),
-                 failure_json(status));
-  }
-
-  kj::Promise<void> write(Response& response, unsigned status, std::string text,
-                          const std::string& type = "application/json") {
-    auto kept = kj::heap<std::string>(std::move(text));
-    auto headers = json_headers();
-    headers.set(kj::HttpHeaderId::CONTENT_TYPE, kj::str(type.c_str()));
-    auto body = response.send(status, status == 200 ? "OK" : "Error", headers, kept->size());
-    auto written = body->write(kept->data(), kept->size());
-    return written.attach(kj::mv(kept), kj::mv(body));
-  }
-
-  PortState& state_;
-  const Pages& pages_;
-  const std::shared_ptr<net::Socket> socket_;
-  kj::Own<kj::HttpHeaderTable> headers_;
-  kj::HttpServer server_;
-};
+}
 
 }  // namespace
 
@@ -305,11 +193,48 @@ std::string json_string(const std::string& text) {
   return out + '"';
 }
 
-kj::Promise<void> serve_json(PortState& state, const Pages& pages,
-                             std::shared_ptr<net::Socket> socket) {
-  auto connection = kj::heap<JsonConnection>(state, pages, std::move(socket));
-  auto done = connection->run();
-  return done.attach(kj::mv(connection));
+/// Older clients read `error`, newer ones `message`.
+Page failure_page(const GrpcStatus& status) {
+  return {static_cast<unsigned>(http_status_of(status.code)),
+          "{\"error\":" + json_string(status.text) + ",\"code\":" + std::to_string(status.code) +
+              ",\"message\":" + json_string(status.text) + "}"};
+}
+
+kj::Promise<void> send_page(HttpResponse& response, Page page) {
+  response.send_head(page.status, page.type, page.body.size());
+  return response.write(std::move(page.body));
+}
+
+kj::Promise<void> answer_http(PortState& state, const RequestHead& head, const std::string& body,
+                              const std::string& address, HttpResponse& response) {
+  if (head.method == "GET" || head.method == "HEAD" || head.method == "OPTIONS")
+    return answer_with_page(state, head, response);
+  // A page of any site can send a form here, and a form can hold JSON. Browsers then name the site
+  // in this header. Clients of etcd never send it.
+  if (head.has_origin) {
+    return fail(response, {kPermissionDenied,
+                           "holdfast: web pages may not call this port, and this request has the "
+                           "header Origin, which browsers send"});
+  }
+  // As in etcd, a certificate says nothing here: a gateway may stand before many users.
+  PortState::MethodsPtr methods = state.methods_for(head.token, "", address);
+  if (methods == nullptr || state.memory.is_full())
+    return fail(response, grpc_status_of({base::Code::kOverloaded, ""}));
+  const std::string path = method_path(head.url);
+  const Method* method = find_method(*methods, &Method::json_path, path);
+  if (head.method != "POST" || method == nullptr || path.empty())
+    return fail(response, {kUnimplemented, "holdfast: " + path + " is not supported"});
+  if (head.requires_leader && !state.member().has_leader) return fail(response, no_leader());
+  auto message = method->request();
+  const GrpcStatus parsed = parse_json_request(body, *message);
+  if (!parsed.is_ok()) return fail(response, parsed);
+  auto call = kj::heap<JsonCall>(state, *method, address, head.requires_leader);
+  call->take(std::move(message));
+  auto done = call->writable().then([&made = *call, streams = method->streams, &response] {
+    return write_answer(made, streams, response);
+  });
+  if (method->streams || method->waits) done = done.exclusiveJoin(response.client_gone());
+  return done.attach(kj::mv(call)).attach(std::move(methods));
 }
 
 }  // namespace etcd

@@ -1,29 +1,39 @@
-// Serves the same methods as JSON over HTTP/1.1, as the gateway of etcd does: Patroni and shell
-// scripts use it. Runs on the thread of the port.
+// Answers HTTP requests that are no gRPC: pages such as /health, and the methods of the API as
+// JSON, as the gateway of etcd does. Patroni and shell scripts use that. Runs on the thread of the
+// port.
 #pragma once
 
-#include <functional>
-#include <memory>
+#include <optional>
 #include <string>
 
 #include <kj/async.h>
 
 #include "etcd/port_state.h"
-#include "net/socket.h"
+#include "etcd/request_head.h"
 
 namespace etcd {
 
-/// A page that clients get with GET, such as /version.
-struct Page {
-  unsigned status = 200;
-  std::string body;
-  std::string type = "application/json";
+/// The way back to the client, over HTTP/1.1 or HTTP/2.
+class HttpResponse {
+ public:
+  virtual ~HttpResponse() noexcept(false) = default;
+  /// Without a `size`, the body is a stream.
+  virtual void send_head(unsigned status, const std::string& type,
+                         std::optional<std::size_t> size) = 0;
+  /// One at a time.
+  virtual kj::Promise<void> write(std::string text) = 0;
+  /// Is rejected when the client has gone, unless that cancels the answer in any case.
+  virtual kj::Promise<void> client_gone() = 0;
 };
-using Pages = std::function<kj::Promise<Page>(const std::string& url)>;  // a path, and its query
 
-/// Serves one connection. Resolves when it has ended. `state` and `pages` must live until then.
-kj::Promise<void> serve_json(PortState& state, const Pages& pages,
-                             std::shared_ptr<net::Socket> socket);
+/// Resolves when the answer is complete. `state` and `response` must live until then. `address`: of
+/// the client.
+kj::Promise<void> answer_http(PortState& state, const RequestHead& head, const std::string& body,
+                              const std::string& address, HttpResponse& response);
+
+kj::Promise<void> send_page(HttpResponse& response, Page page);
+/// How etcd's gateway reports a failure.
+Page failure_page(const GrpcStatus& status);
 
 /// The text as a string of JSON, with its quotes.
 std::string json_string(const std::string& text);

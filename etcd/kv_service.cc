@@ -75,7 +75,7 @@ kj::Promise<Answer> compact_to_the_first(Backend& backend) {
         if (!told) return Answer{backend.say(told.status()), nullptr};
         if (told->compacted > kv::kFirstRevision)
           return Answer{backend.say({base::Code::kCompacted, ""}), nullptr};
-        return answer_at<rpc::CompactionResponse>(backend, backend.revision).first;
+        return answer_at<rpc::CompactionResponse>(backend, backend.now()).first;
       });
 }
 

@@ -130,13 +130,17 @@ kj::Promise<Answer> with_keys(Backend& backend, base::LeaseId lease, Answer answ
 kj::Promise<Answer> time_to_live(Backend& backend,
                                  std::unique_ptr<rpc::LeaseTimeToLiveRequest> request) {
   const base::LeaseId lease = lease_of(request->id());
-  return backend.leases.ask({lease}, false, kAskMs)
+  // The read is only for the header: the reply about a lease names no revision.
+  return backend.newest(client::Consistency::kSerializable)
+      .then([&backend, lease](Outcome&& outcome) {
+        (void)backend.judge(outcome);
+        return backend.leases.ask({lease}, false, kAskMs);
+      })
       .then([&backend, lease, keys = request->keys()](
                 base::Result<std::vector<client::LeaseTime>>&& told) -> kj::Promise<Answer> {
         if (!told) return Answer{backend.say(told.status()), nullptr};
         const client::LeaseTime& time = told->at(0);
-        auto [answer, response] =
-            answer_at<rpc::LeaseTimeToLiveResponse>(backend, backend.revision);
+        auto [answer, response] = answer_at<rpc::LeaseTimeToLiveResponse>(backend, backend.now());
         response->set_id(static_cast<std::int64_t>(lease.value));
         response->set_ttl(time.ttl_ms == 0 ? -1 : static_cast<std::int64_t>(time.left_ms / 1000));
         response->set_grantedttl(static_cast<std::int64_t>((time.ttl_ms + 999) / 1000));
@@ -238,7 +242,7 @@ class KeepAlive final : public Call, private kj::TaskSet::ErrorHandler {
     if (was_busy && !is_busy()) reply_.ready();
     // The answer names the revision from before the renewal. A lease may end right after it, and a
     // client that was told a later revision would believe that its keys were still there then.
-    const base::Revision before = backend_.revision;
+    const base::Revision before = backend_.now();
     auto told = backend_.leases.ask(leases, true, kAskMs);
     tasks_.add(told.then([this, before, leases = std::move(leases)](Told&& times) {
       asking_ = false;

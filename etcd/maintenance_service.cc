@@ -16,6 +16,29 @@ kj::Promise<base::Result<client::MemberStatus>> own_status(Backend& backend) {
   return client::status(backend.loop, backend.endpoint, Backend::kStatusMs);
 }
 
+/// The member that a condition is about.
+base::MemberId subject_of(const client::Condition& condition, const client::MemberStatus& told) {
+  for (const client::PeerStatus& peer : told.peers) {
+    if (peer.name == condition.member) return peer.member;
+  }
+  return told.header.member;
+}
+
+/// Operators such as Cluster API replace a member that names any error. So, as in etcd, these are a
+/// missing leader and alarms, and besides only what is broken at this very member.
+void add_errors(const client::MemberStatus& told, rpc::StatusResponse& to) {
+  if (!told.leader) to.add_errors(no_leader().text);
+  for (const client::Condition& each : told.conditions) {
+    const bool own = each.member == told.name && each.other.empty();
+    const bool broken = each.hinders_writes || each.kind == "diverged";
+    if (each.kind == "full") {
+      to.add_errors("memberID:" + std::to_string(subject_of(each, told).value) + " alarm:NOSPACE ");
+    } else if (own && broken && each.kind != "no-leader") {
+      to.add_errors(each.kind + ": " + each.member + ": " + each.reason);
+    }
+  }
+}
+
 /// Answers with what the own member says. `unread`: why the newest revision could not be read. A
 /// member that has met a leader before still answers then, as in etcd.
 kj::Promise<Answer> tell_status(Backend& backend, GrpcStatus unread = {}) {
@@ -28,17 +51,17 @@ kj::Promise<Answer> tell_status(Backend& backend, GrpcStatus unread = {}) {
             backend, std::max(told->header.revision, backend.revision));
         response->mutable_header()->set_raft_term(told->header.term.value);
         response->set_version(kEtcdVersion);
-        response->set_dbsize(static_cast<std::int64_t>(told->state_bytes));
-        response->set_dbsizeinuse(static_cast<std::int64_t>(told->state_bytes));
+        const MemberView member = backend.state.member();
+        response->set_dbsize(static_cast<std::int64_t>(member.db_bytes));
+        response->set_dbsizeinuse(static_cast<std::int64_t>(member.db_bytes));
+        response->set_dbsizequota(static_cast<std::int64_t>(member.db_quota_bytes));
         response->set_storageversion(kEtcdVersion);
         response->set_leader(told->leader.value);
         response->set_raftterm(told->header.term.value);
         response->set_raftindex(told->commit.value);
         response->set_raftappliedindex(told->header.applied.value);
         response->set_islearner(told->role == "learner");
-        for (const client::Condition& each : told->conditions) {
-          response->add_errors(each.kind + ": " + each.member + ": " + each.reason);
-        }
+        add_errors(told.value(), *response);
         return std::move(answer);
       });
 }
@@ -76,10 +99,7 @@ kj::Promise<Answer> alarm(Backend& backend, std::unique_ptr<rpc::AlarmRequest> r
         auto [answer, response] = answer_at<rpc::AlarmResponse>(backend, told->header.revision);
         for (const client::Condition& each : told->conditions) {
           if (each.kind != "full" || request->alarm() == rpc::CORRUPT) continue;
-          base::MemberId member = backend.member;
-          for (const client::PeerStatus& peer : told->peers) {
-            if (peer.name == each.member) member = peer.member;
-          }
+          const base::MemberId member = subject_of(each, told.value());
           if (request->memberid() != 0 && request->memberid() != member.value) continue;
           if (request->action() == rpc::AlarmRequest::DEACTIVATE) {
             return Answer{{kFailedPrecondition,
@@ -98,7 +118,7 @@ kj::Promise<Answer> alarm(Backend& backend, std::unique_ptr<rpc::AlarmRequest> r
 /// RocksDB gives the room of deleted rows back by itself. So this only refuses whom etcd refuses.
 kj::Promise<Answer> defragment(Backend& backend, std::unique_ptr<rpc::DefragmentRequest>) {
   if (!backend.checks_rights())
-    return answer_at<rpc::DefragmentResponse>(backend, backend.revision).first;
+    return answer_at<rpc::DefragmentResponse>(backend, backend.now()).first;
   kv::Transaction asked;
   asked.then.emplace_back(kv::UsersOperation{});
   return backend.client.read(std::move(asked)).then([&backend](Outcome&& outcome) {
@@ -106,7 +126,7 @@ kj::Promise<Answer> defragment(Backend& backend, std::unique_ptr<rpc::Defragment
     if (status.is_ok() && !std::get<kv::UsersResult>(outcome.result.results.at(0)).all)
       status = grpc_status_of({base::Code::kPermissionDenied, ""});
     if (!status.is_ok()) return Answer{std::move(status), nullptr};
-    return answer_at<rpc::DefragmentResponse>(backend, backend.revision).first;
+    return answer_at<rpc::DefragmentResponse>(backend, backend.now()).first;
   });
 }
 
@@ -118,7 +138,7 @@ kj::Promise<Answer> move_leader(Backend& backend, std::unique_ptr<rpc::MoveLeade
         }
         GrpcStatus status = backend.judge(outcome);
         if (!status.is_ok()) return Answer{std::move(status), nullptr};
-        return answer_at<rpc::MoveLeaderResponse>(backend, backend.revision).first;
+        return answer_at<rpc::MoveLeaderResponse>(backend, backend.now()).first;
       });
 }
 
@@ -175,7 +195,7 @@ kj::Promise<Answer> answer_with_hash(Backend& backend, std::int64_t revision,
   hash->at = base::Revision(unsigned_of(revision));
   return read_state(hash).then([&backend, hash, describe = std::move(describe)] {
     if (!hash->status.is_ok()) return Answer{std::move(hash->status), nullptr};
-    auto [answer, response] = answer_at<Response>(backend, backend.revision);
+    auto [answer, response] = answer_at<Response>(backend, backend.now());
     response->set_hash(static_cast<std::uint32_t>(hash->hasher.value()));
     describe(*hash, *response);
     return std::move(answer);

@@ -10,6 +10,7 @@
 #include "etcd/backend.h"
 #include "etcd/callers.h"
 #include "etcd/grpc.h"
+#include "etcd/http1.h"
 #include "etcd/json.h"
 #include "net/connection.h"
 #include "net/socket.h"
@@ -19,6 +20,8 @@ namespace {
 
 constexpr std::uint32_t kCallMs = 7000;  // etcd's own limit: 5 s, and twice its election timeout
 constexpr std::uint32_t kDrainMs = 1000;
+/// Each takes a connection at the HTTP port, and one HTTP/2 client may ask for thousands at once.
+constexpr std::size_t kMaxOwnPages = 64;
 
 client::Options client_options(const PortOptions& options) {
   client::Options made;
@@ -52,17 +55,19 @@ class Running final : private kj::TaskSet::ErrorHandler {
  public:
   Running(net::Loop& loop, const PortOptions& options)
       : loop_(loop),
-        state_{.timer = loop.timer()},
+        state_{.timer = loop.timer(),
+               .member = options.view,
+               .has_tls = loop.credentials() != nullptr},
         callers_(loop, client_options(options), options.checks_rights, options.knows_token,
                  [this, options](Caller& caller) { return backend_of(caller, options); }),
         backend_(callers_.everybody().backend),
         http_address_(options.http_address),
-        pages_([this](const std::string& url) { return page(url); }),
         connections_(*this) {
     state_.methods_for = [this](const std::string& token, const std::string& user,
                                 const std::string& address) {
       return callers_.methods_for(token, user, address);
     };
+    state_.page = [this](const std::string& url) { return page(url); };
     state_.ended = [audit = options.audit](const Method& method, const std::string& address,
                                            const GrpcStatus& status) {
       if (is_audited(method.grpc_path)) audit(address, method.grpc_path, status.code);
@@ -101,12 +106,12 @@ class Running final : private kj::TaskSet::ErrorHandler {
             .checks_rights = options.checks_rights};
   }
 
-  /// The first bytes tell whether the client speaks HTTP/2, and so gRPC.
+  /// The first bytes tell whether the client speaks HTTP/2.
   kj::Promise<void> serve(std::shared_ptr<net::Socket> socket) {
     static constexpr std::string_view kPreface = "PRI * HTTP/2.0";
     return socket->fill(kPreface.size()).then([this, socket](bool) -> kj::Promise<void> {
       const std::string_view all(socket->data(), socket->available());
-      return all.starts_with(kPreface) ? serve_grpc(socket) : serve_json(state_, pages_, socket);
+      return all.starts_with(kPreface) ? serve_grpc(socket) : serve_http1(state_, socket);
     });
   }
 
@@ -125,7 +130,15 @@ class Running final : private kj::TaskSet::ErrorHandler {
     }
     if (path == "/health") return health(url);
     if (path == "/livez") return own_page("/livez");
-    if (path == "/readyz") return own_page("/readyz?for=read");
+    if (path == "/readyz") {
+      return own_page(asks_for(url, "exclude=linearizable_read") ? "/readyz?for=stale"
+                                                                 : "/readyz?for=read");
+    }
+    for (const char* check :
+         {"/livez/serializable_read", "/readyz/serializable_read", "/readyz/linearizable_read",
+          "/readyz/data_corruption", "/readyz/non_learner"}) {
+      if (path == check) return own_page(path);
+    }
     if (path == "/metrics") return metrics();
     return Page{404,
                 "{\"error\":\"no such page; there are /version, /health, /livez, /readyz and "
@@ -177,7 +190,13 @@ class Running final : private kj::TaskSet::ErrorHandler {
   kj::Promise<Page> own_page(const std::string& url) {
     const auto address = net::parse_address(http_address_);
     if (!address) return Page{404, "{\"error\":\"this member serves no pages\"}"};
-    return net::dial(loop_, address.value(), Backend::kStatusMs).then([this, url](auto socket) {
+    if (own_pages_ >= kMaxOwnPages)
+      return failure_page(grpc_status_of({base::Code::kOverloaded, ""}));
+    ++own_pages_;
+    return fetch(address.value(), url).attach(kj::defer([this] { --own_pages_; }));
+  }
+  kj::Promise<Page> fetch(const net::Address& address, const std::string& url) {
+    return net::dial(loop_, address, Backend::kStatusMs).then([this, url](auto socket) {
       auto stream = net::byte_stream(std::move(socket));
       auto http = kj::newHttpClient(headers_, *stream);
       auto answer = http->request(kj::HttpMethod::GET, url, kj::HttpHeaders(headers_));
@@ -206,7 +225,7 @@ class Running final : private kj::TaskSet::ErrorHandler {
   Backend& backend_;  // for the pages
   const std::string http_address_;
   const kj::HttpHeaderTable headers_;
-  const Pages pages_;
+  std::size_t own_pages_ = 0;  // that are being fetched
   std::set<GrpcConnection*> grpc_;
   kj::TaskSet connections_;
   std::unique_ptr<net::Listener> listener_;

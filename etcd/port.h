@@ -11,6 +11,7 @@
 
 #include "base/ids.h"
 #include "base/status.h"
+#include "etcd/member_view.h"
 #include "net/address.h"
 #include "net/doorbell.h"
 
@@ -23,6 +24,7 @@ struct PortOptions {
   std::string http_address;  // where the own member serves /metrics
   base::ClusterId cluster;
   base::MemberId member;
+  std::function<MemberView()> view;     // Any thread.
   std::function<bool()> checks_rights;  // whether the cluster does. Any thread.
   /// Whether a token is that of a login. nullopt: the member may learn of it soon. Any thread.
   std::function<std::optional<bool>(const std::string& token)> knows_token;

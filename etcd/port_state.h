@@ -11,6 +11,7 @@
 
 #include <kj/timer.h>
 
+#include "etcd/member_view.h"
 #include "etcd/method.h"
 
 namespace etcd {
@@ -26,6 +27,10 @@ class Memory {
   Memory& operator=(const Memory&) = delete;
   /// Then whatever needs more is refused.
   bool is_full() const { return bytes_ > limit_bytes_ || (all_ != nullptr && all_->is_full()); }
+  /// Then clients that take nothing of their streams lose them.
+  bool is_short() const {
+    return bytes_ > limit_bytes_ / 2 || (all_ != nullptr && all_->is_short());
+  }
   std::size_t bytes() const { return bytes_; }
 
  private:
@@ -54,6 +59,13 @@ class HeldBytes {
   std::size_t bytes_ = 0;
 };
 
+/// A page that clients get with GET, such as /version.
+struct Page {
+  unsigned status = 200;
+  std::string body;
+  std::string type = "application/json";
+};
+
 struct PortState {
   static constexpr std::size_t kHeldBytes = 512 << 20;
   static constexpr std::size_t kHeldBytesOfConnection = 128 << 20;
@@ -70,11 +82,25 @@ struct PortState {
   std::function<MethodsPtr(const std::string& token, const std::string& user,
                            const std::string& address)>
       methods_for{};
+  /// `url`: a path, and its query.
+  std::function<kj::Promise<Page>(const std::string& url)> page{};
+  std::function<MemberView()> member = [] { return MemberView(); };
+  bool has_tls = false;
+  base::Revision revision{};  // the newest one that any caller was told
   Memory memory{kHeldBytes};
   /// Called when a call of a client at `address` has ended. kCanceled: nobody waited for its end.
   std::function<void(const Method& method, const std::string& address, const GrpcStatus& status)>
       ended = [](const Method&, const std::string&, const GrpcStatus&) {};
 };
+
+inline GrpcStatus no_leader() {
+  return grpc_status_of({base::Code::kNoLeader, ""});
+}
+
+/// For a stream whose client requires a leader: ends it once the member had none at three looks in
+/// a row, a second apart. etcd does the same, so that one election ends no watch. Dropping the
+/// promise stops the looks.
+kj::Promise<void> end_without_leader(const PortState& state, Reply& reply);
 
 /// Null if there is none.
 inline const Method* find_method(const PortState::Methods& methods, std::string Method::*path,

@@ -15,9 +15,10 @@ namespace {
 
 constexpr std::uint64_t kProgressEveryMs = 5'000;
 constexpr std::uint64_t kLookAtWatchesMs = 1'000;  // how often it is looked who is to be told what
-/// A call ends after no member has told its watches anything for so long. A silent member is
-/// noticed after 2 s, and the rest is for finding another one.
+/// A call that requires a leader ends after no member has told its watches anything for so long. A
+/// silent member is noticed after 2 s, and the rest is for finding another one.
 constexpr std::uint64_t kUnservedMs = 4'000;
+constexpr std::uint64_t kRetryMs = 200;   // after a read that no member has served
 constexpr std::int64_t kAllWatches = -1;  // the id in an answer that is about no single watch
 /// While more than this waits to be dealt with, the client can send no more requests.
 constexpr std::size_t kRequestBytes = 64 << 10;
@@ -53,6 +54,8 @@ std::size_t add_event(client::WatchEvent&& from, rpc::WatchResponse& to) {
 /// - The first answer about a watch says that it was created, and comes before its events.
 /// - All changes of one revision are in one answer, unless the client wants it in parts.
 /// - An answer without events says: all events up to its revision were sent.
+/// - Unless its client requires a leader, the call waits through any outage. Some clients never
+///   start a watch again.
 /// - Missing previous values are read for one batch at a time, and sent revision by revision.
 class WatchCall final : public Call, private kj::TaskSet::ErrorHandler {
  public:
@@ -117,11 +120,15 @@ class WatchCall final : public Call, private kj::TaskSet::ErrorHandler {
     return made;
   }
 
-  /// Ends the call. Its client then starts the watches anew, perhaps at another member. Only after
-  /// "no leader" it gives them up, so only those hear that who have asked for it.
-  void interrupt(bool leaderless) {
-    const bool named = leaderless && reply_.requires_leader();
-    reply_.finish({kUnavailable, named ? "etcdserver: no leader" : "etcdserver: leader changed"});
+  /// Ends the call. Its client then starts the watches anew, perhaps at another member. After "no
+  /// leader" it would give them up.
+  void interrupt() { reply_.finish({kUnavailable, "etcdserver: leader changed"}); }
+
+  static bool is_served(const GrpcStatus& status) {
+    return status.code != kUnavailable && status.code != kResourceExhausted;
+  }
+  kj::Promise<void> retry_delay() {
+    return backend_.state.timer.afterDelay(kRetryMs * kj::MILLISECONDS);
   }
 
   void end_if_over() {
@@ -151,21 +158,22 @@ class WatchCall final : public Call, private kj::TaskSet::ErrorHandler {
     }
     auto answered = backend_.client.read(std::move(question), consistency);
     tasks_.add(answered.then([this, count](client::Outcome&& outcome) {
-      asking_ = false;
       const GrpcStatus status = backend_.judge(outcome);
-      const bool served = status.code != kUnavailable && status.code != kResourceExhausted;
+      const bool served = is_served(status);
       const bool was_busy = is_busy();
-      for (std::size_t i = 0; i < count; ++i) {
+      std::size_t left = count;
+      for (; left > 0 && (served || !needs_newest(requests_.front())); --left) {
         request_bytes_ -= size_bytes(requests_.front());
         const rpc::WatchRequest request = std::move(requests_.front());
         requests_.pop_front();
-        if (!served && needs_newest(request))
-          return interrupt(outcome.status.code() == base::Code::kNoLeader);
         handle(request, served ? status : GrpcStatus());
       }
       if (was_busy && !is_busy()) reply_.ready();
       end_if_over();
-      ask();
+      return (left > 0 ? retry_delay() : kj::READY_NOW).then([this] {
+        asking_ = false;
+        ask();
+      });
     }));
   }
 
@@ -264,6 +272,7 @@ class WatchCall final : public Call, private kj::TaskSet::ErrorHandler {
   /// Sends what has changed. Resolves when the watch may go on.
   kj::Promise<void> tell(std::int64_t id, client::WatchBatch&& batch) {
     backend_.saw(batch.revision);
+    backend_.term = std::max(backend_.term, batch.header.term);
     const Watch& watch = watches_.at(id);
     if (!watch.previous || !lacks_previous(batch)) return send(id, batch);
     // The watcher may live longer than this call. So it gets a promise that breaks with the call.
@@ -274,7 +283,7 @@ class WatchCall final : public Call, private kj::TaskSet::ErrorHandler {
     added.watcher_id = watch.watcher_id;
     added.sent = kj::mv(sent.fulfiller);
     if (backend_.state.memory.is_full()) {
-      interrupt(false);
+      interrupt();
     } else if (incomplete_.size() == 1) {
       complete();
     }
@@ -288,8 +297,9 @@ class WatchCall final : public Call, private kj::TaskSet::ErrorHandler {
           Incomplete& first = *incomplete_.front();
           const auto at = watches_.find(first.id);
           const bool there = at != watches_.end() && at->second.watcher_id == first.watcher_id;
+          if (there && !is_served(read)) return retry_delay().then([this] { complete(); });
           if (there && (!read.is_ok() || backend_.state.memory.is_full())) {
-            interrupt(false);
+            interrupt();
             return kj::READY_NOW;
           }
           while (there && first.next < first.values.complete()) add_part(first, at->second);
@@ -361,12 +371,14 @@ class WatchCall final : public Call, private kj::TaskSet::ErrorHandler {
     return reply_.drained();
   }
 
-  /// Ends the call if no member serves its watches, since a member that is cut off hears nothing.
   /// Tells the clients that want it up to where nothing has happened. Nobody else would do that
   /// while the store is quiet.
   void look_later() {
     tasks_.add(backend_.state.timer.afterDelay(kLookAtWatchesMs * kj::MILLISECONDS).then([this] {
-      if (!watches_.empty() && backend_.watcher.silent_ms() > kUnservedMs) return interrupt(true);
+      const bool unserved = !watches_.empty() && backend_.watcher.silent_ms() > kUnservedMs;
+      // Without a leader, end_without_leader() ends the call.
+      if (unserved && reply_.requires_leader() && backend_.state.member().has_leader)
+        return interrupt();
       const std::uint64_t now_ms = base::boot_ms();
       for (auto& [id, watch] : watches_) {
         const bool due = watch.progress_notify && now_ms >= watch.told_ms + kProgressEveryMs;
@@ -384,7 +396,7 @@ class WatchCall final : public Call, private kj::TaskSet::ErrorHandler {
     watches_.erase(id);
     // The login has expired, which ends no open watch in etcd. A client that has to begin a new
     // call logs in anew, and its watches go on.
-    if (why.code() == base::Code::kUnauthenticated) return interrupt(false);
+    if (why.code() == base::Code::kUnauthenticated) return interrupt();
     rpc::WatchResponse last = response(id, backend_.revision);
     last.set_canceled(true);
     // After a restore from a backup, the client has to read everything again.

@@ -189,17 +189,15 @@ struct TlsCallbacks {
            "', this one is '" + tls.own_.cluster + "'";
   }
 
-  /// Clients of gRPC offer only HTTP/2. Whoever also offers HTTP/1.1 gets that, because the port
-  /// for clients of etcd has its JSON API and its pages only there. The port for people and probes,
-  /// which admits everybody, has no HTTP/2 at all.
+  /// HTTP/2 comes first: a proxy offers both protocols, and gRPC needs this one. The port for
+  /// people and probes, which admits everybody, has only HTTP/1.1.
   static int choose_protocol(SSL* ssl, const unsigned char** chosen, unsigned char* chosen_size,
                              const unsigned char* offered, unsigned offered_size, void*) {
-    static constexpr unsigned char kOurs[] = "\x08http/1.1\x02h2";
-    constexpr unsigned kFirst = 9;
-    const unsigned size = tls_of(ssl).admits_ == Admits::kCertified ? sizeof kOurs - 1 : kFirst;
+    static constexpr unsigned char kBoth[] = "\x02h2\x08http/1.1";
+    const unsigned skipped = tls_of(ssl).admits_ == Admits::kCertified ? 0 : 3;
     unsigned char* found = nullptr;
-    if (SSL_select_next_proto(&found, chosen_size, kOurs, size, offered, offered_size) !=
-        OPENSSL_NPN_NEGOTIATED)
+    if (SSL_select_next_proto(&found, chosen_size, kBoth + skipped, sizeof kBoth - 1 - skipped,
+                              offered, offered_size) != OPENSSL_NPN_NEGOTIATED)
       return SSL_TLSEXT_ERR_NOACK;
     *chosen = found;
     return SSL_TLSEXT_ERR_OK;

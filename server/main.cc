@@ -25,6 +25,7 @@
 #include "server/process/config.h"
 #include "server/process/fault_plane.h"
 #include "server/process/log_sink.h"
+#include "server/status/etcd_figures.h"
 #include "server/threads/watchdog.h"
 
 /// The allocator, jemalloc, reads its settings from this name before main() begins.
@@ -171,6 +172,15 @@ std::string_view audit_of(int code) {
   }
 }
 
+etcd::MemberView view_of(const server::Shared& shared) {
+  const auto status = shared.board.read();
+  return {.has_leader = static_cast<bool>(status->replica.core.leader),
+          .term = status->replica.core.term,
+          .revision = status->replica.position.revision,
+          .db_bytes = server::db_bytes(shared),
+          .db_quota_bytes = server::db_quota_bytes(shared)};
+}
+
 /// The port for clients of etcd, with its thread, if the configuration asks for it.
 class EtcdPort {
  public:
@@ -192,6 +202,7 @@ class EtcdPort {
         .http_address = config.listen_http.to_string(),
         .cluster = config.cluster,
         .member = config.self,
+        .view = [&node] { return view_of(node.shared()); },
         .checks_rights = [&node] { return node.authenticates(); },
         .knows_token = [&node](const std::string& token) { return node.knows_token(token); },
         .audit =

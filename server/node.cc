@@ -164,6 +164,7 @@ class Node::Impl {
   bool wait_until_stopped(std::uint32_t timeout_ms);
 
   const DoorThread& door() const { return door_; }
+  const Shared& shared() const { return shared_; }
   bool authenticates() const { return shared_.rights.read()->enabled; }
   std::optional<bool> knows_token(const std::string& token) const {
     const auto found = find_login(shared_, token);
@@ -395,6 +396,9 @@ Status Node::wait_until_listening() {
 }
 std::uint16_t Node::client_port() const {
   return impl_->door().client_port();
+}
+const Shared& Node::shared() const {
+  return impl_->shared();
 }
 bool Node::authenticates() const {
   return impl_->authenticates();

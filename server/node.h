@@ -15,6 +15,8 @@
 
 namespace server {
 
+struct Shared;
+
 /// Invariants:
 /// - each role has a thread of its own, until it returns after stop();
 /// - in an orderly end, drain() hands leadership over and lets pending requests finish; stop() then
@@ -42,6 +44,8 @@ class Node {
   base::Status wait_until_listening();
   std::uint16_t client_port() const;
   std::uint16_t http_port() const;
+  /// What any thread may read of this member.
+  const Shared& shared() const;
   /// Whether this cluster checks who its clients are, as far as this member knows. Any thread.
   bool authenticates() const;
   /// Whether the token is that of a login. nullopt: this member may learn of it soon. Any thread.

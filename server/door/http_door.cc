@@ -60,15 +60,20 @@ class HttpDoor::Impl final : public kj::HttpService {
   kj::Promise<void> request(kj::HttpMethod method, kj::StringPtr url, const kj::HttpHeaders&,
                             kj::AsyncInputStream&, Response& response) override {
     ++counters_.http_requests;
-    const bool reads = method == kj::HttpMethod::GET || method == kj::HttpMethod::HEAD;
+    const bool options = method == kj::HttpMethod::OPTIONS;
+    const bool reads = method == kj::HttpMethod::GET || method == kj::HttpMethod::HEAD || options;
     const auto [path, query] = split_url(url);
-    const Page page = reads ? make(path, query)
-                            : Page{405, "Method Not Allowed", "text/plain", "only GET and HEAD\n"};
+    Page page = reads
+                    ? make(path, query)
+                    : Page{405, "Method Not Allowed", "text/plain", "only GET, HEAD and OPTIONS\n"};
+    // HAProxy checks health with OPTIONS, by default of the path "/".
+    if (options && page.status == 404) page = {};
+    if (options) page.body.clear();
     kj::HttpHeaders headers(*headers_);
     headers.set(kj::HttpHeaderId::CONTENT_TYPE, kj::StringPtr(page.type));
     auto stream =
         response.send(page.status, kj::StringPtr(page.status_text), headers, page.body.size());
-    if (method == kj::HttpMethod::HEAD) return kj::READY_NOW;
+    if (method == kj::HttpMethod::HEAD || options) return kj::READY_NOW;
     auto body = kj::heapString(page.body.data(), page.body.size());
     auto written = stream->write(body.begin(), body.size());
     return written.attach(kj::mv(body), kj::mv(stream));
@@ -96,9 +101,32 @@ class HttpDoor::Impl final : public kj::HttpService {
     return ready_page(dead ? std::vector{*dead} : std::vector<health::Condition>());
   }
 
+  /// Fails if this member's state is known to be wrong or incomplete.
+  Page corruption() const {
+    std::vector<health::Condition> found = conditions_of(shared_);
+    std::erase_if(found, [this](const health::Condition& each) {
+      return each.subject != shared_.config.self ||
+             (each.kind != health::ConditionKind::kDiverged &&
+              each.kind != health::ConditionKind::kQuarantined);
+    });
+    return ready_page(found);
+  }
+
+  Page votes() const {
+    const auto status = shared_.board.read();
+    if (status->replica.core.configuration.find_voter(shared_.config.self) != nullptr)
+      return ready_page({});
+    return {503, "Service Unavailable", "text/plain", "this member does not vote\n"};
+  }
+
+  /// The paths with two parts are etcd's single checks.
   Page make(const std::string& path, const std::string& query) const {
-    if (path == "/livez") return livez();
+    if (path == "/livez" || path == "/livez/serializable_read") return livez();
     if (path == "/readyz") return readyz(query);
+    if (path == "/readyz/linearizable_read") return readyz("for=read");
+    if (path == "/readyz/serializable_read") return readyz("for=stale");
+    if (path == "/readyz/data_corruption") return corruption();
+    if (path == "/readyz/non_learner") return votes();
     if (path == "/health") {
       return {200, "OK", "application/json", health_page(shared_, parse_health_query(query))};
     }

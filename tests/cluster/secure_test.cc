@@ -86,12 +86,14 @@ TEST_F(Secure, ClientsOfEtcdUseTheSameCertificates) {
                          "--cert", own + "tls.crt", "--key", own + "tls.key", "get", "k"},
                         {"ETCDCTL_API=3"});
   EXPECT_EQ(got.out, "k\nv\n") << got.err << " (run scripts/setup tests)";
-  // curl offers HTTP/2 as well, and the pages of this port are only in HTTP/1.1.
+  // curl offers both protocols, as proxies do. It gets HTTP/2, and the pages in that.
   std::vector<std::string> curl = {"curl",     "--silent",     "--show-error",
                                    "--cacert", own + "ca.crt", "https://" + address + "/version"};
   EXPECT_NE(run(curl).exit_code, 0) << "a client without a certificate was served";
   curl.insert(curl.end(), {"--cert", own + "tls.crt", "--key", own + "tls.key"});
+  curl.insert(curl.end(), {"--write-out", " HTTP/%{http_version}"});
   const Ended version = run(curl);
+  EXPECT_TRUE(version.out.ends_with(" HTTP/2")) << version.out;
   EXPECT_NE(version.out.find("etcdserver"), std::string::npos) << version.out << version.err;
 }
 

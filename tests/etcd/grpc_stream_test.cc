@@ -8,6 +8,7 @@
 
 #include "etcd/rpc.pb.h"
 #include "net/loop.h"
+#include "tests/etcd/gzipped.h"
 
 namespace etcd {
 namespace {
@@ -57,12 +58,10 @@ class GrpcStreamTest : public testing::Test {
       return methods;
     };
   }
-  std::unique_ptr<GrpcStream> open(const std::string& path,
-                                   const std::string& type = "application/grpc") {
-    auto stream = std::make_unique<GrpcStream>(state_, memory_, [this] { ++changes_; });
-    stream->header(":path", path);
-    stream->header("content-type", type);
-    stream->headers_complete();
+  std::unique_ptr<GrpcStream> open(const std::string& path, RequestHead head = {}) {
+    head.url = path;
+    auto stream = std::make_unique<GrpcStream>(peer_, std::move(head), [this] { ++changes_; });
+    stream->begin();
     return stream;
   }
   static std::string answer(GrpcStream& stream) {
@@ -74,7 +73,7 @@ class GrpcStreamTest : public testing::Test {
   net::Loop loop_;  // KJ's promises need one
   PortState state_{.timer = loop_.timer()};
   static constexpr std::size_t kMemoryBytes = 10'000;
-  Memory memory_{kMemoryBytes, &state_.memory};
+  Peer peer_{state_, kMemoryBytes};
   int changes_ = 0;
 };
 
@@ -130,21 +129,50 @@ TEST_F(GrpcStreamTest, RefusesWhatItCannotRead) {
     stream->handle_request();
     return stream->finished() ? stream->status().code : -1;
   };
-  EXPECT_EQ(code_after(framed("key", 1), false), kUnimplemented) << "compressed";
+  EXPECT_EQ(code_after(framed("key", 1), false), kInternal) << "compressed, but by nothing";
   EXPECT_EQ(code_after(std::string("\0\x7f\xff\xff\xff", 5), false), kInvalidArgument) << "large";
   EXPECT_EQ(code_after(std::string("\0\0\0\0\x02\x0a\x05", 7), false), kInternal) << "no message";
   EXPECT_EQ(code_after(framed("key").substr(0, 7), true), kInternal) << "cut off";
   EXPECT_EQ(code_after(framed("key").substr(0, 7), false), -1) << "the rest may still come";
   EXPECT_EQ(open("/nothing")->status().code, kUnimplemented);
-  EXPECT_EQ(open("/echo", "text/html")->status().code, kInvalidArgument);
   EXPECT_EQ(state_.memory.bytes(), 0u);
+}
+
+TEST_F(GrpcStreamTest, InflatesGzipUpToTheLimitOfARequest) {
+  std::string answered;
+  const auto code_of = [&](const std::string& bytes, const std::string& encoding = "gzip") {
+    auto stream = open("/echo", {.grpc_encoding = encoding});
+    stream->data(std::string{1, 0, 0, static_cast<char>(bytes.size() >> 8),
+                             static_cast<char>(bytes.size())} +
+                 bytes);
+    stream->handle_request();
+    answered = answer(*stream);
+    return stream->status().code;
+  };
+  const std::string message = framed("key").substr(5), whole = gzipped(message);
+  EXPECT_EQ(code_of(whole), kOk);
+  EXPECT_EQ(answered, framed("key"));
+  EXPECT_EQ(code_of(gzipped(message.substr(0, 2)) + gzipped(message.substr(2))), kOk);
+  EXPECT_EQ(answered, framed("key"));
+  EXPECT_EQ(code_of(whole.substr(0, whole.size() - 1)), kInternal);
+  EXPECT_EQ(code_of(whole + "more"), kInternal);
+  EXPECT_EQ(code_of(""), kInternal);
+  EXPECT_EQ(code_of(whole, "snappy"), kUnimplemented);
+  EXPECT_EQ(code_of(gzipped(std::string(PortState::kRequestBytes + 1, 'x'))), kInvalidArgument);
+}
+
+TEST_F(GrpcStreamTest, RefusesAtOnceWhoRequiresALeaderWhileThereIsNone) {
+  EXPECT_FALSE(open("/echo", {.requires_leader = true})->finished());
+  state_.member = [] { return MemberView{.has_leader = false}; };
+  EXPECT_EQ(open("/echo", {.requires_leader = true})->status().text, "etcdserver: no leader");
+  EXPECT_FALSE(open("/echo")->finished());
 }
 
 TEST_F(GrpcStreamTest, RefusesNewCallsWhileTooMuchIsHeld) {
   auto slow = open("/echo");
   slow->data(framed("key").substr(0, 7));
   EXPECT_EQ(state_.memory.bytes(), GrpcStream::kCallBytes + 7);
-  HeldBytes others(memory_);
+  HeldBytes others(peer_.memory);
   others.set(kMemoryBytes);
   EXPECT_EQ(open("/echo")->status().code, kResourceExhausted);
   EXPECT_FALSE(slow->finished());
@@ -152,7 +180,7 @@ TEST_F(GrpcStreamTest, RefusesNewCallsWhileTooMuchIsHeld) {
 
 /// After any other code etcd's clients give up all watches of the call for good.
 TEST_F(GrpcStreamTest, TellsAWatchToComeAgainWhileTooMuchIsHeld) {
-  HeldBytes others(memory_);
+  HeldBytes others(peer_.memory);
   others.set(kMemoryBytes + 1);
   Method watch{.grpc_path = kWatchPath, .json_path = "", .streams = true};
   watch.begin = [](Reply& reply) { return std::make_unique<Echo>(reply); };
@@ -172,10 +200,9 @@ TEST_F(GrpcStreamTest, ReadsTheHeadersOfEtcdsClients) {
   };
   using Headers = std::vector<std::pair<std::string, std::string>>;
   const auto send = [&](const Headers& headers) {
-    GrpcStream stream(state_, memory_, [] {});
-    for (const auto& [name, value] : headers) stream.header(name, value);
-    stream.headers_complete();
-    return stream.requires_leader();
+    RequestHead head;
+    for (const auto& [name, value] : headers) head.add(name, value);
+    return open("/echo", head)->requires_leader();
   };
   EXPECT_TRUE(send({{"hasleader", "true"}, {"authorization", "a"}}));
   EXPECT_EQ(token, "a");

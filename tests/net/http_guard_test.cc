@@ -49,10 +49,22 @@ TEST(HttpGuard, TakesOneBodyOfAPlainLength) {
   };
   EXPECT_EQ(body_bytes("Content-Length: 100"), 100);
   EXPECT_EQ(body_bytes("A: b"), 0);
-  for (const char* header : {"Content-Length: 101", "Content-Length: 010", "Content-Length: 1e1",
-                             "Content-Length: 5\r\nContent-Length: 5", "Content-Length: -5",
-                             "Content-Length: 99999999999999999999", "Transfer-Encoding: chunked"})
+  for (const char* header :
+       {"Content-Length: 101", "Content-Length: 010", "Content-Length: 1e1",
+        "Content-Length: 5\r\nContent-Length: 5", "Content-Length: -5",
+        "Content-Length: 99999999999999999999", "Transfer-Encoding : chunked",
+        "Transfer-Encoding: gzip, chunked", "Transfer-Encoding: chunked\r\nContent-Length: 5",
+        "Content-Length: 0\r\nTransfer-Encoding: chunked",
+        "Transfer-Encoding: chunked\r\nTransfer-Encoding: chunked"})
     EXPECT_EQ(body_bytes(header), -1) << header;
+}
+
+TEST(HttpGuard, OnlyHttp11HasChunksAndContinue) {
+  EXPECT_TRUE(judge("POST / HTTP/1.1\r\nTransfer-Encoding: Chunked\r\n\r\n", 100).chunked);
+  EXPECT_EQ(judge("POST / HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n", 100).verdict,
+            HeadVerdict::kRefused);
+  EXPECT_TRUE(judge("POST / HTTP/1.1\r\nExpect: 100-Continue\r\n\r\n", 100).expects_continue);
+  EXPECT_FALSE(judge("POST / HTTP/1.0\r\nExpect: 100-continue\r\n\r\n", 100).expects_continue);
 }
 
 }  // namespace

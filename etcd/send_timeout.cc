@@ -1,0 +1,55 @@
+#include "etcd/send_timeout.h"
+
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+
+#include <utility>
+
+namespace etcd {
+namespace {
+
+/// Errors are ignored: the socket may be closed by now.
+class SendTimeout {
+ public:
+  SendTimeout(net::Socket& socket, const Memory& memory, std::function<bool()> streams)
+      : socket_(socket), memory_(memory), streams_(std::move(streams)) {
+    socklen_t size = sizeof usual_ms_;
+    ::getsockopt(socket_.descriptor(), IPPROTO_TCP, TCP_USER_TIMEOUT, &usual_ms_, &size);
+  }
+  ~SendTimeout() { lift(false); }
+  SendTimeout(const SendTimeout&) = delete;
+  SendTimeout& operator=(const SendTimeout&) = delete;
+
+  kj::Promise<void> follow(kj::Timer& timer) {
+    constexpr kj::Duration kEvery = 5 * kj::SECONDS;
+    return timer.afterDelay(kEvery).then([this, &timer] {
+      lift(streams_() && !memory_.is_short());
+      return follow(timer);
+    });
+  }
+
+ private:
+  void lift(bool lifted) {
+    if (std::exchange(lifted_, lifted) == lifted) return;
+    const int ms = lifted ? 0 : usual_ms_;
+    ::setsockopt(socket_.descriptor(), IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof ms);
+  }
+
+  net::Socket& socket_;
+  const Memory& memory_;
+  const std::function<bool()> streams_;
+  int usual_ms_ = 0;
+  bool lifted_ = false;
+};
+
+}  // namespace
+
+kj::Promise<void> allow_pauses(kj::Timer& timer, net::Socket& socket, const Memory& memory,
+                               std::function<bool()> streams) {
+  auto timeout = kj::heap<SendTimeout>(socket, memory, std::move(streams));
+  auto followed = timeout->follow(timer);
+  return followed.attach(kj::mv(timeout)).eagerlyEvaluate(nullptr);
+}
+
+}  // namespace etcd

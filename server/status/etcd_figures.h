@@ -1,0 +1,15 @@
+// What etcd's tools expect to read of a member, in etcd's terms. Any thread.
+#pragma once
+
+#include <cstdint>
+
+#include "server/status/shared.h"
+
+namespace server {
+
+/// The size of the state. It is never 0, because `etcdctl endpoint status` divides by it.
+std::uint64_t db_bytes(const Shared& shared);
+/// The size of the state at which writes are refused: the quota, or else what the volume can hold.
+std::uint64_t db_quota_bytes(const Shared& shared);
+
+}  // namespace server
