@@ -103,6 +103,7 @@ std::vector<Method> lease_methods(Backend& backend);
 std::vector<Method> watch_methods(Backend& backend);
 std::vector<Method> cluster_methods(Backend& backend);
 std::vector<Method> maintenance_methods(Backend& backend);
+std::vector<Method> snapshot_methods(Backend& backend);
 std::vector<Method> lock_methods(Backend& backend);
 std::vector<Method> auth_methods(Backend& backend);
 std::vector<Method> health_methods(Backend& backend);

@@ -24,7 +24,7 @@ Caller::Caller(net::Loop& loop, const client::Options& options,
   backend.identity = options.identity;
   for (auto* list :
        {&kv_methods, &range_stream_methods, &watch_methods, &lease_methods, &cluster_methods,
-        &maintenance_methods, &lock_methods, &auth_methods, &health_methods}) {
+        &maintenance_methods, &snapshot_methods, &lock_methods, &auth_methods, &health_methods}) {
     for (Method& each : list(backend)) methods.push_back(std::move(each));
   }
 }

@@ -5,6 +5,8 @@
 
 #include "base/ids.h"
 #include "etcd/backend.h"
+#include "etcd/join.h"
+#include "net/address.h"
 
 namespace etcd {
 namespace {
@@ -39,12 +41,13 @@ std::string scheme_of(const Backend& backend) {
 
 void tell(const Member& from, const Backend& backend, rpc::Member& to) {
   to.set_id(from.id.value);
-  to.set_name(from.name);
+  if (!is_placeholder(from))
+    to.set_name(from.name);  // etcdctl calls one without a name "unstarted"
   to.add_peerurls(scheme_of(backend) + from.peer_address);
   const auto at = backend.addresses.find(from.id);
   const bool served = at != backend.addresses.end() && !at->second.empty();
   if (served) to.add_clienturls(scheme_of(backend) + at->second);
-  to.set_islearner(!from.voter);
+  to.set_islearner(!from.voter && !(from.promote && !from.incarnation));
 }
 
 MemberChange change_of(MemberChange::Kind kind, std::uint64_t id) {
@@ -158,9 +161,57 @@ kj::Promise<Answer> list(Backend& backend, std::unique_ptr<rpc::MemberListReques
   });
 }
 
-/// In etcd a member gets its name when it starts. Here the name decides who the member is.
-kj::Promise<Answer> add(Backend&, std::unique_ptr<rpc::MemberAddRequest>) {
-  return refuse({kUnimplemented, "holdfast: a new member needs a name: use `holdfast member add`"});
+/// HOST:PORT of the only URL, whatever its scheme. Empty: there is no such URL.
+std::string peer_address_of(const rpc::MemberAddRequest& request) {
+  if (request.peerurls_size() != 1) return "";
+  const std::string& url = request.peerurls(0);
+  for (const std::string_view scheme : {"http://", "https://"}) {
+    if (!url.starts_with(scheme)) continue;
+    const auto address = net::parse_address(url.substr(scheme.size()));
+    if (address) return address->to_string();
+  }
+  return "";
+}
+
+/// Adds the member that --initial-cluster has at this address, or else a placeholder (join.h).
+MemberChange addition(const Backend& backend, const std::string& address,
+                      const std::vector<Member>& members) {
+  MemberChange wanted;
+  wanted.kind = MemberChange::Kind::kAdd;
+  wanted.name = wanted.peer_address = address;
+  for (const InitialMember& each : backend.state.initial_cluster) {
+    const bool moved = std::ranges::find(members, each.id, &Member::id) != members.end();
+    if (each.peer_address != address || moved) continue;
+    wanted.name = each.name;
+    wanted.client_address = each.client_address;
+  }
+  return wanted;
+}
+
+kj::Promise<Answer> add(Backend& backend, std::unique_ptr<rpc::MemberAddRequest> request) {
+  const std::string address = peer_address_of(*request);
+  if (address.empty())
+    return refuse({kInvalidArgument, "etcdserver: given member URLs are invalid"});
+  return backend.client.members({})
+      .then([&backend, address,
+             learner = request->islearner()](Outcome&& known) -> kj::Promise<Answer> {
+        if (!known.status.is_ok()) return refuse(backend.judge(known));
+        if (std::ranges::find(known.members, address, &Member::peer_address) != known.members.end())
+          return refuse({kFailedPrecondition, "etcdserver: Peer URLs already exists"});
+        MemberChange wanted = addition(backend, address, known.members);
+        wanted.learner = learner;
+        return backend.client.members(std::move(wanted)).then([&backend](Outcome&& outcome) {
+          return answer_with_members<rpc::MemberAddResponse>(backend, kj::mv(outcome));
+        });
+      })
+      .then([url = scheme_of(backend) + address](Answer&& answer) {
+        if (!answer.status.is_ok()) return std::move(answer);
+        auto& response = static_cast<rpc::MemberAddResponse&>(*answer.message);
+        for (const rpc::Member& each : response.members()) {
+          if (each.peerurls(0) == url) *response.mutable_member() = each;
+        }
+        return std::move(answer);
+      });
 }
 
 kj::Promise<Answer> remove(Backend& backend, std::unique_ptr<rpc::MemberRemoveRequest> request) {

@@ -221,14 +221,6 @@ kj::Promise<Answer> hash_all(Backend& backend, std::unique_ptr<rpc::HashRequest>
                                              [](const StateHash&, rpc::HashResponse&) {});
 }
 
-// ---- What is done in another way ----
-
-kj::Promise<Answer> save_snapshot(Backend&, std::unique_ptr<rpc::SnapshotRequest>) {
-  return refuse(
-      {kUnimplemented,
-       "holdfast: there are no snapshots in etcd's format: use `holdfast snapshot save`"});
-}
-
 }  // namespace
 
 std::vector<Method> maintenance_methods(Backend& backend) {
@@ -238,8 +230,7 @@ std::vector<Method> maintenance_methods(Backend& backend) {
           method_of(backend, "Maintenance/MoveLeader", "/v3/maintenance/transfer-leadership",
                     move_leader),
           method_of(backend, "Maintenance/Hash", "/v3/maintenance/hash", hash_all),
-          method_of(backend, "Maintenance/HashKV", "/v3/maintenance/hashkv", hash_kv),
-          method_of(backend, "Maintenance/Snapshot", "/v3/maintenance/snapshot", save_snapshot)};
+          method_of(backend, "Maintenance/HashKV", "/v3/maintenance/hashkv", hash_kv)};
 }
 
 }  // namespace etcd

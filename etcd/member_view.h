@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 #include "base/ids.h"
 
@@ -14,6 +15,14 @@ struct MemberView {
   base::Revision revision{};
   std::uint64_t db_bytes = 0;        // of the state; never 0
   std::uint64_t db_quota_bytes = 0;  // the size at which writes are refused
+};
+
+/// A member that the flag --initial-cluster names.
+struct InitialMember {
+  base::MemberId id;
+  std::string name;
+  std::string peer_address;
+  std::string client_address;  // may be empty
 };
 
 }  // namespace etcd

@@ -54,6 +54,7 @@ class Call {
 };
 
 inline constexpr char kWatchPath[] = "/etcdserverpb.Watch/Watch";
+inline constexpr char kSnapshotPath[] = "/etcdserverpb.Maintenance/Snapshot";
 
 struct Method {
   std::string grpc_path;  // such as "/etcdserverpb.KV/Range"

@@ -8,9 +8,11 @@
 
 #include "client/endpoint_metrics.h"
 #include "etcd/backend.h"
+#include "etcd/call_counts.h"
 #include "etcd/callers.h"
 #include "etcd/grpc.h"
 #include "etcd/http1.h"
+#include "etcd/join.h"
 #include "etcd/json.h"
 #include "net/connection.h"
 #include "net/socket.h"
@@ -31,14 +33,15 @@ client::Options client_options(const PortOptions& options) {
   return made;
 }
 
-/// Whether a method changes members, users, roles or settings.
+/// Whether a method changes members, users, roles or settings, or copies all keys.
 bool is_audited(const std::string& path) {
   if (path.starts_with("/etcdserverpb.Auth/")) {
     for (const char* asks : {"Status", "Get", "List", "Authenticate"})
       if (path.ends_with(asks)) return false;
     return true;
   }
-  return path == "/etcdserverpb.KV/Compact" || path == "/etcdserverpb.Maintenance/MoveLeader" ||
+  return path == kSnapshotPath || path == "/etcdserverpb.KV/Compact" ||
+         path == "/etcdserverpb.Maintenance/MoveLeader" ||
          (path.starts_with("/etcdserverpb.Cluster/") && !path.ends_with("List"));
 }
 
@@ -57,7 +60,8 @@ class Running final : private kj::TaskSet::ErrorHandler {
       : loop_(loop),
         state_{.timer = loop.timer(),
                .member = options.view,
-               .has_tls = loop.credentials() != nullptr},
+               .has_tls = loop.credentials() != nullptr,
+               .initial_cluster = options.initial_cluster},
         callers_(loop, client_options(options), options.checks_rights, options.knows_token,
                  [this, options](Caller& caller) { return backend_of(caller, options); }),
         backend_(callers_.everybody().backend),
@@ -68,10 +72,14 @@ class Running final : private kj::TaskSet::ErrorHandler {
       return callers_.methods_for(token, user, address);
     };
     state_.page = [this](const std::string& url) { return page(url); };
-    state_.ended = [audit = options.audit](const Method& method, const std::string& address,
-                                           const GrpcStatus& status) {
+    state_.ended = [this, audit = options.audit](const Method& method, const std::string& address,
+                                                 const GrpcStatus& status) {
+      counts_.add(method, status.code);
       if (is_audited(method.grpc_path)) audit(address, method.grpc_path, status.code);
     };
+    if (options.joins)
+      joining_ = replace_placeholder(loop, options.member, options.initial_cluster)
+                     .eagerlyEvaluate(nullptr);
   }
 
   base::Status listen(const PortOptions& options) {
@@ -180,7 +188,7 @@ class Running final : private kj::TaskSet::ErrorHandler {
   kj::Promise<Page> metrics() {
     return own_page("/metrics").then([this](Page&& page) {
       if (page.status == 200)
-        page.body += client::metrics_of(callers_.everybody().client->report());
+        page.body += client::metrics_of(callers_.everybody().client->report()) + counts_.metrics();
       page.type = "text/plain; version=0.0.4; charset=utf-8";
       return kj::mv(page);
     });
@@ -221,6 +229,8 @@ class Running final : private kj::TaskSet::ErrorHandler {
 
   net::Loop& loop_;
   PortState state_;
+  CallCounts counts_;
+  kj::Promise<void> joining_ = nullptr;
   Callers callers_;
   Backend& backend_;  // for the pages
   const std::string http_address_;

@@ -8,6 +8,7 @@
 #include <future>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/ids.h"
 #include "base/status.h"
@@ -24,6 +25,8 @@ struct PortOptions {
   std::string http_address;  // where the own member serves /metrics
   base::ClusterId cluster;
   base::MemberId member;
+  std::vector<InitialMember> initial_cluster;
+  bool joins = false;                   // the member was started with --join
   std::function<MemberView()> view;     // Any thread.
   std::function<bool()> checks_rights;  // whether the cluster does. Any thread.
   /// Whether a token is that of a login. nullopt: the member may learn of it soon. Any thread.

@@ -86,6 +86,7 @@ struct PortState {
   std::function<kj::Promise<Page>(const std::string& url)> page{};
   std::function<MemberView()> member = [] { return MemberView(); };
   bool has_tls = false;
+  std::vector<InitialMember> initial_cluster{};
   base::Revision revision{};  // the newest one that any caller was told
   Memory memory{kHeldBytes};
   /// Called when a call of a client at `address` has ended. kCanceled: nobody waited for its end.

@@ -181,6 +181,13 @@ etcd::MemberView view_of(const server::Shared& shared) {
           .db_quota_bytes = server::db_quota_bytes(shared)};
 }
 
+std::vector<etcd::InitialMember> initial_cluster(const server::Config& config) {
+  std::vector<etcd::InitialMember> members;
+  for (const server::MemberConfig& each : config.members)
+    members.push_back({each.id, each.name, each.peer.to_string(), each.client_address});
+  return members;
+}
+
 /// The port for clients of etcd, with its thread, if the configuration asks for it.
 class EtcdPort {
  public:
@@ -202,6 +209,8 @@ class EtcdPort {
         .http_address = config.listen_http.to_string(),
         .cluster = config.cluster,
         .member = config.self,
+        .initial_cluster = initial_cluster(config),
+        .joins = config.join,
         .view = [&node] { return view_of(node.shared()); },
         .checks_rights = [&node] { return node.authenticates(); },
         .knows_token = [&node](const std::string& token) { return node.knows_token(token); },

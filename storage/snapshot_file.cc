@@ -231,10 +231,26 @@ Status SnapshotFile::read_end() {
   if (number(std::string_view(end.value()).substr(8)) != checksum_.value()) {
     return corrupt(at + 8, "the file fails the checksum at its end");
   }
-  char more = 0;
-  const auto n = read_(&more, 1);
-  if (!n) return n.status();
-  return n.value() == 0 ? Status::ok() : corrupt(at_, "there are bytes behind its end");
+  return read_etcd_trailer();
+}
+
+/// Takes that trailer, or nothing. Its digest is only for etcd's tools: the checksums of the file
+/// cover all that is restored.
+Status SnapshotFile::read_etcd_trailer() {
+  constexpr std::size_t kSectorBytes = 512, kDigestBytes = 32;
+  const std::size_t zeros = (kSectorBytes - at_ % kSectorBytes) % kSectorBytes;
+  std::string rest(zeros + kDigestBytes + 1, '\0');
+  std::size_t got = 0;
+  while (got < rest.size()) {
+    const auto n = read_(rest.data() + got, rest.size() - got);
+    if (!n) return n.status();
+    if (n.value() == 0) break;
+    got += n.value();
+  }
+  const bool is_trailer = got == zeros + kDigestBytes && rest.find_first_not_of('\0') >= zeros;
+  if (got != 0 && !is_trailer) return corrupt(at_, "there are bytes behind its end");
+  at_ += got;
+  return Status::ok();
 }
 
 Result<std::unique_ptr<kv::IncomingEngine>> load_snapshot_file(

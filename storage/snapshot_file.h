@@ -7,6 +7,7 @@
 //     milliseconds since 1970, position (as kv::encode_position writes it); checksum of the header
 //   each chunk: its size, its bytes
 //   end: 0, the number of chunks, checksum of the header and of all chunks with their sizes
+// In a file of `etcdctl snapshot save`, zeros up to a multiple of 512 bytes and a SHA-256 follow.
 #pragma once
 
 #include <cstdint>
@@ -79,6 +80,7 @@ class SnapshotFile {
   SnapshotFile(std::string path, Read read) : path_(std::move(path)), read_(std::move(read)) {}
   base::Status read_header();
   base::Status read_end();
+  base::Status read_etcd_trailer();
   /// Reads exactly `size` bytes. `what`: their name in the error's text. Errors: kIo; kCorrupt: the
   /// file ends too early.
   base::Result<std::string> read(std::size_t size, const std::string& what);

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/clock.h"
+
 namespace server {
 
 std::uint64_t db_bytes(const Shared& shared) {
@@ -15,6 +17,42 @@ std::uint64_t db_quota_bytes(const Shared& shared) {
                                       << 60;  // until the volume is measured, its room is endless
   const std::uint64_t free = std::min(shared.space.free_bytes(), kMaxBytes);
   return db_bytes(shared) + free - std::min(free, shared.space.reserve_bytes());
+}
+
+void etcd_metrics(base::MetricsText& text, const Shared& shared) {
+  const auto status = shared.board.read();
+  const ReplicaStatus& replica = status->replica;
+  const raft::CoreStatus& core = replica.core;
+  const std::uint64_t loop_ms = shared.activities.loop.at_ms.load(std::memory_order_relaxed);
+  const auto role = role_name(core, shared.config.self, loop_ms, base::boot_ms(), shared.limits);
+  const auto real = [](std::uint64_t value) { return static_cast<double>(value); };
+  text.gauge("etcd_server_has_leader", "1 if a leader is known.", core.leader ? 1 : 0);
+  text.gauge("etcd_server_is_leader", "1 if this member leads.", role == "leader" ? 1 : 0);
+  text.gauge("etcd_server_is_learner", "1 if this member is a learner.", role == "learner" ? 1 : 0);
+  text.counter("etcd_server_leader_changes_seen_total", "Changes of leader seen.",
+               real(core.leader_changes));
+  text.gauge("etcd_server_proposals_committed_total", "Commit index.", real(core.commit.value));
+  text.gauge("etcd_server_proposals_applied_total", "Last index applied.",
+             real(replica.position.applied.value));
+  text.gauge("etcd_server_proposals_pending", "Requests that are not answered yet.",
+             real(replica.pending_requests));
+  text.counter("etcd_server_proposals_failed_total", "Proposed writes that failed.",
+               real(replica.failed_proposals));
+  text.histogram("etcd_disk_wal_fsync_duration_seconds", "A write of the log with its one sync.",
+                 shared.append_times.read());
+  text.gauge("etcd_mvcc_db_total_size_in_bytes", "What the state takes on the disk.",
+             real(db_bytes(shared)));
+  text.gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "The same: nothing needs a defrag.",
+             real(db_bytes(shared)));
+  text.gauge("etcd_server_quota_backend_bytes",
+             "The quota, or else the size of the state at which the volume is full.",
+             real(db_quota_bytes(shared)));
+  text.family("etcd_network_peer_sent_failures_total", "Messages to this peer that were dropped.",
+              "counter");
+  for (const auto& [id, counters] : status->links) {
+    text.sample("etcd_network_peer_sent_failures_total", {{"To", base::to_hex(id.value)}},
+                real(counters.dropped));
+  }
 }
 
 }  // namespace server

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 
+#include "base/metrics.h"
 #include "server/status/shared.h"
 
 namespace server {
@@ -11,5 +12,7 @@ namespace server {
 std::uint64_t db_bytes(const Shared& shared);
 /// The size of the state at which writes are refused: the quota, or else what the volume can hold.
 std::uint64_t db_quota_bytes(const Shared& shared);
+/// Those metrics of etcd on which its usual alerts rest.
+void etcd_metrics(base::MetricsText& text, const Shared& shared);
 
 }  // namespace server

@@ -123,6 +123,16 @@ TEST_F(SnapshotFiles, EveryMissingEndAndEverythingMoreIsRefused) {
   EXPECT_FALSE(summary_of(bytes_ + bytes_).is_ok());
 }
 
+TEST_F(SnapshotFiles, MayEndAsEtcdctlExpects) {
+  const std::string padded = bytes_ + std::string(512 - bytes_.size() % 512, '\0');
+  const std::string saved = padded + std::string(32, 'd');
+  ASSERT_TRUE(summary_of(saved).is_ok());
+  EXPECT_EQ(summary_of(saved)->bytes, saved.size());
+  EXPECT_FALSE(summary_of(padded).is_ok());
+  EXPECT_FALSE(summary_of(saved + 'd').is_ok());
+  EXPECT_FALSE(summary_of(bytes_ + std::string(saved.size() - bytes_.size(), 'd')).is_ok());
+}
+
 /// Each part of a file may be undamaged and still not belong to the rest, such as the header of
 /// another file.
 TEST_F(SnapshotFiles, TwoFilesDoNotMix) {

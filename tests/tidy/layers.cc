@@ -13,8 +13,9 @@ const std::vector<std::string> kCapnp = {"capnp/", "kj/"};
 
 /// Headers of other projects: neither ours, nor of the C++ standard library, nor of the system.
 const std::vector<std::string> kThirdParties = {
-    "asio",   "benchmark/", "capnp/",   "CLI/",      "fmt/",     "gflags/",  "gmock/",  "google/",
-    "gtest/", "kj/",        "nghttp2/", "nlohmann/", "openssl/", "rocksdb/", "spdlog/", "xxhash.h"};
+    "asio",     "benchmark/", "capnp/",  "CLI/",     "fmt/",     "gflags/",
+    "gmock/",   "google/",    "gtest/",  "kj/",      "nghttp2/", "nlohmann/",
+    "openssl/", "rocksdb/",   "spdlog/", "xxhash.h", "zlib.h"};
 
 /// A folder may include only folders above it in this list.
 const std::vector<Layer> kLayers = {
@@ -36,7 +37,7 @@ const std::vector<Layer> kLayers = {
     {"etcd",
      "holdfast_etcd",
      {"base", "schema", "net", "client", "kv/types.h", "kv/size.h"},
-     {"google/protobuf/", "kj/", "nghttp2/"}},
+     {"google/protobuf/", "kj/", "nghttp2/", "openssl/", "zlib.h"}},
     {"server/process",
      "holdfast_server_process",
      {"base", "raft", "kv", "schema", "storage", "net"},

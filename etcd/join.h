@@ -1,0 +1,24 @@
+// Completes `etcdctl member add`. That call sends only a peer URL, but in Holdfast the id of a
+// member follows from its name. So the call adds a placeholder: a learner whose name is its peer
+// address. The member that later starts at this address takes its place. Runs on the thread of the
+// port.
+#pragma once
+
+#include <vector>
+
+#include <kj/async.h>
+
+#include "client/outcome.h"
+#include "etcd/member_view.h"
+#include "net/loop.h"
+
+namespace etcd {
+
+bool is_placeholder(const client::Member& member);
+
+/// For a member that was started with --join. Asks the others once a second until it is a member,
+/// and no placeholder has its address. Gives up if they refuse it.
+kj::Promise<void> replace_placeholder(net::Loop& loop, base::MemberId self,
+                                      const std::vector<InitialMember>& initial_cluster);
+
+}  // namespace etcd

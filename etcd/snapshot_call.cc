@@ -1,0 +1,136 @@
+// etcd's method Maintenance.Snapshot. It sends the file of `holdfast snapshot save`, and ends it as
+// etcdctl expects: with zeros up to a multiple of 512 bytes, and the SHA-256 of all before.
+#include <openssl/evp.h>
+
+#include <array>
+#include <optional>
+#include <utility>
+
+#include "base/hash.h"
+#include "client/member_connector.h"
+#include "etcd/backend.h"
+
+namespace etcd {
+namespace {
+
+constexpr std::size_t kSectorBytes = 512;
+constexpr std::size_t kDigestBytes = 32;
+constexpr std::size_t kBlobBytes = 256 << 10;  // far below what clients take in one message
+
+/// The next part is read from the member once the client has taken the one before.
+class SnapshotCall final : public Call {
+ public:
+  SnapshotCall(Backend& backend, Reply& reply)
+      : backend_(backend),
+        reply_(reply),
+        connector_(backend.loop, {.endpoints = {backend.endpoint},
+                                  .dial_timeout_ms = Backend::kStatusMs,
+                                  .pinned = true,
+                                  .identity = backend.identity}) {}
+
+  void take(std::unique_ptr<Message>) override {
+    if (std::exchange(taken_, true)) return;
+    task_ = connector_.connection()
+                .then([this](client::MemberConnectionPtr connection) {
+                  return catch_up(connection->member()).then([this, connection] {
+                    return open(connection->member());
+                  });
+                })
+                .then([this](GrpcStatus&& end) { reply_.finish(end); },
+                      [this](kj::Exception&& exception) {
+                        reply_.finish({kUnavailable, exception.getDescription().cStr()});
+                      })
+                .eagerlyEvaluate(nullptr);
+  }
+  void ended() override {
+    if (!taken_) reply_.finish({kInvalidArgument, "the call ended without a request"});
+  }
+
+ private:
+  /// After a linearizable read, this member has every write that was acknowledged. Without a
+  /// majority it saves what it has, as etcd does.
+  kj::Promise<void> catch_up(schema::Holdfast::Client& member) {
+    if (!backend_.state.member().has_leader) return kj::READY_NOW;
+    auto request = member.submitRequest();
+    request.setDeadlineMs(Backend::kStatusMs);
+    request.initCalls(1)[0].initRead().initTransaction();
+    return request.send().ignoreResult();
+  }
+
+  kj::Promise<GrpcStatus> open(schema::Holdfast::Client& member) {
+    return member.snapshotRequest().send().then([this](auto&& reply) -> kj::Promise<GrpcStatus> {
+      if (reply.getCode() != 0) return refusal(reply);
+      snapshot_ = reply.getSnapshot();
+      revision_ = base::Revision(reply.getHeader().getRevision());
+      KJ_REQUIRE(digest_ != nullptr && EVP_DigestInit(digest_.get(), EVP_sha256()) == 1);
+      return read();
+    });
+  }
+
+  kj::Promise<GrpcStatus> read() {
+    return snapshot_->readRequest().send().then([this](auto&& reply) -> kj::Promise<GrpcStatus> {
+      if (reply.getCode() != 0) return refusal(reply);
+      const auto bytes = reply.getData().asChars();
+      const std::string_view part(bytes.begin(), bytes.size());
+      if (base::hash64(part) != reply.getChecksum())
+        return GrpcStatus{kInternal, "holdfast: a part of the snapshot fails its checksum"};
+      add(part);
+      if (!reply.getDone()) return reply_.drained().then([this] { return read(); });
+      add(std::string((kSectorBytes - size_bytes_ % kSectorBytes) % kSectorBytes, '\0'));
+      std::array<unsigned char, kDigestBytes> sum{};
+      KJ_REQUIRE(EVP_DigestFinal(digest_.get(), sum.data(), nullptr) == 1);
+      send({reinterpret_cast<const char*>(sum.data()), sum.size()}, 0);
+      return GrpcStatus();
+    });
+  }
+
+  /// The size of the file is not known before its end. So `remaining_bytes` is a lower bound.
+  void add(std::string_view bytes) {
+    KJ_REQUIRE(EVP_DigestUpdate(digest_.get(), bytes.data(), bytes.size()) == 1);
+    size_bytes_ += bytes.size();
+    while (!bytes.empty()) {
+      const std::string_view blob = bytes.substr(0, kBlobBytes);
+      bytes.remove_prefix(blob.size());
+      send(blob, bytes.size() + kDigestBytes);
+    }
+  }
+
+  void send(std::string_view blob, std::size_t remaining_bytes) {
+    rpc::SnapshotResponse response;
+    backend_.write_header(revision_, response.mutable_header());
+    response.set_remaining_bytes(remaining_bytes);
+    response.set_blob(blob.data(), blob.size());
+    response.set_version(kEtcdVersion);
+    reply_.send(response);
+  }
+
+  template <class Results>
+  GrpcStatus refusal(Results& reply) const {
+    const base::Status why(static_cast<base::Code>(reply.getCode()), reply.getDetail().cStr());
+    GrpcStatus status = backend_.say(why);
+    if (status.code == kUnavailable) status.text = "holdfast: " + why.to_string();
+    return status;
+  }
+
+  Backend& backend_;
+  Reply& reply_;
+  bool taken_ = false;
+  client::MemberConnector connector_;
+  std::optional<schema::Snapshot::Client> snapshot_;
+  base::Revision revision_;
+  std::uint64_t size_bytes_ = 0;  // sent so far
+  const std::unique_ptr<EVP_MD_CTX, decltype(&EVP_MD_CTX_free)> digest_{EVP_MD_CTX_new(),
+                                                                        EVP_MD_CTX_free};
+  kj::Promise<void> task_ = nullptr;
+};
+
+}  // namespace
+
+std::vector<Method> snapshot_methods(Backend& backend) {
+  Method made{.grpc_path = kSnapshotPath, .json_path = "/v3/maintenance/snapshot", .streams = true};
+  made.request = [] { return std::make_unique<rpc::SnapshotRequest>(); };
+  made.begin = [&backend](Reply& reply) { return std::make_unique<SnapshotCall>(backend, reply); };
+  return {std::move(made)};
+}
+
+}  // namespace etcd
