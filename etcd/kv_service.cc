@@ -20,6 +20,7 @@ kj::Promise<Answer> range(Backend& backend, std::unique_ptr<rpc::RangeRequest> r
   auto whole = std::make_shared<WholeRange>(backend.state);
   GrpcStatus status = to_operation(*request, whole->wanted);
   if (!status.is_ok()) return refuse(std::move(status));
+  whole->select = selection_of(*request);
   whole->consistency = consistency_of(request->serializable());
   return read_all(backend, whole)
       .then([&backend, whole, request = std::move(request)](GrpcStatus&& read) {
@@ -168,6 +169,7 @@ kj::Promise<GrpcStatus> complete(std::shared_ptr<Txn> txn) {
     if (found == nullptr || !found->more) continue;
     auto whole = std::make_shared<WholeRange>(txn->backend.state);
     to_operation(ran.asked.request_range(), whole->wanted);
+    whole->select = selection_of(ran.asked.request_range());
     whole->room_bytes = txn->room_bytes;
     whole->result = std::move(*found);
     whole->at = whole->wanted.revision ? whole->wanted.revision : txn->revision_after(txn->next);

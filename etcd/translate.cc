@@ -11,10 +11,15 @@ using rpc::RangeRequest;
 
 const GrpcStatus kNoKey{kInvalidArgument, "etcdserver: key is not provided"};
 
+bool is_in_key_order(const RangeRequest& request) {
+  return request.sort_order() == RangeRequest::NONE ||
+         (request.sort_order() == RangeRequest::ASCEND &&
+          request.sort_target() == RangeRequest::KEY);
+}
 /// Whether the items must be sorted or filtered after they were read, so that all of them are
 /// needed.
 bool needs_all(const RangeRequest& request) {
-  return request.sort_order() != RangeRequest::NONE || request.min_mod_revision() != 0 ||
+  return !is_in_key_order(request) || request.min_mod_revision() != 0 ||
          request.max_mod_revision() != 0 || request.min_create_revision() != 0 ||
          request.max_create_revision() != 0;
 }
@@ -44,6 +49,22 @@ int order_of(const kv::KeyValue& a, const kv::KeyValue& b, int target) {
     default:
       return a.key.compare(b.key);
   }
+}
+
+void filter_items(const RangeRequest& request, std::vector<kv::KeyValue>& items) {
+  std::erase_if(items, [&](const kv::KeyValue& item) {
+    return !within(item.modify_revision, request.min_mod_revision(), request.max_mod_revision()) ||
+           !within(item.create_revision, request.min_create_revision(),
+                   request.max_create_revision());
+  });
+}
+
+void sort_items(const RangeRequest& request, std::vector<kv::KeyValue>& items) {
+  const bool falls = request.sort_order() == RangeRequest::DESCEND;
+  std::stable_sort(items.begin(), items.end(), [&](const kv::KeyValue& a, const kv::KeyValue& b) {
+    const int order = order_of(a, b, request.sort_target());
+    return falls ? order > 0 : order < 0;
+  });
 }
 
 /// A condition on a number that has a sign in etcd. No field of a key is ever negative, so a
@@ -189,6 +210,19 @@ GrpcStatus to_transaction(const rpc::TxnRequest& from, kv::Transaction& to) {
   return status.is_ok() ? to_operations(from.failure(), to.otherwise) : status;
 }
 
+Selection selection_of(const RangeRequest& request) {
+  if (!needs_all(request)) return nullptr;
+  return [&request](std::vector<kv::KeyValue>& items) {
+    filter_items(request, items);
+    // One more than the limit shows that there are more.
+    const std::uint64_t limit = unsigned_of(request.limit());
+    if (limit == 0 || items.size() <= limit) return false;
+    sort_items(request, items);
+    items.resize(limit + 1);
+    return is_in_key_order(request) && request.sort_target() == RangeRequest::KEY;
+  };
+}
+
 void to_response(const kv::KeyValue& from, rpc::KeyValue& to) {
   to.set_key(from.key);
   to.set_value(from.value);
@@ -212,17 +246,8 @@ void to_response(kv::RangeResult from, const RangeRequest& request, rpc::RangeRe
   to.set_count(static_cast<std::int64_t>(from.count));
   to.set_more(from.more);
   if (needs_all(request) || sorts_first_keys(request)) {
-    std::erase_if(items, [&](const kv::KeyValue& item) {
-      return !within(item.modify_revision, request.min_mod_revision(),
-                     request.max_mod_revision()) ||
-             !within(item.create_revision, request.min_create_revision(),
-                     request.max_create_revision());
-    });
-    const bool falls = request.sort_order() == RangeRequest::DESCEND;
-    std::stable_sort(items.begin(), items.end(), [&](const kv::KeyValue& a, const kv::KeyValue& b) {
-      const int order = order_of(a, b, request.sort_target());
-      return falls ? order > 0 : order < 0;
-    });
+    filter_items(request, items);
+    sort_items(request, items);
     const std::uint64_t limit = unsigned_of(request.limit());
     const bool cut = limit > 0 && items.size() > limit;
     if (cut) items.resize(limit);

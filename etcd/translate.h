@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <vector>
 
 #include "etcd/grpc_status.h"
@@ -27,5 +28,11 @@ void to_response(kv::RangeResult from, const rpc::RangeRequest& request, rpc::Ra
 inline std::uint64_t unsigned_of(std::int64_t number) {
   return number < 0 ? 0 : static_cast<std::uint64_t>(number);
 }
+
+/// Removes those items, of all that were read so far, that cannot be in the answer. Returns true if
+/// no later key can be in it either.
+using Selection = std::function<bool(std::vector<kv::KeyValue>& items)>;
+/// Null if the request neither sorts nor filters. `request` must outlive the result.
+Selection selection_of(const rpc::RangeRequest& request);
 
 }  // namespace etcd

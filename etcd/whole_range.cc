@@ -1,5 +1,6 @@
 #include "etcd/whole_range.h"
 
+#include <algorithm>
 #include <iterator>
 #include <utility>
 
@@ -23,6 +24,17 @@ void add(kv::RangeResult part, WholeRange& range) {
   range.result.more = part.more;
 }
 
+/// Keeps only what may be in the answer, so that a range of any size can be sorted for a few keys.
+void select_items(WholeRange& range) {
+  std::vector<kv::KeyValue>& items = range.result.items;
+  if (!items.empty()) range.next = std::max(range.next, items.back().key + '\0');
+  if (!range.select) return;
+  if (range.select(items)) range.result.more = false;
+  range.bytes = 0;
+  for (const kv::KeyValue& item : items) range.bytes += kv::size_bytes(item);
+  range.held.set(range.bytes);
+}
+
 kj::Promise<GrpcStatus> read_from_the_start(Backend& backend, std::shared_ptr<WholeRange> range,
                                             int attempts) {
   return backend.client.read(reading(range->wanted), range->consistency)
@@ -33,6 +45,7 @@ kj::Promise<GrpcStatus> read_from_the_start(Backend& backend, std::shared_ptr<Wh
         range->result = {};
         range->result.count = part.count;
         range->bytes = 0;
+        range->next.clear();
         range->newest = outcome.result.revision;
         range->at = range->wanted.revision ? range->wanted.revision : range->newest;
         add(std::move(part), *range);
@@ -53,6 +66,7 @@ kj::Promise<GrpcStatus> read_all(Backend& backend, std::shared_ptr<WholeRange> r
 }
 
 kj::Promise<GrpcStatus> read_on(Backend& backend, std::shared_ptr<WholeRange> range) {
+  select_items(*range);
   if (range->bytes > range->room_bytes) {
     return GrpcStatus{kResourceExhausted, "holdfast: the answer is too large: read it in parts"};
   }
@@ -63,9 +77,8 @@ kj::Promise<GrpcStatus> read_on(Backend& backend, std::shared_ptr<WholeRange> ra
   kv::RangeOperation next = range->wanted;
   next.revision = range->at;
   next.uncounted = true;  // the first part has counted the keys
-  const std::vector<kv::KeyValue>& items = range->result.items;
-  if (!items.empty()) next.range.begin = items.back().key + '\0';
-  if (next.limit > 0) next.limit -= items.size();
+  if (!range->next.empty()) next.range.begin = range->next;
+  if (next.limit > 0) next.limit -= range->result.items.size();
   return backend.client.read(reading(std::move(next)), range->consistency)
       .then([&backend, range](client::Outcome&& outcome) -> kj::Promise<GrpcStatus> {
         GrpcStatus status = backend.judge(outcome);

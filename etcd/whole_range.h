@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "etcd/backend.h"
+#include "etcd/translate.h"
 
 namespace etcd {
 
@@ -21,6 +22,8 @@ struct WholeRange {
   base::Revision at;                // the revision of all parts
   base::Revision newest;            // that of the cluster when the first part was read
   std::size_t bytes = 0;            // of the items so far
+  Selection select;                 // null: all items are kept
+  std::string next;                 // the key after the last one that was read
   HeldBytes held;
 
   /// Whether items are missing that the limit allows.
