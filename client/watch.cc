@@ -21,7 +21,8 @@ using base::Revision;
 using base::Status;
 
 constexpr std::uint32_t kTickMs = 100;
-constexpr std::uint64_t kReconnectMs = 50;  // before the next connection is made
+constexpr std::uint64_t kReconnectMs = 50;    // before the next connection is made
+constexpr std::uint64_t kProgressGapMs = 10;  // between two requests for progress
 /// A member is silent after this many times Options::silence_ms, which makes 2 s by default. A
 /// member that has nothing to tell says so twice a second. Nor is it silent while a batch arrives.
 constexpr std::uint64_t kSilentFactor = 5;
@@ -92,6 +93,20 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
     cancel_at_member(at->second);
     waiting_bytes_ -= at->second.waiting_bytes;
     watches_.erase(at);
+  }
+  /// The answer goes through all watches. So requests that follow closely on one share the next.
+  void request_progress() {
+    progress_wanted_ = true;
+    if (progress_asked_ || stream_ == nullptr) return;
+    progress_wanted_ = false;
+    progress_asked_ = true;
+    auto request = stream_->stream.cancelRequest();
+    request.setWatch(0);  // which no watch has: see WatchHub::kProgressRequest
+    tasks_.add(request.send().ignoreResult());
+    tasks_.add(loop_.timer().afterDelay(kProgressGapMs * kj::MILLISECONDS).then([this] {
+      progress_asked_ = false;
+      if (progress_wanted_) request_progress();
+    }));
   }
   std::uint64_t pauses() const { return pauses_; }
   std::size_t size() const { return watches_.size(); }
@@ -486,7 +501,9 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
   std::uint32_t moves_for_room_ = 0;  // in a row
   std::uint64_t number_ = 0;          // of the connection, or of the attempt to make one
   bool connecting_ = false;
-  MemberConnectionPtr trying_;  // the connection on which a stream was asked for
+  bool progress_asked_ = false;   // within the last kProgressGapMs
+  bool progress_wanted_ = false;  // since then
+  MemberConnectionPtr trying_;    // the connection on which a stream was asked for
   std::uint64_t began_ms_ = 0;
   std::uint64_t heard_ms_ = 0;  // when any member has last told these watches something
   std::uint64_t ticked_ms_ = base::boot_ms();
@@ -509,6 +526,9 @@ std::uint64_t Watcher::watch(WatchOptions options, OnBatch on_batch, OnEnd on_en
 }
 void Watcher::cancel(std::uint64_t id) {
   impl_->cancel(id);
+}
+void Watcher::request_progress() {
+  impl_->request_progress();
 }
 std::size_t Watcher::size() const {
   return impl_->size();

@@ -82,6 +82,9 @@ class Watcher {
   /// Starts a watch. Returns its id, for cancel().
   std::uint64_t watch(WatchOptions options, OnBatch on_batch, OnEnd on_end);
   void cancel(std::uint64_t id);
+  /// Asks the member for a batch soon, so that quiet watches learn up to which revision nothing has
+  /// changed. Older members send one only twice a second.
+  void request_progress();
   std::size_t size() const;
   /// For how long no member has told these watches anything; 0 if there are none. A member that
   /// serves them says something twice a second.

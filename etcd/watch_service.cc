@@ -18,7 +18,9 @@ constexpr std::uint64_t kLookAtWatchesMs = 1'000;  // how often it is looked who
 /// A call that requires a leader ends after no member has told its watches anything for so long. A
 /// silent member is noticed after 2 s, and the rest is for finding another one.
 constexpr std::uint64_t kUnservedMs = 4'000;
-constexpr std::uint64_t kRetryMs = 200;   // after a read that no member has served
+constexpr std::uint64_t kRetryMs = 200;  // after a read that no member has served
+/// Between requests for progress, doubling. Members tell it unasked after the last.
+constexpr std::uint64_t kFirstHurryMs = 10, kLastHurryMs = 320;
 constexpr std::int64_t kAllWatches = -1;  // the id in an answer that is about no single watch
 /// While more than this waits to be dealt with, the client can send no more requests.
 constexpr std::size_t kRequestBytes = 64 << 10;
@@ -194,6 +196,7 @@ class WatchCall final : public Call, private kj::TaskSet::ErrorHandler {
     if (request.has_progress_request()) {
       wanted_ = backend_.revision;
       tell_progress();
+      hurry_ = hurry(kFirstHurryMs).eagerlyEvaluate(nullptr);
     }
   }
 
@@ -425,6 +428,15 @@ class WatchCall final : public Call, private kj::TaskSet::ErrorHandler {
     reply_.send(response(kAllWatches, least));
   }
 
+  /// The member that serves the watches may not have reached wanted_ yet. Then it is asked again.
+  kj::Promise<void> hurry(std::uint64_t ms) {
+    if (!wanted_ || watches_.empty() || ms > kLastHurryMs) return kj::READY_NOW;
+    backend_.watcher.request_progress();
+    return backend_.state.timer.afterDelay(ms * kj::MILLISECONDS).then([this, ms] {
+      return hurry(2 * ms);
+    });
+  }
+
   void taskFailed(kj::Exception&& exception) override {
     reply_.finish({kUnavailable, exception.getDescription().cStr()});
   }
@@ -442,6 +454,7 @@ class WatchCall final : public Call, private kj::TaskSet::ErrorHandler {
   /// The newest revision when the client asked for progress. 0: the client waits for no such
   /// answer.
   base::Revision wanted_;
+  kj::Promise<void> hurry_ = nullptr;
   kj::TaskSet tasks_;
 };
 

@@ -56,7 +56,13 @@ class WatchHub::Capability final : public schema::WatchStream::Server {
     WatchHub& hub = **owner_;
     const auto at = hub.streams_.find(number_);
     const std::uint64_t id = context.getParams().getWatch();
-    if (at != hub.streams_.end()) hub.watches_ -= at->second->watches.erase(id);
+    if (at == hub.streams_.end()) return kj::READY_NOW;
+    const std::size_t erased = at->second->watches.erase(id);
+    hub.watches_ -= erased;
+    if (erased == 0 && id == kProgressRequest) {
+      at->second->marked_ms = 0;
+      hub.plan_feed(at->second);
+    }
     return kj::READY_NOW;
   }
 
