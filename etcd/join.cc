@@ -17,6 +17,7 @@ class Joiner {
 
   kj::Promise<void> step(client::MemberChange change = {}) {
     return client_->members(std::move(change)).then([this](client::Outcome&& outcome) {
+      // NOLINTNEXTLINE(clang-analyzer-cplusplus.NewDeleteLeaks): it loses track of a kj::Own
       if (outcome.status.is_ok()) return decide(outcome.members);
       const base::Code code = outcome.status.code();
       const bool refused = code == base::Code::kUnauthenticated ||

@@ -62,7 +62,7 @@ class SnapshotCall final : public Call {
       if (reply.getCode() != 0) return refusal(reply);
       snapshot_ = reply.getSnapshot();
       revision_ = base::Revision(reply.getHeader().getRevision());
-      KJ_REQUIRE(digest_ != nullptr && EVP_DigestInit(digest_.get(), EVP_sha256()) == 1);
+      hashes_ = digest_ != nullptr && EVP_DigestInit(digest_.get(), EVP_sha256()) == 1;
       return read();
     });
   }
@@ -78,7 +78,8 @@ class SnapshotCall final : public Call {
       if (!reply.getDone()) return reply_.drained().then([this] { return read(); });
       add(std::string((kSectorBytes - size_bytes_ % kSectorBytes) % kSectorBytes, '\0'));
       std::array<unsigned char, kDigestBytes> sum{};
-      KJ_REQUIRE(EVP_DigestFinal(digest_.get(), sum.data(), nullptr) == 1);
+      if (!hashes_ || EVP_DigestFinal(digest_.get(), sum.data(), nullptr) != 1)
+        return GrpcStatus{kInternal, "holdfast: OpenSSL has failed to compute SHA-256"};
       send({reinterpret_cast<const char*>(sum.data()), sum.size()}, 0);
       return GrpcStatus();
     });
@@ -86,7 +87,7 @@ class SnapshotCall final : public Call {
 
   /// The size of the file is not known before its end. So `remaining_bytes` is a lower bound.
   void add(std::string_view bytes) {
-    KJ_REQUIRE(EVP_DigestUpdate(digest_.get(), bytes.data(), bytes.size()) == 1);
+    hashes_ = hashes_ && EVP_DigestUpdate(digest_.get(), bytes.data(), bytes.size()) == 1;
     size_bytes_ += bytes.size();
     while (!bytes.empty()) {
       const std::string_view blob = bytes.substr(0, kBlobBytes);
@@ -107,6 +108,11 @@ class SnapshotCall final : public Call {
   template <class Results>
   GrpcStatus refusal(Results& reply) const {
     const base::Status why(static_cast<base::Code>(reply.getCode()), reply.getDetail().cStr());
+    // After "invalid auth token" etcdctl tries again for ever. That cannot help a certificate that
+    // names no user.
+    const bool by_certificate = backend_.identity != nullptr && backend_.identity->token.empty();
+    if (by_certificate && why.code() == base::Code::kUnauthenticated)
+      return grpc_status_of({base::Code::kPermissionDenied, ""});
     GrpcStatus status = backend_.say(why);
     if (status.code == kUnavailable) status.text = "holdfast: " + why.to_string();
     return status;
@@ -121,6 +127,7 @@ class SnapshotCall final : public Call {
   std::uint64_t size_bytes_ = 0;  // sent so far
   const std::unique_ptr<EVP_MD_CTX, decltype(&EVP_MD_CTX_free)> digest_{EVP_MD_CTX_new(),
                                                                         EVP_MD_CTX_free};
+  bool hashes_ = false;  // no call of OpenSSL has failed
   kj::Promise<void> task_ = nullptr;
 };
 

@@ -9,6 +9,7 @@
 #include "base/random.h"
 #include "etcd/rpc.pb.h"
 #include "tests/cluster/etcd.h"
+#include "tests/cluster/lateness.h"
 #include "tests/cluster/nodes.h"
 #include "tests/cluster/socket.h"
 #include "tests/cluster/writers.h"
@@ -245,6 +246,34 @@ TEST_F(EtcdHostile, AWatchFromTheCompactedRevisionGetsNoValueFromBeforeIt) {
   EXPECT_EQ(watch.out.find("prev_kv"), std::string::npos) << watch.out;
 }
 
+TEST_F(EtcdHostile, AProgressRequestDoesNotWaitForTheNextMark) {
+  using namespace http2;
+  constexpr std::size_t kRounds = 30;  // which would take half a second each
+  etcd::rpc::WatchRequest create, progress;
+  create.mutable_create_request()->set_key("quiet");
+  progress.mutable_progress_request();
+  Socket socket(port());
+  socket.send(greeting() + call(1, "/etcdserverpb.Watch/Watch") + message(1, create));
+  std::string got;
+  const auto hears = [&](std::size_t count) {
+    return wait_until([&] {
+      got += socket.receive_until_closed(1);
+      return answers_in(got).size() == count;
+    });
+  };
+  ASSERT_TRUE(hears(1));
+  std::uint64_t waited_ms = 0;
+  for (std::size_t round = 1; round <= kRounds; ++round) {
+    ASSERT_EQ(nodes_.holdfast({"put", "other", "v"}).exit_code, 0);
+    const std::uint64_t began_ms = now_ms();
+    socket.send(message(1, progress));
+    ASSERT_TRUE(hears(1 + round));
+    waited_ms += now_ms() - began_ms;
+    EXPECT_EQ(answers_in(got).back().header().revision(), 1 + round);
+  }
+  EXPECT_LT(waited_ms, kRounds * 250 * time_scale()) << kLate;
+}
+
 TEST_F(EtcdHostile, TheServiceHealthAnswers) {
   using namespace http2;
   using Health = etcd::rpc::HealthCheckResponse;
@@ -393,8 +422,8 @@ class EtcdCutOff : public testing::Test {
   Nodes nodes_{3, {}, [](Nodes& made) { made.members().options().etcd = true; }};
 };
 
-/// A watch there would wait for ever. Only a client that asks for it hears "no leader", after which
-/// it gives up its watches. Any other one starts them anew, perhaps at another member.
+/// Only a client that asks for it hears "no leader". Other watches wait, since some clients never
+/// start them again.
 TEST_F(EtcdCutOff, SaysSoAndStillTellsItsStatus) {
   ASSERT_TRUE(nodes_.wait_ready());
   nodes_.kill(1);
@@ -411,13 +440,25 @@ TEST_F(EtcdCutOff, SaysSoAndStillTellsItsStatus) {
   etcd::rpc::WatchRequest watch;
   watch.mutable_create_request()->set_key("key");
   EXPECT_TRUE(has(call("Watch/Watch", watch, "hasleader: true"), "etcdserver: no leader"));
-  EXPECT_TRUE(has(call("Watch/Watch", watch), "etcdserver: leader changed"));
-
   const std::uint16_t port = nodes_.members().node(0).etcd_port;
+  Socket waiting(port);
+  waiting.send(http2::greeting() + http2::call(1, "/etcdserverpb.Watch/Watch") +
+               http2::message(1, watch));
+  std::string got = waiting.receive_until_closed(5500);
+
   EXPECT_EQ(http_get(port, "/health").code, 503);
   EXPECT_EQ(http_get(port, "/readyz").code, 503);
   EXPECT_EQ(http_get(port, "/livez").code, 200) << "a restart would not help";
   EXPECT_EQ(http_get(port, "/health?exclude=NOSPACE&serializable=true").code, 200);
+  EXPECT_EQ(http_get(port, "/readyz/linearizable_read").code, 503);
+  EXPECT_EQ(http_get(port, "/readyz?exclude=linearizable_read").code, 200);
+
+  nodes_.start(1);
+  ASSERT_EQ(nodes_.holdfast({"put", "key", "after the outage"}).exit_code, 0);
+  EXPECT_TRUE(wait_until([&] {
+    got += waiting.receive_until_closed(10);
+    return has(got, "after the outage");
+  }));
 }
 
 }  // namespace
