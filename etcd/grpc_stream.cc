@@ -10,6 +10,7 @@ namespace etcd {
 namespace {
 
 constexpr std::size_t kQuotedBytes = 200;  // of a path, in an error
+constexpr kj::Duration kFirstMessageWait = 200 * kj::MILLISECONDS;
 
 /// gRPC sends the text of a status with every byte that is not plain ASCII as %XX.
 std::string percent_encoded(const std::string& text) {
@@ -76,7 +77,10 @@ void GrpcStream::begin_call() {
     finish(
         {kUnimplemented, "holdfast: " + head_.url.substr(0, kQuotedBytes) + " is not supported"});
   } else if (head_.requires_leader && !peer_.state.member().has_leader) {
-    finish(no_leader());
+    // handle_request() refuses it. A Go client that has yet to send its message would report EOF.
+    leader_lost_ = peer_.state.timer.afterDelay(kFirstMessageWait)
+                       .then([this] { finish(no_leader()); })
+                       .eagerlyEvaluate(nullptr);
   } else {
     call_ = method_->begin(*this);
     if (head_.requires_leader && streams()) leader_lost_ = end_without_leader(peer_.state, *this);
@@ -92,6 +96,10 @@ void GrpcStream::data(std::string_view bytes) {
 
 std::size_t GrpcStream::handle_request() {
   const std::size_t before = received_.size() - used_;
+  if (!finished_ && call_ == nullptr) {
+    if (before == 0 && !is_request_complete()) return 0;
+    finish(no_leader());
+  }
   throttled_ = false;
   while (!finished_ && !is_blocked() && take_message()) {
   }

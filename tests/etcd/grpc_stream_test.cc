@@ -164,7 +164,17 @@ TEST_F(GrpcStreamTest, InflatesGzipUpToTheLimitOfARequest) {
 TEST_F(GrpcStreamTest, RefusesAtOnceWhoRequiresALeaderWhileThereIsNone) {
   EXPECT_FALSE(open("/echo", {.requires_leader = true})->finished());
   state_.member = [] { return MemberView{.has_leader = false}; };
-  EXPECT_EQ(open("/echo", {.requires_leader = true})->status().text, "etcdserver: no leader");
+  const auto asks = open("/echo", {.requires_leader = true});
+  const auto silent = open("/echo", {.requires_leader = true});
+  asks->handle_request();
+  EXPECT_FALSE(asks->finished()) << "Go's client could not send its message, and would report EOF";
+  asks->data(framed("key"));
+  asks->handle_request();
+  EXPECT_EQ(asks->status().text, "etcdserver: no leader");
+  EXPECT_EQ(answer(*asks), "");
+  for (int i = 0; i < 300 && !silent->finished(); ++i)
+    (void)loop_.wait(loop_.timer().afterDelay(100 * kj::MILLISECONDS), 1000);
+  EXPECT_EQ(silent->status().text, "etcdserver: no leader");
   EXPECT_FALSE(open("/echo")->finished());
 }
 
