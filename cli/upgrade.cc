@@ -23,7 +23,10 @@ class UpgradeVerb final : public Verb {
   /// answers.
   int run(const Global& global) override {
     net::Loop loop;
-    const Answers answers = ask(loop, global);
+    // One member that does not answer stops a finalize, so a slow one gets all of --timeout.
+    const Answers answers =
+        step_ == "finalize" ? ask_members(loop, global.client.endpoints, global.client.timeout_ms)
+                            : ask(loop, global);
     if (const base::Status refusal = refusal_of(answers); !refusal.is_ok())
       return fail("upgrade", refusal, global.format);
     const UpgradeStatus upgrade = upgrade_of(combine(answers));
@@ -58,8 +61,9 @@ class UpgradeVerb final : public Verb {
     change.kind = MemberChange::Kind::kFinalize;
     const Outcome outcome = client.value()->members(change);
     if (!outcome.status.is_ok()) return failed(outcome);
-    if (before.version < before.target)
-      note("the old program cannot start any more; the way back is a snapshot from before");
+    note(before.version < before.target
+             ? "finalized: the way back to the old program is now a snapshot from before"
+             : "the upgrade was finalized already");
     constexpr std::uint32_t kAgainMs = 50;
     for (const std::uint64_t end_ms = base::boot_ms() + global.client.timeout_ms;;) {
       const UpgradeStatus now = upgrade_of(combine(ask(loop, global)));

@@ -48,6 +48,12 @@ std::vector<std::string> agreed_with(const MemberStatus& own,
   return names;
 }
 
+bool is_proven(const UpgradeStatus& upgrade) {
+  return std::any_of(upgrade.rows.begin(), upgrade.rows.end(), [&](const auto& row) {
+    return row.member.status.max_cluster_version == upgrade.target && !row.agreed_with.empty();
+  });
+}
+
 Stage stage_of(const UpgradeStatus& upgrade) {
   const std::size_t answering = upgrade.rows.size() - upgrade.silent.size();
   if (answering == 0) return Stage::kUnknown;
@@ -57,11 +63,8 @@ Stage stage_of(const UpgradeStatus& upgrade) {
   if (!upgrade.diverged.empty() || upgrade.states_differ) return Stage::kDiverged;
   if (upgrade.old.empty()) return Stage::kReady;
   // Once a second member has the new program, the operator has decided.
-  const bool is_proven =
-      std::any_of(upgrade.rows.begin(), upgrade.rows.end(), [&](const auto& row) {
-        return row.member.status.max_cluster_version == upgrade.target && !row.agreed_with.empty();
-      });
-  return is_proven || answering - upgrade.old.size() > 1 ? Stage::kRolling : Stage::kProving;
+  return is_proven(upgrade) || answering - upgrade.old.size() > 1 ? Stage::kRolling
+                                                                  : Stage::kProving;
 }
 
 std::string next_step_of(const UpgradeStatus& upgrade) {
@@ -77,11 +80,13 @@ std::string next_step_of(const UpgradeStatus& upgrade) {
            ", and keep member/discarded-state for a bug report. "
            "If the disk there was to blame, delete member/DIVERGED, and restart that member.";
   }
-  if (upgrade.stage == Stage::kFinished) return "Nothing is left to do.";
   if (!upgrade.silent.empty()) {
-    return "No answer from " + with_commas(upgrade.silent) +
-           ". Read the log there, and start or remove each such member before you go on.";
+    return "No answer from " + with_commas(upgrade.silent) + ". Read the log there" +
+           (upgrade.stage == Stage::kFinished
+                ? ": a program that cannot apply this version ends."
+                : ", and start or remove each such member before you go on.");
   }
+  if (upgrade.stage == Stage::kFinished) return "Nothing is left to do.";
   const bool is_held_back =
       std::any_of(upgrade.rows.begin(), upgrade.rows.end(), [&](const auto& row) {
         const MemberStatus& status = row.member.status;
@@ -93,6 +98,7 @@ std::string next_step_of(const UpgradeStatus& upgrade) {
   constexpr std::size_t kMaxCompared = 9;  // of more members, only the voters compare their scrubs
   switch (upgrade.stage) {
     case Stage::kNotBegun:
+      if (upgrade.rows.size() == 1) return "Start " + program + " in place of this one.";
       return "To begin, start " + program +
              (upgrade.rows.size() > kMaxCompared ? " on one follower."
                                                  : " on a learner, or else on one follower.");
@@ -100,8 +106,9 @@ std::string next_step_of(const UpgradeStatus& upgrade) {
       return "Wait for the next scrub, which compares the new program with the old one. The leader "
              "begins one each hour, or as its --scrub-ms says.";
     case Stage::kRolling:
-      return "Restart " + with_commas(upgrade.old) + " with " + program +
-             " one at a time. Wait for `healthy` after each.";
+      return (is_proven(upgrade) ? "" : "No scrub has compared the two programs yet. ") +
+             ("Restart " + with_commas(upgrade.old)) + " with " + program +
+             " in turn. Wait for `healthy` after each.";
     default:
       return "Save a snapshot, and run `holdfast upgrade finalize`. Until then, the old program "
              "can take each member's place again.";
@@ -159,6 +166,9 @@ base::Status check_finalize(const UpgradeStatus& upgrade) {
           std::to_string(upgrade.target);
     if (!upgrade.silent.empty())
       why += ", and there is no answer from " + with_commas(upgrade.silent);
+  } else if (upgrade.stage == Stage::kReady && !upgrade.silent.empty()) {
+    // It may have failed a scrub, which only it knows.
+    why = "there is no answer from " + with_commas(upgrade.silent);
   }
   if (why.empty()) return {};
   return {base::Code::kInvalidArgument,

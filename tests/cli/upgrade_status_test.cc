@@ -49,6 +49,11 @@ TEST_F(UpgradeStatusTest, GoesThroughItsStages) {
   EXPECT_EQ(reminder_of(now()), "");
 }
 
+TEST_F(UpgradeStatusTest, SaysThatTheProofWasSkipped) {
+  upgraded(2), upgraded(3);
+  EXPECT_THAT(simple_of(now()), testing::HasSubstr("No scrub has compared"));
+}
+
 TEST_F(UpgradeStatusTest, AFailedScrubCountsMoreThanALaterAgreement) {
   for (const std::size_t id : {1, 2, 3}) upgraded(id).agreement = {{base::MemberId(1)}, 9};
   upgraded(3).diverged = "its state after entry 7 differs";
@@ -67,6 +72,9 @@ TEST_F(UpgradeStatusTest, NamesAMemberThatOnlyTheLeaderKnows) {
   for (const std::size_t id : {1, 2, 3}) upgraded(id);
   cluster_.members[0].leader = true;
   upgraded(1).peers.emplace_back().name = "n4";
+  EXPECT_THAT(simple_of(now()), testing::HasSubstr("No answer from n4"));
+  EXPECT_THAT(check_finalize(now()).detail(), testing::HasSubstr("no answer from n4"));
+  upgraded(1).cluster_version = 2;
   EXPECT_THAT(simple_of(now()), testing::HasSubstr("No answer from n4"));
   cluster_.members.clear();
   EXPECT_EQ(now().stage, Stage::kUnknown);
