@@ -36,6 +36,11 @@ void expect_early(const Ended& ended) {
 
 TEST_F(Minority, WithoutALeaderReadsAndWritesAreRefusedEarly) {
   const std::size_t alone = (leader_ + 1) % nodes_.size();
+  ASSERT_TRUE(wait_until([&] {  // a follower learns of a commit later than the client
+    return run({holdfast_path(), "--endpoints", nodes_.client_address(alone), "get", "k",
+                "--consistency", "s"})
+               .out == "old\n";
+  }));
   leave_only(alone);
   for (int i = 0; i < 2; ++i) {
     const Ended got = in_vain({"get", "k"});
