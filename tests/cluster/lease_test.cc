@@ -106,10 +106,10 @@ TEST(Lease, TenThousandOutliveOverloadAndAClockThatJumps) {
   ASSERT_TRUE(nodes.wait_ready());
   const auto leader = nodes.leader();
   ASSERT_TRUE(leader.has_value());
+  const double capacity = puts_per_second(nodes);  // first, since nobody renews meanwhile
   auto keeper = std::make_unique<Keeper>(nodes);
   keeper->grant(kLeases, kTtlMs);
   ASSERT_EQ(keeper->keys(), kLeases);
-  const double capacity = puts_per_second(nodes);
   const auto rate = static_cast<std::uint64_t>(3 * capacity);
   std::fprintf(stderr, "%.0f puts a second are taken; %llu are sent\n", capacity,
                static_cast<unsigned long long>(rate));
