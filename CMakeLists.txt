@@ -1,8 +1,8 @@
 # Holdfast: one library a folder. The link lists are the arrows of docs/architecture.md, and tests/tidy
 # holds both against the includes.
 #
-# Another project may add this folder with add_subdirectory(). It gets the C++ client alone, as the
-# target Holdfast::client, and keeps its own settings.
+# Another project may add this folder with add_subdirectory() or FetchContent. It gets the C++ client alone, as
+# the target Holdfast::client, and keeps its own settings.
 cmake_minimum_required(VERSION 3.25)
 # C is enabled because Debian's CapnProto package configuration needs it.
 project(holdfast VERSION 0.2.0 LANGUAGES C CXX)
@@ -22,11 +22,13 @@ else()
   add_compile_options(-w)
 endif()
 include(HoldfastTargets)
+include(HoldfastVersions)
 
 # Found once, here: its imported targets must be seen by every folder, and it cannot be found twice.
 if(NOT TARGET CapnProto::capnp-rpc)
   find_package(CapnProto REQUIRED)
 endif()
+holdfast_check_client_versions()
 
 # The C++ client, and what it needs.
 foreach(folder base kv schema net client holdfast)
@@ -36,7 +38,10 @@ if(NOT PROJECT_IS_TOP_LEVEL)
   return()
 endif()
 
-find_package(RocksDB REQUIRED)
+foreach(package RocksDB CLI11 spdlog nlohmann_json Protobuf)
+  find_package(${package} REQUIRED)
+endforeach()
+holdfast_check_server_versions()
 # With jemalloc a member takes less CPU time than with the allocator of glibc. These two sanitizers bring their own.
 if(NOT HOLDFAST_SANITIZE MATCHES "address|thread")
   find_library(HOLDFAST_ALLOCATOR jemalloc REQUIRED)
@@ -46,3 +51,4 @@ foreach(folder raft health storage etcd server lab cli jepsen sim tests)
   add_subdirectory(${folder})
 endforeach()
 include(HoldfastInstall)
+include(HoldfastStatic)

@@ -41,10 +41,9 @@ base::Status refusal_in(const base::Status& status) {
 }
 
 template <class Question>
-std::vector<HealthAnswer> ask_each(const Global& global, Question question) {
-  net::Loop loop;
+std::vector<HealthAnswer> ask_each(net::Loop& loop, const Global& global, const Answers& told,
+                                   Question question) {
   const std::uint32_t timeout_ms = std::min(kMemberMs, global.client.timeout_ms);
-  const Answers told = ask_members(loop, global.client.endpoints, timeout_ms);
   const ClusterStatus cluster = combine(told);
   auto answers = std::make_shared<std::vector<HealthAnswer>>();
   for (const MemberRow& row : cluster.members) {
@@ -74,7 +73,18 @@ std::vector<HealthAnswer> ask_each(const Global& global, Question question) {
   return *answers;
 }
 
+template <class Question>
+std::vector<HealthAnswer> ask_each(const Global& global, Question question) {
+  net::Loop loop;
+  const std::uint32_t timeout_ms = std::min(kMemberMs, global.client.timeout_ms);
+  return ask_each(loop, global, ask_members(loop, global.client.endpoints, timeout_ms), question);
+}
+
 }  // namespace
+
+std::vector<HealthAnswer> ask_health(net::Loop& loop, const Global& global, const Answers& told) {
+  return ask_each(loop, global, told, health);
+}
 
 std::vector<HealthAnswer> ask_health(const Global& global) {
   return ask_each(global, health);
@@ -129,6 +139,26 @@ std::vector<FoundCondition> conditions_of(const std::vector<HealthAnswer>& answe
   return all;
 }
 
+std::vector<Unreached> unreached_of(const std::vector<HealthAnswer>& answers,
+                                    const std::string& only) {
+  std::vector<Unreached> all;
+  for (const HealthAnswer& answer : answers) {
+    if (!answer.answered()) continue;
+    for (const auto& each : answer.document.value("unreached", ordered_json::array())) {
+      const Unreached found{
+          each.value("member", ""), each.value("address", ""), each.value("reason", ""), {}};
+      if (!is_meant(answer, only) && !is_meant(found.member, only)) continue;
+      auto same = std::find_if(all.begin(), all.end(), [&](const Unreached& one) {
+        return one.member == found.member && one.address == found.address &&
+               one.reason == found.reason;
+      });
+      if (same == all.end()) same = all.insert(same, found);
+      same->found_by.push_back(answer.document.value("member", ""));
+    }
+  }
+  return all;
+}
+
 std::string condition_lines(const std::vector<HealthAnswer>& answers, const std::string& only) {
   std::vector<std::string> lines;
   for (const FoundCondition& each : conditions_of(answers, only)) {
@@ -160,7 +190,7 @@ std::string simple_health(const std::vector<HealthAnswer>& answers, const std::s
             "  " + (document.value("healthy", false) ? "healthy" : "not healthy") + "  disk " +
             disk_of(document.value("speed", "unknown"), own_conditions(document)) + "\n";
   }
-  return text + condition_lines(answers, only);
+  return text + condition_lines(answers, only) + lines_of(unreached_of(answers, only));
 }
 
 }  // namespace client::ctl

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/cluster_status.h"
 #include "cli/conditions.h"
 #include "cli/global.h"
 
@@ -29,6 +30,8 @@ struct HealthAnswer {
 /// (client::traces()).
 std::vector<HealthAnswer> ask_health(const Global& global);
 std::vector<HealthAnswer> ask_traces(const Global& global);
+/// Asks those members that have just told their status.
+std::vector<HealthAnswer> ask_health(net::Loop& loop, const Global& global, const Answers& told);
 
 bool nobody_answered(const std::vector<HealthAnswer>& answers);
 /// Says why nobody has answered the command `what`, and returns the exit code. Whoever has no right
@@ -47,6 +50,9 @@ bool is_meant(const HealthAnswer& answer, const std::string& only);
 /// What the members find about those that are shown, each condition once.
 std::vector<FoundCondition> conditions_of(const std::vector<HealthAnswer>& answers,
                                           const std::string& only);
+/// What those that are shown cannot reach, and who cannot reach them.
+std::vector<Unreached> unreached_of(const std::vector<HealthAnswer>& answers,
+                                    const std::string& only);
 /// The conditions for people, one a line. Empty if there are none.
 std::string condition_lines(const std::vector<HealthAnswer>& answers, const std::string& only);
 /// A line for each member, and then everything that is wrong with them and with their links, and

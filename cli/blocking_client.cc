@@ -1,6 +1,9 @@
 #include "cli/blocking_client.h"
 
+#include <algorithm>
 #include <utility>
+
+#include "cli/cluster_status.h"
 
 namespace client::ctl {
 namespace {
@@ -76,6 +79,20 @@ base::Result<std::vector<LeaseTime>> BlockingClient::lease_times(std::vector<bas
   }),
                    timeout_ms_ + 1000);
   return *answer;
+}
+
+base::Result<kv::ClusterVersion> BlockingClient::cluster_version() {
+  kv::ClusterVersion version = 0;
+  base::Status failure(base::Code::kUnavailable, "no member tells the cluster version");
+  for (const auto& [endpoint, told] : ask_members(loop_, options_.endpoints, timeout_ms_)) {
+    if (told.is_ok()) {
+      version = std::max(version, told->cluster_version);
+    } else {
+      failure = told.status();
+    }
+  }
+  if (version == 0) return failure;
+  return version;
 }
 
 void BlockingClient::sleep_ms(std::uint32_t ms) {

@@ -31,6 +31,8 @@ class BlockingClient {
   Outcome move_leader(std::string to);
   Outcome hash_password(std::string password);
   base::Result<std::vector<LeaseTime>> lease_times(std::vector<base::LeaseId> leases, bool renew);
+  /// The highest one that a member reports. Errors: no member answers.
+  base::Result<kv::ClusterVersion> cluster_version();
   void sleep_ms(std::uint32_t ms);
   net::Loop& loop() { return loop_; }
 

@@ -78,6 +78,9 @@ class CertVerb final : public Verb {
                      "(default: those of its last certificate)")
           ->delimiter(',');
     }
+    app.add_option("--cluster-token", options_.cluster,
+                   "the cluster that it is for (default: that of its last certificate, or the O "
+                   "of the authority)");
     add_folder(app, folder_);
     add_days(app, options_.days);
     app.footer(
@@ -102,7 +105,8 @@ class CertVerb final : public Verb {
 
   int run(const Global& global) override {
     const std::string made = folder_ + "/" + options_.name;
-    if (options_.is_member) complete_hosts(made + "/tls.crt");
+    if (const auto earlier = lab::read_file(made + "/tls.crt")) options_.renews = earlier.value();
+    if (options_.is_member) complete_hosts();
     const Status status = make_certificate_files(folder_, options_);
     if (!status.is_ok()) return fail("cert", status, global.format);
     if (global.format == Format::kJson) {
@@ -124,10 +128,9 @@ class CertVerb final : public Verb {
 
  private:
   /// A renewal without --host keeps the hosts, or clients of etcd would refuse the member.
-  void complete_hosts(const std::string& earlier_file) {
+  void complete_hosts() {
     std::vector<std::string>& hosts = options_.hosts;
-    const auto earlier = lab::read_file(earlier_file);
-    if (hosts.empty() && earlier) hosts = net::hosts_of(earlier.value());
+    if (hosts.empty()) hosts = net::hosts_of(options_.renews);
     for (const char* here : {"localhost", "127.0.0.1", "::1"})
       if (std::ranges::count(hosts, here) == 0) hosts.push_back(here);
   }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <cstdio>
 #include <nlohmann/json.hpp>
 #include <set>
 
@@ -20,6 +21,7 @@ using nlohmann::ordered_json;
 
 /// A thread that needs more of a processor than this has no room for bursts, so calls wait long.
 constexpr double kFullLoad = 0.8;
+constexpr char kNoClientAddress[] = "its client address is not known";
 
 /// The name of each client address, as reachable members know it.
 std::map<std::string, std::string> names_of(const Answers& answers) {
@@ -91,6 +93,17 @@ void mark_strangers(std::vector<MemberRow>& rows, const MemberStatus& witness) {
   for (MemberRow& row : rows) {
     row.belongs = row.name.empty() ? !missing.empty() : names.contains(row.name);
   }
+}
+
+std::vector<PeerStatus> peers_without_row(const std::vector<MemberRow>& rows,
+                                          const MemberStatus& witness) {
+  std::vector<PeerStatus> peers = witness.peers;
+  std::erase_if(peers, [&](const PeerStatus& peer) {
+    return !peer.client_address.empty() ||
+           std::any_of(rows.begin(), rows.end(),
+                       [&](const MemberRow& row) { return row.name == peer.name; });
+  });
+  return peers;
 }
 
 /// All conditions that the members of the cluster report. What a member says about itself comes
@@ -166,6 +179,7 @@ ordered_json member_json(const MemberRow& row) {
                {"leader_changes", s.leader_changes},
                {"log_syncs", s.log_syncs},
                {"log_bytes", s.log_bytes},
+               {"state_bytes", s.state_bytes},
                {"applied_entries", s.applied_entries},
                {"sessions", s.sessions},
                {"authentication", s.authentication},
@@ -216,6 +230,10 @@ std::vector<std::string> wrong_of(const ClusterStatus& cluster) {
         wrong.push_back(describe(*worst));
       }
     }
+  }
+  for (const PeerStatus& peer : cluster.unasked) {
+    if (!peer.link_up && worst_of(cluster.conditions, peer.name) == nullptr)
+      wrong.push_back(peer.name + " unreachable" + silence_of(cluster, peer.name));
   }
   for (const FoundCondition& each : cluster.conditions) {
     const Condition& condition = each.condition;
@@ -275,10 +293,19 @@ std::string headroom_of(const ClusterStatus& cluster) {
          std::to_string(std::lround(load * 100)) + "% of a processor.\n";
 }
 
+std::string size_for_people(std::uint64_t bytes) {
+  const bool is_large = bytes >= std::uint64_t{1} << 30;
+  char text[32];
+  std::snprintf(text, sizeof text, "%.1f%s",
+                static_cast<double>(bytes) / (is_large ? 1 << 30 : 1 << 20),
+                is_large ? "GiB" : "MiB");
+  return text;
+}
+
 std::vector<std::string> cells_of(const MemberRow& row) {
   const std::string name = row.name.empty() ? "?" : row.name;
   if (!row.reachable)
-    return {name, row.endpoint, "unreachable", "-", "-", "-", "-", "-", row.error};
+    return {name, row.endpoint, "unreachable", "-", "-", "-", "-", "-", "-", "-", row.error};
   const MemberStatus& s = row.status;
   return {name,
           row.endpoint,
@@ -288,10 +315,22 @@ std::vector<std::string> cells_of(const MemberRow& row) {
           std::to_string(s.durable.value),
           std::to_string(s.commit.value),
           std::to_string(s.header.applied.value),
+          s.version,
+          size_for_people(s.state_bytes),
           row.reason.empty() ? "ok" : row.reason};
 }
 
 }  // namespace
+
+std::string lines_of(const std::vector<Unreached>& all) {
+  std::string text;
+  for (const Unreached& each : all) {
+    text += base::printable(base::list_of_names(each.found_by) + " cannot reach " + each.member +
+                            " at " + each.address + ": " + each.reason) +
+            "\n";
+  }
+  return text;
+}
 
 bool ClusterStatus::healthy() const {
   return !leader.empty() && stops_to_outage != 0u && wrong_of(*this).empty();
@@ -333,6 +372,7 @@ ClusterStatus combine(const Answers& answers) {
   if (leader != nullptr && refuses_writes(leader->status)) cluster.stops_to_outage = 0;
   cluster.load_after_a_stop = witness->status.load_after_a_stop;
   mark_strangers(cluster.members, witness->status);
+  cluster.unasked = peers_without_row(cluster.members, witness->status);
   cluster.conditions = conditions_of(cluster.members);
   for (MemberRow& row : cluster.members) {
     const Condition* worst = worst_of(cluster.conditions, row.name);
@@ -383,6 +423,13 @@ std::string summary_of(const ClusterStatus& cluster) {
 std::string json_of(const ClusterStatus& cluster) {
   ordered_json members = ordered_json::array();
   for (const auto& row : cluster.members) members.push_back(member_json(row));
+  for (const PeerStatus& peer : cluster.unasked) {
+    if (peer.link_up) continue;
+    MemberRow row;
+    row.name = peer.name;
+    row.error = kNoClientAddress;
+    members.push_back(member_json(row));
+  }
   ordered_json json = {{"summary", summary_of(cluster)}, {"leader", cluster.leader},
                        {"healthy", cluster.healthy()},   {"tolerates", nullptr},
                        {"load_after_a_stop", nullptr},   {"size", cluster.size}};
@@ -391,6 +438,13 @@ std::string json_of(const ClusterStatus& cluster) {
   json["upgrade_unfinished"] = upgrade_of(cluster).is_unfinished();
   json["conditions"] = ordered_json::array();
   for (const FoundCondition& each : cluster.conditions) json["conditions"].push_back(json_of(each));
+  json["unreached"] = ordered_json::array();
+  for (const Unreached& each : cluster.unreached) {
+    json["unreached"].push_back({{"member", each.member},
+                                 {"address", each.address},
+                                 {"reason", each.reason},
+                                 {"found_by", each.found_by}});
+  }
   json["members"] = std::move(members);
   return json_line(json);
 }
@@ -409,11 +463,16 @@ std::string authentication_of(const ClusterStatus& cluster) {
 
 std::string simple_of(const ClusterStatus& cluster) {
   std::string text = base::printable(summary_of(cluster)) + "\n";
-  std::vector<std::vector<std::string>> rows = {
-      {"NAME", "ENDPOINT", "ROLE", "TERM", "LAST", "DURABLE", "COMMIT", "APPLIED", "CONDITION"}};
+  std::vector<std::vector<std::string>> rows = {{"NAME", "ENDPOINT", "ROLE", "TERM", "LAST",
+                                                 "DURABLE", "COMMIT", "APPLIED", "VERSION", "SIZE",
+                                                 "CONDITION"}};
   for (const auto& row : cluster.members) rows.push_back(cells_of(row));
-  return text + table(rows) + reminder_of(upgrade_of(cluster)) + authentication_of(cluster) +
-         headroom_of(cluster);
+  for (const PeerStatus& peer : cluster.unasked) {
+    rows.push_back({peer.name, "-", peer.link_up ? "connected" : "unreachable", "-", "-", "-", "-",
+                    "-", "-", "-", kNoClientAddress});
+  }
+  return text + table(rows) + lines_of(cluster.unreached) + reminder_of(upgrade_of(cluster)) +
+         authentication_of(cluster) + headroom_of(cluster);
 }
 
 }  // namespace client::ctl

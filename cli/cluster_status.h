@@ -27,6 +27,16 @@ struct MemberRow {
   bool belongs = true;  // false: it is not a member of the cluster, perhaps not any more
 };
 
+/// Why some members have no connection to another one.
+struct Unreached {
+  std::string member;
+  std::string address;  // that they have tried
+  std::string reason;
+  std::vector<std::string> found_by;
+};
+/// A line each: "n1 and n2 cannot reach n3 at HOST:PORT: why".
+std::string lines_of(const std::vector<Unreached>& all);
+
 struct ClusterStatus {
   std::vector<MemberRow> members;  // in the order of their names
   std::string leader;              // its name; empty if nobody leads
@@ -37,6 +47,9 @@ struct ClusterStatus {
   /// How busy the busiest thread would be if one member stopped, by the same member's word.
   std::optional<double> load_after_a_stop;
   std::vector<FoundCondition> conditions;  // what is wrong with the members of the cluster
+  /// Members without a row, because their client addresses are not known.
+  std::vector<PeerStatus> unasked;
+  std::vector<Unreached> unreached;  // combine() leaves it empty: see unreached_of() of answers.h
 
   /// Whether somebody leads, every member answers, and nothing is wrong with any of them.
   bool healthy() const;

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string_view>
 
+#include "base/commit.h"
 #include "base/size.h"
 #include "base/suggestion.h"
 #include "base/text.h"
@@ -99,8 +100,9 @@ class CommandLine {
     } catch (const CLI::CallForHelp&) {
       return say(app_.help());
     } catch (const CLI::CallForVersion&) {
-      return say(global_.json_is_typed() ? "{\"version\":\"" HOLDFAST_VERSION "\"}\n"
-                                         : std::string(kVersion) + "\n");
+      const std::string commit = base::commit();
+      if (!global_.json_is_typed()) return say(kVersion + (" (" + commit + ")\n"));
+      return say("{\"version\":\"" HOLDFAST_VERSION "\",\"commit\":\"" + commit + "\"}\n");
     } catch (const CLI::ParseError& error) {
       const std::string missing = missing_command(app_);
       return refuse(missing.empty() ? error.what() : missing);

@@ -53,16 +53,18 @@ class DelVerb final : public Verb {
     return client.write(std::move(transaction));
   }
 
-  /// Deletes as many keys at once as one transaction may. Returns the last outcome, with the number
+  /// Deletes the keys in transactions that are short. Returns the last outcome, with the number
   /// of all keys that were deleted.
   Outcome remove_in_parts(BlockingClient& client) const {
-    // Half of what is allowed, because others may add keys between the read and the deletion.
-    constexpr std::uint64_t kAtOnce = kv::Limits{}.deleted_keys / 2;
+    // Half of what every cluster version allows, because others may add keys between the read and
+    // the deletion.
+    constexpr std::uint64_t kAtOnce = kv::Limits{}.v1_deleted_keys / 2;
     kv::KeyRange left = keys_.range();
     std::uint64_t deleted = 0;
     for (;;) {
       kv::Transaction read;
-      read.then.push_back(kv::RangeOperation{left, kAtOnce, true});
+      read.then.push_back(kv::RangeOperation{
+          .range = left, .limit = kAtOnce, .keys_only = true, .uncounted = true});
       Outcome outcome = client.read(std::move(read), Consistency::kLinearizable);
       const auto* page = only<kv::RangeResult>(outcome);
       const bool more = page != nullptr && page->more && page->items.size() > 1;

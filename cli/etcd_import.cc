@@ -55,7 +55,7 @@ class Import {
         if (wanted.key.size() > kLimits.key_bytes || wanted.value.size() > kLimits.value_bytes)
           too_large.add(wanted.key);
         if (modified) different.add(wanted.key);
-        if (base::Status fits = leases_.plan_move(held_by, wanted.lease); !fits.is_ok())
+        if (base::Status fits = leases_.plan_move(wanted.key, held_by, wanted.lease); !fits.is_ok())
           return fits;
       }
       return base::Status();

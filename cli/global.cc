@@ -20,7 +20,8 @@ GlobalFlags::GlobalFlags(CLI::App& app) : app_(app) {
                  "how long it may take to connect to a member (default 500ms)")
       ->envname("HOLDFAST_DIAL_TIMEOUT");
   app.add_option("--certs", certs_,
-                 "the folder with ca.crt, tls.crt and tls.key, if the members use TLS")
+                 "the folder with ca.crt, tls.crt and tls.key, if the members use TLS; with "
+                 "--user, ca.crt may be enough")
       ->envname("HOLDFAST_CERTS");
   app.add_option("--user", user_,
                  "who you are; you are asked for the password, unless HOLDFAST_PASSWORD has it")

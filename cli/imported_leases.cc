@@ -48,14 +48,29 @@ base::Result<ImportedLeases::Lease> ImportedLeases::look_up(base::LeaseId id) {
   return lease;
 }
 
-base::Status ImportedLeases::plan_move(base::LeaseId from, base::LeaseId to) {
-  constexpr auto kMostKeys = static_cast<std::int64_t>(kv::Limits().lease_keys);
-  if (from) --gains_[from];
+base::Status ImportedLeases::plan_move(const std::string& key, base::LeaseId from,
+                                       base::LeaseId to) {
+  constexpr kv::Limits kLimits{};
+  const auto weight = static_cast<std::int64_t>(kv::weight_of(key, kLimits));
+  if (from) gains_[from] = {gains_[from].keys - 1, gains_[from].weight - weight};
   if (!to) return {};
+  const Gain gain = gains_[to] = {gains_[to].keys + 1, gains_[to].weight + weight};
   const auto held = static_cast<std::int64_t>(leases_[to].keys);
-  if (held + ++gains_[to] <= kMostKeys) return {};
-  std::string detail = the_lease(to) + " would have more than " + std::to_string(kMostKeys) +
-                       " keys, which Holdfast does not allow; leave out --with-leases";
+  if (held + gain.keys <= static_cast<std::int64_t>(kLimits.v1_lease_keys)) return {};
+  if (!version_) {
+    const base::Result<kv::ClusterVersion> version = to_.cluster_version();
+    if (!version) return version.status();
+    version_ = version.value();
+  }
+  const bool is_old = *version_ < kv::kLargeDeletes;
+  if (!is_old && held + gain.weight <= static_cast<std::int64_t>(kLimits.lease_keys)) return {};
+  std::string detail =
+      the_lease(to) + " would have more than " +
+      std::to_string(kv::limits_at(kLimits, *version_).lease_keys) +
+      " keys, which Holdfast does not allow" +
+      (is_old ? " at cluster version 1; run `holdfast upgrade finalize`, or"
+              : (gain.weight > gain.keys ? kv::how_long_keys_count(kLimits) : "") + ";") +
+      " leave out --with-leases";
   if (held > 0) {
     detail += ". The lease already has " + std::to_string(held) +
               " keys in Holdfast. Deleting such a key makes room, unless this import would attach "

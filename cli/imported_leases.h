@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <string>
 
 #include "cli/blocking_client.h"
 #include "etcd/source/reader.h"
@@ -20,10 +21,10 @@ class ImportedLeases {
   /// Whether the lease still exists in etcd. Etcd is asked once for each lease, so the answer stays
   /// the same during the import. Errors: also if Holdfast has another lease with this id.
   base::Result<bool> is_alive(base::LeaseId id);
-  /// Notes that the import will take a key from one lease, and give the key to another; 0 is no
+  /// Notes that the import will take `key` from one lease, and give it to another; 0 is no
   /// lease. Call it in the order of the writes. Requires: `to` is 0, or is_alive(to) was true.
   /// Errors: kTooLarge, if Holdfast would refuse that write because `to` is full.
-  base::Status plan_move(base::LeaseId from, base::LeaseId to);
+  base::Status plan_move(const std::string& key, base::LeaseId from, base::LeaseId to);
   /// Grants the lease, unless Holdfast has it. Requires: is_alive() was true.
   base::Status grant(base::LeaseId id);
   /// Renews the leases that have used up a quarter of their time. It is cheap to call often.
@@ -47,8 +48,13 @@ class ImportedLeases {
   etcd::source::Reader& from_;
   BlockingClient& to_;
   std::map<base::LeaseId, Lease> leases_;
-  /// How many keys each lease gains by the moves that are planned so far.
-  std::map<base::LeaseId, std::int64_t> gains_;
+  /// What a lease gains by the moves that are planned so far.
+  struct Gain {
+    std::int64_t keys = 0;
+    std::int64_t weight = 0;  // kv::weight_of()
+  };
+  std::map<base::LeaseId, Gain> gains_;
+  std::optional<kv::ClusterVersion> version_;  // asked for once it matters
   std::uint64_t granted_ = 0;
   std::uint64_t looked_ms_ = 0;  // when renew_due() last went through all leases
 };

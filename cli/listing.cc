@@ -3,6 +3,8 @@
 #include <iterator>
 #include <utility>
 
+#include "kv/pages.h"
+
 namespace client::ctl {
 namespace {
 
@@ -35,15 +37,6 @@ void go_on(kv::LeasesOperation& operation, const kv::Lease& last, base::Revision
   operation.after = last.id;
 }
 
-/// Whether the operation asks for a single item, so that nothing can follow it.
-bool is_of_one(const kv::LeasesOperation& operation) {
-  return static_cast<bool>(operation.lease);
-}
-template <class Operation>
-bool is_of_one(const Operation&) {
-  return false;
-}
-
 /// Returns null if the answer does not have the form that the request asks for.
 template <class Result>
 Result* result_in(Outcome& outcome) {
@@ -65,7 +58,7 @@ Outcome read_all(const Reader& read, Operation operation) {
       outcome.status = {base::Code::kProtocol, "the answer has another form than the request"};
       return outcome;
     }
-    const bool more = page->more && !items_of(*page).empty() && !is_of_one(operation);
+    const bool more = page->more && !items_of(*page).empty();
     if (more) go_on(operation, items_of(*page).back(), outcome.result.revision);
     if (first) {
       all = std::move(outcome);
@@ -76,6 +69,14 @@ Outcome read_all(const Reader& read, Operation operation) {
     const std::uint64_t got = items_of(*result_in<Result>(all)).size();
     if (!more || (limit != 0 && got >= limit)) return all;
     if (limit != 0) operation.limit = limit - got;
+  }
+}
+
+template <class Pages>
+Outcome read_pages(const Reader& read, Pages pages) {
+  for (;;) {
+    Outcome outcome = read(pages.next());
+    if (pages.take(outcome.status, outcome.result)) return outcome;
   }
 }
 
@@ -94,23 +95,11 @@ Outcome read_leases(const Reader& read) {
 }
 
 Outcome read_lease_keys(const Reader& read, base::LeaseId id) {
-  Outcome outcome =
-      read_all<kv::LeasesResult>(read, kv::LeasesOperation{.lease = id, .keys = true});
-  if (!outcome.status.is_ok()) return outcome;
-  std::vector<kv::Lease>& leases = result_in<kv::LeasesResult>(outcome)->leases;
-  if (leases.empty() || leases.front().keys.size() >= leases.front().attached) return outcome;
-  std::vector<std::string>& keys = leases.front().keys;
-  // No call can list the keys of a lease from a given key on. So this reads all keys that follow,
-  // and takes those of the lease.
-  const std::string next = keys.empty() ? std::string(1, '\0') : keys.back() + '\0';
-  Outcome rest = read_range(read, {.range = {next, std::string(1, '\0')},
-                                   .keys_only = true,
-                                   .revision = outcome.result.revision});
-  if (!rest.status.is_ok()) return rest;
-  std::vector<kv::KeyValue>& items = result_in<kv::RangeResult>(rest)->items;
-  for (kv::KeyValue& item : items)
-    if (item.lease == id) keys.push_back(std::move(item.key));
-  return outcome;
+  return read_pages(read, kv::LeaseKeyPages(id));
+}
+
+Outcome read_users(const Reader& read, kv::UsersOperation operation) {
+  return read_pages(read, kv::UsersPages(std::move(operation)));
 }
 
 }  // namespace client::ctl

@@ -22,7 +22,11 @@ Outcome read_history(const Reader& read, kv::HistoryOperation operation);
 /// The store does not keep old versions of leases. So a lease that begins or ends during the calls
 /// may be missing.
 Outcome read_leases(const Reader& read);
+
+// These two return the outcome of the last call: see kv/pages.h.
+
 /// One lease with all its keys. The list is empty if there is no such lease.
 Outcome read_lease_keys(const Reader& read, base::LeaseId id);
+Outcome read_users(const Reader& read, kv::UsersOperation operation);
 
 }  // namespace client::ctl

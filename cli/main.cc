@@ -67,7 +67,7 @@ int main(int argc, char** argv) {
   if (parsed.global.format != Format::kJson) warn_of_slips();
   base::forbid_core_dumps();  // many commands read a private key or a password
   if (!parsed.global.certs.empty()) {
-    auto credentials = net::Credentials::load(parsed.global.certs);
+    auto credentials = net::Credentials::load(parsed.global.certs, !parsed.global.user.empty());
     if (!credentials) return fail("--certs", credentials.status(), parsed.global.format);
     credentials.value()->refresh_by_itself();  // `lock` and `watch` may run for years
     net::set_process_credentials(std::move(credentials).value());

@@ -18,12 +18,11 @@ int change_rights(const Global& global, const std::string& what,
                kExitOk);
 }
 
-base::Result<kv::UsersResult> read_users(const Global& global) {
+base::Result<kv::UsersResult> read_users(const Global& global, kv::UsersOperation asked) {
   auto client = BlockingClient::open(global);
   if (!client.is_ok()) return client.status();
-  kv::Transaction transaction;
-  transaction.then.emplace_back(kv::UsersOperation{});
-  Outcome outcome = client.value()->read(std::move(transaction), Consistency::kLinearizable);
+  Outcome outcome =
+      read_users(client.value()->reader(Consistency::kLinearizable), std::move(asked));
   if (!outcome.status.is_ok()) return outcome.status;
   return std::get<kv::UsersResult>(std::move(outcome.result.results.at(0)));
 }

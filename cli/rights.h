@@ -14,8 +14,8 @@ namespace client::ctl {
 int change_rights(const Global& global, const std::string& what,
                   const std::vector<kv::RightsOperation>& changes, const std::string& done);
 
-/// All users and roles that the caller may see.
-base::Result<kv::UsersResult> read_users(const Global& global);
+/// The users or roles that the caller may see. There may be more than `asked` asks for.
+base::Result<kv::UsersResult> read_users(const Global& global, kv::UsersOperation asked);
 
 /// What stands on a line for each permission and each right of a role.
 std::vector<std::string> describe(const kv::Role& role, bool hex);

@@ -78,7 +78,8 @@ class RoleShowVerb final : public Verb {
     if (one) app.add_option("ROLE", name_, "the role")->required();
   }
   int run(const Global& global) override {
-    auto known = read_users(global);
+    const bool names_only = !one_ && global.format != Format::kJson;
+    auto known = read_users(global, {kv::UsersOperation::Listed::kRoles, name_, names_only});
     if (!known.is_ok()) return fail("role", known.status(), global.format);
     if (one_ && name_ == "root") known->roles.assign(1, {.name = name_});  // it needs no `role add`
     std::string text;

@@ -1,12 +1,18 @@
 // `holdfast status`: says how the cluster is, and what each member says of itself.
 #include <algorithm>
 
+#include "cli/answers.h"
 #include "cli/cluster_status.h"
 #include "cli/report.h"
 #include "cli/verb.h"
 
 namespace client::ctl {
 namespace {
+
+bool may_lack_a_link(const MemberRow& row) {
+  const auto is_down = [](const PeerStatus& peer) { return !peer.link_up; };
+  return row.reachable && (!row.status.ready || std::ranges::any_of(row.status.peers, is_down));
+}
 
 class StatusVerb final : public Verb {
  public:
@@ -22,7 +28,9 @@ class StatusVerb final : public Verb {
         ask_members(loop, global.client.endpoints, std::min(kMemberMs, global.client.timeout_ms));
     if (const base::Status refusal = refusal_of(answers); !refusal.is_ok())
       return fail("status", refusal, global.format);
-    const ClusterStatus cluster = combine(answers);
+    ClusterStatus cluster = combine(answers);
+    if (std::ranges::any_of(cluster.members, may_lack_a_link))
+      cluster.unreached = unreached_of(ask_health(loop, global, answers), "");
     const bool json = global.format == Format::kJson;
     return print(stdout, json ? json_of(cluster) : simple_of(cluster),
                  cluster.leader.empty() ? kExitUnavailable : kExitOk);

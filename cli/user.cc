@@ -87,7 +87,8 @@ class UserShowVerb final : public Verb {
     if (one) app.add_option("NAME", name_, "the user")->required();
   }
   int run(const Global& global) override {
-    const auto known = read_users(global);
+    const bool names_only = !one_ && global.format != Format::kJson;
+    const auto known = read_users(global, {kv::UsersOperation::Listed::kUsers, name_, names_only});
     if (!known.is_ok()) return fail("user", known.status(), global.format);
     std::string text;
     nlohmann::ordered_json json = nlohmann::ordered_json::array();

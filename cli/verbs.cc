@@ -7,6 +7,7 @@
   add(del);                 \
   add(txn);                 \
   add(history);             \
+  add(undo);                \
   add(compact);             \
   add(resolve);             \
   add(watch);               \

@@ -1,11 +1,7 @@
 #include "client/call.h"
 
 namespace client {
-namespace {
 
-/// Refusals that come only from applying the write's log entry. The session records such a refusal
-/// as the outcome of the sequence. So no other attempt of this write has ended differently, or ever
-/// will.
 bool is_recorded_outcome(base::Code code) {
   switch (code) {
     case base::Code::kSealed:
@@ -21,8 +17,6 @@ bool is_recorded_outcome(base::Code code) {
       return false;
   }
 }
-
-}  // namespace
 
 base::Status conclusion(const Call& call, const base::Status& last) {
   if (last.is_ok()) return last;

@@ -1,7 +1,7 @@
 // One call of a Client on its way through its attempts, and what its caller is told at the end.
 //
 // A new kind of call needs a value in Call::Kind, its message in schema/client.capnp, which
-// write_call() in dispatcher.cc fills in, and a function in client.h. server/door/client_door.h
+// write_call() in dispatcher.cc fills in, and a function in client.h. server/pipeline/call.h
 // says what the member needs for it.
 #pragma once
 
@@ -64,6 +64,10 @@ struct Call {
 };
 using CallPtr = std::shared_ptr<Call>;
 
+/// Refusals that come only from applying the write's log entry. The session records such a refusal
+/// as the outcome of the sequence. So no other attempt of this write has ended differently, or ever
+/// will.
+bool is_recorded_outcome(base::Code code);
 /// What the caller is told if `last` is the newest that is known about the call. This is never
 /// "surely not applied" if an earlier attempt may have been applied, unless `last` itself rules
 /// that out. It is never "unknown" for a read.

@@ -37,6 +37,14 @@ Status write_file(const std::string& path, const std::string& text) {
   return status;
 }
 
+/// The authority's certificate is no secret, and programs of other users need it.
+Status write_authority(const std::string& folder, const std::string& text) {
+  const std::string path = folder + kAuthority;
+  const Status status = write_file(path, text);
+  if (!status.is_ok() || ::chmod(path.c_str(), 0644) == 0) return status;
+  return wrong("cannot make " + path + " readable: " + std::strerror(errno));
+}
+
 Result<std::string> read_file(const std::string& path) {
   std::ifstream file(path, std::ios::binary);
   std::ostringstream text;
@@ -45,14 +53,14 @@ Result<std::string> read_file(const std::string& path) {
   return text.str();
 }
 
-/// Only the owner may look into a new folder. One that is there keeps its mode. It is refused if
+/// A new folder gets `mode`. One that is there keeps its mode. It is refused if
 /// somebody else could exchange the files in it. But root may use anybody's folder: with sudo it
 /// mostly belongs to who has called it.
-Status make_folder(const std::string& path) {
+Status make_folder(const std::string& path, mode_t mode) {
   std::error_code error;
   const std::filesystem::path parent = std::filesystem::path(path).parent_path();
   if (!parent.empty()) std::filesystem::create_directories(parent, error);
-  if (!error && ::mkdir(path.c_str(), 0700) == 0) return Status::ok();
+  if (!error && ::mkdir(path.c_str(), mode) == 0) return Status::ok();
   struct stat there {};
   const bool exists = !error && errno == EEXIST && ::stat(path.c_str(), &there) == 0;
   if (!exists || !S_ISDIR(there.st_mode)) {
@@ -90,9 +98,9 @@ Status make_authority_files(const std::string& folder, const std::string& cluste
                  "has signed; remove the file if you want that");
   const auto made = net::make_authority(cluster_token, days);
   if (!made) return made.status();
-  Status status = make_folder(folder);
+  Status status = make_folder(folder, 0711);
   if (status.is_ok()) status = write_file(key, made->key);
-  return status.is_ok() ? write_file(folder + kAuthority, made->certificate) : status;
+  return status.is_ok() ? write_authority(folder, made->certificate) : status;
 }
 
 Status make_certificate_files(const std::string& folder, const net::CertificateOptions& options) {
@@ -104,10 +112,10 @@ Status make_certificate_files(const std::string& folder, const net::CertificateO
   if (!made) return made.status();
   const std::string own = folder + "/" + options.name;
   Status status = remember(folder, options.name, made.value());
-  if (status.is_ok()) status = make_folder(own);
+  if (status.is_ok()) status = make_folder(own, 0700);
   if (status.is_ok()) status = write_file(own + "/tls.key", made->key);
   if (status.is_ok()) status = write_file(own + "/tls.crt", made->certificate);
-  return status.is_ok() ? write_file(own + kAuthority, authority.value()) : status;
+  return status.is_ok() ? write_authority(own, authority.value()) : status;
 }
 
 Result<std::vector<std::string>> issued_certificates(const std::string& folder,

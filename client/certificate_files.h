@@ -1,5 +1,6 @@
 // The folders of certificates that `holdfast cert` makes. DIR has the authority, and DIR/NAME what
-// a member or a client needs. All of it is for its owner alone. Blocks on the disk. Any thread.
+// a member or a client needs. Everybody may read DIR/ca.crt, and the rest is for its owner alone.
+// Blocks on the disk. Any thread.
 #pragma once
 
 #include <cstdint>

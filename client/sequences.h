@@ -45,6 +45,7 @@ class Sequences {
   }
   /// Every number below this one is finished, so the servers may forget those outcomes.
   std::uint64_t acknowledged_below() const { return open_.empty() ? next_ : *open_.begin(); }
+  bool any_open() const { return !open_.empty(); }
 
  private:
   void forget_oldest() {
@@ -53,7 +54,7 @@ class Sequences {
     finished(oldest);
   }
 
-  const std::uint64_t window_;
+  std::uint64_t window_;
   std::uint64_t next_ = 1;
   std::set<std::uint64_t> open_;          // given out and not finished
   std::deque<std::uint64_t> unresolved_;  // those in open_ whose outcome the caller does not know

@@ -1,8 +1,36 @@
-# What `cmake --install` copies: both programs, the C++ client, and what find_package(Holdfast) reads.
+# What `cmake --install` copies, in two components. `programs` is what an operator needs. `library` is the C++
+# client, and what find_package(Holdfast) reads. docs/install.md lists the files.
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 
+set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME programs)
 install(TARGETS holdfast holdfastd RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
+# Whoever has built only what a cluster needs can install that. packaging/generate names what is left out.
+install(TARGETS holdfast-jepsen holdfast-sim RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} OPTIONAL)
+
+install(DIRECTORY tests/scenarios packaging/prometheus packaging/grafana
+        DESTINATION ${CMAKE_INSTALL_DATADIR}/holdfast OPTIONAL)
+install(FILES README.md DESTINATION ${CMAKE_INSTALL_DOCDIR})
+install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR})
+install(FILES packaging/systemd/holdfast.sysusers DESTINATION lib/sysusers.d RENAME holdfast.conf)
+
+# The programs themselves say what these files hold, and the unit names the prefix, which --prefix may change.
+install(CODE "
+  set(made \"${PROJECT_BINARY_DIR}/install-generated\")
+  get_filename_component(prefix \"\${CMAKE_INSTALL_PREFIX}/\" ABSOLUTE)
+  cmake_path(APPEND prefix \"${CMAKE_INSTALL_BINDIR}\" OUTPUT_VARIABLE bin)
+  cmake_path(APPEND prefix \"${CMAKE_INSTALL_DOCDIR}\" OUTPUT_VARIABLE doc)
+  file(REMOVE_RECURSE \"\${made}\")
+  execute_process(COMMAND \"${PROJECT_SOURCE_DIR}/packaging/generate\" \"${CMAKE_RUNTIME_OUTPUT_DIRECTORY}\"
+                          \"\${made}\" \"\${bin}\" \"\${doc}\" COMMAND_ERROR_IS_FATAL ANY)")
+set(made ${PROJECT_BINARY_DIR}/install-generated)
+install(DIRECTORY ${made}/man/ DESTINATION ${CMAKE_INSTALL_MANDIR})
+install(DIRECTORY ${made}/share/ DESTINATION ${CMAKE_INSTALL_DATADIR})
+install(FILES ${made}/holdfast.service DESTINATION lib/systemd/system)
+# After `sudo cmake --install` they would belong to root.
+install(CODE "file(REMOVE_RECURSE \"${made}\")")
+
+set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME library)
 install(TARGETS holdfast_package EXPORT Holdfast ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR}
         INCLUDES DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
 install(FILES ${PROJECT_SOURCE_DIR}/holdfast/client.h DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/holdfast)

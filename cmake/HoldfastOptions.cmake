@@ -4,10 +4,15 @@ if(NOT CMAKE_BUILD_TYPE)
 endif()
 set(HOLDFAST_SANITIZE "" CACHE STRING "Sanitizers, comma separated: address,undefined or thread")
 
+# Each compiler has warnings of its own. They are errors only with the one that CI uses.
+set(werror "")
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
+  set(werror -Werror)
+endif()
 # Not -Wnon-virtual-dtor: KJ's interfaces have none by design (-Wdelete-non-virtual-dtor stays on).
 # Not -Wmaybe-uninitialized: GCC 12 reports it inside kj::Maybe and std::variant where nothing is.
 add_compile_options(-Wall -Wextra -Wpedantic -Wshadow -Woverloaded-virtual -Wno-maybe-uninitialized
-                    -Werror -fno-omit-frame-pointer)
+                    ${werror} -fno-omit-frame-pointer)
 # Names files relative to this folder, in messages and for debuggers. So no object has a machine's path, and
 # every checkout can take the objects that ccache has from another one.
 add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}/=)

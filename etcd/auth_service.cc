@@ -6,12 +6,14 @@
 #include <utility>
 
 #include "etcd/backend.h"
+#include "etcd/read_pages.h"
 #include "etcd/translate.h"
 
 namespace etcd {
 namespace {
 
 using client::Outcome;
+using Listed = kv::UsersOperation::Listed;
 using RightsKind = kv::RightsOperation::Kind;
 
 constexpr std::string_view kPrefix = "etcdserver: ";
@@ -42,7 +44,7 @@ template <class Response>
 kj::Promise<Answer> change_rights(Backend& backend, kv::RightsOperation operation) {
   kv::Transaction transaction;
   transaction.then.emplace_back(std::move(operation));
-  return backend.client.write(std::move(transaction)).then([&backend](Outcome&& outcome) {
+  return backend.store->write(std::move(transaction)).then([&backend](Outcome&& outcome) {
     const GrpcStatus status = backend.judge(outcome);
     if (!status.is_ok()) return Answer{refusal_of(backend, outcome.status), nullptr};
     return answer_at<Response>(backend, outcome.result.revision).first;
@@ -53,7 +55,7 @@ kj::Promise<Answer> change_rights(Backend& backend, kv::RightsOperation operatio
 template <class Response>
 kj::Promise<Answer> change_with(Backend& backend, kv::RightsOperation operation,
                                 const std::string& password) {
-  return backend.client.hash_password(password).then(
+  return backend.store->hash_password(password).then(
       [&backend, operation = std::move(operation)](Outcome&& hashed) mutable {
         if (!hashed.status.is_ok()) return refuse(refusal_of(backend, hashed.status));
         operation.password = hashed.secret;
@@ -63,10 +65,8 @@ kj::Promise<Answer> change_with(Backend& backend, kv::RightsOperation operation,
 
 /// Answers with what `describe` makes of the users and roles. Its status may refuse the call.
 template <class Response, class Describe>
-kj::Promise<Answer> show(Backend& backend, Describe describe) {
-  kv::Transaction transaction;
-  transaction.then.emplace_back(kv::UsersOperation{});
-  return backend.client.read(std::move(transaction))
+kj::Promise<Answer> show(Backend& backend, kv::UsersOperation asked, Describe describe) {
+  return read_pages(backend, kv::UsersPages(std::move(asked)))
       .then([&backend, describe = std::move(describe)](Outcome&& outcome) {
         GrpcStatus status = backend.judge(outcome);
         if (!status.is_ok()) return Answer{std::move(status), nullptr};
@@ -94,13 +94,13 @@ kj::Promise<Answer> disable(Backend& backend, std::unique_ptr<rpc::AuthDisableRe
 }
 /// As in etcd, this needs no user. Whoever is refused knows by that that rights are checked.
 kj::Promise<Answer> auth_status(Backend& backend, std::unique_ptr<rpc::AuthStatusRequest>) {
-  if (backend.identity == nullptr && backend.checks_rights()) {
+  if (backend.login.is_nobody() && backend.checks_rights()) {
     auto [answer, response] = answer_at<rpc::AuthStatusResponse>(backend, backend.now());
     response->set_enabled(true);
     return std::move(answer);
   }
   return show<rpc::AuthStatusResponse>(
-      backend, [](const kv::UsersResult& known, rpc::AuthStatusResponse& to) {
+      backend, {Listed::kNothing}, [](const kv::UsersResult& known, rpc::AuthStatusResponse& to) {
         to.set_enabled(known.enabled);
         to.set_authrevision(known.changed.value);
         return GrpcStatus();
@@ -112,20 +112,20 @@ kj::Promise<Answer> auth_status(Backend& backend, std::unique_ptr<rpc::AuthStatu
 kj::Promise<GrpcStatus> is_enabled(Backend& backend, int looks) {
   constexpr std::uint64_t kLookEveryMs = 20;
   if (backend.checks_rights()) return GrpcStatus();
-  return backend.newest(client::Consistency::kLinearizable)
+  return backend.newest(Source::kLinearizable)
       .then([&backend, looks](Outcome&& outcome) -> kj::Promise<GrpcStatus> {
         if (outcome.status.is_ok())
           return GrpcStatus{kFailedPrecondition, "etcdserver: authentication is not enabled"};
         if (outcome.status.code() != base::Code::kUnauthenticated) return backend.judge(outcome);
         if (looks == 1) return grpc_status_of({base::Code::kTimeout, ""});
-        return backend.loop.timer()
+        return backend.port.loop.timer()
             .afterDelay(kLookEveryMs * kj::MILLISECONDS)
             .then([&backend, looks] { return is_enabled(backend, looks - 1); });
       });
 }
 
 kj::Promise<Answer> log_in(Backend& backend, const rpc::AuthenticateRequest& request) {
-  return backend.client.log_in(request.name(), request.password())
+  return backend.store->log_in(request.name(), request.password())
       .then([&backend](Outcome&& outcome) {
         GrpcStatus status = backend.judge(outcome);
         if (outcome.status.code() == base::Code::kUnauthenticated)
@@ -156,21 +156,25 @@ kj::Promise<Answer> user_add(Backend& backend, std::unique_ptr<rpc::AuthUserAddR
   return change_with<rpc::AuthUserAddResponse>(backend, std::move(added), request->password());
 }
 kj::Promise<Answer> user_get(Backend& backend, std::unique_ptr<rpc::AuthUserGetRequest> request) {
-  return show<rpc::AuthUserGetResponse>(backend, [name = request->name()](
-                                                     const kv::UsersResult& known, auto& to) {
-    for (const kv::User& user : known.users) {
-      if (user.name != name) continue;
-      for (const std::string& role : user.roles) to.add_roles(role);
-      return GrpcStatus();
-    }
-    return known.all ? GrpcStatus{kFailedPrecondition, "etcdserver: user name not found"} : kDenied;
-  });
+  return show<rpc::AuthUserGetResponse>(
+      backend, {Listed::kUsers, request->name()},
+      [name = request->name()](const kv::UsersResult& known, auto& to) {
+        for (const kv::User& user : known.users) {
+          if (user.name != name) continue;
+          for (const std::string& role : user.roles) to.add_roles(role);
+          return GrpcStatus();
+        }
+        return known.all ? GrpcStatus{kFailedPrecondition, "etcdserver: user name not found"}
+                         : kDenied;
+      });
 }
 kj::Promise<Answer> user_list(Backend& backend, std::unique_ptr<rpc::AuthUserListRequest>) {
-  return show<rpc::AuthUserListResponse>(backend, [](const kv::UsersResult& known, auto& to) {
-    for (const kv::User& user : known.users) to.add_users(user.name);
-    return known.all ? GrpcStatus() : kDenied;
-  });
+  return show<rpc::AuthUserListResponse>(backend, {Listed::kUsers, "", true},
+                                         [](const kv::UsersResult& known, auto& to) {
+                                           for (const kv::User& user : known.users)
+                                             to.add_users(user.name);
+                                           return known.all ? GrpcStatus() : kDenied;
+                                         });
 }
 kj::Promise<Answer> user_delete(Backend& backend,
                                 std::unique_ptr<rpc::AuthUserDeleteRequest> request) {
@@ -205,37 +209,41 @@ kj::Promise<Answer> role_add(Backend& backend, std::unique_ptr<rpc::AuthRoleAddR
       backend, {.kind = RightsKind::kAddRole, .role = request->name()});
 }
 kj::Promise<Answer> role_get(Backend& backend, std::unique_ptr<rpc::AuthRoleGetRequest> request) {
-  return show<rpc::AuthRoleGetResponse>(backend, [name = request->role()](
-                                                     const kv::UsersResult& known, auto& to) {
-    for (const kv::Role& role : known.roles) {
-      if (role.name != name) continue;
-      std::vector<kv::Permission> permissions = role.permissions;
-      std::sort(permissions.begin(), permissions.end(), [](const auto& a, const auto& b) {
-        return std::tie(a.range.begin, a.range.end) < std::tie(b.range.begin, b.range.end);
+  return show<rpc::AuthRoleGetResponse>(
+      backend, {Listed::kRoles, request->role()},
+      [name = request->role()](const kv::UsersResult& known, auto& to) {
+        for (const kv::Role& role : known.roles) {
+          if (role.name != name) continue;
+          std::vector<kv::Permission> permissions = role.permissions;
+          std::sort(permissions.begin(), permissions.end(), [](const auto& a, const auto& b) {
+            return std::tie(a.range.begin, a.range.end) < std::tie(b.range.begin, b.range.end);
+          });
+          for (const kv::Permission& each : permissions) {
+            rpc::Permission& permission = *to.add_perm();
+            permission.set_permtype(each.read && each.write ? rpc::Permission::READWRITE
+                                    : each.read             ? rpc::Permission::READ
+                                                            : rpc::Permission::WRITE);
+            permission.set_key(each.range.begin);
+            permission.set_range_end(each.range.end);
+          }
+          return GrpcStatus();
+        }
+        if (name == "root" && known.all) {  // it is there without `role add`, and allows everything
+          to.add_perm()->set_permtype(rpc::Permission::READWRITE);
+          to.mutable_perm(0)->set_range_end(std::string(kv::kToTheEnd));
+          return GrpcStatus();
+        }
+        return known.all ? GrpcStatus{kFailedPrecondition, "etcdserver: role name not found"}
+                         : kDenied;
       });
-      for (const kv::Permission& each : permissions) {
-        rpc::Permission& permission = *to.add_perm();
-        permission.set_permtype(each.read && each.write ? rpc::Permission::READWRITE
-                                : each.read             ? rpc::Permission::READ
-                                                        : rpc::Permission::WRITE);
-        permission.set_key(each.range.begin);
-        permission.set_range_end(each.range.end);
-      }
-      return GrpcStatus();
-    }
-    if (name == "root" && known.all) {  // it is there without `role add`, and allows everything
-      to.add_perm()->set_permtype(rpc::Permission::READWRITE);
-      to.mutable_perm(0)->set_range_end(std::string(kv::kToTheEnd));
-      return GrpcStatus();
-    }
-    return known.all ? GrpcStatus{kFailedPrecondition, "etcdserver: role name not found"} : kDenied;
-  });
 }
 kj::Promise<Answer> role_list(Backend& backend, std::unique_ptr<rpc::AuthRoleListRequest>) {
-  return show<rpc::AuthRoleListResponse>(backend, [](const kv::UsersResult& known, auto& to) {
-    for (const kv::Role& role : known.roles) to.add_roles(role.name);
-    return known.all ? GrpcStatus() : kDenied;
-  });
+  return show<rpc::AuthRoleListResponse>(backend, {Listed::kRoles, "", true},
+                                         [](const kv::UsersResult& known, auto& to) {
+                                           for (const kv::Role& role : known.roles)
+                                             to.add_roles(role.name);
+                                           return known.all ? GrpcStatus() : kDenied;
+                                         });
 }
 kj::Promise<Answer> role_delete(Backend& backend,
                                 std::unique_ptr<rpc::AuthRoleDeleteRequest> request) {
@@ -265,25 +273,24 @@ kj::Promise<Answer> revoke_permission(
 
 }  // namespace
 
-std::vector<Method> auth_methods(Backend& backend) {
-  return {
-      method_of(backend, "Auth/AuthEnable", "/v3/auth/enable", enable),
-      method_of(backend, "Auth/AuthDisable", "/v3/auth/disable", disable),
-      method_of(backend, "Auth/AuthStatus", "/v3/auth/status", auth_status),
-      method_of(backend, "Auth/Authenticate", "/v3/auth/authenticate", authenticate),
-      method_of(backend, "Auth/UserAdd", "/v3/auth/user/add", user_add),
-      method_of(backend, "Auth/UserGet", "/v3/auth/user/get", user_get),
-      method_of(backend, "Auth/UserList", "/v3/auth/user/list", user_list),
-      method_of(backend, "Auth/UserDelete", "/v3/auth/user/delete", user_delete),
-      method_of(backend, "Auth/UserChangePassword", "/v3/auth/user/changepw", change_password),
-      method_of(backend, "Auth/UserGrantRole", "/v3/auth/user/grant", grant_role),
-      method_of(backend, "Auth/UserRevokeRole", "/v3/auth/user/revoke", revoke_role),
-      method_of(backend, "Auth/RoleAdd", "/v3/auth/role/add", role_add),
-      method_of(backend, "Auth/RoleGet", "/v3/auth/role/get", role_get),
-      method_of(backend, "Auth/RoleList", "/v3/auth/role/list", role_list),
-      method_of(backend, "Auth/RoleDelete", "/v3/auth/role/delete", role_delete),
-      method_of(backend, "Auth/RoleGrantPermission", "/v3/auth/role/grant", grant_permission),
-      method_of(backend, "Auth/RoleRevokePermission", "/v3/auth/role/revoke", revoke_permission)};
+std::vector<Method> auth_methods() {
+  return {method_of("Auth/AuthEnable", "/v3/auth/enable", enable),
+          method_of("Auth/AuthDisable", "/v3/auth/disable", disable),
+          method_of("Auth/AuthStatus", "/v3/auth/status", auth_status),
+          method_of("Auth/Authenticate", "/v3/auth/authenticate", authenticate),
+          method_of("Auth/UserAdd", "/v3/auth/user/add", user_add),
+          method_of("Auth/UserGet", "/v3/auth/user/get", user_get),
+          method_of("Auth/UserList", "/v3/auth/user/list", user_list),
+          method_of("Auth/UserDelete", "/v3/auth/user/delete", user_delete),
+          method_of("Auth/UserChangePassword", "/v3/auth/user/changepw", change_password),
+          method_of("Auth/UserGrantRole", "/v3/auth/user/grant", grant_role),
+          method_of("Auth/UserRevokeRole", "/v3/auth/user/revoke", revoke_role),
+          method_of("Auth/RoleAdd", "/v3/auth/role/add", role_add),
+          method_of("Auth/RoleGet", "/v3/auth/role/get", role_get),
+          method_of("Auth/RoleList", "/v3/auth/role/list", role_list),
+          method_of("Auth/RoleDelete", "/v3/auth/role/delete", role_delete),
+          method_of("Auth/RoleGrantPermission", "/v3/auth/role/grant", grant_permission),
+          method_of("Auth/RoleRevokePermission", "/v3/auth/role/revoke", revoke_permission)};
 }
 
 }  // namespace etcd

@@ -1,4 +1,4 @@
-// What the services of etcd's API work with: the clients of the cluster, and who this member is.
+// What the services of etcd's API work with: the cluster, as one user on one connection sees it.
 // Runs on the thread of the port.
 #pragma once
 
@@ -10,10 +10,11 @@
 #include <vector>
 
 #include "client/client.h"
-#include "client/identity.h"
-#include "client/leases.h"
 #include "client/watch.h"
+#include "etcd/encoded_events.h"
+#include "etcd/list_counts.h"
 #include "etcd/method.h"
+#include "etcd/port.h"
 #include "etcd/port_state.h"
 #include "etcd/rpc.pb.h"
 #include "net/loop.h"
@@ -24,98 +25,103 @@ namespace etcd {
 /// features.
 inline constexpr char kEtcdVersion[] = "3.6.0";
 
-struct Backend {
-  /// For a question to this member, on a machine that may be busy. Nobody else could answer it.
-  static constexpr std::uint32_t kStatusMs = 5000;
-  /// For a question to another member, which may be dead. client::status() adds the distance.
-  static constexpr std::uint32_t kPeerStatusMs = 500;
-  /// Of all clients of this port. A member serves 20,000, and the ports of three members may all
-  /// watch at the same one.
-  static constexpr std::size_t kMostWatches = 6'000;
-
+/// What all backends of a port share.
+struct PortParts {
   net::Loop& loop;
-  PortState& state;
-  client::Client& client;
-  client::Watcher& watcher;
-  client::LeaseCaller& leases;
-  kj::TaskSet& background;  // for work whose result nobody waits for
-  std::string endpoint;     // the client port of this member
-  std::string address;      // where clients of etcd reach this member
-  base::ClusterId cluster;
-  base::MemberId member;
-  std::function<bool()> checks_rights;     // whether the cluster does
-  client::IdentityPtr identity = nullptr;  // of the user whose calls these are; null: unknown
-  base::Revision revision{};               // the newest one that any answer has named
-  base::Term term{};                       // the highest one
+  const PortOptions& options;
+  Host& host;
+  kj::TaskSet& background;
   /// Where each member serves this API, as it has last said.
   std::map<base::MemberId, std::string> addresses{};
+  std::map<std::pair<std::string, std::string>, std::weak_ptr<client::Watcher>> watchers{};
+  EncodedEvents events{};
+};
 
-  /// Asks for the newest revision: it is in the outcome's result. That of a serializable read is
-  /// the newest one that some member has seen.
-  kj::Promise<client::Outcome> newest(client::Consistency consistency) {
-    return client.read({}, consistency);
-  }
+class Backend : public std::enable_shared_from_this<Backend> {
+ public:
+  /// For a question to another member, which may be dead. client::status() adds the distance.
+  static constexpr std::uint32_t kPeerStatusMs = 500;
+
+  Backend(PortParts& its_port, PortState& its_state, Origin& origin, Login its_login,
+          std::unique_ptr<Store> its_store)
+      : port(its_port),
+        state(its_state),
+        memory(origin.memory),
+        large_answers(origin.large_answers),
+        login(std::move(its_login)),
+        store(std::move(its_store)) {}
+
+  PortParts& port;
+  PortState& state;
+  const Memory& memory;  // of the connection, which work in the background may outlive
+  Slots large_answers;
+  const Login login;
+  const std::unique_ptr<Store> store;
+  ListCounts lists;
+
+  /// The turn of a large answer. It comes once the connection has a free slot, and its client has
+  /// taken enough of earlier answers. Null: not yet.
+  Slots::Slot try_large_answer() { return memory.is_short() ? nullptr : large_answers.try_take(); }
+  kj::Promise<Slots::Slot> await_large_answer();
+  /// For the time in which this member serves no watches (watches.h).
+  client::Watcher& watcher();
+  bool checks_rights() const { return port.host.checks_rights(); }
+  /// For work whose result nobody waits for.
+  void detach(kj::Promise<void> work) { port.background.add(work.attach(shared_from_this())); }
+  /// Asks for the newest revision: it is in the outcome's result.
+  kj::Promise<Read> newest(Source source) { return store->read({}, source); }
   /// What became of a call. Remembers how far the cluster is, for answers that do not say it
   /// themselves.
   GrpcStatus judge(const client::Outcome& outcome) {
-    if (outcome.status.code() == base::Code::kOtherHistory) {
-      // The cluster was restored from a backup. Clients of etcd cannot say what they have seen, so
-      // they get the new history from now on.
-      client.accept_history();
-      return {kUnavailable, "etcdserver: leader changed"};
-    }
     if (outcome.status.is_ok()) {
       saw(std::max(outcome.result.revision, outcome.header.revision));
-      term = std::max(term, outcome.header.term);
+      state.term = std::max(state.term, outcome.header.term);
     }
     return say(outcome.status);
   }
   /// What etcd says then. It has a text of its own for clients that do not say who they are.
   GrpcStatus say(const base::Status& status) const {
-    if (status.code() == base::Code::kUnauthenticated && identity == nullptr)
+    if (status.code() == base::Code::kUnauthenticated && login.is_nobody())
       return {kInvalidArgument, "etcdserver: user name is empty"};
     return grpc_status_of(status);
   }
   /// For what members tell everybody, and etcd only its users. It asks nobody, so that a member
   /// without a leader still answers.
   GrpcStatus require_name() const {
-    return checks_rights() && identity == nullptr ? say({base::Code::kUnauthenticated, ""})
-                                                  : GrpcStatus();
+    return checks_rights() && login.is_nobody() ? say({base::Code::kUnauthenticated, ""})
+                                                : GrpcStatus();
   }
-  void saw(base::Revision at) {
-    revision = std::max(revision, at);
-    state.revision = std::max(state.revision, at);
-  }
+  void saw(base::Revision at) { state.revision = std::max(state.revision, at); }
   /// For the header of an answer that reads no keys: the newest revision that this member knows.
   base::Revision now() const { return std::max(state.revision, state.member().revision); }
   void write_header(base::Revision at, rpc::ResponseHeader* to) const {
-    to->set_cluster_id(cluster.value);
-    to->set_member_id(member.value);
+    to->set_cluster_id(port.options.cluster.value);
+    to->set_member_id(port.options.member.value);
     to->set_revision(static_cast<std::int64_t>(at.value));
-    to->set_raft_term(std::max(term, state.member().term).value);
+    to->set_raft_term(std::max(state.term, state.member().term).value);
   }
+
+ private:
+  std::shared_ptr<client::Watcher> watcher_;
 };
 
-/// The methods of each of etcd's services. `backend` must outlive them.
-std::vector<Method> kv_methods(Backend& backend);
-std::vector<Method> range_stream_methods(Backend& backend);
-std::vector<Method> lease_methods(Backend& backend);
-std::vector<Method> watch_methods(Backend& backend);
-std::vector<Method> cluster_methods(Backend& backend);
-std::vector<Method> maintenance_methods(Backend& backend);
-std::vector<Method> snapshot_methods(Backend& backend);
-std::vector<Method> lock_methods(Backend& backend);
-std::vector<Method> auth_methods(Backend& backend);
-std::vector<Method> health_methods(Backend& backend);
+/// The methods of each of etcd's services.
+std::vector<Method> kv_methods();
+std::vector<Method> range_stream_methods();
+std::vector<Method> lease_methods();
+std::vector<Method> watch_methods();
+std::vector<Method> cluster_methods();
+std::vector<Method> maintenance_methods();
+std::vector<Method> snapshot_methods();
+std::vector<Method> lock_methods();
+std::vector<Method> auth_methods();
+std::vector<Method> health_methods();
 
 /// A method that `work` answers with the help of the backend. `name` is such as "KV/Range".
 template <class Request>
-Method method_of(Backend& backend, const char* name, const char* json_path,
+Method method_of(const char* name, const char* json_path,
                  kj::Promise<Answer> (*work)(Backend&, std::unique_ptr<Request>)) {
-  return method<Request>(std::string("/etcdserverpb.") + name, json_path,
-                         [&backend, work](std::unique_ptr<Request> request) {
-                           return work(backend, std::move(request));
-                         });
+  return method<Request>(std::string("/etcdserverpb.") + name, json_path, work);
 }
 
 /// An answer with a header at revision `at`, and the response to fill in.

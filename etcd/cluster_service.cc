@@ -20,14 +20,14 @@ using client::Outcome;
 /// Asks each member where it serves this API. Whoever does not answer has the address that it had
 /// before.
 kj::Promise<void> ask_addresses(Backend& backend, const std::vector<Member>& members) {
-  backend.addresses[backend.member] = backend.address;
+  backend.port.addresses[backend.port.options.member] = backend.port.options.address;
   kj::Vector<kj::Promise<void>> asked;
   for (const Member& each : members) {
-    if (each.id == backend.member || each.client_address.empty()) continue;
-    asked.add(client::status(backend.loop, each.client_address, Backend::kPeerStatusMs)
+    if (each.id == backend.port.options.member || each.client_address.empty()) continue;
+    asked.add(client::status(backend.port.loop, each.client_address, Backend::kPeerStatusMs)
                   .then([&backend, id = each.id](base::Result<client::MemberStatus>&& status) {
                     if (status) {
-                      backend.addresses[id] = status->etcd_address;
+                      backend.port.addresses[id] = status->etcd_address;
                     }
                   }));
   }
@@ -36,7 +36,7 @@ kj::Promise<void> ask_addresses(Backend& backend, const std::vector<Member>& mem
 
 /// How the addresses of members begin: they have certificates, or none of them has.
 std::string scheme_of(const Backend& backend) {
-  return backend.loop.credentials() == nullptr ? "http://" : "https://";
+  return backend.port.loop.credentials() == nullptr ? "http://" : "https://";
 }
 
 void tell(const Member& from, const Backend& backend, rpc::Member& to) {
@@ -44,8 +44,8 @@ void tell(const Member& from, const Backend& backend, rpc::Member& to) {
   if (!is_placeholder(from))
     to.set_name(from.name);  // etcdctl calls one without a name "unstarted"
   to.add_peerurls(scheme_of(backend) + from.peer_address);
-  const auto at = backend.addresses.find(from.id);
-  const bool served = at != backend.addresses.end() && !at->second.empty();
+  const auto at = backend.port.addresses.find(from.id);
+  const bool served = at != backend.port.addresses.end() && !at->second.empty();
   if (served) to.add_clienturls(scheme_of(backend) + at->second);
   to.set_islearner(!from.voter && !(from.promote && !from.incarnation));
 }
@@ -82,23 +82,18 @@ bool removes_last_voter(const MemberChange& change, const std::vector<Member>& m
 
 /// Whether the leader says that this learner has nearly all of its log. If the leader cannot be
 /// asked, the learner passes: Holdfast lets it vote only once it has caught up.
-kj::Promise<bool> is_in_sync(Backend& backend, std::vector<Member> members,
+kj::Promise<bool> is_in_sync(Backend& backend, const std::vector<Member>& members,
                              base::MemberId learner) {
   using Told = base::Result<client::MemberStatus>;
-  return client::status(backend.loop, backend.endpoint, Backend::kStatusMs)
-      .then([&backend, members = std::move(members), learner](Told&& own) -> kj::Promise<bool> {
-        const auto leader = std::find_if(members.begin(), members.end(), [&](const Member& each) {
-          return own.is_ok() && each.id == own->leader;
-        });
-        if (leader == members.end()) return true;
-        return client::status(backend.loop, leader->client_address, Backend::kPeerStatusMs)
-            .then([learner](Told&& told) {
-              if (!told) return true;
-              for (const client::PeerStatus& each : told->peers) {
-                if (each.member == learner) return each.match.value * 10 >= told->last.value * 9;
-              }
-              return true;
-            });
+  const auto leader = std::ranges::find(members, backend.port.host.status().leader, &Member::id);
+  if (leader == members.end()) return true;
+  return client::status(backend.port.loop, leader->client_address, Backend::kPeerStatusMs)
+      .then([learner](Told&& told) {
+        if (!told) return true;
+        for (const client::PeerStatus& each : told->peers) {
+          if (each.member == learner) return each.match.value * 10 >= told->last.value * 9;
+        }
+        return true;
       });
 }
 
@@ -122,7 +117,7 @@ kj::Promise<GrpcStatus> may_promote(Backend& backend, const std::vector<Member>&
 /// Changes a member that must be there, and answers with those that there are then.
 template <class Response>
 kj::Promise<Answer> change(Backend& backend, MemberChange wanted) {
-  return backend.client.members({}).then([&backend, wanted = std::move(wanted)](
+  return backend.store->members({}).then([&backend, wanted = std::move(wanted)](
                                              Outcome&& known) mutable -> kj::Promise<Answer> {
     const bool there =
         std::any_of(known.members.begin(), known.members.end(),
@@ -139,7 +134,7 @@ kj::Promise<Answer> change(Backend& backend, MemberChange wanted) {
     return allowed.then(
         [&backend, wanted = std::move(wanted)](GrpcStatus&& status) mutable -> kj::Promise<Answer> {
           if (!status.is_ok()) return refuse(std::move(status));
-          return backend.client.members(std::move(wanted)).then([&backend](Outcome&& outcome) {
+          return backend.store->members(std::move(wanted)).then([&backend](Outcome&& outcome) {
             return answer_with_members<Response>(backend, kj::mv(outcome));
           });
         });
@@ -147,7 +142,7 @@ kj::Promise<Answer> change(Backend& backend, MemberChange wanted) {
 }
 
 kj::Promise<Answer> list_of_leader(Backend& backend) {
-  return backend.client.members({}).then([&backend](Outcome&& outcome) {
+  return backend.store->members({}).then([&backend](Outcome&& outcome) {
     return answer_with_members<rpc::MemberListResponse>(backend, kj::mv(outcome));
   });
 }
@@ -155,7 +150,7 @@ kj::Promise<Answer> list_of_leader(Backend& backend) {
 /// A leader lists the members without asking whether it still leads. A linearizable read does ask.
 kj::Promise<Answer> list(Backend& backend, std::unique_ptr<rpc::MemberListRequest> request) {
   if (!request->linearizable()) return list_of_leader(backend);
-  return backend.newest(client::Consistency::kLinearizable).then([&backend](Outcome&& outcome) {
+  return backend.newest(Source::kLinearizable).then([&backend](Outcome&& outcome) {
     GrpcStatus status = backend.judge(outcome);
     return status.is_ok() ? list_of_leader(backend) : refuse(std::move(status));
   });
@@ -192,7 +187,7 @@ kj::Promise<Answer> add(Backend& backend, std::unique_ptr<rpc::MemberAddRequest>
   const std::string address = peer_address_of(*request);
   if (address.empty())
     return refuse({kInvalidArgument, "etcdserver: given member URLs are invalid"});
-  return backend.client.members({})
+  return backend.store->members({})
       .then([&backend, address,
              learner = request->islearner()](Outcome&& known) -> kj::Promise<Answer> {
         if (!known.status.is_ok()) return refuse(backend.judge(known));
@@ -200,7 +195,7 @@ kj::Promise<Answer> add(Backend& backend, std::unique_ptr<rpc::MemberAddRequest>
           return refuse({kFailedPrecondition, "etcdserver: Peer URLs already exists"});
         MemberChange wanted = addition(backend, address, known.members);
         wanted.learner = learner;
-        return backend.client.members(std::move(wanted)).then([&backend](Outcome&& outcome) {
+        return backend.store->members(std::move(wanted)).then([&backend](Outcome&& outcome) {
           return answer_with_members<rpc::MemberAddResponse>(backend, kj::mv(outcome));
         });
       })
@@ -237,12 +232,12 @@ kj::Promise<Answer> update(Backend& backend, std::unique_ptr<rpc::MemberUpdateRe
 
 }  // namespace
 
-std::vector<Method> cluster_methods(Backend& backend) {
-  return {method_of(backend, "Cluster/MemberList", "/v3/cluster/member/list", list),
-          method_of(backend, "Cluster/MemberAdd", "/v3/cluster/member/add", add),
-          method_of(backend, "Cluster/MemberRemove", "/v3/cluster/member/remove", remove),
-          method_of(backend, "Cluster/MemberUpdate", "/v3/cluster/member/update", update),
-          method_of(backend, "Cluster/MemberPromote", "/v3/cluster/member/promote", promote)};
+std::vector<Method> cluster_methods() {
+  return {method_of("Cluster/MemberList", "/v3/cluster/member/list", list),
+          method_of("Cluster/MemberAdd", "/v3/cluster/member/add", add),
+          method_of("Cluster/MemberRemove", "/v3/cluster/member/remove", remove),
+          method_of("Cluster/MemberUpdate", "/v3/cluster/member/update", update),
+          method_of("Cluster/MemberPromote", "/v3/cluster/member/promote", promote)};
 }
 
 }  // namespace etcd

@@ -17,9 +17,6 @@ namespace etcd {
 namespace {
 
 constexpr std::uint32_t kStreams = 10'000;  // at once on one connection
-/// What one stream may send before its service has dealt with it: the longest message, and its
-/// frame.
-constexpr std::uint32_t kStreamWindowBytes = PortState::kRequestBytes + (64 << 10);
 constexpr std::uint32_t kConnectionWindowBytes = 8 << 20;
 constexpr std::size_t kQueuedBytes = 256 << 10;  // in the socket, before nghttp2 is asked for more
 constexpr std::uint64_t kLookMs = 10'000;     // how often answers are looked at that nobody takes
@@ -62,11 +59,12 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
         resets_(state.timer, kStreams, kResetsPerSecond),
         tasks_(*this) {
     peer_.user = user_of(*socket_);
-    peer_.address = socket_->remote_address();
+    peer_.origin.address = socket_->remote_address();
+    peer_.origin.uncertified = socket_->is_uncertified();
     open_session();
     const nghttp2_settings_entry settings[] = {
         {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, kStreams},
-        {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, kStreamWindowBytes},
+        {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, Http2Stream::kWindowBytes},
         {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, HeaderCheck::kMaxBytes}};
     nghttp2_submit_settings(session_, NGHTTP2_FLAG_NONE, settings, std::size(settings));
     nghttp2_session_set_local_window_size(session_, NGHTTP2_FLAG_NONE, 0, kConnectionWindowBytes);
@@ -284,6 +282,12 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
   void handle(std::int32_t id, Http2Stream& stream) {
     const std::size_t used = stream.handle_request();
     if (used > 0) nghttp2_session_consume_stream(session_, id, used);
+    if (stream.needs_large_window() && !stream.is_request_complete() &&
+        !std::exchange(stream.has_large_window, true)) {
+      nghttp2_session_set_local_window_size(session_, NGHTTP2_FLAG_NONE, id,
+                                            Http2Stream::kLargeWindowBytes);
+      plan_send();
+    }
     if (stream.is_blocked()) blocked_.insert(id);
     if (!std::exchange(peer_.throttled, false) || std::exchange(retry_planned_, true)) return;
     tasks_.add(state_.timer.afterDelay(kThrottleMs * kj::MILLISECONDS).then([this] {

@@ -45,8 +45,9 @@ void trim(std::string& text, std::size_t& gone) {
 }  // namespace
 
 GrpcStream::~GrpcStream() noexcept(false) {
+  free_room();
   if (has_asked_ && !finished_)
-    peer_.state.ended(*method_, peer_.address,
+    peer_.state.ended(*method_, peer_.origin.address,
                       {kCanceled, "the client has cancelled the call, or is gone"});
 }
 
@@ -69,9 +70,8 @@ GrpcStatus GrpcStream::overloaded() const {
 
 void GrpcStream::begin_call() {
   watches_ = head_.url == kWatchPath;
-  methods_ = peer_.state.methods_for(head_.token, peer_.user, peer_.address);
-  if (methods_ != nullptr) method_ = find_method(*methods_, &Method::grpc_path, head_.url);
-  if (methods_ == nullptr || peer_.memory.is_full()) {
+  method_ = find_method(peer_.state.methods, &Method::grpc_path, head_.url);
+  if (peer_.memory.is_full()) {
     finish(overloaded());
   } else if (method_ == nullptr) {
     finish(
@@ -82,7 +82,8 @@ void GrpcStream::begin_call() {
                        .then([this] { finish(no_leader()); })
                        .eagerlyEvaluate(nullptr);
   } else {
-    call_ = method_->begin(*this);
+    backend_ = peer_.state.backend_for(peer_.origin, head_.token, peer_.user);
+    call_ = method_->begin(*backend_, *this);
     if (head_.requires_leader && streams()) leader_lost_ = end_without_leader(peer_.state, *this);
   }
 }
@@ -132,6 +133,7 @@ bool GrpcStream::take_message() {
     finish(grpc_status_of({base::Code::kTooLarge, ""}));
   } else if (rest.size() < kFrameHeadBytes + size) {
     if (peer_.memory.is_full()) finish(overloaded());
+    throttled_ = !finished_ && !take_room(size);
     return false;
   } else if (compressed && peer_.inflation.is_empty()) {
     throttled_ = peer_.throttled = true;
@@ -139,7 +141,18 @@ bool GrpcStream::take_message() {
     used_ += kFrameHeadBytes + size;
     const std::string_view bytes = rest.substr(kFrameHeadBytes, size);
     compressed ? take_compressed(bytes) : hand_on(bytes);
+    if (streams()) free_room();
   }
+  return true;
+}
+
+/// Whether the client may send the rest of a message. HTTP/2 opens a window once half of it is
+/// used, so only that half is sure.
+bool GrpcStream::take_room(std::size_t size) {
+  if (size + kFrameHeadBytes <= kWindowBytes / 2 || large_bytes_ > 0) return true;
+  std::size_t& all = peer_.large_request_bytes;
+  if (all > 0 && (all + size > kLargeRequestsBytes || peer_.memory.is_short())) return false;
+  all += large_bytes_ = size;
   return true;
 }
 
@@ -197,12 +210,26 @@ void GrpcStream::send_parts(std::vector<std::string> parts) {
   changed_();
 }
 
+void GrpcStream::begin_long(std::size_t size_bytes) {
+  std::string head(1, '\0');  // not compressed
+  for (int shift = 24; shift >= 0; shift -= 8) head += static_cast<char>(size_bytes >> shift);
+  send_piece(std::move(head));
+}
+
+void GrpcStream::send_piece(std::string bytes) {
+  if (finished_ || bytes.empty()) return;
+  later_bytes_ += later_.emplace_back(std::move(bytes)).size();
+  count();
+  changed_();
+}
+
 void GrpcStream::finish(const GrpcStatus& status) {
   if (std::exchange(finished_, true)) return;
   status_ = status;
   working_bytes_ = 0;
+  free_room();
   count();
-  if (has_asked_) peer_.state.ended(*method_, peer_.address, status);
+  if (has_asked_) peer_.state.ended(*method_, peer_.origin.address, status);
   changed_();
 }
 
@@ -235,14 +262,19 @@ Http2Stream::Headers GrpcStream::trailers() const {
 }
 
 std::size_t GrpcStream::take_answer(std::uint8_t* to, std::size_t size) {
-  for (; sent_ == waiting_.size() && !later_.empty(); later_.pop_front()) {
-    waiting_ = std::move(later_.front());
-    later_bytes_ -= waiting_.size();
-    sent_ = 0;
+  std::size_t taken = 0;
+  while (taken < size && waiting_bytes() > 0) {
+    if (sent_ == waiting_.size()) {
+      waiting_ = std::move(later_.front());
+      later_.pop_front();
+      later_bytes_ -= waiting_.size();
+      sent_ = 0;
+    }
+    const std::size_t piece = std::min(size - taken, waiting_.size() - sent_);
+    std::memcpy(to + taken, waiting_.data() + sent_, piece);
+    sent_ += piece;
+    taken += piece;
   }
-  const std::size_t taken = std::min(size, waiting_.size() - sent_);
-  std::memcpy(to, waiting_.data() + sent_, taken);
-  sent_ += taken;
   moved(taken);
   count();
   if (waiting_bytes() <= kDrainedBytes) {

@@ -22,6 +22,8 @@ namespace etcd {
 /// - The call gets each message once and in order, and none after finish().
 /// - While the client does not take its answers, or the service is busy, the client's messages wait
 ///   here. Then HTTP/2 lets the client send no more.
+/// - The same holds for the rest of a large request, while others of its connection have
+///   kLargeRequestsBytes.
 class GrpcStream final : public Http2Stream, public Reply {
  public:
   GrpcStream(Peer& peer, RequestHead head, std::function<void()> changed)
@@ -39,6 +41,8 @@ class GrpcStream final : public Http2Stream, public Reply {
   void send(const Message& message) override;
   std::string encode(const Message& part) const override { return part.SerializeAsString(); }
   void send_parts(std::vector<std::string> parts) override;
+  void begin_long(std::size_t size_bytes) override;
+  void send_piece(std::string bytes) override;
   void finish(const GrpcStatus& status) override;
   kj::Promise<void> drained() override;
   bool requires_leader() const override { return head_.requires_leader; }
@@ -48,6 +52,7 @@ class GrpcStream final : public Http2Stream, public Reply {
   bool is_blocked() const override {
     return waiting_bytes() > kUntakenBytes || is_busy() || throttled_;
   }
+  bool needs_large_window() const override { return large_bytes_ > 0; }
   Headers head() const override;
   Headers trailers() const override;
   bool finished() const override { return finished_; }
@@ -62,12 +67,15 @@ class GrpcStream final : public Http2Stream, public Reply {
  private:
   static constexpr std::size_t kFrameHeadBytes = 5;  // a flag, and the size of the message
   static constexpr std::size_t kUntakenBytes = 1 << 20;
+  static constexpr std::size_t kLargeRequestsBytes = 32 << 20;
   enum class Encoding : std::uint8_t { kIdentity, kGzip, kUnknown };
 
   bool waits_for_client() const override;
   bool is_busy() const { return call_ != nullptr && call_->is_busy(); }
   void begin_call();
   bool take_message();
+  bool take_room(std::size_t size);
+  void free_room() { peer_.large_request_bytes -= std::exchange(large_bytes_, 0); }
   void take_compressed(std::string_view bytes);
   void hand_on(std::string_view bytes);
   std::string* begin_message(std::size_t size);
@@ -81,9 +89,10 @@ class GrpcStream final : public Http2Stream, public Reply {
   const std::function<void()> changed_;
   RequestHead head_;  // its texts only until begin()
   Encoding encoding_ = Encoding::kIdentity;
-  bool throttled_ = false;  // the next message waits for Peer::inflation
-  bool watches_ = false;    // this is a call of etcd's service Watch
-  std::string received_;    // of the request; the first used_ bytes were handed to the call
+  bool throttled_ = false;       // the next message waits for Peer::inflation, or for room
+  std::size_t large_bytes_ = 0;  // its part of Peer::large_request_bytes
+  bool watches_ = false;         // this is a call of etcd's service Watch
+  std::string received_;         // of the request; the first used_ bytes were handed to the call
   std::size_t used_ = 0;
   std::size_t working_bytes_ = 0;  // of the request that a call with one answer works on
   bool has_asked_ = false;         // the call has got a message, and may have done what it asks for
@@ -97,9 +106,9 @@ class GrpcStream final : public Http2Stream, public Reply {
   std::vector<kj::Own<kj::PromiseFulfiller<void>>> drains_;
   HeldBytes held_;
   kj::Promise<void> leader_lost_ = nullptr;
-  PortState::MethodsPtr methods_;
-  const Method* method_ = nullptr;  // one of methods_
-  std::unique_ptr<Call> call_;      // last, so that it goes before what it uses
+  std::shared_ptr<Backend> backend_;
+  const Method* method_ = nullptr;
+  std::unique_ptr<Call> call_;  // last, so that it goes before what it uses
 };
 
 }  // namespace etcd

@@ -8,7 +8,7 @@ namespace {
 using Asked = rpc::HealthCheckRequest;
 using Health = rpc::HealthCheckResponse;
 
-kj::Promise<Answer> check_health(std::unique_ptr<Asked> request) {
+kj::Promise<Answer> check_health(Backend&, std::unique_ptr<Asked> request) {
   if (!request->service().empty()) return refuse({kNotFound, "unknown service"});
   auto health = std::make_unique<Health>();
   health->set_status(Health::SERVING);
@@ -33,10 +33,10 @@ class HealthWatch final : public Call {
 
 }  // namespace
 
-std::vector<Method> health_methods(Backend&) {
+std::vector<Method> health_methods() {
   Method watch{.grpc_path = "/grpc.health.v1.Health/Watch", .json_path = "", .streams = true};
   watch.request = [] { return std::make_unique<Asked>(); };
-  watch.begin = [](Reply& reply) { return std::make_unique<HealthWatch>(reply); };
+  watch.begin = [](Backend&, Reply& reply) { return std::make_unique<HealthWatch>(reply); };
   return {method<Asked>("/grpc.health.v1.Health/Check", "", check_health), std::move(watch)};
 }
 

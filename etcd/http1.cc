@@ -22,15 +22,20 @@ constexpr std::size_t kBodyPartBytes = 64 << 10;
 /// One request and its response.
 class Exchange final : public HttpResponse {
  public:
-  Exchange(PortState& state, net::Socket& socket, const kj::HttpHeaderTable& table,
+  Exchange(PortState& state, Origin& origin, net::Socket& socket, const kj::HttpHeaderTable& table,
            kj::HttpService::Response& response)
-      : state_(state), socket_(socket), table_(table), response_(response), held_(state.memory) {}
+      : state_(state),
+        origin_(origin),
+        socket_(socket),
+        table_(table),
+        response_(response),
+        held_(state.memory) {}
 
   kj::Promise<void> run(RequestHead head, kj::AsyncInputStream& from) {
     return read_body(from).then([this, head = std::move(head)](bool whole) {
       if (!whole)
         return send_page(*this, failure_page(grpc_status_of({base::Code::kOverloaded, ""})));
-      return answer_http(state_, head, body_, socket_.remote_address(), *this);
+      return answer_http(state_, head, body_, origin_, *this);
     });
   }
 
@@ -79,6 +84,7 @@ class Exchange final : public HttpResponse {
   }
 
   PortState& state_;
+  Origin& origin_;
   net::Socket& socket_;
   const kj::HttpHeaderTable& table_;
   kj::HttpService::Response& response_;
@@ -95,6 +101,9 @@ class Http1Connection final : public kj::HttpService {
   Http1Connection(PortState& state, std::shared_ptr<net::Socket> socket)
       : state_(state),
         socket_(std::move(socket)),
+        origin_{.memory = state.memory,
+                .address = socket_->remote_address(),
+                .uncertified = socket_->is_uncertified()},
         server_(state.timer, table_, *this, {.pipelineTimeout = kIdleTimeout}) {}
 
   kj::Promise<void> run() {
@@ -110,7 +119,7 @@ class Http1Connection final : public kj::HttpService {
       for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
       head.add(lower, value.cStr());
     });
-    auto exchange = kj::heap<Exchange>(state_, *socket_, table_, response);
+    auto exchange = kj::heap<Exchange>(state_, origin_, *socket_, table_, response);
     auto done = exchange->run(std::move(head), body);
     return done.attach(kj::mv(exchange));
   }
@@ -118,6 +127,7 @@ class Http1Connection final : public kj::HttpService {
  private:
   PortState& state_;
   const std::shared_ptr<net::Socket> socket_;
+  Origin origin_;
   kj::HttpHeaderTable table_;
   kj::HttpServer server_;
 };

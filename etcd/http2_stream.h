@@ -23,14 +23,16 @@ struct Peer {
   explicit Peer(PortState& port, std::size_t max_bytes = PortState::kHeldBytesOfConnection)
       : state(port),
         memory(max_bytes, &port.memory),
+        origin{.memory = memory},
         inflation(port.timer, kInflatedBurstBytes, kInflatedBytesPerSecond) {}
 
   PortState& state;
   Memory memory;
+  Origin origin;
   TokenBucket inflation;
   bool throttled = false;  // a stream waits for `inflation`; the connection must come back to it
   std::string user;        // the name in the client's certificate, if it has one
-  std::string address;
+  std::size_t large_request_bytes = 0;  // of those that streams may send now, or work on
 };
 
 /// A stream has a function `changed`, which it calls whenever there is something new to send.
@@ -40,6 +42,10 @@ class Http2Stream {
   /// What a request takes besides its body and its answer: this object, and what the service and
   /// nghttp2 keep for it.
   static constexpr std::size_t kCallBytes = 4 << 10;
+  /// What a stream may send before its service has dealt with it. The larger one holds the longest
+  /// message, and its frame.
+  static constexpr std::uint32_t kWindowBytes = 65'535;
+  static constexpr std::uint32_t kLargeWindowBytes = PortState::kRequestBytes + (64 << 10);
 
   virtual ~Http2Stream() noexcept(false) = default;
 
@@ -54,6 +60,7 @@ class Http2Stream {
   virtual std::size_t handle_request() = 0;
   /// Whether handle_request() must be called again, although nothing new may arrive.
   virtual bool is_blocked() const { return false; }
+  virtual bool needs_large_window() const { return true; }
 
   // ---- To the client ----
 
@@ -85,7 +92,8 @@ class Http2Stream {
 
   // Kept by the connection.
   bool response_submitted = false;  // nghttp2 has the head of the answer
-  std::uint64_t body_bytes = 0;     // of the request, so far
+  bool has_large_window = false;
+  std::uint64_t body_bytes = 0;  // of the request, so far
   std::optional<std::uint64_t> content_length;
 
  protected:

@@ -32,7 +32,7 @@ std::size_t HttpStream::handle_request() {
     std::string().swap(body_);
   } else if (is_request_complete()) {
     start(kj::evalNow(
-        [this] { return answer_http(peer_.state, head_, body_, peer_.address, *this); }));
+        [this] { return answer_http(peer_.state, head_, body_, peer_.origin, *this); }));
   }
   count();
   return 0;

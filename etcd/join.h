@@ -9,7 +9,7 @@
 #include <kj/async.h>
 
 #include "client/outcome.h"
-#include "etcd/member_view.h"
+#include "etcd/host.h"
 #include "net/loop.h"
 
 namespace etcd {

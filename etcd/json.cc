@@ -37,13 +37,14 @@ std::string last_failure_json(const GrpcStatus& status) {
 class JsonCall final : public Reply {
  public:
   /// `address`: of the client.
-  JsonCall(PortState& state, const Method& method, std::string address, bool requires_leader)
+  JsonCall(PortState& state, const Method& method, Backend& backend, std::string address,
+           bool requires_leader)
       : state_(state),
         method_(method),
         address_(std::move(address)),
         requires_leader_(requires_leader),
         held_(state.memory),
-        call_(method.begin(*this)) {
+        call_(method.begin(backend, *this)) {
     if (requires_leader && method.streams) leader_lost_ = end_without_leader(state, *this);
   }
   ~JsonCall() noexcept(false) = default;
@@ -84,6 +85,14 @@ class JsonCall final : public Reply {
     count();
     wake();
   }
+  void begin_long(std::size_t) override { is_long_ = true; }
+  void send_piece(std::string bytes) override {
+    if (finished_ || bytes.empty()) return;
+    texts_.push_back(std::move(bytes));
+    count();
+    wake();
+  }
+  bool is_json() const override { return true; }
   void finish(const GrpcStatus& status) override {
     if (std::exchange(finished_, true)) return;
     status_ = status;
@@ -93,13 +102,13 @@ class JsonCall final : public Reply {
   kj::Promise<void> drained() override {
     if (texts_.empty()) return kj::READY_NOW;
     auto pair = kj::newPromiseAndFulfiller<void>();
-    drained_ = kj::mv(pair.fulfiller);
+    drains_.push_back(kj::mv(pair.fulfiller));
     return kj::mv(pair.promise);
   }
 
   /// Resolves when something can be written: the whole answer, or the next message of a stream.
   kj::Promise<void> writable() {
-    if (finished_ || (method_.streams && !texts_.empty())) return kj::READY_NOW;
+    if (finished_ || (is_chunked() && !texts_.empty())) return kj::READY_NOW;
     auto pair = kj::newPromiseAndFulfiller<void>();
     woken_ = kj::mv(pair.fulfiller);
     return kj::mv(pair.promise);
@@ -108,16 +117,20 @@ class JsonCall final : public Reply {
     std::string text = std::move(texts_.front());
     texts_.pop_front();
     count();
-    if (texts_.empty() && drained_.get() != nullptr) drained_->fulfill();
+    if (texts_.empty()) {
+      for (auto& each : std::exchange(drains_, {})) each->fulfill();
+    }
     return text;
   }
+  bool is_long() const { return is_long_; }
+  bool is_chunked() const { return method_.streams || is_long_; }
   bool has_text() const { return !texts_.empty(); }
   bool finished() const { return finished_; }
   const GrpcStatus& status() const { return status_; }
 
  private:
   void wake() {
-    if (woken_.get() != nullptr && (finished_ || method_.streams)) woken_->fulfill();
+    if (woken_.get() != nullptr && (finished_ || is_chunked())) woken_->fulfill();
   }
   void count() {
     std::size_t bytes = 0;
@@ -130,9 +143,11 @@ class JsonCall final : public Reply {
   const std::string address_;
   const bool requires_leader_;
   std::deque<std::string> texts_;
+  bool is_long_ = false;
   bool finished_ = false;
   GrpcStatus status_;
-  kj::Own<kj::PromiseFulfiller<void>> woken_, drained_;
+  kj::Own<kj::PromiseFulfiller<void>> woken_;
+  std::vector<kj::Own<kj::PromiseFulfiller<void>>> drains_;
   HeldBytes held_;
   kj::Promise<void> leader_lost_ = nullptr;
   std::unique_ptr<Call> call_;  // last, so that it goes before what it uses
@@ -156,11 +171,13 @@ kj::Promise<void> write_lines(JsonCall& call, HttpResponse& to) {
     return to.write(call.take_text()).then([&call, &to] { return write_lines(call, to); });
   if (!call.finished()) return call.writable().then([&call, &to] { return write_lines(call, to); });
   if (call.status().is_ok()) return kj::READY_NOW;
+  if (call.is_long()) return KJ_EXCEPTION(DISCONNECTED, "the answer is cut short");
   return to.write(last_failure_json(call.status()));
 }
 
 /// A stream has a line for each message, until the call ends.
-kj::Promise<void> write_answer(JsonCall& call, bool streams, HttpResponse& response) {
+kj::Promise<void> write_answer(JsonCall& call, HttpResponse& response) {
+  const bool streams = call.is_chunked();
   if (!call.status().is_ok() && !(streams && call.has_text())) return fail(response, call.status());
   if (!streams) return send_page(response, {200, call.has_text() ? call.take_text() : "{}"});
   response.send_head(200, "application/json", std::nullopt);
@@ -206,7 +223,7 @@ kj::Promise<void> send_page(HttpResponse& response, Page page) {
 }
 
 kj::Promise<void> answer_http(PortState& state, const RequestHead& head, const std::string& body,
-                              const std::string& address, HttpResponse& response) {
+                              Origin& origin, HttpResponse& response) {
   if (head.method == "GET" || head.method == "HEAD" || head.method == "OPTIONS")
     return answer_with_page(state, head, response);
   // A page of any site can send a form here, and a form can hold JSON. Browsers then name the site
@@ -216,25 +233,23 @@ kj::Promise<void> answer_http(PortState& state, const RequestHead& head, const s
                            "holdfast: web pages may not call this port, and this request has the "
                            "header Origin, which browsers send"});
   }
-  // As in etcd, a certificate says nothing here: a gateway may stand before many users.
-  PortState::MethodsPtr methods = state.methods_for(head.token, "", address);
-  if (methods == nullptr || state.memory.is_full())
-    return fail(response, grpc_status_of({base::Code::kOverloaded, ""}));
+  if (state.memory.is_full()) return fail(response, grpc_status_of({base::Code::kOverloaded, ""}));
   const std::string path = method_path(head.url);
-  const Method* method = find_method(*methods, &Method::json_path, path);
+  const Method* method = find_method(state.methods, &Method::json_path, path);
   if (head.method != "POST" || method == nullptr || path.empty())
     return fail(response, {kUnimplemented, "holdfast: " + path + " is not supported"});
   if (head.requires_leader && !state.member().has_leader) return fail(response, no_leader());
   auto message = method->request();
   const GrpcStatus parsed = parse_json_request(body, *message);
   if (!parsed.is_ok()) return fail(response, parsed);
-  auto call = kj::heap<JsonCall>(state, *method, address, head.requires_leader);
+  // As in etcd, a certificate says nothing here: a gateway may stand before many users.
+  auto backend = state.backend_for(origin, head.token, "");
+  auto call = kj::heap<JsonCall>(state, *method, *backend, origin.address, head.requires_leader);
   call->take(std::move(message));
-  auto done = call->writable().then([&made = *call, streams = method->streams, &response] {
-    return write_answer(made, streams, response);
-  });
+  auto done =
+      call->writable().then([&made = *call, &response] { return write_answer(made, response); });
   if (method->streams || method->waits) done = done.exclusiveJoin(response.client_gone());
-  return done.attach(kj::mv(call)).attach(std::move(methods));
+  return done.attach(kj::mv(call)).attach(std::move(backend));
 }
 
 }  // namespace etcd

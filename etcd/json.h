@@ -26,10 +26,9 @@ class HttpResponse {
   virtual kj::Promise<void> client_gone() = 0;
 };
 
-/// Resolves when the answer is complete. `state` and `response` must live until then. `address`: of
-/// the client.
+/// Resolves when the answer is complete. `state`, `origin` and `response` must live until then.
 kj::Promise<void> answer_http(PortState& state, const RequestHead& head, const std::string& body,
-                              const std::string& address, HttpResponse& response);
+                              Origin& origin, HttpResponse& response);
 
 kj::Promise<void> send_page(HttpResponse& response, Page page);
 /// How etcd's gateway reports a failure.

@@ -2,16 +2,17 @@
 // Times are in seconds here, and in milliseconds everywhere else.
 #include <algorithm>
 #include <deque>
+#include <optional>
 #include <utility>
 
 #include "etcd/backend.h"
+#include "etcd/read_pages.h"
 
 namespace etcd {
 namespace {
 
 using client::Outcome;
 
-constexpr std::uint32_t kAskMs = 5000;
 constexpr std::int64_t kMaxSeconds = 9'000'000'000;  // etcd refuses more
 
 base::LeaseId lease_of(std::int64_t id) {
@@ -32,7 +33,7 @@ kj::Promise<Answer> grant(Backend& backend, std::unique_ptr<rpc::LeaseGrantReque
   const std::int64_t seconds = std::max<std::int64_t>(request->ttl(), 1);
   const std::uint64_t ttl_ms =
       std::min(static_cast<std::uint64_t>(seconds) * 1000, kv::Limits().lease_ttl_max_ms);
-  return backend.client.write(single(kv::GrantOperation{lease_of(request->id()), ttl_ms}))
+  return backend.store->write(single(kv::GrantOperation{lease_of(request->id()), ttl_ms}))
       .then([&backend, ttl_ms](Outcome&& outcome) {
         GrpcStatus status = backend.judge(outcome);
         if (!status.is_ok()) return Answer{std::move(status), nullptr};
@@ -49,92 +50,36 @@ kj::Promise<Answer> revoke(Backend& backend, std::unique_ptr<rpc::LeaseRevokeReq
   if (request->id() == 0) {
     return Answer{grpc_status_of({base::Code::kLeaseNotFound, ""}), nullptr};
   }
-  return backend.client.revoke(lease_of(request->id())).then([&backend](Outcome&& outcome) {
-    GrpcStatus status = backend.judge(outcome);
-    if (!status.is_ok()) return Answer{std::move(status), nullptr};
-    return answer_at<rpc::LeaseRevokeResponse>(backend, outcome.result.revision).first;
-  });
-}
-
-/// The keys of a lease that did not fit into the reply about it. They are looked for among the keys
-/// that follow, at the same revision.
-struct MoreKeys {
-  MoreKeys(Backend& with, const kv::Lease& found, base::Revision at, Answer so_far)
-      : backend(with),
-        lease(found.id),
-        missing(found.attached - found.keys.size()),
-        next{.range = {found.keys.back() + '\0', std::string(kv::kToTheEnd)},
-             .keys_only = true,
-             .revision = at,
-             .uncounted = true},
-        answer(std::move(so_far)),
-        held(with.state.memory) {}
-
-  Backend& backend;
-  base::LeaseId lease;
-  std::uint64_t missing;
-  kv::RangeOperation next;
-  Answer answer;
-  HeldBytes held;
-  std::size_t bytes = 0;  // of the keys that were found
-};
-
-kj::Promise<Answer> find_keys(const std::shared_ptr<MoreKeys>& search) {
-  return search->backend.client.read(single(search->next))
-      .then([search](Outcome&& outcome) -> kj::Promise<Answer> {
-        if (outcome.status.code() == base::Code::kPermissionDenied) {
-          return refuse({kResourceExhausted,
-                         "holdfast: this lease has more than 1 MiB of keys, which only a user who "
-                         "may read all keys can list: ask without `keys`"});
-        }
-        GrpcStatus status = search->backend.judge(outcome);
-        if (status.is_ok() && search->backend.state.memory.is_full())
-          status = grpc_status_of({base::Code::kOverloaded, ""});
-        if (!status.is_ok()) return refuse(std::move(status));
-        auto& response = static_cast<rpc::LeaseTimeToLiveResponse&>(*search->answer.message);
-        const auto& page = std::get<kv::RangeResult>(outcome.result.results.at(0));
-        for (const kv::KeyValue& each : page.items) {
-          if (each.lease != search->lease) continue;
-          response.add_keys(each.key);
-          search->bytes += each.key.size();
-          --search->missing;
-        }
-        search->held.set(search->bytes);
-        if (search->missing == 0 || !page.more) return std::move(search->answer);
-        search->next.range.begin = page.items.back().key + '\0';
-        return find_keys(search);
+  return backend.store->write(single(kv::RevokeOperation{lease_of(request->id())}))
+      .then([&backend](Outcome&& outcome) {
+        GrpcStatus status = backend.judge(outcome);
+        if (!status.is_ok()) return Answer{std::move(status), nullptr};
+        return answer_at<rpc::LeaseRevokeResponse>(backend, outcome.result.revision).first;
       });
 }
 
 /// Adds the keys of the lease to the answer.
 kj::Promise<Answer> with_keys(Backend& backend, base::LeaseId lease, Answer answer) {
-  kv::LeasesOperation operation;
-  operation.lease = lease;
-  operation.keys = true;
-  return backend.client.read(single(operation))
-      .then(
-          [&backend, answer = std::move(answer)](Outcome&& outcome) mutable -> kj::Promise<Answer> {
-            GrpcStatus status = backend.judge(outcome);
-            if (!status.is_ok()) return refuse(std::move(status));
-            auto& response = static_cast<rpc::LeaseTimeToLiveResponse&>(*answer.message);
-            const auto& listed = std::get<kv::LeasesResult>(outcome.result.results.at(0));
-            if (listed.leases.empty()) return std::move(answer);
-            const kv::Lease& found = listed.leases.front();
-            for (const std::string& key : found.keys) response.add_keys(key);
-            if (!listed.more) return std::move(answer);
-            return find_keys(std::make_shared<MoreKeys>(backend, found, outcome.result.revision,
-                                                        std::move(answer)));
-          });
+  return read_pages(backend, kv::LeaseKeyPages(lease))
+      .then([&backend, answer = std::move(answer)](Outcome&& outcome) mutable {
+        GrpcStatus status = backend.judge(outcome);
+        if (!status.is_ok()) return Answer{std::move(status), nullptr};
+        auto& response = static_cast<rpc::LeaseTimeToLiveResponse&>(*answer.message);
+        for (kv::Lease& found : std::get<kv::LeasesResult>(outcome.result.results.at(0)).leases) {
+          for (std::string& key : found.keys) response.add_keys(std::move(key));
+        }
+        return std::move(answer);
+      });
 }
 
 kj::Promise<Answer> time_to_live(Backend& backend,
                                  std::unique_ptr<rpc::LeaseTimeToLiveRequest> request) {
   const base::LeaseId lease = lease_of(request->id());
   // The read is only for the header: the reply about a lease names no revision.
-  return backend.newest(client::Consistency::kSerializable)
+  return backend.newest(Source::kSerializable)
       .then([&backend, lease](Outcome&& outcome) {
         (void)backend.judge(outcome);
-        return backend.leases.ask({lease}, false, kAskMs);
+        return backend.store->leases({lease}, false);
       })
       .then([&backend, lease, keys = request->keys()](
                 base::Result<std::vector<client::LeaseTime>>&& told) -> kj::Promise<Answer> {
@@ -166,7 +111,7 @@ kj::Promise<GrpcStatus> check_keys(Backend& backend, std::vector<base::LeaseId> 
   kv::Transaction asked;
   for (; !leases.empty() && asked.then.size() < kAtOnce; leases.pop_back())
     asked.then.emplace_back(kv::LeasesOperation{.lease = leases.back(), .keys = true});
-  return backend.client.read(std::move(asked))
+  return backend.store->read(std::move(asked))
       .then([&backend, rest = std::move(leases)](Outcome&& outcome) -> kj::Promise<GrpcStatus> {
         GrpcStatus status = backend.judge(outcome);
         return status.is_ok() ? check_keys(backend, rest) : std::move(status);
@@ -179,7 +124,7 @@ kj::Promise<Answer> go_on(std::shared_ptr<LeaseList> list) {
   // No lease comes after this one. But the cluster refuses to list keys that a user may not read.
   if (!list->by_lease)
     asked.then.emplace_back(kv::LeasesOperation{.after = base::LeaseId(UINT64_MAX), .keys = true});
-  return list->backend.client.read(std::move(asked))
+  return list->backend.store->read(std::move(asked))
       .then([list](Outcome&& outcome) -> kj::Promise<Answer> {
         if (outcome.status.code() == base::Code::kPermissionDenied && !list->by_lease) {
           list->by_lease = true;
@@ -214,6 +159,9 @@ kj::Promise<Answer> leases(Backend& backend, std::unique_ptr<rpc::LeaseLeasesReq
 
 /// Renews a lease for each message of the client. All that come while others are being renewed are
 /// renewed together. So a client that sends many does not hold up the renewals of others.
+///
+/// The renewal of a lease that is ending waits for the outcome, which takes seconds if the lease
+/// has many keys. The others are then asked for apart from it, and their answers overtake its own.
 class KeepAlive final : public Call, private kj::TaskSet::ErrorHandler {
  public:
   KeepAlive(Backend& backend, Reply& reply) : backend_(backend), reply_(reply), tasks_(*this) {}
@@ -224,33 +172,65 @@ class KeepAlive final : public Call, private kj::TaskSet::ErrorHandler {
   }
   void ended() override {
     ended_ = true;
-    if (!asking_) reply_.finish({});
+    if (!asking_ && parts_ == 0) reply_.finish({});
   }
-  bool is_busy() const override { return wanted_.size() >= 4 * client::LeaseCaller::kMaxLeases; }
+  bool is_busy() const override { return wanted_.size() >= 4 * Store::kMaxLeases; }
 
  private:
   using Told = base::Result<std::vector<client::LeaseTime>>;
+  static constexpr std::uint64_t kHeldUpMs = 50;
+  static constexpr std::size_t kPartsOfAQuestion = 8;
+  static constexpr std::size_t kMaxParts = 64;  // with so many under way, no question is split
 
   void ask() {
     if (asking_ || wanted_.empty()) return;
     asking_ = true;
-    const std::size_t count = std::min(wanted_.size(), client::LeaseCaller::kMaxLeases);
+    const std::size_t count = std::min(wanted_.size(), Store::kMaxLeases);
     const auto end = wanted_.begin() + static_cast<long>(count);
     std::vector<base::LeaseId> leases(wanted_.begin(), end);
     const bool was_busy = is_busy();
     wanted_.erase(wanted_.begin(), end);
     if (was_busy && !is_busy()) reply_.ready();
+    send(std::move(leases), false);
+  }
+  void send(std::vector<base::LeaseId> leases, bool is_part) {
     // The answer names the revision from before the renewal. A lease may end right after it, and a
     // client that was told a later revision would believe that its keys were still there then.
     const base::Revision before = backend_.now();
-    auto told = backend_.leases.ask(leases, true, kAskMs);
-    tasks_.add(told.then([this, before, leases = std::move(leases)](Told&& times) {
-      asking_ = false;
-      answer(leases, times, before);
+    auto told = backend_.store->leases(leases, true).then([](Told&& times) {
+      return std::optional(std::move(times));
+    });
+    if (parts_ < kMaxParts && (!is_part || leases.size() > 1)) told = told.exclusiveJoin(held_up());
+    parts_ += is_part ? 1 : 0;
+    tasks_.add(told.then([=, this, leases = std::move(leases)](std::optional<Told>&& times) {
+      parts_ -= is_part ? 1 : 0;
+      asking_ = asking_ && is_part;
+      if (failed_) return;
+      failed_ = times && !*times;
+      if (failed_) return reply_.finish(backend_.say(times->status()));
+      times ? answer(leases, *times, before) : split(leases);
+      ask();
+      if (ended_ && !asking_ && parts_ == 0) reply_.finish({});
     }));
   }
+  /// Resolves once the leader has answered a later question about no lease. So a leader that is
+  /// slow or gone does not count.
+  kj::Promise<std::optional<Told>> held_up() {
+    const auto pause = [this] {
+      return backend_.port.loop.timer().afterDelay(kHeldUpMs * kj::MILLISECONDS);
+    };
+    return pause()
+        .then([this] { return backend_.store->leases({}, true); })
+        .then([pause](Told&& none) { return none ? pause() : kj::Promise<void>(kj::NEVER_DONE); })
+        .then([] { return std::optional<Told>(); });
+  }
+  void split(const std::vector<base::LeaseId>& leases) {
+    std::vector<std::vector<base::LeaseId>> parts(std::min(leases.size(), kPartsOfAQuestion));
+    for (std::size_t i = 0; i < leases.size(); ++i)
+      parts[i * parts.size() / leases.size()].push_back(leases[i]);
+    for (auto& part : parts) send(std::move(part), true);
+  }
   void answer(const std::vector<base::LeaseId>& leases, const Told& times, base::Revision at) {
-    if (!times) return reply_.finish(backend_.say(times.status()));
     for (std::size_t i = 0; i < leases.size(); ++i) {
       rpc::LeaseKeepAliveResponse response;
       backend_.write_header(at, response.mutable_header());
@@ -258,8 +238,6 @@ class KeepAlive final : public Call, private kj::TaskSet::ErrorHandler {
       response.set_ttl(static_cast<std::int64_t>((times->at(i).ttl_ms + 999) / 1000));
       reply_.send(response);
     }
-    ask();
-    if (ended_ && !asking_) reply_.finish({});
   }
   void taskFailed(kj::Exception&& exception) override {
     reply_.finish({kInternal, exception.getDescription().cStr()});
@@ -269,25 +247,27 @@ class KeepAlive final : public Call, private kj::TaskSet::ErrorHandler {
   Reply& reply_;
   std::deque<base::LeaseId> wanted_;  // to be renewed next
   bool asking_ = false;
+  std::size_t parts_ = 0;  // of questions that were held up; under way
   bool ended_ = false;
+  bool failed_ = false;
   kj::TaskSet tasks_;
 };
 
 }  // namespace
 
-std::vector<Method> lease_methods(Backend& backend) {
+std::vector<Method> lease_methods() {
   Method keep_alive{.grpc_path = "/etcdserverpb.Lease/LeaseKeepAlive",
                     .json_path = "/v3/lease/keepalive",
                     .streams = true};
   keep_alive.request = [] { return std::make_unique<rpc::LeaseKeepAliveRequest>(); };
-  keep_alive.begin = [&backend](Reply& reply) {
+  keep_alive.begin = [](Backend& backend, Reply& reply) {
     return std::make_unique<KeepAlive>(backend, reply);
   };
   std::vector<Method> methods = {
-      method_of(backend, "Lease/LeaseGrant", "/v3/lease/grant", grant),
-      method_of(backend, "Lease/LeaseRevoke", "/v3/lease/revoke", revoke),
-      method_of(backend, "Lease/LeaseTimeToLive", "/v3/lease/timetolive", time_to_live),
-      method_of(backend, "Lease/LeaseLeases", "/v3/lease/leases", leases), std::move(keep_alive)};
+      method_of("Lease/LeaseGrant", "/v3/lease/grant", grant),
+      method_of("Lease/LeaseRevoke", "/v3/lease/revoke", revoke),
+      method_of("Lease/LeaseTimeToLive", "/v3/lease/timetolive", time_to_live),
+      method_of("Lease/LeaseLeases", "/v3/lease/leases", leases), std::move(keep_alive)};
   // Older clients know three of them under another path.
   for (const std::size_t i : {1, 2, 3}) {
     methods.push_back(methods[i]);

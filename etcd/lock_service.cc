@@ -6,6 +6,7 @@
 #include "etcd/backend.h"
 #include "etcd/place.h"
 #include "etcd/translate.h"
+#include "etcd/watches.h"
 
 namespace etcd {
 namespace {
@@ -27,7 +28,7 @@ kj::Promise<std::pair<GrpcStatus, std::shared_ptr<Place>>> place_for(Backend& ba
     const base::LeaseId owner(static_cast<std::uint64_t>(lease));
     return Made({}, std::make_shared<Place>(backend, std::move(name), owner, std::move(value)));
   }
-  return backend.client.grant(kOwnLeaseMs)
+  return backend.store->write({.then = {kv::GrantOperation{.ttl_ms = kOwnLeaseMs}}})
       .then([&backend, name = std::move(name), value = std::move(value)](Outcome&& outcome) {
         GrpcStatus status = backend.judge(outcome);
         if (!status.is_ok()) return Made(std::move(status), nullptr);
@@ -72,7 +73,7 @@ kj::Promise<Answer> change_place(Backend& backend, const std::string& key,
                                     .number = unsigned_of(*created)});
   }
   transaction.then.push_back(std::move(operation));
-  return backend.client.write(std::move(transaction))
+  return backend.store->write(std::move(transaction))
       .then([&backend, otherwise = std::move(otherwise)](Outcome&& outcome) {
         GrpcStatus status = backend.judge(outcome);
         if (status.is_ok() && !outcome.result.succeeded) status = otherwise;
@@ -130,10 +131,9 @@ kj::Promise<Answer> leader(Backend& backend, std::unique_ptr<rpc::LeaderRequest>
 }
 
 /// Tells the client of each leader, and of each value that a leader proclaims.
-class Observation final : public Call, private kj::TaskSet::ErrorHandler {
+class Observation final : public Call, private WatchSink, private kj::TaskSet::ErrorHandler {
  public:
   Observation(Backend& backend, Reply& reply) : backend_(backend), reply_(reply), tasks_(*this) {}
-  ~Observation() noexcept(false) { backend_.watcher.cancel(watch_); }
 
   void take(std::unique_ptr<Message> message) override {
     if (std::exchange(taken_, true)) return;  // gRPC allows one request message here
@@ -162,31 +162,27 @@ class Observation final : public Call, private kj::TaskSet::ErrorHandler {
   /// Watches the key of the leader. If nobody leads, watches the whole queue: the first key that is
   /// put there leads.
   void follow(kv::KeyRange range, base::Revision seen) {
-    if (backend_.watcher.size() >= Backend::kMostWatches) {
-      return reply_.finish({kResourceExhausted, "etcdserver: too many requests"});
+    leads_ = range.end.empty();
+    watches_.add(++watch_, {.range = std::move(range), .from = seen.next()});
+  }
+
+  kj::Promise<void> tell(const std::vector<Changed>& batches) override {
+    const Changed& batch = batches.front();
+    for (const kv::Change* each : batch.changes) {
+      const base::Revision at = each->event.item.modify_revision;
+      if (!leads_ || each->event.deleted) {
+        watches_.cancel(watch_);
+        look(at);
+        return reply_.drained();
+      }
+      tell(each->event.item, at);
     }
-    client::WatchOptions options;
-    const bool leads = range.end.empty();
-    options.range = std::move(range);
-    options.from = seen.next();
-    watch_ = backend_.watcher.watch(
-        std::move(options),
-        [this, leads](client::WatchBatch&& batch) -> kj::Promise<void> {
-          for (const client::WatchEvent& each : batch.events) {
-            const base::Revision at = each.event.item.modify_revision;
-            if (!leads || each.event.deleted) {
-              backend_.watcher.cancel(watch_);
-              look(at);
-              break;
-            }
-            tell(each.event.item, at);
-          }
-          return reply_.drained();
-        },
-        [this](const base::Status& why, base::Revision) {
-          if (why.code() == base::Code::kCompacted) return look({});
-          reply_.finish(backend_.say(why));
-        });
+    if (batch.end.code() == base::Code::kCompacted) {
+      look({});
+    } else if (!batch.end.is_ok()) {
+      reply_.finish(backend_.say(batch.end));
+    }
+    return reply_.drained();
   }
 
   void tell(const kv::KeyValue& leader, base::Revision at) {
@@ -203,15 +199,17 @@ class Observation final : public Call, private kj::TaskSet::ErrorHandler {
   Reply& reply_;
   bool taken_ = false;
   std::string name_;
+  bool leads_ = false;  // the watch is that of the leader's key
   std::uint64_t watch_ = 0;
+  Watches watches_{backend_, *this};
   kj::TaskSet tasks_;
 };
 
 }  // namespace
 
-std::vector<Method> lock_methods(Backend& backend) {
-  const auto named = [&](const char* grpc_path, const char* json_path, auto* work) {
-    Method made = method_of(backend, "", json_path, work);
+std::vector<Method> lock_methods() {
+  const auto named = [](const char* grpc_path, const char* json_path, auto* work) {
+    Method made = method_of("", json_path, work);
     made.grpc_path = grpc_path;
     return made;
   };
@@ -227,7 +225,7 @@ std::vector<Method> lock_methods(Backend& backend) {
                  .json_path = "/v3/election/observe",
                  .streams = true};
   observe.request = [] { return std::make_unique<rpc::LeaderRequest>(); };
-  observe.begin = [&backend](Reply& reply) {
+  observe.begin = [](Backend& backend, Reply& reply) {
     return std::make_unique<Observation>(backend, reply);
   };
   methods.push_back(std::move(observe));

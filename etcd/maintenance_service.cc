@@ -5,16 +5,13 @@
 #include "base/hash.h"
 #include "base/ids.h"
 #include "etcd/backend.h"
+#include "etcd/read_pages.h"
 #include "etcd/translate.h"
 
 namespace etcd {
 namespace {
 
 using client::Outcome;
-
-kj::Promise<base::Result<client::MemberStatus>> own_status(Backend& backend) {
-  return client::status(backend.loop, backend.endpoint, Backend::kStatusMs);
-}
 
 /// The member that a condition is about.
 base::MemberId subject_of(const client::Condition& condition, const client::MemberStatus& told) {
@@ -42,36 +39,33 @@ void add_errors(const client::MemberStatus& told, rpc::StatusResponse& to) {
 /// Answers with what the own member says. `unread`: why the newest revision could not be read. A
 /// member that has met a leader before still answers then, as in etcd.
 kj::Promise<Answer> tell_status(Backend& backend, GrpcStatus unread = {}) {
-  return own_status(backend).then(
-      [&backend, unread = std::move(unread)](base::Result<client::MemberStatus>&& told) mutable {
-        if (!told) return Answer{grpc_status_of(told.status()), nullptr};
-        const bool lost_its_leader = told->leader_changes > 0 && !told->leader;
-        if (!unread.is_ok() && !lost_its_leader) return Answer{std::move(unread), nullptr};
-        auto [answer, response] = answer_at<rpc::StatusResponse>(
-            backend, std::max(told->header.revision, backend.revision));
-        response->mutable_header()->set_raft_term(told->header.term.value);
-        response->set_version(kEtcdVersion);
-        const MemberView member = backend.state.member();
-        response->set_dbsize(static_cast<std::int64_t>(member.db_bytes));
-        response->set_dbsizeinuse(static_cast<std::int64_t>(member.db_bytes));
-        response->set_dbsizequota(static_cast<std::int64_t>(member.db_quota_bytes));
-        response->set_storageversion(kEtcdVersion);
-        response->set_leader(told->leader.value);
-        response->set_raftterm(told->header.term.value);
-        response->set_raftindex(told->commit.value);
-        response->set_raftappliedindex(told->header.applied.value);
-        response->set_islearner(told->role == "learner");
-        add_errors(told.value(), *response);
-        return std::move(answer);
-      });
+  const client::MemberStatus told = backend.port.host.status();
+  const bool lost_its_leader = told.leader_changes > 0 && !told.leader;
+  if (!unread.is_ok() && !lost_its_leader) return Answer{std::move(unread), nullptr};
+  auto [answer, response] = answer_at<rpc::StatusResponse>(
+      backend, std::max(told.header.revision, backend.state.revision));
+  response->mutable_header()->set_raft_term(told.header.term.value);
+  response->set_version(kEtcdVersion);
+  const MemberView member = backend.state.member();
+  response->set_dbsize(static_cast<std::int64_t>(member.db_bytes));
+  response->set_dbsizeinuse(static_cast<std::int64_t>(member.db_bytes));
+  response->set_dbsizequota(static_cast<std::int64_t>(member.db_quota_bytes));
+  response->set_storageversion(kEtcdVersion);
+  response->set_leader(told.leader.value);
+  response->set_raftterm(told.header.term.value);
+  response->set_raftindex(told.commit.value);
+  response->set_raftappliedindex(told.header.applied.value);
+  response->set_islearner(told.role == "learner");
+  add_errors(told, *response);
+  return std::move(answer);
 }
 
 /// A member that has just started still repeats its log. It would name a revision that clients have
 /// long left behind. So the first answer waits for the newest one. etcd does not answer until then.
 kj::Promise<Answer> status(Backend& backend, std::unique_ptr<rpc::StatusRequest>) {
   if (GrpcStatus named = backend.require_name(); !named.is_ok()) return refuse(std::move(named));
-  if (backend.revision) return tell_status(backend);
-  return backend.newest(client::Consistency::kLinearizable)
+  if (backend.state.revision) return tell_status(backend);
+  return backend.newest(Source::kLinearizable)
       .then([&backend](Outcome&& outcome) -> kj::Promise<Answer> {
         GrpcStatus status = backend.judge(outcome);
         if (status.is_ok() || status.code == kUnavailable)
@@ -93,45 +87,41 @@ kj::Promise<Answer> alarm(Backend& backend, std::unique_ptr<rpc::AlarmRequest> r
                    "holdfast: an alarm cannot be activated: NOSPACE comes and goes with the room "
                    "on the disks"});
   }
-  return own_status(backend).then(
-      [&backend, request = std::move(request)](base::Result<client::MemberStatus>&& told) {
-        if (!told) return Answer{grpc_status_of(told.status()), nullptr};
-        auto [answer, response] = answer_at<rpc::AlarmResponse>(backend, told->header.revision);
-        for (const client::Condition& each : told->conditions) {
-          if (each.kind != "full" || request->alarm() == rpc::CORRUPT) continue;
-          const base::MemberId member = subject_of(each, told.value());
-          if (request->memberid() != 0 && request->memberid() != member.value) continue;
-          if (request->action() == rpc::AlarmRequest::DEACTIVATE) {
-            return Answer{{kFailedPrecondition,
-                           "holdfast: " + each.member +
-                               " is still full: its alarm ends by itself once there is room"},
-                          nullptr};
-          }
-          rpc::AlarmMember& alarm = *response->add_alarms();
-          alarm.set_memberid(member.value);
-          alarm.set_alarm(rpc::NOSPACE);
-        }
-        return std::move(answer);
-      });
+  const client::MemberStatus told = backend.port.host.status();
+  auto [answer, response] = answer_at<rpc::AlarmResponse>(backend, told.header.revision);
+  for (const client::Condition& each : told.conditions) {
+    if (each.kind != "full" || request->alarm() == rpc::CORRUPT) continue;
+    const base::MemberId member = subject_of(each, told);
+    if (request->memberid() != 0 && request->memberid() != member.value) continue;
+    if (request->action() == rpc::AlarmRequest::DEACTIVATE) {
+      return Answer{
+          {kFailedPrecondition, "holdfast: " + each.member +
+                                    " is still full: its alarm ends by itself once there is room"},
+          nullptr};
+    }
+    rpc::AlarmMember& alarm = *response->add_alarms();
+    alarm.set_memberid(member.value);
+    alarm.set_alarm(rpc::NOSPACE);
+  }
+  return std::move(answer);
 }
 
 /// RocksDB gives the room of deleted rows back by itself. So this only refuses whom etcd refuses.
 kj::Promise<Answer> defragment(Backend& backend, std::unique_ptr<rpc::DefragmentRequest>) {
   if (!backend.checks_rights())
     return answer_at<rpc::DefragmentResponse>(backend, backend.now()).first;
-  kv::Transaction asked;
-  asked.then.emplace_back(kv::UsersOperation{});
-  return backend.client.read(std::move(asked)).then([&backend](Outcome&& outcome) {
-    GrpcStatus status = backend.judge(outcome);
-    if (status.is_ok() && !std::get<kv::UsersResult>(outcome.result.results.at(0)).all)
-      status = grpc_status_of({base::Code::kPermissionDenied, ""});
-    if (!status.is_ok()) return Answer{std::move(status), nullptr};
-    return answer_at<rpc::DefragmentResponse>(backend, backend.now()).first;
-  });
+  return read_pages(backend, kv::UsersPages({kv::UsersOperation::Listed::kNothing}))
+      .then([&backend](Outcome&& outcome) {
+        GrpcStatus status = backend.judge(outcome);
+        if (status.is_ok() && !std::get<kv::UsersResult>(outcome.result.results.at(0)).all)
+          status = grpc_status_of({base::Code::kPermissionDenied, ""});
+        if (!status.is_ok()) return Answer{std::move(status), nullptr};
+        return answer_at<rpc::DefragmentResponse>(backend, backend.now()).first;
+      });
 }
 
 kj::Promise<Answer> move_leader(Backend& backend, std::unique_ptr<rpc::MoveLeaderRequest> request) {
-  return backend.client.move_leader(base::to_hex(request->targetid()))
+  return backend.store->move_leader(base::to_hex(request->targetid()))
       .then([&backend](Outcome&& outcome) {
         if (outcome.status.code() == base::Code::kInvalidArgument) {
           return Answer{{kFailedPrecondition, "etcdserver: bad leader transferee"}, nullptr};
@@ -147,16 +137,9 @@ kj::Promise<Answer> move_leader(Backend& backend, std::unique_ptr<rpc::MoveLeade
 /// The hash of all keys as they are at one revision. It does not depend on what was compacted, so
 /// members whose states are equal always have the same.
 struct StateHash {
-  explicit StateHash(Backend& with)
-      : backend(with),
-        own(client::Client::make(
-                with.loop,
-                {.endpoints = {with.endpoint}, .pinned = true, .identity = with.identity})
-                .value()) {}
+  explicit StateHash(Backend& with) : backend(with) {}
 
   Backend& backend;
-  /// Reads only at this member. The client that all calls share goes where the leader is.
-  const std::unique_ptr<client::Client> own;
   base::Revision at{};  // 0: not known yet
   std::string next{};
   base::Hasher hasher{};
@@ -169,11 +152,9 @@ kj::Promise<void> read_state(std::shared_ptr<StateHash> hash) {
   kv::Transaction part;
   part.then.emplace_back(kv::RangeOperation{
       .range = {hash->next, std::string(kv::kToTheEnd)}, .revision = hash->at, .uncounted = true});
-  return hash->own->read(std::move(part), client::Consistency::kSerializable)
+  return hash->backend.store->read(std::move(part), Source::kThisMember)
       .then([hash](Outcome&& outcome) -> kj::Promise<void> {
         hash->status = hash->backend.judge(outcome);
-        if (hash->status.is_ok() && outcome.header.member != hash->backend.member)
-          hash->status = {kUnavailable, "holdfast: this member cannot be read now"};
         if (!hash->status.is_ok()) return kj::READY_NOW;
         if (!hash->at) hash->at = outcome.result.revision;
         const auto& found = std::get<kv::RangeResult>(outcome.result.results.at(0));
@@ -203,16 +184,12 @@ kj::Promise<Answer> answer_with_hash(Backend& backend, std::int64_t revision,
 }
 
 kj::Promise<Answer> hash_kv(Backend& backend, std::unique_ptr<rpc::HashKVRequest> request) {
-  return own_status(backend).then(
-      [&backend, revision = request->revision()](
-          base::Result<client::MemberStatus>&& told) -> kj::Promise<Answer> {
-        if (!told) return refuse(grpc_status_of(told.status()));
-        return answer_with_hash<rpc::HashKVResponse>(
-            backend, revision,
-            [compacted = told->compacted](const StateHash& hash, rpc::HashKVResponse& response) {
-              response.set_compact_revision(static_cast<std::int64_t>(compacted.value));
-              response.set_hash_revision(static_cast<std::int64_t>(hash.at.value));
-            });
+  const client::MemberStatus told = backend.port.host.status();
+  return answer_with_hash<rpc::HashKVResponse>(
+      backend, request->revision(),
+      [compacted = told.compacted](const StateHash& hash, rpc::HashKVResponse& response) {
+        response.set_compact_revision(static_cast<std::int64_t>(compacted.value));
+        response.set_hash_revision(static_cast<std::int64_t>(hash.at.value));
       });
 }
 
@@ -223,14 +200,13 @@ kj::Promise<Answer> hash_all(Backend& backend, std::unique_ptr<rpc::HashRequest>
 
 }  // namespace
 
-std::vector<Method> maintenance_methods(Backend& backend) {
-  return {method_of(backend, "Maintenance/Status", "/v3/maintenance/status", status),
-          method_of(backend, "Maintenance/Alarm", "/v3/maintenance/alarm", alarm),
-          method_of(backend, "Maintenance/Defragment", "/v3/maintenance/defragment", defragment),
-          method_of(backend, "Maintenance/MoveLeader", "/v3/maintenance/transfer-leadership",
-                    move_leader),
-          method_of(backend, "Maintenance/Hash", "/v3/maintenance/hash", hash_all),
-          method_of(backend, "Maintenance/HashKV", "/v3/maintenance/hashkv", hash_kv)};
+std::vector<Method> maintenance_methods() {
+  return {method_of("Maintenance/Status", "/v3/maintenance/status", status),
+          method_of("Maintenance/Alarm", "/v3/maintenance/alarm", alarm),
+          method_of("Maintenance/Defragment", "/v3/maintenance/defragment", defragment),
+          method_of("Maintenance/MoveLeader", "/v3/maintenance/transfer-leadership", move_leader),
+          method_of("Maintenance/Hash", "/v3/maintenance/hash", hash_all),
+          method_of("Maintenance/HashKV", "/v3/maintenance/hashkv", hash_kv)};
 }
 
 }  // namespace etcd

@@ -19,6 +19,7 @@
 namespace etcd {
 
 using Message = google::protobuf::Message;
+class Backend;  // see backend.h
 
 /// The way back to the client of one call.
 class Reply {
@@ -30,6 +31,11 @@ class Reply {
   /// field, which is a list, and its only one. Each part holds at least one item.
   virtual std::string encode(const Message& part) const = 0;
   virtual void send_parts(std::vector<std::string> parts) = 0;
+  /// For the one answer of a call, if it is too long to be in memory: begin_long(), and then its
+  /// encoded bytes piece by piece. Only gRPC needs `size_bytes`.
+  virtual void begin_long(std::size_t size_bytes) = 0;
+  virtual void send_piece(std::string bytes) = 0;
+  virtual bool is_json() const { return false; }
   /// Ends the call. Nothing may be sent after that.
   virtual void finish(const GrpcStatus& status) = 0;
   /// Resolves once the client has taken nearly all that was sent. Whoever sends much waits for it.
@@ -62,13 +68,15 @@ struct Method {
   bool streams = false;   // more than one message may come back
   bool waits = false;  // for others, so the answer may take long, and the client may go away first
   std::function<std::unique_ptr<Message>()> request{};  // makes an empty one
-  std::function<std::unique_ptr<Call>(Reply& reply)> begin{};
+  std::function<std::unique_ptr<Call>(Backend& backend, Reply& reply)> begin{};
 };
 
 /// What a method answers that returns one message. `message` is null if the status is not ok.
 struct Answer {
   GrpcStatus status;
   std::unique_ptr<Message> message;
+  /// If set, this sends the answer (long_answer.h). It lives until its promise has ended.
+  std::function<kj::Promise<GrpcStatus>(Reply& reply, const Message& message)> send = nullptr;
 };
 
 inline kj::Promise<Answer> refuse(GrpcStatus status) {
@@ -79,32 +87,41 @@ inline kj::Promise<Answer> refuse(GrpcStatus status) {
 template <class Request>
 class SingleCall final : public Call {
  public:
-  using Work = std::function<kj::Promise<Answer>(std::unique_ptr<Request> request)>;
+  using Work = std::function<kj::Promise<Answer>(Backend&, std::unique_ptr<Request> request)>;
 
-  SingleCall(const Work& work, Reply& reply) : work_(work), reply_(reply) {}
+  SingleCall(const Work& work, Backend& backend, Reply& reply)
+      : work_(work), backend_(backend), reply_(reply) {}
 
   void take(std::unique_ptr<Message> message) override {
     if (std::exchange(taken_, true))
       return;  // gRPC allows one request message here, so later ones are ignored
     std::unique_ptr<Request> request(static_cast<Request*>(message.release()));
-    task_ = kj::evalNow([&] { return work_(std::move(request)); })
-                .then([this](Answer&& answer) { tell(std::move(answer)); },
-                      [this](kj::Exception&& exception) {
-                        reply_.finish({kInternal, exception.getDescription().cStr()});
-                      })
-                .eagerlyEvaluate(nullptr);
+    task_ = kj::evalNow([&] {
+              return work_(backend_, std::move(request));
+            }).then([this](Answer&& answer) {
+                return tell(std::move(answer));
+              }).eagerlyEvaluate([this](kj::Exception&& exception) {
+      reply_.finish({kInternal, exception.getDescription().cStr()});
+    });
   }
   void ended() override {
     if (!taken_) reply_.finish({kInvalidArgument, "the call ended without a request"});
   }
 
  private:
-  void tell(Answer&& answer) {
+  kj::Promise<void> tell(Answer&& answer) {
+    if (answer.send != nullptr) {
+      auto kept = kj::heap(std::move(answer));
+      auto sent = kept->send(reply_, *kept->message);
+      return sent.then([this](GrpcStatus&& end) { reply_.finish(end); }).attach(kj::mv(kept));
+    }
     if (answer.status.is_ok()) reply_.send(*answer.message);
     reply_.finish(answer.status);
+    return kj::READY_NOW;
   }
 
   const Work& work_;
+  Backend& backend_;
   Reply& reply_;
   bool taken_ = false;
   kj::Promise<void> task_ = nullptr;
@@ -113,11 +130,11 @@ class SingleCall final : public Call {
 /// A method with one message in each direction.
 template <class Request>
 Method method(std::string grpc_path, std::string json_path,
-              std::function<kj::Promise<Answer>(std::unique_ptr<Request> request)> work) {
+              typename SingleCall<Request>::Work work) {
   Method made{.grpc_path = std::move(grpc_path), .json_path = std::move(json_path)};
   made.request = [] { return std::make_unique<Request>(); };
-  made.begin = [work = std::move(work)](Reply& reply) {
-    return std::make_unique<SingleCall<Request>>(work, reply);
+  made.begin = [work = std::move(work)](Backend& backend, Reply& reply) {
+    return std::make_unique<SingleCall<Request>>(work, backend, reply);
   };
   return made;
 }

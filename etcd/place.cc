@@ -4,6 +4,8 @@
 #include <charconv>
 #include <utility>
 
+#include "etcd/watches.h"
+
 namespace etcd {
 namespace {
 
@@ -26,7 +28,7 @@ kj::Promise<GrpcStatus> change_value(std::shared_ptr<Place> place) {
                                   .target = kv::CompareTarget::kCreateRevision,
                                   .number = place->created.value});
   transaction.then.emplace_back(kv::PutOperation{place->key, place->value, false, place->lease});
-  return place->backend.client.write(std::move(transaction)).then([place](Outcome&& outcome) {
+  return place->backend.store->write(std::move(transaction)).then([place](Outcome&& outcome) {
     return place->backend.judge(outcome);
   });
 }
@@ -38,7 +40,7 @@ kj::Promise<GrpcStatus> enter(std::shared_ptr<Place> place) {
       {.key = place->key, .target = kv::CompareTarget::kExistence, .number = 0});
   transaction.then.emplace_back(kv::PutOperation{place->key, place->value, false, place->lease});
   transaction.otherwise.emplace_back(kv::RangeOperation{.range = {place->key, ""}});
-  return place->backend.client.write(std::move(transaction))
+  return place->backend.store->write(std::move(transaction))
       .then([place](Outcome&& outcome) -> kj::Promise<GrpcStatus> {
         GrpcStatus status = place->backend.judge(outcome);
         if (!status.is_ok()) return kj::mv(status);
@@ -60,32 +62,29 @@ void leave(const Place& place) {
                                   .target = kv::CompareTarget::kCreateRevision,
                                   .number = place.created.value});
   transaction.then.emplace_back(kv::DeleteOperation{{place.key, ""}});
-  place.backend.background.add(place.backend.client.write(std::move(transaction)).ignoreResult());
+  place.backend.detach(place.backend.store->write(std::move(transaction)).ignoreResult());
 }
 
 /// Resolves once `key` was deleted after the revision `seen`, or once that cannot be told any more.
-kj::Promise<GrpcStatus> deleted(Backend& backend, const std::string& key, base::Revision seen) {
-  if (backend.watcher.size() >= Backend::kMostWatches) {
-    return GrpcStatus{kResourceExhausted, "etcdserver: too many requests"};
+class Deletion final : private WatchSink {
+ public:
+  Deletion(kj::PromiseFulfiller<GrpcStatus>& told, Backend& backend, const std::string& key,
+           base::Revision seen)
+      : told_(told), watches_(backend, *this) {
+    watches_.add(1, {.range = {key, ""}, .from = seen.next(), .no_puts = true});
   }
-  auto pair = kj::newPromiseAndFulfiller<GrpcStatus>();
-  auto told = std::make_shared<kj::Own<kj::PromiseFulfiller<GrpcStatus>>>(kj::mv(pair.fulfiller));
-  client::WatchOptions options;
-  options.range = {key, ""};
-  options.from = seen.next();
-  options.no_puts = true;
-  const std::uint64_t id = backend.watcher.watch(
-      std::move(options),
-      [told](client::WatchBatch&& batch) -> kj::Promise<void> {
-        if (!batch.events.empty()) (*told)->fulfill(GrpcStatus());
-        return kj::READY_NOW;
-      },
-      [told](const base::Status& why, base::Revision) {
-        const bool look_again = why.code() == base::Code::kCompacted;
-        (*told)->fulfill(look_again ? GrpcStatus() : grpc_status_of(why));
-      });
-  return pair.promise.attach(kj::defer([&backend, id] { backend.watcher.cancel(id); }));
-}
+
+ private:
+  kj::Promise<void> tell(const std::vector<Changed>& batches) override {
+    const base::Status& end = batches.front().end;
+    told_.fulfill(end.is_ok() || end.code() == base::Code::kCompacted ? GrpcStatus()
+                                                                      : grpc_status_of(end));
+    return kj::READY_NOW;
+  }
+
+  kj::PromiseFulfiller<GrpcStatus>& told_;
+  Watches watches_;
+};
 
 /// Waits for the place right before this one, and then looks again. That place may have been given
 /// up by somebody who was still waiting. `waited`: this is not the first look.
@@ -104,7 +103,8 @@ kj::Promise<GrpcStatus> wait_for_others(std::shared_ptr<Place> place, bool waite
         if (!there) return GrpcStatus{kUnknown, "mutex: session is expired"};
         if (waited) place->revision = queue->newest;
         if (before == nullptr) return GrpcStatus();
-        return deleted(place->backend, before->key, queue->newest)
+        return kj::newAdaptedPromise<GrpcStatus, Deletion>(place->backend, before->key,
+                                                           queue->newest)
             .then([place](GrpcStatus&& gone) -> kj::Promise<GrpcStatus> {
               if (!gone.is_ok()) return kj::mv(gone);
               return wait_for_others(place, true);
@@ -142,7 +142,7 @@ kj::Promise<GrpcStatus> wait_for_turn(std::shared_ptr<Place> place) {
   auto guard = std::make_shared<Guard>(place);
   auto entered = enter(place).fork();
   // The key may be put after the caller has gone away.
-  place->backend.background.add(entered.addBranch().then([place](GrpcStatus&&) {
+  place->backend.detach(entered.addBranch().then([place](GrpcStatus&&) {
     if (place->abandoned) leave(*place);
   }));
   return entered.addBranch()

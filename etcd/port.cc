@@ -4,12 +4,8 @@
 #include <string_view>
 #include <utility>
 
-#include <kj/compat/http.h>
-
-#include "client/endpoint_metrics.h"
 #include "etcd/backend.h"
 #include "etcd/call_counts.h"
-#include "etcd/callers.h"
 #include "etcd/grpc.h"
 #include "etcd/http1.h"
 #include "etcd/join.h"
@@ -20,17 +16,16 @@
 namespace etcd {
 namespace {
 
-constexpr std::uint32_t kCallMs = 7000;  // etcd's own limit: 5 s, and twice its election timeout
 constexpr std::uint32_t kDrainMs = 1000;
-/// Each takes a connection at the HTTP port, and one HTTP/2 client may ask for thousands at once.
-constexpr std::size_t kMaxOwnPages = 64;
 
-client::Options client_options(const PortOptions& options) {
-  client::Options made;
-  made.endpoints = {options.endpoint};
-  made.timeout_ms = kCallMs;
-  made.session_extends_timeout = true;
-  return made;
+PortState::Methods all_methods() {
+  PortState::Methods all;
+  for (auto* list :
+       {&kv_methods, &range_stream_methods, &watch_methods, &lease_methods, &cluster_methods,
+        &maintenance_methods, &snapshot_methods, &lock_methods, &auth_methods, &health_methods}) {
+    for (Method& each : list()) all.push_back(std::move(each));
+  }
+  return all;
 }
 
 /// Whether a method changes members, users, roles or settings, or copies all keys.
@@ -52,46 +47,50 @@ bool asks_for(const std::string& url, const std::string& part) {
   return ("&" + url.substr(mark + 1) + "&").find("&" + part + "&") != std::string::npos;
 }
 
-/// Everything that lives as long as the thread. The order of the fields lets the connections go
-/// first.
-class Running final : private kj::TaskSet::ErrorHandler {
+Page unhealthy(const std::string& why) {
+  return {503, "{\"health\":\"false\",\"reason\":" + json_string(why) + "}"};
+}
+
+}  // namespace
+
+/// The order of the fields lets the connections go first.
+class Port::Impl final : private kj::TaskSet::ErrorHandler {
  public:
-  Running(net::Loop& loop, const PortOptions& options)
+  Impl(net::Loop& loop, PortOptions options, Host& host)
       : loop_(loop),
+        options_(std::move(options)),
+        host_(host),
         state_{.timer = loop.timer(),
-               .member = options.view,
+               .methods = all_methods(),
+               .member = [&host] { return host.view(); },
                .has_tls = loop.credentials() != nullptr,
-               .initial_cluster = options.initial_cluster},
-        callers_(loop, client_options(options), options.checks_rights, options.knows_token,
-                 [this, options](Caller& caller) { return backend_of(caller, options); }),
-        backend_(callers_.everybody().backend),
-        http_address_(options.http_address),
+               .initial_cluster = options_.initial_cluster},
+        port_{loop_, options_, host_, background_},
+        pages_{.memory = state_.memory},
+        background_(*this),
         connections_(*this) {
-    state_.methods_for = [this](const std::string& token, const std::string& user,
-                                const std::string& address) {
-      return callers_.methods_for(token, user, address);
+    state_.backend_for = [this](Origin& origin, const std::string& token, const std::string& user) {
+      return backend_for(origin, token, user);
     };
     state_.page = [this](const std::string& url) { return page(url); };
-    state_.ended = [this, audit = options.audit](const Method& method, const std::string& address,
-                                                 const GrpcStatus& status) {
+    state_.ended = [this](const Method& method, const std::string& address,
+                          const GrpcStatus& status) {
       counts_.add(method, status.code);
-      if (is_audited(method.grpc_path)) audit(address, method.grpc_path, status.code);
+      if (is_audited(method.grpc_path)) host_.audit(address, method.grpc_path, status.code);
     };
-    if (options.joins)
-      joining_ = replace_placeholder(loop, options.member, options.initial_cluster)
-                     .eagerlyEvaluate(nullptr);
   }
 
-  base::Status listen(const PortOptions& options) {
+  base::Status listen() {
     auto listener = net::Listener::listen(
-        loop_, options.listen, options.max_connections,
+        loop_, options_.listen, options_.max_connections,
         [this](std::shared_ptr<net::Socket> socket) { connections_.add(serve(socket)); });
     if (!listener) return listener.status();
     listener_ = std::move(listener).value();
+    if (options_.joins)
+      background_.add(replace_placeholder(loop_, options_.member, options_.initial_cluster));
     return base::Status::ok();
   }
 
-  /// Takes no more connections, and lets calls end that are under way.
   kj::Promise<void> drain() {
     listener_ = nullptr;
     for (GrpcConnection* each : grpc_) each->drain();
@@ -99,19 +98,29 @@ class Running final : private kj::TaskSet::ErrorHandler {
         loop_.timer().afterDelay(kDrainMs * kj::MILLISECONDS));
   }
 
+  net::ListenerCounters counters() const {
+    return listener_ == nullptr ? net::ListenerCounters() : listener_->counters();
+  }
+
  private:
-  Backend backend_of(Caller& caller, const PortOptions& options) {
-    return {.loop = loop_,
-            .state = state_,
-            .client = *caller.client,
-            .watcher = caller.watcher,
-            .leases = caller.leases,
-            .background = caller.background,
-            .endpoint = options.endpoint,
-            .address = options.address,
-            .cluster = options.cluster,
-            .member = options.member,
-            .checks_rights = options.checks_rights};
+  /// A client may write "Bearer" before its token, as in etcd since 3.7.
+  std::shared_ptr<Backend> backend_for(Origin& origin, std::string_view token,
+                                       const std::string& user) {
+    constexpr std::string_view kBearer = "Bearer ";
+    constexpr std::size_t kMaxTokenBytes = 200;  // longer than any that is valid
+    if (token.starts_with(kBearer)) token.remove_prefix(kBearer.size());
+    Login login{.address = origin.address};
+    if (host_.checks_rights())
+      login = {std::string(token.substr(0, kMaxTokenBytes)), user, origin.address};
+    login.uncertified = origin.uncertified;
+    const Backend* last = origin.backend.get();
+    if (last != nullptr && last->login.token == login.token && last->login.user == login.user)
+      return origin.backend;
+    if (origin.connection == nullptr) origin.connection = host_.connect();
+    auto store = host_.open(login, origin.connection);
+    origin.backend =
+        std::make_shared<Backend>(port_, state_, origin, std::move(login), std::move(store));
+    return origin.backend;
   }
 
   /// The first bytes tell whether the client speaks HTTP/2.
@@ -137,15 +146,17 @@ class Running final : private kj::TaskSet::ErrorHandler {
                            kEtcdVersion + "\"}"};
     }
     if (path == "/health") return health(url);
-    if (path == "/livez") return own_page("/livez");
+    if (path == "/livez") return host_.page("/livez");
     if (path == "/readyz") {
-      return own_page(asks_for(url, "exclude=linearizable_read") ? "/readyz?for=stale"
-                                                                 : "/readyz?for=read");
+      if (asks_for(url, "exclude=linearizable_read")) return host_.page("/readyz?for=stale");
+      Page ready = host_.page("/readyz?for=read");
+      const std::string error = host_.forwarding_error();
+      return ready.status != 200 || error.empty() ? ready : Page{503, error + "\n", ready.type};
     }
     for (const char* check :
          {"/livez/serializable_read", "/readyz/serializable_read", "/readyz/linearizable_read",
           "/readyz/data_corruption", "/readyz/non_learner"}) {
-      if (path == check) return own_page(path);
+      if (path == check) return host_.page(path);
     }
     if (path == "/metrics") return metrics();
     return Page{404,
@@ -158,103 +169,57 @@ class Running final : private kj::TaskSet::ErrorHandler {
     const bool needs_room = !asks_for(url, "exclude=NOSPACE");
     // Probes ask like this whether to restart the member. No restart brings a lost leader back.
     if (asks_for(url, "serializable=true")) {
-      return own_page("/livez").then([this, needs_room](Page&& alive) -> kj::Promise<Page> {
-        return alive.status == 503 ? unhealthy(alive.body) : health_of_disks(needs_room);
-      });
+      const Page alive = host_.page("/livez");
+      return alive.status == 503 ? unhealthy(alive.body) : health_of_disks(needs_room);
     }
-    return backend_.newest(client::Consistency::kLinearizable)
-        .then([this, needs_room](client::Outcome&& outcome) -> kj::Promise<Page> {
-          // Even a refusal shows that there is a leader with a majority.
-          const bool unknown = outcome.status.code() == base::Code::kUnauthenticated;
-          const GrpcStatus status = unknown ? GrpcStatus() : backend_.judge(outcome);
-          return status.is_ok() ? health_of_disks(needs_room) : unhealthy(status.text);
-        });
-  }
-  kj::Promise<Page> health_of_disks(bool needs_room) {
-    return client::status(loop_, backend_.endpoint, Backend::kStatusMs)
-        .then([needs_room](base::Result<client::MemberStatus>&& told) {
-          if (!told) return unhealthy(told.status().to_string());
-          for (const client::Condition& each : told->conditions) {
-            if (needs_room && each.kind == "full") return unhealthy("ALARM NOSPACE");
-          }
-          return Page{200, "{\"health\":\"true\",\"reason\":\"\"}"};
-        });
-  }
-  static Page unhealthy(const std::string& why) {
-    return {503, "{\"health\":\"false\",\"reason\":" + json_string(why) + "}"};
-  }
-
-  /// The metrics of the member, and those of this port's client.
-  kj::Promise<Page> metrics() {
-    return own_page("/metrics").then([this](Page&& page) {
-      if (page.status == 200)
-        page.body += client::metrics_of(callers_.everybody().client->report()) + counts_.metrics();
-      page.type = "text/plain; version=0.0.4; charset=utf-8";
-      return kj::mv(page);
+    const std::shared_ptr<Backend> backend = backend_for(pages_, "", "");
+    return backend->newest(Source::kLinearizable).then([this, backend, needs_room](Read&& outcome) {
+      // Even a refusal shows that there is a leader with a majority.
+      const bool unknown = outcome.status.code() == base::Code::kUnauthenticated;
+      const std::string error = unknown || outcome.status.is_ok() ? host_.forwarding_error()
+                                                                  : backend->judge(outcome).text;
+      return error.empty() ? health_of_disks(needs_room) : unhealthy(error);
     });
   }
-
-  /// A page that the member itself serves, on its port for them.
-  kj::Promise<Page> own_page(const std::string& url) {
-    const auto address = net::parse_address(http_address_);
-    if (!address) return Page{404, "{\"error\":\"this member serves no pages\"}"};
-    if (own_pages_ >= kMaxOwnPages)
-      return failure_page(grpc_status_of({base::Code::kOverloaded, ""}));
-    ++own_pages_;
-    return fetch(address.value(), url).attach(kj::defer([this] { --own_pages_; }));
+  Page health_of_disks(bool needs_room) const {
+    for (const client::Condition& each : host_.status().conditions) {
+      if (needs_room && each.kind == "full") return unhealthy("ALARM NOSPACE");
+    }
+    return {200, "{\"health\":\"true\",\"reason\":\"\"}"};
   }
-  kj::Promise<Page> fetch(const net::Address& address, const std::string& url) {
-    return net::dial(loop_, address, Backend::kStatusMs).then([this, url](auto socket) {
-      auto stream = net::byte_stream(std::move(socket));
-      auto http = kj::newHttpClient(headers_, *stream);
-      auto answer = http->request(kj::HttpMethod::GET, url, kj::HttpHeaders(headers_));
-      return answer.response
-          .then([](kj::HttpClient::Response&& response) {
-            auto text = response.body->readAllText();
-            return text
-                .then([status = response.statusCode](kj::String&& all) {
-                  return Page{status, all.cStr(), "text/plain; charset=utf-8"};
-                })
-                .attach(kj::mv(response.body));
-          })
-          // What is attached last ends last: the client needs its stream until then.
-          .attach(kj::mv(answer.body))
-          .attach(kj::mv(http))
-          .attach(kj::mv(stream));
-    });
+  Page metrics() const {
+    Page page = host_.page("/metrics");
+    page.body += counts_.metrics();
+    return page;
   }
 
   /// A broken connection needs no reaction: its client connects again.
   void taskFailed(kj::Exception&&) override {}
 
   net::Loop& loop_;
+  const PortOptions options_;
+  Host& host_;
   PortState state_;
   CallCounts counts_;
-  kj::Promise<void> joining_ = nullptr;
-  Callers callers_;
-  Backend& backend_;  // for the pages
-  const std::string http_address_;
-  const kj::HttpHeaderTable headers_;
-  std::size_t own_pages_ = 0;  // that are being fetched
+  PortParts port_;
+  Origin pages_;  // of the reads that /health makes
+  kj::TaskSet background_;
   std::set<GrpcConnection*> grpc_;
   kj::TaskSet connections_;
   std::unique_ptr<net::Listener> listener_;
 };
 
-}  // namespace
-
-Port::Port(PortOptions options) : options_(std::move(options)), doorbell_([] {}) {}
-
-void Port::run() {
-  net::Loop loop;
-  Running running(loop, options_);
-  const base::Status status = running.listen(options_);
-  if (!status.is_ok()) return started_.set_value(status);
-  const bool stopped = !doorbell_.attach(loop);
-  started_.set_value(base::Status::ok());
-  if (!stopped) loop.run();
-  doorbell_.detach();
-  (void)loop.wait(running.drain(), 2 * kDrainMs);
+Port::Port(net::Loop& loop, PortOptions options, Host& host)
+    : impl_(std::make_unique<Impl>(loop, std::move(options), host)) {}
+Port::~Port() = default;
+base::Status Port::listen() {
+  return impl_->listen();
+}
+kj::Promise<void> Port::drain() {
+  return impl_->drain();
+}
+net::ListenerCounters Port::counters() const {
+  return impl_->counters();
 }
 
 }  // namespace etcd

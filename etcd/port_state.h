@@ -11,8 +11,9 @@
 
 #include <kj/timer.h>
 
-#include "etcd/member_view.h"
+#include "etcd/host.h"
 #include "etcd/method.h"
+#include "etcd/slots.h"
 
 namespace etcd {
 
@@ -30,6 +31,10 @@ class Memory {
   /// Then clients that take nothing of their streams lose them.
   bool is_short() const {
     return bytes_ > limit_bytes_ / 2 || (all_ != nullptr && all_->is_short());
+  }
+  /// Then the events of watches wait, so that they do not fill it.
+  bool is_nearly_full() const {
+    return bytes_ > limit_bytes_ / 4 * 3 || (all_ != nullptr && all_->is_nearly_full());
   }
   std::size_t bytes() const { return bytes_; }
 
@@ -59,11 +64,17 @@ class HeldBytes {
   std::size_t bytes_ = 0;
 };
 
-/// A page that clients get with GET, such as /version.
-struct Page {
-  unsigned status = 200;
-  std::string body;
-  std::string type = "application/json";
+/// The connection of a client, as its calls see it.
+struct Origin {
+  /// So many large answers are read and sent at once. The others wait.
+  static constexpr std::size_t kLargeAnswers = 4;
+
+  const Memory& memory;
+  std::string address{};
+  bool uncertified = false;  // as in Login
+  Slots large_answers{kLargeAnswers};
+  std::shared_ptr<void> connection{};  // see Host::connect()
+  std::shared_ptr<Backend> backend{};  // of its last call
 };
 
 struct PortState {
@@ -73,21 +84,20 @@ struct PortState {
   static constexpr std::size_t kRequestBytes = 2 << 20;
 
   using Methods = std::vector<Method>;
-  using MethodsPtr = std::shared_ptr<const Methods>;
 
   kj::Timer& timer;
-  /// The methods for whoever shows this token, or else a certificate with the name `user`. They
-  /// make their calls as this user. `address`: of the client. Null: there are too many users at
-  /// once.
-  std::function<MethodsPtr(const std::string& token, const std::string& user,
-                           const std::string& address)>
-      methods_for{};
+  Methods methods{};
+  /// For whoever shows this token, or else a certificate with the name `user`. Never null.
+  std::function<std::shared_ptr<Backend>(Origin& origin, const std::string& token,
+                                         const std::string& user)>
+      backend_for{};
   /// `url`: a path, and its query.
   std::function<kj::Promise<Page>(const std::string& url)> page{};
   std::function<MemberView()> member = [] { return MemberView(); };
   bool has_tls = false;
   std::vector<InitialMember> initial_cluster{};
   base::Revision revision{};  // the newest one that any caller was told
+  base::Term term{};          // the highest one
   Memory memory{kHeldBytes};
   /// Called when a call of a client at `address` has ended. kCanceled: nobody waited for its end.
   std::function<void(const Method& method, const std::string& address, const GrpcStatus& status)>

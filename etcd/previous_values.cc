@@ -10,14 +10,16 @@ namespace etcd {
 namespace {
 
 /// A put with version 1 has created the key, so there was nothing before it.
-bool lacks_its_previous(const client::WatchEvent& each) {
+bool lacks_its_previous(const kv::Change& each) {
   return !each.previous && (each.event.deleted || each.event.item.version > 1);
 }
 
 }  // namespace
 
-bool lacks_previous(const client::WatchBatch& batch) {
-  return std::any_of(batch.events.begin(), batch.events.end(), lacks_its_previous);
+bool lacks_previous(const Changed& batch) {
+  return std::ranges::any_of(batch.changes, [&](const kv::Change* each) {
+    return each->event.item.modify_revision > batch.previous_above && lacks_its_previous(*each);
+  });
 }
 
 /// Takes the values out of `found`, one for each of the events `asked`. If the reply had no room
@@ -31,7 +33,7 @@ void PreviousValues::fill_in(std::vector<kv::OperationResult>& found,
       at_once_ = std::max<std::size_t>(i, 1);
       return;
     }
-    client::WatchEvent& each = events_[next_++];
+    kv::Change& each = events_[next_++];
     if (range.items.empty()) continue;
     if (revision_ != each.event.item.modify_revision) revision_bytes_ = 0;
     revision_ = each.event.item.modify_revision;
@@ -63,7 +65,7 @@ kj::Promise<GrpcStatus> PreviousValues::read() {
     next_ = events_.size();
     return GrpcStatus();
   }
-  return backend_.client.read(std::move(question))
+  return backend_.store->read(std::move(question))
       .then([this, asked = std::move(asked)](client::Outcome&& outcome) {
         if (outcome.status.code() == base::Code::kCompacted) {
           skip_revision_of(asked.front());

@@ -10,16 +10,16 @@
 namespace etcd {
 
 /// Whether the member has left out previous values.
-bool lacks_previous(const client::WatchBatch& batch);
+bool lacks_previous(const Changed& batch);
 
 /// Reads the missing ones into a batch, about 1 MiB at a time, each at the revision before its
 /// change. As in etcd, a value stays missing if it was compacted meanwhile. So do those of one
 /// revision that are beyond WholeRange::kBytes, since a revision is one answer.
 class PreviousValues {
  public:
-  /// `batch` must outlive this, and this the promises of read().
-  PreviousValues(Backend& backend, client::WatchBatch& batch)
-      : backend_(backend), events_(batch.events) {}
+  /// `events` must outlive this, and this the promises of read().
+  PreviousValues(Backend& backend, std::vector<kv::Change>& events)
+      : backend_(backend), events_(events) {}
 
   /// Reads the next ones. Errors: those of reads.
   kj::Promise<GrpcStatus> read();
@@ -31,7 +31,7 @@ class PreviousValues {
   void skip_revision_of(std::size_t event);
 
   Backend& backend_;
-  std::vector<client::WatchEvent>& events_;
+  std::vector<kv::Change>& events_;
   std::size_t next_ = 0;
   /// How many to ask for. The member reads them all, also those for which its reply has no room.
   std::size_t at_once_ = 8;

@@ -1,8 +1,10 @@
 // etcd's method KV.RangeStream: a range in parts, each of which is sent as soon as it was read. So
 // it may be larger than one answer can be. Kubernetes lists its objects with it.
+#include <algorithm>
+#include <optional>
 #include <utility>
 
-#include "etcd/backend.h"
+#include "etcd/pager.h"
 #include "etcd/translate.h"
 
 namespace etcd {
@@ -17,7 +19,11 @@ class RangeStreamCall final : public Call {
     const auto& request = static_cast<const rpc::RangeRequest&>(*message);
     const GrpcStatus status = prepare(request);
     if (!status.is_ok()) return reply_.finish(status);
-    task_ = read()
+    task_ = backend_.await_large_answer()
+                .then([this](Slots::Slot&& slot) {
+                  slot_ = std::move(slot);
+                  return read_first();
+                })
                 .then([this](GrpcStatus&& end) { reply_.finish(end); },
                       [this](kj::Exception&& exception) {
                         reply_.finish({kInternal, exception.getDescription().cStr()});
@@ -40,62 +46,60 @@ class RangeStreamCall final : public Call {
         request.min_create_revision() != 0 || request.max_create_revision() != 0) {
       return {kUnimplemented, "RangeStream does not support revision filters"};
     }
-    if (request.serializable()) consistency_ = client::Consistency::kSerializable;
-    GrpcStatus status = to_operation(request, next_);
-    next_.limit = unsigned_of(request.limit());  // which is another one if the items are sorted
+    if (request.serializable()) consistency_ = Source::kSerializable;
+    GrpcStatus status = to_operation(request, range_);
+    range_.limit = unsigned_of(request.limit());  // which is another one if the items are sorted
     order_ = request;
     order_.clear_limit();
     return status;
   }
 
-  kj::Promise<GrpcStatus> read() {
-    kv::Transaction transaction;
-    transaction.then.emplace_back(next_);
-    return backend_.client.read(std::move(transaction), consistency_)
-        .then([this](client::Outcome&& outcome) -> kj::Promise<GrpcStatus> {
-          // The old state of one member was read so far. The next one may have a still older state.
-          if (outcome.status.code() == base::Code::kFutureRevision && newest_ &&
-              consistency_ == client::Consistency::kSerializable) {
-            consistency_ = client::Consistency::kLinearizable;
-            return read();
-          }
-          GrpcStatus status = backend_.judge(outcome);
-          if (!status.is_ok()) return status;
-          if (!newest_) begin_at(outcome.result);
-          return send(std::get<kv::RangeResult>(std::move(outcome.result.results.at(0))));
+  /// All parts show the revision of the first one. To count the keys once is enough.
+  kj::Promise<GrpcStatus> read_first() {
+    range_.uncounted = range_.limit == 0 && !range_.count_only;
+    return backend_.store->read({.then = {range_}}, consistency_)
+        .then([this](Read&& read) -> kj::Promise<GrpcStatus> {
+          if (GrpcStatus status = backend_.judge(read); !status.is_ok()) return status;
+          newest_ = read.result.revision;
+          if (!range_.revision) range_.revision = newest_;
+          auto& first = std::get<kv::RangeResult>(read.result.results.at(0));
+          count_ = first.count;
+          pager_.emplace(backend_, std::vector{range_}, std::move(read.snapshot)).skip(first);
+          return send(std::move(first.items));
         });
   }
 
-  /// All parts show the revision of the first one.
-  void begin_at(const kv::TransactionResult& first) {
-    newest_ = first.revision;
-    count_ = std::get<kv::RangeResult>(first.results.at(0)).count;
-    if (!next_.revision) next_.revision = newest_;
-    next_.uncounted = true;  // to count the keys once is enough
-  }
-
-  kj::Promise<GrpcStatus> send(kv::RangeResult part) {
-    const bool more = part.more;
-    const bool enough = next_.limit > 0 && part.items.size() >= next_.limit;
-    const bool last = !more || enough || part.items.empty();
-    if (!last) next_.range.begin = part.items.back().key + '\0';
-    if (!last && next_.limit > 0) next_.limit -= part.items.size();
+  kj::Promise<GrpcStatus> send(Pager::Items items) {
+    sent_ += items.size();
+    const bool last = pager_->is_done() || sent_ == range_.limit;
     rpc::RangeStreamResponse response;
     rpc::RangeResponse& to = *response.mutable_range_response();
-    to_response(std::move(part), order_, to);
-    to.set_more(last && more);
-    to.set_count(last ? static_cast<std::int64_t>(count_) : 0);
+    to_response({.items = std::move(items)}, order_, to);
+    to.set_more(last && !pager_->is_done());
+    to.set_count(last ? static_cast<std::int64_t>(std::max(count_, sent_)) : 0);
     if (last) backend_.write_header(newest_, to.mutable_header());
     reply_.send(response);
     if (last) return GrpcStatus();
-    return reply_.drained().then([this] { return read(); });
+    slot_ = nullptr;  // a client may pause one stream, and wait for another
+    return reply_.drained()
+        .then([this] { return backend_.await_large_answer(); })
+        .then([this](Slots::Slot&& slot) {
+          slot_ = std::move(slot);
+          return pager_->next(range_.limit == 0 ? 0 : range_.limit - sent_);
+        })
+        .then([this](Pager::Page&& page) {
+          return page ? send(std::move(page).value()) : backend_.say(page.status());
+        });
   }
 
   Backend& backend_;
   Reply& reply_;
   bool taken_ = false;
-  client::Consistency consistency_ = client::Consistency::kLinearizable;
-  kv::RangeOperation next_;  // what is still to be read
+  Source consistency_ = Source::kLinearizable;
+  kv::RangeOperation range_;
+  Slots::Slot slot_;  // while a page is being read
+  std::optional<Pager> pager_;
+  std::uint64_t sent_ = 0;  // items
   /// The request. It may name what to sort by, and no order. Then etcd sorts each part by itself.
   rpc::RangeRequest order_;
   base::Revision newest_;    // that of the cluster when the first part was read; 0 before
@@ -105,10 +109,10 @@ class RangeStreamCall final : public Call {
 
 }  // namespace
 
-std::vector<Method> range_stream_methods(Backend& backend) {
+std::vector<Method> range_stream_methods() {
   Method made{.grpc_path = "/etcdserverpb.KV/RangeStream", .json_path = "", .streams = true};
   made.request = [] { return std::make_unique<rpc::RangeRequest>(); };
-  made.begin = [&backend](Reply& reply) {
+  made.begin = [](Backend& backend, Reply& reply) {
     return std::make_unique<RangeStreamCall>(backend, reply);
   };
   return {std::move(made)};

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "base/hash.h"
-#include "client/member_connector.h"
 #include "etcd/backend.h"
 
 namespace etcd {
@@ -20,21 +19,14 @@ constexpr std::size_t kBlobBytes = 256 << 10;  // far below what clients take in
 /// The next part is read from the member once the client has taken the one before.
 class SnapshotCall final : public Call {
  public:
-  SnapshotCall(Backend& backend, Reply& reply)
-      : backend_(backend),
-        reply_(reply),
-        connector_(backend.loop, {.endpoints = {backend.endpoint},
-                                  .dial_timeout_ms = Backend::kStatusMs,
-                                  .pinned = true,
-                                  .identity = backend.identity}) {}
+  SnapshotCall(Backend& backend, Reply& reply) : backend_(backend), reply_(reply) {}
 
   void take(std::unique_ptr<Message>) override {
     if (std::exchange(taken_, true)) return;
-    task_ = connector_.connection()
-                .then([this](client::MemberConnectionPtr connection) {
-                  return catch_up(connection->member()).then([this, connection] {
-                    return open(connection->member());
-                  });
+    task_ = backend_.store->client_api()
+                .then([this](schema::Holdfast::Client member) {
+                  return catch_up(member).then(
+                      [this, member]() mutable { return open(member).attach(kj::cp(member)); });
                 })
                 .then([this](GrpcStatus&& end) { reply_.finish(end); },
                       [this](kj::Exception&& exception) {
@@ -52,7 +44,6 @@ class SnapshotCall final : public Call {
   kj::Promise<void> catch_up(schema::Holdfast::Client& member) {
     if (!backend_.state.member().has_leader) return kj::READY_NOW;
     auto request = member.submitRequest();
-    request.setDeadlineMs(Backend::kStatusMs);
     request.initCalls(1)[0].initRead().initTransaction();
     return request.send().ignoreResult();
   }
@@ -110,7 +101,7 @@ class SnapshotCall final : public Call {
     const base::Status why(static_cast<base::Code>(reply.getCode()), reply.getDetail().cStr());
     // After "invalid auth token" etcdctl tries again for ever. That cannot help a certificate that
     // names no user.
-    const bool by_certificate = backend_.identity != nullptr && backend_.identity->token.empty();
+    const bool by_certificate = !backend_.login.is_nobody() && backend_.login.token.empty();
     if (by_certificate && why.code() == base::Code::kUnauthenticated)
       return grpc_status_of({base::Code::kPermissionDenied, ""});
     GrpcStatus status = backend_.say(why);
@@ -121,7 +112,6 @@ class SnapshotCall final : public Call {
   Backend& backend_;
   Reply& reply_;
   bool taken_ = false;
-  client::MemberConnector connector_;
   std::optional<schema::Snapshot::Client> snapshot_;
   base::Revision revision_;
   std::uint64_t size_bytes_ = 0;  // sent so far
@@ -133,10 +123,12 @@ class SnapshotCall final : public Call {
 
 }  // namespace
 
-std::vector<Method> snapshot_methods(Backend& backend) {
+std::vector<Method> snapshot_methods() {
   Method made{.grpc_path = kSnapshotPath, .json_path = "/v3/maintenance/snapshot", .streams = true};
   made.request = [] { return std::make_unique<rpc::SnapshotRequest>(); };
-  made.begin = [&backend](Reply& reply) { return std::make_unique<SnapshotCall>(backend, reply); };
+  made.begin = [](Backend& backend, Reply& reply) {
+    return std::make_unique<SnapshotCall>(backend, reply);
+  };
   return {std::move(made)};
 }
 

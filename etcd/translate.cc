@@ -16,13 +16,6 @@ bool is_in_key_order(const RangeRequest& request) {
          (request.sort_order() == RangeRequest::ASCEND &&
           request.sort_target() == RangeRequest::KEY);
 }
-/// Whether the items must be sorted or filtered after they were read, so that all of them are
-/// needed.
-bool needs_all(const RangeRequest& request) {
-  return !is_in_key_order(request) || request.min_mod_revision() != 0 ||
-         request.max_mod_revision() != 0 || request.min_create_revision() != 0 ||
-         request.max_create_revision() != 0;
-}
 /// A request may name what to sort by, and no order. Then etcd takes the first keys up to one more
 /// than the limit, and sorts only these.
 bool sorts_first_keys(const RangeRequest& request) {
@@ -49,22 +42,6 @@ int order_of(const kv::KeyValue& a, const kv::KeyValue& b, int target) {
     default:
       return a.key.compare(b.key);
   }
-}
-
-void filter_items(const RangeRequest& request, std::vector<kv::KeyValue>& items) {
-  std::erase_if(items, [&](const kv::KeyValue& item) {
-    return !within(item.modify_revision, request.min_mod_revision(), request.max_mod_revision()) ||
-           !within(item.create_revision, request.min_create_revision(),
-                   request.max_create_revision());
-  });
-}
-
-void sort_items(const RangeRequest& request, std::vector<kv::KeyValue>& items) {
-  const bool falls = request.sort_order() == RangeRequest::DESCEND;
-  std::stable_sort(items.begin(), items.end(), [&](const kv::KeyValue& a, const kv::KeyValue& b) {
-    const int order = order_of(a, b, request.sort_target());
-    return falls ? order > 0 : order < 0;
-  });
 }
 
 /// A condition on a number that has a sign in etcd. No field of a key is ever negative, so a
@@ -210,22 +187,29 @@ GrpcStatus to_transaction(const rpc::TxnRequest& from, kv::Transaction& to) {
   return status.is_ok() ? to_operations(from.failure(), to.otherwise) : status;
 }
 
-Selection selection_of(const RangeRequest& request) {
-  if (!needs_all(request)) return nullptr;
-  return [&request](std::vector<kv::KeyValue>& items) {
-    filter_items(request, items);
-    // One more than the limit shows that there are more.
-    const std::uint64_t limit = unsigned_of(request.limit());
-    if (limit == 0 || items.size() <= limit) return false;
-    sort_items(request, items);
-    items.resize(limit + 1);
-    return is_in_key_order(request) && request.sort_target() == RangeRequest::KEY;
-  };
+bool needs_all(const RangeRequest& request) {
+  return !is_in_key_order(request) || request.min_mod_revision() != 0 ||
+         request.max_mod_revision() != 0 || request.min_create_revision() != 0 ||
+         request.max_create_revision() != 0;
 }
 
-void to_response(const kv::KeyValue& from, rpc::KeyValue& to) {
-  to.set_key(from.key);
-  to.set_value(from.value);
+bool is_by_key(const RangeRequest& request) {
+  return request.sort_target() == RangeRequest::KEY && is_in_key_order(request);
+}
+
+bool passes(const RangeRequest& request, const kv::KeyValue& item) {
+  return within(item.modify_revision, request.min_mod_revision(), request.max_mod_revision()) &&
+         within(item.create_revision, request.min_create_revision(), request.max_create_revision());
+}
+
+bool precedes(const RangeRequest& request, const kv::KeyValue& a, const kv::KeyValue& b) {
+  const int order = order_of(a, b, request.sort_target());
+  return request.sort_order() == RangeRequest::DESCEND ? order > 0 : order < 0;
+}
+
+void to_response(kv::KeyValue from, rpc::KeyValue& to) {
+  to.set_key(std::move(from.key));
+  to.set_value(std::move(from.value));
   to.set_create_revision(static_cast<std::int64_t>(from.create_revision.value));
   to.set_mod_revision(static_cast<std::int64_t>(from.modify_revision.value));
   to.set_version(static_cast<std::int64_t>(from.version));
@@ -246,8 +230,8 @@ void to_response(kv::RangeResult from, const RangeRequest& request, rpc::RangeRe
   to.set_count(static_cast<std::int64_t>(from.count));
   to.set_more(from.more);
   if (needs_all(request) || sorts_first_keys(request)) {
-    filter_items(request, items);
-    sort_items(request, items);
+    std::erase_if(items, [&](const kv::KeyValue& item) { return !passes(request, item); });
+    std::ranges::stable_sort(items, [&](auto& a, auto& b) { return precedes(request, a, b); });
     const std::uint64_t limit = unsigned_of(request.limit());
     const bool cut = limit > 0 && items.size() > limit;
     if (cut) items.resize(limit);
@@ -255,7 +239,7 @@ void to_response(kv::RangeResult from, const RangeRequest& request, rpc::RangeRe
   }
   for (kv::KeyValue& item : items) {
     if (request.keys_only()) item.value.clear();
-    to_response(item, *to.add_kvs());
+    to_response(std::move(item), *to.add_kvs());
   }
 }
 

@@ -2,8 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
-#include <vector>
 
 #include "etcd/grpc_status.h"
 #include "etcd/rpc.pb.h"
@@ -17,7 +15,7 @@ GrpcStatus to_operation(const rpc::PutRequest& from, kv::PutOperation& to);
 GrpcStatus to_operation(const rpc::DeleteRangeRequest& from, kv::DeleteOperation& to);
 GrpcStatus to_transaction(const rpc::TxnRequest& from, kv::Transaction& to);
 
-void to_response(const kv::KeyValue& from, rpc::KeyValue& to);
+void to_response(kv::KeyValue from, rpc::KeyValue& to);
 void to_response(const kv::PutResult& from, rpc::PutResponse& to);
 void to_response(const kv::DeleteResult& from, rpc::DeleteRangeResponse& to);
 /// Filters and sorts the items as `request` wants it, and cuts them off at its limit. Holdfast
@@ -29,10 +27,13 @@ inline std::uint64_t unsigned_of(std::int64_t number) {
   return number < 0 ? 0 : static_cast<std::uint64_t>(number);
 }
 
-/// Removes those items, of all that were read so far, that cannot be in the answer. Returns true if
-/// no later key can be in it either.
-using Selection = std::function<bool(std::vector<kv::KeyValue>& items)>;
-/// Null if the request neither sorts nor filters. `request` must outlive the result.
-Selection selection_of(const rpc::RangeRequest& request);
+/// Whether the items must be sorted or filtered after they were read, so that all of them are
+/// needed.
+bool needs_all(const rpc::RangeRequest& request);
+/// Whether the answer has its items in the order in which they are read.
+bool is_by_key(const rpc::RangeRequest& request);
+/// The filters and the order of a request.
+bool passes(const rpc::RangeRequest& request, const kv::KeyValue& item);
+bool precedes(const rpc::RangeRequest& request, const kv::KeyValue& a, const kv::KeyValue& b);
 
 }  // namespace etcd

@@ -37,6 +37,7 @@ enum class ConditionKind : std::uint8_t {
   kUnserved,       // its own calls to its client port fail
   kClock,          // its clock is far from the time on which a majority agrees
   kNoAgreedTime,   // it hears a majority, but no majority of clocks agrees
+  kTimeAhead,      // it leads, and the store's time is ahead of the clocks
   kNearlyFull,     // its state takes most of its quota
   kExposed,        // other machines reach it, and it has no certificates
   kCertificate,    // its certificate ends soon
@@ -45,6 +46,8 @@ enum class ConditionKind : std::uint8_t {
   // Members find these from what all of them see of each other (matrix.h, swim.h).
   kSuspected,     // the subject answers no ping, and has some time left to contradict
   kDead,          // nobody hears the subject
+  kStopped,       // nobody hears the subject, and it last said that it was shutting down
+  kMoved,         // the subject answers at another address than the cluster has stored
   kIsolated,      // the subject hears no majority, so it judges nobody else
   kPartial,       // subject and other do not hear each other, but a third member hears both
   kOneWay,        // other does not hear subject, but subject hears other

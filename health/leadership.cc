@@ -161,9 +161,11 @@ void Leadership::judge_all(const WriteCosts& costs, const LeadershipRound& round
   if (all_slow_.bad_rounds() < needed) {
     why_all_slow_.clear();
   } else if (bad) {
-    why_all_slow_ = "a write takes " + in_ms(cost.total_ms()) +
-                    ", and no member would do better; " +
-                    describe(cost, cost.worst_beside(WriteCost()));
+    const Stage stage = cost.worst_beside(WriteCost());
+    why_all_slow_ =
+        "a write takes " + in_ms(cost.total_ms()) + ", and no member would do better; " +
+        (stage == Stage::kDisk ? "disk: a majority needs " + in_ms(cost[stage]) + " for a log sync"
+                               : describe(cost, stage));
   }
 }
 

@@ -136,9 +136,15 @@ class Judgement {
       least_ms = std::min(least_ms, last_heard_ms(from, id));
     }
     if (say < quorum()) return false;
-    report(ConditionKind::kDead, id, MemberId(),
-           "none of " + std::to_string(say) + " members has heard it for " +
-               std::to_string(least_ms) + " ms");
+    const auto last = matrix_.rows().find(id);
+    if (last != matrix_.rows().end() && last->second.row.has(ConditionKind::kDraining)) {
+      report(ConditionKind::kStopped, id, MemberId(),
+             "it was shut down " + std::to_string(least_ms) + " ms ago");
+    } else {
+      report(ConditionKind::kDead, id, MemberId(),
+             "none of " + std::to_string(say) + " members has heard it for " +
+                 std::to_string(least_ms) + " ms");
+    }
     dead_.insert(id);
     return true;
   }

@@ -12,6 +12,7 @@ using base::MemberId;
 /// Over a slow link rows come late. They count for so many times MatrixOptions::fresh_ms.
 constexpr std::uint32_t kRowLives = 3;
 constexpr double kAsFastTimes = 2, kAsFastMs = 1;
+constexpr double kBacklogMs = 50;
 
 /// Members of 0.1.0 tell medians and no peaks. This leaves room for their noise.
 Delay from_median(std::optional<double> median_ms) {
@@ -174,6 +175,19 @@ std::optional<Estimate> WriteCosts::best_other() const {
     if (!best || here.peak.total_ms() < best->peak.total_ms()) best = here;
   }
   return best;
+}
+
+bool WriteCosts::is_backlogged(MemberId id) const {
+  std::optional<double> best_ms, its_ms;
+  for (const MemberId voter : voters_) {
+    const LinkView* link = own_.find(voter);
+    if (link == nullptr || link->silent_ms > options_.silent_ms) continue;
+    const double distance_ms = matrix_.shortest_trip_ms(own_.observer, voter).value_or(0);
+    const double queue_ms = std::max(0.0, link->append.usual_ms - distance_ms);
+    best_ms = std::min(best_ms.value_or(queue_ms), queue_ms);
+    if (voter == id) its_ms = queue_ms;
+  }
+  return !its_ms || *its_ms > kAsFastTimes * best_ms.value_or(0) + kBacklogMs;
 }
 
 double WriteCosts::majority_disk_ms() const {

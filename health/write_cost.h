@@ -59,6 +59,9 @@ class WriteCosts {
   std::optional<Estimate> of(base::MemberId id) const;
   /// The cheapest of the other voters, if it were as far from a majority as `self` is.
   std::optional<Estimate> best_other() const;
+  /// Whether appends of `self` wait much longer on the link to this voter than on its best link.
+  /// Such a member gets few entries, so it has little to do and seems cheap.
+  bool is_backlogged(base::MemberId id) const;
   /// How long a majority of the voters needs for its fsyncs.
   double majority_disk_ms() const;
   /// Whether all voters measure their delays. Those of 0.1.0 do not.

@@ -399,7 +399,7 @@ class Client {
   Written<Revision> put(std::string key, std::string value, const WriteOptions& options = {});
   /// Returns how many keys were deleted: 0 if there was no such key.
   Written<std::uint64_t> del(std::string key, const WriteOptions& options = {});
-  /// The same for a range. kInvalid if it has more than 20,000 keys; then none was deleted.
+  /// The same for a range. kInvalid if it has too many keys (docs/limits.md); none is deleted.
   Written<std::uint64_t> del_range(KeyRange keys, const WriteOptions& options = {});
   /// Puts `value` if the key was last written at `modify_revision`, which get() returns. 0 stands
   /// for a key that does not exist. kConflict if the key has changed; then nothing was written.

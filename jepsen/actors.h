@@ -18,6 +18,7 @@ struct Stage {
   const Workload& workload;
   std::string folder;
   std::uint64_t seed = 1;
+  std::uint32_t watchers = 0;  // at least so many, in a workload that has any
 };
 
 class Actor {

@@ -33,6 +33,9 @@ void add_run(CLI::App& app, Arguments& to, std::string& duration, std::string& p
   verb->add_option("--clients", run.clients,
                    "how many clients make calls (default: four for each node)")
       ->check(CLI::Range(1, 200));
+  verb->add_option("--watchers", run.watchers,
+                   "how many clients watch (default: one for each node, and one more)")
+      ->check(CLI::Range(1, 200));
   verb->add_option("--keys", run.keys, "how many keys are in use at a time (default 8)")
       ->check(CLI::Range(1, 1000));
   verb->add_option("--operations-a-key", run.operations_a_key,

@@ -24,6 +24,7 @@ struct RunArguments {
   std::string target = "mixed";        // what faults hit: leader, follower, random, all or mixed
   std::uint32_t rate = 0;              // operations a second of all clients together; 0: a default
   std::uint32_t clients = 0;           // 0: four for each node
+  std::uint32_t watchers = 0;          // at least; there is one for each node, and one more
   std::uint32_t keys = 8;              // how many are in use at a time
   std::uint32_t operations_a_key = 200;
   std::uint32_t time_scale = 1;

@@ -56,7 +56,7 @@ class Run {
         cluster_(std::move(nodes), options(token), &loop_),
         workload_(make_workload(how.workload, values_, {how.keys, how.operations_a_key, how.seed})),
         load_(cluster_, recorder_, *workload_, {how.clients, how.rate, how.seed, how.retries}),
-        stage_{cluster_, recorder_, *workload_, how.out, how.seed},
+        stage_{cluster_, recorder_, *workload_, how.out, how.seed, how.watchers},
         feed_(stage_),
         actors_(actors_of(how.workload, stage_)),
         random_(how.seed) {}

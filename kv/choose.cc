@@ -58,6 +58,10 @@ bool holds(const Compare& compare, const KeyValue* item) {
   return false;
 }
 
+Wanted wanted_by(const Compare& compare) {
+  return compare.target == CompareTarget::kValue ? Wanted::kEverything : Wanted::kMetadata;
+}
+
 Status check_fences(const std::vector<Fence>& fences, Overlay& rows) {
   for (const Fence& fence : fences) {
     Result<std::optional<KeyValue>> item = find_latest(fence.name, Wanted::kMetadata, rows);
@@ -86,7 +90,7 @@ Result<bool> holds_in_range(const Compare& compare, const Limits& limits, ReadBu
           judged = visits_too_much(limits, budget);
           return false;
         }
-        const Result<KeyValue> item = decode_latest(key, row);
+        const Result<KeyValue> item = latest_item(key, row, wanted_by(compare), rows, &budget);
         judged = item.status();
         if (!judged.is_ok()) return false;
         found = true;
@@ -107,9 +111,7 @@ Result<bool> all_hold(const std::vector<Compare>& compares, const Limits& limits
       continue;
     }
     if (budget.bytes == 0) return visits_too_much(limits, budget);
-    const Wanted wanted =
-        compare.target == CompareTarget::kValue ? Wanted::kEverything : Wanted::kMetadata;
-    const Result<std::optional<KeyValue>> item = find_latest(compare.key, wanted, rows);
+    const Result<std::optional<KeyValue>> item = find_latest(compare.key, wanted_by(compare), rows);
     if (!item.is_ok()) return item.status();
     if (item.value()) budget.spend(item.value()->value.size());
     if (!holds(compare, item.value() ? &*item.value() : nullptr)) return false;
@@ -198,7 +200,7 @@ Result<std::optional<KeyValue>> find_latest(std::string_view key, Wanted wanted,
   Result<std::optional<std::string>> row = rows.get(Space::kLatest, key);
   if (!row.is_ok()) return row.status();
   if (!row.value()) return std::optional<KeyValue>();
-  Result<KeyValue> item = decode_latest(key, *row.value(), version);
+  Result<KeyValue> item = latest_item(key, *row.value(), wanted, rows, nullptr, version);
   if (!item.is_ok()) return item.status();
   return std::optional<KeyValue>(std::move(item).value());
 }

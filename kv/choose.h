@@ -34,8 +34,6 @@ void fill(TransactionResult& result, Revision revision, std::vector<OperationRes
 /// The refusal of a transaction that has used up its budget.
 base::Status visits_too_much(const Limits& limits, const ReadBudget& budget);
 
-/// What find_latest() returns. The metadata are mostly in memory, and the rest is mostly in a file.
-enum class Wanted { kMetadata, kEverything };
 /// The newest version of `key`. nullopt: there is no such key. With Wanted::kMetadata its value and
 /// its time are left empty. `version`: if it is not null, gets the place of its event in the
 /// history. Errors: kIo, kCorrupt, kNewerFormat.

@@ -18,6 +18,9 @@ inline constexpr ClusterVersion kMaxClusterVersion = 2;
 inline constexpr ClusterVersion kScrubSkipsTexts = 2;   // of refusals, in sessions
 inline constexpr ClusterVersion kWritesCountBytes = 2;  // Limits::visited_bytes
 inline constexpr ClusterVersion kLeaseCheckpoints = 2;
-inline constexpr ClusterVersion kLogStoresClaims = 2;  // storage/log_rows.h
+inline constexpr ClusterVersion kLargeDeletes = 2;        // limits_at()
+inline constexpr ClusterVersion kWritesSkipVersions = 2;  // RangeScan::skip_other_versions()
+inline constexpr ClusterVersion kValuesOnce = 2;          // encode_reference()
+inline constexpr ClusterVersion kLogStoresClaims = 2;     // storage/log_rows.h
 
 }  // namespace kv

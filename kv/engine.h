@@ -78,15 +78,15 @@ struct EnginePage {
   std::optional<EngineCursor> next;  // where the next page begins; nullopt: this is the last
 };
 
-/// All rows as they were at one moment, while the engine goes on. One thread at a time may call
-/// read(), and it need not be the engine's thread.
+/// All rows as they were at one moment, while the engine goes on. One thread at a time may use
+/// it, and that need not be the engine's thread.
 class EngineSnapshot : public RowReader {
  public:
   /// Returns the rows from `from` on, in order, until they exceed `limit_bytes`, but at least one.
   /// The same cursor always gives the same page, since a member may ask for a part of a snapshot
   /// again. Errors: kIo, kCorrupt; kUnavailable: another state was installed in the meantime.
   virtual base::Result<EnginePage> read(const EngineCursor& from, std::size_t limit_bytes) = 0;
-  // get() and scan() belong to the engine's thread. They have the same errors as read().
+  // get() and scan() have the same errors as read().
 };
 
 /// A new database that is built beside the engine's, from a snapshot, to replace it. If it is

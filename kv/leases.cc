@@ -87,11 +87,13 @@ Result<LeasesResult> list_leases(const LeasesOperation& operation, ReplyRoom& ro
     }
     result.leases.push_back({lease.id, lease.ttl_ms, lease.attached, {}});
     if (operation.keys) {
-      listed = scan_attached(lease.id, rows, [&](std::string_view key) {
+      const auto add = [&](std::string_view key) {
         result.more = !room.take_bytes(key.size() + kItemBytes);
         if (!result.more) result.leases.back().keys.emplace_back(key);
         return !result.more;
-      });
+      };
+      const std::string& after = operation.keys_after;
+      listed = scan_attached(lease.id, rows, add, after.empty() ? after : after + '\0');
     }
     return listed.is_ok() && !one && !result.more;
   });
@@ -113,22 +115,26 @@ Status attach(LeaseId lease, const std::string& key, const Limits& limits, Overl
   if (!found.is_ok()) return found.status();
   if (!found.value()) return Status(Code::kLeaseNotFound, "lease " + base::to_hex(lease.value));
   LeaseRow& row = *found.value();
-  if (row.attached >= limits.lease_keys)
+  row.extra_weight += weight_of(key, limits) - 1;
+  if (row.attached + row.extra_weight >= limits.lease_keys)
     return Status(Code::kTooLarge, "lease " + base::to_hex(lease.value) + " has " +
-                                       std::to_string(row.attached) + " keys already");
+                                       std::to_string(row.attached) + " keys already" +
+                                       (row.extra_weight > 0 ? how_long_keys_count(limits) : ""));
   ++row.attached;
   put_lease(row, overlay);
   overlay.put(Space::kLeases, attachment_key(lease, key), encode_attachment());
   return Status::ok();
 }
 
-Status detach(LeaseId lease, const std::string& key, Overlay& overlay) {
+Status detach(LeaseId lease, const std::string& key, const Limits& limits, Overlay& overlay) {
   Result<std::optional<LeaseRow>> found = find_lease(lease, overlay);
   if (!found.is_ok()) return found.status();
   if (!found.value() || found.value()->attached == 0)
     return Status(Code::kCorrupt, "a key is attached to a lease that does not have it");
-  --found.value()->attached;
-  put_lease(*found.value(), overlay);
+  LeaseRow& row = *found.value();
+  --row.attached;
+  row.extra_weight -= std::min(row.extra_weight, weight_of(key, limits) - 1);
+  put_lease(row, overlay);
   overlay.remove(Space::kLeases, attachment_key(lease, key));
   return Status::ok();
 }

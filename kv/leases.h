@@ -43,10 +43,10 @@ void put_lease(const LeaseRow& lease, Overlay& overlay);
 /// Requires: no key is attached to it any more.
 void remove_lease(LeaseId lease, Overlay& overlay);
 /// Requires: `key` is attached to no lease. Errors on every member: kLeaseNotFound; kTooLarge: the
-/// lease has Limits::lease_keys keys already.
+/// lease would have more than Limits::lease_keys.
 base::Status attach(LeaseId lease, const std::string& key, const Limits& limits, Overlay& overlay);
 /// Requires: `key` is attached to `lease`. If the lease does not know of any key, the rows
 /// contradict each other, and the result is kCorrupt.
-base::Status detach(LeaseId lease, const std::string& key, Overlay& overlay);
+base::Status detach(LeaseId lease, const std::string& key, const Limits& limits, Overlay& overlay);
 
 }  // namespace kv

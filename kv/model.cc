@@ -101,7 +101,7 @@ Reply Model::expire(const Expire& expire, const AppliedEntry& entry) {
   } else {
     std::uint64_t deleted = 0;
     for (const LeaseGrant& ended : expire.leases) {
-      if (deleted >= limits_.deleted_keys) break;
+      if (deleted >= limits_.deleted_keys || deleted >= limits_.v1_deleted_keys) break;
       const auto at = leases.find(ended.lease.value);
       if (at == leases.end() || at->second.granted != ended.granted) continue;
       const std::vector<std::string> keys = at->second.keys;
@@ -362,18 +362,17 @@ Model::Answer Model::run(const PutOperation& operation) {
     if (operation.previous) result.previous = before;
     item.create_revision = before.create_revision;
     item.version = before.version + 1;
-    if (before.lease && before.lease != item.lease) {
-      Lease& old = leases.at(before.lease.value);
-      std::erase(old.keys, operation.key);
-      --old.attached;
-    }
+    if (before.lease && before.lease != item.lease) detach(before.lease, operation.key);
   }
   const bool stays = items.contains(operation.key) && items[operation.key].lease == item.lease;
   if (item.lease && !stays) {
     if (!leases.contains(item.lease.value)) return Code::kLeaseNotFound;
-    Lease& lease = leases.at(item.lease.value);
-    if (lease.attached >= limits_.lease_keys) return Code::kTooLarge;
+    ModelLease& lease = leases.at(item.lease.value);
     ++lease.attached;
+    lease.extra_weight += extra_weight(operation.key);
+    if (lease.attached + lease.extra_weight > limits_.lease_keys) return Code::kTooLarge;
+    if (cluster_version < kLargeDeletes && lease.attached > limits_.v1_lease_keys)
+      return Code::kTooLarge;
     lease.keys.push_back(operation.key);
     std::sort(lease.keys.begin(), lease.keys.end());
   }
@@ -385,7 +384,7 @@ Model::Answer Model::run(const PutOperation& operation) {
 Model::Answer Model::run(const DeleteOperation& operation) {
   DeleteResult result;
   for (const std::string& key : keys_in(operation.range, items)) {
-    if (++deleted_ > limits_.deleted_keys) return Code::kTooLarge;
+    if (!count_deleted(1 + extra_weight(key))) return Code::kTooLarge;
     if (operation.previous) {
       if (!room_for(items.at(key))) return Code::kTooLarge;
       result.previous.push_back(items.at(key));
@@ -396,11 +395,26 @@ Model::Answer Model::run(const DeleteOperation& operation) {
   return result;
 }
 
+std::uint64_t Model::extra_weight(const std::string& key) const {
+  return cluster_version < kLargeDeletes ? 0 : (key.size() - 1) / limits_.key_unit_bytes;
+}
+
+/// Returns whether the transaction may still delete that much.
+bool Model::count_deleted(std::uint64_t weight) {
+  deleted_ += weight;
+  if (cluster_version < kLargeDeletes && deleted_ > limits_.v1_deleted_keys) return false;
+  return deleted_ <= limits_.deleted_keys;
+}
+
+void Model::detach(LeaseId id, const std::string& key) {
+  ModelLease& lease = leases.at(id.value);
+  std::erase(lease.keys, key);
+  --lease.attached;
+  lease.extra_weight -= std::min(lease.extra_weight, extra_weight(key));
+}
+
 void Model::erase(const std::string& key) {
-  if (const LeaseId lease = items.at(key).lease) {
-    std::erase(leases.at(lease.value).keys, key);
-    --leases.at(lease.value).attached;
-  }
+  if (const LeaseId lease = items.at(key).lease) detach(lease, key);
   items.erase(key);
   KeyValue tomb;
   tomb.key = key;
@@ -426,10 +440,9 @@ Model::Answer Model::run(const GrantOperation& operation) {
 Model::Answer Model::run(const RevokeOperation& operation) {
   if (!leases.contains(operation.lease.value)) return Code::kLeaseNotFound;
   const std::vector<std::string> keys = leases.at(operation.lease.value).keys;
-  for (const std::string& key : keys) {
-    if (++deleted_ > limits_.deleted_keys) return Code::kTooLarge;
-    erase(key);
-  }
+  if (!count_deleted(keys.size() + leases.at(operation.lease.value).extra_weight))
+    return Code::kTooLarge;
+  for (const std::string& key : keys) erase(key);
   leases.erase(operation.lease.value);
   return RevokeResult{keys.size()};
 }
@@ -452,6 +465,7 @@ Model::Answer Model::run(const LeasesOperation& operation) {
     result.leases.back().keys.clear();
     for (const std::string& key : lease.keys) {
       if (!operation.keys) break;
+      if (key <= operation.keys_after) continue;
       if (!room(key.size() + 96)) {
         result.more = true;
         break;

@@ -19,6 +19,7 @@ namespace kv {
 struct ModelLease : Lease {
   SessionId session{};
   Index granted{};
+  std::uint64_t extra_weight = 0;
 };
 
 class Model {
@@ -86,6 +87,9 @@ class Model {
   Answer run(const UsersOperation&) { return base::Code::kInvalidArgument; }
   Answer run(const Transaction& transaction);
   static void stamp(TransactionResult& result, Revision revision);
+  std::uint64_t extra_weight(const std::string& key) const;
+  bool count_deleted(std::uint64_t weight);
+  void detach(LeaseId id, const std::string& key);
   void erase(const std::string& key);
   void log(bool deleted, const KeyValue& item);
 

@@ -55,9 +55,9 @@ base::Result<std::optional<KeyMetadata>> Overlay::get_metadata(std::string_view 
   const base::Result<std::optional<std::string>> row = get(Space::kLatest, key);
   if (!row.is_ok()) return row.status();
   if (!row.value()) return std::optional<KeyMetadata>();
-  const base::Result<KeyMetadata> metadata = decode_metadata(*row.value());
-  if (!metadata.is_ok()) return metadata.status();
-  return std::optional(metadata.value());
+  const base::Result<LatestRow> latest = decode_latest(*row.value());
+  if (!latest.is_ok()) return latest.status();
+  return std::optional(latest->metadata);
 }
 
 void Overlay::put(Space space, std::string key, std::string value) {
@@ -80,15 +80,16 @@ void Overlay::change(Space space, std::string key, std::optional<std::string> va
   // Most new rows come after all others: the history grows at its end.
   const auto at = all.try_emplace(all.end(), std::move(key));
   if (all.size() > before) {
-    at->second = {std::move(value), stored};
+    at->second = {std::move(value), stored, savepoint_};
     size_bytes_ += key_bytes + kRowBytes;
-    undo_.push_back({space, at, std::nullopt});
+    undo_.push_back({space, at, nullptr});
     return;
   }
   size_bytes_ -= bytes_of(at->second.value);
   // If the engine may have the row, a later change does not alter that.
-  undo_.push_back(
-      {space, at, Row{std::exchange(at->second.value, std::move(value)), at->second.stored}});
+  Row old = std::exchange(at->second, {std::move(value), at->second.stored, savepoint_});
+  if (old.savepoint != savepoint_)
+    undo_.push_back({space, at, std::make_unique<Row>(std::move(old))});
 }
 
 void Overlay::roll_back() {
@@ -108,7 +109,11 @@ void Overlay::roll_back() {
 
 base::Status Overlay::commit() {
   for (const auto& [key, row] : rows(Space::kLatest)) cache(key, row.value);
+  undo_.clear();
+  std::size_t changes = 0;
+  for (const Rows& each : rows_) changes += each.size();
   EngineBatch batch;
+  batch.changes.reserve(changes);
   for (std::size_t space = 0; space < kSpaces; ++space) {
     while (!rows_[space].empty()) {
       auto row = rows_[space].extract(rows_[space].begin());
@@ -124,7 +129,7 @@ base::Status Overlay::commit() {
 /// `row`: what the engine gets for `key`; nullopt: the key is removed.
 void Overlay::cache(std::string_view key, const std::optional<std::string>& row) {
   if (row) {
-    if (const auto metadata = decode_metadata(*row)) return cache_.put(key, metadata.value());
+    if (const auto latest = decode_latest(*row)) return cache_.put(key, latest->metadata);
   }
   cache_.remove(key);
 }
@@ -136,6 +141,7 @@ void Overlay::clear() {
 
 void Overlay::drop_pending() {
   undo_.clear();
+  savepoint_ = 0;
   for (Rows& each : rows_) each.clear();
   size_bytes_ = 0;
 }

@@ -5,12 +5,14 @@
 #pragma once
 
 #include <array>
+#include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "base/status.h"
 #include "kv/engine.h"
@@ -46,7 +48,10 @@ class Overlay final : public RowReader {
 
   /// Sets the point to which roll_back() goes back. It replaces an earlier one, and a commit
   /// removes it.
-  void set_savepoint() { undo_.clear(); }
+  void set_savepoint() {
+    undo_.clear();
+    ++savepoint_;
+  }
   void roll_back();
 
   /// About how much memory the pending changes take.
@@ -60,13 +65,14 @@ class Overlay final : public RowReader {
   struct Row {
     std::optional<std::string> value;  // nullopt: removed
     bool stored = true;                // the engine may have a row with this key
+    std::uint32_t savepoint = 0;       // after which it was last changed
   };
   using Rows = std::map<std::string, Row, std::less<>>;
-  /// What takes back one change.
+  /// What takes back the changes of one row.
   struct Undo {
     Space space;
     Rows::iterator row;
-    std::optional<Row> before;  // nullopt: no change of this row was pending
+    std::unique_ptr<Row> before;  // null: no change of this row was pending
   };
 
   Rows& rows(Space space) { return rows_[static_cast<std::size_t>(space)]; }
@@ -77,7 +83,8 @@ class Overlay final : public RowReader {
   Engine& engine_;
   MetadataCache cache_;  // of the engine's rows in kLatest
   std::array<Rows, kSpaces> rows_;
-  std::vector<Undo> undo_;  // of the changes since the savepoint, oldest first
+  std::deque<Undo> undo_;        // of the rows that have changed since the savepoint
+  std::uint32_t savepoint_ = 0;  // counts them since the last commit
   std::size_t size_bytes_ = 0;
 };
 

@@ -16,6 +16,8 @@ using base::Result;
 using base::Status;
 
 constexpr std::size_t kUsersBytes = 4 << 20;  // more than a message holds
+/// A seek costs about as much as a walk over so many rows.
+constexpr int kRowsOfASeek = 16;
 
 /// The newest revision whose timestamp is not above `time`. This is a binary search: the history
 /// has every revision above past.compacted, and their timestamps never go back.
@@ -37,6 +39,13 @@ Result<Revision> revision_at(HybridTime time, const Past& past, RowReader& rows)
     }
   }
   return low;
+}
+
+Result<std::string> event_row(const std::string& key, RowReader& rows) {
+  auto row = rows.get(Space::kHistory, key);
+  if (!row.is_ok()) return row.status();
+  if (!row.value()) return Status(Code::kCorrupt, "a version without its event");
+  return std::move(*row.value());
 }
 
 Status compacted(const Past& past) {
@@ -66,7 +75,7 @@ bool ReadBudget::take(std::string_view key, std::string_view value, bool on_all_
 }
 
 void ReadBudget::spend(std::size_t size_bytes) {
-  bytes -= std::min(bytes, size_bytes);
+  bytes -= std::min<std::uint64_t>(bytes, size_bytes);
 }
 
 Result<Revision> revision_to_read(const RangeOperation& operation, const Past& past,
@@ -84,6 +93,33 @@ Result<Revision> revision_to_read(const RangeOperation& operation, const Past& p
                   "the newest revision is " + std::to_string(past.revision.value));
   if (operation.revision < past.compacted) return compacted(past);
   return operation.revision;
+}
+
+Result<Revision> revision_of_read(const RangeOperation& operation, const Past& past,
+                                  RowReader& rows) {
+  Result<Revision> at = revision_to_read(operation, past, rows);
+  if (at.is_ok() && at.value() == past.revision) return Revision();
+  return at;
+}
+
+Result<KeyValue> latest_item(std::string_view key, std::string_view row, Wanted wanted,
+                             RowReader& rows, ReadBudget* budget, Version* version) {
+  const Result<LatestRow> latest = decode_latest(row);
+  if (!latest.is_ok()) return latest.status();
+  KeyValue item = item_of(key, latest->metadata, version);
+  item.time = latest->time;
+  if (wanted == Wanted::kMetadata) return item;
+  item.value = latest->value;
+  if (!latest->is_reference()) return item;
+  Result<std::string> event =
+      event_row(history_key(item.modify_revision, latest->metadata.sub_index), rows);
+  if (!event.is_ok()) return event.status();
+  const std::string_view head = event_head(event.value(), key);
+  if (event->size() != head.size() + latest->value_bytes || !head.ends_with(key))
+    return Status(Code::kCorrupt, "a key refers to an event that does not hold its value");
+  if (budget != nullptr) budget->spend(latest->value_bytes);
+  item.value = std::move(event->erase(0, head.size()));
+  return item;
 }
 
 Result<std::optional<Version>> version_before(std::string_view key, Revision revision,
@@ -105,17 +141,37 @@ Result<std::optional<Version>> version_before(std::string_view key, Revision rev
 
 Result<Event> event_of(const Version& version, RowReader& rows) {
   const std::string key = history_key(version.revision, version.sub_index);
-  auto row = rows.get(Space::kHistory, key);
+  const Result<std::string> row = event_row(key, rows);
   if (!row.is_ok()) return row.status();
-  if (!row.value()) return Status(Code::kCorrupt, "a version without its event");
-  return decode_event(key, *row.value());
+  return decode_event(key, row.value());
+}
+
+Status scan_skipping(RowReader& rows, Space space, const std::string& wanted, std::string_view end,
+                     ReadBudget& budget,
+                     const std::function<bool(std::string_view, std::string_view)>& visit) {
+  for (;;) {
+    int passed = 0;
+    // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): `visit` changes `wanted`
+    const std::string begin = wanted;
+    const Status scanned =
+        rows.scan(space, begin, end, [&](std::string_view key, std::string_view value) {
+          if (key < wanted) {
+            (void)budget.take(key, value, false);
+            return ++passed < kRowsOfASeek;
+          }
+          passed = 0;
+          return visit(key, value);
+        });
+    if (!scanned.is_ok() || passed < kRowsOfASeek) return scanned;
+    if (!end.empty() && wanted >= end) return scanned;
+  }
 }
 
 // ---- One range ----
 
 void RangeScan::skip_other_versions() {
-  one_version_ = at_ && operation_.range.end.empty();
-  if (one_version_) next_ = version_key(operation_.range.begin, at_);
+  skips_ = true;
+  if (at_) next_ = version_key(operation_.range.begin, at_);
 }
 
 Status RangeScan::advance(RowReader& rows, ReadBudget& budget) {
@@ -142,17 +198,19 @@ bool RangeScan::wants_item() {
   return !full_;
 }
 
-void RangeScan::add(KeyValue item) {
-  if (operation_.keys_only) item.value.clear();
+void RangeScan::add(KeyValue item, std::size_t value_bytes) {
   full_ = !room_.take(item);
-  if (!full_) result_.items.push_back(std::move(item));
+  if (full_) return;
+  result_.items.push_back(std::move(item));
+  if (sizes_ != nullptr) sizes_->push_back(value_bytes);
 }
 
-Status RangeScan::add_latest(std::string_view key, std::string_view row) {
-  if (!wants_item()) return Status::ok();
-  Result<KeyValue> item = decode_latest(key, row);
+Status RangeScan::add_latest(std::string_view key, std::string_view row, RowReader& rows,
+                             ReadBudget& budget) {
+  const Wanted wanted = wants_values() ? Wanted::kEverything : Wanted::kMetadata;
+  Result<KeyValue> item = latest_item(key, row, wanted, rows, &budget);
   if (!item.is_ok()) return item.status();
-  add(std::move(item).value());
+  add(std::move(item).value(), sizes_ != nullptr ? decode_latest(row)->value_bytes : 0);
   return Status::ok();
 }
 
@@ -163,7 +221,8 @@ Status RangeScan::advance_latest(RowReader& rows, ReadBudget& budget) {
     if (!row.is_ok()) return row.status();
     if (row.value() && !budget.take(range.begin, *row.value())) return Status::ok();
     done_ = true;
-    return row.value() ? add_latest(range.begin, *row.value()) : Status::ok();
+    if (!row.value() || !wants_item()) return Status::ok();
+    return add_latest(range.begin, *row.value(), rows, budget);
   }
   const std::string begin = next_ ? *std::exchange(next_, std::nullopt) : range.begin;
   const std::string_view end = range.end == kToTheEnd ? std::string_view() : range.end;
@@ -174,7 +233,7 @@ Status RangeScan::advance_latest(RowReader& rows, ReadBudget& budget) {
           next_ = key;
           return false;
         }
-        added = add_latest(key, row);
+        if (wants_item()) added = add_latest(key, row, rows, budget);
         return added.is_ok() && !is_enough();
       });
   done_ = !next_;
@@ -183,8 +242,7 @@ Status RangeScan::advance_latest(RowReader& rows, ReadBudget& budget) {
 
 Status RangeScan::advance_versions(RowReader& rows, ReadBudget& budget) {
   const KeyRange& range = operation_.range;
-  const std::string begin =
-      next_ ? *std::exchange(next_, std::nullopt) : versions_begin(range.begin);
+  std::string wanted = next_ ? *std::exchange(next_, std::nullopt) : versions_begin(range.begin);
   std::string end;
   if (range.end.empty()) {
     end = versions_end(range.begin);
@@ -192,17 +250,30 @@ Status RangeScan::advance_versions(RowReader& rows, ReadBudget& budget) {
     end = versions_begin(range.end);
   }
   Status added;
-  const Status scanned =
-      rows.scan(Space::kVersions, begin, end, [&](std::string_view key, std::string_view row) {
-        const Result<Version> version = decode_version(key, row);
-        added = version.status();
-        if (!version.is_ok()) return false;
+  const Status scanned = scan_skipping(
+      rows, Space::kVersions, wanted, end, budget, [&](std::string_view key, std::string_view row) {
+        const Result<VersionRow> version = decode_version_row(key, row);
+        if (!version.is_ok()) {
+          added = version.status();
+          return false;
+        }
         if (!budget.take(key, row, is_on_all_members(version.value()))) {
           next_ = key;
           return false;
         }
-        added = add_version(version.value(), rows, budget);
-        return added.is_ok() && !is_enough() && !one_version_;
+        // The versions of a key come newest first. The first one that is not above `at_` is what
+        // the key held at that revision.
+        if (version->revision <= at_ && decided_ != version->begin) {
+          decided_ = version->begin;
+          if (!version->deleted && wants_item()) {
+            const Result<Version> whole = decode_version(key, row);
+            added = whole.is_ok() ? add_version(whole.value(), rows, budget) : whole.status();
+          }
+        }
+        if (!added.is_ok() || is_enough()) return false;
+        if (!skips_) return true;
+        version->revision > at_ ? version->key_at(at_, wanted) : version->end(wanted);
+        return end.empty() || wanted < end;
       });
   done_ = !next_;
   return scanned.is_ok() ? added : scanned;
@@ -211,20 +282,33 @@ Status RangeScan::advance_versions(RowReader& rows, ReadBudget& budget) {
 /// Up to the compacted revision, sweep() leaves only the newest version of a key, and not even that
 /// if it is a delete. Each member sweeps when it has time. If the other rows counted for the limit
 /// of a write, one member would refuse a write that another one runs.
-bool RangeScan::is_on_all_members(const Version& version) const {
-  return version.revision > compacted_ || (decided_ != version.key && !version.deleted);
+bool RangeScan::is_on_all_members(const VersionRow& version) const {
+  return version.revision > compacted_ || (decided_ != version.begin && !version.deleted);
 }
 
-/// The versions of a key come newest first. The first one that is not above `at_` is what the key
-/// held at that revision.
 Status RangeScan::add_version(const Version& version, RowReader& rows, ReadBudget& budget) {
-  if (version.revision > at_ || decided_ == version.key) return Status::ok();
-  decided_ = version.key;
-  if (version.deleted || !wants_item()) return Status::ok();
-  Result<Event> event = event_of(version, rows);
+  // Most keys have not changed since. Their rows in kLatest tell all but a large value.
+  if (!wants_values() && !budget.replicated) {
+    const auto row = rows.get(Space::kLatest, version.key);
+    if (!row.is_ok()) return row.status();
+    if (row.value()) {
+      const Result<LatestRow> latest = decode_latest(*row.value());
+      if (!latest.is_ok()) return latest.status();
+      budget.spend(row.value()->size());
+      if (latest->metadata.modify_revision == version.revision)
+        return add_latest(version.key, *row.value(), rows, budget);
+    }
+  }
+  const std::string key = history_key(version.revision, version.sub_index);
+  Result<std::string> row = event_row(key, rows);
+  if (!row.is_ok()) return row.status();
+  const std::string_view head = event_head(row.value(), version.key);
+  Result<Event> event = decode_event(key, head);
   if (!event.is_ok()) return event.status();
-  budget.spend(event->item.value.size());
-  add(std::move(event->item));
+  const std::size_t value_bytes = row->size() - head.size();
+  budget.spend(value_bytes);
+  if (wants_values()) event->item.value = std::move(row->erase(0, head.size()));
+  add(std::move(event->item), value_bytes);
   return Status::ok();
 }
 
@@ -343,7 +427,7 @@ Status Reading::slice(RowReader& rows, std::size_t slice_bytes) {
 Status Reading::slice_range(RowReader& rows, ReadBudget& budget) {
   const auto& operation = std::get<RangeOperation>(operations_[running_]);
   if (!range_) {
-    const Result<Revision> revision = revision_to_read(operation, past_, rows);
+    const Result<Revision> revision = revision_of_read(operation, past_, rows);
     if (!revision.is_ok()) return revision.status();
     range_.emplace(operation, revision.value(), past_.compacted, room_);
     range_->skip_other_versions();
@@ -367,7 +451,7 @@ Status Reading::slice_history(RowReader& rows, ReadBudget& budget) {
   return Status::ok();
 }
 
-/// The list has no pages. But a transaction may ask for it thousands of times.
+/// A transaction may ask for the list thousands of times.
 Status Reading::add_users() {
   if (users_bytes_ > kUsersBytes)
     return {Code::kTooLarge,

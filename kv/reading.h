@@ -3,6 +3,7 @@
 // of keys must not hold up the writes.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -34,7 +35,7 @@ class ReplyRoom {
 /// of keys and values, and kItemBytes for each row. The first row may always be read, so that each
 /// slice gets further.
 struct ReadBudget {
-  std::size_t bytes = SIZE_MAX;
+  std::uint64_t bytes = UINT64_MAX;
   std::uint64_t rows = UINT64_MAX;  // without those that only some members may have
   bool moved = false;               // a row was read
   /// That of a write: every member must use it up at the same row.
@@ -63,13 +64,33 @@ struct Past {
 /// kNewerFormat.
 base::Result<Revision> revision_to_read(const RangeOperation& operation, const Past& past,
                                         RowReader& rows);
+/// The same for a transaction that only reads. Its newest revision is now, which is cheaper to
+/// read.
+base::Result<Revision> revision_of_read(const RangeOperation& operation, const Past& past,
+                                        RowReader& rows);
 /// Reads the event that wrote `version`. Errors: kIo; kCorrupt, also if there is no such event.
 base::Result<Event> event_of(const Version& version, RowReader& rows);
+
+/// What is read of an item. Its metadata are cheap, and its value may be in another file.
+enum class Wanted { kMetadata, kEverything };
+/// The item in a row of kLatest. A value that the row refers to is read from the history, and uses
+/// up `budget` if there is one. `version`: as in item_of(). Errors: as event_of(); kNewerFormat.
+base::Result<KeyValue> latest_item(std::string_view key, std::string_view row, Wanted wanted,
+                                   RowReader& rows, ReadBudget* budget = nullptr,
+                                   Version* version = nullptr);
 
 /// The newest version of `key` before `revision`. nullopt: there was none, or it was compacted and
 /// removed. This reads no value, however large the values are. Errors: as event_of().
 base::Result<std::optional<Version>> version_before(std::string_view key, Revision revision,
                                                     RowReader& rows);
+
+/// Scans from `wanted` up to `end`, and passes over the rows before `wanted`, which `visit` may
+/// raise. It walks over a few, and seeks past many. Those that it walks over use up `budget`,
+/// unless that is replicated, but do not end the scan. Errors: as RowReader::scan().
+base::Status scan_skipping(
+    RowReader& rows, Space space, const std::string& wanted, std::string_view end,
+    ReadBudget& budget,
+    const std::function<bool(std::string_view key, std::string_view value)>& visit);
 
 /// Runs one range operation, slice by slice.
 class RangeScan {
@@ -82,9 +103,12 @@ class RangeScan {
         compacted_(compacted),
         room_(room),
         full_(operation.count_only) {}
-  /// For one key in the past: visit only the version that is wanted. Not for writes, whose limit
-  /// counts all versions. Call it before advance().
+  /// In the past: visit of each key only the newest version and the one that is wanted. Not for
+  /// writes before kWritesSkipVersions, whose limit counts all versions. Call it before advance().
   void skip_other_versions();
+  /// Returns no values, and adds the size of each to `sizes`, which must outlive this. Call it
+  /// before advance().
+  void measure_values(std::vector<std::size_t>& sizes) { sizes_ = &sizes; }
   /// Reads on until `budget` is used up. Errors: kIo, kCorrupt, kNewerFormat.
   base::Status advance(RowReader& rows, ReadBudget& budget);
   bool done() const { return done_; }
@@ -94,12 +118,14 @@ class RangeScan {
  private:
   base::Status advance_latest(RowReader& rows, ReadBudget& budget);
   base::Status advance_versions(RowReader& rows, ReadBudget& budget);
-  base::Status add_latest(std::string_view key, std::string_view row);
+  base::Status add_latest(std::string_view key, std::string_view row, RowReader& rows,
+                          ReadBudget& budget);
   base::Status add_version(const Version& version, RowReader& rows, ReadBudget& budget);
-  bool is_on_all_members(const Version& version) const;
+  bool is_on_all_members(const VersionRow& version) const;
   bool wants_item();
+  bool wants_values() const { return !operation_.keys_only && sizes_ == nullptr; }
   bool is_enough() const { return full_ && operation_.uncounted; }
-  void add(KeyValue item);
+  void add(KeyValue item, std::size_t value_bytes);
 
   const RangeOperation& operation_;
   const Revision at_;
@@ -107,11 +133,12 @@ class RangeScan {
   ReplyRoom& room_;
   bool full_;  // the reply is full: further keys are only counted
   bool done_ = false;
-  bool one_version_ = false;
+  bool skips_ = false;
   std::optional<std::string> next_;  // the row to go on with; nullopt: the first one
-  /// When the past is read: the last key whose version at `at_` was found. Its older versions,
-  /// which follow, are skipped.
-  std::optional<std::string> decided_;
+  /// When the past is read: versions_begin() of the last key whose version at `at_` was found. Its
+  /// older versions, which follow, are skipped.
+  std::string decided_;
+  std::vector<std::size_t>* sizes_ = nullptr;
   RangeResult result_;
 };
 

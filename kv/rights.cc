@@ -258,21 +258,25 @@ using Kind = RightsOperation::Kind;
 
 Status change_role(Rights& rights, const RightsOperation& operation, const Limits& limits) {
   const std::string& name = operation.role;
-  const auto role = rights.roles.find(name);
+  const bool exists = rights.roles.contains(name);
   if (operation.kind == Kind::kAddRole) {
     if (name.empty()) return refuse("role name is empty");
     if (!is_printable(name)) return refuse("the name of a role has a control character");
-    if (role != rights.roles.end()) return refuse("role name already exists", name);
+    if (exists) return refuse("role name already exists", name);
     if (rights.roles.size() >= limits.users) return {Code::kTooLarge, "there are too many roles"};
     rights.roles[name].name = name;
     return Status::ok();
   }
-  if (role == rights.roles.end()) return refuse("role name not found", name);
-  if (operation.kind == Kind::kGrantPermission) return grant(role->second, operation);
-  if (operation.kind == Kind::kRevokePermission) return revoke(role->second, operation);
+  if (!exists) return refuse("role name not found", name);
+  if (operation.kind == Kind::kGrantPermission) return grant(rights.roles[name], operation);
+  if (operation.kind == Kind::kRevokePermission) return revoke(rights.roles[name], operation);
   if (rights.enabled && name == kRoot) return refuse("invalid auth management");
-  rights.roles.erase(role);
-  for (auto& [ignored, user] : rights.users) std::erase(user.roles, name);
+  rights.roles.erase(name);
+  std::vector<std::string> holders;
+  for (const auto& [holder, user] : rights.users) {
+    if (has_role(user, name)) holders.push_back(holder);
+  }
+  for (const std::string& holder : holders) std::erase(rights.users[holder].roles, name);
   return Status::ok();
 }
 
@@ -288,15 +292,14 @@ Status add_user(Rights& rights, const RightsOperation& operation, const Limits& 
 }
 
 Status change_user(Rights& rights, const RightsOperation& operation, Index index) {
-  const auto at = rights.users.find(operation.user);
-  if (at == rights.users.end()) return refuse("user name not found", operation.user);
-  User& user = at->second;
+  if (!rights.users.contains(operation.user)) return refuse("user name not found", operation.user);
+  User& user = rights.users[operation.user];
   const bool keeps_root = rights.enabled && user.name == kRoot;
   const std::string& role = operation.role;
   switch (operation.kind) {
     case Kind::kDeleteUser:
       if (keeps_root) return refuse("invalid auth management");
-      rights.users.erase(at);
+      rights.users.erase(operation.user);
       return Status::ok();
     case Kind::kSetPassword:
       user.password = operation.password;
@@ -322,6 +325,53 @@ Status enable(Rights& rights) {
   rights.enabled = true;
   return Status::ok();
 }
+
+std::size_t bytes_of(const std::string& role) {
+  return role.size();
+}
+std::size_t bytes_of(const Permission& permission) {
+  return permission.range.begin.size() + permission.range.end.size();
+}
+
+/// Cuts a page from a list. A place in the list is a role of a user, a permission of a role, or a
+/// user or role that is listed without any.
+class Page {
+ public:
+  Page(const UsersOperation& operation, std::size_t page_bytes)
+      : operation_(operation), page_bytes_(page_bytes) {}
+
+  /// Adds what belongs to this page of `head` and its `parts`, which go into its `field`.
+  template <class Entry, class Part>
+  void add(Entry head, const std::vector<Part>& parts, std::vector<Part> Entry::*field,
+           std::vector<Entry>& to) {
+    if (!operation_.name.empty() && head.name != operation_.name) return;
+    const std::size_t count = operation_.names_only ? 0 : parts.size();
+    const std::uint64_t first = std::exchange(end_, end_ + std::max<std::size_t>(count, 1));
+    std::uint64_t place = std::max(first, operation_.skip);
+    if (place >= end_ || !has_room(place)) return;
+    do {
+      if (count == 0) break;
+      const Part& part = parts[place - first];
+      (head.*field).push_back(part);
+      bytes_ += kItemBytes + bytes_of(part);
+    } while (++place < end_ && has_room(place));
+    bytes_ += kItemBytes + head.name.size();
+    to.push_back(std::move(head));
+  }
+  std::uint64_t next() const { return next_; }
+
+ private:
+  bool has_room(std::uint64_t place) {
+    if (next_ == 0 && bytes_ >= page_bytes_) next_ = place;
+    return next_ == 0;
+  }
+
+  const UsersOperation& operation_;
+  const std::size_t page_bytes_;
+  std::size_t bytes_ = 0;
+  std::uint64_t end_ = 0;   // of the places so far
+  std::uint64_t next_ = 0;  // the first place that did not fit
+};
 
 }  // namespace
 
@@ -373,7 +423,7 @@ Status log_in(Rights& rights, const LogIn& login, const Limits& limits, HybridTi
   const auto at = rights.users.find(login.user);
   if (at == rights.users.end() || at->second.password_set != login.password_set)
     return Status(Code::kUnauthenticated, "'" + login.user + "' has another password by now");
-  std::vector<Login>& logins = at->second.logins;
+  std::vector<Login>& logins = rights.users[login.user].logins;
   std::erase_if(logins, [&](const Login& each) {
     return each.time.milliseconds() + kLoginLastsMs < now.milliseconds();
   });
@@ -394,20 +444,31 @@ std::optional<Author> find_login(const Rights& rights, std::string_view token_ha
   return std::nullopt;
 }
 
-UsersResult list_users(const Rights& rights, const Author& author) {
+UsersResult list_users(const Rights& rights, const Author& author, const UsersOperation& operation,
+                       std::size_t page_bytes) {
+  using Listed = UsersOperation::Listed;
   UsersResult listed;
   listed.enabled = rights.enabled;
   listed.changed = rights.changed;
   listed.all = check(rights, author, kAdministration).is_ok();
-  const auto self = rights.users.find(author.user);
-  for (const auto& [name, user] : rights.users) {
-    if (listed.all || name == author.user)
-      listed.users.push_back({.name = name, .roles = user.roles});
+  const bool whole = operation.listed == Listed::kAll;
+  const UsersOperation asked = whole ? UsersOperation() : operation;
+  Page page(asked, whole ? SIZE_MAX : page_bytes);
+  if (whole || asked.listed == Listed::kUsers) {
+    for (const auto& [name, user] : rights.users) {
+      if (listed.all || name == author.user)
+        page.add(User{.name = name}, user.roles, &User::roles, listed.users);
+    }
   }
-  for (const auto& [name, role] : rights.roles) {
-    const bool own = self != rights.users.end() && has_role(self->second, name);
-    if (listed.all || own) listed.roles.push_back(role);
+  if (whole || asked.listed == Listed::kRoles) {
+    const auto self = rights.users.find(author.user);
+    for (const auto& [name, role] : rights.roles) {
+      if (listed.all || (self != rights.users.end() && has_role(self->second, name)))
+        page.add(Role{.name = name, .rights = role.rights}, role.permissions, &Role::permissions,
+                 listed.roles);
+    }
   }
+  listed.next = page.next();
   return listed;
 }
 

@@ -3,14 +3,13 @@
 // too, so that what is refused in any case never reaches the log. Pure.
 #pragma once
 
-#include <functional>
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "base/status.h"
 #include "kv/engine.h"
+#include "kv/name_map.h"
 #include "kv/types.h"
 
 namespace kv {
@@ -20,11 +19,12 @@ inline constexpr std::string_view kRoot = "root";
 /// How long a token proves who somebody is, by the timestamps in the log.
 inline constexpr std::uint64_t kLoginLastsMs = 24ULL * 3600 * 1000;
 
+/// A copy shares each user and role with the original, until it is changed.
 struct Rights {
   bool enabled = false;  // false: everybody may do everything
   Index changed{};       // the entry that has last changed anything here
-  std::map<std::string, User, std::less<>> users{};
-  std::map<std::string, Role, std::less<>> roles{};
+  NameMap<User> users{};
+  NameMap<Role> roles{};
   bool operator==(const Rights&) const = default;
 };
 
@@ -61,7 +61,8 @@ base::Status change(Rights& rights, const RightsOperation& operation, const Limi
 base::Status log_in(Rights& rights, const LogIn& login, const Limits& limits, HybridTime now);
 /// Who has the token with this hash. `now`: the timestamp of the newest entry.
 std::optional<Author> find_login(const Rights& rights, std::string_view token_hash, HybridTime now);
-/// What `author` may know of users and roles.
-UsersResult list_users(const Rights& rights, const Author& author);
+/// What `author` may know of users and roles. A page ends once it has `page_bytes`.
+UsersResult list_users(const Rights& rights, const Author& author,
+                       const UsersOperation& operation = {}, std::size_t page_bytes = SIZE_MAX);
 
 }  // namespace kv

@@ -91,16 +91,22 @@ Status read_row(std::string_view key, std::string_view row, Rights& to) {
   return Status(Code::kCorrupt, "the row of a user or role");
 }
 
-template <class Map>
-void store(std::string_view prefix, const Map& before, const Map& after, Overlay& overlay) {
-  for (const auto& [name, each] : after) {
-    const auto old = before.find(name);
-    if (old == before.end() || old->second != each)
-      overlay.put(Space::kMeta, std::string(prefix) + name, encode(each));
+template <class T>
+void store(std::string_view prefix, const NameMap<T>& before, const NameMap<T>& after,
+           Overlay& overlay) {
+  auto old = before.begin();
+  const auto remove_old = [&] {
+    overlay.remove(Space::kMeta, std::string(prefix) + old->first);
+    ++old;
+  };
+  for (const auto& entry : after) {
+    while (old != before.end() && &*old != &entry && old->first < entry.first) remove_old();
+    const bool was_there = old != before.end() && (&*old == &entry || old->first == entry.first);
+    if (!was_there || (&*old != &entry && old->second != entry.second))
+      overlay.put(Space::kMeta, std::string(prefix) + entry.first, encode(entry.second));
+    if (was_there) ++old;
   }
-  for (const auto& [name, each] : before) {
-    if (!after.contains(name)) overlay.remove(Space::kMeta, std::string(prefix) + name);
-  }
+  while (old != before.end()) remove_old();
 }
 
 }  // namespace

@@ -1,5 +1,7 @@
 #include "kv/row.h"
 
+#include <algorithm>
+
 #include "base/bytes.h"
 
 namespace kv {
@@ -13,8 +15,12 @@ using base::Status;
 
 constexpr std::uint8_t kPut = 1;
 constexpr std::uint8_t kDelete = 2;
+constexpr std::uint8_t kReferenceFormat = 2;
 constexpr std::uint8_t kCheckpointedLeaseFormat = 2;
+constexpr std::uint8_t kWeightedLeaseFormat = 3;
 constexpr std::size_t kHistoryKeyBytes = 12;
+constexpr std::size_t kLatestHeadBytes = 45;
+constexpr std::size_t kEventHeadBytes = 50;  // without the key
 constexpr std::string_view kKeyEnd("\0\1", 2);
 
 enum ResultKind : std::uint8_t {
@@ -205,15 +211,30 @@ Outcome read_outcome_head(BigEndianReader& from) {
   return outcome;
 }
 
-struct LatestRow {
-  KeyMetadata metadata;
-  HybridTime time;
-  std::string_view value;  // points into the row
-};
+void write_latest_head(std::uint8_t format, const KeyValue& item, std::uint32_t sub_index,
+                       BigEndianWriter& to) {
+  to.u8(format).u64(item.create_revision.value).u64(item.modify_revision.value);
+  to.u64(item.version).u64(item.lease.value).u64(item.time.value).u32(sub_index);
+}
 
-Result<LatestRow> read_latest(std::string_view bytes) {
+}  // namespace
+
+std::string encode_latest(const KeyValue& item, std::uint32_t sub_index) {
+  BigEndianWriter to(kLatestHeadBytes + item.value.size());
+  write_latest_head(kRowFormat, item, sub_index, to);
+  return to.raw(item.value).take();
+}
+
+std::string encode_reference(const KeyValue& item, std::uint32_t sub_index) {
+  BigEndianWriter to(kLatestHeadBytes + 4);
+  write_latest_head(kReferenceFormat, item, sub_index, to);
+  return to.u32(static_cast<std::uint32_t>(item.value.size())).take();
+}
+
+Result<LatestRow> decode_latest(std::string_view bytes) {
   BigEndianReader from(bytes);
-  Status status = check_format("latest", from);
+  const std::uint8_t format = from.u8();
+  Status status = check_format("latest", format, kRowFormat, kReferenceFormat);
   if (!status.is_ok()) return status;
   LatestRow row;
   row.metadata.create_revision = Revision(from.u64());
@@ -222,28 +243,11 @@ Result<LatestRow> read_latest(std::string_view bytes) {
   row.metadata.lease = LeaseId(from.u64());
   row.time = HybridTime(from.u64());
   row.metadata.sub_index = from.u32();
-  row.value = from.rest();
-  if (!from.at_end()) return corrupt("latest");
+  if (format == kRowFormat) row.value = from.rest();
+  row.value_bytes = format == kRowFormat ? row.value.size() : from.u32();
+  if (!from.at_end() || row.is_reference() != (format == kReferenceFormat))
+    return corrupt("latest");
   return row;
-}
-
-}  // namespace
-
-std::string encode_latest(const KeyValue& item, std::uint32_t sub_index) {
-  BigEndianWriter to(45 + item.value.size());
-  to.u8(kRowFormat).u64(item.create_revision.value).u64(item.modify_revision.value);
-  to.u64(item.version).u64(item.lease.value).u64(item.time.value);
-  to.u32(sub_index).raw(item.value);
-  return to.take();
-}
-
-Result<KeyValue> decode_latest(std::string_view key, std::string_view bytes, Version* version) {
-  const Result<LatestRow> row = read_latest(bytes);
-  if (!row.is_ok()) return row.status();
-  KeyValue item = item_of(key, row->metadata, version);
-  item.value = row->value;
-  item.time = row->time;
-  return item;
 }
 
 KeyValue item_of(std::string_view key, const KeyMetadata& metadata, Version* version) {
@@ -257,19 +261,13 @@ KeyValue item_of(std::string_view key, const KeyMetadata& metadata, Version* ver
   return item;
 }
 
-Result<KeyMetadata> decode_metadata(std::string_view bytes) {
-  const Result<LatestRow> row = read_latest(bytes);
-  if (!row.is_ok()) return row.status();
-  return row->metadata;
-}
-
 std::string history_key(Revision revision, std::uint32_t sub_index) {
   return BigEndianWriter(kHistoryKeyBytes).u64(revision.value).u32(sub_index).take();
 }
 
 std::string encode_event(const Event& event, const Version& replaced) {
   const KeyValue& item = event.item;
-  BigEndianWriter to(50 + item.key.size() + item.value.size());
+  BigEndianWriter to(kEventHeadBytes + item.key.size() + item.value.size());
   to.u8(kRowFormat).u8(event.deleted ? kDelete : kPut);
   to.u64(replaced.revision.value).u32(replaced.sub_index).u64(item.create_revision.value);
   to.u64(item.version).u64(item.lease.value).u64(item.time.value).sized(item.key).raw(item.value);
@@ -299,6 +297,10 @@ Result<Event> decode_event(std::string_view row_key, std::string_view bytes, Ver
   if (replaced != nullptr)
     *replaced = {event.item.key, replaced_revision, replaced_sub_index, false};
   return event;
+}
+
+std::string_view event_head(std::string_view bytes, std::string_view key) {
+  return bytes.substr(0, kEventHeadBytes + key.size());
 }
 
 std::string versions_begin(std::string_view key) {
@@ -331,15 +333,33 @@ std::string encode_version(const Version& version) {
       .take();
 }
 
-Result<Version> decode_version(std::string_view row_key, std::string_view bytes) {
+void VersionRow::key_at(Revision at, std::string& to) const {
+  to.assign(begin).append(BigEndianWriter(8).u64(~at.value).take());
+}
+
+void VersionRow::end(std::string& to) const {
+  ++to.assign(begin).back();
+}
+
+Result<VersionRow> decode_version_row(std::string_view row_key, std::string_view bytes) {
   BigEndianReader from(bytes);
   Status status = check_format("version", from);
   if (!status.is_ok()) return status;
-  Version version;
+  VersionRow row{.begin = row_key.substr(0, std::max<std::size_t>(row_key.size(), 8) - 8)};
   const std::uint8_t kind = from.u8();
-  version.deleted = kind == kDelete;
-  version.sub_index = from.u32();
-  if (!from.at_end() || (kind != kPut && kind != kDelete)) return corrupt("version");
+  row.deleted = kind == kDelete;
+  row.sub_index = from.u32();
+  if (!from.at_end() || (kind != kPut && kind != kDelete) || !row.begin.ends_with(kKeyEnd))
+    return corrupt("version");
+  row.revision = Revision(~BigEndianReader(row_key.substr(row.begin.size())).u64());
+  return row;
+}
+
+Result<Version> decode_version(std::string_view row_key, std::string_view bytes) {
+  const Result<VersionRow> row = decode_version_row(row_key, bytes);
+  if (!row.is_ok()) return row.status();
+  Version version{.revision = row->revision, .sub_index = row->sub_index, .deleted = row->deleted};
+  version.key.reserve(row->begin.size());
   std::size_t at = 0;
   // Undoes the escaping, up to the 00 01 at the end of the key.
   for (; at + 1 < row_key.size() && row_key.substr(at, 2) != kKeyEnd; ++at) {
@@ -347,7 +367,6 @@ Result<Version> decode_version(std::string_view row_key, std::string_view bytes)
     if (row_key[at] == '\0' && row_key[++at] != '\xff') return corrupt("version");
   }
   if (at + 2 + 8 != row_key.size()) return corrupt("version");
-  version.revision = Revision(~BigEndianReader(row_key.substr(at + 2)).u64());
   return version;
 }
 
@@ -390,10 +409,14 @@ Result<LeaseRowKey> decode_lease_key(std::string_view row_key) {
 }
 
 std::string encode_lease(const LeaseRow& lease) {
-  BigEndianWriter to(53 + lease.user.size());
-  to.u8(lease.left_ms == 0 ? kRowFormat : kCheckpointedLeaseFormat);
+  const std::uint8_t format = lease.extra_weight != 0 ? kWeightedLeaseFormat
+                              : lease.left_ms != 0    ? kCheckpointedLeaseFormat
+                                                      : kRowFormat;
+  BigEndianWriter to(61 + lease.user.size());
+  to.u8(format);
   to.u64(lease.ttl_ms).u64(lease.session.value).u64(lease.granted.value).u64(lease.attached);
-  if (lease.left_ms != 0) to.u64(lease.left_ms).u64(lease.checkpointed.value);
+  if (format >= kCheckpointedLeaseFormat) to.u64(lease.left_ms).u64(lease.checkpointed.value);
+  if (format == kWeightedLeaseFormat) to.u64(lease.extra_weight);
   if (!lease.user.empty()) to.sized(lease.user);
   return to.take();
 }
@@ -401,17 +424,18 @@ std::string encode_lease(const LeaseRow& lease) {
 Result<LeaseRow> decode_lease(LeaseId id, std::string_view bytes) {
   BigEndianReader from(bytes);
   const std::uint8_t format = from.u8();
-  Status status = check_format("lease", format, kRowFormat, kCheckpointedLeaseFormat);
+  Status status = check_format("lease", format, kRowFormat, kWeightedLeaseFormat);
   if (!status.is_ok()) return status;
   LeaseRow lease{.id = id};
   lease.ttl_ms = from.u64();
   lease.session = SessionId(from.u64());
   lease.granted = Index(from.u64());
   lease.attached = from.u64();
-  if (format == kCheckpointedLeaseFormat) {
+  if (format >= kCheckpointedLeaseFormat) {
     lease.left_ms = from.u64();
     lease.checkpointed = Index(from.u64());
-    if (lease.left_ms == 0) return corrupt("lease");
+    if (format == kWeightedLeaseFormat) lease.extra_weight = from.u64();
+    if (lease.left_ms == 0 && lease.extra_weight == 0) return corrupt("lease");
   }
   if (from.ok() && !from.at_end()) lease.user = from.sized();
   if (!from.at_end()) return corrupt("lease");

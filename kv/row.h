@@ -34,12 +34,16 @@ struct Version {
 
 // ---- kLatest: user key -> metadata and value ----
 
+/// From kValuesOnce on, a value of this size or more is only in its event in kHistory. Smaller ones
+/// are cheaper to read from here. Members must agree on it, so it never changes.
+inline constexpr std::size_t kLargeValueBytes = 1024;
+
 /// format, create, modify, version, lease, time (8 bytes each), sub-index of the event that wrote
 /// it (4 bytes), value.
 std::string encode_latest(const KeyValue& item, std::uint32_t sub_index);
-/// `version`: if it is not null, gets the place of the event in the history.
-base::Result<KeyValue> decode_latest(std::string_view key, std::string_view bytes,
-                                     Version* version = nullptr);
+/// The same with format 2, and the size of the value (4 bytes) in its place. sweep() removes only
+/// events that were replaced, so the event outlives this row.
+std::string encode_reference(const KeyValue& item, std::uint32_t sub_index);
 
 /// What a put needs to know of the version that it replaces. All compares but those of the value
 /// need no more, either.
@@ -51,9 +55,17 @@ struct KeyMetadata {
   LeaseId lease{};
   bool operator==(const KeyMetadata&) const = default;
 };
-/// Reads a row of kLatest without copying its value.
-base::Result<KeyMetadata> decode_metadata(std::string_view bytes);
-/// The item without its value and its time. `version`: as in decode_latest().
+struct LatestRow {
+  KeyMetadata metadata;
+  HybridTime time;
+  std::string_view value;  // points into the row; empty in a reference
+  std::size_t value_bytes = 0;
+  bool is_reference() const { return value.size() != value_bytes; }
+};
+/// latest_item() (reading.h) makes an item of it.
+base::Result<LatestRow> decode_latest(std::string_view bytes);
+/// The item without its value and its time. `version`: if it is not null, gets the place of its
+/// event in the history.
 KeyValue item_of(std::string_view key, const KeyMetadata& metadata, Version* version = nullptr);
 
 // ---- kHistory: revision and sub-index -> what happened to one key ----
@@ -66,6 +78,8 @@ std::string encode_event(const Event& event, const Version& replaced);
 /// `replaced`: if it is not null, gets the version that the event replaces.
 base::Result<Event> decode_event(std::string_view row_key, std::string_view bytes,
                                  Version* replaced = nullptr);
+/// The row of an event of `key`, cut before its value. It decodes as one with an empty value.
+std::string_view event_head(std::string_view bytes, std::string_view key);
 
 // ---- kVersions: user key and revision -> which event of that revision wrote it ----
 
@@ -81,6 +95,19 @@ std::string versions_end(std::string_view key);
 /// format, kind (1 put, 2 delete), sub-index (4 bytes).
 std::string encode_version(const Version& version);
 base::Result<Version> decode_version(std::string_view row_key, std::string_view bytes);
+
+/// A version whose key is still escaped. A count needs no more, and this copies nothing.
+struct VersionRow {
+  std::string_view begin;  // versions_begin() of its key; points into the row key
+  Revision revision{};
+  std::uint32_t sub_index = 0;
+  bool deleted = false;
+
+  /// These set `to` to version_key() or versions_end() of its key.
+  void key_at(Revision at, std::string& to) const;
+  void end(std::string& to) const;
+};
+base::Result<VersionRow> decode_version_row(std::string_view row_key, std::string_view bytes);
 
 // ---- kSessions: a session, then its outcomes by sequence ----
 
@@ -149,10 +176,13 @@ struct LeaseRow {
   std::string user{};          // who granted it; empty: nobody knows
   std::uint64_t left_ms = 0;   // by its checkpoint; 0: it has none
   Index checkpointed{};        // the entry with that checkpoint
+  /// What its keys weigh (weight_of()) beyond one each. Keys from before kLargeDeletes are missing.
+  std::uint64_t extra_weight = 0;
   bool operator==(const LeaseRow&) const = default;
 };
 /// format, ttl, session, granted, attached (8 bytes each), and the user with its length, if it has
-/// a name. A lease with a checkpoint has format 2, and left and checkpointed before the user.
+/// a name. A lease with a checkpoint has format 2, and left and checkpointed before the user. One
+/// with extra weight has format 3, and that after these two.
 std::string encode_lease(const LeaseRow& lease);
 base::Result<LeaseRow> decode_lease(LeaseId id, std::string_view bytes);
 

@@ -59,14 +59,38 @@ void ScrubReading::add(const EngineRow& row) {
   digest = (skips_text ? hasher.add(without_detail(row.value)) : hasher.add(row.value)).value();
 }
 
+/// Adds the event that a key refers to, unless the history's digest has it. Returns the bytes read.
+/// A row that is damaged, or whose event is missing, only makes the digest differ.
+base::Result<std::size_t> ScrubReading::add_referred(const EngineRow& row) {
+  if (row.space != Space::kLatest) return std::size_t{0};
+  const base::Result<LatestRow> latest = decode_latest(row.value);
+  if (!latest || !latest->is_reference()) return std::size_t{0};
+  const KeyMetadata& at = latest->metadata;
+  if (at.modify_revision > frozen_.position.compacted) return std::size_t{0};
+  const auto event =
+      frozen_.rows->get(Space::kHistory, history_key(at.modify_revision, at.sub_index));
+  if (!event) return event.status();
+  const std::string_view bytes = event.value() ? std::string_view(*event.value()) : "";
+  std::uint64_t& digest = digests_[range_of(row)];
+  digest = base::Hasher().add(digest).add(bytes).value();
+  return bytes.size();
+}
+
 base::Result<bool> ScrubReading::advance(std::size_t slice_bytes) {
-  auto page = frozen_.rows->read(cursor_, slice_bytes);
-  if (!page) return page.status();
-  for (const EngineRow& row : page->rows) add(row);
-  if (page->next) {
-    cursor_ = std::move(*page->next);
-    return true;
+  if (added_ == page_.rows.size()) {
+    auto page = frozen_.rows->read(page_.next.value_or(EngineCursor()), slice_bytes);
+    if (!page) return page.status();
+    page_ = std::move(page).value();
+    added_ = 0;
   }
+  for (std::size_t referred_bytes = 0; added_ < page_.rows.size(); ++added_) {
+    if (referred_bytes > slice_bytes) return true;
+    add(page_.rows[added_]);
+    const base::Result<std::size_t> read = add_referred(page_.rows[added_]);
+    if (!read) return read.status();
+    referred_bytes += read.value();
+  }
+  if (page_.next) return true;
   // The running digest covers the effects of every entry, so it goes into the digest of the
   // history.
   digests_[kHistoryRange] =

@@ -26,6 +26,7 @@ std::string name_of_scrub_range(std::size_t range);
 /// the compacted history, which each member removes when it has time, and the rows of kMeta except
 /// those of users and roles. Of the position, only the running digest counts: it is part of the
 /// history's digest. From kScrubSkipsTexts on, the texts of stored refusals do not count either.
+/// A compacted event counts all the same, with its key, while that key refers to it.
 class ScrubReading {
  public:
   explicit ScrubReading(StateSnapshot frozen) : frozen_(std::move(frozen)) {}
@@ -40,9 +41,11 @@ class ScrubReading {
 
  private:
   void add(const EngineRow& row);
+  base::Result<std::size_t> add_referred(const EngineRow& row);
 
   StateSnapshot frozen_;
-  EngineCursor cursor_;
+  EnginePage page_;
+  std::size_t added_ = 0;  // of its rows
   ScrubDigests digests_{};
 };
 

@@ -22,13 +22,13 @@ struct OperationSize {
   std::size_t operator()(const RetainOperation&) const { return 0; }
   std::size_t operator()(const GrantOperation&) const { return 0; }
   std::size_t operator()(const RevokeOperation&) const { return 0; }
-  std::size_t operator()(const LeasesOperation&) const { return 0; }
+  std::size_t operator()(const LeasesOperation& one) const { return one.keys_after.size(); }
   std::size_t operator()(const Transaction& one) const { return kv::size_bytes(one); }
   std::size_t operator()(const RightsOperation& one) const {
     return one.user.size() + one.role.size() + one.password.size() +
            size_bytes(one.permission.range) + 2 * kItemBytes;
   }
-  std::size_t operator()(const UsersOperation&) const { return 0; }
+  std::size_t operator()(const UsersOperation& one) const { return one.name.size(); }
 };
 
 std::size_t size_bytes(const std::vector<KeyValue>& items) {

@@ -104,6 +104,7 @@ class Machine final : public StateMachine {
   /// What a transaction of `author` needs to know.
   Basis basis(const Author& author, SessionId session) const;
   void add(LeaseChange change);
+  Result<UsersResult> users_for(const std::vector<Operation>& operations, const Author& by) const;
   Status load_leases();
   Status commit_pending();
   Status commit_if_much();
@@ -456,7 +457,7 @@ Result<Reply> Machine::run(const Expire& expire, const AppliedEntry& entry, Effe
   }
   std::uint64_t deleted = 0;
   for (const LeaseGrant& ended : expire.leases) {
-    if (deleted >= limits_.deleted_keys) break;
+    if (deleted >= std::min(limits_.deleted_keys, limits_.v1_deleted_keys)) break;
     const Result<std::optional<LeaseRow>> lease = find_grant(ended, overlay_);
     if (!lease.is_ok()) return lease.status();
     if (!lease.value()) continue;
@@ -477,6 +478,21 @@ Result<Reply> Machine::run(const Expire& expire, const AppliedEntry& entry, Effe
   return reply;
 }
 
+/// The answer to each UsersOperation among these.
+Result<UsersResult> Machine::users_for(const std::vector<Operation>& operations,
+                                       const Author& by) const {
+  const UsersOperation* asked = nullptr;
+  for (const Operation& each : operations) {
+    const auto* users = std::get_if<UsersOperation>(&each);
+    if (users == nullptr) continue;
+    if (asked != nullptr && *asked != *users)
+      return Status(Code::kInvalidArgument,
+                    "the transaction asks for two different lists of users or roles: split it");
+    asked = users;
+  }
+  return asked == nullptr ? UsersResult() : list_users(*rights_, by, *asked, limits_.range_bytes);
+}
+
 Result<std::unique_ptr<Reading>> Machine::begin_read(const Transaction& transaction,
                                                      std::size_t slice_bytes) {
   if (!failure_.is_ok()) return failure_;
@@ -492,12 +508,10 @@ Result<std::unique_ptr<Reading>> Machine::begin_read(const Transaction& transact
   std::vector<Operation> operations;
   operations.reserve(chosen->operations.size());
   for (const Operation* each : chosen->operations) operations.push_back(*each);
-  const bool lists_users = std::any_of(operations.begin(), operations.end(), [](const auto& each) {
-    return std::holds_alternative<UsersOperation>(each);
-  });
-  auto reading =
-      std::make_unique<Reading>(std::move(operations), std::move(chosen->result), past(), limits_,
-                                lists_users ? list_users(*rights_, transaction.by) : UsersResult());
+  Result<UsersResult> users = users_for(operations, transaction.by);
+  if (!users.is_ok()) return users.status();
+  auto reading = std::make_unique<Reading>(std::move(operations), std::move(chosen->result), past(),
+                                           limits_, std::move(users).value());
   status = reading->begin(overlay_, slice_bytes);
   if (!status.is_ok()) return status;
   if (reading->done()) return reading;

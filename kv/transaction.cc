@@ -1,6 +1,7 @@
 #include "kv/transaction.h"
 
 #include <algorithm>
+#include <deque>
 #include <utility>
 #include <vector>
 
@@ -53,13 +54,28 @@ bool is_refusal(Code code) {
   }
 }
 
+/// The limits of this transaction: one with a range delete may visit more.
+Limits limits_of(const Transaction& transaction, Limits limits) {
+  const bool deletes_range = any_operation(transaction, [](const Operation& each) {
+    const auto* erase = std::get_if<DeleteOperation>(&each);
+    return erase != nullptr && !erase->range.end.empty();
+  });
+  if (deletes_range) {
+    limits.visited_keys = limits.deleting_visited_keys;
+    limits.visited_bytes = limits.deleting_visited_bytes;
+  }
+  return limits;
+}
+
 /// Runs the operations of one transaction. There is one function for each kind of operation.
 class Execution {
  public:
-  /// `budget`: what the compares have left of it. `by` must outlive this.
+  /// `budget`: what the compares have left of it. `kept_bytes`: its own bound for the values that
+  /// puts keep. `by` must outlive this.
   Execution(const Basis& basis, const Author& by, const Limits& limits, const ReadBudget& budget,
-            Overlay& overlay)
+            std::uint64_t kept_bytes, Overlay& overlay)
       : revision_(basis.past.revision.next()),
+        cluster_version_(basis.cluster_version),
         index_(basis.index),
         session_(basis.session),
         leases_(basis.leases),
@@ -71,7 +87,8 @@ class Execution {
         limits_(limits),
         overlay_(overlay),
         room_(limits.range_bytes),
-        budget_(budget) {}
+        budget_(budget),
+        kept_{.bytes = kept_bytes} {}
 
   Status operator()(const RangeOperation& operation);
   Status operator()(const PutOperation& operation);
@@ -117,16 +134,18 @@ class Execution {
     Version version;
     LeaseId lease;
   };
-  Status count_deleted();
-  Status collect_deleted(const DeleteOperation& operation, std::vector<Found>* keys,
+  Status count_deleted(std::uint64_t keys, std::uint64_t extra_weight);
+  Status collect_deleted(const DeleteOperation& operation, std::deque<Found>* keys,
                          DeleteResult* result);
-  Status erase(Found found);
+  Status find_versions(std::deque<Found>& keys);
+  Status erase(std::deque<Found> keys);
   Status move_key(const std::string& key, LeaseId from, LeaseId to);
   Result<LeaseId> unused_lease();
   Status check_share() const;
   void write(Event event, const Version& replaced);
 
   const Revision revision_;  // of the changes that this transaction makes
+  const ClusterVersion cluster_version_;
   const Index index_;
   const SessionId session_;
   std::uint64_t leases_;      // how many there are
@@ -143,7 +162,9 @@ class Execution {
   std::vector<OperationResult> results_;
   ReplyRoom room_;
   ReadBudget budget_;  // for all range operations together
-  std::uint64_t deleted_ = 0;
+  ReadBudget kept_;
+  std::uint64_t deleted_ = 0;       // keys
+  std::uint64_t extra_weight_ = 0;  // of these keys
   std::uint32_t written_ = 0;
   base::Hasher effects_;
 };
@@ -168,6 +189,7 @@ Status Execution::operator()(const RangeOperation& operation) {
   const Result<Revision> at = revision_to_read(operation, past_, overlay_);
   if (!at.is_ok()) return at.status();
   RangeScan scan(operation, at.value(), past_.compacted, room_);
+  if (cluster_version_ >= kWritesSkipVersions) scan.skip_other_versions();
   const Status status = scan.advance(overlay_, budget_);
   if (!status.is_ok()) return status;
   if (!scan.done()) return visits_too_much(limits_, budget_);
@@ -223,6 +245,10 @@ Status Execution::operator()(const PutOperation& operation) {
   if (operation.keep_value) {
     budget_.spend(3 * previous->value.size());
     if (budget_.bytes == 0) return visits_too_much(limits_, budget_);
+    kept_.spend(3 * previous->value.size());
+    if (kept_.bytes == 0)
+      return Status(Code::kTooLarge,
+                    "the puts of the transaction keep too many large values: split it");
   }
   Event event;
   event.item.key = operation.key;
@@ -243,18 +269,23 @@ Status Execution::operator()(const PutOperation& operation) {
   return Status::ok();
 }
 
-Status Execution::count_deleted() {
-  if (++deleted_ <= limits_.deleted_keys) return Status::ok();
+Status Execution::count_deleted(std::uint64_t keys, std::uint64_t extra_weight) {
+  deleted_ += keys;
+  extra_weight_ += extra_weight;
+  if (deleted_ + extra_weight_ <= limits_.deleted_keys) return Status::ok();
   return Status(Code::kTooLarge, "the transaction deletes more than " +
-                                     std::to_string(limits_.deleted_keys) + " keys");
+                                     std::to_string(limits_.deleted_keys) + " keys" +
+                                     (extra_weight_ > 0 ? how_long_keys_count(limits_) : ""));
 }
 
-Status Execution::collect_deleted(const DeleteOperation& operation, std::vector<Found>* keys,
+Status Execution::collect_deleted(const DeleteOperation& operation, std::deque<Found>* keys,
                                   DeleteResult* result) {
   return visit(operation.range, [&](std::string_view key, std::string_view row) {
-    if (const Status counted = count_deleted(); !counted.is_ok()) return counted;
+    if (const Status counted = count_deleted(1, weight_of(key, limits_) - 1); !counted.is_ok())
+      return counted;
     Version version;
-    Result<KeyValue> item = decode_latest(key, row, &version);
+    const Wanted wanted = operation.previous ? Wanted::kEverything : Wanted::kMetadata;
+    Result<KeyValue> item = latest_item(key, row, wanted, overlay_, nullptr, &version);
     if (!item.is_ok()) return item.status();
     keys->push_back({std::move(version), item->lease});
     if (!operation.previous) return Status::ok();
@@ -265,26 +296,25 @@ Status Execution::collect_deleted(const DeleteOperation& operation, std::vector<
 }
 
 Status Execution::operator()(const DeleteOperation& operation) {
-  std::vector<Found> keys;
+  std::deque<Found> keys;
   DeleteResult result;
-  Status status = collect_deleted(operation, &keys, &result);
+  const Status status = collect_deleted(operation, &keys, &result);
   if (!status.is_ok()) return status;
   result.deleted = keys.size();
-  for (Found& found : keys) {
-    status = erase(std::move(found));
-    if (!status.is_ok()) return status;
-  }
   results_.emplace_back(std::move(result));
-  return Status::ok();
+  return erase(std::move(keys));
 }
 
-Status Execution::erase(Found found) {
-  const Status moved = move_key(found.version.key, found.lease, LeaseId());
-  if (!moved.is_ok()) return moved;
-  Event event;
-  event.deleted = true;
-  event.item.key = found.version.key;
-  write(std::move(event), found.version);
+Status Execution::erase(std::deque<Found> keys) {
+  for (; !keys.empty(); keys.pop_front()) {
+    Found& found = keys.front();
+    const Status moved = move_key(found.version.key, found.lease, LeaseId());
+    if (!moved.is_ok()) return moved;
+    Event event;
+    event.deleted = true;
+    event.item.key = std::move(found.version.key);
+    write(std::move(event), found.version);
+  }
   return Status::ok();
 }
 
@@ -292,7 +322,7 @@ Status Execution::erase(Found found) {
 Status Execution::move_key(const std::string& key, LeaseId from, LeaseId to) {
   if (from == to) return Status::ok();
   if (from) {
-    const Status detached = detach(from, key, overlay_);
+    const Status detached = detach(from, key, limits_, overlay_);
     if (!detached.is_ok()) return detached;
   }
   return to ? attach(to, key, limits_, overlay_) : Status::ok();
@@ -351,30 +381,46 @@ Status Execution::operator()(const GrantOperation& operation) {
   return Status::ok();
 }
 
+/// Fills in the newest version of each of these keys, which are in order. Nobody limits how large
+/// the values of a lease are together, so they are not read.
+Status Execution::find_versions(std::deque<Found>& keys) {
+  if (keys.empty()) return Status::ok();
+  auto next = keys.begin();
+  std::string wanted = version_key(next->version.key, past_.revision);
+  Status decoded;
+  const Status scanned =
+      scan_skipping(overlay_, Space::kVersions, wanted, versions_end(keys.back().version.key),
+                    budget_, [&](std::string_view key, std::string_view row) {
+                      const Result<Version> version = decode_version(key, row);
+                      decoded = version.status();
+                      if (!version.is_ok() || version->deleted || version->key != next->version.key)
+                        return false;
+                      next->version = version.value();
+                      if (++next == keys.end()) return false;
+                      wanted = version_key(next->version.key, past_.revision);
+                      return true;
+                    });
+  if (!scanned.is_ok()) return scanned;
+  if (!decoded.is_ok() || next == keys.end()) return decoded;
+  return Status(Code::kCorrupt, "a lease has a key that is not there");
+}
+
 Status Execution::operator()(const RevokeOperation& operation) {
   const LeaseId lease = operation.lease;
   const Result<std::optional<LeaseRow>> found = find_lease(lease, overlay_);
   if (!found.is_ok()) return found.status();
   if (!found.value()) return Status(Code::kLeaseNotFound, "lease " + base::to_hex(lease.value));
-  std::vector<std::string> keys;
-  Status counted;
-  Status status = scan_attached(lease, overlay_, [&](std::string_view key) {
-    counted = count_deleted();
-    keys.emplace_back(key);
-    return counted.is_ok();
-  });
-  if (status.is_ok()) status = counted;
+  Status status = count_deleted(found.value()->attached, found.value()->extra_weight);
   if (!status.is_ok()) return status;
+  std::deque<Found> keys;
+  status = scan_attached(lease, overlay_, [&](std::string_view key) {
+    keys.push_back({{.key = std::string(key)}, lease});
+    return true;
+  });
   RevokeResult result{keys.size()};
-  for (const std::string& key : keys) {
-    // Nobody limits how large the values of a lease are together, so they are not read.
-    Result<std::optional<Version>> version = version_before(key, revision_, overlay_);
-    if (!version.is_ok()) return version.status();
-    if (!version.value() || version.value()->deleted)
-      return Status(Code::kCorrupt, "a lease has a key that is not there");
-    status = erase({std::move(*version.value()), lease});
-    if (!status.is_ok()) return status;
-  }
+  if (status.is_ok()) status = find_versions(keys);
+  if (status.is_ok()) status = erase(std::move(keys));
+  if (!status.is_ok()) return status;
   remove_lease(lease, overlay_);
   --leases_;
   if (found.value()->user == by_.user) --own_leases_;
@@ -401,14 +447,15 @@ void Execution::write(Event event, const Version& replaced) {
   if (event.deleted) {
     overlay_.remove(Space::kLatest, std::move(item.key));
   } else {
-    std::string row = encode_latest(item, event.sub_index);
+    const bool refers = cluster_version_ >= kValuesOnce && item.value.size() >= kLargeValueBytes;
+    std::string row = (refers ? encode_reference : encode_latest)(item, event.sub_index);
     overlay_.put(Space::kLatest, std::move(item.key), std::move(row));
   }
 }
 
 }  // namespace
 
-Result<Executed> execute(const Transaction& transaction, const Basis& basis, const Limits& limits,
+Result<Executed> execute(const Transaction& transaction, const Basis& basis, const Limits& newest,
                          Overlay& overlay) {
   overlay.set_savepoint();
   Executed executed;
@@ -420,15 +467,16 @@ Result<Executed> execute(const Transaction& transaction, const Basis& basis, con
     executed.refusal = may;
     return executed;
   }
-  ReadBudget budget{.rows = limits.visited_keys, .replicated = true};
-  if (basis.cluster_version >= kWritesCountBytes) budget.bytes = limits.visited_bytes;
+  const Limits in_force = limits_at(newest, basis.cluster_version);
+  const Limits limits = limits_of(transaction, in_force);
+  ReadBudget budget{.bytes = limits.visited_bytes, .rows = limits.visited_keys, .replicated = true};
   Result<Chosen> chosen = choose(transaction, limits, budget, overlay);
   if (is_refusal(chosen.status().code())) {
     executed.refusal = chosen.status();
     return executed;
   }
   if (!chosen.is_ok()) return chosen.status();
-  Execution execution(basis, transaction.by, limits, budget, overlay);
+  Execution execution(basis, transaction.by, limits, budget, in_force.visited_bytes, overlay);
   for (const Operation* operation : chosen->operations) {
     const Status status = std::visit(execution, *operation);
     if (is_refusal(status.code())) {

@@ -43,12 +43,12 @@ struct Executed {
   std::shared_ptr<const Rights> rights{};  // after the transaction; null: as before
 };
 
-/// Runs `transaction`. Each put, and each key that a delete finds, becomes one event in the
-/// history. A delete that finds no key changes nothing. What `transaction.by` may not do is
-/// refused. Requires: validate(transaction, limits) is ok. Errors: kIo, kCorrupt, kNewerFormat.
-/// They concern only this member. Then the changes in `overlay` are incomplete and must not be
-/// committed.
+/// Runs `transaction`, within limits_at() its cluster version. Each put, and each key that a delete
+/// finds, becomes one event in the history. A delete that finds no key changes nothing. What
+/// `transaction.by` may not do is refused. Requires: validate(transaction, newest) is ok. Errors:
+/// kIo, kCorrupt, kNewerFormat. They concern only this member. Then the changes in `overlay` are
+/// incomplete and must not be committed.
 base::Result<Executed> execute(const Transaction& transaction, const Basis& basis,
-                               const Limits& limits, Overlay& overlay);
+                               const Limits& newest, Overlay& overlay);
 
 }  // namespace kv

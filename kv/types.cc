@@ -137,7 +137,11 @@ Status check_operation(const Subject& what, const Operation& operation, const Li
     if (revoke->lease) return Status::ok();
     return Status(Code::kInvalidArgument, what.text() + " revokes the lease 0");
   }
-  if (is_one_of<LeasesOperation, UsersOperation>(operation)) return Status::ok();
+  if (const auto* leases = std::get_if<LeasesOperation>(&operation)) {
+    if (leases->keys_after.empty() || (leases->lease && leases->keys)) return Status::ok();
+    return Status(Code::kInvalidArgument, what.text() + " goes on with the keys of no lease");
+  }
+  if (is_one_of<UsersOperation>(operation)) return Status::ok();
   if (const auto* change = std::get_if<RightsOperation>(&operation))
     return check_rights(what, *change, limits);
   if (const auto* erase = std::get_if<DeleteOperation>(&operation))
@@ -232,6 +236,21 @@ bool compares_ranges(const Transaction& transaction) {
 }
 
 }  // namespace
+
+Limits limits_at(Limits limits, ClusterVersion version) {
+  if (version < kWritesCountBytes) limits.visited_bytes = UINT64_MAX;
+  if (version >= kLargeDeletes) return limits;
+  limits.deleted_keys = std::min(limits.deleted_keys, limits.v1_deleted_keys);
+  limits.lease_keys = std::min(limits.lease_keys, limits.v1_lease_keys);
+  limits.deleting_visited_keys = limits.visited_keys;
+  limits.deleting_visited_bytes = limits.visited_bytes;
+  limits.key_unit_bytes = SIZE_MAX;
+  return limits;
+}
+
+std::string how_long_keys_count(const Limits& limits) {
+  return "; a key counts once for each " + std::to_string(limits.key_unit_bytes) + " bytes";
+}
 
 bool contains(const KeyRange& range, std::string_view key) {
   if (range.end.empty()) return key == range.begin;

@@ -42,8 +42,8 @@ struct Limits {
   /// first item of a reply always fits.
   std::size_t range_bytes = 1 << 20;
   /// Keys that one transaction may delete; more is kTooLarge. While an entry is applied, all later
-  /// entries wait, so no entry may take long.
-  std::uint64_t deleted_keys = 20000;
+  /// entries wait, and its changes are in memory. Long keys count several times: see weight_of().
+  std::uint64_t deleted_keys = 500'000;
   /// Keys that the compares and range operations of a transaction that writes may visit together;
   /// more is kTooLarge, for the same reason. In a transaction that only reads, this bounds just the
   /// compares: the operations run beside the log (reading.h).
@@ -53,8 +53,8 @@ struct Limits {
   /// Where rights are checked, one user gets no more than are left for all others (transaction.cc).
   std::uint64_t leases = 100'000;
   /// Keys attached to one lease; more is kTooLarge, since the end of the lease deletes them all in
-  /// one transaction. Requires: lease_keys <= deleted_keys.
-  std::uint64_t lease_keys = 10'000;
+  /// one transaction. They count as for deleted_keys. Requires: lease_keys <= deleted_keys.
+  std::uint64_t lease_keys = 500'000;
   std::uint64_t users = 10'000;          // and as many roles; more is kTooLarge
   std::size_t name_bytes = 256;          // of a user or a role
   std::uint64_t logins = 100;            // tokens of one user; one more ends the oldest
@@ -62,8 +62,26 @@ struct Limits {
   std::uint64_t lease_ttl_max_ms = 10ULL * 365 * 24 * 3600 * 1000;
   /// The same as visited_keys, in bytes of keys and values. It also counts the values that puts
   /// keep, three times: they are read once and written twice. From kWritesCountBytes on.
-  std::size_t visited_bytes = 128 << 20;
+  std::uint64_t visited_bytes = 128 << 20;
+  /// These two replace visited_keys and visited_bytes in a transaction with a range delete, so that
+  /// it can compare what it deletes. The values that puts keep stay bound by visited_bytes.
+  std::uint64_t deleting_visited_keys = 1'000'000;
+  std::uint64_t deleting_visited_bytes = 4ULL << 30;
+  std::size_t key_unit_bytes = 256;  // see weight_of()
+  /// Before kLargeDeletes.
+  std::uint64_t v1_deleted_keys = 20'000;
+  std::uint64_t v1_lease_keys = 10'000;
 };
+
+/// The limits that hold at a cluster version.
+Limits limits_at(Limits limits, ClusterVersion version);
+/// How many times a key counts in a delete or a lease: once for each Limits::key_unit_bytes, or
+/// part of them. That bounds the memory of a delete.
+constexpr std::uint64_t weight_of(std::string_view key, const Limits& limits) {
+  return key.empty() ? 1 : 1 + (key.size() - 1) / limits.key_unit_bytes;
+}
+/// The end of a refusal for which the weight of keys is to blame.
+std::string how_long_keys_count(const Limits& limits);
 
 /// The revision of a store in which nothing was written yet. It is 1, as in etcd, so that 0 always
 /// stands for "none". The first write has revision 2.
@@ -205,6 +223,8 @@ struct LeasesOperation {
   LeaseId after{};          // only leases with a higher id
   std::uint64_t limit = 0;  // of returned leases, up to kListedLeases (leases.h); 0: that many
   bool keys = false;        // return also the keys of each lease
+  /// Only with `lease` and `keys`: only the keys after this one. See LeaseKeyPages (pages.h).
+  std::string keys_after{};
   bool operator==(const LeasesOperation&) const = default;
 };
 
@@ -274,8 +294,19 @@ struct RightsOperation {
 };
 inline constexpr auto kLastRightsKind = RightsOperation::Kind::kRevokePermission;
 /// Lists users and roles. Who has no right of administration gets itself and its own roles. Only in
-/// a transaction that does not write.
+/// a transaction that does not write, and no two different ones. See UsersPages (pages.h).
 struct UsersOperation {
+  /// These numbers are in messages: only append.
+  enum class Listed : std::uint8_t {
+    kAll = 0,      // users and roles in one reply, whatever the other fields say
+    kNothing = 1,  // only the first fields of the result
+    kUsers = 2,
+    kRoles = 3,
+  };
+  Listed listed = Listed::kAll;
+  std::string name{};       // only this user or role; empty: all
+  bool names_only = false;  // without the roles of users, and the permissions of roles
+  std::uint64_t skip = 0;   // UsersResult::next of the page before
   bool operator==(const UsersOperation&) const = default;
 };
 
@@ -410,6 +441,9 @@ struct UsersResult {
   Index changed{};            // the entry that has last changed users or roles
   std::vector<User> users{};  // in the order of their names, without passwords and logins
   std::vector<Role> roles{};
+  /// Where the next page begins, perhaps within the last user or role; 0: this is the last page. It
+  /// holds while `changed` stays the same.
+  std::uint64_t next = 0;
   bool operator==(const UsersResult&) const = default;
 };
 struct TransactionResult;
@@ -482,7 +516,8 @@ struct LeaseGrant {
 /// Ends leases that nobody renewed in time, as the leader of `term` saw it. Each of them ends in a
 /// revision of its own, if it has keys. In an entry of another term the command does nothing
 /// (kSuperseded), since a new leader counts the time of each lease anew. After
-/// Limits::deleted_keys deleted keys the other leases stay; the leader proposes their end again.
+/// Limits::v1_deleted_keys deleted keys, at every cluster version, the other leases stay; the
+/// leader proposes their end again.
 struct Expire {
   Term term{};
   std::vector<LeaseGrant> leases{};

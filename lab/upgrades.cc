@@ -1,5 +1,6 @@
 #include "lab/upgrades.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "lab/caller.h"
@@ -9,6 +10,23 @@ namespace lab {
 namespace {
 
 using base::Status;
+
+/// Waits until all links are up, and each member has what is committed now. Before that, the next
+/// stop may cost the quorum. Another fault may keep it from happening, so this gives up in time.
+void await_fault_tolerance(Cluster& cluster) {
+  constexpr std::uint64_t kWaitMs = 3000, kLookMs = 20;
+  const std::uint64_t end_ms = cluster.now_ms() + kWaitMs * cluster.time_scale();
+  base::Index commit;
+  for (const auto& status : cluster.statuses()) {
+    if (status) commit = std::max(commit, status->commit);
+  }
+  const auto is_back = [&](const auto& status) {
+    return status && status->commit >= commit &&
+           std::ranges::all_of(status->peers, [](const auto& peer) { return peer.link_up; });
+  };
+  while (!std::ranges::all_of(cluster.statuses(), is_back) && cluster.now_ms() < end_ms)
+    cluster.sleep_ms(kLookMs);
+}
 
 /// Restarts its victims with another program, one at a time, as the manual says.
 class Restarts final : public Effect {
@@ -56,6 +74,7 @@ class Restarts final : public Effect {
       Status status = cluster.start(i);
       if (status.is_ok()) status = cluster.wait_until(Well::kWhole, kWholeMs);
       if (!status.is_ok()) return status;
+      await_fault_tolerance(cluster);
     }
     return Status::ok();
   }

@@ -87,7 +87,9 @@ Certificate begin(EVP_PKEY* key, std::uint32_t days) {
 Result<CertificateTexts> sign(Certificate certificate, EVP_PKEY* own, EVP_PKEY* signer) {
   std::tm end{};
   CHECK(ASN1_TIME_to_tm(X509_get0_notAfter(certificate.get()), &end) == 1);
-  if (X509_sign(certificate.get(), signer, EVP_sha256()) == 0)
+  // Ed25519 and Ed448 take no separate digest.
+  const bool edwards = EVP_PKEY_is_a(signer, "ED25519") == 1 || EVP_PKEY_is_a(signer, "ED448") == 1;
+  if (X509_sign(certificate.get(), signer, edwards ? nullptr : EVP_sha256()) == 0)
     return wrong("the authority's key does not sign");
   const Memory text(BIO_new(BIO_s_mem())), secret(BIO_new(BIO_s_mem()));
   PEM_write_bio_X509(text.get(), certificate.get());
@@ -111,6 +113,43 @@ Result<std::string> alternative_names(const std::vector<std::string>& hosts) {
     names += (names.empty() ? "" : ",") + std::string(is_number ? "IP:" : "DNS:") + host;
   }
   return names;
+}
+
+Certificate next_in(BIO* text) {
+  return Certificate(PEM_read_bio_X509(text, nullptr, nullptr, nullptr));
+}
+
+std::string organization_of(const X509* certificate) {
+  const X509_NAME* subject = X509_get_subject_name(certificate);
+  const int at = X509_NAME_get_index_by_NID(subject, NID_organizationName, -1);
+  if (at < 0) return "";
+  unsigned char* text = nullptr;
+  const int size =
+      ASN1_STRING_to_UTF8(&text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
+  std::string copy = size < 0 ? "" : std::string(text, text + size);
+  OPENSSL_free(text);
+  return copy;
+}
+
+Status write_subject(X509_NAME* subject, const CertificateOptions& options, const X509* issuer) {
+  if (options.name.empty() || !add(subject, NID_commonName, options.name))
+    return wrong("a name in a certificate has 1 to 64 letters");
+  std::string cluster = options.cluster;
+  if (cluster.empty()) {
+    const Certificate earlier = next_in(memory_with(options.renews).get());
+    if (earlier != nullptr && X509_verify(earlier.get(), X509_get0_pubkey(issuer)) == 1)
+      cluster = organization_of(earlier.get());
+    ERR_clear_error();
+  }
+  if (cluster.empty()) cluster = organization_of(issuer);
+  if (cluster.empty()) {
+    return options.is_member ? unfit("the authority names no cluster: give --cluster-token")
+                             : Status::ok();
+  }
+  const bool fits =
+      add(subject, NID_organizationalUnitName, options.is_member ? "member" : "client") &&
+      add(subject, NID_organizationName, cluster);
+  return fits ? Status::ok() : wrong("a cluster token in a certificate has 1 to 64 letters");
 }
 
 }  // namespace
@@ -171,15 +210,18 @@ Result<CertificateTexts> make_authority(const std::string& cluster_token, std::u
 
 Result<CertificateTexts> make_certificate(const CertificateTexts& authority,
                                           const CertificateOptions& options) {
-  const Certificate issuer(
-      PEM_read_bio_X509(memory_with(authority.certificate).get(), nullptr, nullptr, nullptr));
+  const Memory authorities = memory_with(authority.certificate);
+  Certificate issuer = next_in(authorities.get());
   const Key signer(
       PEM_read_bio_PrivateKey(memory_with(authority.key).get(), nullptr, nullptr, nullptr));
   if (issuer == nullptr)
     return unfit("cannot use the authority's ca.crt: " + why_no_certificate(authority.certificate));
   if (signer == nullptr)
     return unfit("cannot use the authority's ca.key: " + why_no_key(authority.key));
-  if (X509_check_private_key(issuer.get(), signer.get()) != 1)
+  while (issuer != nullptr && X509_check_private_key(issuer.get(), signer.get()) != 1)
+    issuer = next_in(authorities.get());
+  ERR_clear_error();
+  if (issuer == nullptr)
     return unfit(
         "the authority's ca.key is not the key of its ca.crt; copy both files of the pair");
   const auto names = alternative_names(options.hosts);
@@ -187,25 +229,26 @@ Result<CertificateTexts> make_certificate(const CertificateTexts& authority,
   const Key key(EVP_EC_gen("P-256"));
   Certificate certificate = begin(key.get(), options.days);
   X509* it = certificate.get();
-  X509_NAME* subject = X509_get_subject_name(it);
-  const std::string kind = options.is_member ? "member" : "client";
-  if (options.name.empty() || !add(subject, NID_commonName, options.name) ||
-      !add(subject, NID_organizationalUnitName, kind))
-    return wrong("a name in a certificate has 1 to 64 letters");
-  char cluster[256] = "";
-  X509_NAME_get_text_by_NID(X509_get_subject_name(issuer.get()), NID_organizationName, cluster,
-                            sizeof cluster);
-  if (!add(subject, NID_organizationName, cluster)) return wrong("the authority names no cluster");
+  const Status named = write_subject(X509_get_subject_name(it), options, issuer.get());
+  if (!named.is_ok()) return named;
   X509_set_issuer_name(it, X509_get_subject_name(issuer.get()));
   // A client's certificate cannot pass for that of a member: TLS itself checks this purpose.
   const char* purposes = options.is_member ? "serverAuth,clientAuth" : "clientAuth";
   CHECK(extend(it, issuer.get(), NID_basic_constraints, "critical,CA:FALSE") &&
         extend(it, issuer.get(), NID_key_usage, "critical,digitalSignature") &&
-        extend(it, issuer.get(), NID_ext_key_usage, purposes) &&
-        extend(it, issuer.get(), NID_authority_key_identifier, "keyid"));
+        extend(it, issuer.get(), NID_ext_key_usage, purposes));
+  if (X509_get0_subject_key_id(issuer.get()) != nullptr &&
+      !extend(it, issuer.get(), NID_authority_key_identifier, "keyid"))
+    return wrong("the key identifier of the authority cannot be used");
   if (!options.hosts.empty() && !extend(it, issuer.get(), NID_subject_alt_name, names.value()))
     return wrong("a host cannot be used");
-  return sign(std::move(certificate), key.get(), signer.get());
+  auto made = sign(std::move(certificate), key.get(), signer.get());
+  if (made && X509_self_signed(issuer.get(), 0) != 1) {
+    const Memory text(BIO_new(BIO_s_mem()));
+    PEM_write_bio_X509(text.get(), issuer.get());
+    made.value().certificate += text_in(text.get());
+  }
+  return made;
 }
 
 }  // namespace net

@@ -39,9 +39,14 @@ struct CertificateOptions {
   /// them, since a member proves its name. Other programs do, such as etcdctl and browsers.
   std::vector<std::string> hosts = {};
   std::uint32_t days = 365;
+  /// The token that it names. Empty: that of `renews`, if the same authority has signed it; or else
+  /// the authority's O. If there is none, a client belongs to no one cluster.
+  std::string cluster = {};
+  std::string renews = {};  // the PEM text of the certificate that it replaces, if any
 };
-/// Makes a key, and a certificate that `authority` signs. Errors: kInvalidArgument, if a text
-/// cannot be used.
+/// Makes a key, and a certificate that `authority` signs. That may hold several certificates; the
+/// one with its key counts. If this is no root, it follows the new one in the text. Errors:
+/// kInvalidArgument, if a text cannot be used.
 base::Result<CertificateTexts> make_certificate(const CertificateTexts& authority,
                                                 const CertificateOptions& options);
 

@@ -50,7 +50,8 @@ class Acceptor : public std::enable_shared_from_this<Acceptor> {
       : acceptor(loop.io()),
         loop_(loop),
         retry_(loop.io()),
-        max_connections_(max_connections),
+        all_{max_connections, admits == Admits::kAnybody},
+        uncertified_{max_connections - max_connections / 4, true},
         admits_(admits),
         credentials_(admits == Admits::kPlain ? nullptr : loop.credentials()),
         on_connection_(std::move(on_connection)) {}
@@ -76,13 +77,24 @@ class Acceptor : public std::enable_shared_from_this<Acceptor> {
   ListenerCounters counters;
 
  private:
+  struct Connection {
+    std::weak_ptr<Socket> socket;
+    std::uint64_t machine = 0;
+  };
+  /// Room for a number of connections.
+  struct Places {
+    std::uint32_t most = 0;
+    bool for_anybody = false;
+    std::vector<Connection> taken{};  // some may be closed already
+  };
+
   /// Closes the connection at once if there are too many, or if it got one of the file descriptors
   /// that are kept for the databases.
   void take(tcp::socket socket) {
     const std::uint64_t machine = machine_of(socket);
     const auto descriptor = static_cast<std::uint64_t>(socket.native_handle());
     const bool scarce = descriptor >= base::open_files().below_for_members;
-    if (scarce || (admits_ != Admits::kAnybody && !make_room(machine))) {
+    if (scarce || (admits_ != Admits::kAnybody && !make_room(all_, machine))) {
       ++counters.refused;
       return;
     }
@@ -129,28 +141,32 @@ class Acceptor : public std::enable_shared_from_this<Acceptor> {
 
   void keep(std::shared_ptr<Socket> connection, std::uint64_t machine) {
     // Not before the handshake: who does not complete it takes nobody's place.
-    if (admits_ == Admits::kAnybody) (void)make_room(machine);
+    if (admits_ == Admits::kAnybody) (void)make_room(all_, machine);
+    if (admits_ == Admits::kCertified && connection->is_uncertified()) {
+      (void)make_room(uncertified_, machine);
+      uncertified_.taken.push_back({connection, machine});
+    }
     ++counters.accepted;
-    connections_.push_back({connection, machine});
+    all_.taken.push_back({connection, machine});
     on_connection_(std::move(connection));
   }
 
   /// Returns whether there is room for one more connection, of this machine. One that is there
   /// already may have to go for it.
-  bool make_room(std::uint64_t machine) {
-    if (connections_.size() < max_connections_) return true;
-    std::erase_if(connections_, [](const Connection& each) {
+  bool make_room(Places& places, std::uint64_t machine) {
+    if (places.taken.size() < places.most) return true;
+    std::erase_if(places.taken, [](const Connection& each) {
       const auto socket = each.socket.lock();
       return socket == nullptr || !socket->open();
     });
-    if (connections_.size() < max_connections_) return true;
-    const std::shared_ptr<Socket> first = first_to_go(machine);
+    if (places.taken.size() < places.most) return true;
+    const std::shared_ptr<Socket> first = first_to_go(places, machine);
     if (first == nullptr) return false;
     // Only a silent one has to go: if all are busy, the new one would only take the place of
     // somebody who comes back at once. But where anybody may connect, somebody may keep all places
     // busy.
     const bool silent = base::boot_us() >= first->last_active_us() + kSilentUs;
-    if (!silent && admits_ != Admits::kAnybody) return false;
+    if (!silent && !places.for_anybody) return false;
     first->close("it was idle, and another connection needed its place");
     ++counters.displaced;
     return true;
@@ -158,15 +174,15 @@ class Acceptor : public std::enable_shared_from_this<Acceptor> {
 
   /// The connection that was silent for longest. Where anybody may connect, it is one of the
   /// machine that has most of them, with the new one. Requires: all connections are open.
-  std::shared_ptr<Socket> first_to_go(std::uint64_t newcomer) const {
+  static std::shared_ptr<Socket> first_to_go(const Places& places, std::uint64_t newcomer) {
     std::map<std::uint64_t, std::size_t> shares;
-    if (admits_ == Admits::kAnybody) {
+    if (places.for_anybody) {
       ++shares[newcomer];
-      for (const Connection& each : connections_) ++shares[each.machine];
+      for (const Connection& each : places.taken) ++shares[each.machine];
     }
     std::shared_ptr<Socket> first;
     std::size_t most = 0;
-    for (const Connection& each : connections_) {
+    for (const Connection& each : places.taken) {
       auto socket = each.socket.lock();
       const std::size_t share = shares.empty() ? 0 : shares.at(each.machine);
       const bool stays =
@@ -194,7 +210,8 @@ class Acceptor : public std::enable_shared_from_this<Acceptor> {
 
   Loop& loop_;
   asio::steady_timer retry_;
-  const std::uint32_t max_connections_;
+  Places all_;
+  Places uncertified_;  // among them; the rest stays free for those with a certificate
   const Admits admits_;
   const std::shared_ptr<Credentials> credentials_;  // null: no TLS
   std::uint64_t greeted_ = 0;                       // how many handshakes have begun
@@ -202,11 +219,6 @@ class Acceptor : public std::enable_shared_from_this<Acceptor> {
   /// How to give up each of those, by machine and number: the oldest of a machine first.
   std::map<std::uint64_t, std::map<std::uint64_t, std::function<void()>>> handshakes_;
   std::function<void(std::shared_ptr<Socket>)> on_connection_;
-  struct Connection {
-    std::weak_ptr<Socket> socket;
-    std::uint64_t machine = 0;
-  };
-  std::vector<Connection> connections_;  // some may be closed already
 };
 
 class TcpListener final : public Listener {

@@ -9,6 +9,7 @@
 #include <kj/debug.h>
 
 #include "base/bytes.h"
+#include "base/clock.h"
 
 namespace net {
 namespace {
@@ -34,14 +35,12 @@ std::size_t table_bytes(std::size_t segments) {
   return (segments / 2 + 1) * 8;
 }
 
-/// Each call is three messages: Call, Return and Finish. Nobody waits for a Finish. It lets the
-/// server forget the call, or cancel it if it was not answered yet.
-bool is_receipt(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments,
-                const ConnectionLimits& limits) {
-  capnp::SegmentArrayMessageReader reader(segments);
-  const auto message = reader.getRoot<capnp::rpc::Message>();
-  return message.isFinish() || (limits.answers_are_receipts && message.isReturn());
-}
+/// A link that carries only heartbeats and health reports has a small call at least this often,
+constexpr std::uint64_t kIdleGapMs = 130, kIdleCallBytes = 4096;
+/// and fewer than kMaxHeld of them in kHoldMs.
+constexpr std::uint64_t kHoldMs = 200, kMaxHeld = 10;
+constexpr std::uint64_t kLoadedMs = 1000;
+constexpr std::uint64_t kFirstReturns = 3;  // a new link waits for these, and is up then
 
 }  // namespace
 
@@ -180,12 +179,53 @@ void MessageStream::write(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> se
   table.u32(static_cast<std::uint32_t>(segments.size() - 1));
   for (const auto& segment : segments) table.u32(static_cast<std::uint32_t>(segment.size()));
   if (segments.size() % 2 == 0) table.u32(0);  // the padding
-  const auto leave =
-      is_receipt(segments, limits_) ? Socket::Leave::kLater : Socket::Leave::kThisTurn;
+  // Each call is three messages: Call, Return and Finish. Nobody waits for a Finish. It lets the
+  // server forget the call, or cancel it if it was not answered yet.
+  capnp::SegmentArrayMessageReader reader(segments);
+  const auto message = reader.getRoot<capnp::rpc::Message>();
+  const bool is_receipt =
+      message.isFinish() || (limits_.answers_are_receipts && message.isReturn());
+  if (is_receipt && limits_.answers_are_receipts && holds_receipt(message.isReturn())) {
+    held_ += table.view();
+    for (const auto& segment : segments)
+      held_.append(segment.asChars().begin(), segment.asChars().size());
+    return;
+  }
+  const auto leave = is_receipt ? Socket::Leave::kLater : Socket::Leave::kThisTurn;
+  release_receipts(leave);
   socket_->write(table.view().data(), table.view().size(), leave);
   for (const auto& segment : segments) {
     socket_->write(segment.begin(), segment.size() * sizeof(capnp::word), leave);
   }
+}
+
+/// Receipts that left one by one would wake both members more often than their calls do. So on an
+/// idle link a Finish waits for the next call, and a Return for kHoldMs at most.
+bool MessageStream::holds_receipt(bool is_return) {
+  const std::uint64_t now_ms = base::boot_ms(), received = socket_->received_bytes();
+  const std::uint64_t gap_ms = now_ms - std::exchange(receipt_ms_, now_ms);
+  if (received - std::exchange(received_bytes_, received) > kIdleCallBytes ||
+      held_receipts_ >= kMaxHeld)
+    busy_until_ms_ = now_ms + kLoadedMs;
+  if (is_return && ++returns_ <= kFirstReturns) return false;
+  if (now_ms < busy_until_ms_ || (is_return && gap_ms > kIdleGapMs)) return false;
+  ++held_receipts_;
+  if (is_return && !std::exchange(release_is_due_, true)) {
+    release_ = loop_.timer()
+                   .afterDelay(kHoldMs * kj::MILLISECONDS)
+                   .then([this] {
+                     release_is_due_ = false;
+                     release_receipts(Socket::Leave::kThisTurn);
+                   })
+                   .eagerlyEvaluate(nullptr);
+  }
+  return true;
+}
+
+void MessageStream::release_receipts(Socket::Leave leave) {
+  if (!held_.empty() && socket_->open()) socket_->write(held_.data(), held_.size(), leave);
+  held_.clear();
+  held_receipts_ = 0;
 }
 
 kj::Maybe<int> MessageStream::getSendBufferSize() {

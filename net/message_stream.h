@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <unordered_set>
 
 #include <capnp/serialize-async.h>
@@ -62,12 +63,24 @@ class MessageStream final : public capnp::MessageStream {
   bool complete() const;
   std::size_t size_bytes() const;
   void write(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments);
+  bool holds_receipt(bool is_return);
+  void release_receipts(Socket::Leave leave);
 
   Loop& loop_;
   const std::shared_ptr<Socket> socket_;
   const ConnectionLimits limits_;
   const bool gate_;
   std::unordered_set<std::uint32_t> unfinished_;  // the question ids of the other side; with `gate`
+
+  // Receipts that an idle link between members holds back.
+  std::string held_;
+  std::size_t held_receipts_ = 0;
+  std::uint64_t returns_ = 0;
+  std::uint64_t receipt_ms_ = 0;      // when the last one was written
+  std::uint64_t busy_until_ms_ = 0;   // until then none is held
+  std::uint64_t received_bytes_ = 0;  // of the socket, at the last receipt
+  bool release_is_due_ = false;
+  kj::Promise<void> release_ = nullptr;
 };
 
 }  // namespace net

@@ -98,6 +98,8 @@ class Socket : public std::enable_shared_from_this<Socket> {
   void encrypt(std::unique_ptr<Tls> tls);
   /// Whom the certificate of the other side names. Null without TLS, or without a certificate.
   const Identity* other() const { return tls_ == nullptr ? nullptr : tls_->other(); }
+  /// Whether it uses TLS, and the other side has shown no certificate.
+  bool is_uncertified() const { return tls_ != nullptr && tls_->other() == nullptr; }
   /// Closes the connection if the certificate of the other side is not accepted any more.
   void check_certificate();
   /// Why the two sides will never talk to each other, although they can connect: one does not
@@ -108,6 +110,7 @@ class Socket : public std::enable_shared_from_this<Socket> {
   void attach(std::shared_ptr<void> token) { token_ = std::move(token); }
 
  private:
+  friend class DetachedSocket;
   Socket(asio::ip::tcp::socket socket, kj::PromiseFulfillerPair<void> closed);
 
   struct Drain {

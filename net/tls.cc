@@ -7,13 +7,14 @@
 
 #include <algorithm>
 #include <ctime>
+#include <filesystem>
 #include <utility>
 
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/excerpt.h"
-#include "base/identity.h"
 #include "net/authority.h"
+#include "net/chain.h"
 #include "net/pem.h"
 
 namespace net {
@@ -38,8 +39,9 @@ int slot_of_tls() {
   return slot;
 }
 
-std::string entry(const X509_NAME* name, int kind) {
-  const int at = X509_NAME_get_index_by_NID(name, kind, -1);
+/// The first entry of this kind behind the place `after`.
+std::string entry(const X509_NAME* name, int kind, int after = -1) {
+  const int at = X509_NAME_get_index_by_NID(name, kind, after);
   if (at < 0) return "";
   unsigned char* text = nullptr;
   const int size =
@@ -58,11 +60,26 @@ std::uint64_t seconds_of(const ASN1_TIME* time) {
 
 Identity identity_of(const X509* certificate) {
   const X509_NAME* subject = X509_get_subject_name(certificate);
+  bool of_one_cluster = false;
+  for (int after = -1; after < X509_NAME_entry_count(subject) && !of_one_cluster; ++after) {
+    const std::string unit = entry(subject, NID_organizationalUnitName, after);
+    of_one_cluster = unit == "member" || unit == "client";
+  }
   return {.is_member = entry(subject, NID_organizationalUnitName) == "member",
-          .cluster = entry(subject, NID_organizationName),
+          .cluster = of_one_cluster ? entry(subject, NID_organizationName) : "",
           .name = entry(subject, NID_commonName),
           .serial = serial_of(certificate),
-          .expires_s = seconds_of(X509_get0_notAfter(certificate))};
+          .expires_s = seconds_of(X509_get0_notAfter(certificate)),
+          .of_one_cluster = of_one_cluster};
+}
+
+ChainEnd chain_end_of(SSL_CTX* context) {
+  const X509* first = first_to_end(context);
+  ChainEnd end{seconds_of(X509_get0_notBefore(first)), seconds_of(X509_get0_notAfter(first)), ""};
+  if (first == SSL_CTX_get0_certificate(context)) return end;
+  end.authority = identity_of(first).name;
+  if (end.authority.empty()) end.authority = "serial " + serial_of(first);
+  return end;
 }
 
 std::string text_of(const std::tm& time) {
@@ -122,8 +139,8 @@ Status refused(const std::string& why) {
 }
 
 std::string text_of(const Identity& owner) {
-  return (owner.is_member ? "the member '" : "the client '") + owner.name + "' of the cluster '" +
-         owner.cluster + "'";
+  return (owner.is_member ? "the member '" : "the client '") + owner.name +
+         (owner.of_one_cluster ? "' of the cluster '" + owner.cluster + "'" : "'");
 }
 
 }  // namespace
@@ -159,14 +176,14 @@ struct TlsCallbacks {
     }
     if (X509_STORE_CTX_get_error_depth(store) > 0) return 1;
     const Identity other = identity_of(X509_STORE_CTX_get_current_cert(store));
-    tls.complaint_ = tls.credentials_->objection(other);
+    tls.complaint_ = why_not(tls, other);
     if (!tls.complaint_.empty()) {
-      X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REVOKED);
+      X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REJECTED);
       return 0;
     }
-    tls.complaint_ = why_not(tls, other);
+    tls.complaint_ = tls.credentials_->objection(other);
     if (tls.complaint_.empty()) return 1;
-    X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REJECTED);
+    X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REVOKED);
     return 0;
   }
 
@@ -181,12 +198,27 @@ struct TlsCallbacks {
   static std::string why_not(const Tls& tls, const Identity& other) {
     if (tls.admits_ == Admits::kMembers && !other.is_member)
       return "'" + other.name + "' is not a member, and only members may be here";
-    // An authority may serve several clusters. A client's certificate need not name one.
-    const bool fits =
-        other.cluster == tls.own_.cluster || (!other.is_member && other.cluster.empty());
-    if (fits) return "";
+    if (!other.of_one_cluster) return "";
+    if (other.cluster.empty())
+      return "the certificate of '" + other.name + "' has OU=member or OU=client, but no O";
+    // An authority may serve several clusters. A client that names none may use each.
+    const bool goes_anywhere = !tls.own_.of_one_cluster && SSL_is_server(tls.ssl_) == 0;
+    if (goes_anywhere || other.cluster == tls.own_.cluster) return "";
     return "the certificate of '" + other.name + "' is of the cluster '" + other.cluster +
            "', this one is '" + tls.own_.cluster + "'";
+  }
+
+  /// In TLS 1.2 the groups of the key exchange also limit the curves of the client's certificate.
+  static int greet_client(SSL* ssl, int*, void*) {
+    const unsigned char* versions = nullptr;
+    std::size_t size = 0;
+    SSL_client_hello_get0_ext(ssl, TLSEXT_TYPE_supported_versions, &versions, &size);
+    for (std::size_t at = 1; at + 1 < size; at += 2) {
+      if ((versions[at] << 8 | versions[at + 1]) == TLS1_3_VERSION) return SSL_CLIENT_HELLO_SUCCESS;
+    }
+    SSL_set1_groups_list(ssl, "X25519:P-256:P-384:P-521");
+    SSL_set_options(ssl, SSL_OP_CIPHER_SERVER_PREFERENCE);
+    return SSL_CLIENT_HELLO_SUCCESS;
   }
 
   /// HTTP/2 comes first: a proxy offers both protocols, and gRPC needs this one. The port for
@@ -238,8 +270,12 @@ std::string Tls::refusal_of_time() const {
   if (own_.expires_s <= now_s)
     return "the other side refuses this connection: the certificate of '" + own_.name +
            "' expired at " + text_of(own_.expires_s);
-  if (other_ != nullptr && TlsCallbacks::is_mate(*this, *other_))
-    credentials_->note(Dispute::kTime, other_->name);
+  if (const ChainEnd end = credentials_->chain_end();
+      !end.authority.empty() && end.expires_s <= now_s) {
+    return "the other side refuses this connection: the authority '" + end.authority +
+           "' expired at " + text_of(end.expires_s);
+  }
+  if (other_ != nullptr && other_->is_member) credentials_->note(Dispute::kTime, other_->name);
   return "one clock is wrong: " +
          (other_ == nullptr ? "the other side" : "'" + other_->name + "'") +
          " takes the certificate of '" + own_.name + "' for expired, or for not valid yet, and " +
@@ -247,8 +283,7 @@ std::string Tls::refusal_of_time() const {
 }
 
 std::string Tls::refusal_as_revoked() const {
-  if (other_ != nullptr && TlsCallbacks::is_mate(*this, *other_))
-    credentials_->note(Dispute::kRevoked, other_->name);
+  if (other_ != nullptr && other_->is_member) credentials_->note(Dispute::kRevoked, other_->name);
   return "the other side refuses this connection: the certificate of '" + own_.name +
          "' was revoked, or its member was removed";
 }
@@ -267,7 +302,8 @@ Status Tls::failure() const {
     case SSL_R_HTTP_REQUEST:
       return refused("the other side does not use TLS");
     case SSL_R_UNSUPPORTED_PROTOCOL:
-      return refused("the other side offers only versions of TLS before 1.3");
+      return refused(std::string("the other side offers only versions of TLS before ") +
+                     (admits_ == Admits::kCertified ? "1.2" : "1.3"));
     case SSL_R_TLSV1_ALERT_PROTOCOL_VERSION:
       return refused(
           "the port there does not use TLS, and this side does: leave out --certs "
@@ -276,11 +312,14 @@ Status Tls::failure() const {
       return refused(refusal_of_time());
     case SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED:
       return refused(refusal_as_revoked());
+    case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
+      return refused(
+          "the other side refuses this connection: it requires a certificate. A password is "
+          "enough only if the member runs with --client-cert-auth=false, and authentication is on");
     case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
     case SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE:
     case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
     case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
-    case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
       return refused("the other side refuses this connection: " + reason);
     default:
       return {Code::kUnavailable, "TLS: " + reason};
@@ -303,7 +342,10 @@ Result<bool> Tls::shake_hands(std::string_view received, std::vector<char>& to_s
     // Not earlier: everybody can show the certificate of a member, which is public. Only the end of
     // the handshake proves that the other side has its key.
     const X509* certificate = SSL_get0_peer_certificate(ssl_);
-    if (certificate != nullptr) other_ = std::make_unique<Identity>(identity_of(certificate));
+    if (certificate == nullptr) return true;
+    other_ = std::make_unique<Identity>(identity_of(certificate));
+    const std::string& token = credentials_->token_;
+    if (other_->of_one_cluster && !token.empty()) other_->cluster = token;
     return true;
   }
   if (error == SSL_ERROR_WANT_READ) return false;
@@ -315,7 +357,13 @@ Result<bool> Tls::shake_hands(std::string_view received, std::vector<char>& to_s
 }
 
 std::string Tls::objection() const {
-  return other_ == nullptr ? "" : credentials_->objection(*other_);
+  if (other_ != nullptr) return credentials_->objection(*other_);
+  const bool lacks_one = admits_ == Admits::kCertified && credentials_->requires_certificates_;
+  return lacks_one ? "the other side has shown no certificate" : "";
+}
+
+bool Tls::is_version_1_2() const {
+  return SSL_version(ssl_) == TLS1_2_VERSION;
 }
 
 Status Tls::decrypt(std::string_view received, std::vector<char>& plain) {
@@ -329,6 +377,10 @@ Status Tls::decrypt(std::string_view received, std::vector<char>& plain) {
     plain.resize(before + static_cast<std::size_t>(std::max(got, 0)));
     if (got > 0) continue;
     const int error = SSL_get_error(ssl_, got);
+    // OpenSSL has written a refusal. It would go on, and the refusals would pile up.
+    if (error == SSL_ERROR_WANT_READ && is_version_1_2() &&
+        BIO_ctrl_pending(SSL_get_wbio(ssl_)) > 0)
+      return {Code::kUnavailable, "TLS: the other side asks for a renegotiation"};
     ended_ = ended_ || error == SSL_ERROR_ZERO_RETURN;
     // OpenSSL has stopped after a change of keys, although there is more to read.
     if (error == SSL_ERROR_WANT_READ && BIO_ctrl_pending(SSL_get_rbio(ssl_)) > 0) {
@@ -360,10 +412,13 @@ std::vector<char> Tls::farewell() {
 
 struct Credentials::Loaded {
   std::unique_ptr<SSL_CTX, FreeContext> context;
+  bool has_certificate = false;  // false: `own` and `end` are empty
   Identity own;
+  ChainEnd end;
   std::string stamp;
 
-  static Result<std::shared_ptr<const Loaded>> read(const std::string& folder, bool may_prompt) {
+  static Result<std::shared_ptr<const Loaded>> read(const std::string& folder, bool may_prompt,
+                                                    bool needs_certificate) {
     auto loaded = std::make_shared<Loaded>();
     loaded->stamp = stamp_of(folder);
     loaded->context.reset(SSL_CTX_new(TLS_method()));
@@ -371,14 +426,25 @@ struct Credentials::Loaded {
     CHECK(context != nullptr, "there is no memory for TLS");
     const std::string authority = folder + "/ca.crt";
     Status status = load_authority(context, authority);
-    if (status.is_ok())
-      status = load_key_pair(context, folder + "/tls.crt", folder + "/tls.key", may_prompt);
+    const std::string certificate = folder + "/tls.crt", key = folder + "/tls.key";
+    std::error_code ignored;
+    loaded->has_certificate = needs_certificate || std::filesystem::exists(certificate, ignored) ||
+                              std::filesystem::exists(key, ignored);
+    if (status.is_ok() && loaded->has_certificate)
+      status = load_key_pair(context, certificate, key, may_prompt);
     if (!status.is_ok()) return status;
+    // A chain may then end at any certificate of the file. Otherwise it goes on to its root, whose
+    // end and constraints count.
+    if (trusts_an_intermediate_alone(context))
+      X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
     // Clients with several certificates choose one by the authorities that the server names.
     SSL_CTX_set_client_CA_list(context, SSL_load_client_CA_file(authority.c_str()));
-    // With TLS 1.2 whoever is connected can go on asking for new handshakes. That costs time, and
-    // the refusals pile up.
     SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION);
+    // For the ports that take TLS 1.2. A resumed session would skip the check of its certificate.
+    SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
+    if (SSL_CTX_set_cipher_list(context, "ECDHE+AESGCM:ECDHE+CHACHA20") != 1)
+      return refused("OpenSSL on this machine lacks ECDHE with AES-GCM, which TLS needs here");
+    SSL_CTX_set_client_hello_cb(context, TlsCallbacks::greet_client, nullptr);
     // The other side chooses the group of the key exchange. By default OpenSSL also takes
     // ffdhe8192, which costs hundreds of times as much. So a stranger with few messages could
     // occupy the loop.
@@ -390,14 +456,17 @@ struct Credentials::Loaded {
     // So SSL_read() returns after each change of keys, and decrypt() can count them.
     SSL_CTX_clear_mode(context, SSL_MODE_AUTO_RETRY);
     SSL_CTX_set_alpn_select_cb(context, TlsCallbacks::choose_protocol, nullptr);
-    const X509* certificate = SSL_CTX_get0_certificate(context);
-    loaded->own = identity_of(certificate);
+    if (loaded->has_certificate) {
+      loaded->own = identity_of(SSL_CTX_get0_certificate(context));
+      loaded->end = chain_end_of(context);
+    }
     return std::shared_ptr<const Loaded>(std::move(loaded));
   }
 };
 
-Result<std::shared_ptr<Credentials>> Credentials::load(const std::string& folder) {
-  auto loaded = Loaded::read(folder, /*may_prompt=*/true);
+Result<std::shared_ptr<Credentials>> Credentials::load(const std::string& folder,
+                                                       bool has_password) {
+  auto loaded = Loaded::read(folder, /*may_prompt=*/true, !has_password);
   if (!loaded) return loaded.status();
   std::shared_ptr<Credentials> credentials(new Credentials(folder));
   credentials->loaded_ = std::move(loaded).value();
@@ -412,7 +481,7 @@ std::shared_ptr<const Credentials::Loaded> Credentials::loaded() const {
 Result<bool> Credentials::refresh() {
   const auto before = loaded();
   if (stamp_of(folder_) == before->stamp) return false;
-  auto fresh = Loaded::read(folder_, /*may_prompt=*/false);
+  auto fresh = Loaded::read(folder_, /*may_prompt=*/false, before->has_certificate);
   if (!fresh) return fresh.status();
   const Identity &old = before->own, &now = fresh.value()->own;
   if (now.is_member != old.is_member || now.cluster != old.cluster || now.name != old.name) {
@@ -430,6 +499,9 @@ Identity Credentials::own() const {
 std::uint64_t Credentials::expires_s() const {
   return loaded()->own.expires_s;
 }
+ChainEnd Credentials::chain_end() const {
+  return loaded()->end;
+}
 
 std::uint64_t Credentials::now_s() const {
   return (clock_ ? clock_() : base::wall_ms()) / 1000;
@@ -446,7 +518,7 @@ std::string Credentials::objection(const Identity& other) const {
   const std::lock_guard lock(mutex_);
   if (revocations_.has_certificate(other.serial)) return whose + "was revoked";
   const bool removed =
-      other.is_member && revocations_.has_member(base::member_id_of(other.cluster, other.name));
+      other.is_member && revocations_.has_removed(other.name, token_, loaded_->own.cluster);
   return removed ? "'" + other.name + "' was removed from the cluster" : "";
 }
 
@@ -501,10 +573,13 @@ std::unique_ptr<Tls> Credentials::for_accepting(Admits admits) const {
   tls->admits_ = admits;
   tls->fails_ = draw_failure();
   SSL_set_accept_state(tls->ssl_);
-  const bool asks = admits != Admits::kAnybody;
-  SSL_set_verify(tls->ssl_,
-                 asks ? SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT : SSL_VERIFY_NONE,
-                 TlsCallbacks::verify);
+  int mode = SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
+  if (admits == Admits::kAnybody) mode = SSL_VERIFY_NONE;
+  if (admits == Admits::kCertified) {
+    SSL_set_min_proto_version(tls->ssl_, TLS1_2_VERSION);
+    if (!requires_certificates_) mode = SSL_VERIFY_PEER;
+  }
+  SSL_set_verify(tls->ssl_, mode, TlsCallbacks::verify);
   return tls;
 }
 

@@ -22,19 +22,30 @@ struct ssl_st;
 namespace net {
 
 /// What a certificate says of its owner. `holdfast cert` writes it into the subject: the name as
-/// CN, the cluster token as O, and "member" or "client" as OU.
+/// CN, the cluster token as O, and "member" or "client" as OU. Any other certificate is that of a
+/// client which belongs to no one cluster; its O means nothing here.
 struct Identity {
   bool is_member = false;
   std::string cluster;
   std::string name;
   std::string serial = {};      // its number, in the digits that `openssl x509 -serial` shows
   std::uint64_t expires_s = 0;  // when it ends, in seconds since 1970
+  bool of_one_cluster = false;  // an OU is "member" or "client"; otherwise `cluster` is empty
+};
+
+/// The certificate that ends first, of the own one and the authorities above it. In seconds since
+/// 1970.
+struct ChainEnd {
+  std::uint64_t begins_s = 0;
+  std::uint64_t expires_s = 0;
+  std::string authority;  // its name; empty: it is the own certificate
 };
 
 /// Who may connect to a port. Without certificates every port admits everybody.
 enum class Admits : std::uint8_t {
   kMembers,    // the other members of the cluster
-  kCertified,  // whoever shows a certificate that the cluster's authority has signed
+  kCertified,  // whoever shows a certificate that the cluster's authority has signed; the only
+               // kind that takes TLS 1.2, and see Credentials::require_client_certificates()
   kAnybody,    // everybody; only the port itself shows a certificate
   kPlain,      // everybody, and nothing is encrypted
 };
@@ -82,9 +93,10 @@ class Tls {
   std::vector<char> farewell();
   /// Whether the other side has said that it sends nothing more.
   bool ended() const { return ended_; }
-  /// Null if the other side has shown no certificate.
+  bool is_version_1_2() const;
+  /// Null if the other side has shown no certificate. See also Credentials::set_cluster_token().
   const Identity* other() const { return other_.get(); }
-  /// Why the certificate of the other side is not accepted any more; empty if it is.
+  /// Why the certificate of the other side, or its lack, is not accepted any more; empty if it is.
   std::string objection() const;
 
  private:
@@ -115,8 +127,10 @@ class Tls {
 /// Any thread.
 class Credentials : public std::enable_shared_from_this<Credentials> {
  public:
+  /// `has_password`: for a client that needs no certificate; the folder may hold only ca.crt.
   /// Errors: kInvalidArgument, naming the file.
-  static base::Result<std::shared_ptr<Credentials>> load(const std::string& folder);
+  static base::Result<std::shared_ptr<Credentials>> load(const std::string& folder,
+                                                         bool has_password = false);
 
   /// Reads the files again if one of them has changed. New connections then use them; those that
   /// are open go on. Returns whether there was something new. After an error the old ones stay.
@@ -129,6 +143,15 @@ class Credentials : public std::enable_shared_from_this<Credentials> {
   Identity own() const;
   /// When the own certificate ends, in seconds since 1970.
   std::uint64_t expires_s() const;
+  ChainEnd chain_end() const;
+
+  /// After a restore, a cluster has another token than its certificates name. The other side must
+  /// still name what the own certificate names, but Tls::other() then tells this token, so that
+  /// member ids follow from it. Call it before the first loop is made.
+  void set_cluster_token(std::string token) { token_ = std::move(token); }
+  /// While it is false, ports of the kind kCertified also admit those who show no certificate.
+  /// When it is true again, their connections end within SecuredSockets::kCheckMs.
+  void require_client_certificates(bool required) { requires_certificates_ = required; }
 
   /// From now on, the certificates in this list are refused. Connections that use them end within
   /// SecuredSockets::kCheckMs.
@@ -164,6 +187,8 @@ class Credentials : public std::enable_shared_from_this<Credentials> {
   bool draw_failure() const;
 
   const std::string folder_;
+  std::string token_;  // empty: what the own certificate names
+  std::atomic<bool> requires_certificates_{true};
   std::function<std::uint64_t()> clock_;  // null: that of the system
   base::FaultSwitch* failing_ = nullptr;  // null: no fault can be injected
   mutable std::atomic<std::uint32_t> draws_{0};

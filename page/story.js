@@ -6,6 +6,8 @@
 const FINDINGS = {
   stalled: "stores nothing any more",
   dead: "is silent",
+  stopped: "was shut down",
+  "time-ahead": "leads a store whose time is ahead of the clocks",
   gray: "answers, but does no work",
   slow: "is slow",
   "all-slow": "leads slowly, and nobody would do better",

@@ -36,6 +36,9 @@ Output Core::step(Input input) {
 Index Core::match(MemberId peer) const {
   return impl_->match(peer);
 }
+std::uint32_t Core::idle_ticks() const {
+  return impl_->idle_ticks();
+}
 CoreSummary Core::summary() const {
   return impl_->summary();
 }
@@ -92,9 +95,10 @@ Output Core::Impl::step(Input input) {
 void Core::Impl::on(const Tick& tick) {
   if (failed_) return;
   note_lanes(tick.lanes);
+  cpu_wait_ = tick.cpu_wait;
   if (tick.count > options_.election_ticks) {
-    slept(tick.count);
-    return;
+    const bool waited = leader() != nullptr && tick.count - options_.election_ticks <= cpu_wait_;
+    return waited ? tick_once() : slept(tick.count);
   }
   for (std::uint32_t i = 0; i < tick.count; ++i) tick_once();
 }

@@ -88,10 +88,13 @@ struct Recovered {
 // ---- Inputs ----
 
 /// Time has passed. A count above election_ticks means that the process did not run for that long
-/// (a suspended machine, for example). A leader then steps down.
+/// (a suspended machine, for example). A leader then steps down, unless `cpu_wait` explains it.
 struct Tick {
   std::uint32_t count = 1;
   std::vector<BulkLane> lanes = {};  // idle ones may be left out
+  /// For how many ticks a healthy thread may have to wait for this machine's CPU. The election
+  /// timeout and the limit for a stall grow by it: this member would do no better as a leader.
+  std::uint32_t cpu_wait = 0;
 };
 struct Receive {
   Message message;
@@ -406,6 +409,9 @@ class Core {
   Output step(Input input);
   /// Cheap: no allocation.
   CoreSummary summary() const;
+  /// So many ticks may come as one Tick, and no timeout or heartbeat is later for it. At least 1.
+  /// Any other input may lower it.
+  std::uint32_t idle_ticks() const;
   /// The peer's matchIndex if this member leads; zero otherwise.
   Index match(MemberId peer) const;
   CoreStatus status() const;

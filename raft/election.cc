@@ -153,7 +153,9 @@ void Core::Impl::tick_election() {
   std::uint32_t* resend = nullptr;
   if (auto* candidate = std::get_if<PreCandidate>(&role_)) resend = &candidate->resend_ticks;
   if (auto* candidate = std::get_if<Candidate>(&role_)) resend = &candidate->resend_ticks;
-  if (++election_ticks_ >= election_timeout_) {
+  // A leader whose connection is open may only be waiting for the CPU.
+  const bool waits = follower() != nullptr && follower()->leader && !follower()->withdrawn;
+  if (++election_ticks_ >= election_timeout_ + (waits ? cpu_wait_ : 0)) {
     if (may_campaign()) {
       become_pre_candidate();
       return;
@@ -444,7 +446,7 @@ MemberId Core::Impl::successor() const {
 /// Judges this member anew. Called whenever pending work has aged or completed, and after each
 /// SelfAssessment. A stalled member gives up its role, and so does one that is barred from leading.
 void Core::Impl::review_health() {
-  const std::string reason = stall_.reason(options_.stall_ticks, options_.tick_ms);
+  const std::string reason = stall_.reason(options_.stall_ticks + cpu_wait_, options_.tick_ms);
   if (reason.empty()) {
     if (stalled_) trace(TraceKind::kRecovered, Index(), MemberId(), stall_reason_);
     stalled_ = false;

@@ -71,7 +71,7 @@ void Core::Impl::on_message(const Message& message, const Heartbeat& body) {
 /// the leader as much time as itself, since it would do no better.
 bool Core::Impl::lacks_progress(const ProgressReport& report) const {
   const auto limit = [&](const PendingAge& own) {
-    return stall_limit(std::max(own.usual(), own.ticks()), options_.stall_ticks) +
+    return stall_limit(std::max(own.usual(), own.ticks()), options_.stall_ticks + cpu_wait_) +
            options_.heartbeat_ticks;
   };
   return report.stalled || report.log_pending_ticks > limit(stall_.log) ||

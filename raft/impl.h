@@ -189,6 +189,7 @@ class Core::Impl {
   Impl(Options options, Recovered recovered);
   Output step(Input input);
   CoreSummary summary() const;
+  std::uint32_t idle_ticks() const;
   Index match(MemberId peer) const;
   CoreStatus status() const;
   std::optional<EntryMeta> meta_at(Index index) const;
@@ -457,6 +458,7 @@ class Core::Impl {
   /// In [T, 2T) for a healthy member. Longer if it is slow or stands back; short right after the
   /// leader's connection was closed.
   std::uint32_t election_timeout_ = 0;
+  std::uint32_t cpu_wait_ = 0;  // as of the last tick
   /// True after this member gave up leadership because a majority did not support it, refused its
   /// timestamps, or held other entries. It then waits 2T longer before it campaigns, so that others
   /// can win. Cleared when anybody leads.

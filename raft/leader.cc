@@ -60,8 +60,8 @@ bool Core::Impl::has_quorum() const {
   return configuration().decides([&](const Member& voter) {
     if (voter.id == options_.self) return is_voter() && !quarantined_;
     const Progress& progress = leader()->progress.at(voter.id);
-    const bool supports = progress.unsupported_ticks() < options_.check_quorum_ticks;
-    const bool takes_entries = progress.stuck_ticks() < 2 * options_.check_quorum_ticks;
+    const bool supports = progress.unsupported_ticks() < options_.check_quorum_ticks + cpu_wait_;
+    const bool takes_entries = progress.stuck_ticks() < 2 * options_.check_quorum_ticks + cpu_wait_;
     return peer_counts(voter.id) && supports && takes_entries;
   });
 }

@@ -54,6 +54,26 @@ CoreSummary Core::Impl::summary() const {
   return summary;
 }
 
+/// Only a cluster that has a leader, and nothing under way or overdue, is idle.
+std::uint32_t Core::Impl::idle_ticks() const {
+  if (failed_ || stalled_ || quarantined_ || incoming_ || persistence_.pending() ||
+      applied_ != log_.last())
+    return 1;
+  const std::uint32_t overdue_ticks = 2 * options_.heartbeat_ticks;
+  if (const Follower* self = follower()) {
+    const bool follows = self->leader && !self->withdrawn && self->silent_ticks < overdue_ticks;
+    if (!follows || election_ticks_ >= election_timeout_) return 1;
+    // A Tick of more than T would count as a sleep of the process.
+    return std::clamp(options_.election_ticks / 2, 1u, election_timeout_ - election_ticks_);
+  }
+  const Leader* lead = leader();
+  if (lead == nullptr || lead->reads.round() != nullptr || lead->handover_reason) return 1;
+  for (const auto& [id, progress] : lead->progress) {
+    if (progress.match() != log_.last() || progress.unsupported_ticks() >= overdue_ticks) return 1;
+  }
+  return std::max(options_.heartbeat_ticks, lead->heartbeat_ticks + 1) - lead->heartbeat_ticks;
+}
+
 Index Core::Impl::match(MemberId peer) const {
   const Leader* lead = leader();
   if (lead == nullptr) return Index();

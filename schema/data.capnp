@@ -77,7 +77,8 @@ struct PutOperation {
   # the transaction is refused (`key-not-found`).
 }
 struct DeleteOperation {
-  # Deletes all keys of a range, at most 20,000 in one transaction.
+  # Deletes all keys of a range, at most 500,000 in one transaction; a key counts once for each 256
+  # bytes. At cluster version 1: 20,000 keys of any length.
   range @0 :KeyRange;
   previous @1 :Bool;  # return what was there before
 }
@@ -115,6 +116,20 @@ struct LeasesOperation {
   after @1 :UInt64;  # only leases with a higher id: to go on where the last answer ended
   limit @2 :UInt64;  # return at most so many, up to 1,000; 0 means 1,000
   keys @3 :Bool;     # return the keys of each lease
+}
+struct LeaseKeysOperation {
+  # Goes on with the keys of a lease where the last answer ended. Only in a transaction that does not
+  # write. Version 0.1.0 refuses it (`unsupported`).
+  lease @0 :UInt64;
+  after @1 :Data;  # only the keys after this one
+}
+struct UsersOperation {
+  # Lists users or roles, about 1 MiB in each answer. Only in a transaction that does not write, and
+  # no two different ones. Version 0.1.0 refuses it (`unsupported`).
+  listed @0 :UInt8;    # 1 nothing, 2 users, 3 roles
+  name @1 :Text;       # only this user or role; empty: all
+  namesOnly @2 :Bool;  # without the roles of users, and the permissions of roles
+  skip @3 :UInt64;     # UsersResult.next of the answer before
 }
 struct Permission {
   # What a role allows with the keys of a range.
@@ -154,6 +169,8 @@ struct Operation {
     rights @10 :RightsOperation;
     users @11 :Void;
     # Lists users and roles. Who may not administer the cluster gets itself and its own roles.
+    usersPage @12 :UsersOperation;      # the same in parts; its result is `users`
+    leaseKeys @13 :LeaseKeysOperation;  # its result is `leases`
   }
 }
 
@@ -177,7 +194,8 @@ struct Transaction {
   # Bounds: 128 compares, 128 fences, 128 operations in each list, about 1.5 MiB in all. With inner
   # transactions 4,096 compares and operations together, and 8 transactions within each other. No
   # key may be written twice. If the transaction writes, its compares and range operations may visit
-  # at most 100,000 keys together, and from cluster version 2 on at most 128 MiB.
+  # at most 100,000 keys together, and from cluster version 2 on at most 128 MiB. From that version
+  # on, one with a range delete may visit 1,000,000 keys and 4 GiB.
   compares @0 :List(Compare);
   then @1 :List(Operation);
   otherwise @2 :List(Operation);
@@ -257,6 +275,9 @@ struct UsersResult {
   changed @2 :UInt64;  # the index of the entry that has last changed users or roles
   users @3 :List(User);
   roles @4 :List(Role);
+  next @5 :UInt64;
+  # Not 0: more follows, perhaps of the last user or role. Go on with UsersOperation.skip = next. If
+  # `changed` differs then, begin again.
 }
 struct OperationResult {
   # The union's member has the same name as the operation's.

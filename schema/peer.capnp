@@ -28,6 +28,10 @@ interface Peer {
   receiving @3 (cluster :UInt64, from :UInt64, bytes :UInt64) -> ();
   # The caller has got so many more bytes of a large message from the callee, which therefore waits
   # on. Sent ten times a second at most. With 0 bytes it only says whose connection this is.
+
+  identify @4 () -> (cluster :UInt64, member :UInt64);
+  # The first call on a connection. The caller hangs up if it has not reached the member that it
+  # wants, and can say why. A member that does not know this call is taken to be the right one.
 }
 
 struct Opening {

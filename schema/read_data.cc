@@ -97,8 +97,24 @@ Result<kv::Operation> read_rights(RightsOperation::Reader from) {
       read_permission(from.getPermission()), from.getRights()});
 }
 
+Result<kv::Operation> read_users_page(UsersOperation::Reader from) {
+  using Listed = kv::UsersOperation::Listed;
+  const auto listed = static_cast<Listed>(from.getListed());
+  if (listed == Listed::kAll || listed > Listed::kRoles)
+    return unknown("list of users", from.getListed());
+  return kv::Operation(
+      kv::UsersOperation{listed, to_string(from.getName()), from.getNamesOnly(), from.getSkip()});
+}
+
+kv::Operation read_lease_keys(LeaseKeysOperation::Reader from) {
+  return kv::LeasesOperation{.lease = kv::LeaseId(from.getLease()),
+                             .keys = true,
+                             .keys_after = to_string(from.getAfter())};
+}
+
 Result<kv::UsersResult> read_users(UsersResult::Reader from) {
   kv::UsersResult to{from.getEnabled(), from.getAll(), kv::Index(from.getChanged()), {}, {}};
+  to.next = from.getNext();
   Status status = check_elements("users", from.getUsers().size());
   if (status.is_ok()) status = check_elements("roles", from.getRoles().size());
   if (!status.is_ok()) return status;
@@ -173,6 +189,10 @@ Result<kv::Operation> read_operation(Operation::Reader from, std::size_t& elemen
       return read_rights(from.getRights());
     case Operation::USERS:
       return kv::Operation(kv::UsersOperation{});
+    case Operation::USERS_PAGE:
+      return read_users_page(from.getUsersPage());
+    case Operation::LEASE_KEYS:
+      return read_lease_keys(from.getLeaseKeys());
   }
   return unknown("operation", from.which());
 }

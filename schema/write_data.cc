@@ -71,6 +71,7 @@ void write_users(const kv::UsersResult& from, UsersResult::Builder to) {
   to.setEnabled(from.enabled);
   to.setAll(from.all);
   to.setChanged(from.changed.value);
+  to.setNext(from.next);
   auto users = to.initUsers(size32(from.users.size()));
   for (unsigned i = 0; i < users.size(); ++i) {
     users[i].setName(from.users[i].name);
@@ -135,6 +136,11 @@ struct WriteOperation {
   }
   void operator()(const kv::RevokeOperation& from) { to.initRevoke().setLease(from.lease.value); }
   void operator()(const kv::LeasesOperation& from) {
+    if (!from.keys_after.empty()) {
+      auto keys = to.initLeaseKeys();
+      keys.setLease(from.lease.value);
+      return keys.setAfter(to_data(from.keys_after));
+    }
     auto leases = to.initLeases();
     leases.setLease(from.lease.value);
     leases.setAfter(from.after.value);
@@ -151,7 +157,14 @@ struct WriteOperation {
     write_permission(from.permission, change.initPermission());
     change.setRights(from.rights);
   }
-  void operator()(const kv::UsersOperation&) { to.setUsers(); }
+  void operator()(const kv::UsersOperation& from) {
+    if (from.listed == kv::UsersOperation::Listed::kAll) return to.setUsers();
+    auto page = to.initUsersPage();
+    page.setListed(static_cast<std::uint8_t>(from.listed));
+    page.setName(from.name);
+    page.setNamesOnly(from.names_only);
+    page.setSkip(from.skip);
+  }
 };
 
 struct WriteResult {

@@ -3,10 +3,10 @@ find_package(spdlog REQUIRED)
 find_package(CLI11 REQUIRED)
 find_package(nlohmann_json REQUIRED)
 
-foreach(wing process replica detector status threads door offline)
+foreach(wing process replica detector status threads pipeline door offline)
   add_subdirectory(${wing})
 endforeach()
 
 holdfast_library(server DEPENDS holdfast_server_door holdfast_server_offline)
 add_executable(holdfastd main.cc)
-target_link_libraries(holdfastd PRIVATE holdfast_server holdfast_etcd ${HOLDFAST_ALLOCATOR})
+target_link_libraries(holdfastd PRIVATE holdfast_server ${HOLDFAST_ALLOCATOR})

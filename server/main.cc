@@ -1,31 +1,34 @@
 // The program holdfastd. It reads the command line, starts the threads of one member
-// (server/node.h) and the port for clients of etcd, waits for SIGTERM or SIGINT, and shuts down in
+// (server/node.h), waits for SIGTERM or SIGINT, and shuts down in
 // order. Commands that run no member, such as `recover`, go to server/offline/. All threads of the
 // server are made here, but for the one that writes log lines, and those of libraries.
 #include <pthread.h>
 #include <signal.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <chrono>
 #include <cstdio>
 #include <cstdlib>
+#include <future>
 #include <memory>
 #include <string>
-#include <string_view>
 #include <thread>
 #include <vector>
 
+#include "base/commit.h"
 #include "base/core_dumps.h"
 #include "base/open_files.h"
 #include "base/text.h"
 #include "base/variables.h"
-#include "etcd/port.h"
 #include "server/node.h"
 #include "server/offline/offline.h"
 #include "server/process/certificates.h"
 #include "server/process/config.h"
 #include "server/process/fault_plane.h"
 #include "server/process/log_sink.h"
-#include "server/status/etcd_figures.h"
+#include "server/process/notify_socket.h"
+#include "server/status/shared.h"
 #include "server/threads/watchdog.h"
 
 /// The allocator, jemalloc, reads its settings from this name before main() begins.
@@ -45,15 +48,17 @@ constexpr std::uint32_t kStopMs = 2000;
 /// How long an end without the destructors waits until the last log lines are written.
 constexpr std::uint32_t kLastLinesMs = 200;
 
-/// Blocks SIGTERM, SIGINT and SIGHUP in this thread and in all threads that it starts, so that only
-/// wait_for_end() receives them, and EndWhileOpening before it. Ignores SIGPIPE: a write to a
-/// broken connection then returns an error instead of ending the process.
+/// Blocks SIGTERM, SIGINT, SIGHUP, SIGUSR1 and SIGUSR2 in this thread and in all threads that it
+/// starts, so that only wait_for_end() receives them, and EndWhileOpening before it. Ignores
+/// SIGPIPE: a write to a broken connection then returns an error instead of ending the process.
 sigset_t block_signals() {
   sigset_t signals;
   sigemptyset(&signals);
   sigaddset(&signals, SIGTERM);
   sigaddset(&signals, SIGINT);
   sigaddset(&signals, SIGHUP);
+  sigaddset(&signals, SIGUSR1);
+  sigaddset(&signals, SIGUSR2);
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
   signal(SIGPIPE, SIG_IGN);
   return signals;
@@ -61,7 +66,8 @@ sigset_t block_signals() {
 
 /// Waits for SIGTERM or SIGINT, and returns which one came. Meanwhile it looks for new
 /// certificates. SIGHUP comes when a terminal closes, or from somebody who expects the
-/// configuration to be read again. Neither is a reason to end a member, so it is only logged.
+/// configuration to be read again. Tools that rotate logs send SIGUSR1 or SIGUSR2. None of that is
+/// a reason to end a member, so it is only logged.
 int wait_for_end(const sigset_t& signals, server::LogSink& lines) {
   constexpr timespec kLookAgain{.tv_sec = 5, .tv_nsec = 0};
   for (;;) {
@@ -72,6 +78,10 @@ int wait_for_end(const sigset_t& signals, server::LogSink& lines) {
       lines.write(
           server::LogLevel::kInfo, "SIGHUP ignored",
           {{"reason", "flags are read at start only, and new certificates are found without it"}});
+    } else if (number == SIGUSR1 || number == SIGUSR2) {
+      lines.write(server::LogLevel::kInfo,
+                  number == SIGUSR1 ? "SIGUSR1 ignored" : "SIGUSR2 ignored",
+                  {{"reason", "a member logs to stderr, and has no file to open again"}});
     }
   }
 }
@@ -103,6 +113,43 @@ class EndWhileOpening {
     ::_exit(0);
   }
 
+  std::thread thread_;
+};
+
+void tell_systemd(const char* state, server::LogSink& lines) {
+  const base::Status status = server::notify_systemd(state);
+  if (status.is_ok()) return;
+  lines.write(server::LogLevel::kWarn, "cannot notify systemd",
+              {{"state", std::string(state)}, {"reason", status.to_string()}});
+}
+
+/// Feeds the watchdog of systemd, but only if the loop and the door have both turned since the last
+/// time. It has a thread that reads no file: a restart would not help against a disk that hangs.
+class SystemdWatchdog {
+ public:
+  SystemdWatchdog(const server::Activities& activities, server::LogSink& lines) {
+    if (const std::uint64_t limit_ms = server::systemd_watchdog_ms(); limit_ms != 0) {
+      const std::chrono::milliseconds pause(std::clamp<std::uint64_t>(limit_ms / 4, 1, 5000));
+      thread_ = std::thread([&activities, &lines, pause, ended = end_.get_future()] {
+        pthread_setname_np(pthread_self(), "systemd");
+        std::uint64_t loop_ms = 0, door_ms = 0;
+        while (ended.wait_for(pause) == std::future_status::timeout) {
+          const std::uint64_t loop = activities.loop.at_ms, door = activities.door.at_ms;
+          if (loop <= loop_ms || door <= door_ms) continue;
+          loop_ms = loop;
+          door_ms = door;
+          tell_systemd("WATCHDOG=1", lines);
+        }
+      });
+    }
+  }
+  ~SystemdWatchdog() {
+    end_.set_value();
+    if (thread_.joinable()) thread_.join();
+  }
+
+ private:
+  std::promise<void> end_;
   std::thread thread_;
 };
 
@@ -156,84 +203,6 @@ void start(std::vector<std::thread>& threads, server::Node& node) {
   }
 }
 
-/// The message of the line about a call that has ended with this code of gRPC. Anybody can be
-/// refused, or cancel his calls, as often as he likes. So these lines are limited. After INTERNAL
-/// and UNAVAILABLE the change may have taken effect.
-std::string_view audit_of(int code) {
-  switch (code) {
-    case 0:   // OK
-    case 13:  // INTERNAL
-    case 14:  // UNAVAILABLE, also after a time-out
-      return server::LogSink::kAudit;
-    case 1:  // CANCELLED
-      return "audit: cancelled";
-    default:
-      return "audit: refused";
-  }
-}
-
-etcd::MemberView view_of(const server::Shared& shared) {
-  const auto status = shared.board.read();
-  return {.has_leader = static_cast<bool>(status->replica.core.leader),
-          .term = status->replica.core.term,
-          .revision = status->replica.position.revision,
-          .db_bytes = server::db_bytes(shared),
-          .db_quota_bytes = server::db_quota_bytes(shared)};
-}
-
-std::vector<etcd::InitialMember> initial_cluster(const server::Config& config) {
-  std::vector<etcd::InitialMember> members;
-  for (const server::MemberConfig& each : config.members)
-    members.push_back({each.id, each.name, each.peer.to_string(), each.client_address});
-  return members;
-}
-
-/// The port for clients of etcd, with its thread, if the configuration asks for it.
-class EtcdPort {
- public:
-  ~EtcdPort() {
-    if (port_ == nullptr) return;
-    port_->stop();
-    thread_.join();
-  }
-  /// Requires: the member listens. Errors: kInvalidArgument, kIo, naming the address.
-  base::Status start(const server::Config& config, const server::Node& node,
-                     server::LogSink& lines) {
-    if (!config.listen_etcd) return base::Status::ok();
-    const std::string& host = config.listen_client.host;
-    const bool everywhere = host == "0.0.0.0" || host == "::";
-    port_ = std::make_unique<etcd::Port>(etcd::PortOptions{
-        .listen = *config.listen_etcd,
-        .address = config.etcd_address(),
-        .endpoint = net::Address{everywhere ? "127.0.0.1" : host, node.client_port()}.to_string(),
-        .http_address = config.listen_http.to_string(),
-        .cluster = config.cluster,
-        .member = config.self,
-        .initial_cluster = initial_cluster(config),
-        .joins = config.join,
-        .view = [&node] { return view_of(node.shared()); },
-        .checks_rights = [&node] { return node.authenticates(); },
-        .knows_token = [&node](const std::string& token) { return node.knows_token(token); },
-        .audit =
-            [&lines](const std::string& from, const std::string& call, int outcome) {
-              lines.write(server::LogLevel::kInfo, audit_of(outcome),
-                          {{"from", from},
-                           {"what", "etcd " + call},
-                           {"outcome", outcome == 0 ? "ok" : "gRPC " + std::to_string(outcome)}});
-            }});
-    auto started = port_->started();
-    thread_ = std::thread([this] {
-      pthread_setname_np(pthread_self(), "etcd");
-      port_->run();
-    });
-    return started.get();
-  }
-
- private:
-  std::unique_ptr<etcd::Port> port_;
-  std::thread thread_;
-};
-
 /// Ends the threads. Returns false if one of them hangs in a call to the disk. The process can end
 /// without that thread, because no answer was given that depends on its unfinished work.
 bool stop(server::Node& node, std::vector<std::thread>& threads) {
@@ -246,9 +215,7 @@ bool stop(server::Node& node, std::vector<std::thread>& threads) {
 /// Runs the member until SIGTERM or SIGINT. Returns the exit code.
 int serve(const server::Config& config, server::Node& node, server::LogSink& lines,
           const sigset_t& signals) {
-  EtcdPort etcd_port;
-  base::Status status = node.wait_until_listening();
-  if (status.is_ok()) status = etcd_port.start(config, node, lines);
+  const base::Status status = node.wait_until_listening();
   if (!status.is_ok()) {
     lines.write(server::LogLevel::kError, "cannot listen",
                 {{"reason", status.to_string()},
@@ -261,8 +228,13 @@ int serve(const server::Config& config, server::Node& node, server::LogSink& lin
                {"http", config.listen_http.to_string()},
                {"etcd", config.etcd_address()},
                {"version", std::string(HOLDFAST_VERSION)},
-               {"pid", static_cast<std::uint64_t>(::getpid())}});
+               {"pid", static_cast<std::uint64_t>(::getpid())},
+               {"commit", std::string(base::commit())}});
+  // Not only once there is a leader: whoever starts the members one by one would wait for ever.
+  tell_systemd("READY=1", lines);
+  const SystemdWatchdog watchdog(node.shared().activities, lines);
   const int signal_number = wait_for_end(signals, lines);
+  tell_systemd("STOPPING=1", lines);
   lines.write(server::LogLevel::kInfo, "shutting down",
               {{"signal", static_cast<std::uint64_t>(signal_number)}});
   const bool drained = node.drain(kDrainMs);

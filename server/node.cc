@@ -11,7 +11,6 @@
 
 #include "base/clock.h"
 #include "server/door/door_thread.h"
-#include "server/door/tokens.h"
 #include "server/process/certificates.h"
 #include "server/status/journal_file.h"
 #include "server/status/shared.h"
@@ -73,10 +72,10 @@ LoopOptions loop_options(const Config& config, const storage::LogStore& log,
 
 DoorOptions door_options(const Protections& protections, const RecoveredRights& rights) {
   DoorOptions options;
-  options.client.recovered_rights = rights;
-  options.client.admission.sheds = protections.shedding;
+  options.pipeline.recovered_rights = rights;
+  options.pipeline.admission.sheds = protections.shedding;
   if (!protections.ceiling) options.buffer_bytes = SIZE_MAX;
-  options.client.turns = protections.turns;
+  options.pipeline.turns = protections.turns;
   return options;
 }
 
@@ -95,6 +94,17 @@ std::string revoked_at_opening(const raft::Recovered& recovered) {
     if (configuration && !configuration->joint()) revoked = configuration->revoked;
   }
   return revoked;
+}
+
+/// What was revoked before this start is refused from the first connection on. Errors: as
+/// check_certified_cluster().
+Status judge_certificates(const Config& config, const raft::Recovered& recovered, LogSink& lines) {
+  const std::string revoked = revoked_at_opening(recovered);
+  refuse_certificates(revoked);
+  const bool awaits_state =
+      !recovered.applied && (config.join || recovered.quarantined || recovered.marker.index);
+  return check_certified_cluster(config, awaits_state ? std::nullopt : std::optional(revoked),
+                                 lines);
 }
 
 /// The status that clients see until the loop thread has published its first one.
@@ -165,11 +175,6 @@ class Node::Impl {
 
   const DoorThread& door() const { return door_; }
   const Shared& shared() const { return shared_; }
-  bool authenticates() const { return shared_.rights.read()->enabled; }
-  std::optional<bool> knows_token(const std::string& token) const {
-    const auto found = find_login(shared_, token);
-    return found ? std::optional(found->is_ok()) : std::nullopt;
-  }
 
  private:
   Role role(std::string name, Activity& activity, std::function<void()> run);
@@ -187,7 +192,8 @@ class Node::Impl {
   ApplyThread apply_;
   DiskThread disk_;
   LoopThread loop_;
-  PasswordThread passwords_;
+  BackgroundThread passwords_;
+  BackgroundThread reader_;
   DoorThread door_;
   std::future<Status> loop_started_;
   std::future<Status> door_started_;
@@ -231,16 +237,18 @@ Node::Impl::Impl(const Config& config, LogSink& lines, End end, FaultPlane& faul
       loop_(loop_options(config, directory_->log(), std::move(recovered), position_, faults),
             shared_,
             {log_, disk_, apply_,
-             [this](std::vector<ClientAnswer> answers) { door_.answer(std::move(answers)); }}),
-      door_(
-          door_options(config.protections, recovered_rights_), shared_, {apply_, disk_},
-          [this](std::vector<ClientRequest>&& requests, std::size_t size_bytes) {
-            return loop_.try_request(std::move(requests), size_bytes);
-          },
-          [this](std::vector<ClientRequest>&& requests, std::size_t size_bytes) {
-            return loop_.try_lease_request(std::move(requests), size_bytes);
-          },
-          passwords_),
+             [this](std::vector<ClientAnswer> answers) { door_.answer(std::move(answers)); },
+             [this](base::MemberId from, auto socket) { door_.take(from, std::move(socket)); }}),
+      door_(door_options(config.protections, recovered_rights_), shared_,
+            {{apply_, disk_},
+             [this](std::vector<ClientRequest>&& requests, std::size_t size_bytes) {
+               return loop_.try_request(std::move(requests), size_bytes);
+             },
+             [this](std::vector<ClientRequest>&& requests, std::size_t size_bytes) {
+               return loop_.try_lease_request(std::move(requests), size_bytes);
+             },
+             passwords_,
+             reader_}),
       loop_started_(loop_.started()),
       door_started_(door_.started()) {
   apply_.watch_space(shared_.space);
@@ -287,6 +295,7 @@ std::vector<Node::Role> Node::Impl::roles() {
           role("apply", all.apply, [this] { apply_.run(); }),
           role("disk", all.disk, [this] { disk_.run(); }),
           role("passwords", all.passwords, [this] { passwords_.run(); }),
+          role("reader", all.reader, [this] { reader_.run(); }),
           role("watchdog", all.watchdog, [this] { watchdog_.run(); })};
 }
 
@@ -314,11 +323,14 @@ bool Node::Impl::drain(std::uint32_t timeout_ms) {
   std::vector<LoopEvent> events;
   events.emplace_back(DrainEvent{});
   loop_.post(std::move(events));
-  return poll_until(timeout_ms, [this] {
+  const bool drained = poll_until(timeout_ms, [this] {
     const auto status = shared_.board.read();
     return status->replica.draining && status->replica.pending_requests == 0 &&
            status->replica.core.role != raft::Role::kLeader;
   });
+  door_.drain_etcd();
+  (void)poll_until(timeout_ms, [this] { return door_.is_etcd_drained(); });
+  return drained;
 }
 
 void Node::Impl::stop() {
@@ -328,6 +340,7 @@ void Node::Impl::stop() {
   apply_.stop();
   disk_.stop();
   passwords_.stop();
+  reader_.stop();
   watchdog_.stop();
 }
 
@@ -369,8 +382,8 @@ Result<std::unique_ptr<Node>> Node::open(const Config& config, LogSink& lines, F
       directory.value()->log(), machine->position(),
       config.join ? raft::Configuration() : initial_configuration(config.members));
   if (!recovered) return recovered.status();
-  // What was revoked before this start is refused from the first connection on.
-  refuse_certificates(revoked_at_opening(recovered.value()));
+  if (Status status = judge_certificates(config, recovered.value(), lines); !status.is_ok())
+    return status;
   lines.write(recovered->quarantined ? LogLevel::kError : LogLevel::kInfo, "data directory opened",
               {{"path", config.data_dir},
                {"epoch", directory.value()->log().opening().epoch},
@@ -399,12 +412,6 @@ std::uint16_t Node::client_port() const {
 }
 const Shared& Node::shared() const {
   return impl_->shared();
-}
-bool Node::authenticates() const {
-  return impl_->authenticates();
-}
-std::optional<bool> Node::knows_token(const std::string& token) const {
-  return impl_->knows_token(token);
 }
 std::uint16_t Node::http_port() const {
   return impl_->door().http_port();

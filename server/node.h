@@ -46,13 +46,9 @@ class Node {
   std::uint16_t http_port() const;
   /// What any thread may read of this member.
   const Shared& shared() const;
-  /// Whether this cluster checks who its clients are, as far as this member knows. Any thread.
-  bool authenticates() const;
-  /// Whether the token is that of a login. nullopt: this member may learn of it soon. Any thread.
-  std::optional<bool> knows_token(const std::string& token) const;
 
   /// Refuses new requests, waits for the pending ones, and hands leadership over. Returns false if
-  /// that took longer than `timeout_ms`.
+  /// that took longer than `timeout_ms`. Calls at the etcd port then get another second.
   bool drain(std::uint32_t timeout_ms);
   /// Tells all threads to end. The workers first finish what is queued. Each role's run() returns
   /// soon after, unless its thread hangs in a call to the disk.

@@ -157,8 +157,6 @@ raft::BulkLane Network::bulk_lane(std::size_t node, std::size_t peer) {
 }
 
 void Network::count_traffic(Ends ends, const raft::Message& message) {
-  link(ends.from, ends.to).sender = message.from;
-  // A real link to a member that is gone would be down, and carry none of the leader's probes.
   if (link(ends.to, ends.from).sender != message.to) return;
   Traffic& traffic = link(ends.from, ends.to).traffic;
   traffic.add(message);
@@ -170,10 +168,16 @@ void Network::count_traffic(Ends ends, const raft::Message& message) {
 }
 
 void Network::transmit(Ends ends, raft::Message message) {
+  link(ends.from, ends.to).sender = message.from;
   if (checks_traffic_) count_traffic(ends, message);
   const std::size_t bytes = raft::size_bytes(message);
   const raft::Lane lane = raft::lane_of(message);
   if (swallowed(ends, lane, bytes)) return;
+  // A real link to a member that is gone would be down. So on a narrow or long link, the leader's
+  // probes for it must not stand in the way of the member that runs on its node now.
+  const raft::MemberId there = link(ends.to, ends.from).sender;
+  if (there && there != message.to && link(ends.from, ends.to).speeds.round_trip > 0)
+    return straggle(ends, message);
   const bool chunk = std::holds_alternative<raft::InstallSnapshot>(message.body);
   put_on_the_wire(
       ends, lane, bytes,

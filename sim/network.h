@@ -100,7 +100,7 @@ class Network {
   struct Link {
     Speeds speeds;
     Traffic traffic;
-    base::MemberId sender;  // of the last message that was counted
+    base::MemberId sender;  // of the last message
     bool cut = false;
     bool holds = false;
     Time more_delay = 0;

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/door/admission.h"
+#include "server/pipeline/admission.h"
 #include "server/status/apply_backlog.h"
 #include "sim/fenced_log.h"
 #include "sim/node.h"

@@ -51,6 +51,7 @@ rocksdb::ColumnFamilyOptions family_options(const LogDatabase::Options& asked) {
   // Each new table goes on to the second level at once, because a cut drops none of the first. That
   // costs nothing, as long as tables do not overlap.
   options.level0_file_num_compaction_trigger = 1;
+  options.level_compaction_dynamic_level_bytes = false;  // from RocksDB 8.4 on, true is the default
   rocksdb::BlockBasedTableOptions table;
   table.format_version = kTableFormatVersion;
   table.block_cache = rocksdb::NewLRUCache(4 << 20, 1);

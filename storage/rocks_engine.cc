@@ -109,6 +109,7 @@ rocksdb::ColumnFamilyOptions family_options(
   // A compaction needs room for its result while its input is still there. It may merge the whole
   // first level at once. So that level is small enough for the reserve (Shares).
   options.max_bytes_for_level_base = 4 * memtable_bytes;
+  options.level_compaction_dynamic_level_bytes = false;  // from RocksDB 8.4 on, true is the default
   options.max_compaction_bytes = 8 * memtable_bytes;
   options.table_properties_collector_factories = {std::move(collector)};
   // A commit brings its rows in order. So the place of a new row is near that of the one before it,
@@ -273,8 +274,11 @@ base::Result<std::shared_ptr<RocksInstance>> RocksInstance::open(const std::stri
 
 void RocksInstance::close() {
   if (db == nullptr) return;
-  for (const rocksdb::Snapshot* each : snapshots) db->ReleaseSnapshot(each);
-  snapshots.clear();
+  {
+    std::lock_guard lock(mutex);
+    for (const rocksdb::Snapshot* each : snapshots) db->ReleaseSnapshot(each);
+    snapshots.clear();
+  }
   for (rocksdb::ColumnFamilyHandle* each : families) db->DestroyColumnFamilyHandle(each);
   families.clear();
   db.reset();
@@ -303,7 +307,12 @@ Status RocksEngine::scan(
 
 Status RocksEngine::commit(const kv::EngineBatch& batch) {
   if (batch.empty()) return Status::ok();
-  rocksdb::WriteBatch writes;
+  // A buffer that grows would take up to three times its size, and a large delete has 100 MB.
+  constexpr std::size_t kHeadBytes = 12;  // of the batch, and at most of each change
+  std::size_t bytes = kHeadBytes;
+  for (const auto& change : batch.changes)
+    bytes += kHeadBytes + change.key.size() + (change.value ? change.value->size() : 0);
+  rocksdb::WriteBatch writes(bytes);
   for (const auto& change : batch.changes) {
     rocksdb::ColumnFamilyHandle* family = instance_->family(change.space);
     const rocksdb::Status added = change.value ? writes.Put(family, change.key, *change.value)
@@ -387,7 +396,7 @@ std::optional<std::string> RocksEngine::durable_meta(std::string_view key) {
 
 namespace {
 
-/// The state as it was at one moment. Other threads than the engine's may call only read().
+/// The state as it was at one moment. One thread at a time.
 class RocksSnapshot final : public kv::EngineSnapshot {
  public:
   explicit RocksSnapshot(std::shared_ptr<RocksInstance> instance)
@@ -405,7 +414,7 @@ class RocksSnapshot final : public kv::EngineSnapshot {
 
   base::Result<kv::EnginePage> read(const kv::EngineCursor& from,
                                     std::size_t limit_bytes) override {
-    std::lock_guard lock(instance_->mutex);
+    std::shared_lock lock(instance_->in_use);
     if (instance_->db == nullptr) return gone();
     kv::EnginePage page;
     std::size_t bytes = 0;
@@ -418,19 +427,23 @@ class RocksSnapshot final : public kv::EngineSnapshot {
     }
     return page;
   }
-  // Only the engine's thread calls get() and scan(), and only that thread closes the instance. So
-  // they need no lock. With one they would wait whenever the disk thread reads a page from a slow
-  // disk.
   base::Result<std::optional<std::string>> get(kv::Space space, std::string_view key) override {
+    std::shared_lock lock(instance_->in_use, std::defer_lock);
+    if (!scans_) lock.lock();
     if (instance_->db == nullptr) return gone();
     return storage::read(*instance_, space, key, snapshot_);
   }
   Status scan(
       kv::Space space, std::string_view begin, std::string_view end,
       const std::function<bool(std::string_view key, std::string_view value)>& visit) override {
+    std::shared_lock lock(instance_->in_use, std::defer_lock);
+    if (!scans_) lock.lock();
     if (instance_->db == nullptr) return gone();
     EmptyStretches& empty = empty_[static_cast<std::size_t>(space)];
-    return scan_rows({*instance_, snapshot_, space, end, empty}, begin, visit);
+    const bool is_nested = std::exchange(scans_, true);
+    Status status = scan_rows({*instance_, snapshot_, space, end, empty}, begin, visit);
+    scans_ = is_nested;
+    return status;
   }
 
  private:
@@ -458,6 +471,7 @@ class RocksSnapshot final : public kv::EngineSnapshot {
   const std::shared_ptr<RocksInstance> instance_;
   const rocksdb::Snapshot* const snapshot_;
   std::array<EmptyStretches, kv::kSpaces> empty_;  // what scan() has found
+  bool scans_ = false;  // so the lock is held, and a `visit` that reads must not take it again
 };
 
 /// The store that is to replace the state. Its destructor deletes its files, unless hand_over() was
@@ -516,7 +530,7 @@ Status RocksEngine::install(std::unique_ptr<kv::IncomingEngine> incoming) {
   CHECK(mine != nullptr, "a store of another kind");
   mine->hand_over();
   {
-    std::lock_guard reading(instance_->mutex);
+    std::lock_guard reading(instance_->in_use);
     instance_->close();
   }
   if (Status status = exchange_directories(path_, incoming_path()); !status.is_ok()) return status;

@@ -11,6 +11,7 @@
 #include <mutex>
 #include <optional>
 #include <set>
+#include <shared_mutex>
 #include <string>
 #include <utility>
 #include <vector>
@@ -27,7 +28,7 @@ namespace storage {
 
 /// An open database with its column families. close() and the destructor flush and close it.
 /// Invariant: after close(), `db` is null, and none of its snapshots is left. Only the thread that
-/// owns the instance closes it. Other threads hold `mutex` while they use `db`, so that it is not
+/// owns the instance closes it. Other threads share `in_use` while they use `db`, so that it is not
 /// closed meanwhile.
 struct RocksInstance {
   static base::Result<std::shared_ptr<RocksInstance>> open(const std::string& path,
@@ -43,7 +44,8 @@ struct RocksInstance {
   std::unique_ptr<rocksdb::Env> env;  // null: the default one; outlives db
   std::unique_ptr<rocksdb::DB> db;
   std::vector<rocksdb::ColumnFamilyHandle*> families;  // by space; owned, closed before db
-  std::mutex mutex;                              // keeps close() away from readers on other threads
+  std::shared_mutex in_use;                      // keeps close() away from readers on other threads
+  std::mutex mutex;                              // never held while the disk is used
   std::set<const rocksdb::Snapshot*> snapshots;  // not released yet; guarded by mutex
 };
 

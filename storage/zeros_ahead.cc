@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -17,6 +18,8 @@ using rocksdb::IOStatus;
 
 /// Zeros make the disk write each byte twice. For a large write that costs more than it saves.
 constexpr std::size_t kSmallWriteBytes = kZerosAheadBytes / 4;
+/// So does it for a small one among larger ones, which would soon use up the zeros.
+constexpr std::size_t kSmallMeanBytes = kZerosAheadBytes / 16;
 
 /// Invariant: zeros never replace a byte that RocksDB has written.
 class ZerosAheadFile final : public rocksdb::FSWritableFileOwnerWrapper {
@@ -45,7 +48,9 @@ class ZerosAheadFile final : public rocksdb::FSWritableFileOwnerWrapper {
   IOStatus after_append(IOStatus status, std::size_t bytes) {
     failed_ = failed_ || !status.ok();
     end_ += bytes;
-    if (failed_ || end_ < zeros_end_ || bytes > kSmallWriteBytes) return status;
+    mean_bytes_ = (15 * mean_bytes_ + std::min<std::size_t>(bytes, kZerosAheadBytes / 2)) / 16;
+    if (failed_ || end_ < zeros_end_ || bytes > kSmallWriteBytes || mean_bytes_ > kSmallMeanBytes)
+      return status;
     // A full disk may refuse the zeros. That is no error of the log, which does not need them.
     static const std::string zeros(kZerosAheadBytes, '\0');
     (void)write_at(second_, "", zeros, end_);
@@ -56,7 +61,8 @@ class ZerosAheadFile final : public rocksdb::FSWritableFileOwnerWrapper {
   const File second_;
   std::uint64_t end_ = 0;  // of what RocksDB has written
   std::uint64_t zeros_end_ = 0;
-  bool failed_ = false;  // a write has failed, so `end_` may be wrong
+  std::size_t mean_bytes_ = 0;  // of the last writes
+  bool failed_ = false;         // a write has failed, so `end_` may be wrong
 };
 
 class ZerosAheadFileSystem final : public rocksdb::FileSystemWrapper {

@@ -1,5 +1,5 @@
 // A file system for the database of the Raft log. It writes zeros after the last record of a
-// write-ahead file, unless that record was large. That makes syncs faster. Any thread.
+// write-ahead file, unless records are large. That makes syncs faster. Any thread.
 //
 //   | synced records | new record | zeros ...            |
 //                    ^ the next sync writes only this block

@@ -101,6 +101,10 @@ class Watches final : public Actor {
     for (std::size_t i = 0; i < stage_.cluster.size(); ++i)
       watches_.push_back(std::make_unique<Watch>(stage_, "watch-" + stage_.cluster.name(i), i));
     watches_.push_back(std::make_unique<Watch>(stage_, "watch-any", std::nullopt));
+    while (watches_.size() < stage_.watchers) {
+      const std::string name = "watch-" + std::to_string(watches_.size() + 1);
+      watches_.push_back(std::make_unique<Watch>(stage_, name, std::nullopt));
+    }
     for (auto& watch : watches_) watch->begin(1);
   }
   /// Waits until each watch was told as much as the members have.

@@ -1,6 +1,7 @@
 #include "net/peer/link.h"
 
 #include <algorithm>
+#include <string_view>
 #include <utility>
 
 #include "base/clock.h"
@@ -16,6 +17,7 @@ namespace {
 constexpr std::size_t kCallBytes = 2048;
 /// A longer dial would delay the end of a partition: TCP repeats its SYN ever more rarely.
 constexpr std::uint32_t kMaxDialTimeouts = 4;
+constexpr char kNoConnection[] = "no connection in time";
 
 }  // namespace
 
@@ -28,7 +30,10 @@ Link::Link(Loop& loop, const LinksOptions& options, const PeerAddress& peer,
       queue_bytes_(queue_bytes),
       up_(std::move(up)),
       down_(std::move(down)),
-      refused_(std::move(refused)),
+      refused_([this, tell = std::move(refused)](std::string why) {
+        why_ = why;
+        tell(std::move(why));
+      }),
       random_(seed),
       backoff_ms_(options.backoff_ms),
       dial_timeout_ms_(options.dial_timeout_ms),
@@ -49,13 +54,38 @@ bool Link::unreachable() const {
 void Link::also_at(const Address& address) {
   if (address != peer_.address) {
     other_ = address;
-  } else if (std::exchange(at_other_, false) && is_up_) {
-    lost();  // it is back where the configuration has it
+    return;
   }
+  // It is where the configuration has it.
+  other_ = {};
+  other_failure_ = {};
+  other_answers_ = false;
+  if (!std::exchange(at_other_, false) || pauses_) return;
+  watch_ = nullptr;
+  lost();
+}
+
+Reach Link::reach() const {
+  Reach reach;
+  if (is_up_ && dialled_ != peer_.address) reach.moved_to = dialled_;
+  for (const DialFailure* each : {&failure_, &other_failure_}) {
+    if (!each->reason.empty()) reach.failures.push_back(*each);
+  }
+  return reach;
+}
+
+void Link::hurry() {
+  if (!pauses_ || std::exchange(hurried_, true)) return;
+  ++connection_;
+  dial();
 }
 
 void Link::dial() {
+  pauses_ = false;
+  dialled_ = at_other_ ? other_ : peer_.address;
+  why_.clear();
   if (unreachable()) {
+    why_ = kNoConnection;
     watch_ = loop_.timer()
                  .afterDelay(options_.dial_timeout_ms * kj::MILLISECONDS)
                  .then([this] { lost(); })
@@ -63,7 +93,7 @@ void Link::dial() {
     return;
   }
   const std::uint64_t began_ms = base::boot_ms();
-  watch_ = net::dial(loop_, at_other_ ? other_ : peer_.address, dial_timeout_ms_)
+  watch_ = net::dial(loop_, dialled_, dial_timeout_ms_)
                .then([this, began_ms](std::shared_ptr<Socket> socket) {
                  note_dial(began_ms);
                  connected(std::move(socket));
@@ -83,12 +113,12 @@ void Link::note_dial(std::uint64_t began_ms) {
 }
 
 void Link::failed(const kj::Exception& exception) {
-  if (exception.getType() == kj::Exception::Type::FAILED) {
-    // KJ writes "what; expression = value; …". The last value is the reason.
-    const std::string all = exception.getDescription().cStr();
-    const auto equals = all.rfind(" = ");
-    refused_(equals == std::string::npos ? all : all.substr(equals + 3));
-  }
+  // KJ writes "what; expression = value; …". The last value is the reason.
+  const std::string all = exception.getDescription().cStr();
+  const auto equals = all.rfind(" = ");
+  why_ = equals == std::string::npos ? all : all.substr(equals + 3);
+  if (all.starts_with("cannot connect in time")) why_ = kNoConnection;
+  if (exception.getType() == kj::Exception::Type::FAILED) refused_(why_);
   lost();
 }
 
@@ -111,21 +141,50 @@ void Link::connected(std::shared_ptr<Socket> socket) {
   calls_.add(rpc_->on_disconnect().then([this, mine = connection_] {
     if (mine == connection_) lost();
   }));
-  calls_.add(KJ_ASSERT_NONNULL(client_).whenResolved().then(
-      [this, mine = connection_] {
-        if (mine == connection_) answered();
-      },
-      [this, mine = connection_](kj::Exception&&) {
-        if (mine == connection_) lost();
-      }));
+  identify();
   // The first message may be a large one, and the peer must know whom to tell of its progress.
   if (socket_names_nobody) tell_receiving(0);
 }
 
-/// An answer proves that the loop of the peer works and speaks our protocol.
-void Link::answered() {
+void Link::identify() {
+  why_ = "it hangs up without an answer: check that this is its peer port";
+  auto asked = KJ_ASSERT_NONNULL(client_).identifyRequest().send();
+  calls_.add(asked.then(
+      [this, mine = connection_](capnp::Response<schema::Peer::IdentifyResults>&& answer) {
+        if (mine != connection_) return;
+        if (answer.getCluster() != options_.cluster.value) {
+          identified("it belongs to another cluster (cluster id " +
+                     base::to_hex(answer.getCluster()) + ", not " +
+                     base::to_hex(options_.cluster.value) + "): compare --cluster-token");
+        } else if (answer.getMember() != peer_.id.value) {
+          identified("another member answers there (id " + base::to_hex(answer.getMember()) +
+                     "): compare --name and --initial-cluster");
+        } else {
+          identified("");
+        }
+      },
+      [this, mine = connection_](kj::Exception&& exception) {
+        if (mine != connection_) return;
+        if (exception.getType() != kj::Exception::Type::UNIMPLEMENTED) return lost();
+        // An older member lacks the method, and a client port the whole interface.
+        const std::string_view text = exception.getDescription().cStr();
+        const bool is_peer = text.find("interface not implemented") == std::string_view::npos;
+        identified(is_peer ? "" : "that is a client port, and not its peer port");
+      }));
+}
+
+/// `wrong`: why this is not the peer; empty: it is.
+void Link::identified(std::string wrong) {
+  why_ = std::move(wrong);
+  if (!why_.empty()) return lost();
+  if (at_other_ && !std::exchange(other_answers_, true)) {
+    // The peer may only just have started, and answer at both. It has not moved then.
+    backoff_ms_ = options_.backoff_ms;
+    return lost();
+  }
+  other_answers_ = false;
+  failure_ = other_failure_ = {};
   unanswered_checks_ = 0;
-  if (is_up_) return;
   is_up_ = true;
   // Not as soon as there is a connection: a peer that accepts connections and closes them at once
   // would be dialled without a pause.
@@ -133,10 +192,27 @@ void Link::answered() {
   up_();
 }
 
+/// An answer proves that the loop of the peer works.
+void Link::answered() {
+  if (is_up_) unanswered_checks_ = 0;
+}
+
+/// Why a connection that was up has ended is left to the next attempt to find out.
+void Link::note_failure() {
+  if (is_up_ || why_.empty()) return;
+  if (dialled_ == peer_.address) {
+    failure_ = {dialled_, why_};
+  } else if (dialled_ == other_) {
+    other_failure_ = {dialled_, why_};
+    other_answers_ = false;
+  }
+}
+
 /// Closes the connection and dials again after a pause. This may run inside a callback of that
 /// connection, so the connection is destroyed in a later turn.
 void Link::lost() {
   if (rpc_ != nullptr && !rpc_->refusal().empty()) refused_(rpc_->refusal());
+  note_failure();
   const std::uint64_t wait_ms = random_.between(backoff_ms_ / 2 + 1, backoff_ms_);
   backoff_ms_ = std::min(backoff_ms_ * 2, options_.backoff_max_ms);
   ++connection_;
@@ -146,6 +222,7 @@ void Link::lost() {
         client_ = nullptr;
         rpc_.reset();
         under_way_bytes_ = 0;
+        pauses_ = true;
         if (std::exchange(is_up_, false)) {
           down_();
         } else {
@@ -205,6 +282,7 @@ void Link::tell_receiving(std::uint64_t bytes) {
 
 void Link::await(kj::Promise<void> answer, std::size_t bytes, bool chunk) {
   under_way_bytes_ += bytes;
+  sent_bytes_ += bytes - kCallBytes;
   chunks_ += chunk;
   const auto mine = connection_;
   calls_.add(answer.then(
@@ -243,11 +321,13 @@ Segments Link::segments() const {
 }
 
 void Link::check() {
+  hurried_ = false;
   if (reset_by_fault()) return lost();
   if (rpc_ == nullptr || (is_up_ && under_way_bytes_ == 0)) {
     unanswered_checks_ = 0;
   } else if (++unanswered_checks_ > options_.silent_ms / kCheckMs) {
     unanswered_checks_ = 0;
+    why_ = "it accepts the connection, and does not answer";
     lost();
   }
 }

@@ -16,8 +16,8 @@
 
 namespace net::peer {
 
-/// A link is up once the loop of the peer has answered on it. An open TCP connection does not prove
-/// that: the kernel accepts connections for a stopped process, too.
+/// A link is up once the loop of the peer has said on it who it is. An open TCP connection proves
+/// nothing: the kernel accepts connections for a stopped process, too.
 /// Invariants:
 /// - At most queue_bytes are under way, which means sent and not answered yet. Only a message that
 ///   is alone may be larger.
@@ -57,9 +57,15 @@ class Link : private kj::TaskSet::ErrorHandler {
   bool chunk_in_flight() const { return in_flight() && chunks_ > 0; }
   /// Of the present connection.
   Segments segments() const;
-  /// The peer says that it is reached there. This member's configuration may be old, and name
-  /// another address. So while nobody answers at the one, the other is tried.
+  std::uint64_t sent_bytes() const { return sent_bytes_; }
+  Reach reach() const;
+  /// The peer or a flag says that it is reached there. This member's configuration may be old, and
+  /// name another address. So while nobody answers at the one, the other is tried.
   void also_at(const Address& address);
+  /// The peer has just connected to this member, so it is back. Ends a pause between two dials, at
+  /// most once in kCheckMs.
+  void hurry();
+  bool is_up() const { return is_up_; }
   /// Must be called every kCheckMs.
   void check();
 
@@ -72,7 +78,10 @@ class Link : private kj::TaskSet::ErrorHandler {
   bool reset_by_fault();
   void connected(std::shared_ptr<Socket> socket);
   void failed(const kj::Exception& exception);
+  void identify();
+  void identified(std::string wrong);
   void answered();
+  void note_failure();
   void lost();
   void taskFailed(kj::Exception&& exception) override;
 
@@ -91,8 +100,15 @@ class Link : private kj::TaskSet::ErrorHandler {
   std::weak_ptr<Socket> socket_;    // of rpc_
   kj::Maybe<schema::Peer::Client> client_;
   bool is_up_ = false;
-  Address other_;                 // see also_at(); port 0: none
-  bool at_other_ = false;         // the next attempt goes there
+  bool pauses_ = false;                  // between two dials
+  bool hurried_ = false;                 // since the last check()
+  Address other_;                        // see also_at(); port 0: none
+  bool at_other_ = false;                // the next attempt goes there
+  bool other_answers_ = false;           // the last attempt there has found the peer
+  Address dialled_;                      // of the present attempt
+  std::string why_;                      // it has failed; empty: that is not known
+  DialFailure failure_, other_failure_;  // of the two addresses; without a reason: none
+  std::uint64_t sent_bytes_ = 0;
   std::uint64_t connection_ = 0;  // number of the connection, to recognise late answers of old ones
   std::size_t under_way_bytes_ = 0;
   std::size_t chunks_ = 0;               // of snapshots, among these bytes

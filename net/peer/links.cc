@@ -8,8 +8,11 @@
 #include <kj/async.h>
 
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/identity.h"
+#include "net/detached_socket.h"
 #include "net/peer/codec.h"
+#include "net/peer/forwarding.h"
 #include "net/peer/link.h"
 #include "net/socket.h"
 
@@ -92,7 +95,14 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     if (found == peers_.end()) return {};
     LinkCounters counters = found->second.counters;
     counters.segments = found->second.bulk->segments();
+    counters.sent_bytes = found->second.liveness->sent_bytes() + found->second.bulk->sent_bytes();
+    counters.silent_ms = base::boot_ms() - found->second.heard_ms;
     return counters;
+  }
+
+  Reach reach(base::MemberId id) const override {
+    const auto found = peers_.find(id);
+    return found == peers_.end() ? Reach() : found->second.liveness->reach();
   }
 
   std::uint64_t refused_from_strangers() const override { return strangers_; }
@@ -157,9 +167,10 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
   /// A connection that another member has made to this one.
   struct Inflow {
     std::weak_ptr<Socket> socket;
-    base::MemberId from;            // zero: not known yet
-    std::uint64_t noted_bytes = 0;  // of the socket, at the last call or notice of progress
-    bool called = false;            // since the last check
+    base::MemberId from;              // zero: not known yet
+    std::uint64_t noted_bytes = 0;    // of the socket, at the last call or notice of progress
+    bool called = false;              // since the last check
+    std::uint64_t counted_bytes = 0;  // of the socket, in LinkCounters::received_bytes
   };
   struct Peer {
     PeerAddress address;
@@ -167,6 +178,7 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     std::unique_ptr<Link> bulk;
     LinkCounters counters;
     bool sending = false, receiving = false;  // as in raft::BulkLane
+    std::uint64_t heard_ms = base::boot_ms();
   };
 
   using Peers = std::map<base::MemberId, Peer>;
@@ -182,7 +194,24 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
         [this, id = address.id] { callbacks_.link_up(id); },
         [this, id = address.id] { callbacks_.link_down(id); }, refused);
     peer.bulk = std::make_unique<Link>(
-        loop_, options_, address, options_.queue_bytes, ++links_, [] {}, [] {}, refused);
+        loop_, options_, address, options_.queue_bytes, ++links_,
+        [this, id = address.id] { bulk_up(id); }, [] {}, refused);
+    for (const PeerAddress& first : options_.peers) {
+      if (first.id != address.id) continue;
+      peer.liveness->also_at(first.address);
+      peer.bulk->also_at(first.address);
+    }
+  }
+  void bulk_up(base::MemberId id) {
+    const auto found = peers_.find(id);
+    if (found != peers_.end() && found->second.liveness->is_up() && callbacks_.bulk_up)
+      callbacks_.bulk_up(id);
+  }
+  void hurry(base::MemberId id) {
+    const auto found = peers_.find(id);
+    if (found == peers_.end()) return;
+    found->second.liveness->hurry();
+    found->second.bulk->hurry();
   }
   /// This may run inside a callback of the very link that is removed. So the link is destroyed in a
   /// later turn.
@@ -219,6 +248,12 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
       if (hears(base::MemberId(told.getFrom()))) links_.take_progress(told);
       return kj::READY_NOW;
     }
+    kj::Promise<void> identify(IdentifyContext context) override {
+      auto results = context.getResults();
+      results.setCluster(links_.options_.cluster.value);
+      results.setMember(links_.options_.self.value);
+      return kj::READY_NOW;
+    }
 
    private:
     /// Whether to take what claims to come from this member.
@@ -229,27 +264,45 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
       }
       inflow_->from = from;
       inflow_->called = true;
-      if (faults_ == nullptr) return true;
-      faults_->identified(from);
-      // The message was read only to learn who sent it. Behind a cut link it must not arrive.
-      return !faults_->on(Direction::kIn).cut;
+      if (faults_ != nullptr) {
+        faults_->identified(from);
+        // The message was read only to learn who sent it. Behind a cut link it must not arrive.
+        if (faults_->on(Direction::kIn).cut) return false;
+      }
+      if (!std::exchange(heard_, true)) links_.hurry(from);
+      return true;
     }
 
     TcpLinks& links_;
     const base::MemberId proven_;
     const std::shared_ptr<SocketFaults> faults_;  // null: none can be injected
     const std::shared_ptr<Inflow> inflow_;
+    bool heard_ = false;
   };
 
+  static base::MemberId proven_by(const Socket& socket) {
+    const Identity* other = socket.other();
+    return other == nullptr ? base::MemberId() : base::member_id_of(other->cluster, other->name);
+  }
   void accept(std::shared_ptr<Socket> socket) {
+    auto greeted = read_greeting(loop_, *socket, options_.limits.incomplete_message_ms);
+    incoming_.add(greeted.then([this, socket](std::optional<Greeting> greeting) {
+      if (!greeting) return serve(socket);
+      const base::MemberId proven = proven_by(*socket);
+      if (greeting->cluster != options_.cluster || greeting->to != options_.self ||
+          (proven && greeting->from != proven) || !callbacks_.forwarding) {
+        return void(++strangers_);
+      }
+      callbacks_.forwarding(greeting->from, std::make_shared<DetachedSocket>(*socket));
+    }));
+  }
+  void serve(std::shared_ptr<Socket> socket) {
     std::shared_ptr<SocketFaults> faults;
     if (options_.faults != nullptr) {
       faults = std::make_shared<SocketFaults>(*options_.faults, base::MemberId(), ++links_);
       socket->meet(faults);
     }
-    const Identity* other = socket->other();
-    const auto proven =
-        other == nullptr ? base::MemberId() : base::member_id_of(other->cluster, other->name);
+    const base::MemberId proven = proven_by(*socket);
     inflows_.push_back(std::make_shared<Inflow>(Inflow{socket, proven}));
     incoming_.add(serve_rpc(loop_, std::move(socket),
                             kj::heap<Door>(*this, proven, std::move(faults), inflows_.back()),
@@ -265,6 +318,13 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     found->second.receiving = true;
     inflow.noted_bytes = received_bytes;
   }
+  void count(Inflow& inflow, std::uint64_t received_bytes) {
+    const auto found = peers_.find(inflow.from);
+    if (found == peers_.end()) return;
+    if (inflow.called) found->second.heard_ms = base::boot_ms();
+    found->second.counters.received_bytes +=
+        received_bytes - std::exchange(inflow.counted_bytes, received_bytes);
+  }
   kj::Promise<void> check_again() {
     return loop_.timer().afterDelay(Link::kCheckMs * kj::MILLISECONDS).then([this] {
       for (auto& [id, peer] : peers_) {
@@ -272,7 +332,11 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
         peer.bulk->check();
       }
       std::erase_if(inflows_, [](const auto& each) { return each->socket.expired(); });
-      for (const auto& each : inflows_) check(*each, each->socket.lock()->received_bytes());
+      for (const auto& each : inflows_) {
+        const std::uint64_t received_bytes = each->socket.lock()->received_bytes();
+        count(*each, received_bytes);
+        check(*each, received_bytes);
+      }
       return check_again();
     });
   }

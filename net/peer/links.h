@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,10 @@
 #include "net/loop.h"
 #include "net/peer/segments.h"
 #include "raft/message.h"
+
+namespace net {
+class DetachedSocket;
+}
 
 namespace net::peer {
 
@@ -30,7 +35,7 @@ struct LinksOptions {
   base::MemberId self;
   Address listen;
   Address reached_at;                          // where the others reach this member
-  std::vector<PeerAddress> peers;              // to dial; without this member
+  std::vector<PeerAddress> peers;              // to dial at first; without this member
   std::size_t queue_bytes = 16 << 20;          // bulk, for each peer; what is above it is dropped
   std::size_t liveness_queue_bytes = 1 << 20;  // liveness, likewise
   std::uint32_t dial_timeout_ms = 500;
@@ -46,6 +51,20 @@ struct LinksOptions {
 struct LinkCounters {
   std::uint64_t sent = 0, dropped = 0, received = 0, refused = 0;
   Segments segments = {};  // of the present connection for entries
+  std::uint64_t sent_bytes = 0, received_bytes = 0;
+  std::uint64_t silent_ms = 0;  // since its last call of any kind, or since it is dialled
+};
+
+struct DialFailure {
+  Address address;
+  std::string reason;  // for people
+};
+/// What has come of dialling a peer.
+struct Reach {
+  /// The last failure at each address that was tried. Empty while the link is up.
+  std::vector<DialFailure> failures;
+  /// Where the peer answers, if it does not at the address of set_peers().
+  std::optional<Address> moved_to;
 };
 
 /// Messages that are sent in one turn of the loop leave in one write.
@@ -74,6 +93,10 @@ class Links {
     std::function<void(base::MemberId)> link_down;
     /// A member says where it can be reached. It need not be one that this member dials.
     std::function<void(PeerAddress)> introduced = {};
+    /// The bulk connection has opened after link_up. What was sent on it before was dropped.
+    std::function<void(base::MemberId)> bulk_up = {};
+    /// A member has connected to forward calls of its clients (forwarding.h).
+    std::function<void(base::MemberId from, std::shared_ptr<DetachedSocket>)> forwarding = {};
   };
   /// Listens, and begins to dial. Errors: as Listener::listen.
   static base::Result<std::unique_ptr<Links>> start(Loop& loop, LinksOptions options,
@@ -81,7 +104,8 @@ class Links {
   virtual ~Links() noexcept(false) = default;
   /// Sets whom to dial from now on, without this member. Links whose address stays the same are not
   /// touched. A link to a new address begins anew. For a link that is removed, link_down is not
-  /// reported.
+  /// reported. While a peer does not answer, it is also tried where it last said that it is, or
+  /// else at its address in LinksOptions::peers.
   virtual void set_peers(const std::vector<PeerAddress>& peers) = 0;
   /// Sends a message to message.to. It is dropped and counted if the link is down or full, since
   /// Raft sends again.
@@ -94,6 +118,7 @@ class Links {
   /// The state of the bulk lanes. Each movement of bytes is reported once.
   virtual std::vector<raft::BulkLane> take_lanes() = 0;
   virtual LinkCounters counters(base::MemberId peer) const = 0;
+  virtual Reach reach(base::MemberId peer) const = 0;
   /// Refused messages of senders that are not dialled. Most of them belong to another cluster.
   virtual std::uint64_t refused_from_strangers() const = 0;
   /// Connections of others that were closed at once, because there were too many, or too few file

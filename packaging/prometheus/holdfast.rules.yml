@@ -1,17 +1,32 @@
 # Alert rules for Prometheus. Each Prometheus job must be one Holdfast cluster. `summary` says what is
-# wrong, and `action` what to do or which commands tell more.
+# wrong, and `action` what to do first. docs/runbook.md has a section for each alert.
 groups:
   - name: holdfast
     rules:
+      # `up` of the members. A job counts if its name says so, or once one of its targets has answered as a member.
+      - record: holdfast:up
+        expr: up{job=~".*holdfast.*"} or (up and on (job) (holdfast_server_has_leader or holdfast:up))
+      # Service discovery may drop the targets altogether. Such a job is remembered for a day.
+      - alert: HoldfastAllMembersDown
+        expr: count by (job) (last_over_time(holdfast:up[1d])) unless on (job) holdfast:up == 1
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: No member of {{ $labels.job }} answers.
+          action: holdfast status
+      # A leader that cannot be scraped still leads, as long as another member hears it.
       - alert: HoldfastNoLeader
-        expr: max by (job) (holdfast_server_is_leader) == 0
+        expr: >
+          max by (job) (holdfast_server_is_leader) == 0
+          unless on (job) (holdfast_server_has_leader == 1
+            unless on (job, instance) holdfast_health_ready{purpose="read"} == 0)
         for: 5s
         labels: {severity: critical}
         annotations:
           summary: Nobody leads {{ $labels.job }}; nothing can be written.
           action: holdfast status; holdfast why
       - alert: HoldfastMemberDown
-        expr: up{job=~".*holdfast.*"} == 0
+        expr: holdfast:up == 0
         for: 10s
         labels: {severity: warning}
         annotations:
@@ -64,6 +79,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B left: only deletes are taken where it leads."
           action: make room, or delete keys and compact
+      - alert: HoldfastDiskFillsUp
+        expr: predict_linear(holdfast_disk_free_bytes[1h], 4 * 3600) < holdfast_disk_reserve_bytes
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "At the pace of the last hour, the disk of {{ $labels.instance }} is full within four hours."
+          action: make room, or delete keys and compact
       - alert: HoldfastQuarantined
         expr: holdfast_server_quarantined == 1
         for: 60s
@@ -77,6 +99,42 @@ groups:
         annotations:
           summary: Leadership of {{ $labels.job }} moves again and again.
           action: holdfast why
+      - alert: HoldfastCertificateEndsSoon
+        expr: holdfast_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of {{ $labels.instance }}, or its authority, ends within 14 days."
+          action: holdfast health; renew the certificate, or rotate the authority
+      - alert: HoldfastCertificateEndsNow
+        expr: holdfast_certificate_expiry_timestamp_seconds - time() < 2 * 86400
+        labels: {severity: critical}
+        annotations:
+          summary: "The certificate of {{ $labels.instance }}, or its authority, ends within two days or has ended."
+          action: holdfast health; renew the certificate, or rotate the authority
+      # Only codes for which the cluster is to blame.
+      - alert: HoldfastCallsFail
+        expr: >
+          sum by (job) (rate(holdfast_door_answers_total{code=~"overloaded|timeout|timeout-before-send|unavailable|leadership-lost|internal"}[5m]))
+          / sum by (job) (rate(holdfast_door_answers_total[5m])) > 0.05
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the calls to {{ $labels.job }} fail."
+          action: holdfast trace; holdfast status
+      - alert: HoldfastManyFailedLogins
+        expr: sum by (job) (increase(holdfast_door_failed_logins_total[10m])) > 20
+        labels: {severity: warning}
+        annotations:
+          summary: Logins to {{ $labels.job }} fail again and again.
+          action: look for "log in as" in the log of the leader
+      - alert: HoldfastNoBackup
+        expr: >
+          sum by (job) (increase(holdfast_snapshots_saved_total[25h])) == 0
+          and on (job) holdfast_snapshots_saved_total offset 25h
+        labels: {severity: warning}
+        annotations:
+          summary: No snapshot of {{ $labels.job }} was saved for more than a day.
+          action: holdfast snapshot save FILE
       - alert: HoldfastLogLinesDropped
         expr: increase(holdfast_log_lines_dropped_total[5m]) > 0
         labels: {severity: info}

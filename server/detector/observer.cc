@@ -57,13 +57,20 @@ Observer::Observer(ObserverOptions options, ObserverPort& port)
 
 bool Observer::advance(std::uint64_t now_us, std::uint64_t clock_ms) {
   clock_ms_ = clock_ms;
-  const std::uint64_t gap_us = turned_us_ == 0 ? 0 : now_us - turned_us_;
-  if (gap_us > scaled_us(kElectionMs)) starved_until_us_ = now_us + scaled_us(2 * kElectionMs);
   const std::uint64_t tick_us = std::uint64_t{options_.limits.tick_ms} * 1000;
-  meter_.advance(now_us, gap_us > tick_us ? gap_us - tick_us : 0);
+  const std::uint64_t due_us = std::max(turned_us_ + tick_us, sleeps_until_us_);
+  const std::uint64_t late_us = turned_us_ == 0 ? 0 : now_us - std::min(now_us, due_us);
+  const std::uint64_t gap_us = late_us + tick_us;
+  if (gap_us > scaled_us(kElectionMs)) starved_until_us_ = now_us + scaled_us(2 * kElectionMs);
+  meter_.advance(now_us, late_us);
   turned_us_ = now_us;
   send(swim_.tick(now_us / 1000));
   return now_us >= next_us_;
+}
+
+std::uint32_t Observer::idle_ms() const {
+  if (in_pool_ || next_us_ <= turned_us_) return 0;
+  return static_cast<std::uint32_t>((next_us_ - turned_us_ + 999) / 1000);
 }
 
 void Observer::observe(std::uint64_t now_us, const ReplicaStatus& status, OwnReading own) {
@@ -243,7 +250,10 @@ void Observer::receive(MemberId from, const std::string& bytes, std::uint64_t no
     if (echo.peer != options_.self || now_us < echo.echo_us + echo.held_us) continue;
     const auto trip_us = static_cast<double>(now_us - echo.echo_us - echo.held_us);
     // A row that left before the silence ended has waited for that, and tells nothing of the link.
-    if (echo.echo_us >= peer.back_us) peer.trips.add(trip_us / 1000);
+    if (echo.echo_us >= peer.back_us) {
+      peer.trips.add(trip_us / 1000);
+      peer.all_trips->record_us(static_cast<std::uint64_t>(trip_us));
+    }
     if (first.wall_us == 0) continue;
     clock_.sample(from, now_us, first.wall_us, now_us - echo.echo_us - echo.held_us);
   }
@@ -263,6 +273,7 @@ ObserverReport Observer::report(std::uint64_t now_us) const {
     }
   }
   for (const auto& [id, peer] : peers_) {
+    report.round_trips.emplace(id, peer.all_trips);
     if (const auto offset = clock_.offset(id, now_us, clock_ms_ * 1000)) {
       report.clock_offsets.emplace_back(id, *offset);
     }

@@ -17,10 +17,12 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "base/metrics.h"
 #include "health/agreed_time.h"
 #include "health/leadership.h"
 #include "health/matrix.h"
@@ -76,7 +78,8 @@ struct OwnReading {
   std::vector<std::string> of_another_time;
   /// Names of members whose certificate has expired by its own clock, or is not valid yet.
   std::vector<std::string> expired;
-  std::uint64_t unserved_since_ms = 0;  // when the first of these calls began; boot-time clock
+  std::uint64_t unserved_since_ms = 0;   // when the first of these calls began; boot-time clock
+  std::vector<health::Condition> moved;  // of the members that it reaches at another address
 };
 
 /// The newest row of a member, and how old it is.
@@ -97,6 +100,8 @@ struct ObserverReport {
   std::optional<health::SwimFigures> swim;
   /// The clock of each other voter, compared with that of this member.
   std::vector<std::pair<base::MemberId, health::OffsetSample>> clock_offsets;
+  /// Of the rows to each member that gets any. They go on counting.
+  std::map<base::MemberId, std::shared_ptr<const base::DurationHistogram>> round_trips;
   health::WriteCost write_cost;  // here, in about the last second
   schema::ScrubAgreement agreement;
 };
@@ -128,6 +133,11 @@ class Observer {
   /// Call this at the beginning of each turn of the loop. `now_us`: boot-time clock. `clock_ms`:
   /// the wall clock from which entries get their timestamps. Returns whether observe() is due.
   bool advance(std::uint64_t now_us, std::uint64_t clock_ms);
+  /// For how long advance() need not be called.
+  std::uint32_t idle_ms() const;
+  /// The loop means to sleep until then, so that is no standstill. Without this, it sleeps for a
+  /// tick.
+  void sleeps_until(std::uint64_t us) { sleeps_until_us_ = us; }
   /// How that wall clock compares with the clocks of all members.
   health::ClockVerdict clock() const { return clock_.judge(turned_us_, clock_ms_ * 1000); }
   /// One round: sends the row of this member, judges all rows, and reacts.
@@ -164,6 +174,8 @@ class Observer {
     std::uint64_t back_us = 0;   // when the first row came after the last silence
     health::DelayMeter trips;    // the round trips since then
     health::LossMeter loss;
+    std::shared_ptr<base::DurationHistogram> all_trips =
+        std::make_shared<base::DurationHistogram>();
   };
   struct Finding {
     health::Condition condition;
@@ -230,6 +242,7 @@ class Observer {
   std::uint64_t sequence_ = 0;
 
   std::uint64_t turned_us_ = 0;
+  std::uint64_t sleeps_until_us_ = 0;
   std::uint64_t clock_ms_ = 0;
   health::ClockState clock_state_ = health::ClockState::kUnknown;
   std::uint64_t clock_since_us_ = 0;    // when clock_state_ last changed

@@ -92,11 +92,11 @@ const Condition* Observer::why_hand_over(std::uint64_t now_us) const {
 }
 
 /// The other voters that can lead. Some count only if there is no other: those whose probes fail,
-/// which may be this leader's fault, and after them those that were slow leaders lately, whose
-/// fault may come back.
+/// which may be this leader's fault, after them those that were slow leaders lately, whose fault
+/// may come back, and last those behind a full link, since writes stop while the target catches up.
 std::vector<Candidate> Observer::candidates(const raft::CoreStatus& core,
                                             const health::WriteCosts& costs) const {
-  std::vector<Candidate> proven, unserved, relapsing;
+  std::vector<Candidate> proven, unserved, relapsing, backlogged;
   for (const raft::PeerStatus& peer : core.peers) {
     const auto cost = costs.of(peer.id);
     if (!cost || core.configuration.find_voter(peer.id) == nullptr) continue;
@@ -109,13 +109,18 @@ std::vector<Candidate> Observer::candidates(const raft::CoreStatus& core,
     if (!fit || !keeps_up) continue;
     const health::Row& row = known.row;
     const bool still_slow = row.transfer && row.transfer->stage && row.has(ConditionKind::kSlow);
-    if (still_slow || !row.moves_ms.empty()) {
+    if (costs.is_backlogged(peer.id)) {
+      backlogged.push_back({peer.id, *cost});
+    } else if (still_slow || !row.moves_ms.empty()) {
       relapsing.push_back({peer.id, *cost});
     } else {
       (row.has(ConditionKind::kUnserved) ? unserved : proven).push_back({peer.id, *cost});
     }
   }
-  return !proven.empty() ? proven : !unserved.empty() ? unserved : relapsing;
+  for (const auto* tier : {&proven, &unserved, &relapsing}) {
+    if (!tier->empty()) return *tier;
+  }
+  return backlogged;
 }
 
 }  // namespace server

@@ -113,6 +113,7 @@ std::vector<Condition> own_conditions(const ReplicaStatus& status, const SelfRea
   add_if(ConditionKind::kUnserved, reading.unserved);
   add_if(ConditionKind::kClock, reading.clock);
   add_if(ConditionKind::kNoAgreedTime, reading.no_time);
+  if (core.role == raft::Role::kLeader) add_if(ConditionKind::kTimeAhead, status.time_ahead);
   add_if(ConditionKind::kNearlyFull, reading.nearly_full);
   add(ConditionKind::kExposed, !reading.exposed.empty(),
       "whoever reaches " + reading.exposed +
@@ -136,7 +137,8 @@ std::string why_others_are_full(const raft::Configuration& configuration,
     if (is(ConditionKind::kFull, voter)) names.push_back(voter.name);
   }
   const auto takes_writes = [&](const raft::Member& voter) {
-    return !is(ConditionKind::kFull, voter) && !is(ConditionKind::kDead, voter);
+    return !is(ConditionKind::kFull, voter) && !is(ConditionKind::kDead, voter) &&
+           !is(ConditionKind::kStopped, voter);
   };
   if (names.empty() || configuration.decides(takes_writes)) return "";
   return "no room is left at " + base::list_of_names(std::move(names)) +

@@ -1,1 +1,1 @@
-holdfast_library(server_door DEPENDS holdfast_server_threads CapnProto::kj-http)
+holdfast_library(server_door DEPENDS holdfast_server_pipeline holdfast_etcd CapnProto::kj-http)

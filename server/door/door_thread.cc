@@ -9,8 +9,11 @@
 #include "base/clock.h"
 #include "base/open_files.h"
 #include "net/connection.h"
+#include "net/detached_socket.h"
 #include "net/loop.h"
 #include "net/socket.h"
+#include "net/ticker.h"
+#include "server/door/etcd_door.h"
 #include "server/door/http_door.h"
 
 namespace server {
@@ -20,7 +23,8 @@ constexpr std::uint32_t kLookMs = 1000;  // how often open and refused connectio
 /// A connection that holds less is never closed for its memory. One that is in use holds about half
 /// of this: 64 KiB to read into, and its answers.
 constexpr std::size_t kSmallBytes = 128 << 10;
-constexpr std::uint32_t kBuffersMs = 50;  // how often the bytes in buffers are added up
+/// How often the bytes in buffers are added up. An idle door does not tick in between.
+constexpr std::uint32_t kBuffersMs = 50;
 /// How many clients may be connected, with half of the file descriptors that clients may get. The
 /// databases have some of these, too.
 std::uint32_t most_clients(const DoorOptions& options) {
@@ -31,17 +35,42 @@ std::uint32_t most_clients(const DoorOptions& options) {
 
 }  // namespace
 
-/// Both listening ports, their connections, and the ClientDoor and HttpDoor that serve them. The
-/// order of the fields makes the doors outlive the connections.
+/// The listening ports, their connections, the doors that serve them, and the pipeline. The order
+/// of the fields makes each outlive those that use it.
 class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
  public:
-  Listeners(net::Loop& loop, const DoorOptions& options, Shared& shared, DoorPorts ports)
+  Listeners(net::Loop& loop, DoorThread& thread)
       : loop_(loop),
-        options_(options),
-        shared_(shared),
-        ports_(std::move(ports)),
-        max_clients_(most_clients(options)),
-        http_(loop.timer(), shared, counters_),
+        options_(thread.options_),
+        shared_(thread.shared_),
+        max_clients_(most_clients(options_)),
+        ticker_(loop, [this] { turn(); }),
+        pipeline_(loop, options_.pipeline, shared_,
+                  {.send = thread.ports_.send,
+                   .send_leases = thread.ports_.send_leases,
+                   .apply = thread.ports_.state.apply,
+                   .passwords = thread.on(thread.ports_.passwords),
+                   .reader = thread.on(thread.ports_.reader),
+                   .wants_tick = [this] { stir(); }},
+                  counters_),
+        exports_(shared_, thread.ports_.state,
+                 [this, &thread](SnapshotExportDone done) {
+                   thread.tasks_.push([this, done = std::move(done)]() mutable {
+                     exports_.done(std::move(done));
+                   });
+                 }),
+        watches_(
+            shared_,
+            [this, &thread](ChangesPull pull) {
+              thread.ports_.state.apply.pull(std::move(pull), [this, &thread](PulledChanges got) {
+                thread.tasks_.push(
+                    [this, got = std::move(got)]() mutable { watches_.pulled(std::move(got)); });
+              });
+            },
+            [this](auto then) { pipeline_.with_fresh_rights(std::move(then)); },
+            [this](const kv::Author& author) { return pipeline_.rights_may_be_lost(author); },
+            [this] { stir(); }),
+        http_(loop.timer(), shared_, counters_),
         connections_(*this) {}
 
   /// The HTTP port opens first, since the ClientDoor tells clients which one it is.
@@ -56,35 +85,47 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
     if (!http) return http.status();
     http_listener_ = std::move(http).value();
     const net::Address http_address{shared_.config.listen_http.host, http_listener_->port()};
-    client_ = std::make_unique<ClientDoor>(options_.client, shared_, http_address.to_string(),
-                                           ports_, counters_);
-    auto clients = net::Listener::listen(
-        loop_, shared_.config.listen_client, max_clients_ + options_.max_operators,
-        [this](std::shared_ptr<net::Socket> socket) { serve_client(std::move(socket)); });
+    client_ = std::make_unique<ClientDoor>(ClientDoor::Parts{shared_, pipeline_, watches_, exports_,
+                                                             counters_, http_address.to_string()});
+    auto clients = net::Listener::listen(loop_, shared_.config.listen_client,
+                                         max_clients_ + options_.max_operators,
+                                         [this](std::shared_ptr<net::Socket> socket) {
+                                           serve_client(socket, become_client(socket));
+                                         });
     if (!clients) return clients.status();
     client_listener_ = std::move(clients).value();
+    if (shared_.config.listen_etcd) {
+      etcd_ = std::make_unique<EtcdDoor>(loop_, *client_, http_, client_listener_->port());
+      if (base::Status status = etcd_->port().listen(); !status.is_ok()) return status;
+    }
     probe_ = std::make_unique<Probe>(
         loop_, own_address(), shared_.probe, shared_.config.self.value, shared_.own_token,
         [this] { return shared_.board.read()->replica.core.role == raft::Role::kLeader; },
         shared_.probes);
     turn();
-    loop_.every(kTickMs, [this] { turn(); });
     loop_.every(kLookMs, [this] { look_at_connections(); });
-    loop_.every(kBuffersMs, [this] { bound_buffers(); });
     return base::Status::ok();
   }
 
   std::uint16_t client_port() const { return client_listener_->port(); }
   std::uint16_t http_port() const { return http_listener_->port(); }
 
-  void take(std::vector<std::vector<ClientAnswer>> batches) {
-    for (auto& batch : batches) client_->answer(std::move(batch));
+  Pipeline& pipeline() { return pipeline_; }
+  /// There is work, which may need a tick.
+  void stir() { ticker_.wake_within(kTickMs); }
+  void drain_etcd(std::function<void()> then) {
+    connections_.add((etcd_ == nullptr ? kj::READY_NOW : etcd_->port().drain()).then(kj::mv(then)));
   }
-  void take(std::vector<SnapshotExportDone> exports) {
-    for (auto& done : exports) client_->answer(std::move(done));
-  }
-  void take(std::vector<PulledChanges> pulled) {
-    for (auto& each : pulled) client_->answer(std::move(each));
+  /// Members need no place among the clients. They have as many of their own.
+  void serve_member(base::MemberId from, net::DetachedSocket& detached) {
+    const auto socket = detached.attach(loop_);
+    if (socket == nullptr || members_.use_count() > static_cast<long>(max_clients_)) return;
+    socket->attach(members_);
+    if (shared_.config.allow_faults) {
+      socket->meet(
+          std::make_shared<net::SocketFaults>(shared_.faults.links(), from, ++connections_met_));
+    }
+    serve_client(socket, nullptr);
   }
 
  private:
@@ -113,7 +154,7 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
   }
   /// A certificate of a member names no user.
   static Caller caller_of(net::Socket& socket) {
-    Caller caller{.address = socket.remote_address()};
+    Caller caller{.address = socket.remote_address(), .uncertified = socket.is_uncertified()};
     const net::Identity* other = socket.other();
     caller.is_member = other != nullptr && other->is_member;
     if (other != nullptr && !other->is_member) caller.author.user = other->name;
@@ -122,18 +163,31 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
   void turn() {
     const std::uint64_t now = base::boot_ms();
     shared_.activities.door.at_ms.store(now, std::memory_order_relaxed);
-    client_->tick(now);
+    if (!shared_.config.client_cert_auth && loop_.credentials() != nullptr)
+      loop_.credentials()->require_client_certificates(!shared_.rights.read()->enabled);
+    pipeline_.tick(now);
+    exports_.expire(now);
+    watches_.tick(now);
+    counters_.polls = watches_.polls();
+    counters_.snapshots = exports_.size();
+    counters_.watches = watches_.watches();
+    counters_.watch_events = watches_.sent_events();
+    if (now >= next_bounding_ms_) {
+      next_bounding_ms_ = now + kBuffersMs;
+      bound_buffers();
+    }
+    ticker_.wake_within(pipeline_.is_idle() && watches_.is_idle() ? kBuffersMs : kTickMs);
   }
   /// Refuses the client if file descriptors are scarce. The databases and the links between members
   /// need them more: without them the member would end.
-  void serve_client(std::shared_ptr<net::Socket> socket) {
+  void serve_client(std::shared_ptr<net::Socket> socket, std::function<base::Status()> become) {
     if (socket->descriptor() >= static_cast<int>(base::open_files().below_for_clients)) {
       ++scarce_;
       return;
     }
     sockets_.push_back(socket);
     const auto calls = std::make_shared<kj::Canceler>();
-    auto client = client_->connect(become_client(socket), calls, caller_of(*socket));
+    auto client = client_->connect(std::move(become), calls, caller_of(*socket));
     connections_.add(
         net::serve_rpc(loop_, std::move(socket), kj::mv(client), options_.connection)
             .attach(kj::defer([calls] { calls->cancel("the connection has ended"); })));
@@ -186,7 +240,8 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
                  counters_.refused_connections);
     tell_refused("http", refused(*http_listener_), http_sockets_.size(),
                  counters_.refused_http_connections);
-    tell_strangers(client_listener_->counters());
+    tell_handshakes("client", client_listener_->counters(), told_of_client_port_);
+    if (etcd_ != nullptr) tell_handshakes("etcd", etcd_->port().counters(), told_of_etcd_port_);
   }
   void tell_refused(const char* port, std::uint64_t refused, std::uint64_t open,
                     std::uint64_t& told) {
@@ -198,12 +253,18 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
                          {"open_files_limit", base::open_files().limit}});
     told = refused;
   }
-  void tell_strangers(const net::ListenerCounters& counters) {
-    if (counters.strangers == told_strangers_) return;
-    shared_.lines.write(
-        LogLevel::kWarn, "TLS handshakes of clients have failed",
-        {{"refused", counters.strangers - told_strangers_}, {"last_reason", counters.stranger}});
-    told_strangers_ = counters.strangers;
+  void tell_handshakes(const std::string& port, const net::ListenerCounters& counters,
+                       net::ListenerCounters& told) {
+    if (counters.strangers > told.strangers) {
+      std::string reason = counters.stranger;
+      if (!shared_.config.client_cert_auth && !shared_.rights.read()->enabled)
+        reason += "; while authentication is off, each client needs a certificate";
+      shared_.lines.write(LogLevel::kWarn, "TLS handshakes of clients have failed",
+                          {{"refused", counters.strangers - told.strangers},
+                           {"last_reason", reason},
+                           {"port", port}});
+    }
+    told = counters;
   }
   /// A broken connection needs no reaction: its client connects again.
   void taskFailed(kj::Exception&&) override {}
@@ -211,65 +272,64 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
   net::Loop& loop_;
   const DoorOptions& options_;
   Shared& shared_;
-  const DoorPorts ports_;
   DoorCounters counters_;
   const std::uint32_t max_clients_;
+  net::Ticker ticker_;
+  std::uint64_t next_bounding_ms_ = 0;
   std::uint64_t connections_met_ = 0;
   /// Each connection of a client holds one reference, so the use count tells how many there are.
   const std::shared_ptr<int> clients_ = std::make_shared<int>(0);
+  const std::shared_ptr<int> members_ = std::make_shared<int>(0);
   std::vector<std::weak_ptr<net::Socket>> sockets_, http_sockets_;
-  std::uint64_t told_strangers_ = 0;
+  net::ListenerCounters told_of_client_port_, told_of_etcd_port_;
   std::uint64_t scarce_ = 0;  // clients refused because file descriptors were scarce
+  Pipeline pipeline_;
+  SnapshotExports exports_;
+  WatchHub watches_;
   std::unique_ptr<ClientDoor> client_;
   HttpDoor http_;
+  std::unique_ptr<EtcdDoor> etcd_;
   kj::TaskSet connections_;
   std::unique_ptr<net::Listener> http_listener_;
   std::unique_ptr<net::Listener> client_listener_;
   std::unique_ptr<Probe> probe_;
 };
 
-DoorThread::DoorThread(DoorOptions options, Shared& shared, StateThreads state,
-                       DoorPorts::Send send, DoorPorts::Send send_leases, PasswordThread& passwords)
+DoorThread::DoorThread(DoorOptions options, Shared& shared, DoorPorts ports)
     : options_(options),
       shared_(shared),
-      state_(state),
-      send_(std::move(send)),
-      send_leases_(std::move(send_leases)),
-      passwords_(passwords),
+      ports_(std::move(ports)),
       doorbell_([this] { drain(); }),
       answers_(SIZE_MAX, [this] { doorbell_.ring(); }),
-      exports_(SIZE_MAX, [this] { doorbell_.ring(); }),
-      pulled_(SIZE_MAX, [this] { doorbell_.ring(); }),
-      after_passwords_(SIZE_MAX, [this] { doorbell_.ring(); }) {}
+      tasks_(SIZE_MAX, [this] { doorbell_.ring(); }) {}
+
+void DoorThread::take(base::MemberId from, std::shared_ptr<net::DetachedSocket> socket) {
+  tasks_.push([this, from, socket] { listeners_->serve_member(from, *socket); });
+}
+
+void DoorThread::drain_etcd() {
+  tasks_.push([this] { listeners_->drain_etcd([this] { etcd_drained_ = true; }); });
+}
+
+Background DoorThread::on(BackgroundThread& thread) {
+  return [this, &thread](std::function<void()> work, std::function<void()> then) {
+    thread.push([this, work = std::move(work), then = std::move(then)] {
+      work();
+      tasks_.push(std::function(then));
+    });
+  };
+}
 
 void DoorThread::drain() {
   if (listeners_ == nullptr) return;
-  listeners_->take(answers_.drain());
-  listeners_->take(exports_.drain());
-  listeners_->take(pulled_.drain());
-  for (const std::function<void()>& then : after_passwords_.drain()) then();
+  listeners_->stir();
+  for (auto& batch : answers_.drain()) listeners_->pipeline().answer(std::move(batch));
+  for (const std::function<void()>& task : tasks_.drain()) task();
 }
 
 void DoorThread::run() {
   net::Loop loop;
-  Listeners listeners(loop, options_, shared_,
-                      {.state = state_,
-                       .send = send_,
-                       .send_leases = send_leases_,
-                       .post = [this](SnapshotExportDone done) { exports_.push(std::move(done)); },
-                       .work_slowly =
-                           [this](std::function<void()> work, std::function<void()> then) {
-                             return passwords_.push([this, work, then] {
-                               work();
-                               after_passwords_.push(std::function(then));
-                             });
-                           },
-                       .pull =
-                           [this](ChangesPull pull) {
-                             state_.apply.pull(pull, [this](PulledChanges pulled) {
-                               pulled_.push(std::move(pulled));
-                             });
-                           }});
+  Listeners listeners(loop, *this);
   const base::Status status = listeners.start();
   if (!status.is_ok()) return started_.set_value(status);
   client_port_ = listeners.client_port();

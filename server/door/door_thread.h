@@ -1,7 +1,9 @@
-// The door thread: serves clients, over Cap'n Proto RPC and HTTP, on an event loop of its own. A
-// flood of clients slows down this thread and not the loop thread, which sends the heartbeats.
+// The door thread: serves clients, over Cap'n Proto RPC, gRPC and HTTP, on an event loop of its
+// own. A flood of clients slows down this thread and not the loop thread, which sends the
+// heartbeats.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <future>
 #include <vector>
@@ -10,13 +12,13 @@
 #include "net/doorbell.h"
 #include "server/door/client_door.h"
 #include "server/status/shared.h"
+#include "server/threads/background_thread.h"
 #include "server/threads/events.h"
-#include "server/threads/password_thread.h"
 
 namespace server {
 
 struct DoorOptions {
-  ClientDoorOptions client;
+  PipelineOptions pipeline;
   net::ConnectionLimits connection;
   std::uint32_t max_clients = 4096;
   /// Beside the clients: connections that only ask for status or health, or switch faults.
@@ -28,16 +30,28 @@ struct DoorOptions {
   std::size_t buffer_bytes = 256 << 20;
 };
 
+/// The threads that the door gives work to. They outlive it.
+struct DoorPorts {
+  StateThreads state;
+  PipelinePorts::Send send, send_leases;
+  BackgroundThread& passwords;
+  BackgroundThread& reader;
+};
+
 /// Requests to the loop thread and its answers travel through mailboxes only.
 class DoorThread {
  public:
-  DoorThread(DoorOptions options, Shared& shared, StateThreads state, DoorPorts::Send send,
-             DoorPorts::Send send_leases, PasswordThread& passwords);
+  DoorThread(DoorOptions options, Shared& shared, DoorPorts ports);
 
   // Any thread.
   void answer(std::vector<ClientAnswer> answers) { answers_.push(std::move(answers)); }
+  /// Serves the calls that the member `from` forwards on this connection.
+  void take(base::MemberId from, std::shared_ptr<net::DetachedSocket> socket);
+  /// The etcd port takes no more connections, and lets its calls end. That takes a second at most.
+  void drain_etcd();
+  bool is_etcd_drained() const { return etcd_drained_; }
   void stop() { doorbell_.stop(); }
-  /// Resolves once run() listens on both ports, or with the error if it cannot.
+  /// Resolves once run() listens on its ports, or with the error if it cannot.
   std::future<base::Status> started() { return started_.get_future(); }
   // Once started() has resolved.
   std::uint16_t client_port() const { return client_port_; }
@@ -49,22 +63,19 @@ class DoorThread {
  private:
   class Listeners;  // exists while run() runs
   void drain();
+  Background on(BackgroundThread& thread);
 
   const DoorOptions options_;
   Shared& shared_;
-  const StateThreads state_;
-  const DoorPorts::Send send_;
-  const DoorPorts::Send send_leases_;
-  PasswordThread& passwords_;
+  const DoorPorts ports_;
   std::promise<base::Status> started_;
   std::uint16_t client_port_ = 0;
   std::uint16_t http_port_ = 0;
   Listeners* listeners_ = nullptr;  // null unless run() runs; door thread
   net::Doorbell doorbell_;
   base::Mailbox<std::vector<ClientAnswer>> answers_;
-  base::Mailbox<SnapshotExportDone> exports_;
-  base::Mailbox<PulledChanges> pulled_;
-  base::Mailbox<std::function<void()>> after_passwords_;
+  base::Mailbox<std::function<void()>> tasks_;  // for this thread
+  std::atomic<bool> etcd_drained_{false};
 };
 
 }  // namespace server

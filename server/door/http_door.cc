@@ -8,18 +8,12 @@
 #include "base/clock.h"
 #include "base/text.h"
 #include "net/http_guard.h"
+#include "server/process/certificates.h"
 #include "server/status/health_page.h"
 #include "server/status/node_metrics.h"
 
 namespace server {
 namespace {
-
-struct Page {
-  unsigned status = 200;
-  const char* status_text = "OK";
-  const char* type = "text/plain; charset=utf-8";
-  std::string body;
-};
 
 /// "ok", or a line for each condition.
 Page ready_page(const std::vector<health::Condition>& conditions) {
@@ -78,6 +72,10 @@ class HttpDoor::Impl final : public kj::HttpService {
     auto written = stream->write(body.begin(), body.size());
     return written.attach(kj::mv(body), kj::mv(stream));
   }
+  Page page(const std::string& url) const {
+    const auto [path, query] = split_url(url.c_str());
+    return make(path, query);
+  }
 
  private:
   /// The query `for=write`, `for=read` or `for=stale` says what the member must be ready for.
@@ -132,7 +130,7 @@ class HttpDoor::Impl final : public kj::HttpService {
     }
     if (path == "/metrics") {
       return {200, "OK", "text/plain; version=0.0.4; charset=utf-8",
-              node_metrics(shared_, counters_)};
+              node_metrics(shared_, counters_) + certificate_metrics()};
     }
     if (path == "/version") {
       return {200, "OK", "application/json", "{\"version\":\"" HOLDFAST_VERSION "\"}\n"};
@@ -150,6 +148,10 @@ class HttpDoor::Impl final : public kj::HttpService {
 HttpDoor::HttpDoor(kj::Timer& timer, const Shared& shared, DoorCounters& counters)
     : impl_(std::make_unique<Impl>(timer, shared, counters)) {}
 HttpDoor::~HttpDoor() = default;
+
+Page HttpDoor::page(const std::string& url) const {
+  return impl_->page(url);
+}
 
 kj::Promise<void> HttpDoor::serve(kj::Own<kj::AsyncIoStream> stream) {
   return impl_->serve(kj::mv(stream));

@@ -6,11 +6,19 @@
 #include <kj/timer.h>
 
 #include <memory>
+#include <string>
 
 #include "server/status/node_metrics.h"
 #include "server/status/shared.h"
 
 namespace server {
+
+struct Page {
+  unsigned status = 200;
+  const char* status_text = "OK";
+  const char* type = "text/plain; charset=utf-8";
+  std::string body;
+};
 
 /// Every page is made from values in memory. So a member answers even when it has no quorum or its
 /// disk hangs.
@@ -22,6 +30,8 @@ class HttpDoor {
   /// Serves one connection. The promise resolves when the connection has ended. This object must
   /// live until then.
   kj::Promise<void> serve(kj::Own<kj::AsyncIoStream> stream);
+  /// `url`: a path, and its query.
+  Page page(const std::string& url) const;
 
  private:
   class Impl;

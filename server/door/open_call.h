@@ -3,6 +3,7 @@
 // that has ended. Door thread.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <utility>
@@ -12,6 +13,22 @@
 #include <kj/exception.h>
 
 namespace server {
+
+/// The base of each capability whose methods use OpenCall. With it a client can cancel a call. From
+/// Cap'n Proto 1.0 on, the capability allows that, and no longer the call.
+template <class Interface>
+class Cancellable : public Interface::Server {
+#if CAPNP_VERSION_MAJOR >= 1
+ public:
+  capnp::Capability::Server::DispatchCallResult dispatchCall(
+      std::uint64_t interface, std::uint16_t method,
+      capnp::CallContext<capnp::AnyPointer, capnp::AnyPointer> context) override {
+    auto result = Interface::Server::dispatchCall(interface, method, context);
+    result.allowCancellation = true;
+    return result;
+  }
+#endif
+};
 
 /// Cap'n Proto frees the context of a call as soon as the call ends: after its answer, when its
 /// method throws, when the client cancels it or loses the connection. If we kept the context in a
@@ -35,7 +52,9 @@ class OpenCall {
   static kj::Promise<void> begin(Context context, Read read, Keep keep) {
     auto request = read(context.getParams());
     context.releaseParams();
+#if CAPNP_VERSION_MAJOR < 1
     context.allowCancellation();
+#endif
     if constexpr (!kReturnsCapability) {
       // The results hold no capability, so calls on them fail at once. Otherwise they would wait
       // for this call, and keep it open after the client has gone.
@@ -67,9 +86,13 @@ class OpenCall {
   /// `tell` runs if the call ends without an answer, because the client has cancelled it or lost
   /// its connection. It never runs after this object was destroyed, so it may remove the call from
   /// its list.
-  void when_given_up(std::function<void()> tell) { *given_up_ = std::move(tell); }
+  void when_given_up(std::function<void()> tell) {
+    *given_up_ = std::move(tell);
+  }
   /// False once the call was answered or cancelled, or its connection has ended.
-  bool waits() { return fulfiller_->isWaiting(); }
+  bool waits() {
+    return fulfiller_->isWaiting();
+  }
   /// `write` fills in the results. If it throws, the call fails with what was thrown.
   template <class Write>
   void answer(Write write) {

@@ -7,8 +7,8 @@
 #include "base/hash.h"
 #include "kv/rights.h"
 #include "schema/members_codec.h"
-#include "server/door/audit.h"
 #include "server/door/wire.h"
+#include "server/pipeline/audit.h"
 #include "server/threads/apply_thread.h"
 #include "server/threads/disk_thread.h"
 
@@ -38,7 +38,7 @@ struct SnapshotExports::Export {
   std::uint64_t used_ms = 0;       // when it was last used, on the boot-time clock
 };
 
-class SnapshotExports::Capability final : public schema::Snapshot::Server {
+class SnapshotExports::Capability final : public Cancellable<schema::Snapshot> {
  public:
   Capability(std::shared_ptr<SnapshotExports*> owner, std::uint64_t id)
       : owner_(std::move(owner)), id_(id) {}

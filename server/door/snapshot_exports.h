@@ -13,8 +13,8 @@
 #include "base/status.h"
 #include "kv/types.h"
 #include "schema/client.capnp.h"
-#include "server/door/caller.h"
 #include "server/door/open_call.h"
+#include "server/pipeline/caller.h"
 #include "server/status/shared.h"
 #include "storage/snapshot_file.h"
 

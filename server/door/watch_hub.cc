@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "kv/size.h"
 #include "schema/codec.h"
 #include "server/door/watch_stream.h"
 
@@ -17,9 +16,6 @@ using kv::Revision;
 
 namespace {
 
-/// What a look at one change takes of the room in a batch, whether the change is sent or not.
-constexpr std::size_t kLookBytes = 2;
-
 template <class Results>
 void answer(const Status& status, Results to) {
   to.setCode(static_cast<std::uint16_t>(status.code()));
@@ -28,7 +24,7 @@ void answer(const Status& status, Results to) {
 
 }  // namespace
 
-class WatchHub::Capability final : public schema::WatchStream::Server {
+class WatchHub::Capability final : public Cancellable<schema::WatchStream> {
  public:
   Capability(std::shared_ptr<WatchHub*> owner, std::uint64_t number)
       : owner_(std::move(owner)), number_(number) {}
@@ -57,9 +53,7 @@ class WatchHub::Capability final : public schema::WatchStream::Server {
     const auto at = hub.streams_.find(number_);
     const std::uint64_t id = context.getParams().getWatch();
     if (at == hub.streams_.end()) return kj::READY_NOW;
-    const std::size_t erased = at->second->watches.erase(id);
-    hub.watches_ -= erased;
-    if (erased == 0 && id == kProgressRequest) {
+    if (!hub.remove(*at->second, id) && id == kProgressRequest) {
       at->second->marked_ms = 0;
       hub.plan_feed(at->second);
     }
@@ -93,11 +87,13 @@ class WatchHub::Capability final : public schema::WatchStream::Server {
   const std::uint64_t number_;
 };
 
-WatchHub::WatchHub(const Shared& shared, Pull pull, Fresh fresh, Doubts doubts)
+WatchHub::WatchHub(const Shared& shared, Pull pull, Fresh fresh, Doubts doubts,
+                   std::function<void()> wants_tick)
     : shared_(shared),
       pull_(std::move(pull)),
       fresh_(std::move(fresh)),
       doubts_(std::move(doubts)),
+      wants_tick_(std::move(wants_tick)),
       self_(std::make_shared<WatchHub*>(this)),
       tasks_(*this) {}
 
@@ -132,9 +128,9 @@ Status WatchHub::admit_new() const {
 
 Status WatchHub::admit_stream(const kv::Author& author) {
   // A stream that has ended may have left a question that the apply thread has yet to answer.
-  if (streams_.size() >= kStreams || pulls_.size() >= kWatches)
+  if (timed_.size() >= kStreams || pulls_.size() >= kWatches)
     return {Code::kOverloaded, "this member has too many streams of watches"};
-  const Status share = check_share(author, shares_[author.user].streams, streams_.size(), kStreams);
+  const Status share = check_share(author, shares_[author.user].streams, timed_.size(), kStreams);
   return share.is_ok() ? admit_new() : share;
 }
 
@@ -152,16 +148,20 @@ Status WatchHub::check_share(const kv::Author& author, const std::shared_ptr<int
                                  " of this member, and the rest is for others: end some first"};
 }
 
-Result<WatchHub::Watch> WatchHub::understand(schema::WatchRequest::Reader request) const {
+Status WatchHub::admit_watch(const kv::KeyRange& range) const {
   if (Status status = admit_new(); !status.is_ok()) return status;
   // Before a watch begins, the apply thread is asked for the revision. Such a watch counts already.
   if (watches_ + pulls_.size() >= kWatches)
-    return Status(Code::kOverloaded, "this member has too many watches");
+    return {Code::kOverloaded, "this member has too many watches"};
+  kv::Transaction as_read;
+  as_read.then.push_back(kv::RangeOperation{range});
+  return kv::validate(as_read, kv::Limits());
+}
+
+Result<WatchHub::Watch> WatchHub::understand(schema::WatchRequest::Reader request) const {
   Watch watch;
   watch.range = schema::read(request.getRange());
-  kv::Transaction as_read;
-  as_read.then.push_back(kv::RangeOperation{watch.range});
-  if (Status status = kv::validate(as_read, kv::Limits()); !status.is_ok()) return status;
+  if (Status status = admit_watch(watch.range); !status.is_ok()) return status;
   watch.previous = request.getPrevious();
   watch.no_puts = request.getNoPuts();
   watch.no_deletes = request.getNoDeletes();
@@ -180,13 +180,14 @@ kj::Promise<void> WatchHub::open(WatchContext context, kv::Author author) {
     return kj::READY_NOW;
   }
   const std::uint64_t number = next_id_++;
-  auto stream = std::make_shared<Push>(number, context.getParams().getReceiver(), self_);
+  auto stream = std::make_shared<Push>(number, context.getParams().getReceiver());
   stream->told_ms = stream->marked_ms = base::boot_ms();
   stream->share = shares_[author.user].streams;
   stream->author = std::move(author);
   // From here on the stream ends when the client drops its capability.
   schema::WatchStream::Client capability = kj::heap<Capability>(self_, number);
   streams_.emplace(number, std::move(stream));
+  timed_.insert(number);
   context.getResults().setStream(kj::mv(capability));
   return kj::READY_NOW;
 }
@@ -216,6 +217,7 @@ void WatchHub::poll(EventsCall call, Result<Watch> watch, std::uint64_t until_ms
   poll->share = shares_[author.user].streams;
   poll->author = std::move(author);
   streams_.emplace(number, poll);
+  timed_.insert(number);
   ++polls_;
   const auto refuse = [this, poll](const Status& status, Revision resume) {
     Batch batch;
@@ -277,7 +279,7 @@ bool WatchHub::end_forbidden(const StreamPtr& stream) {
 void WatchHub::begin(const StreamPtr& stream, std::uint64_t id, Watch watch, Added added) {
   ask({.after = std::nullopt},
       [this, stream, id, watch = std::move(watch), added](PulledChanges pulled) mutable {
-        if (!streams_.contains(stream->number))
+        if (!streams_.contains(stream->number) || !stream->wants(id))
           return added(Status(Code::kLagging, "the stream has ended"), Revision());
         if (stream->watches.contains(id))
           return added(Status(Code::kInvalidArgument, "a watch of that id is in this stream"),
@@ -303,19 +305,21 @@ void WatchHub::start(const StreamPtr& stream, std::uint64_t id, Watch watch) {
     ring_runs_ = true;
     ring_previous_ = ring_previous_ || watch.previous;
     ++ring_begins_;
-    ring_.restart(std::max(ring_.through(), position_.revision));
+    restart_ring(std::max(ring_.through(), position_.revision));
   }
   watch.through = watch.told;
   watch.group = ring_.group(watch.range);
   // If its right has gone since begin(), feed() judges the watches of this stream again.
   if (!may_read(stream, watch).is_ok()) stream->rights = nullptr;
+  watch.group->watches.emplace(stream->number, id);
+  stream->awake.insert(id);
+  stream->floor = std::min(stream->floor, watch.through);
   watches_ += stream->watches.emplace(id, std::move(watch)).second ? 1 : 0;
   plan_feed(stream);
   pull_tail(base::boot_ms());
 }
 
-/// feed() goes through all watches of the stream, and thousands may begin in one turn of the loop.
-/// So it runs once for all of them.
+/// Thousands of watches may begin in one turn of the loop. feed() runs once for all of them.
 void WatchHub::plan_feed(const StreamPtr& stream) {
   if (stream->polls()) return feed(stream);
   if (std::exchange(stream->feed_planned, true)) return;
@@ -325,218 +329,44 @@ void WatchHub::plan_feed(const StreamPtr& stream) {
   }));
 }
 
+/// Returns whether there was such a watch.
+bool WatchHub::remove(Stream& stream, std::uint64_t id) {
+  const auto watch = stream.watches.extract(id);
+  if (!watch) return false;
+  watch.mapped().group->watches.erase({stream.number, id});
+  stream.awake.erase(id);
+  --watches_;
+  return true;
+}
+
 void WatchHub::drop(std::uint64_t number) {
   const auto at = streams_.find(number);
   if (at == streams_.end()) return;
-  watches_ -= at->second->watches.size();
+  Stream& stream = *at->second;
+  while (!stream.watches.empty()) remove(stream, stream.watches.begin()->first);
+  timed_.erase(number);
   polls_ -= at->second->polls() ? 1 : 0;
   // One of the methods of the stream may be running, so it is destroyed in a later turn of the
   // loop.
-  tasks_.add(kj::evalLater([stream = at->second] {}));
+  tasks_.add(kj::evalLater([kept = at->second] {}));
   streams_.erase(at);
-}
-
-// ---- Reading ----
-
-void WatchHub::ask(ChangesPull pull, std::function<void(PulledChanges)> then) {
-  pull.id = next_id_++;
-  pulls_.emplace(pull.id, std::move(then));
-  pull_(pull);
-}
-
-void WatchHub::pulled(PulledChanges pulled) {
-  const auto at = pulls_.find(pulled.id);
-  if (at == pulls_.end()) return;
-  const auto then = std::move(at->second);
-  pulls_.erase(at);
-  if (pulled.position.applied > position_.applied) position_ = pulled.position;
-  then(std::move(pulled));
-}
-
-/// Asks the apply thread for the changes after those in the ring. The answer comes once there are
-/// any. So one pull is always under way while anybody watches.
-void WatchHub::pull_tail(std::uint64_t now_ms) {
-  if (tail_asked_ || !ring_runs_ || now_ms < tail_asked_ms_ + kTailEveryMs) return;
-  tail_asked_ = true;
-  tail_asked_ms_ = now_ms;
-  ask({.after = ring_.through(), .previous = ring_previous_, .bytes = WatchRing::kBytes / 8},
-      [this, begins = ring_begins_](PulledChanges pulled) {
-        tail_asked_ = false;
-        // If the ring was restarted meanwhile, these changes do not follow on its own.
-        if (begins == ring_begins_) return tail_pulled(std::move(pulled));
-        pull_tail(base::boot_ms());
-      });
-}
-
-void WatchHub::tail_pulled(PulledChanges pulled) {
-  if (watches_ == 0) {
-    ring_runs_ = ring_previous_ = false;
-    ring_.restart(pulled.position.revision);
-    return;
-  }
-  if (!pulled.changes.is_ok()) {
-    ring_.restart(pulled.position.revision);  // compacted; feed() tells the watches that this hits
-  } else {
-    ring_.add(std::move(pulled.changes).value());
-  }
-  for (const auto& [number, stream] : std::map(streams_)) feed(stream);
-  if (ring_.through() < pulled.position.revision) tail_asked_ms_ = 0;  // more is there already
-  pull_tail(base::boot_ms());
-}
-
-// ---- Feeding ----
-
-/// Collects what one watch is told next, from its group in the ring or in a part of the history. It
-/// takes whole revisions, at least one, until `room_bytes` are used up.
-WatchHub::Batch WatchHub::collect(std::uint64_t id, Watch& watch, const WatchRing& ring,
-                                  WatchRing::Group& group, std::size_t& room_bytes) {
-  Batch batch{.watch = id, .previous = watch.told};
-  if (watch.previous) batch.with_previous_above = watch.compacted;
-  Revision through = ring.through();
-  std::size_t bytes = 0;
-  std::size_t revision_bytes = 0;
-  const auto take = [&](const kv::Change& change) {
-    if (!watch.wants(change)) return true;
-    const Revision revision = change.event.item.modify_revision;
-    const bool begins =
-        batch.changes.empty() || batch.changes.back()->event.item.modify_revision != revision;
-    if (begins && !batch.changes.empty() && bytes >= room_bytes) {
-      through = Revision(revision.value - 1);
-      return false;
-    }
-    const std::size_t size =
-        watch.previous ? change.size_bytes() : kv::size_bytes(change.event.item);
-    revision_bytes = (begins ? 0 : revision_bytes) + size;
-    bytes += size;
-    if (revision_bytes > kRevisionBytes) {
-      batch.end = Status(Code::kTooLarge, "revision " + std::to_string(revision.value) +
-                                              " changes more than one message can hold");
-      batch.resume = revision.next();
-      return false;
-    }
-    batch.changes.push_back(&change);
-    return true;
-  };
-  const std::size_t looks = ring.visit(group, watch.through, take);
-  if (!batch.end.is_ok()) {
-    const Revision bad(batch.resume.value - 1);
-    while (!batch.changes.empty() && batch.changes.back()->event.item.modify_revision == bad)
-      batch.changes.pop_back();
-    through = Revision(bad.value - 1);
-  }
-  watch.through = batch.revision = through;
-  room_bytes -= std::min(room_bytes, bytes + looks * kLookBytes);
-  return batch;
-}
-
-/// Sends the stream what it was not told yet, unless its client still has a batch to take. Watches
-/// that keep up, and those that need older changes than the ring has, take turns. So none waits
-/// until a long history was read, or until nobody writes any more.
-void WatchHub::feed(const StreamPtr& stream) {
-  if (stream->busy || stream->catching || !ring_runs_ || end_forbidden(stream)) return;
-  if (!stream->polls() && stream->wants_mark(base::boot_ms())) return mark(stream);
-  std::optional<Revision> oldest;  // from where the history must be read; unset: the ring suffices
-  for (const auto& [id, watch] : stream->watches) {
-    if (watch.through >= ring_.after()) continue;
-    oldest = std::min(oldest.value_or(watch.through), watch.through);
-  }
-  if (oldest && std::exchange(stream->owes_history, false)) return catch_up(stream, *oldest);
-  std::vector<Batch> batches;
-  std::size_t room_bytes = kBatchBytes;
-  for (auto& [id, watch] : stream->watches) {
-    const bool keeps_up = watch.through >= ring_.after() && watch.through < ring_.through();
-    if (!keeps_up || room_bytes == 0) continue;
-    if (!ring_.has_news(*watch.group, watch.through)) {
-      watch.through = ring_.through();
-      continue;
-    }
-    Batch batch = collect(id, watch, ring_, *watch.group, room_bytes);
-    if (!batch.changes.empty() || !batch.end.is_ok()) batches.push_back(std::move(batch));
-  }
-  // An empty batch lets the loop serve others before the search goes on.
-  const bool sends = !batches.empty() || (room_bytes == 0 && !stream->polls());
-  stream->owes_history = oldest.has_value() && sends;
-  if (sends) return send(stream, batches);
-  if (oldest) catch_up(stream, *oldest);
-}
-
-/// Reads the next part of the history, for the watches of this stream that need older changes than
-/// the ring has.
-void WatchHub::catch_up(const StreamPtr& stream, Revision after) {
-  stream->catching = true;
-  ChangesPull asked{.after = after, .bytes = kBatchBytes};
-  for (auto& [id, watch] : stream->watches) {
-    watch.pulls_previous = watch.previous && watch.through < ring_.after();
-    if (watch.pulls_previous) asked.ranges.push_back(watch.range);
-  }
-  asked.previous = !asked.ranges.empty();
-  ask(std::move(asked),
-      [this, stream, after](PulledChanges pulled) { caught_up(stream, after, std::move(pulled)); });
-}
-
-/// Sends the watches what they need from the part that was read. If it was compacted, those that
-/// needed its beginning end. What the others need may still be there.
-void WatchHub::caught_up(const StreamPtr& stream, Revision after, PulledChanges pulled) {
-  stream->catching = false;
-  if (!streams_.contains(stream->number) || end_forbidden(stream)) return;
-  const Status status = pulled.changes.status();
-  WatchRing part(SIZE_MAX);
-  part.restart(after);
-  if (status.is_ok()) part.add(std::move(pulled.changes).value());
-  std::vector<Batch> batches;
-  std::size_t room_bytes = kBatchBytes;
-  for (auto& [id, watch] : stream->watches) {
-    if (!status.is_ok()) {
-      if (watch.through > after) continue;
-      Batch batch{.watch = id, .previous = watch.told, .revision = watch.told};
-      batch.end = status;
-      batch.resume = pulled.position.compacted.next();
-      batches.push_back(std::move(batch));
-    } else if ((watch.pulls_previous || !watch.previous) && watch.through >= after &&
-               watch.through < part.through() && room_bytes > 0) {
-      Batch batch = collect(id, watch, part, *part.group(watch.range), room_bytes);
-      if (!batch.changes.empty() || !batch.end.is_ok()) batches.push_back(std::move(batch));
-    }
-  }
-  if (!batches.empty()) return send(stream, batches);
-  // A long search without a result must still show that this member lives.
-  if (stream->wants_mark(base::boot_ms())) return mark(stream);
-  feed(stream);
-}
-
-/// Tells each watch up to where nothing is missing.
-void WatchHub::mark(const StreamPtr& stream) {
-  stream->marked_ms = base::boot_ms();
-  std::vector<Batch> marks;
-  for (auto& [id, watch] : stream->watches) {
-    if (watch.told == watch.through) continue;
-    marks.push_back({.watch = id, .previous = watch.told, .revision = watch.through});
-  }
-  send(stream, marks);
-}
-
-/// Notes what each watch is told, removes the watches that end with it, and sends it.
-void WatchHub::send(const StreamPtr& stream, const std::vector<Batch>& batches) {
-  for (const Batch& batch : batches) {
-    const auto at = stream->watches.find(batch.watch);
-    if (at == stream->watches.end()) continue;
-    at->second.told = batch.revision;
-    if (!batch.end.is_ok()) {
-      stream->watches.erase(at);
-      --watches_;
-    }
-  }
-  stream->tell(*this, batches);
 }
 
 // ---- Time ----
 
 void WatchHub::tick(std::uint64_t now_ms) {
-  if (streams_.empty()) return shares_.clear();
+  sent_us_ = 0;
+  if (streams_.empty() && deferred_.empty()) return shares_.clear();
   pull_tail(now_ms);
   const Status admitted = admit();
   const RightsBoard::Copy rights = shared_.rights.read();
-  for (const auto& [number, stream] : std::map(streams_)) {
+  std::vector<StreamPtr> due;
+  if (std::exchange(rights_, rights) != rights || (!admitted.is_ok() && watches_ > 0)) {
+    for (const auto& [number, stream] : streams_) due.push_back(stream);
+  } else {
+    for (const std::uint64_t number : timed_) due.push_back(streams_.at(number));
+  }
+  for (const StreamPtr& stream : due) {
     const Status status = admitted.is_ok() ? stream->overdue(now_ms) : admitted;
     if (!status.is_ok()) {
       end(stream, status);
@@ -545,20 +375,24 @@ void WatchHub::tick(std::uint64_t now_ms) {
       mark(stream);
     }
   }
+  feed_deferred();
 }
 
-/// Ends a stream, and tells its client why, and where each of its watches can go on.
+/// Ends the watches of a stream, and tells its client why, and where each of them can go on. A
+/// stream of the client port ends with them.
 void WatchHub::end(const StreamPtr& stream, const Status& why) {
+  const bool is_local = !timed_.contains(stream->number);
   std::vector<Batch> ends;
   for (const auto& [id, watch] : stream->watches) {
     ends.push_back({.watch = id, .previous = watch.told, .revision = watch.told});
-    ends.back().end = why;
-    ends.back().resume = watch.told.next();
+    ends.back().end = is_local ? Status(Code::kUnavailable, why.detail()) : why;
+    ends.back().resume = (is_local ? through(*stream, id) : watch.told).next();
   }
   // A call of events() must be answered even if its watch has not begun.
   if (ends.empty() && stream->polls()) ends.emplace_back().end = why;
+  for (const Batch& each : ends) remove(*stream, each.watch);
   stream->tell_last(*this, ends);
-  drop(stream->number);
+  if (!is_local) drop(stream->number);
 }
 
 }  // namespace server

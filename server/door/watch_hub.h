@@ -2,18 +2,22 @@
 // client share a stream, which is sent a batch only once the client has taken the batch before. So
 // a slow client costs the memory of one batch, and falls behind. Watches that keep up are fed from
 // the newest changes in memory (watch_ring.h), and those that have fallen behind from the history
-// on disk. Door thread.
+// on disk. A watch without news costs no time. watch_hub.cc begins and ends watches, and
+// watch_feeding.cc feeds them. Door thread.
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
 
+#include "etcd/watch_feed.h"
 #include "schema/client.capnp.h"
 #include "server/door/open_call.h"
 #include "server/door/watch_ring.h"
@@ -29,6 +33,7 @@ namespace server {
 /// - A watch tells nothing that was written after its user has lost the right to read the range.
 /// - At most one batch of a stream is under way, of about kBatchBytes. Only the message that ends a
 ///   stream does not wait.
+/// - Few reads of the history are under way. The streams that wait get each part, too.
 /// - The search for one batch is bounded, too. If it has found nothing by then, the batch is empty.
 /// - Where rights are checked, one user cannot take all streams, or all watches.
 /// - A member ends its watches, and says where each can be resumed, while clients must not read its
@@ -37,10 +42,11 @@ namespace server {
 class WatchHub : private kj::TaskSet::ErrorHandler {
  public:
   static constexpr std::size_t kBatchBytes = 512 << 10;
-  /// A revision with more changes than this does not fit into a message. It ends the watch.
+  /// A revision with more changes than this does not fit into a message of the client port. It ends
+  /// a watch there. The etcd port takes it.
   static constexpr std::size_t kRevisionBytes = 3 << 20;
-  static constexpr std::size_t kWatches = 20'000;
-  static constexpr std::size_t kStreams = 8'000;  // waiting calls of events() included
+  static constexpr std::size_t kWatches = 250'000;
+  static constexpr std::size_t kStreams = 8'000;  // of the client port, with calls of events()
   /// How often a quiet stream gets a mark: a batch without changes.
   static constexpr std::uint64_t kMarkEveryMs = 500;
   /// A client that cancels the watch with this id, and has none, gets the next mark at once. Older
@@ -65,16 +71,24 @@ class WatchHub : private kj::TaskSet::ErrorHandler {
   using EventsCall = OpenCall<schema::Holdfast::EventsParams, schema::Holdfast::EventsResults>;
 
   /// `pull` asks the apply thread for changes. The owner passes the answer to pulled().
-  WatchHub(const Shared& shared, Pull pull, Fresh fresh, Doubts doubts);
+  /// `wants_tick`: tick() is due soon, even if the hub was idle.
+  WatchHub(
+      const Shared& shared, Pull pull, Fresh fresh, Doubts doubts,
+      std::function<void()> wants_tick = [] {});
   ~WatchHub();
 
   /// Answers Holdfast.watch. Its watches are those of `author`.
   kj::Promise<void> open(WatchContext context, kv::Author author);
+  /// For the etcd port. The feed may outlive the hub.
+  std::unique_ptr<etcd::WatchFeed> open(etcd::WatchSink& sink, kv::Author author);
   /// Answers Holdfast.events.
   kj::Promise<void> events(EventsCall::Context context, kv::Author author);
   void pulled(PulledChanges pulled);
-  /// Call this every 10 ms.
+  /// Call this every 10 ms, and soon after pulled(). While is_idle(), it may be rarer.
   void tick(std::uint64_t now_ms);
+  bool is_idle() const {
+    return polls_ == 0 && deferred_.empty() && (streams_.empty() || tail_asked_ || !ring_runs_);
+  }
   std::size_t watches() const { return watches_; }
   /// Calls of events() that wait.
   std::size_t polls() const { return polls_; }
@@ -86,6 +100,8 @@ class WatchHub : private kj::TaskSet::ErrorHandler {
   class Stream;
   class Push;
   class Poll;
+  class Local;
+  class LocalFeed;
   class Capability;
   using StreamPtr = std::shared_ptr<Stream>;
 
@@ -95,6 +111,7 @@ class WatchHub : private kj::TaskSet::ErrorHandler {
   base::Status check_share(const kv::Author& author, const std::shared_ptr<int>& own,
                            std::size_t all, std::size_t most) const;
   base::Result<Watch> understand(schema::WatchRequest::Reader request) const;
+  base::Status admit_watch(const kv::KeyRange& range) const;
   using Added = std::function<void(const base::Status&, kv::Revision)>;
   void add(const StreamPtr& stream, std::uint64_t id, Watch watch, Added added);
   void begin(const StreamPtr& stream, std::uint64_t id, Watch watch, Added added);
@@ -106,11 +123,19 @@ class WatchHub : private kj::TaskSet::ErrorHandler {
   void pull_tail(std::uint64_t now_ms);
   void tail_pulled(PulledChanges pulled);
   void feed(const StreamPtr& stream);
+  bool must_wait(const Stream& stream) const;
+  void feed_deferred();
   void plan_feed(const StreamPtr& stream);
   void catch_up(const StreamPtr& stream, kv::Revision after);
   void caught_up(const StreamPtr& stream, kv::Revision after, PulledChanges pulled);
-  static Batch collect(std::uint64_t id, Watch& watch, const WatchRing& ring,
+  void feed_from(WatchRing& part, const StreamPtr& stream, const base::Status& status);
+  static Batch collect(const Stream& stream, std::uint64_t id, Watch& watch, const WatchRing& ring,
                        WatchRing::Group& group, std::size_t& room_bytes);
+  kv::Revision through(const Stream& stream, std::uint64_t id) const;
+  void wake(Stream& stream, std::uint64_t id, kv::Revision through);
+  void restart_ring(kv::Revision at);
+  bool remove(Stream& stream, std::uint64_t id);
+  void await_taking(Stream& stream, kj::Promise<void> taken);
   void mark(const StreamPtr& stream);
   void send(const StreamPtr& stream, const std::vector<Batch>& batches);
   void end(const StreamPtr& stream, const base::Status& why);
@@ -123,17 +148,25 @@ class WatchHub : private kj::TaskSet::ErrorHandler {
   const Pull pull_;
   const Fresh fresh_;
   const Doubts doubts_;
+  const std::function<void()> wants_tick_;
   WatchRing ring_;
   bool ring_runs_ = false;         // ring_ is being fed, since somebody watches
   bool ring_previous_ = false;     // ring_ holds previous values, too
   std::uint64_t ring_begins_ = 0;  // how often start() has restarted ring_
   bool tail_asked_ = false;        // a pull of the changes after ring_ is under way
   std::uint64_t tail_asked_ms_ = 0;
-  kv::Position position_;  // of the state, as the apply thread last said
+  kv::Position position_;   // of the state, as the apply thread last said
+  kv::Revision compacted_;  // the same
   std::uint64_t next_id_ = 1;
   /// What to do with the answer to each pull, by its id.
   std::unordered_map<std::uint64_t, std::function<void(PulledChanges)>> pulls_;
   std::map<std::uint64_t, StreamPtr> streams_;
+  std::set<std::uint64_t> timed_;   // the streams of the client port, which have deadlines
+  std::deque<StreamPtr> deferred_;  // the others that wait for room or for their turn
+  std::uint64_t sent_us_ = 0;       // how long sending has taken since the last tick
+  std::size_t catch_ups_ = 0;       // reads of the history that are under way
+  std::vector<StreamPtr> behind_;   // the streams that wait for their turn at that
+  RightsBoard::Copy rights_;        // at the last tick
   /// What one user has. Each of its streams holds a reference to `streams`, and each of its watches
   /// one to `watches`. So the use counts tell how many there are.
   struct Share {

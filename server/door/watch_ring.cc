@@ -21,6 +21,12 @@ bool is_prefix(const kv::KeyRange& range) {
          begin.find_first_not_of('\xff', last + 1) == std::string_view::npos;
 }
 
+std::string common_prefix(const kv::KeyRange& range) {
+  if (is_prefix(range)) return range.begin;
+  if (range.end == kv::kToTheEnd) return "";
+  return {range.begin.begin(), std::ranges::mismatch(range.begin, range.end).in1};
+}
+
 }  // namespace
 
 void WatchRing::restart(Revision at) {
@@ -31,55 +37,54 @@ void WatchRing::restart(Revision at) {
   after_ = through_ = at;
 }
 
-void WatchRing::add(kv::Changes changes) {
+std::vector<WatchRing::GroupPtr> WatchRing::add(kv::Changes changes) {
   CHECK(changes.after == through_, "changes follow each other without a gap");
   through_ = changes.through;
+  std::vector<GroupPtr> touched;
+  const std::uint64_t first_new = end();
   for (Change& change : changes.changes) {
     bytes_ += change.size_bytes();
     changes_.push_back(std::move(change));
-    place(first_ + changes_.size() - 1);
+    place(end() - 1, first_new, touched);
   }
   trim();
+  return touched;
+}
+
+void WatchRing::forget_old(Group& group) const {
+  group.places.erase(group.places.begin(), std::ranges::lower_bound(group.places, first_));
 }
 
 /// Adds a place to a group. Those of changes that are gone are removed here as well, because nobody
 /// visits the group of a watch that begins at a future revision.
 void WatchRing::append(Group& group, std::uint64_t place) const {
-  while (!group.places.empty() && group.places.front() < first_) group.places.pop_front();
-  group.places.push_back(place);
-  if (group.places.size() <= kPlaces) return;
-  group.since = group.places.front() + 1;
-  group.places.pop_front();
-}
-
-/// Adds a place to the group of this key or prefix, if there is one.
-void WatchRing::append(Slots& slots, const std::string& name, std::uint64_t place) const {
-  const auto at = slots.find(name);
-  if (at == slots.end()) return;
-  if (const GroupPtr group = at->second.lock()) {
-    append(*group, place);
-  } else {
-    slots.erase(at);
+  forget_old(group);
+  if (group.places.size() == kPlaces) {
+    group.since = group.places.front() + 1;
+    group.places.erase(group.places.begin());
   }
+  group.places.push_back(place);
 }
 
-/// There may be thousands of groups. So those of keys and prefixes are looked up, and only the
-/// other ranges are compared with the key one by one.
-void WatchRing::place(std::uint64_t place) {
+/// There may be many thousands of groups. So only those are looked at whose keys begin as this one.
+void WatchRing::place(std::uint64_t place, std::uint64_t first_new,
+                      std::vector<GroupPtr>& touched) {
   const std::string& key = at(place).event.item.key;
-  append(keys_, key, place);
+  const auto offer = [&](const Slot& slot) {
+    const GroupPtr group = slot.lock();
+    if (group == nullptr || !kv::contains(group->range, key)) return;
+    if (group->places.empty() || group->places.back() < first_new) touched.push_back(group);
+    append(*group, place);
+  };
+  if (const auto found = keys_.find(key); found != keys_.end()) offer(found->second);
   for (const std::size_t size : prefix_sizes_) {
     if (size > key.size()) break;
-    append(prefixes_, key.substr(0, size), place);
-  }
-  for (auto each = ranges_.begin(); each != ranges_.end();) {
-    const GroupPtr group = each->second.lock();
-    if (group == nullptr) {
-      each = ranges_.erase(each);
-      continue;
+    const auto found = prefixes_.find(key.substr(0, size));
+    if (found == prefixes_.end()) continue;
+    for (const auto& [range, slot] : found->second) {
+      if (range.first > key) break;
+      offer(slot);
     }
-    if (kv::contains(group->range, key)) append(*group, place);
-    ++each;
   }
 }
 
@@ -98,23 +103,26 @@ void WatchRing::trim() {
 }
 
 WatchRing::Slot& WatchRing::slot(const kv::KeyRange& range) {
-  if (range.end.empty()) return keys_[range.begin];
-  if (!is_prefix(range)) return ranges_[{range.begin, range.end}];
-  prefix_sizes_.insert(range.begin.size());
-  return prefixes_[range.begin];
+  const auto counted = [this](auto emplaced) -> Slot& {
+    slots_ += emplaced.second ? 1 : 0;
+    return emplaced.first->second;
+  };
+  if (range.end.empty()) return counted(keys_.try_emplace(range.begin));
+  const std::string prefix = common_prefix(range);
+  prefix_sizes_.insert(prefix.size());
+  return counted(prefixes_[prefix].try_emplace({range.begin, range.end}));
 }
 
 /// Looks only if there are twice as many groups as after the last time. So most calls cost nothing.
 void WatchRing::remove_expired() {
-  const auto all = [this] { return keys_.size() + prefixes_.size() + ranges_.size(); };
-  if (all() <= 2 * slots_left_ + 100) return;
+  if (slots_ <= 2 * slots_left_ + 100) return;
   const auto expired = [](const auto& each) { return each.second.expired(); };
-  std::erase_if(keys_, expired);
-  std::erase_if(prefixes_, expired);
-  std::erase_if(ranges_, expired);
+  slots_ -= std::erase_if(keys_, expired);
+  for (auto& [prefix, ranges] : prefixes_) slots_ -= std::erase_if(ranges, expired);
+  std::erase_if(prefixes_, [](const auto& each) { return each.second.empty(); });
   prefix_sizes_.clear();
-  for (const auto& [prefix, group] : prefixes_) prefix_sizes_.insert(prefix.size());
-  slots_left_ = all();
+  for (const auto& [prefix, ranges] : prefixes_) prefix_sizes_.insert(prefix.size());
+  slots_left_ = slots_;
 }
 
 /// Sorting costs about as much as kWalks walks through the ring. So the new changes are sorted in
@@ -170,7 +178,7 @@ bool WatchRing::has_news(const Group& group, Revision after) const {
 std::size_t WatchRing::visit(Group& group, Revision after,
                              const std::function<bool(const Change& change)>& visit) const {
   CHECK(after >= after_, "what is older was let go");
-  while (!group.places.empty() && group.places.front() < first_) group.places.pop_front();
+  forget_old(group);
   const auto is_old = [&](const Change& each) { return each.event.item.modify_revision <= after; };
   std::size_t looks = 0;
   if (group.since > first_) {

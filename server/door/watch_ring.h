@@ -33,8 +33,10 @@ class WatchRing {
   /// A range that is watched. All watches of the same range share one group.
   struct Group {
     kv::KeyRange range;
-    std::deque<std::uint64_t> places;  // of the changes that lie in the range, from `since` on
+    std::vector<std::uint64_t> places;  // of the changes that lie in the range, from `since` on
     std::uint64_t since = 0;  // before this place, visit() compares each key with the range
+    /// Its watches, by stream and id. The owner keeps them.
+    std::set<std::pair<std::uint64_t, std::uint64_t>> watches{};
   };
   using GroupPtr = std::shared_ptr<Group>;
 
@@ -44,8 +46,9 @@ class WatchRing {
   kv::Revision through() const { return through_; }
   /// Drops all changes. The next ones must be those after revision `at`.
   void restart(kv::Revision at);
-  /// Adds the changes that follow. Requires: changes.after is through().
-  void add(kv::Changes changes);
+  /// Adds the changes that follow, and returns the groups that have some of them. Requires:
+  /// changes.after is through().
+  std::vector<GroupPtr> add(kv::Changes changes);
   /// The group of this range. It lives for as long as somebody holds it.
   GroupPtr group(const kv::KeyRange& range);
   /// Calls `visit` with each change of the group above revision `after`, in order, until it returns
@@ -57,16 +60,16 @@ class WatchRing {
 
  private:
   using Slot = std::weak_ptr<Group>;
-  /// The groups of single keys by key, or those of prefixes by prefix.
-  using Slots = std::unordered_map<std::string, Slot>;
+  /// Groups by the begin and end of their range.
+  using Ranges = std::map<std::pair<std::string, std::string>, Slot>;
 
   Slot& slot(const kv::KeyRange& range);
   void remove_expired();
   void update_index();
   void fill(Group& group);
-  void append(Slots& slots, const std::string& name, std::uint64_t place) const;
+  void forget_old(Group& group) const;
   void append(Group& group, std::uint64_t place) const;
-  void place(std::uint64_t at);
+  void place(std::uint64_t at, std::uint64_t first_new, std::vector<GroupPtr>& touched);
   void trim();
   const kv::Change& at(std::uint64_t place) const { return changes_[place - first_]; }
   std::uint64_t end() const { return first_ + changes_.size(); }
@@ -76,10 +79,11 @@ class WatchRing {
   std::deque<kv::Change> changes_;
   std::uint64_t first_ = 0;  // the place of changes_.front()
   std::size_t bytes_ = 0;
-  Slots keys_, prefixes_;
-  std::set<std::size_t> prefix_sizes_;  // how long the prefixes are
-  /// The other groups, by begin and end of their range.
-  std::map<std::pair<std::string, std::string>, Slot> ranges_;
+  std::unordered_map<std::string, Slot> keys_;  // the groups of single keys
+  /// The other groups, by the prefix that all keys of their range have.
+  std::unordered_map<std::string, Ranges> prefixes_;
+  std::set<std::size_t> prefix_sizes_;  // how long these prefixes are
+  std::size_t slots_ = 0;               // in keys_ and prefixes_
   std::size_t slots_left_ = 0;  // how many there were after expired groups were last removed
   /// Keys and places of the changes before the place indexed_, by key. Only new groups need it, so
   /// only they bring it up to date. Until then it may name changes that are gone.

@@ -15,27 +15,8 @@ kj::Promise<void> WatchHub::Push::take(WatchHub& hub, const std::vector<Batch>& 
   return request.send().ignoreResult();
 }
 
-/// The hub keeps the promise, not this stream: when the promise resolves, it sends the next batch
-/// or removes the stream.
 void WatchHub::Push::tell(WatchHub& hub, const std::vector<Batch>& batches) {
-  busy = true;
-  told_ms = base::boot_ms();
-  auto ended = [owner = owner_, number = number](bool taken) {
-    if (*owner == nullptr) return;
-    WatchHub& now = **owner;
-    const auto at = now.streams_.find(number);
-    if (at == now.streams_.end()) return;
-    const StreamPtr stream = at->second;
-    stream->busy = false;
-    if (taken) {
-      now.feed(stream);
-    } else {
-      now.drop(number);
-    }
-  };
-  hub.tasks_.add(kj::evalNow([&] {
-                   return take(hub, batches);
-                 }).then([ended] { ended(true); }, [ended](kj::Exception&&) { ended(false); }));
+  hub.await_taking(*this, kj::evalNow([&] { return take(hub, batches); }));
 }
 
 void WatchHub::Push::tell_last(WatchHub& hub, const std::vector<Batch>& batches) {
@@ -54,7 +35,7 @@ void WatchHub::Poll::tell(WatchHub& hub, const std::vector<Batch>& batches) {
   Batch mark;
   if (batches.empty()) {
     CHECK(!watches.empty(), "only a watch that has begun knows that nothing has changed");
-    mark.previous = mark.revision = watches.begin()->second.through;
+    mark.previous = mark.revision = hub.through(*this, watches.begin()->first);
   }
   call_.answer([&](schema::Holdfast::EventsResults::Builder to) {
     schema::write(header_of(hub.shared_, hub.position_), to.initHeader());

@@ -1,11 +1,13 @@
-// The parts of a WatchHub (watch_hub.h): one watch, one batch, and the two kinds of streams. A Push
-// sends batches to a client until it ends. A Poll answers one call of Holdfast.events. Door thread.
+// The parts of a WatchHub (watch_hub.h): one watch, one batch, and the kinds of streams. A Push
+// sends batches to a client until it ends. A Poll answers one call of Holdfast.events. A Local
+// hands batches to the etcd port. Door thread.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -18,9 +20,10 @@ struct WatchHub::Watch {
   bool previous = false;
   bool no_puts = false;
   bool no_deletes = false;
-  kv::Revision from;     // the first revision that was asked for; 0: from now on
-  kv::Revision told;     // the revision that its last batch named
-  kv::Revision through;  // all changes up to here were told, or do not concern it
+  kv::Revision from;  // the first revision that was asked for; 0: from now on
+  kv::Revision told;  // the revision that its last batch named
+  /// All changes up to here were told, or do not concern it. See WatchHub::through().
+  kv::Revision through;
   /// What was compacted when the watch began. It gets no values from before that revision, even if
   /// this member still has them. Otherwise its events would depend on the pace of the sweep.
   kv::Revision compacted;
@@ -64,15 +67,26 @@ class WatchHub::Stream {
   virtual base::Status overdue(std::uint64_t now_ms) const = 0;
   /// Whether this is a Poll.
   virtual bool polls() const { return false; }
+  /// Whether it takes a revision above kRevisionBytes.
+  virtual bool takes_any_size() const { return false; }
+  /// While it has none, it is not fed.
+  virtual bool has_room() const { return true; }
+  /// Whether a watch that was added is still to begin.
+  virtual bool wants(std::uint64_t) const { return true; }
 
   const std::uint64_t number;
   kv::Author author{};
   std::shared_ptr<int> share;  // see WatchHub::Share
   RightsBoard::Copy rights;    // by which its watches were judged last
   std::map<std::uint64_t, Watch> watches;
-  bool busy = false;            // the client has a batch to take
-  bool catching = false;        // a part of the history is being read for it
-  bool feed_planned = false;    // for a later turn of the loop
+  /// The watches that may have news. All others have reached the end of the ring.
+  std::set<std::uint64_t> awake;
+  std::uint64_t next_fed = 0, next_marked = 0;  // the watches that the last batch had no room for
+  kv::Revision floor;                           // no watch that is awake has a lower `through`
+  bool busy = false;                            // the client has a batch to take
+  bool catching = false;                        // a part of the history is being read for it
+  bool deferred = false;                        // it is in WatchHub::deferred_
+  bool feed_planned = false;                    // for a later turn of the loop
   bool owes_history = false;    // the next turn is that of the watches that need older changes
   std::uint64_t told_ms = 0;    // when it was last sent anything
   std::uint64_t marked_ms = 0;  // when it was last sent a mark
@@ -81,9 +95,8 @@ class WatchHub::Stream {
 /// Sends batches to the receiver that the client gave to Holdfast.watch.
 class WatchHub::Push final : public Stream {
  public:
-  Push(std::uint64_t its_number, schema::WatchReceiver::Client receiver,
-       std::shared_ptr<WatchHub*> owner)
-      : Stream(its_number), receiver_(kj::mv(receiver)), owner_(std::move(owner)) {}
+  Push(std::uint64_t its_number, schema::WatchReceiver::Client receiver)
+      : Stream(its_number), receiver_(kj::mv(receiver)) {}
   void tell(WatchHub& hub, const std::vector<Batch>& batches) override;
   void tell_last(WatchHub& hub, const std::vector<Batch>& batches) override;
   bool wants_mark(std::uint64_t now_ms) const override {
@@ -95,7 +108,6 @@ class WatchHub::Push final : public Stream {
   kj::Promise<void> take(WatchHub& hub, const std::vector<Batch>& batches);
 
   schema::WatchReceiver::Client receiver_;
-  const std::shared_ptr<WatchHub*> owner_;
 };
 
 /// One call of Holdfast.events. The first batch is its answer, and ends it. Before its watch has

@@ -4,44 +4,11 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "kv/size.h"
 #include "schema/codec.h"
 #include "schema/members_codec.h"
 
 namespace server {
 namespace {
-
-void write_failure(base::Code code, const std::string& detail, schema::Outcome::Builder to) {
-  to.setCode(static_cast<std::uint16_t>(code));
-  to.setDetail(detail);
-}
-
-schema::Member member_of(const raft::Member& member, const raft::Configuration& configuration,
-                         const Shared& shared) {
-  const auto among = [&](const std::vector<raft::Member>& list) {
-    return std::any_of(list.begin(), list.end(),
-                       [&](const raft::Member& each) { return each.id == member.id; });
-  };
-  const MemberConfig* flags = shared.config.find(member.id);
-  const bool told = !member.peer_address.empty() || flags == nullptr;
-  return {.id = member.id,
-          .incarnation = member.incarnation,
-          .name = member.name.empty() ? known_member(shared, member.id).name : member.name,
-          .peer_address = told ? member.peer_address : flags->peer.to_string(),
-          .client_address = told ? member.client_address : flags->client_address,
-          .voter = among(configuration.voters),
-          .outgoing = among(configuration.outgoing),
-          .promote = member.promote};
-}
-
-void write_members(const raft::Configuration& configuration, const Shared& shared,
-                   schema::Outcome::Builder to) {
-  std::vector<schema::Member> members;
-  for (const base::MemberId id : configuration.ids()) {
-    members.push_back(member_of(*configuration.find(id), configuration, shared));
-  }
-  schema::write(members, to.initMembers(static_cast<unsigned>(members.size())));
-}
 
 schema::PeerStatus peer_status_of(const raft::PeerStatus& peer, const Shared& shared) {
   KnownMember member = known_member(shared, peer.id);
@@ -94,56 +61,24 @@ void tell_conditions(const std::vector<health::Condition>& conditions, const Sha
 
 }  // namespace
 
-std::size_t write_outcome(const RequestOutcome& outcome, const Shared& shared,
-                          std::size_t room_bytes, schema::Outcome::Builder to) {
-  schema::write(outcome.header, to.initHeader());
-  to.setLeader(outcome.leader.value);
-  to.setLeaderAddress(known_member(shared, outcome.leader).client_address);
-  if (outcome.members != nullptr) write_members(*outcome.members, shared, to);
-  if (!outcome.status.is_ok()) {
-    write_failure(outcome.status.code(), outcome.status.detail(), to);
-    return 0;
-  }
-  write_failure(outcome.reply.code, outcome.reply.detail, to);
-  to.setRepeated(outcome.reply.repeated);
-  if (outcome.reply.code != base::Code::kOk) return 0;
-  to.setSession(outcome.reply.session.value);
-  if (!outcome.secret.empty()) to.setSecret(outcome.secret);
-  const kv::TransactionResult& result = outcome.is_read ? outcome.result : outcome.reply.result;
-  const std::size_t bytes = kv::size_bytes(result);
-  if (bytes <= room_bytes) {
-    schema::write(result, to.initResult());
-    return bytes;
-  }
-  if (outcome.is_read) {
-    write_failure(base::Code::kTooLarge, "the answers are too large together: ask for less", to);
-    return 0;
-  }
-  auto without = to.initResult();
-  without.setSucceeded(result.succeeded);
-  without.setRevision(result.revision.value);
-  to.setDetail("applied, but its results are too large to return");
-  return 0;
+void write_answer(const Answer& answer, const Shared& shared, schema::Outcome::Builder to) {
+  schema::write(answer.header, to.initHeader());
+  to.setLeader(answer.leader.value);
+  to.setLeaderAddress(client_address_of(shared, answer.leader));
+  if (!answer.members.empty())
+    schema::write(answer.members, to.initMembers(static_cast<unsigned>(answer.members.size())));
+  to.setCode(static_cast<std::uint16_t>(answer.status.code()));
+  to.setDetail(answer.status.detail());
+  to.setRepeated(answer.repeated);
+  if (!answer.status.is_ok()) return;
+  if (answer.lacks_results) to.setDetail("applied, but its results are too large to return");
+  to.setSession(answer.session.value);
+  if (!answer.secret.empty()) to.setSecret(answer.secret);
+  schema::write(answer.result, to.initResult());
 }
 
 std::string client_address_of(const Shared& shared, base::MemberId member) {
   return known_member(shared, member).client_address;
-}
-
-Header header_of(const Shared& shared) {
-  return header_of(shared, shared.board.read()->replica.position);
-}
-
-Header header_of(const Shared& shared, const kv::Position& position) {
-  const auto status = shared.board.read();
-  return {.cluster = shared.config.cluster,
-          .generation = position.generation,
-          .member = shared.config.self,
-          .revision = position.revision,
-          .term = status->replica.core.term,
-          .time = position.time,
-          .applied = position.applied,
-          .hash = position.hash};
 }
 
 FaultPeers fault_peers(const Shared& shared) {

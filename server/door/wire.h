@@ -4,16 +4,12 @@
 #include <string>
 
 #include "schema/client.capnp.h"
-#include "server/replica/ports.h"
+#include "server/pipeline/answer.h"
 #include "server/status/shared.h"
 
 namespace server {
 
-/// Writes the outcome of one call and returns how many bytes its result took. A result that is
-/// larger than `room_bytes` is left out. A read then answers kTooLarge. A write keeps its code,
-/// since it took effect, and its detail says that the result is missing.
-std::size_t write_outcome(const RequestOutcome& outcome, const Shared& shared,
-                          std::size_t room_bytes, schema::Outcome::Builder to);
+void write_answer(const Answer& answer, const Shared& shared, schema::Outcome::Builder to);
 /// What the member says about itself. `http_address`: where it serves HTTP. `brief`: without the
 /// faults that could be injected.
 /// A new field also needs a place in schema/client.capnp (MemberStatus) and schema/members.h, and a
@@ -24,9 +20,5 @@ schema::MemberStatus status_of(const Shared& shared, const std::string& http_add
 FaultPeers fault_peers(const Shared& shared);
 /// Empty if it is not known.
 std::string client_address_of(const Shared& shared, base::MemberId member);
-/// The header for answers that the door gives without asking the loop.
-Header header_of(const Shared& shared);
-/// The same, for a state that stands at `position`.
-Header header_of(const Shared& shared, const kv::Position& position);
 
 }  // namespace server

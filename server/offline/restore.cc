@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/duration.h"
+#include "net/revocations.h"
 #include "server/offline/audit.h"
 #include "server/offline/next_generation.h"
 #include "storage/files.h"
@@ -40,11 +41,34 @@ Status check_empty(const std::string& data_dir) {
   return Status::ok();
 }
 
+net::Revocations revocations_in(const storage::SnapshotFileHeader& header) {
+  const auto configuration = raft::decode_configuration(header.position.configuration);
+  return net::Revocations(configuration ? configuration->revoked : "");
+}
+
 Status check_cluster(const storage::SnapshotFileHeader& header, base::ClusterId cluster) {
-  if (header.cluster != cluster) return Status::ok();
+  const bool earlier = revocations_in(header).descends_from(cluster);
+  if (header.cluster != cluster && !earlier) return Status::ok();
   return {Code::kInvalidArgument,
-          "--cluster-token is that of the cluster that the snapshot is of: choose another, or "
-          "members of the old one would take the new ones for theirs"};
+          std::string("--cluster-token is that of the cluster that the snapshot is of") +
+              (earlier ? ", before an earlier restore" : "") +
+              ": choose another, or members of the old one would take the new ones for theirs. "
+              "Certificates stay valid with the new token"};
+}
+
+/// The new cluster may go on with the certificates of the old one, and must refuse what that one
+/// refused.
+Result<raft::Configuration> restored_configuration(const RestoreOptions& options,
+                                                   const storage::SnapshotFileHeader& from) {
+  net::Revocations revoked = revocations_in(from);
+  revoked.add_restore(from.cluster, options.cluster_token);
+  for (const MemberConfig& each : options.members) revoked.remove_member(each.id);
+  raft::Configuration next = initial_configuration(options.members);
+  next.revoked = revoked.text();
+  if (next.revoked.size() <= net::Revocations::kTextBytes) return next;
+  return Status(Code::kInvalidArgument,
+                "--cluster-token is too long to be stored beside the revoked certificates: choose "
+                "a shorter one");
 }
 
 std::string audit_of(const RestoreOptions& options, const Restored& restored) {
@@ -71,12 +95,10 @@ Status build(const RestoreOptions& options, storage::SnapshotFile& file, Restore
   if (Status status = directory.install(std::move(loaded).value()); !status.is_ok()) return status;
   const auto generation = choose_generation(options.generation, restored.from.position.generation);
   if (!generation) return generation.status();
-  raft::Configuration next = initial_configuration(options.members);
-  // The new cluster may have the authority of the old one, and must refuse what that one refused.
-  if (const auto before = raft::decode_configuration(restored.from.position.configuration))
-    next.revoked = before->revoked;
+  const auto next = restored_configuration(options, restored.from);
+  if (!next) return next.status();
   restored.position = kv::next_generation(restored.from.position, restored.cluster,
-                                          raft::encode(next), generation.value());
+                                          raft::encode(next.value()), generation.value());
   restored.audit = audit_of(options, restored);
   Status status = directory.finish(restored.position, restored.audit);
   // If root runs this, the files are given to the owner of the data directory, so that the

@@ -1,9 +1,12 @@
 #include "server/process/certificates.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <memory>
 
 #include "base/clock.h"
+#include "base/metrics.h"
+#include "base/text.h"
 #include "net/tls.h"
 #include "server/process/process_faults.h"
 
@@ -21,31 +24,80 @@ std::vector<std::string> members_in(net::Dispute about) {
   if (credentials == nullptr) return {};
   return credentials->disputes(about);
 }
+
+/// The folder in which `holdfast cert` has made all of them works, too.
+std::string certificates_folder(const Config& config) {
+  const std::string own = config.certs + "/" + config.name;
+  std::error_code ignored;
+  return std::filesystem::exists(own, ignored) ? own : config.certs;
+}
+
+Status not_own_certificate(const Config& config, const net::Identity& own) {
+  std::string why = certificates_folder(config) + "/tls.crt is the certificate of the " +
+                    (own.is_member ? "member '" : "client '") + own.name + "'";
+  if (own.of_one_cluster) why += " of the cluster '" + own.cluster + "'";
+  why += ", and this is the member '" + config.name + "' of '" + config.cluster_token + "': ";
+  if (own.is_member && own.name == config.name && !own.cluster.empty()) {
+    why += "check --cluster-token. If the cluster was restored from '" + own.cluster +
+           "', run `holdfast snapshot restore` here, too; or, if it runs already, start with an "
+           "empty directory and --join. Otherwise ";
+  }
+  return {Code::kInvalidArgument, why + "make one with `holdfast cert member " + config.name +
+                                      " --cluster-token " + base::shell_word(config.cluster_token) +
+                                      "`, or with the subject /CN=" + config.name +
+                                      "/OU=member/O=" + config.cluster_token};
+}
+
+/// Short-lived certificates are renewed by programs, such as cert-manager after two thirds of their
+/// time. An authority is replaced by people, however long it has lasted.
+std::uint64_t warning_s(const net::ChainEnd& end) {
+  if (!end.authority.empty()) return kWarnDays * kDay;
+  return std::min(kWarnDays * kDay, (end.expires_s - std::min(end.begins_s, end.expires_s)) / 4);
+}
+
+std::string ends_in(std::uint64_t left_s) {
+  if (left_s >= 2 * kDay) return "ends in " + std::to_string(left_s / kDay) + " days";
+  if (left_s >= 2 * 3600) return "ends in " + std::to_string(left_s / 3600) + " hours";
+  return "ends within two hours";
+}
 }  // namespace
 
 Status use_certificates(const Config& config, FaultPlane& faults) {
   if (config.certs.empty()) return Status::ok();
-  // The folder in which `holdfast cert` has made all of them works, too.
-  std::string folder = config.certs;
-  if (std::error_code ignored; std::filesystem::exists(folder + "/" + config.name, ignored))
-    folder += "/" + config.name;
-  auto credentials = net::Credentials::load(folder);
+  auto credentials = net::Credentials::load(certificates_folder(config));
   if (!credentials) return credentials.status();
   const net::Identity own = credentials.value()->own();
-  if (!own.is_member || own.name != config.name || own.cluster != config.cluster_token) {
-    return {Code::kInvalidArgument,
-            folder + "/tls.crt is the certificate of the " +
-                (own.is_member ? "member '" : "client '") + own.name + "' of the cluster '" +
-                own.cluster + "', and this is the member '" + config.name + "' of '" +
-                config.cluster_token + "': make one with `holdfast cert member " + config.name +
-                "`"};
-  }
+  // Now, so that no data directory is made with a wrong token.
+  std::error_code error;
+  const bool is_new =
+      !config.join && !std::filesystem::exists(config.data_dir + "/member", error) && !error;
+  if (!own.is_member || own.name != config.name || own.cluster.empty() ||
+      (is_new && own.cluster != config.cluster_token))
+    return not_own_certificate(config, own);
+  credentials.value()->set_cluster_token(config.cluster_token);
   if (config.allow_faults) {
     ProcessFaults& process = faults.process();
     credentials.value()->meet(&process.fail_handshakes);
     credentials.value()->read_time_with([&process] { return skewed_ms(base::wall_ms(), process); });
   }
   net::set_process_credentials(std::move(credentials).value());
+  return Status::ok();
+}
+
+Status check_certified_cluster(const Config& config, const std::optional<std::string>& revoked,
+                               LogSink& lines) {
+  const auto credentials = net::process_credentials();
+  if (credentials == nullptr || config.certs.empty()) return Status::ok();
+  const net::Identity own = credentials->own();
+  if (own.cluster == config.cluster_token) return Status::ok();
+  if (revoked) {
+    const bool restored = net::Revocations(*revoked).descends_from(cluster_id_of(own.cluster));
+    return restored ? Status::ok() : not_own_certificate(config, own);
+  }
+  lines.write(LogLevel::kWarn, "the certificate names another token than --cluster-token",
+              {{"certificate", own.cluster},
+               {"flag", config.cluster_token},
+               {"effect", "this member gets in only if the cluster was restored from that one"}});
   return Status::ok();
 }
 
@@ -84,13 +136,26 @@ std::string certificate_warning() {
   if (!refusing.empty())
     return refusing.front() +
            " refuses its certificate: it was revoked, or this member was removed from the cluster";
-  const std::uint64_t now_s = credentials->now_s(), end_s = credentials->expires_s();
-  if (end_s > now_s + kWarnDays * kDay) return "";
-  const std::string when = end_s <= now_s
-                               ? "has expired"
-                               : "ends in " + std::to_string((end_s - now_s) / kDay) + " days";
+  const net::ChainEnd end = credentials->chain_end();
+  const std::uint64_t now_s = credentials->now_s();
+  if (end.expires_s > now_s + warning_s(end)) return "";
+  const std::string when = end.expires_s <= now_s ? "has expired" : ends_in(end.expires_s - now_s);
+  if (!end.authority.empty()) {
+    return "the authority '" + base::printable(end.authority) + "' of its certificate " + when +
+           ", and all connections need it: rotate the authority; no restart is needed";
+  }
   return "its certificate " + when +
          ": put a new one into the folder of --certs; no restart is needed";
+}
+
+std::string certificate_metrics() {
+  const auto credentials = net::process_credentials();
+  if (credentials == nullptr) return "";
+  base::MetricsText text;
+  text.gauge("holdfast_certificate_expiry_timestamp_seconds",
+             "When this member's certificate or an authority above it ends, whichever is first.",
+             static_cast<double>(credentials->chain_end().expires_s));
+  return text.text();
 }
 
 }  // namespace server

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,8 +15,15 @@ namespace server {
 
 /// Loads the folder of --certs, if there is one, for all connections of this process. Call it
 /// before any net::Loop is made. `faults` outlive those. Errors: kInvalidArgument; also if the
-/// certificate is that of another member or of another cluster.
+/// certificate is that of another member, or that of another cluster and this would begin a new
+/// one.
 base::Status use_certificates(const Config& config, FaultPlane& faults);
+
+/// The certificate may name another token than --cluster-token only if the cluster was restored
+/// from that one. `revoked`: of the data directory; nullopt if it has to come from the others, who
+/// then judge the certificate. Errors: kInvalidArgument.
+base::Status check_certified_cluster(const Config& config,
+                                     const std::optional<std::string>& revoked, LogSink& lines);
 
 /// Reads the certificates again if they have changed, and logs that. Blocks on the disk.
 void refresh_certificates(LogSink& lines);
@@ -23,9 +31,11 @@ void refresh_certificates(LogSink& lines);
 /// From now on, the certificates in this list are refused (raft::Configuration::revoked).
 void refuse_certificates(const std::string& revoked);
 
-/// What is wrong with the certificate of this process: it ends within 30 days, or other members
-/// have revoked it. Empty: nothing.
+/// What is wrong with the certificate of this process: it or an authority above it ends soon, or
+/// other members have revoked it. Empty: nothing.
 std::string certificate_warning();
+/// For /metrics. Empty without certificates.
+std::string certificate_metrics();
 
 /// The members that refuse the certificate of this one, because it was revoked, or because this one
 /// was removed.

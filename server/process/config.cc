@@ -1,6 +1,6 @@
 // Reads the configuration. CLI11 only splits the command line, because its own rules are not ours:
 // with CLI11, a configuration file counts before the environment, and exit codes may exceed 100. So
-// environment, types, bounds and exit codes are handled here.
+// environment, file, types, bounds and exit codes are handled here.
 //
 // A new flag needs four things: a text with its default in `Texts`, a row in kOptions (or in kFlags
 // if it has no value), a field of Config, and a line that checks it in one of the functions that
@@ -13,11 +13,15 @@
 #include <algorithm>
 #include <cctype>
 #include <charconv>
+#include <filesystem>
+#include <map>
 #include <set>
 
+#include "base/commit.h"
 #include "base/duration.h"
 #include "base/size.h"
 #include "base/text.h"
+#include "server/process/config_file.h"
 
 namespace server {
 namespace {
@@ -32,6 +36,7 @@ struct Texts {
   std::string listen_client, listen_peer, listen_http;  // empty: read_listening() chooses
   std::string listen_etcd;                              // empty: nowhere
   std::string certs;                                    // empty: no TLS
+  std::string client_cert_auth = "true";
   std::string insecure = "false";
   std::string log_format = "console";
   std::string log_level = "info";
@@ -80,6 +85,9 @@ constexpr OptionRow kOptions[] = {
     {"certs", &Texts::certs,
      "the folder with ca.crt, tls.crt and tls.key of this member, or the one in which\n"
      "`holdfast cert member` has made it; all ports then use TLS"},
+    {"client-cert-auth", &Texts::client_cert_auth,
+     "false: with --certs, a client may show a password and no certificate; such a\n"
+     "client is refused while authentication is off"},
     {"log-format", &Texts::log_format, "console or json"},
     {"log-level", &Texts::log_level, "trace, debug, info, warn or error"},
     {"time-scale", &Texts::time_scale, "stretches every tick; for slow builds (1 to 100)"},
@@ -108,14 +116,10 @@ constexpr std::uint64_t kLeastQuotaBytes = 16 << 20;
 constexpr const char* kAllowFaults = "allow-faults";
 constexpr const char* kInsecure = "insecure";
 constexpr const char* kJoin = "join";
+constexpr const char* kConfigFile = "config-file";
 
 /// A flag without a value. Its environment variable is true or false.
-struct FlagRow {
-  const char* name;
-  std::string Texts::*text;
-  const char* help;
-};
-constexpr FlagRow kFlags[] = {
+constexpr OptionRow kFlags[] = {
     {kAllowFaults, &Texts::allow_faults, "let clients inject faults; for tests only"},
     {kInsecure, &Texts::insecure,
      "listen for other machines without --certs; whoever reaches a port can then read and\n"
@@ -124,6 +128,12 @@ constexpr FlagRow kFlags[] = {
      "wait to be added to a running cluster (`holdfast member add`); --initial-cluster then names\n"
      "its members and this one"},
 };
+
+std::vector<OptionRow> all_rows() {
+  std::vector<OptionRow> rows(std::begin(kOptions), std::end(kOptions));
+  rows.insert(rows.end(), std::begin(kFlags), std::end(kFlags));
+  return rows;
+}
 
 Status wrong(const std::string& option, const std::string& why) {
   return {Code::kInvalidArgument, "--" + option + ": " + why};
@@ -339,10 +349,125 @@ Result<Config> understand(const Texts& texts) {
   if (status.is_ok()) status = read_allow_faults(texts, &config);
   if (status.is_ok()) status = read_stall_reactions(texts, &config);
   if (status.is_ok()) status = read_protections(texts, &config);
+  if (status.is_ok())
+    status = read_bool("client-cert-auth", texts.client_cert_auth, &config.client_cert_auth);
   if (status.is_ok()) status = read_bool(kJoin, texts.join, &config.join);
   if (status.is_ok()) status = read_numbers(texts, &config);
   if (!status.is_ok()) return status;
   return config;
+}
+
+/// The texts, and where each came from.
+struct Settings {
+  Texts texts;
+  std::map<std::string, std::string> origins;  // by option; none for a default
+
+  void set(const OptionRow& row, std::string text, std::string origin) {
+    texts.*row.text = std::move(text);
+    origins[row.name] = std::move(origin);
+  }
+};
+
+Status take_file(const std::string& path, Settings* settings) {
+  const std::vector<OptionRow> rows = all_rows();
+  std::vector<std::string> keys;
+  for (const OptionRow& row : rows) keys.emplace_back(row.name);
+  const auto entries = read_config_file(path, keys);
+  if (!entries) return entries.status();
+  for (auto [key, value, place] : entries.value()) {
+    if (value.empty()) continue;
+    const OptionRow& row = rows[std::find(keys.begin(), keys.end(), key) - keys.begin()];
+    if (row.text == &Texts::data_dir || row.text == &Texts::certs) {
+      if (value.starts_with('~') || value.find('$') != std::string::npos) {
+        return {Code::kInvalidArgument,
+                place + ": " + key + ": ~ and $ are not expanded here; write the whole path"};
+      }
+      // A member must find the same data from whichever folder it is started.
+      std::error_code ignored;
+      value = std::filesystem::absolute(path, ignored).parent_path() / value;
+    }
+    settings->set(row, value, "file " + place);
+  }
+  return Status::ok();
+}
+
+/// A flag wins over the environment, and that over the file. `app` has parsed the command line.
+Result<Settings> gather(const CLI::App& app,
+                        const std::function<const char*(const char*)>& getenv) {
+  const auto variable = [&](const char* option) -> std::string {
+    const char* value = getenv(environment_name(option).c_str());
+    return value == nullptr ? "" : value;
+  };
+  const auto flag = [&](const char* option) { return app.get_option(std::string("--") + option); };
+  Settings settings;
+  const bool file_is_typed = flag(kConfigFile)->count() > 0;
+  const auto file = file_is_typed ? flag(kConfigFile)->as<std::string>() : variable(kConfigFile);
+  if (file_is_typed || !file.empty()) {
+    if (const Status status = take_file(file, &settings); !status.is_ok()) return status;
+  }
+  for (const OptionRow& row : all_rows()) {
+    if (std::string text = variable(row.name); !text.empty())
+      settings.set(row, std::move(text), "environment " + environment_name(row.name));
+  }
+  for (const OptionRow& row : kOptions) {
+    if (flag(row.name)->count() > 0) settings.set(row, flag(row.name)->as<std::string>(), "flag");
+  }
+  for (const OptionRow& row : kFlags) {
+    if (flag(row.name)->count() > 0)
+      settings.set(row, flag(row.name)->as<bool>() ? "true" : "false", "flag");
+  }
+  return settings;
+}
+
+/// An error of wrong() names a flag. If the value came from elsewhere, this says from where.
+std::string with_origin(const std::string& error, const Settings& settings) {
+  for (const auto& [option, origin] : settings.origins) {
+    if (origin != "flag" && error.starts_with("--" + option + ": "))
+      return error + " (from " + origin + ")";
+  }
+  return error;
+}
+
+std::string setting_line(const char* key, const std::string& value) {
+  return key + std::string(" =") + (value.empty() ? "" : " " + config_value(value));
+}
+
+/// A config file with every value and its origin. `config` is null if the values are wrong.
+std::string listing(Settings settings, const Config* config) {
+  if (config != nullptr) {
+    for (const auto& [text, address] : {std::pair{&Texts::listen_client, config->listen_client},
+                                        std::pair{&Texts::listen_peer, config->listen_peer},
+                                        std::pair{&Texts::listen_http, config->listen_http}}) {
+      if ((settings.texts.*text).empty()) settings.texts.*text = address.to_string();
+    }
+  }
+  std::string text;
+  for (const OptionRow& row : all_rows()) {
+    std::string line = setting_line(row.name, settings.texts.*row.text);
+    line.resize(std::max<std::size_t>(line.size(), 38), ' ');
+    const std::string& origin = settings.origins[row.name];
+    text += base::printable(line + "  # " + (origin.empty() ? "default" : origin)) + "\n";
+  }
+  return text;
+}
+
+std::string example_config() {
+  std::string text =
+      "## The settings of one member of a Holdfast cluster, for holdfastd --config-file FILE.\n"
+      "## Each key is a flag without its dashes, and stands here with its default. Remove the #\n"
+      "## before a key to set it. The first four are required.\n"
+      "##\n"
+      "## A flag wins over the environment, and that over this file. A relative path begins at\n"
+      "## the folder of this file. The systemd unit lets a member write only below\n"
+      "## /var/lib/holdfast. holdfastd --config-file FILE --print-config checks the file.\n";
+  const Texts defaults;
+  for (const OptionRow& row : all_rows()) {
+    text += "\n## ";
+    for (const char each : std::string_view(row.help))
+      text += each == '\n' ? "\n## " : std::string(1, each);
+    text += "\n#" + setting_line(row.name, defaults.*row.text) + "\n";
+  }
+  return text;
 }
 
 CommandLine ended(std::string text, int exit_code) {
@@ -443,46 +568,53 @@ std::string environment_name(std::string flag) {
 }
 
 std::vector<std::string> environment_names() {
-  std::vector<std::string> names;
-  for (const auto& row : kOptions) names.push_back(environment_name(row.name));
-  for (const auto& row : kFlags) names.push_back(environment_name(row.name));
+  std::vector<std::string> names = {environment_name(kConfigFile)};
+  for (const OptionRow& row : all_rows()) names.push_back(environment_name(row.name));
   return names;
 }
 
 CommandLine parse_command_line(int argc, const char* const* argv,
                                const std::function<const char*(const char*)>& getenv) {
-  Texts texts;
-  bool version = false;
+  bool version = false, print = false, example = false;
   CLI::App app(
       "holdfastd: one member of a Holdfast cluster.\n"
       "Each flag is also read from the environment: --data-dir as HOLDFAST_DATA_DIR.");
   app.name("holdfastd");
   app.allow_extras(false);
-  for (const auto& row : kOptions) {
-    app.add_option(std::string("--") + row.name, texts.*row.text, row.help);
-  }
-  for (const auto& row : kFlags) app.add_flag(std::string("--") + row.name, row.help);
-  app.add_flag("--version", version, "print the version and end");
-  const auto from_environment = [&](const auto& row) {
-    const char* value = getenv(environment_name(row.name).c_str());
-    if (value != nullptr && *value != '\0') texts.*row.text = value;
+  const auto add = [&](const char* name, const char* help) {
+    app.add_option(std::string("--") + name)->description(help)->type_name("TEXT");
   };
-  for (const auto& row : kOptions) from_environment(row);
-  for (const auto& row : kFlags) from_environment(row);
+  add(kConfigFile,
+      "a file with lines such as `name = n1`; a flag wins over the environment, and\n"
+      "that over the file");
+  for (const auto& row : kOptions) add(row.name, row.help);
+  for (const auto& row : kFlags) app.add_flag(std::string("--") + row.name, row.help);
+  app.add_flag("--print-config", print,
+               "check the settings, print each with where it came from, and end");
+  app.add_flag("--example-config", example,
+               "print a config file with every key and its default, and end");
+  app.add_flag("--version", version, "print the version and the commit, and end");
+  Settings settings;
   try {
     app.parse(argc, argv);
-    for (const auto& row : kFlags) {
-      const auto* flag = app.get_option(std::string("--") + row.name);
-      if (flag->count() > 0) texts.*row.text = flag->as<bool>() ? "true" : "false";
-    }
+    if (version)
+      return ended(std::string("holdfastd " HOLDFAST_VERSION " (") + base::commit() + ")\n", 0);
+    if (example) return ended(example_config(), 0);
+    auto gathered = gather(app, getenv);
+    if (!gathered) return refused(gathered.status().detail());
+    settings = std::move(gathered).value();
   } catch (const CLI::CallForHelp&) {
     return ended(app.help(), 0);
   } catch (const CLI::Error& error) {
     return refused(error.what());
   }
-  if (version) return ended("holdfastd " HOLDFAST_VERSION "\n", 0);
-  auto config = understand(texts);
-  if (!config) return refused(config.status().detail());
+  auto config = understand(settings.texts);
+  if (!config) {
+    CommandLine refusal = refused(with_origin(config.status().detail(), settings));
+    if (print) refusal.text.insert(0, listing(settings, nullptr));
+    return refusal;
+  }
+  if (print) return ended(listing(settings, &config.value()), 0);
   CommandLine line;
   line.config = std::move(config).value();
   const char* root_token = getenv("HOLDFAST_ROOT_TOKEN");

@@ -1,5 +1,5 @@
-// The configuration of holdfastd, read from the command line and the environment when it starts. A
-// flag counts before its environment variable, and that before the default.
+// The configuration of holdfastd, read when it starts. A flag counts before its environment
+// variable, that before the config file, and that before the default.
 #pragma once
 
 #include <cstdint>
@@ -45,6 +45,8 @@ struct Config {
   std::optional<net::Address> listen_etcd;  // nullopt: this member does not serve etcd's API
   std::string certs;      // the folder with this member's certificates; empty: no TLS
   bool insecure = false;  // without TLS, it may listen where other machines reach it
+  /// false: the client ports also take a password without a certificate.
+  bool client_cert_auth = true;
   LogFormat log_format = LogFormat::kConsole;
   LogLevel log_level = LogLevel::kInfo;
   bool allow_faults = false;

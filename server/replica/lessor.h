@@ -57,6 +57,10 @@ class Lessor {
   bool has_checkpoint(base::SessionId session) const;
   /// Returns the leases whose end must be proposed now, at most kEndsAtOnce. Requires: leads().
   std::vector<kv::LeaseGrant> due(std::uint64_t now_ms);
+  /// Whether due() will have a lease to look at by then.
+  bool is_due_by(std::uint64_t ms) const {
+    return leads_ && !wakes_.empty() && wakes_.begin()->first <= ms;
+  }
 
   /// Returns what must be proposed as a kv::Checkpoint now. Unless that is nothing, it returns
   /// nothing more until checkpointed() is called. Requires: leads().

@@ -28,11 +28,17 @@ struct EntriesApplied {
   std::vector<kv::Reply> replies;  // one for each entry
   kv::Position position;           // after the last entry
 };
+/// A read that was too long for the apply thread. Any one thread may go on with it.
+struct UnfinishedRead {
+  std::unique_ptr<kv::Reading> reading;
+  std::shared_ptr<kv::StateSnapshot> state;  // the same state, for whoever wants to read more of it
+};
 struct ReadDone {
   std::uint64_t request = 0;
   base::Result<kv::TransactionResult> result;
-  kv::Position position;                    // of the state that was read
-  std::shared_ptr<void> counted = nullptr;  // as RequestOutcome::counted
+  kv::Position position;                                 // of the state that was read
+  std::shared_ptr<void> counted = nullptr;               // as RequestOutcome::counted
+  std::shared_ptr<UnfinishedRead> unfinished = nullptr;  // then `result` is empty
 };
 /// What entries or a snapshot have changed about leases. It comes before the EntriesApplied or
 /// StateReplaced of the same entries or snapshot, because those answer questions about leases.
@@ -133,9 +139,9 @@ struct RequestOutcome {
   base::MemberId leader;  // whom to ask instead after kNotLeader or kLeadershipLost; zero: unknown
   std::shared_ptr<const raft::Configuration> members;  // the answer to a membership request
   std::vector<LeaseTime> leases;  // the answer to a question about leases, in its order
-  std::string secret = {};        // the answer to a login, or the hash of a password
   /// Whoever counts the memory of results learns from its end that this one is gone.
   std::shared_ptr<void> counted = nullptr;
+  std::shared_ptr<UnfinishedRead> unfinished = nullptr;  // as in ReadDone
 };
 
 /// Takes answers back to the clients. `request` is the id that the request came with.

@@ -56,6 +56,7 @@ Replica::Replica(ReplicaOptions options, raft::Options core_options, raft::Recov
     : options_(options),
       ports_(ports),
       self_(core_options.self),
+      election_ticks_(core_options.election_ticks),
       proof_ms_(std::uint64_t{3} * core_options.check_quorum_ticks * options.tick_ms),
       max_cluster_version_(core_options.max_cluster_version),
       core_(with_ticks(std::move(core_options), options.tick_ms), recovered),
@@ -88,10 +89,13 @@ void Replica::advance(std::uint64_t boot_ms, std::uint64_t wall_ms,
   if (boot_ms < boot_ms_ + options_.tick_ms) return;
   const std::uint64_t ticks = (boot_ms - boot_ms_) / options_.tick_ms;
   boot_ms_ += ticks * options_.tick_ms;
+  // Renewals could not be confirmed while this leader waited for the CPU. They get that time back.
+  if (ticks > election_ticks_)
+    expires_from_ms_ = boot_ms_ + std::min<std::uint64_t>(ticks * options_.tick_ms, cpu_wait_ms_);
   if (core_.summary().leader) led_ms_ += ticks * options_.tick_ms;
   bound_stamps();
   step(raft::Tick{static_cast<std::uint32_t>(std::min<std::uint64_t>(ticks, UINT32_MAX)),
-                  ports_.transport->take_lanes()});
+                  ports_.transport->take_lanes(), cpu_wait_ms_ / options_.tick_ms});
   resign_if_drained();
   try_held_changes();
   fail_late_reads();
@@ -102,6 +106,13 @@ void Replica::advance(std::uint64_t boot_ms, std::uint64_t wall_ms,
     next_cut_ms_ = boot_ms + kCutEveryMs;
     cut_log();
   }
+}
+
+std::uint32_t Replica::idle_ms() const {
+  const std::uint32_t idle_ms = core_.idle_ticks() * options_.tick_ms;
+  const bool works = !pending_.empty() || draining_ || wanted_time_ != base::HybridTime() ||
+                     lessor_.is_due_by(lease_clock_ms() + idle_ms);
+  return works ? options_.tick_ms : idle_ms;
 }
 
 /// Proposes a kv::Scrub, at which the members compare their states, if it is time. Every member
@@ -378,11 +389,12 @@ void Replica::drain() {
 void Replica::resign_if_drained() {
   if (!draining_ || resigned_) return;
   if (!pending_.empty() && boot_ms_ < resign_at_ms_) return;
-  step(raft::StepDown{"shutting down"});  // the core first looks for a successor, for at most T
+  // The core first looks for a successor, for at most T.
+  step(raft::StepDown{std::string(kShuttingDown)});
   if (core_.summary().role == raft::Role::kLeader) return;
   resigned_ = true;
   // Calls this member unfit, so that it does not campaign again before the process ends.
-  step(raft::SelfAssessment{false, "shutting down"});
+  step(raft::SelfAssessment{false, std::string(kShuttingDown)});
 }
 
 void Replica::assess(raft::SelfAssessment assessment) {
@@ -402,11 +414,15 @@ void Replica::yield_leadership(base::MemberId to, std::string reason, std::uint3
 ReplicaStatus Replica::status() const {
   ReplicaStatus status;
   status.core = core_.status();
+  if (status.core.stall_reason == kShuttingDown) status.core.stalled = false;
   status.position = position_;
   status.pending_requests = pending_.size();
   status.log_bytes = ports_.log->size_bytes();
   status.draining = draining_;
   status.full_reason = full_reason_;
+  // Without an agreed time, it may be this member's clock that is wrong.
+  if (is_time_ahead() && (!agreed_ || agreed_->state != health::ClockState::kUnknown))
+    status.time_ahead = describe_time_ahead();
   status.applied_entries = applied_entries_;
   status.proposals = proposals_;
   status.failed_proposals = failed_proposals_;

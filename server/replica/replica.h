@@ -18,6 +18,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <tuple>
 #include <unordered_map>
 #include <utility>
@@ -69,6 +70,9 @@ struct LeaseQuestion {
   std::optional<std::string> user = std::nullopt;
 };
 
+/// Why a member that drains gives up leadership, and calls itself unfit. That is no stall.
+inline constexpr std::string_view kShuttingDown = "shutting down";
+
 /// What status, readiness and metrics show of a replica. A copy.
 struct ReplicaStatus {
   raft::CoreStatus core;
@@ -79,6 +83,8 @@ struct ReplicaStatus {
   /// Why writes that store something are refused: the disk is nearly full. Empty: they are
   /// accepted.
   std::string full_reason;
+  /// That the store's time is ahead of the time on which the members agree. Empty: it is not.
+  std::string time_ahead;
   // Since the process started.
   std::uint64_t applied_entries = 0;
   std::uint64_t proposals = 0;         // handed to the core
@@ -173,6 +179,8 @@ class Replica {
   /// majority. If it went on as a leader, their processes would end, and then nobody could write.
   /// So it refuses the same writes. Empty: it accepts them.
   void refuse_stores_for_others(std::string reason) { others_full_reason_ = std::move(reason); }
+  /// For how long a thread may have to wait for the CPU (raft::Tick::cpu_wait).
+  void expect_cpu_waits(std::uint32_t ms) { cpu_wait_ms_ = ms; }
   /// Tells the core how the detectors judge this member, for example as slow. Ignored once the
   /// member has given up leadership to shut down.
   void assess(raft::SelfAssessment assessment);
@@ -187,6 +195,8 @@ class Replica {
   /// pending, but after half a second at the latest, this member gives up leadership and does not
   /// campaign again.
   void drain();
+  /// For how long advance() need not be called, if nothing else happens. At least one tick.
+  std::uint32_t idle_ms() const;
   /// Cheap: no allocation.
   raft::CoreSummary summary() const { return core_.summary(); }
   /// Up to which index the peer's log is known to match this leader's (match_index). Zero if this
@@ -333,6 +343,8 @@ class Replica {
   void want_time(base::HybridTime time);
   std::uint64_t now_ms() const;
   bool has_time() const;
+  bool is_time_ahead() const;
+  std::string describe_time_ahead() const;
   base::HybridTime stamp();
   void bound_stamps();
   bool waits_for_time(Request request, Pending& pending);
@@ -343,6 +355,7 @@ class Replica {
   const ReplicaOptions options_;
   const ReplicaPorts ports_;
   const base::MemberId self_;
+  const std::uint32_t election_ticks_;
   const std::uint64_t proof_ms_;  // how long a HeldChange waits at least
   const kv::ClusterVersion max_cluster_version_;
   raft::Core core_;
@@ -409,6 +422,8 @@ class Replica {
   /// A snapshot that was installed while the log was being cut. The core learns of it only after
   /// the cut. It may then restart the log, and a log must not be cut while it restarts.
   std::optional<StateReplaced> installed_;
+  std::uint32_t cpu_wait_ms_ = 0;
+  std::uint64_t expires_from_ms_ = 0;  // no lease ends before
   bool draining_ = false;
   std::string full_reason_;         // empty: there is room
   std::string others_full_reason_;  // see refuse_stores_for_others()

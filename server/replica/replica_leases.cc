@@ -190,7 +190,7 @@ void Replica::take_checkpoint_outcome(const raft::ProposalOutcome& outcome) {
 void Replica::count_leases() {
   follow_leadership();
   confirm_renewals();
-  if (!lessor_.leads()) return;
+  if (!lessor_.leads() || boot_ms_ < expires_from_ms_) return;
   std::vector<kv::LeaseGrant> due = lessor_.due(lease_clock_ms());
   if (due.empty()) return;
   // Proposed as urgent (`true`), so that many uncommitted writes do not hold it up.

@@ -103,9 +103,9 @@ void Replica::read_serializable(Request request, kv::Transaction transaction,
   CHECK(!kv::writes(transaction), "reads do not write");
   if (refuses_reads(request) || !check_history(request, seen, true)) return;
   // The newest entry is too old. Either this member is behind, or nobody has written since. Only a
-  // linearizable read can tell.
+  // linearizable read can tell. And a timestamp that is ahead tells no age.
   const std::uint64_t applied_ms = position_.time.milliseconds();
-  if (max_staleness_ms != 0 && now_ms() > applied_ms + max_staleness_ms) {
+  if (max_staleness_ms != 0 && (now_ms() > applied_ms + max_staleness_ms || is_time_ahead())) {
     return read_linearizable(request, std::move(transaction), seen);
   }
   Pending* pending = take_in(request, Kind::kRead, kv::size_bytes(transaction));
@@ -339,6 +339,7 @@ void Replica::completed(ReadDone read) {
   outcome.status = read.result.status();
   if (read.result.is_ok()) outcome.result = std::move(read.result).value();
   outcome.counted = std::move(read.counted);
+  outcome.unfinished = std::move(read.unfinished);
   outcome.header = header(core_.summary().term);
   outcome.header.revision = read.position.revision;
   outcome.header.time = read.position.time;

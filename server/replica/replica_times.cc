@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/duration.h"
 #include "server/replica/replica.h"
 #include "storage/codec.h"
 
@@ -54,6 +55,25 @@ bool Replica::has_time() const {
   return !agreed_ || agreed_->state == ClockState::kAgreed;
 }
 
+/// Timestamps never go back. So after most clocks were ahead, they stand nearly still until the
+/// clocks have caught up, and say nothing about when an entry was written.
+bool Replica::is_time_ahead() const {
+  const bool known = agreed_ && agreed_->state != ClockState::kUnknown;
+  const std::uint64_t latest_ms = known ? agreed_->latest_ms(wall_ms_) : wall_ms_;
+  return started_ && position_.time.milliseconds() > latest_ms + 2 * kClocksDifferMs;
+}
+
+std::string Replica::describe_time_ahead() const {
+  constexpr std::uint64_t kHourMs = 3'600'000;
+  const std::uint64_t ahead_ms = position_.time.milliseconds() - now_ms();
+  const std::string ahead = ahead_ms < 2 * kHourMs
+                                ? base::format_duration(ahead_ms)
+                                : std::to_string((ahead_ms + kHourMs / 2) / kHourMs) + " h";
+  return "the store's time is " + ahead +
+         " ahead of the clocks: until they have caught up, reads by time are refused, and "
+         "compaction by age stands still";
+}
+
 /// The timestamp for a new entry. It is zero if this member has no time: the core then takes the
 /// last timestamp plus one.
 HybridTime Replica::stamp() {
@@ -93,7 +113,13 @@ void Replica::want_time(HybridTime time) {
 
 /// Asked before a read goes to apply. Returns true if the read must not go yet, because its time
 /// has not passed: it waits then, or it has failed, because that time is too far in the future.
+/// It also fails while the store's time is ahead.
 bool Replica::waits_for_time(Request request, Pending& pending) {
+  if (is_time_ahead() && newest_time(pending.transaction) != HybridTime()) {
+    fail(request, Code::kFutureRevision, describe_time_ahead() + "; read at a revision instead",
+         core_.summary().leader);
+    return true;
+  }
   const HybridTime time = newest_time(pending.transaction);
   if (time <= position_.time) return false;
   if (time.milliseconds() > now_ms() + kClocksDifferMs) {

@@ -40,6 +40,7 @@ struct Activities {
   Activity apply;      // busy since
   Activity disk;       // busy since
   Activity passwords;  // no time stamp: nobody minds if it takes long
+  Activity reader;     // the same
   Activity watchdog;   // no time stamp, since nobody watches it
 };
 

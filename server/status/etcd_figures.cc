@@ -1,10 +1,37 @@
 #include "server/status/etcd_figures.h"
 
 #include <algorithm>
+#include <cstdio>
 
 #include "base/clock.h"
 
 namespace server {
+namespace {
+
+void round_trip_metrics(base::MetricsText& text, const ObserverReport& report) {
+  using base::DurationHistogram;
+  const std::string name = "etcd_network_peer_round_trip_time_seconds";
+  text.family("etcd_network_peer_round_trip_time_seconds", "Of the health reports to this peer.",
+              "histogram");
+  for (const auto& [id, histogram] : report.round_trips) {
+    const std::string to = base::to_hex(id.value);
+    const DurationHistogram::Reading reading = histogram->read();
+    std::uint64_t below = 0;
+    for (std::size_t i = 0; i < DurationHistogram::kBuckets; ++i) {
+      below += reading.counts[i];
+      std::array<char, 32> bound{};
+      (void)std::snprintf(bound.data(), bound.size(), "%g",
+                          static_cast<double>(DurationHistogram::bound_us(i)) / 1e6);
+      text.sample(name + "_bucket", {{"To", to}, {"le", bound.data()}}, static_cast<double>(below));
+    }
+    const auto count = static_cast<double>(reading.count);
+    text.sample(name + "_bucket", {{"To", to}, {"le", "+Inf"}}, count);
+    text.sample(name + "_sum", {{"To", to}}, static_cast<double>(reading.sum_us) / 1e6);
+    text.sample(name + "_count", {{"To", to}}, count);
+  }
+}
+
+}  // namespace
 
 std::uint64_t db_bytes(const Shared& shared) {
   constexpr std::uint64_t kPageBytes = 4096;
@@ -40,6 +67,13 @@ void etcd_metrics(base::MetricsText& text, const Shared& shared) {
                real(replica.failed_proposals));
   text.histogram("etcd_disk_wal_fsync_duration_seconds", "A write of the log with its one sync.",
                  shared.append_times.read());
+  text.histogram("etcd_disk_backend_commit_duration_seconds",
+                 "From the commit of entries until the state has applied them.",
+                 shared.apply_backlog.waits());
+  text.gauge("etcd_debugging_mvcc_current_revision", "The newest revision.",
+             real(replica.position.revision.value));
+  if (status->keys)
+    text.gauge("etcd_debugging_mvcc_keys_total", "Keys, by the last count.", real(*status->keys));
   text.gauge("etcd_mvcc_db_total_size_in_bytes", "What the state takes on the disk.",
              real(db_bytes(shared)));
   text.gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "The same: nothing needs a defrag.",
@@ -53,6 +87,7 @@ void etcd_metrics(base::MetricsText& text, const Shared& shared) {
     text.sample("etcd_network_peer_sent_failures_total", {{"To", base::to_hex(id.value)}},
                 real(counters.dropped));
   }
+  round_trip_metrics(text, status->observer);
 }
 
 }  // namespace server

@@ -1,6 +1,7 @@
 #include "server/status/event_record.h"
 
 #include "base/clock.h"
+#include "server/replica/replica.h"
 
 namespace server {
 namespace {
@@ -97,6 +98,9 @@ bool EventRecord::may_complain(base::MemberId peer, Subject subject, std::uint64
 
 void EventRecord::trace(const raft::TraceEvent& event, const health::NameOf& name_of,
                         std::uint64_t now_ms) {
+  if (event.kind == TraceKind::kStalled && event.detail == kShuttingDown) {
+    return journal_.add({base::wall_ms(), "draining", event.term.value, "", event.detail});
+  }
   std::uint64_t left_out = 0;
   const bool limited = event.peer && complains(event.kind);
   // In the journal each kind of event has a limit of its own, so that a frequent one does not hide
@@ -125,7 +129,8 @@ void EventRecord::condition_changed(const health::Condition& condition, bool sta
   const std::string about = other.empty() ? subject : subject + " and " + other;
   journal_.add({base::wall_ms(), stands ? "condition" : "condition-ended", 0, about,
                 health::to_string(condition)});
-  lines_.write(stands ? LogLevel::kWarn : LogLevel::kInfo, stands ? "condition" : "condition ended",
+  const bool warns = stands && condition.kind != health::ConditionKind::kStopped;
+  lines_.write(warns ? LogLevel::kWarn : LogLevel::kInfo, stands ? "condition" : "condition ended",
                {{"condition", std::string(health::name_of(condition.kind))},
                 {"member", subject},
                 {"other", other},

@@ -33,6 +33,18 @@ ordered_json conditions_json(const Shared& shared,
   return json;
 }
 
+ordered_json unreached_json(const Shared& shared, const NodeStatus& status) {
+  ordered_json json = ordered_json::array();
+  for (const auto& [id, reach] : status.reach) {
+    for (const net::peer::DialFailure& each : reach.failures) {
+      json.push_back({{"member", known_member(shared, id).name},
+                      {"address", each.address.to_string()},
+                      {"reason", each.reason}});
+    }
+  }
+  return json;
+}
+
 /// `old_ms`: how long ago the loop has shown these rows. It is long if the loop stands still.
 ordered_json row_json(const Shared& shared, const SeenRow& seen, std::uint64_t old_ms) {
   const health::Row& row = seen.row;
@@ -134,6 +146,7 @@ std::string health_page(const Shared& shared, const HealthQuery& query) {
                    {"reason", probe.reason}};
   json["step_down_reason"] = core.step_down_reason;
   json["conditions"] = conditions_json(shared, conditions);
+  json["unreached"] = unreached_json(shared, *status);
   if (query.verbose) {
     ordered_json rows = ordered_json::array();
     const std::uint64_t now_ms = base::boot_ms();

@@ -8,7 +8,7 @@
 
 namespace server {
 
-/// What will be free once all committed entries are applied. The state stores each value
+/// What will be free once all committed entries are applied. The state may store a value
 /// twice: as that of its key, and in the history.
 inline std::uint64_t free_after_apply(std::uint64_t free_bytes, std::uint64_t unapplied_bytes) {
   return free_bytes - std::min(free_bytes, 2 * unapplied_bytes);

@@ -57,6 +57,42 @@ void raft_metrics(base::MetricsText& text, const Shared& shared, const ReplicaSt
                number(status.failed_reads));
 }
 
+void store_metrics(base::MetricsText& text, const Shared& shared, const NodeStatus& status) {
+  const kv::Position& position = status.replica.position;
+  text.gauge("holdfast_server_revision", "The newest revision.", number(position.revision.value));
+  text.gauge("holdfast_server_compacted_revision", "The oldest revision that can be read.",
+             number(position.compacted.value));
+  if (status.keys) {
+    text.gauge("holdfast_server_keys",
+               "Keys, by the last count. A large state is counted only while it is scraped.",
+               number(*status.keys));
+  }
+  text.histogram("holdfast_server_apply_duration_seconds",
+                 "From the commit of entries until the state has applied them.",
+                 shared.apply_backlog.waits());
+  text.counter("holdfast_snapshots_sent_total", "Snapshots sent whole to other members.",
+               number(status.sent_snapshots));
+  text.counter("holdfast_snapshots_installed_total", "Snapshots that have replaced the state here.",
+               number(status.installed_snapshots));
+  text.counter("holdfast_snapshots_saved_total", "Snapshots that clients have read to their end.",
+               number(status.saved_snapshots));
+}
+
+void traffic_metrics(base::MetricsText& text, const Shared& shared, const NodeStatus& status) {
+  text.family("holdfast_network_peer_sent_bytes_total",
+              "Of the messages to this peer, without their framing.", "counter");
+  for (const auto& [id, counters] : status.links) {
+    text.sample("holdfast_network_peer_sent_bytes_total", {{"peer", known_member(shared, id).name}},
+                number(counters.sent_bytes));
+  }
+  text.family("holdfast_network_peer_received_bytes_total",
+              "Of the messages from this peer, as they were on the wire.", "counter");
+  for (const auto& [id, counters] : status.links) {
+    text.sample("holdfast_network_peer_received_bytes_total",
+                {{"peer", known_member(shared, id).name}}, number(counters.received_bytes));
+  }
+}
+
 void peer_metrics(base::MetricsText& text, const Shared& shared, const NodeStatus& status) {
   using net::peer::LinkCounters;
   const std::pair<const char*, std::uint64_t LinkCounters::*> families[] = {
@@ -79,10 +115,9 @@ void peer_metrics(base::MetricsText& text, const Shared& shared, const NodeStatu
                 peer.link_up ? 1 : 0);
   }
   text.family("holdfast_network_peer_silent_seconds", "Since anything was heard.", "gauge");
-  for (const auto& peer : status.replica.core.peers) {
-    text.sample("holdfast_network_peer_silent_seconds",
-                {{"peer", known_member(shared, peer.id).name}},
-                number(peer.silent_ticks) * shared.limits.tick_ms / 1000);
+  for (const auto& [id, counters] : status.links) {
+    text.sample("holdfast_network_peer_silent_seconds", {{"peer", known_member(shared, id).name}},
+                number(counters.silent_ms) / 1000);
   }
 }
 
@@ -182,6 +217,22 @@ void door_metrics(base::MetricsText& text, const Shared& shared, const DoorCount
                number(shared.lines.dropped()));
   text.counter("holdfast_log_lines_suppressed_total", "Log lines left out as repeats.",
                number(shared.lines.suppressed()));
+}
+
+void answer_metrics(base::MetricsText& text, const DoorCounters& door) {
+  text.family("holdfast_door_answers_total",
+              "Calls that have ended, by their kind and the code of their answer.", "counter");
+  for (std::size_t kind = 0; kind < door.answers.size(); ++kind) {
+    for (std::size_t code = 0; code < door.answers[kind].size(); ++code) {
+      if (code != 0 && door.answers[kind][code] == 0) continue;
+      text.sample("holdfast_door_answers_total",
+                  {{"kind", std::string(kCallKinds[kind])},
+                   {"code", std::string(base::traits(static_cast<base::Code>(code)).name)}},
+                  number(door.answers[kind][code]));
+    }
+  }
+  text.counter("holdfast_door_failed_logins_total", "Logins with a wrong name or password.",
+               number(door.failed_logins));
 }
 
 void write_cost_metrics(base::MetricsText& text, const health::WriteCost& cost) {
@@ -315,9 +366,10 @@ void older_health_metrics(base::MetricsText& text, const Shared& shared) {
               "more kinds.",
               "gauge");
   for (const health::Condition& each : conditions) {
-    if (std::ranges::count(verdicts, each.kind) == 0) continue;
+    const health::ConditionKind kind = each.kind == kStopped ? kDead : each.kind;
+    if (std::ranges::count(verdicts, kind) == 0) continue;
     text.sample("holdfast_health_verdict",
-                {{"verdict", std::string(health::name_of(each.kind))},
+                {{"verdict", std::string(health::name_of(kind))},
                  {"member", known_member(shared, each.subject).name},
                  {"other", known_member(shared, each.other).name}},
                 1);
@@ -360,9 +412,13 @@ std::string node_metrics(const Shared& shared, const DoorCounters& door) {
   const auto status = shared.board.read();
   base::MetricsText text;
   raft_metrics(text, shared, status->replica);
+  shared.scraped_ms.store(base::boot_ms(), std::memory_order_relaxed);
+  store_metrics(text, shared, *status);
   peer_metrics(text, shared, *status);
+  traffic_metrics(text, shared, *status);
   disk_metrics(text, shared);
   door_metrics(text, shared, door);
+  answer_metrics(text, door);
   health_metrics(text, shared);
   older_health_metrics(text, shared);
   observer_metrics(text, shared, status->observer);

@@ -34,9 +34,16 @@ KnownMember known_member(const Shared& shared, base::MemberId id) {
   const auto status = shared.board.read();
   const MemberConfig* flags = shared.config.find(id);
   const raft::Member* member = status->replica.core.configuration.find(id);
-  if (member != nullptr && !member->name.empty()) return {member->name, member->client_address};
+  const bool follows_flags = flags != nullptr && moved_to(*status, id) == flags->peer;
+  if (member != nullptr && !member->name.empty() && !follows_flags)
+    return {member->name, member->client_address};
   if (flags != nullptr) return {flags->name, flags->client_address};
   return {base::to_hex(id.value), ""};
+}
+
+std::optional<net::Address> moved_to(const NodeStatus& status, base::MemberId id) {
+  const auto reach = status.reach.find(id);
+  return reach == status.reach.end() ? std::nullopt : reach->second.moved_to;
 }
 
 std::vector<health::Condition> conditions_of(const Shared& shared) {

@@ -4,6 +4,7 @@
 // of the loop belongs there.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -61,15 +62,19 @@ struct Shared {
   std::function<std::uint64_t()> unflushed_us = [] { return std::uint64_t{0}; };
   /// How long the successful calls of clients took. Written by the door.
   base::DurationHistogram write_times, read_times;
+  /// When the metrics were last read, on the boot-time clock. Written by the door.
+  mutable std::atomic<std::uint64_t> scraped_ms{0};
 };
 
 /// Name and address of a member: from the Raft configuration in force, or else from the flags of
-/// this process.
+/// this process. The flags also count for a member that has moved to where they have it.
 struct KnownMember {
   std::string name;            // the id in hex digits if the name is unknown; empty for id zero
   std::string client_address;  // empty if unknown
 };
 KnownMember known_member(const Shared& shared, base::MemberId id);
+/// The peer address at which this member reaches another one, if that is not the stored one.
+std::optional<net::Address> moved_to(const NodeStatus& status, base::MemberId id);
 
 /// Everything that is wrong with this member, and what it finds of the others. Those of this member
 /// come first. The loop publishes the list; that the loop itself is stuck is added here.

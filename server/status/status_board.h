@@ -5,8 +5,10 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -24,6 +26,9 @@ struct NodeStatus {
   /// may be old. On the boot-time clock; 0: nothing does.
   std::uint64_t unready_since_ms = 0;
   std::vector<std::pair<base::MemberId, net::peer::LinkCounters>> links;
+  std::map<base::MemberId, net::peer::Reach> reach;
+  std::optional<std::uint64_t> keys;  // by the last count; nothing: there is none
+  std::uint64_t sent_snapshots = 0, installed_snapshots = 0, saved_snapshots = 0;
   // What the peer port has refused since the process started: see net/peer/links.h.
   std::uint64_t refused_peer_connections = 0;
   std::uint64_t refused_from_strangers = 0;

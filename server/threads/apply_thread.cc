@@ -88,7 +88,7 @@ Status ApplyThread::bound_unflushed_work() {
 }
 
 /// After a crash, a member whose state lacks a change of the rights serves nobody until it has a
-/// leader (server/door/recovered_rights.h). A flush in the background keeps that rare.
+/// leader (server/pipeline/recovered_rights.h). A flush in the background keeps that rare.
 Status ApplyThread::flush_changed_rights() {
   if (machine_->rights()->changed <= durable_applied() || durable_applied() < flushes_through_)
     return Status::ok();
@@ -124,7 +124,6 @@ void ApplyThread::run() {
       if (work + 1 == batch.end() || !merge(*work, work[1])) status = serve(*work);
     }
     if (status.is_ok()) status = serve_pulls_that_wait();
-    if (status.is_ok()) status = continue_read();
     if (status.is_ok()) {
       const Busy busy(activity_, base::boot_ms());
       look_for_compacted();
@@ -179,10 +178,8 @@ Status ApplyThread::serve(Work& work) {
   if (auto* freeze_work = std::get_if<FreezeWork>(&work)) return serve_freeze(*freeze_work);
   if (auto* install_work = std::get_if<InstallWork>(&work)) return serve_install(*install_work);
   if (auto* pull_work = std::get_if<PullWork>(&work)) return serve_pull(*pull_work);
-  if (const auto* abandon_work = std::get_if<AbandonWork>(&work)) {
-    end_read(abandon_work->request);
-    return Status::ok();
-  }
+  if (const auto* failed = std::get_if<FailedRead>(&work))
+    return is_answer(failed->status.code()) ? Status::ok() : failed->status;
   return flush_state();
 }
 
@@ -310,63 +307,42 @@ Status ApplyThread::serve_read(ReadWork& work) {
     answer_read(work.request, begun.status(), machine_->position());
   } else if (begun.value()->done()) {
     answer_read(work.request, begun.value()->take(), machine_->position());
-  } else if (long_reads_.size() == kLongReads) {
-    answer_read(work.request,
-                Status(Code::kOverloaded,
-                       std::to_string(kLongReads) + " reads over many keys are in progress"),
-                machine_->position());
   } else {
-    long_reads_.push_back(
-        {work.request, std::move(begun).value(), machine_->position(), base::boot_ms()});
+    auto frozen = machine_->snapshot();
+    if (!frozen) return frozen.status();
+    auto state = std::make_shared<kv::StateSnapshot>(std::move(frozen).value());
+    events_.emplace_back(
+        ReadDone{work.request, kv::TransactionResult(), machine_->position(), nullptr,
+                 std::make_shared<UnfinishedRead>(std::move(begun).value(), std::move(state))});
   }
   return Status::ok();
-}
-
-/// Goes on for one slice with the long read that has waited longest.
-Status ApplyThread::continue_read() {
-  if (long_reads_.empty()) return Status::ok();
-  const std::uint64_t now_ms = base::boot_ms();
-  const Busy busy(activity_, now_ms);
-  LongRead read = std::move(long_reads_.front());
-  long_reads_.pop_front();
-  Status status = read.reading->advance(kSliceBytes);
-  if (status.is_ok() && !read.reading->done() && now_ms - read.began_ms >= kLongReadMs) {
-    status = Status(Code::kOverloaded, "the read took longer than a minute");
-  }
-  if (!status.is_ok()) {
-    if (!is_answer(status.code())) return status;
-    answer_read(read.request, status, std::move(read.position));
-  } else if (read.reading->done()) {
-    answer_read(read.request, read.reading->take(), std::move(read.position));
-  } else {
-    long_reads_.push_back(std::move(read));
-  }
-  return Status::ok();
-}
-
-void ApplyThread::end_read(std::uint64_t request) {
-  const auto at = std::find_if(long_reads_.begin(), long_reads_.end(),
-                               [&](const LongRead& each) { return each.request == request; });
-  if (at == long_reads_.end()) return;
-  answer_read(request, Status(Code::kTimeoutBeforeSend, "nobody waits for this read any more"),
-              std::move(at->position));
-  long_reads_.erase(at);
 }
 
 /// Up to which revision compacted history may go now. While anybody watches, it stays for kSpareMs
 /// at least: what was compacted at the last look may go, and what is compacted now is noted for the
-/// next one. The changes of the newest revision stay until the next write. Clients of etcd read the
-/// newest state, and begin a watch at its revision, even if that one was compacted.
+/// next one. Clients of etcd may begin a watch at the compacted revision itself. So its changes
+/// stay until the next compaction; if they hold much room, until the next write.
 base::Revision ApplyThread::may_sweep_through(bool full) {
   const kv::Position& position = machine_->position();
   const std::uint64_t now_ms = base::boot_ms();
   if (full) return position.compacted;
-  const base::Revision compacted =
-      std::min(position.compacted, base::Revision(position.revision.value - 1));
+  const bool stays = position.compacted == position.revision || is_small(position.compacted);
+  const base::Revision compacted(position.compacted.value - (stays ? 1 : 0));
   if (!watched()) return compacted;
   if (now_ms < next_spare_ms_) return swept_for_;
   next_spare_ms_ = now_ms + kSpareMs;
   return std::exchange(spared_, compacted);
+}
+
+/// Whether this revision has replaced no more than kv::kPreviousBytes.
+bool ApplyThread::is_small(base::Revision revision) {
+  if (revision <= kv::kFirstRevision) return true;
+  if (std::exchange(measured_, revision) == revision) return measured_is_small_;
+  const auto read = machine_->changes(base::Revision(revision.value - 1), true, 1);
+  const auto is_whole = [](const kv::Change& each) {
+    return each.previous || (!each.event.deleted && each.event.item.version <= 1);
+  };
+  return measured_is_small_ = read.is_ok() && std::ranges::all_of(read->changes, is_whole);
 }
 
 /// To be called when all watches that wait have got what is there. Otherwise they could lose it.
@@ -403,11 +379,15 @@ Status ApplyThread::continue_sweep() {
 
 /// How long to wait for work if there is none.
 std::uint32_t ApplyThread::idle_ms() const {
-  if (!long_reads_.empty()) return 0;
   if (!sweeps_) return kIdleMs;
   if (is_full()) return 0;
   const std::uint64_t rest_ms = (sweep_pace_.rest_us(base::boot_us()) + 999) / 1000;
   return static_cast<std::uint32_t>(std::min<std::uint64_t>(rest_ms, kIdleMs));
+}
+
+std::shared_ptr<void> ApplyThread::count(std::size_t bytes) {
+  *unsent_bytes_ += bytes;
+  return {nullptr, [all = unsent_bytes_, bytes](void*) { *all -= bytes; }};
 }
 
 void ApplyThread::answer_read(std::uint64_t request, base::Result<kv::TransactionResult> result,
@@ -416,8 +396,7 @@ void ApplyThread::answer_read(std::uint64_t request, base::Result<kv::Transactio
   if (result.is_ok()) {
     const std::size_t bytes = kv::size_bytes(result.value());
     events_bytes_ += bytes;
-    *unsent_bytes_ += bytes;
-    counted = {nullptr, [all = unsent_bytes_, bytes](void*) { *all -= bytes; }};
+    counted = count(bytes);
   }
   events_.emplace_back(
       ReadDone{request, std::move(result), std::move(position), std::move(counted)});

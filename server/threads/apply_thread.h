@@ -5,7 +5,6 @@
 
 #include <atomic>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <memory>
 #include <variant>
@@ -42,9 +41,8 @@ struct PulledChanges {
 
 /// Invariants:
 /// - calls are begun in the order in which they came. So a read sees every entry that was handed
-///   over before it, and none that came later. A long read goes on in slices of kSliceBytes,
-///   between the calls that came after it;
-/// - at most kLongReads long reads are in progress, each for at most kLongReadMs;
+///   over before it, and none that came later. After kSliceBytes a read is returned
+///   unfinished, with a snapshot of that state;
 /// - the results of reads that are not sent yet have little more than kUnsentBytes together;
 /// - entries are applied in slices of about kAppliedBytes, which take about kSliceMs. The results
 ///   of a slice are sent before the next one begins;
@@ -56,7 +54,7 @@ struct PulledChanges {
 ///   would differ from the others'.
 class ApplyThread : public ApplyPort {
  public:
-  static constexpr std::size_t kSliceBytes = 1 << 20;
+  static constexpr std::size_t kSliceBytes = 256 << 10;
   /// The same for entries. Small ones may take long, too: 4,096 puts fit into 160 kB.
   static constexpr std::size_t kAppliedBytes = 64 << 10;
   static constexpr std::uint64_t kSliceMs = 20;
@@ -67,10 +65,8 @@ class ApplyThread : public ApplyPort {
   /// How often it looks for newly compacted history. A rule for the age compacts a little with each
   /// entry, and one removal for many entries costs less.
   static constexpr std::uint64_t kLookMs = 10;
-  static constexpr std::size_t kLongReads = 16;
   static constexpr std::size_t kUnsentBytes = 64 << 20;
-  static constexpr std::uint64_t kLongReadMs = 60'000;  // the longest deadline of a client
-  static constexpr std::uint64_t kWatchedMs = 3000;     // after the last pull that came or waits
+  static constexpr std::uint64_t kWatchedMs = 3000;  // after the last pull that came or waits
 
   ApplyThread(std::unique_ptr<kv::StateMachine> machine, PostToLoop post, Fatal fatal,
               Activity& activity, ProcessFaults& faults);
@@ -122,8 +118,10 @@ class ApplyThread : public ApplyPort {
     watched_until_ms_.store(base::boot_ms() + kWatchedMs, std::memory_order_relaxed);
     queue_.push(PullWork{std::move(pull), std::move(done)});
   }
-  /// Nobody waits for this read any more. If it is a long one in progress, it ends.
-  void abandon(std::uint64_t request) { queue_.push(AbandonWork{request}); }
+  /// A snapshot could not be read. Unless that is only an answer for a client, the member ends.
+  void read_failed(base::Status status) { queue_.push(FailedRead{std::move(status)}); }
+  /// The bytes of a result count against kUnsentBytes for as long as this lives. Any thread.
+  std::shared_ptr<void> count(std::size_t bytes);
   /// Replaces the state by a snapshot that was received. Completes with StateReplaced.
   void install(std::unique_ptr<kv::IncomingEngine> store, raft::SnapshotMeta snapshot) {
     queue_.push(InstallWork{std::move(store), std::move(snapshot)});
@@ -152,16 +150,9 @@ class ApplyThread : public ApplyPort {
     std::uint64_t request = 0;
     kv::Transaction transaction;
   };
-  /// A read of so many keys that its first slice was not enough.
-  struct LongRead {
-    std::uint64_t request = 0;
-    std::unique_ptr<kv::Reading> reading;
-    kv::Position position;  // when it began
-    std::uint64_t began_ms = 0;
-  };
   struct FlushWork {};
-  struct AbandonWork {
-    std::uint64_t request = 0;
+  struct FailedRead {
+    base::Status status;
   };
   struct FreezeWork {
     std::function<void(kv::StateSnapshot)> take;
@@ -175,7 +166,7 @@ class ApplyThread : public ApplyPort {
     std::function<void(PulledChanges)> done;
   };
   using Work =
-      std::variant<ApplyWork, ReadWork, AbandonWork, FlushWork, FreezeWork, InstallWork, PullWork>;
+      std::variant<ApplyWork, ReadWork, FailedRead, FlushWork, FreezeWork, InstallWork, PullWork>;
 
   static bool merge(Work& work, Work& next);
   base::Status serve(Work& work);
@@ -184,12 +175,11 @@ class ApplyThread : public ApplyPort {
   base::Status apply_slice(std::vector<raft::EntryPtr> entries, base::Ordinal log_ordinal);
   void size_next_slice(std::size_t entries, std::uint64_t took_us);
   base::Status serve_read(ReadWork& work);
-  base::Status continue_read();
-  void end_read(std::uint64_t request);
   bool is_full() const { return space_ != nullptr && space_->full(); }
   void look_for_compacted();
   base::Status continue_sweep();
   base::Revision may_sweep_through(bool full);
+  bool is_small(base::Revision revision);
   std::uint32_t idle_ms() const;
   base::Status flush_state();
   base::Status bound_unflushed_work();
@@ -238,9 +228,10 @@ class ApplyThread : public ApplyPort {
   SweepPace sweep_pace_;
   base::Revision swept_for_;  // the compaction whose history is being removed, or was removed last
   base::Revision spared_;     // the compaction that comes next, from next_spare_ms_ on
+  base::Revision measured_;   // the last argument of is_small()
+  bool measured_is_small_ = false;
   std::uint64_t next_spare_ms_ = 0;
   std::uint64_t next_look_ms_ = 0;
-  std::deque<LongRead> long_reads_;  // the front one goes on next
   /// Pulls that wait for a revision which does not exist yet.
   std::vector<PullWork> waiting_pulls_;
   /// While anybody watches, one pull follows the other.

@@ -33,7 +33,8 @@ DiskThread::DiskThread(storage::LogStore& log, SnapshotTransfers::Begin begin, P
 
 void DiskThread::run() {
   for (;;) {
-    std::vector<Work> batch = queue_.wait(scrub_ ? kScrubEveryMs : kWatermarkMs);
+    std::vector<Work> batch =
+        queue_.wait(scrub_ || key_counter_.counts() ? kScrubEveryMs : kWatermarkMs);
     const bool last = batch.empty() && queue_.finished();
     if (last) next_sync_ms_ = 0;  // the watermark is synced once more
     Status status = sync_if_due();
@@ -44,6 +45,10 @@ void DiskThread::run() {
     if (status.is_ok()) status = continue_scrub();
     if (!status.is_ok()) return fatal_(status);
     if (last) return;
+    if (key_counter_.counts()) {
+      const Busy busy(activity_, base::boot_ms());
+      key_counter_.advance(base::boot_ms(), space_.full());
+    }
   }
 }
 
@@ -66,6 +71,10 @@ Status DiskThread::serve(Work& work) {
   if (const auto* reopen = std::get_if<ReopenWork>(&work)) return serve_reopen(*reopen);
   if (auto* scrub = std::get_if<ScrubWork>(&work)) {
     scrub_.emplace(std::move(scrub->frozen));
+    return Status::ok();
+  }
+  if (auto* count = std::get_if<CountWork>(&work)) {
+    key_counter_.begin(std::move(count->frozen), base::boot_ms());
     return Status::ok();
   }
   return serve_snapshot(work);
@@ -164,6 +173,7 @@ Status DiskThread::serve_snapshot(Work& work) {
     if (part.give) {
       auto next = part.source->next();
       verdict = judge_reading(next.status());
+      if (next.is_ok() && next->done) saved_.fetch_add(1, std::memory_order_relaxed);
       part.give(std::move(next));
     }
     part.source.reset();

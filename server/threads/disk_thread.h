@@ -3,6 +3,7 @@
 // stores snapshots, and computes the digests by which members compare their states.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <string>
 #include <variant>
@@ -13,6 +14,7 @@
 #include "server/status/activity.h"
 #include "server/status/space_probe.h"
 #include "server/threads/events.h"
+#include "server/threads/key_counter.h"
 #include "server/threads/snapshot_transfers.h"
 #include "server/threads/work_queue.h"
 #include "storage/log_store.h"
@@ -71,6 +73,11 @@ class DiskThread {
   /// Computes the digests of a frozen state, slowly, and reports them by a ScrubbedEvent. If an
   /// earlier scrub has not ended, it is dropped.
   void scrub(kv::StateSnapshot frozen) { queue_.push(ScrubWork{std::move(frozen)}); }
+  /// Call this if key_counter() says that a count is due.
+  void count_keys(kv::StateSnapshot frozen) { queue_.push(CountWork{std::move(frozen)}); }
+  KeyCounter& key_counter() { return key_counter_; }
+  /// How many snapshots read_part() has read to their end.
+  std::uint64_t saved_snapshots() const { return saved_.load(std::memory_order_relaxed); }
   /// Ends the member because its state is wrong. The next start sets the state aside and gets a new
   /// one.
   /// `upgrading`: the program may be to blame (server/status/divergence.h).
@@ -107,6 +114,9 @@ class DiskThread {
   struct ScrubWork {
     kv::StateSnapshot frozen;
   };
+  struct CountWork {
+    kv::StateSnapshot frozen;
+  };
   struct DiscardWork {
     std::string member_directory, reason;
     bool upgrading = false;
@@ -121,7 +131,7 @@ class DiskThread {
   };
   using Work = std::variant<raft::LoadRequest, CutWork, OpenWork, raft::SnapshotReadRequest,
                             DropWork, raft::SnapshotStoreRequest, TakeWork, PartWork, ScrubWork,
-                            DiscardWork, ReopenWork>;
+                            CountWork, DiscardWork, ReopenWork>;
 
   base::Status serve(Work& work);
   base::Status serve_load(const raft::LoadRequest& request);
@@ -147,6 +157,8 @@ class DiskThread {
   std::function<void()> save_;
   std::optional<kv::ScrubReading> scrub_;
   std::uint64_t next_scrub_ms_ = 0;
+  KeyCounter key_counter_;
+  std::atomic<std::uint64_t> saved_{0};
   WorkQueue<Work> queue_;
 };
 

@@ -63,13 +63,7 @@ struct ClientRequest {
   std::uint64_t id = 0;
   std::variant<WriteRequest, ReadRequest, MemberChange, MoveLeaderRequest, LeasesRequest> body;
   Seen seen = {};
-  /// For how long it may keep the apply thread busy, estimated. 0: for so short that it need not
-  /// wait for a turn (door/turns.h).
-  std::uint64_t work_us = 0;
   std::uint64_t deadline_ms = 0;  // nobody waits any longer (base::boot_ms()); 0: no deadline
-  /// Only inside the door: decides whether the request may go on. Null: nothing is in its way.
-  std::function<base::Status()> may = nullptr;
-  std::vector<std::string> audit = {};  // the same: what it changes, with a line of the audit each
 };
 struct ClientAnswer {
   std::uint64_t id = 0;

@@ -10,13 +10,16 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "net/ticker.h"
 #include "server/process/certificates.h"
 #include "server/replica/generation_fence.h"
 #include "server/status/event_record.h"
 #include "server/status/intake.h"
 #include "server/threads/chunk_requests.h"
 #include "server/threads/contacts.h"
+#include "server/threads/cpu_wait.h"
 #include "server/threads/long_work.h"
+#include "server/threads/reach_record.h"
 #include "server/threads/refusal_lines.h"
 
 namespace server {
@@ -30,6 +33,8 @@ constexpr std::uint64_t kIntroduceEveryMs = 3000;
 /// After a certificate was revoked, or a member removed, their connections stay for a moment. So a
 /// removed leader can hand over, and a removed member hears that it was removed.
 constexpr std::uint64_t kFarewellMs = 500;
+/// Entries that follow each other within this time are a load. Those of the probe are not.
+constexpr std::uint64_t kBusyMs = 500;
 
 }  // namespace
 
@@ -58,10 +63,12 @@ class LoopThread::Host : private LogPort,
         links_options_(std::move(options.links)),
         contacts_(links_options_.self, links_options_.peers),
         refusals_(shared.lines),
+        reach_(shared.lines, shared.journal),
         observer_(options.observer, *this),
         record_(shared.lines, shared.journal),
         loop_(loop),
-        tick_ms_(options.replica.tick_ms) {}
+        tick_ms_(options.replica.tick_ms),
+        ticker_(loop, [this] { turn([] {}); }) {}
 
   base::Status start() {
     auto links = net::peer::Links::start(
@@ -83,15 +90,17 @@ class LoopThread::Host : private LogPort,
                turn([&] {
                  if (contacts_.introduced(std::move(peer), now_us_ / 1000)) connect();
                });
-             }});
+             },
+         .bulk_up = [this](base::MemberId peer) { turn([&] { replica_.link_up(peer); }); },
+         .forwarding = ports_.forwarding});
     if (!links) return links.status();
     links_ = std::move(links).value();
     // Until it is added, a new member knows nobody's name but from its flags.
     for (const MemberConfig& each : shared_.config.members) contacts_.name(each.id, each.name);
     contacts_.follow(replica_.status().core.configuration, base::boot_ms());
+    reach_.compare_flags(shared_.config, replica_.status().core.configuration);
     connect();
     turn([] {});
-    loop_.every(tick_ms_, [this] { turn([] {}); });
     return base::Status::ok();
   }
   std::uint16_t port() const { return links_->port(); }
@@ -132,11 +141,18 @@ class LoopThread::Host : private LogPort,
     shared_.activities.loop.at_ms.store(now, std::memory_order_relaxed);
     const std::uint64_t clock_ms = clock_.read(base::wall_ms(), now);
     const bool due = observer_.advance(now_us_, clock_ms) && links_ != nullptr;
+    // The core takes a long Tick for a pause of the process. The sleep before it was none.
+    if (idle_until_ms_ != 0 && now > idle_until_ms_ + 3 * std::uint64_t{tick_ms_})
+      replica_.advance(idle_until_ms_, clock_ms, observer_.clock());
     replica_.advance(now, clock_ms, observer_.clock());
     replica_.refuse_stores(shared_.space.full() ? shared_.space.reason() : "");
     if (due) {
       note_refusals();
       note_long_work();
+      reach_.note(*links_, contacts_, now);
+      count_keys(now);
+      if (const auto times = read_scheduler_times())
+        replica_.expect_cpu_waits(cpu_wait_.add(*times));
     }
     work();
     replica_.pump();
@@ -144,13 +160,28 @@ class LoopThread::Host : private LogPort,
     note_timelines();
     if (due || changed_ || now >= next_publish_ms_) {
       next_publish_ms_ = now + kPublishEveryMs;
-      publish(due);
+      publish(std::exchange(says_farewell_, false) || due);
       if (links_ != nullptr) refusals_.note(*links_, now);
       introduce_again(now);
       if (contacts_.has_guests()) connect();
     }
     if (!answers_.empty()) ports_.answer(std::exchange(answers_, {}));
+    sleep();
     turning_ = false;
+  }
+
+  /// An idle member sleeps until its next heartbeat, timeout or health report. While writes come,
+  /// it ticks between them, too: late ticks show that it lacks the CPU.
+  void sleep() {
+    const std::uint64_t now_ms = now_us_ / 1000;
+    if (const base::Index last = replica_.summary().last; std::exchange(last_, last) != last) {
+      if (now_ms < std::exchange(appended_ms_, now_ms) + kBusyMs) busy_until_ms_ = now_ms + kBusyMs;
+    }
+    const std::uint32_t idle_ms =
+        now_ms < busy_until_ms_ ? 0 : std::min(replica_.idle_ms(), observer_.idle_ms());
+    const std::uint64_t sleep_us = ticker_.wake_within(std::max(idle_ms, tick_ms_));
+    observer_.sleeps_until(now_us_ + sleep_us);
+    idle_until_ms_ = sleep_us / 1000 > tick_ms_ ? now_ms + sleep_us / 1000 - tick_ms_ : 0;
   }
 
   void note_refusals() {
@@ -166,6 +197,26 @@ class LoopThread::Host : private LogPort,
     const std::uint64_t since_ms = std::max(began_ms, applied_ms_);
     const std::uint64_t used_us = processor_us(apply).value_or(0);
     if (long_work_.goes_on(now_us_ / 1000, since_ms, used_us)) replica_.apply_goes_on();
+  }
+
+  /// The release of a snapshot makes RocksDB rewrite the tables that it has not compacted yet. So a
+  /// state is frozen for a count only if somebody reads the metrics, or if it has hardly any
+  /// tables.
+  bool wants_key_count(std::uint64_t now_ms) const {
+    constexpr std::uint64_t kTinyStateBytes = 64 << 10, kSizeKnownAfterMs = 2000;
+    const std::uint64_t scraped_ms = shared_.scraped_ms.load(std::memory_order_relaxed);
+    if (scraped_ms != 0 && now_ms < scraped_ms + KeyCounter::kAskedForMs) return true;
+    return now_ms >= started_ms_ + kSizeKnownAfterMs &&
+           shared_.space.state_bytes() < kTinyStateBytes;
+  }
+  void count_keys(std::uint64_t now_ms) {
+    if (!wants_key_count(now_ms)) return;
+    const base::Revision revision = shared_.board.read()->replica.position.revision;
+    const std::uint64_t scraped_ms = shared_.scraped_ms.load(std::memory_order_relaxed);
+    if (shared_.space.full() || !ports_.disk.key_counter().take_turn(revision, scraped_ms, now_ms))
+      return;
+    ports_.apply.freeze(
+        [&disk = ports_.disk](kv::StateSnapshot frozen) { disk.count_keys(std::move(frozen)); });
   }
 
   void note_timelines() {
@@ -189,14 +240,15 @@ class LoopThread::Host : private LogPort,
       const net::peer::Segments segments = links_->counters(peer.id).segments;
       own.segments[peer.id] = {segments.sent, segments.lost};
     }
+    own.moved = moved_members(*links_, contacts_, shared_.config);
     own.load = shared_.load.read(now_us_ / 1000);
     own.nearly_full = shared_.space.warning();
     own.exposed = shared_.config.exposed();
     own.certificate = certificate_warning();
     own.of_another_time = members_of_another_time();
     own.expired = members_with_expired_certificates();
-    if (const auto complaint =
-            probe_complaint(shared_.probes.read(), now_us_ / 1000, shared_.probe)) {
+    const auto complaint = probe_complaint(shared_.probes.read(), now_us_ / 1000, shared_.probe);
+    if (complaint && !long_work_.explains(complaint->since_ms)) {
       own.unserved = complaint->reason;
       own.unserved_since_ms = complaint->since_ms;
     }
@@ -232,7 +284,12 @@ class LoopThread::Host : private LogPort,
     for (const auto& peer : contacts_.members()) {
       status.links.emplace_back(peer.id,
                                 links_ ? links_->counters(peer.id) : net::peer::LinkCounters());
+      if (links_) status.reach.emplace(peer.id, links_->reach(peer.id));
     }
+    if (wants_key_count(now_us_ / 1000)) status.keys = ports_.disk.key_counter().keys();
+    status.sent_snapshots = sent_snapshots_;
+    status.installed_snapshots = installed_snapshots_;
+    status.saved_snapshots = ports_.disk.saved_snapshots();
     status.refused_peer_connections = links_ ? links_->refused_connections() : 0;
     status.refused_from_strangers = links_ ? links_->refused_from_strangers() : 0;
     shared_.board.publish(std::move(status));
@@ -304,7 +361,7 @@ class LoopThread::Host : private LogPort,
       take_scrub(*scrubbed);
     } else {
       replica_.drain();
-      changed_ = true;
+      changed_ = says_farewell_ = true;
     }
   }
 
@@ -435,6 +492,8 @@ class LoopThread::Host : private LogPort,
     const bool often =
         event.kind == raft::TraceKind::kCommitted || event.kind == raft::TraceKind::kMessageRefused;
     if (!often) changed_ = true;
+    sent_snapshots_ += event.kind == raft::TraceKind::kSnapshotSent;
+    installed_snapshots_ += event.kind == raft::TraceKind::kSnapshotInstalled;
     record_.trace(
         event, [this](base::MemberId id) { return name_of(id); }, now_us_ / 1000);
   }
@@ -470,6 +529,7 @@ class LoopThread::Host : private LogPort,
   std::uint64_t now_us_ = 0;           // when this turn began
   std::vector<ClientAnswer> answers_;  // the answers of this turn
   bool changed_ = false;               // something has changed that the status must show at once
+  bool says_farewell_ = false;  // sends a row at once: the process may end before the next round
   std::uint64_t next_publish_ms_ = 0;
   std::uint64_t next_introduction_ms_ = 0;
   std::uint64_t unready_since_ms_ = 0;  // see NodeStatus
@@ -480,7 +540,10 @@ class LoopThread::Host : private LogPort,
   const net::peer::LinksOptions links_options_;
   Contacts contacts_;
   RefusalLines refusals_;
+  ReachRecord reach_;
+  std::uint64_t sent_snapshots_ = 0, installed_snapshots_ = 0;
   LongWork long_work_;
+  CpuWait cpu_wait_;
   std::uint64_t applied_ms_ = 0;  // when the apply thread last reported applied entries
   ChunkRequests chunks_{kChunkEveryMs};
   Intake intake_;
@@ -491,6 +554,12 @@ class LoopThread::Host : private LogPort,
   std::unique_ptr<net::peer::Links> links_;
   net::Loop& loop_;
   const std::uint32_t tick_ms_;
+  net::Ticker ticker_;
+  const std::uint64_t started_ms_ = base::boot_ms();
+  base::Index last_;  // of the log, and since when
+  std::uint64_t appended_ms_ = 0;
+  std::uint64_t busy_until_ms_ = 0;
+  std::uint64_t idle_until_ms_ = 0;  // the last tick that the loop means to sleep through; 0: none
 };
 
 LoopThread::LoopThread(LoopOptions options, Shared& shared, LoopPorts ports)

@@ -39,6 +39,7 @@ struct LoopPorts {
   ApplyThread& apply;
   /// Takes the answers of one turn. Called on the loop thread, and must not block.
   std::function<void(std::vector<ClientAnswer>)> answer;
+  decltype(net::peer::Links::Callbacks::forwarding) forwarding = nullptr;
 };
 
 /// Invariants:

@@ -3,6 +3,7 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <chrono>
 #include <thread>
 #include <utility>
@@ -57,16 +58,17 @@ std::string Watchdog::verdict(std::uint64_t now_ms) const {
 void Watchdog::run() {
   std::uint64_t last_ms = base::boot_ms();
   while (!stopped_.load(std::memory_order_relaxed)) {
-    std::this_thread::sleep_for(std::chrono::milliseconds(options_.check_ms));
+    const std::uint64_t end_at = end_at_ms_.load(std::memory_order_acquire);
+    const std::uint64_t left_ms = end_at == 0 ? UINT64_MAX : end_at - std::min(end_at, last_ms);
+    std::this_thread::sleep_for(
+        std::chrono::milliseconds(std::min<std::uint64_t>(options_.check_ms, left_ms)));
     const std::uint64_t now = base::boot_ms();
     // If this thread did not run either, the whole process stood still (SIGSTOP, or the machine
     // slept). The other threads then get a second to leave new time stamps.
     const bool slept = now - last_ms > options_.stuck_ms / 2;
-    last_ms = now;
-    if (slept) {
-      std::this_thread::sleep_for(std::chrono::seconds(1));
-      continue;
-    }
+    if (slept) std::this_thread::sleep_for(std::chrono::seconds(1));
+    last_ms = base::boot_ms();
+    if (slept) continue;
     if (const std::string text = verdict(now); !text.empty()) return options_.end(text);
   }
 }

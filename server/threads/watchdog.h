@@ -18,7 +18,7 @@ namespace server {
 struct WatchdogOptions {
   std::uint64_t stuck_ms = 30'000;  // for how long a loop may stand still
   std::uint64_t grace_ms = 300;     // from fatal() to the end, for last messages and log lines
-  std::uint32_t check_ms = 20;
+  std::uint32_t check_ms = 100;
   /// Writes the text and ends the process. Tests pass a function that returns.
   std::function<void(const std::string& text)> end;
 };

@@ -49,7 +49,8 @@ void set_number(std::string& value, std::size_t at, std::uint64_t number) {
 
 Status check_key(const kv::EngineRow& row, kv::RowReader& rows) {
   kv::Version version;
-  const auto item = kv::decode_latest(row.key, row.value, &version);
+  const auto item =
+      kv::latest_item(row.key, row.value, kv::Wanted::kEverything, rows, nullptr, &version);
   if (!item) return item.status();
   const auto event = kv::event_of(version, rows);
   if (!event) return event.status();

@@ -1,20 +1,23 @@
-"""The clients that load a cluster: `holdfast bench`, and etcd's own `benchmark`. Both fill a cluster with keys, and
-then make as many calls as they can for some seconds."""
+"""The clients that load a cluster: `holdfast bench`, and etcd's client for Go in driver/. Both fill a cluster with
+keys, and then make as many calls as they can for some seconds."""
 import base64
 import http.client
 import json
 import os
-import re
+import shutil
 import subprocess
 import threading
 import time
 from dataclasses import dataclass
+from pathlib import Path
+
+from members import Members
+from stores import ROOT, TOOLS
 
 VALUE_BYTES = 256
-KEY_BYTES = 16  # of etcd's benchmark; those of `holdfast bench` have 18
 FILL_OPERATIONS = 100  # in one transaction; both systems allow 128
 FILL_CLIENTS = 16
-CONNECTIONS = {1: 1, 64: 8, 1000: 100}  # of etcd's benchmark, by the number of clients, as its manual advises
+CONNECTIONS = {1: 1, 64: 8, 1000: 100}  # of etcd's client, by the number of clients, as etcd's manual advises
 
 
 @dataclass
@@ -29,7 +32,7 @@ class Load:
 
 def output_of(command, members, timeout_s, environment=None):
     """Runs a client, and returns what it prints. Raises RuntimeError if it fails, or if a member ends meanwhile."""
-    name = " ".join([os.path.basename(command[0]), *command[1:3]])
+    name = " ".join([os.path.basename(command[0]), command[1]])
     deadline = time.monotonic() + timeout_s
     client = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, env=environment)
     out = None
@@ -132,58 +135,40 @@ class HoldfastBench:
                     told["max_ms"])
 
 
-class EtcdBenchmark:
-    """Etcd's `benchmark`. It speaks gRPC with the leader, writes random keys, and reads a single key."""
-    name = "etcd's `benchmark`"
-    READ = "one"  # the key that is read
-    SIZES = (f"--key-size={KEY_BYTES}", f"--val-size={VALUE_BYTES}")
+def driver() -> Path:
+    """Builds the program in driver/, and returns its path."""
+    program, sources = TOOLS / "bin/bench-driver", sorted(Path(__file__).with_name("driver").glob("*.go"))
+    modules = ROOT / "tests/tools/go.mod"
+    if not program.exists() or program.stat().st_mtime < max(each.stat().st_mtime for each in [modules, *sources]):
+        if not shutil.which("go"):
+            raise RuntimeError("there is no Go, which builds the client; install it from https://go.dev/dl/")
+        subprocess.run(["go", "build", "-o", program, *sources], cwd=modules.parent, check=True)
+        program.touch()  # Go leaves a program alone that would be the same
+    return program
 
-    def __init__(self, members, keys, program):
-        self.members, self.store, self.keys, self.program = members, members.store, keys, str(program)
-        self.rates = {}  # calls a second, by kind of call and number of clients
 
-    def benchmark(self, words, clients, timeout_s):
+class EtcdClient:
+    """Etcd's client for Go. It speaks gRPC with the leader, and writes and reads random keys. Etcd's own `benchmark`
+    would write one value to all keys, which a store can compress."""
+    name = "etcd's client for Go"
+
+    def __init__(self, members: Members, keys: int, reads_one_key: bool) -> None:
+        self.members, self.store, self.keys = members, members.store, keys
+        self.key_space = {"put": keys, "get": 1 if reads_one_key else keys}
+
+    def order(self, command: str, timeout_s: float, **order: object) -> str:
         leader = self.store.leader()
         if leader is None:
-            raise RuntimeError("the cluster has no leader")
-        certs = [f"--{flag}={self.store.certs}/{file}" for flag, file in
-                 (("cacert", "ca.crt"), ("cert", "tls.crt"), ("key", "tls.key"))] if self.store.certs else []
-        scheme = "https://" if self.store.certs else ""
-        command = [self.program, *words, "--precise", f"--endpoints={scheme}{self.store.endpoints[leader]}",
-                   f"--clients={clients}", f"--conns={CONNECTIONS.get(clients, 8)}", *certs]
-        return output_of(command, self.members, timeout_s)
+            raise RuntimeError(f"{self.members.name} has no leader")
+        order.update(endpoint=self.store.endpoints[leader], certs=self.store.certs, valueBytes=VALUE_BYTES)
+        return output_of([driver(), command, json.dumps(order)], self.members, timeout_s)
 
-    def fill(self):
-        operations = min(FILL_OPERATIONS, self.keys)
-        told = self.benchmark(
-            ["txn-put", f"--txn-ops={operations}", f"--total={-(-self.keys // operations)}",
-             f"--key-space-size={self.keys}", *self.SIZES], FILL_CLIENTS, 1800)
-        if "Error distribution" in told:
-            raise RuntimeError("the keys could not be written: " + told.split("Error distribution")[1].strip())
-        self.store.call(0, "kv/put", {"key": base64.b64encode(self.READ.encode()).decode(),
-                                      "value": base64.b64encode(os.urandom(VALUE_BYTES)).decode()})
+    def fill(self) -> None:
+        self.order("fill", 1800, keys=self.keys)
 
-    def prepare(self, call, clients):
-        """The benchmark is told how many calls to make, not for how long. So a first run finds out the rate."""
-        self.count(call, clients, 100 + 5 * clients, 120)
+    def prepare(self, call: str, clients: int) -> None:
+        self.run(call, clients, 0.5)
 
-    def run(self, call, clients, seconds):
-        calls = max(clients, int(seconds * self.rates[call, clients]))
-        return self.count(call, clients, calls, 60 + 20 * seconds)
-
-    def count(self, call, clients, calls, timeout_s):
-        words = {"put": ["put", f"--key-space-size={self.keys}", *self.SIZES],
-                 "get": ["range", self.READ]}[call]
-        told = self.benchmark([*words, f"--total={calls}"], clients, timeout_s)
-        errors = told.partition("Error distribution")[2]
-        failed = sum(int(each) for each in re.findall(r"^\s+\[(\d+)\]\s", errors, re.M))
-        rate = re.search(r"Requests/sec:\s+([\d.e+-]+)", told)
-        latency_ms = {percentile: 1000 * float(second)
-                      for percentile, second in re.findall(r"([\d.]+)% in ([\d.e+-]+) secs", told)}
-        slowest = re.search(r"Slowest:\s+([\d.e+-]+) secs", told)
-        if failed >= calls or not rate or not slowest:
-            raise RuntimeError(f"no call succeeded: {told.strip()[-500:]}")
-        for percentile in ("99", "99.9"):  # left out if there were too few calls
-            latency_ms.setdefault(percentile, 1000 * float(slowest.group(1)))
-        self.rates[call, clients] = float(rate.group(1))
-        return Load(calls - failed, failed, float(rate.group(1)), latency_ms, 1000 * float(slowest.group(1)))
+    def run(self, call: str, clients: int, seconds: float) -> Load:
+        return Load(**json.loads(self.order("calls", seconds + 90, call=call, keys=self.key_space[call],
+                                            clients=clients, connections=CONNECTIONS[clients], seconds=seconds)))

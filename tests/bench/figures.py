@@ -21,6 +21,7 @@ class Run:
     syncs: float  # of the logs of all members, for each call
     memory_mb: float  # of all members, after the run
     others: float  # the part of the machine's CPU time that other programs took
+    client: str  # the program that has made the calls
 
     @property
     def case(self):
@@ -37,7 +38,7 @@ class Run:
 
 @dataclass
 class Results:
-    """Everything that the tables and the page show."""
+    """The puts and gets with one choice of clients."""
     title: str
     about: list = field(default_factory=list)  # sentences about how it was measured, and what was checked
     pairs: list = field(default_factory=list)  # (A, B): A is to be divided by B

@@ -3,7 +3,7 @@ import html
 import math
 import statistics
 
-from figures import figure_table, ratio_table, words_of
+from figures import Results, figure_table, ratio_table, words_of
 
 STYLE = """
 :root { color-scheme: light dark; --ground: #fbfbf9; --ink: #1d1f21; --faint: #6a6f76; --line: #d9dbd7; --panel: #fff;
@@ -14,7 +14,7 @@ STYLE = """
 body { margin: 0 auto; max-width: 1080px; padding: 20px 16px 60px; background: var(--ground); color: var(--ink);
   font: 15px/1.5 system-ui, sans-serif; }
 h1 { font-size: 22px; margin: 0 0 8px; } h2 { font-size: 17px; margin: 30px 0 4px; } p { margin: 4px 0; }
-.faint { color: var(--faint); } .wide { overflow-x: auto; }
+h3 { font-size: 15px; margin: 20px 0 4px; } .faint { color: var(--faint); } .wide { overflow-x: auto; }
 .panels { display: grid; grid-template-columns: repeat(auto-fit, minmax(300px, 1fr)); gap: 12px; margin: 10px 0; }
 svg { display: block; width: 100%; height: auto; background: var(--panel); border: 1px solid var(--line); }
 svg text { fill: var(--faint); font: 11px system-ui, sans-serif; } svg .ink { fill: var(--ink); }
@@ -131,19 +131,31 @@ def table(rows):
     return '<div class="wide"><table><tr>' + "</tr><tr>".join(cells) + "</tr></table></div>"
 
 
-def page(results):
-    """The whole page. Requires: something was measured."""
+def paragraphs(sentences: list[str]) -> str:
+    return "".join(f"<p>{html.escape(each)}</p>" for each in sentences)
+
+
+def calls_section(results: Results) -> str:
+    """Requires: something was measured."""
     ratios = "".join(ratio_plot(results, figure, heading) for figure, heading in (
         ("per_second", "Calls a second: more is better"), ("p99_ms", "p99: less is better"),
         ("server_us", "CPU time of the members: less is better")))
-    parts = [f"<h1>{html.escape(results.title)}</h1>", *(f"<p>{html.escape(each)}</p>" for each in results.about)]
+    parts = [f"<h2>{html.escape(results.title)}</h2>", paragraphs(results.about)]
     if ratios:
-        parts += ["<h2>Compared</h2>", '<p class="faint">One divided by the other, in the same round. The dot is the '
+        parts += ["<h3>Compared</h3>", '<p class="faint">One divided by the other, in the same round. The dot is the '
                   "median of the rounds, the line goes from the lowest to the highest.</p>",
                   legend([" / ".join(pair) for pair in results.pairs], PAIRS), f'<div class="panels">{ratios}</div>',
                   table(ratio_table(results))]
-    parts += ["<h2>Latency</h2>", '<p class="faint">Half of the calls take at most p50, and one of a hundred takes '
+    parts += ["<h3>Latency</h3>", '<p class="faint">Half of the calls take at most p50, and one of a hundred takes '
               "more than p99.</p>", legend(results.systems()), f'<div class="panels">{latency_plots(results)}</div>',
-              "<h2>All figures</h2>", table(figure_table(results))]
+              "<h3>All figures</h3>", table(figure_table(results))]
+    return "".join(parts)
+
+
+def page(title, about, calls, loads):
+    """The whole page: a section for each of `calls`, and one for `loads` if there are any."""
+    parts = [f"<h1>{html.escape(title)}</h1>", paragraphs(about), *map(calls_section, calls)]
+    if loads.figures:
+        parts += [f"<h2>{html.escape(loads.title)}</h2>", paragraphs(loads.about), table(loads.table())]
     return (f'<!doctype html><html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width">'
-            f"<title>{html.escape(results.title)}</title><style>{STYLE}</style>{''.join(parts)}</html>\n")
+            f"<title>{html.escape(title)}</title><style>{STYLE}</style>{''.join(parts)}</html>\n")

@@ -1,23 +1,30 @@
 """The clusters that are measured: Holdfast of this checkout and of others, and etcd."""
+import argparse
+import contextlib
 import os
 import signal
 import subprocess
+import tempfile
+from collections.abc import Callable, Iterator
+from functools import partial
 from pathlib import Path
 
-from clients import EtcdBenchmark, HoldfastBench, ask, connect
+from clients import EtcdClient, HoldfastBench, ask, connect
 from members import Members
-from stores import ROOT, Etcd, Holdfast, build
+from stores import ROOT, Etcd, Holdfast, Store, build
 
 SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)  # they end a run
-PACKAGES = {"etcd": "go.etcd.io/etcd/server/v3", "benchmark": "go.etcd.io/etcd/v3/tools/benchmark"}
 ETCD_FLAGS = ["--quota-backend-bytes", str(8 << 30), "--log-level", "warn"]
+Makers = dict[str, Callable[[Path], Store]]  # by the name of a system: what starts its cluster in a folder
 
 
 class System:
     """A cluster that is measured, with the clients that load it."""
 
-    def __init__(self, members, client, is_checked):
-        self.members, self.client, self.is_checked = members, client, is_checked
+    def __init__(self, members, options, own_client):
+        self.members, self.is_checked = members, isinstance(members.store, Holdfast)
+        client = HoldfastBench if own_client and self.is_checked else EtcdClient
+        self.client = client(members, options.keys, options.one_key)
         self.name, self.store = members.name, members.store
 
     def fill(self, keys):
@@ -29,12 +36,11 @@ class System:
             raise RuntimeError(f"{self.name} has {there:,} keys, not {keys:,}")
 
 
-def etcd_program(name):
-    """From the folder that ETCD names, or built from etcd's modules. The releases of etcd have no `benchmark`."""
-    own = Path(os.environ.get("ETCD", "")) / name
-    if os.environ.get("ETCD") and (own.exists() or name == "etcd"):
-        return own.absolute()
-    return build(name, PACKAGES[name])
+def etcd_program():
+    """From the folder that ETCD names, or built from etcd's modules."""
+    if os.environ.get("ETCD"):
+        return Path(os.environ["ETCD"]).absolute() / "etcd"
+    return build("etcd", "go.etcd.io/etcd/server/v3")
 
 
 def stop(store):
@@ -44,39 +50,46 @@ def stop(store):
     store.stop()
 
 
-def start(options, folder, stack, say):
-    """Starts all clusters. `stack` ends them, also if one of them does not start."""
-    program = etcd_program("etcd") if options.etcd else None
-    benchmark = etcd_program("benchmark") if options.etcd or options.same_client else None
-    systems = []
-
-    def add(name, is_checked, make, **more):
-        say(f"starting {name}")
-        try:
-            store = make(folder, **more)
-        except (RuntimeError, OSError) as error:
-            raise RuntimeError(f"{name} did not start: {error}") from error
-        stack.callback(stop, store)
-        members = Members(name, store)
-        own_client = is_checked and not options.same_client
-        client = HoldfastBench(members, options.keys, options.one_key) if own_client else \
-            EtcdBenchmark(members, options.keys, benchmark)
-        systems.append(System(members, client, is_checked))
-
+def makers_of(options: argparse.Namespace) -> Makers:
+    makers = {}
     for secure in (False, True) if options.tls else (False,):
         tls = " with TLS" if secure else ""
-        add("Holdfast" + tls, True, Holdfast, secure=secure, tag="bench")
+        makers["Holdfast" + tls] = partial(Holdfast, secure=secure, tag="bench")
         for i, checkout in enumerate(options.others):
-            add(checkout.name + tls, True, Holdfast, secure=secure, tag=f"bench-{i}",
-                programs=checkout / "build/release/bin")
+            makers[checkout.name + tls] = partial(Holdfast, secure=secure, tag=f"bench-{i}",
+                                                  programs=checkout / "build/release/bin")
         if options.etcd:
-            add("etcd" + tls, False, Etcd, secure=secure, program=program, flags=ETCD_FLAGS)
-    return systems
+            makers["etcd" + tls] = partial(Etcd, secure=secure, program=etcd_program(), flags=ETCD_FLAGS)
+    return makers
 
 
-def pairs_of(systems):
+@contextlib.contextmanager
+def clusters(makers: Makers, parent: Path, say: Callable[[str], None]) -> Iterator[list[Members]]:
+    """Starts new clusters, and yields their members. It ends them, also if one of them does not start. Only their
+    logs stay in `parent`."""
+    folder = Path(tempfile.mkdtemp(dir=parent))
+    handlers = {each: signal.getsignal(each) for each in SIGNALS}
+    with contextlib.ExitStack() as stack:
+        started = []
+        for name, make in makers.items():
+            say(f"starting {name}")
+            try:
+                store = make(folder)
+                stack.callback(stop, store)
+                store.wait_for_leader(lambda _: True)
+            except (RuntimeError, OSError) as error:
+                raise RuntimeError(f"{name} did not start: {error}") from error
+            started.append(Members(name, store))
+        yield started
+    for file in list(folder.rglob("*")):
+        if file.is_file() and file.suffix != ".log":
+            file.unlink()
+    for each, handler in handlers.items():
+        signal.signal(each, handler)
+
+
+def pairs_of(names):
     """Holdfast of this checkout is compared with all others. With and without TLS are compared, too."""
-    names = [system.name for system in systems]
     plain = [(names[0], name) for name in names[1:] if not name.endswith(" with TLS")]
     secure = [(f"{a} with TLS", f"{b} with TLS") for a, b in plain if f"{b} with TLS" in names]
     return plain + secure + [(f"{name} with TLS", name) for name in ("Holdfast", "etcd") if f"{name} with TLS" in names]
@@ -90,6 +103,6 @@ def versions(options):
                               capture_output=True, text=True, check=False)
         told.append(f"{name} is {done.stdout.strip() or checkout}")
     if options.etcd:
-        etcd = subprocess.run([etcd_program("etcd"), "--version"], capture_output=True, text=True, check=True)
+        etcd = subprocess.run([etcd_program(), "--version"], capture_output=True, text=True, check=True)
         told.append(f"etcd is {etcd.stdout.split()[2]}")
     return ", ".join(told) + "."

@@ -178,6 +178,29 @@ TEST(ClusterStatus, AMemberThatWasRemovedDoesNotCount) {
       << "no member names the endpoint of a removed member, so its silence does not count";
 }
 
+TEST(ClusterStatus, AMemberWithoutAClientAddressIsShown) {
+  MemberStatus leader = member(1, "leader", 5);
+  leader.peers.emplace_back().name = "n4";
+  const auto cluster = [&] {
+    return combine(
+        {{"h:1", leader}, {"h:2", member(2, "follower", 5)}, {"h:3", member(3, "follower", 5)}});
+  };
+  EXPECT_EQ(summary_of(cluster()), "degraded, tolerates 1 more failure, led by n1: n4 unreachable");
+  EXPECT_EQ(nlohmann::json::parse(json_of(cluster()))["members"][3]["name"], "n4");
+  leader.peers.back().link_up = true;
+  EXPECT_TRUE(cluster().healthy());
+  EXPECT_NE(simple_of(cluster()).find("\nn4 "), std::string::npos);
+}
+
+TEST(ClusterStatus, TheTableHasVersionAndSize) {
+  MemberStatus leader = member(1, "leader", 5);
+  leader.version = "9.8.7";
+  leader.state_bytes = std::uint64_t{3} << 29;
+  const std::string text = simple_of(combine({{"h:1", leader}}));
+  EXPECT_NE(text.find(" 9.8.7 "), std::string::npos) << text;
+  EXPECT_NE(text.find(" 1.5GiB "), std::string::npos) << text;
+}
+
 TEST(ClusterStatus, NobodyAnswers) {
   EXPECT_EQ(summary_of(combine({{"h:1", refused()}, {"h:2", refused()}})),
             "unavailable, nobody leads: h:1 unreachable; h:2 unreachable");

@@ -33,6 +33,11 @@ class Store {
         outcome.status = {base::Code::kUnavailable, "no answer"};
         return outcome;
       }
+      const auto* asked = std::get_if<kv::LeasesOperation>(&transaction.then.at(0));
+      if (asked != nullptr && !asked->keys_after.empty()) {
+        outcome.status = {base::Code::kUnsupported, "as version 0.1.0 answers"};
+        return outcome;
+      }
       outcome.result.succeeded = true;
       outcome.result.revision = outcome.header.revision = base::Revision(revision_);
       outcome.result.results.push_back(std::visit(
@@ -76,7 +81,7 @@ class Store {
          ++id) {
       if (result.leases.size() == kPage) result.more = true;
       if (result.more) break;
-      result.leases.push_back({.id = base::LeaseId(id), .attached = attached});
+      result.leases.push_back({.id = base::LeaseId(id), .ttl_ms = 1000, .attached = attached});
       if (!asked.lease) continue;
       for (const auto& [key, revision] : keys_)
         if (asked.keys && revision % 2 == 0 && result.leases.back().keys.size() < kPage)
@@ -152,7 +157,7 @@ TEST(Listing, EveryVersionOfAKey) {
     EXPECT_EQ(history.events[i].item.modify_revision, base::Revision(10 - i));
 }
 
-TEST(Listing, EveryLeaseAndEveryKeyOfOne) {
+TEST(Listing, EveryLeaseAndEveryKeyOfOneAtAMemberWithoutPagesOfKeys) {
   Store store(20);
   store.leases = 8;
   EXPECT_EQ(only<kv::LeasesResult>(read_leases(store.reader())).leases.size(), 8u);

@@ -23,11 +23,13 @@ class CertificateFiles : public testing::Test {
   std::string folder_;
 };
 
-TEST_F(CertificateFiles, AreForTheirOwnerAlone) {
+TEST_F(CertificateFiles, AreForTheirOwnerAloneButTheAuthoritysCertificate) {
   const std::string certs = folder_ + "/deeper/certs";
   ASSERT_TRUE(make_authority_files(certs, "demo", 30).is_ok());
   ASSERT_TRUE(make_certificate_files(certs, {.name = "alice"}).is_ok());
-  for (const char* each : {"", "/ca.key", "/alice", "/alice/tls.key"}) {
+  EXPECT_EQ(fs::status(certs).permissions() & ~fs::perms(0711), fs::perms::none);
+  EXPECT_EQ(fs::status(certs + "/ca.crt").permissions(), fs::perms(0644));
+  for (const char* each : {"/ca.key", "/alice", "/alice/tls.key"}) {
     const fs::perms others = fs::perms::group_all | fs::perms::others_all;
     EXPECT_EQ(fs::status(certs + each).permissions() & others, fs::perms::none) << each;
   }

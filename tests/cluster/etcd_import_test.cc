@@ -17,6 +17,8 @@ class EtcdImport : public testing::Test {
  protected:
   using Words = std::vector<std::string>;
 
+  explicit EtcdImport(Words flags = {})
+      : nodes_(1, std::move(flags), [](Nodes& made) { made.members().options().etcd = true; }) {}
   void SetUp() override { ASSERT_TRUE(nodes_.wait_ready()); }
   void start_etcd(const std::string& certs = "") {
     etcd_ = std::make_unique<Etcd>(certs);
@@ -74,7 +76,7 @@ class EtcdImport : public testing::Test {
   }
 
   const Words kAll = {"get", "", "--prefix", "--hex"};
-  Nodes nodes_{1, {}, [](Nodes& made) { made.members().options().etcd = true; }};
+  Nodes nodes_;
   std::unique_ptr<Etcd> etcd_;
   std::string address_;
   Words etcd_flags_;
@@ -130,7 +132,8 @@ TEST_F(EtcdImport, KeysWithALeaseComeOnlyIfAskedAndEndWithIt) {
   start_etcd();
   const std::string lease = lease_of("1000");
   in_etcd({"put", "leased", "1", "--lease", lease});
-  EXPECT_TRUE(has(import().out, "left out 1 key with a lease"));
+  const Ended without = import();
+  EXPECT_TRUE(has(without.out, "left out 1 key with a lease")) << without.out << without.err;
   EXPECT_EQ(in_holdfast(kAll), "");
 
   in_holdfast({"put", "leased", "1"});
@@ -157,7 +160,20 @@ TEST_F(EtcdImport, ASecondImportRenewsTheLeasesOfTheFirst) {
   EXPECT_GT(left_s(), 996);
 }
 
-TEST_F(EtcdImport, ALeaseThatWouldOverflowIsRefusedBeforeAnythingIsWritten) {
+TEST_F(EtcdImport, ALeaseMayHaveMoreKeysThanAtVersion1) {
+  start_etcd();
+  const std::string lease = lease_of("1000");
+  fill("leased/", 101, " --lease=" + lease);
+  const Ended ended = import({"--with-leases"});
+  EXPECT_TRUE(has(ended.out, "wrote 10100 keys")) << ended.err;
+}
+
+class EtcdImportAtVersion1 : public EtcdImport {
+ protected:
+  EtcdImportAtVersion1() : EtcdImport({"--max-cluster-version", "1"}) {}
+};
+
+TEST_F(EtcdImportAtVersion1, ALeaseThatWouldOverflowIsRefusedBeforeAnythingIsWritten) {
   start_etcd();
   const std::string lease = lease_of("1000");
   fill("leased/", 100, " --lease=" + lease);

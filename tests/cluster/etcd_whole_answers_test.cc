@@ -88,6 +88,46 @@ TEST_F(EtcdWholeAnswers, ARevisionWithManyPreviousValuesIsOneMessageOrFragments)
   EXPECT_TRUE(joined == events);
 }
 
+/// Two lists take turns, skip pages and go back, while keys come and go.
+TEST_F(EtcdWholeAnswers, EachPageCountsWhatRemainsAtItsRevision) {
+  const auto key = [](int i) { return encoded("k" + std::to_string(100 + i)); };
+  Json puts = Json::array();
+  for (int i = 0; i < 100; ++i) puts.push_back({{"request_put", {{"key", key(i)}}}});
+  post("kv/txn", {{"success", puts}});
+  const auto page = [&](int from, int end, const Json& revision) {
+    return post(
+        "kv/range",
+        {{"key", key(from)}, {"range_end", key(end)}, {"limit", 7}, {"revision", revision}});
+  };
+  const Json before = page(0, 100, 0)["header"]["revision"];
+  post("kv/deleterange", {{"key", key(5)}, {"range_end", key(10)}});
+  post("kv/deleterange", {{"key", key(95)}});
+  const Json after = page(0, 100, 0)["header"]["revision"];
+  for (const int from : {12, 19, 47, 33, 33, 80}) {
+    EXPECT_EQ(page(from, 100, before)["count"], std::to_string(100 - from));
+    EXPECT_EQ(page(from, 100, after)["count"], std::to_string(99 - from));
+    EXPECT_EQ(page(from, 90, before)["count"], std::to_string(90 - from));
+  }
+  const Json last = page(93, 100, before);
+  EXPECT_EQ(last["count"], "7");
+  EXPECT_EQ(last["kvs"].size(), 7u);
+  EXPECT_FALSE(last.contains("more"));
+}
+
+/// Events are encoded once, but not for watches that want them differently.
+TEST_F(EtcdWholeAnswers, WatchesOfOneEventGetItAsEachHasAsked) {
+  post("kv/put", {{"key", encoded("k")}, {"value", encoded("old")}});
+  Json create = {{"key", encoded("k")}};
+  create["start_revision"] =
+      post("kv/put", {{"key", encoded("k")}, {"value", encoded("new")}})["header"]["revision"];
+  for (const bool previous : {false, true, false, true}) {
+    create["prev_kv"] = previous;
+    const Json event = watch(create, 2).at(1)["events"].at(0);
+    EXPECT_EQ(event["kv"]["value"], encoded("new"));
+    EXPECT_EQ(event.contains("prev_kv"), previous);
+  }
+}
+
 TEST_F(EtcdWholeAnswers, AWatchIsRefusedForWhatItWouldIgnore) {
   for (const Json& field : {Json{{"filters", {7}}}, Json{{"watch_id", -1}}}) {
     Json create = {{"key", encoded("k")}};

@@ -193,13 +193,22 @@ TEST_F(FullDisk, ALeaderWithRoomSparesTheOthers) {
   ASSERT_EQ(nodes_->holdfast({"move-leader", nodes_->name(0)}).exit_code, 0);
   EXPECT_GT(fill("k/", 1, 10), 0u);
   expect_nobody_ended();
+  // A follower may get a little room back, when RocksDB removes a file. Then it is filled again.
   Page ready;
-  EXPECT_TRUE(wait_until([&] {
+  Ended status;
+  for (int round = 0; round < 5 && status.out.find("nobody can write") == std::string::npos;
+       ++round) {
+    if (round > 0) {
+      // If the machine is slow to find memory for a volume, its syncs are, and the leader hands
+      // over.
+      (void)nodes_->holdfast_in_vain({"move-leader", nodes_->name(0)});
+      fill("k/" + std::to_string(round) + "/", 1, 10);
+    }
     ready = http_get(nodes_->http_port(0), "/readyz?for=write");
-    return ready.code == 503;
-  })) << "the leader refuses writes, so it should say so";
+    if (ready.code == 503) status = nodes_->holdfast_in_vain({"status"});
+  }
+  EXPECT_EQ(ready.code, 503) << "the leader refuses writes, so it should say so";
   EXPECT_NE(ready.body.find("no room is left at "), std::string::npos) << ready.body;
-  const Ended status = nodes_->holdfast_in_vain({"status"});
   EXPECT_NE(status.out.find("nobody can write"), std::string::npos) << status.out;
   EXPECT_LT(heal("k/"), kHealsWithinMs * time_scale()) << kLate;
   expect_nobody_ended();
@@ -210,7 +219,7 @@ TEST_F(FullDisk, ALeaderWithRoomSparesTheOthers) {
 TEST_F(FullDisk, ASingleFullFollowerFallsBehindAndLives) {
   start({"1g", "1g", "200m"});
   ASSERT_EQ(nodes_->holdfast({"move-leader", nodes_->name(0)}).exit_code, 0);
-  put_all("k/", 2000);  // 125 MB, which the state stores twice
+  put_all("k/", 3600);  // 225 MB
   expect_nobody_ended();
 }
 
@@ -219,7 +228,7 @@ TEST_F(FullDisk, ASingleFullFollowerFallsBehindAndLives) {
 TEST_F(FullDisk, AFollowerThatAppliesLateKeepsRoomForWhatWaits) {
   start({"1g", "1g", "200m"});
   ASSERT_EQ(nodes_->holdfast({"move-leader", nodes_->name(0)}).exit_code, 0);
-  put_all("applied/", 800);
+  put_all("applied/", 1500);
   const auto fault = [&](std::vector<std::string> words) {
     words.insert(words.begin(), {"--endpoints", nodes_->client_address(2), "fault"});
     return nodes_->holdfast(words).exit_code;

@@ -49,13 +49,12 @@ class LargeState : public testing::Test {
     EXPECT_EQ(ended.exit_code, 0) << ended.err;
     return nlohmann::json::parse(ended.out, nullptr, false);
   }
-  /// Writes until the state has this size. Each put counts twice, because the state stores the
-  /// value in the newest version and in the history.
+  /// Writes until the state has this size.
   void fill(int mb) {
     std::uint64_t bytes = 0;
     for (int round = 0; bytes < static_cast<std::uint64_t>(mb) << 20 && round < 200; ++round) {
       const auto told = bench({"--value-size", "65536", "--clients", "16"}, 2);
-      bytes += 2 * told["operations"].get<std::uint64_t>() * 65536;
+      bytes += told["operations"].get<std::uint64_t>() * 65536;
       std::printf("[ state    ] about %llu MB\n", static_cast<unsigned long long>(bytes >> 20));
       std::fflush(stdout);
     }

@@ -139,8 +139,8 @@ TEST(OnlyVoter, KeepsAStateThatCannotBeReadWhole) {
   EXPECT_FALSE(fs::exists(member + "/discarded-state"));
   EXPECT_EQ(nodes.holdfast({"put", "b", "new"}).exit_code, 0);
   EXPECT_EQ(nodes.holdfast({"get", "b"}).out, "new\n");
-  const Ended last = nodes.holdfast({"get", "a9"});
-  EXPECT_EQ(last.exit_code, 0) << "the last row in the order of keys is not damaged: " << last.err;
+  const Ended last = nodes.holdfast({"get", "a39"});
+  EXPECT_EQ(last.exit_code, 0) << "the value that was written last is not damaged: " << last.err;
 }
 
 }  // namespace

@@ -1,10 +1,12 @@
 // Users and roles as people meet them: with `holdfast`, and with etcd's own client.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <csignal>
 #include <nlohmann/json.hpp>
 
 #include "cli/child.h"
+#include "tests/cluster/caller.h"
 #include "tests/cluster/nodes.h"
 
 namespace cluster {
@@ -25,11 +27,36 @@ class Users : public testing::Test {
   }
   Ended etcdctl(std::size_t member, std::vector<std::string> words) {
     const std::string endpoint = nodes_.members().node(member).etcd_endpoint();
-    words.insert(words.begin(), {HOLDFAST_ETCDCTL, "--endpoints", endpoint});
+    words.insert(words.begin(), {HOLDFAST_ETCDCTL, "--dial-timeout=10s", "--endpoints", endpoint});
     return run(words, {"ETCDCTL_API=3"});
   }
   Nodes nodes_;
 };
+
+TEST_F(Users, AreShownWithMorePermissionsThanAMessageHolds) {
+  using Kind = kv::RightsOperation::Kind;
+  constexpr int kPermissions = 900;  // of 4 KB each
+  {
+    Caller caller(nodes_);
+    kv::Transaction changes{.then = {kv::RightsOperation{.kind = Kind::kAddUser, .user = "u"},
+                                     kv::RightsOperation{.kind = Kind::kAddRole, .role = "large"}}};
+    for (int i = 1; i <= kPermissions; ++i) {
+      changes.then.emplace_back(kv::RightsOperation{
+          .kind = Kind::kGrantPermission,
+          .role = "large",
+          .permission = {{std::to_string(i) + std::string(4000, 'k') + "@", ""}, true, false}});
+      if (i % 100 != 0) continue;
+      ASSERT_TRUE(caller.wait(caller.client().write(std::exchange(changes, {}))).status.is_ok());
+    }
+  }
+  for (const std::vector<std::string>& words : std::vector<std::vector<std::string>>{
+           {"user", "get", "u"}, {"user", "list"}, {"role", "list"}, {"role", "get", "large"}}) {
+    for (const Ended& ended : {as("", words), etcdctl(0, words)}) {
+      EXPECT_EQ(ended.exit_code, 0) << words.at(0) << " " << words.at(1) << ": " << ended.err;
+      EXPECT_EQ(std::ranges::count(ended.out, '@'), words.back() == "large" ? kPermissions : 0);
+    }
+  }
+}
 
 TEST_F(Users, AreMadeAndObeyed) {
   for (const std::vector<std::string>& words : std::vector<std::vector<std::string>>{

@@ -232,22 +232,24 @@ TEST_F(VerbsTest, NamesThatAreNoTextAreReplacedInJson) {
 }
 
 TEST_F(VerbsTest, ARangeTooLongForOneTransactionIsDeletedInParts) {
+  Nodes nodes(1, {"--max-cluster-version", "1"});  // which deletes 20,000 keys at once
+  ASSERT_TRUE(nodes.wait_ready());
   constexpr int kKeys = 20'096, kAtOnce = 128;
   for (int from = 0; from < kKeys; from += kAtOnce) {
     std::string transaction = "\n";
     for (int i = from; i < from + kAtOnce; ++i)
       transaction += "put many/" + std::to_string(100'000 + i) + " v\n";
-    ASSERT_EQ(nodes_->holdfast({"txn"}, 30000, transaction + "\n").exit_code, 0);
+    ASSERT_EQ(nodes.holdfast({"txn"}, 30000, transaction + "\n").exit_code, 0);
   }
-  ASSERT_EQ(nodes_->holdfast({"put", "manz", "stays"}).exit_code, 0);
-  const Ended refused = nodes_->holdfast({"del", "many/", "--prefix"});
+  ASSERT_EQ(nodes.holdfast({"put", "manz", "stays"}).exit_code, 0);
+  const Ended refused = nodes.holdfast({"del", "many/", "--prefix"});
   EXPECT_EQ(refused.exit_code, 1);
   EXPECT_NE(refused.err.find("--in-parts"), std::string::npos) << refused.err;
-  const Ended done = nodes_->holdfast({"del", "many/", "--prefix", "--in-parts"});
+  const Ended done = nodes.holdfast({"del", "many/", "--prefix", "--in-parts"});
   EXPECT_EQ(done.exit_code, 0) << done.err;
   EXPECT_EQ(done.out, std::to_string(kKeys) + "\n");
-  EXPECT_EQ(nodes_->holdfast({"get", "many", "--prefix", "--count-only"}).out, "0\n");
-  EXPECT_EQ(nodes_->holdfast({"get", "manz"}).out, "stays\n");
+  EXPECT_EQ(nodes.holdfast({"get", "many", "--prefix", "--count-only"}).out, "0\n");
+  EXPECT_EQ(nodes.holdfast({"get", "manz"}).out, "stays\n");
 }
 
 TEST_F(VerbsTest, BashCompletesWhatTheProgramKnows) {

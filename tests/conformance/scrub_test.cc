@@ -7,6 +7,7 @@
 
 #include <memory>
 
+#include "kv/row.h"
 #include "storage/memory_engine.h"
 #include "storage/rocks_engine.h"
 #include "tests/conformance/scratch.h"
@@ -124,6 +125,40 @@ TEST_F(Scrubs, AnAlteredRowIsSeenInItsRange) {
     ASSERT_TRUE(rocks_engine_->commit(mended).is_ok());
     EXPECT_EQ(digests_of(*rocks_, 1 << 20), sound);
   }
+}
+
+/// Its event is the only copy, and compacted history is in no digest.
+TEST(ScrubOfLargeValues, CoversThoseBelowTheCompactedRevision) {
+  auto owned =
+      std::make_unique<storage::MemoryEngine>(std::make_shared<storage::MemoryStateDisk>());
+  kv::Engine& engine = *owned;
+  const auto machine = kv::StateMachine::open(std::move(owned), kv::Limits(), 0).value();
+  const auto apply = [&](kv::Command command) {
+    const kv::AppliedEntry entry{
+        machine->position().applied.next(), base::Term(1), {}, {}, std::move(command), {}};
+    ASSERT_EQ(machine->apply({&entry, 1}, {}).value().at(0).code, base::Code::kOk);
+  };
+  const base::SessionId session(1);
+  apply(kv::OpenSession{session});
+  apply(kv::Upgrade{kv::kValuesOnce});
+  const std::string value(kv::kLargeValueBytes, 'v');
+  apply(kv::Write{
+      session, 1, 1, {.then = {kv::PutOperation{"a", value}, kv::PutOperation{"b", value}}}});
+  const base::Revision revision = machine->position().revision;
+  apply(kv::Write{session, 2, 2, {.then = {kv::CompactOperation{revision}}}});
+  const ScrubDigests sound = digests_of(*machine, 1 << 20);
+  EXPECT_EQ(digests_of(*machine, 500), sound);
+
+  const std::string event = kv::history_key(revision, 1);
+  std::string altered = engine.get(Space::kHistory, event).value().value();
+  altered.back() = 'w';
+  kv::EngineBatch damage;
+  damage.put(Space::kHistory, event, altered);
+  ASSERT_TRUE(engine.commit(damage).is_ok());
+  EXPECT_EQ(differing_ranges(digests_of(*machine, 500), sound), "keys 60..6f");
+  damage.remove(Space::kHistory, event);
+  ASSERT_TRUE(engine.commit(damage).is_ok());
+  EXPECT_EQ(differing_ranges(digests_of(*machine, 500), sound), "keys 60..6f");
 }
 
 TEST(ScrubRanges, HaveNames) {

@@ -14,6 +14,7 @@
 #include "net/connection.h"
 #include "net/loop.h"
 #include "tests/etcd/gzipped.h"
+#include "tests/etcd/no_member.h"
 
 namespace etcd {
 namespace {
@@ -100,20 +101,21 @@ class Connection : public testing::Test {
     using Put = std::unique_ptr<rpc::PutRequest>;
     Method stream{.grpc_path = "/stream", .json_path = "/stream", .streams = true};
     stream.request = [] { return std::make_unique<rpc::PutRequest>(); };
-    stream.begin = [this](Reply& to) { return std::make_unique<Answering>(to, answer_, taken_); };
-    const auto methods = std::make_shared<const PortState::Methods>(PortState::Methods{
+    stream.begin = [this](Backend&, Reply& to) {
+      return std::make_unique<Answering>(to, answer_, taken_);
+    };
+    state_.methods = {
         stream,
         method<rpc::PutRequest>("/echo", "/echo",
-                                [](Put put) -> kj::Promise<Answer> {
+                                [](Backend&, Put put) -> kj::Promise<Answer> {
                                   return Answer{{}, std::move(put)};
                                 }),
         method<rpc::PutRequest>("/long", "",
-                                [this](Put) -> kj::Promise<Answer> {
+                                [this](Backend&, Put) -> kj::Promise<Answer> {
                                   return Answer{{}, std::make_unique<rpc::PutRequest>(answer_)};
                                 }),
-        method<rpc::PutRequest>("/slow", "",
-                                [](Put) -> kj::Promise<Answer> { return kj::NEVER_DONE; })});
-    state_.methods_for = [methods](const auto&...) { return methods; };
+        method<rpc::PutRequest>(
+            "/slow", "", [](Backend&, Put) -> kj::Promise<Answer> { return kj::NEVER_DONE; })};
     state_.member = [this] { return member_; };
     state_.page = [](const std::string& url) -> kj::Promise<Page> {
       return Page{url == "/well" ? 200U : url == "/ill" ? 503U : 404U, "the page"};
@@ -200,6 +202,7 @@ class Connection : public testing::Test {
   net::Loop loop_;
   kj::TimerImpl timer_{kj::origin<kj::TimePoint>()};
   PortState state_{.timer = timer_};
+  NoMember no_member_{loop_, state_};
   MemberView member_;
   rpc::PutRequest answer_;
   int taken_ = 0;  // messages at /stream

@@ -9,6 +9,7 @@
 #include "etcd/rpc.pb.h"
 #include "net/loop.h"
 #include "tests/etcd/gzipped.h"
+#include "tests/etcd/no_member.h"
 
 namespace etcd {
 namespace {
@@ -52,11 +53,8 @@ class GrpcStreamTest : public testing::Test {
   GrpcStreamTest() {
     Method echo{.grpc_path = "/echo", .json_path = "", .streams = true};
     echo.request = [] { return std::make_unique<rpc::PutRequest>(); };
-    echo.begin = [](Reply& reply) { return std::make_unique<Echo>(reply); };
-    state_.methods_for = [methods = std::make_shared<const PortState::Methods>(1, echo)](
-                             const std::string&, const std::string&, const std::string&) {
-      return methods;
-    };
+    echo.begin = [](Backend&, Reply& reply) { return std::make_unique<Echo>(reply); };
+    state_.methods = {echo};
   }
   std::unique_ptr<GrpcStream> open(const std::string& path, RequestHead head = {}) {
     head.url = path;
@@ -72,6 +70,7 @@ class GrpcStreamTest : public testing::Test {
 
   net::Loop loop_;  // KJ's promises need one
   PortState state_{.timer = loop_.timer()};
+  NoMember no_member_{loop_, state_};
   static constexpr std::size_t kMemoryBytes = 10'000;
   Peer peer_{state_, kMemoryBytes};
   int changes_ = 0;
@@ -82,11 +81,8 @@ TEST_F(GrpcStreamTest, ABusyCallGetsNoMoreMessages) {
   bool busy = false;
   Method method{.grpc_path = "/busy", .json_path = "", .streams = true};
   method.request = [] { return std::make_unique<rpc::PutRequest>(); };
-  method.begin = [&busy](Reply& reply) { return std::make_unique<Busy>(reply, busy); };
-  state_.methods_for = [methods = std::make_shared<const PortState::Methods>(1, method)](
-                           const std::string&, const std::string&, const std::string&) {
-    return methods;
-  };
+  method.begin = [&busy](Backend&, Reply& reply) { return std::make_unique<Busy>(reply, busy); };
+  state_.methods = {method};
   auto stream = open("/busy");
   const std::string first = framed("first"), second = framed("second");
   stream->data(first + second);
@@ -193,21 +189,14 @@ TEST_F(GrpcStreamTest, TellsAWatchToComeAgainWhileTooMuchIsHeld) {
   HeldBytes others(peer_.memory);
   others.set(kMemoryBytes + 1);
   Method watch{.grpc_path = kWatchPath, .json_path = "", .streams = true};
-  watch.begin = [](Reply& reply) { return std::make_unique<Echo>(reply); };
-  state_.methods_for = [methods = std::make_shared<const PortState::Methods>(1, watch)](
-                           const auto&...) { return methods; };
-  EXPECT_EQ(open(kWatchPath)->status().code, kUnavailable);
-  state_.methods_for = [](const auto&...) { return nullptr; };
+  watch.begin = [](Backend&, Reply& reply) { return std::make_unique<Echo>(reply); };
+  state_.methods = {watch};
   EXPECT_EQ(open(kWatchPath)->status().code, kUnavailable);
   EXPECT_EQ(open("/echo")->status().code, kResourceExhausted);
 }
 
 TEST_F(GrpcStreamTest, ReadsTheHeadersOfEtcdsClients) {
-  std::string token;
-  state_.methods_for = [&](const std::string& sent, const auto&...) {
-    token = sent;
-    return nullptr;
-  };
+  const std::string& token = no_member_.token;
   using Headers = std::vector<std::pair<std::string, std::string>>;
   const auto send = [&](const Headers& headers) {
     RequestHead head;
@@ -220,6 +209,26 @@ TEST_F(GrpcStreamTest, ReadsTheHeadersOfEtcdsClients) {
   EXPECT_EQ(token, "t");
   send({{"token", "t"}, {"authorization", "a"}});
   EXPECT_EQ(token, "t") << "etcd looks at `token` first";
+}
+
+/// Hundreds of large puts on one connection were refused with "too many requests".
+TEST_F(GrpcStreamTest, ALargeRequestWaitsUntilOthersHaveMadeRoom) {
+  Peer peer(state_);
+  std::vector<std::unique_ptr<GrpcStream>> calls;
+  for (int i = 0; i < 33; ++i) {
+    calls.push_back(std::make_unique<GrpcStream>(peer, RequestHead{.url = "/echo"}, [] {}));
+    calls.back()->begin();
+    calls.back()->data(std::string("\0\0\x10\0\0", 5));  // 1 MiB will follow
+    calls.back()->handle_request();
+    EXPECT_EQ(calls.back()->needs_large_window(), i < 32) << i;
+  }
+  GrpcStream& last = *calls.back();
+  EXPECT_TRUE(last.is_blocked());
+  for (int look = 0; look < 10; ++look) EXPECT_FALSE(last.is_abandoned()) << "it is our turn";
+  calls.front() = nullptr;
+  last.handle_request();
+  EXPECT_TRUE(last.needs_large_window());
+  EXPECT_FALSE(last.finished());
 }
 
 /// A client may open thousands of calls, and send nothing in them.
@@ -265,11 +274,8 @@ TEST_F(GrpcStreamTest, ARequestCountsUntilItIsAnswered) {
   };
   Method slow{.grpc_path = "/slow", .json_path = ""};
   slow.request = [] { return std::make_unique<rpc::PutRequest>(); };
-  slow.begin = [](Reply&) { return std::make_unique<Working>(); };
-  state_.methods_for = [methods = std::make_shared<const PortState::Methods>(1, slow)](
-                           const std::string&, const std::string&, const std::string&) {
-    return methods;
-  };
+  slow.begin = [](Backend&, Reply&) { return std::make_unique<Working>(); };
+  state_.methods = {slow};
   auto stream = open("/slow");
   const std::string request = framed("key");
   stream->data(request);

@@ -161,6 +161,15 @@ TEST_P(Leaders, ASlowFollowerIsNamedAndNeverChosen) {
   EXPECT_EQ(leader_, MemberId(3));
 }
 
+TEST_P(Leaders, TheLeaderDoesNotBlameItsDiskForThoseOfItsFollowers) {
+  everywhere(&Machine::disk_ms, 200);
+  at(1).disk_ms = 1;
+  run_ms(3000);
+  EXPECT_EQ(at(1).leadership.why_all_slow(),
+            "a write takes 200 ms, and no member would do better; disk: a majority needs 200 ms "
+            "for a log sync");
+}
+
 TEST_P(Leaders, WhereAllAreSlowTheLeaderStaysAndSaysSo) {
   for (const auto stage : {&Machine::disk_ms, &Machine::link_ms}) {
     run_ms(6000);

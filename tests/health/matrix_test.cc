@@ -181,6 +181,14 @@ TEST_P(FoundConditions, NobodyRepeatsThatAMemberHasNoLeader) {
   EXPECT_EQ(names(1), Names{});
 }
 
+TEST_P(FoundConditions, WhoFallsSilentWhileItShutsDownIsNotDead) {
+  set_up(GetParam());
+  silence(2);
+  EXPECT_EQ(names(1), Names{"dead 2"});
+  says(2, ConditionKind::kDraining, "this member is shutting down");
+  EXPECT_EQ(names(1), Names{"stopped 2"});
+}
+
 TEST_P(FoundConditions, WhoAnswersAndTakesInNothingIsGray) {
   set_up(GetParam());
   row(1).leads = true;

@@ -20,15 +20,18 @@ namespace kv {
 using base::Random;
 
 /// Limits that are so low that random commands exceed them now and then.
-inline Limits small_limits() {
+inline Limits small_limits(std::size_t value_scale = 1) {
   Limits limits;
-  limits.range_bytes = 700;
-  limits.deleted_keys = 6;
-  limits.value_bytes = 300;
+  limits.range_bytes = 700 * value_scale;
+  limits.v1_deleted_keys = 6;
+  limits.deleted_keys = 7;
+  limits.key_unit_bytes = 1;
+  limits.value_bytes = 300 * value_scale;
   limits.sessions = 5;
   limits.session_window = 8;
   limits.leases = 6;
-  limits.lease_keys = 3;
+  limits.v1_lease_keys = 3;
+  limits.lease_keys = 4;
   limits.lease_ttl_min_ms = 10;
   return limits;
 }
@@ -52,6 +55,7 @@ class Generator {
     entry.command = command();
     return entry;
   }
+  std::size_t value_scale = 1;
   std::uint64_t newest = 0;  // the newest revision, if the owner sets it
   // Set by the owner to the leases and items of the model, so that most commands name existing
   // ones.
@@ -139,7 +143,9 @@ class Generator {
     static const char* const kKeys[] = {"a", "ab", "b", "b\x01", "c", "d", "e", "f", "\xff", "g"};
     return random_.chance(200) ? "" : kKeys[random_.below(10)];
   }
-  std::string value() { return std::string(random_.below(40) * random_.below(9), 'v') + tag(); }
+  std::string value() {
+    return std::string(random_.below(40) * random_.below(9) * value_scale, 'v') + tag();
+  }
   std::string tag() { return std::to_string(random_.below(3)); }
   KeyRange range() {
     switch (random_.below(4)) {

@@ -305,6 +305,28 @@ TEST_F(RightsTest, TheyAreStoredAndARefusalChangesNothing) {
   EXPECT_EQ(*machine_->rights(), before);
 }
 
+TEST_F(RightsTest, ALoginCopiesOnlyItsUser) {
+  enable();
+  const std::shared_ptr<const Rights> before = machine_->rights();
+  apply(LogIn{"alice", before->users.at("alice").password_set, "hash"});
+  const Rights& after = *machine_->rights();
+  EXPECT_EQ(after.users.at("alice").logins.size(), 1u);
+  EXPECT_TRUE(before->users.at("alice").logins.empty()) << "other threads still read it";
+  EXPECT_EQ(&after.users.at("carol"), &before->users.at("carol"));
+  EXPECT_EQ(&after.roles.at("a"), &before->roles.at("a"));
+}
+
+TEST_F(RightsTest, APageShowsNoMoreThanTheWholeList) {
+  using Listed = UsersOperation::Listed;
+  enable();
+  const auto page = [&](const UsersOperation& asked) {
+    return list_users(*machine_->rights(), {.user = "alice"}, asked);
+  };
+  EXPECT_TRUE(page({Listed::kUsers, "carol"}).users.empty());
+  EXPECT_TRUE(page({Listed::kRoles, "admin"}).roles.empty());
+  EXPECT_EQ(page({Listed::kRoles}).roles, page({}).roles);
+}
+
 TEST_F(RightsTest, AUserSeesItselfAndAnAdministratorAll) {
   enable();
   const UsersResult own = list_users(*machine_->rights(), {.user = "alice"});

@@ -64,6 +64,7 @@ TEST(Row, LayoutsAreFixed) {
       "00000009"
       "76616c7565";
   EXPECT_EQ(hex(encode_latest(item(), 9)), latest);
+  EXPECT_EQ(hex(encode_reference(item(), 9)), "02" + latest.substr(2, 88) + "00000005");
   EXPECT_EQ(hex(history_key(Revision(0x0304), 2)), "000000000000030400000002");
   const std::string event =
       "01"
@@ -136,7 +137,12 @@ TEST(Row, ThePositionHasAFixedLayout) {
 
 TEST(Row, EachComesBackAsItWas) {
   Version version;
-  EXPECT_EQ(decode_latest("key", encode_latest(item(), 9), &version).value(), item());
+  const std::string bytes = encode_latest(item(), 9);
+  const LatestRow latest = decode_latest(bytes).value();
+  KeyValue decoded = item_of("key", latest.metadata, &version);
+  decoded.value = latest.value;
+  decoded.time = latest.time;
+  EXPECT_EQ(decoded, item());
   EXPECT_EQ(std::tuple(version.key, version.revision, version.sub_index),
             std::tuple("key", item().modify_revision, 9u));
   Event put{7, false, item()};
@@ -186,7 +192,9 @@ struct Row {
 std::vector<Row> rows() {
   return {
       {"latest", encode_latest(item(), 0),
-       [](auto bytes) { return decode_latest("k", bytes).status().code(); }},
+       [](auto bytes) { return decode_latest(bytes).status().code(); }},
+      {"reference", encode_reference(item(), 0),
+       [](auto bytes) { return decode_latest(bytes).status().code(); }},
       {"event", encode_event({2, false, item()}, {}),
        [](auto bytes) { return decode_event(history_key(Revision(1), 0), bytes).status().code(); }},
       {"version", encode_version({}),
@@ -241,7 +249,7 @@ TEST(Row, FormatsAreToldApart) {
   for (const Row& row : rows()) {
     std::string bytes = row.bytes;
     EXPECT_EQ(row.decode(bytes), Code::kOk) << row.name;
-    bytes[0] += 2;  // positions and leases have two formats
+    bytes[0] += 3;  // leases have three formats
     EXPECT_EQ(row.decode(bytes), Code::kNewerFormat) << row.name;
     bytes[0] = 0;
     EXPECT_EQ(row.decode(bytes), Code::kCorrupt) << row.name;

@@ -25,7 +25,9 @@ constexpr std::size_t kPendingBytes[] = {0, 700, 4000};
 /// A state machine that is restarted and crashed, beside a model that is not.
 class Trial {
  public:
-  explicit Trial(std::uint64_t seed) : random_(seed), generator_(seed * 31), model_(limits_) {
+  explicit Trial(std::uint64_t seed, std::size_t value_scale = 1)
+      : limits_(small_limits(value_scale)), random_(seed), generator_(seed * 31), model_(limits_) {
+    generator_.value_scale = value_scale;
     generator_.known_leases = &model_.leases;
     generator_.known_items = &model_.items;
     open();
@@ -47,6 +49,7 @@ class Trial {
       if (random_.chance(40)) compare_rows();
     }
   }
+  void upgrade() { upgrades_ = true; }
   void finish() {
     compare_rows();
     EXPECT_GT(counts_[Code::kOk], log_.size() / 4);
@@ -79,6 +82,7 @@ class Trial {
   void make(std::size_t entries) {
     for (; entries > 0; --entries) {
       log_.push_back(generator_.entry(Index(log_.size() + 1)));
+      if (!log_.back().command && upgrades_) log_.back().command = Upgrade{kMaxClusterVersion};
       expected_.push_back(model_.apply(log_.back()));
       generator_.newest = model_.revision.value;
       ++counts_[expected_.back().code];
@@ -232,7 +236,8 @@ class Trial {
   void compare_rows();
   void compare_leases(const std::map<std::string, std::string>& rows) const;
 
-  const Limits limits_ = small_limits();
+  const Limits limits_;
+  bool upgrades_ = false;
   Random random_;
   Generator generator_;
   Model model_;
@@ -263,8 +268,9 @@ void Trial::compare_rows() {
   const Rows rows = disk_->rows();
   const auto& latest = rows[static_cast<std::size_t>(Space::kLatest)];
   ASSERT_EQ(latest.size(), model_.items.size());
+  MapEngine stored(disk_);
   for (const auto& [key, row] : latest)
-    ASSERT_EQ(decode_latest(key, row).value(), model_.items.at(key));
+    ASSERT_EQ(latest_item(key, row, Wanted::kEverything, stored).value(), model_.items.at(key));
   const auto& history = rows[static_cast<std::size_t>(Space::kHistory)];
   const std::vector<Event> kept = model_.kept();
   ASSERT_EQ(history.size(), kept.size());
@@ -302,8 +308,12 @@ void Trial::compare_leases(const std::map<std::string, std::string>& rows) const
   for (const auto& [id, lease] : model_.leases) {
     ASSERT_TRUE(rows.contains(lease_key(LeaseId(id))));
     const LeaseRow stored = decode_lease(LeaseId(id), rows.at(lease_key(LeaseId(id)))).value();
-    ASSERT_EQ(stored,
-              (LeaseRow{lease.id, lease.ttl_ms, lease.session, lease.granted, lease.attached}));
+    ASSERT_EQ(stored, (LeaseRow{.id = lease.id,
+                                .ttl_ms = lease.ttl_ms,
+                                .session = lease.session,
+                                .granted = lease.granted,
+                                .attached = lease.attached,
+                                .extra_weight = lease.extra_weight}));
     for (const std::string& key : lease.keys)
       ASSERT_TRUE(rows.contains(attachment_key(LeaseId(id), key)));
     expected += 1 + lease.keys.size();
@@ -322,7 +332,18 @@ class StateMachineProperty : public testing::TestWithParam<std::uint64_t> {};
 
 TEST_P(StateMachineProperty, DoesAsTheModelThroughRestartsAndCrashes) {
   Trial trial(GetParam());
-  trial.extend(kEntries);
+  trial.extend(kEntries / 2);
+  trial.upgrade();
+  trial.extend(kEntries / 2);
+  trial.finish();
+}
+
+/// About half of the values are large, and those from before the upgrade keep their rows.
+TEST_P(StateMachineProperty, DoesAsTheModelWithLargeValues) {
+  Trial trial(GetParam(), 16);
+  trial.extend(1000);
+  trial.upgrade();
+  trial.extend(kEntries / 8);
   trial.finish();
 }
 

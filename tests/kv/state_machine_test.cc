@@ -468,6 +468,52 @@ TEST_F(ReadCostTest, OneKeyInThePastCostsOneVersion) {
   EXPECT_LT(engine_->bytes_read, 500U);
 }
 
+TEST_F(ReadCostTest, ARangeInThePastSeeksPastNewerAndOlderVersions) {
+  run(PutOperation{"h", "first"});
+  for (int i = 0; i < 2000; ++i) {
+    run(PutOperation{"hot", std::to_string(i)});
+    if (i == 0) run(PutOperation{"i", "last"});
+  }
+  for (const std::uint64_t version : {1, 1000, 1999}) {
+    engine_->bytes_read = 0;
+    const Revision at(filled_.value + 3 + version);
+    const auto found = std::get<RangeResult>(
+        machine_->read({.then = {RangeOperation{.range = {"h", "j"}, .revision = at}}})
+            .value()
+            .results.at(0));
+    ASSERT_EQ(found.items.size(), 3U);
+    EXPECT_EQ(found.items[1].value, std::to_string(version));
+    EXPECT_EQ(found.items[2].value, "last");
+    EXPECT_LT(engine_->bytes_read, 500U);
+  }
+}
+
+TEST_F(ReadCostTest, AWriteCountsAllVersionsOnlyAtClusterVersion1) {
+  limits_.visited_keys = 50;
+  open();
+  for (int i = 0; i < 100; ++i) run(PutOperation{"hot", "v"});
+  for (const ClusterVersion version : {1, 2}) {
+    apply(Upgrade{version});
+    for (const char* end : {"", "i"}) {
+      Write write{session_, ++sequence_, 0, {}};
+      write.transaction.then = {RangeOperation{.range = {"hot", end}, .revision = filled_ + 50},
+                                PutOperation{"other", "v"}};
+      EXPECT_EQ(apply(write).code, version == 1 ? Code::kTooLarge : Code::kOk);
+    }
+  }
+}
+
+TEST_F(ReadCostTest, AListOfKeysHoldsNoCopyOfTheirValues) {
+  for (const Revision at : {Revision(), filled_}) {
+    const auto read = machine_->read(
+        {.then = {RangeOperation{.range = {"k", "l"}, .keys_only = true, .revision = at}}});
+    const auto& found = std::get<RangeResult>(read->results.at(0));
+    ASSERT_EQ(found.items.size(), kKeys);
+    EXPECT_EQ(found.items.back().version, 1U);
+    EXPECT_LT(found.items.back().value.capacity(), 100U);
+  }
+}
+
 TEST_F(ReadCostTest, OnlyTheComparesOfAReadAreBoundedInBytes) {
   Write write{session_, sequence_ + 1, 0, {}};
   write.transaction.compares.assign(15,

@@ -173,6 +173,23 @@ TEST(Rpc, ReceiptsLeaveWithTheNextCallOrSoonAfter) {
   EXPECT_LE(socket->flushes(), kCalls + by_timer + 2);
 }
 
+TEST(Rpc, ReceiptsOfAnIdleLinkCostNoWritesOfTheirOwn) {
+  constexpr std::uint64_t kCalls = 12;
+  const ConnectionLimits link{.answers_are_receipts = true};
+  Loop loop;
+  EchoServer server(loop, link);
+  const auto socket = bare_socket(loop, server);
+  auto client = RpcClient::make(loop, socket, link);
+  auto peer = client->bootstrap().castAs<schema::Peer>();
+  auto calls = kj::heapArrayBuilder<kj::Promise<void>>(kCalls);
+  for (std::uint64_t i = 0; i < kCalls; ++i) {
+    calls.add(deliver(peer, 10).eagerlyEvaluate(nullptr));
+    ASSERT_TRUE(loop.wait(loop.timer().afterDelay(50 * kj::MILLISECONDS), kPatienceMs));
+  }
+  EXPECT_TRUE(loop.wait(kj::joinPromises(calls.finish()), kPatienceMs)) << "the last Return";
+  EXPECT_LE(socket->flushes(), kCalls + 1);
+}
+
 TEST(Rpc, ReceiptsThatWaitDoNotKeepTheirSocket) {
   Loop loop;
   EchoServer server(loop, {});

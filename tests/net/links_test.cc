@@ -49,6 +49,7 @@ class LinksTest : public testing::Test {
     out.seed = id;
     out.queue_bytes = queue_bytes_;
     out.silent_ms = silent_ms_;
+    if (backoff_ms_ > 0) out.backoff_ms = out.backoff_max_ms = backoff_ms_;
     for (const auto& [peer, port] : ports_) {
       if (peer != out.self) out.peers.push_back({peer, {"127.0.0.1", port}});
     }
@@ -95,11 +96,20 @@ class LinksTest : public testing::Test {
     return false;
   }
 
+  /// Waits until the first reason why `member` does not reach member 2 has this text.
+  bool fails_with(const Linked& member, const std::string& text) {
+    return run_until(loop_, [&] {
+      const Reach reach = member.links->reach(MemberId(2));
+      return !reach.failures.empty() && reach.failures[0].reason.find(text) != std::string::npos;
+    });
+  }
+
   Loop loop_;
   std::map<MemberId, std::uint16_t> ports_;
   std::map<std::uint64_t, std::unique_ptr<Linked>> members_;
   std::size_t queue_bytes_ = 16 << 20;
   std::uint32_t silent_ms_ = 2000;
+  std::uint32_t backoff_ms_ = 0;  // 0: the defaults
 };
 
 TEST_F(LinksTest, MessagesOfBothLanesArrive) {
@@ -140,10 +150,14 @@ TEST_F(LinksTest, RowsArriveAsTheyWere) {
 
 TEST_F(LinksTest, RowsOfAnotherClusterAreRefusedAndCounted) {
   Linked& a = start(1);
-  Linked& b = start(2, base::ClusterId(78));
-  ASSERT_TRUE(run_until(loop_, [&] { return has(b, "up 1"); }));
-  b.links->send_rows(MemberId(1), "rows");
-  ASSERT_TRUE(run_until(loop_, [&] { return a.links->counters(MemberId(2)).refused == 1; }));
+  auto client = connect(loop_, {"127.0.0.1", a.links->port()});
+  auto request = client->bootstrap().castAs<schema::Peer>().observeRequest();
+  request.setCluster(78);
+  request.setFrom(2);
+  request.setTo(1);
+  request.setChecksum(rows_checksum(""));
+  ASSERT_TRUE(loop_.wait(request.send().ignoreResult(), kPatienceMs));
+  EXPECT_EQ(a.links->counters(MemberId(2)).refused, 1u);
   EXPECT_TRUE(a.rows.empty());
 }
 
@@ -156,6 +170,22 @@ TEST_F(LinksTest, ALostPeerIsReportedOnceAndComesBack) {
   start(2);
   ASSERT_TRUE(run_until(loop_, [&] { return a.events.size() >= 3; }));
   EXPECT_EQ(a.events, (std::vector<std::string>{"up 2", "down 2", "up 2"}));
+}
+
+/// A restarted member heard from the others only after their backoff. A rolling restart then
+/// stopped the next one while this one still got no entries.
+TEST_F(LinksTest, APeerThatConnectsIsDialledAtOnceOnBothLanes) {
+  backoff_ms_ = 3'600'000;
+  Linked& a = start(1);
+  (void)loop_.wait(kj::NEVER_DONE, 200);  // its first dials fail
+  Linked& b = start(2);
+  ASSERT_TRUE(run_until(loop_, [&] { return has(b, "up 1"); }));
+  b.links->introduce(MemberId(1));
+  ASSERT_TRUE(run_until(loop_, [&] { return has(a, "up 2"); }));
+  EXPECT_TRUE(run_until(loop_, [&] {
+    a.links->send(message(1, 2, append(10)));
+    return !b.received.empty();
+  }));
 }
 
 /// A member has moved while this one was down. So this one has its old address, and can only learn
@@ -173,12 +203,15 @@ TEST_F(LinksTest, AMemberIsAlsoTriedWhereItSaysThatItIs) {
 
 TEST_F(LinksTest, AnotherClustersMessagesAreRefusedAndCounted) {
   Linked& a = start(1);
-  Linked& b = start(2, base::ClusterId(78));
-  ASSERT_TRUE(run_until(loop_, [&] { return has(b, "up 1"); }));
-  b.links->send(message(2, 1, raft::Heartbeat{}));
-  ASSERT_TRUE(run_until(loop_, [&] { return a.links->counters(MemberId(2)).refused == 1; }));
-  b.links->send(message(9, 1, raft::Heartbeat{}));
-  ASSERT_TRUE(run_until(loop_, [&] { return a.links->refused_from_strangers() == 1; }));
+  auto client = connect(loop_, {"127.0.0.1", a.links->port()});
+  auto peer = client->bootstrap().castAs<schema::Peer>();
+  for (const std::uint64_t from : {2, 9}) {
+    auto request = peer.deliverRequest();
+    encode(message(from, 1, raft::Heartbeat{}), base::ClusterId(78), request.initEnvelope());
+    ASSERT_TRUE(loop_.wait(request.send().ignoreResult(), kPatienceMs));
+  }
+  EXPECT_EQ(a.links->counters(MemberId(2)).refused, 1u);
+  EXPECT_EQ(a.links->refused_from_strangers(), 1u);
   EXPECT_TRUE(a.received.empty());
 }
 
@@ -235,6 +268,53 @@ TEST_F(LinksTest, ADeafPeerIsNotUpAndPinsNoMoreThanTheBound) {
   // Both connections are given up and dialled again, twice.
   ASSERT_TRUE(run_until(loop_, [&] { return deaf.accepted() >= 6; }));
   EXPECT_TRUE(a.events.empty());
+}
+
+TEST_F(LinksTest, EachFailureToReachAPeerHasItsReason) {
+  silent_ms_ = 300;
+  const std::uint16_t port = ports_[MemberId(2)];
+  Linked& a = start(1);
+  EXPECT_TRUE(fails_with(a, "refused"));
+  EXPECT_EQ(a.links->reach(MemberId(2)).failures.at(0).address.port, port);
+  for (const bool drops : {true, false}) {
+    const DeafListener other(loop_, port, drops);
+    EXPECT_TRUE(fails_with(a, drops ? "hangs up" : "does not answer"));
+  }
+  start(2, base::ClusterId(78));
+  EXPECT_TRUE(fails_with(a, "another cluster"));
+  members_.erase(2);
+  std::swap(ports_[MemberId(2)], ports_[MemberId(3)]);
+  start(3);
+  EXPECT_TRUE(fails_with(a, "another member"));
+  members_.erase(3);
+  EXPECT_TRUE(a.events.empty());
+  std::swap(ports_[MemberId(2)], ports_[MemberId(3)]);
+  start(2);
+  ASSERT_TRUE(run_until(loop_, [&] { return has(a, "up 2"); }));
+  EXPECT_TRUE(a.links->reach(MemberId(2)).failures.empty());
+}
+
+TEST_F(LinksTest, APeerIsFoundAtItsFirstAddressIfAnotherHasTakenTheStoredOne) {
+  Linked& a = start(1);
+  start(3);
+  a.links->set_peers({{MemberId(2), {"127.0.0.1", ports_[MemberId(3)]}}});
+  ASSERT_TRUE(run_until(loop_, [&] { return a.links->reach(MemberId(2)).failures.size() == 2; }));
+  start(2);
+  ASSERT_TRUE(run_until(loop_, [&] { return has(a, "up 2"); }));
+  EXPECT_EQ(a.links->reach(MemberId(2)).moved_to, (Address{"127.0.0.1", ports_[MemberId(2)]}));
+}
+
+TEST_F(LinksTest, APeerThatAnswersAtBothAddressesHasNotMoved) {
+  Linked& a = start(1);
+  a.links->set_peers({{MemberId(2), {"localhost", ports_[MemberId(2)]}}});
+  for (std::size_t failures : {1, 2}) {  // so the next dial goes to each of the two
+    ASSERT_TRUE(
+        run_until(loop_, [&] { return a.links->reach(MemberId(2)).failures.size() >= failures; }));
+    start(2);
+    ASSERT_TRUE(run_until(loop_, [&] { return !a.events.empty() && a.events.back() == "up 2"; }));
+    EXPECT_FALSE(a.links->reach(MemberId(2)).moved_to);
+    members_.erase(2);
+  }
 }
 
 TEST_F(LinksTest, APeerThatDropsConnectionsIsNotDialledWithoutPause) {

@@ -95,6 +95,31 @@ TEST_F(TlsStrangers, MustSpeakANewVersion) {
       << taken.status().detail();
 }
 
+TEST_F(TlsStrangers, CannotRenegotiateWhereTheOldVersionIsTaken) {
+  SSL_CTX_set_max_proto_version(stranger_.get(), TLS1_2_VERSION);
+  n1_->require_client_certificates(false);
+  EXPECT_FALSE(greet(*n1_->for_accepting(Admits::kMembers), stranger_.get()).is_ok());
+  const auto port = n1_->for_accepting(Admits::kCertified);
+  const auto ssl = connect(stranger_.get());
+  for (bool done = false; !done;) {
+    (void)SSL_do_handshake(ssl.get());
+    std::vector<char> answer;
+    const auto taken = port->shake_hands(sent_by(ssl.get()), answer);
+    ASSERT_TRUE(taken.is_ok() && !answer.empty()) << taken.status().to_string();
+    BIO_write(SSL_get_rbio(ssl.get()), answer.data(), static_cast<int>(answer.size()));
+    done = taken.value();
+  }
+  ASSERT_EQ(SSL_write(ssl.get(), "hello", 5), 5);
+  std::vector<char> plain;
+  ASSERT_TRUE(port->decrypt(sent_by(ssl.get()), plain).is_ok());
+  EXPECT_EQ(std::string(plain.begin(), plain.end()), "hello");
+  EXPECT_EQ(SSL_SESSION_is_resumable(SSL_get0_session(ssl.get())), 0);
+  ASSERT_EQ(SSL_renegotiate(ssl.get()), 1);
+  (void)SSL_do_handshake(ssl.get());
+  const auto again = port->decrypt(sent_by(ssl.get()), plain);
+  EXPECT_NE(again.detail().find("renegotiation"), std::string::npos) << again.to_string();
+}
+
 /// A change of keys takes few bytes, and costs the member much more than they do.
 TEST_F(TlsStrangers, CannotChangeTheirKeysWithoutEnd) {
   const auto port = n1_->for_accepting(Admits::kAnybody);

@@ -43,6 +43,31 @@ TEST(Core, AHundredProposalsAreOneWriteAndOneMessageAFollower) {
   EXPECT_EQ(output.outcomes.size(), 100u);
 }
 
+TEST(Core, NothingIsDueBeforeTheIdleTicksAreOver) {
+  Cluster cluster(3);
+  const std::uint64_t leader = cluster.elect(), follower = leader % 3 + 1;
+  cluster.run(20);
+  std::uint32_t longest = 0;
+  for (int i = 0; i < 10; ++i) {
+    const std::uint32_t idle = cluster.core(leader).idle_ticks();
+    longest = std::max(longest, idle);
+    for (std::uint32_t tick = 1; tick < idle; ++tick)
+      EXPECT_TRUE(cluster.step(leader, Tick{1}).send.empty());
+    EXPECT_FALSE(cluster.step(leader, Tick{1}).send.empty());
+    cluster.settle();
+  }
+  EXPECT_EQ(longest, Options().heartbeat_ticks);
+  EXPECT_GT(cluster.core(follower).idle_ticks(), Options().heartbeat_ticks);
+
+  cluster.propose(leader, "under way");
+  EXPECT_EQ(cluster.core(leader).idle_ticks(), 1u);
+  cluster.run(20);
+  cluster.isolate(follower);
+  cluster.run(3 * Options().heartbeat_ticks);
+  EXPECT_EQ(cluster.core(leader).idle_ticks(), 1u);
+  EXPECT_EQ(cluster.core(follower).idle_ticks(), 1u);
+}
+
 TEST(Core, SurvivesTheCrashOfEveryMember) {
   Cluster cluster(3);
   std::uint64_t leader = cluster.elect();

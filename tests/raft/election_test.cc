@@ -241,6 +241,34 @@ TEST(Election, ALeaderThatSleptStepsDownBeforeAnythingElse) {
   EXPECT_EQ(cluster.status(leader).step_down_reason, "slept for 310 ms");
 }
 
+TEST(Election, ALeaderThatWaitedForABusyCpuStays) {
+  Cluster cluster(3);
+  const std::uint64_t leader = cluster.elect();
+  cluster.run(10);
+  cluster.step(leader, Tick{.count = 130, .cpu_wait = 100});
+  EXPECT_EQ(cluster.status(leader).role, Role::kLeader);
+  cluster.step(leader, Tick{.count = 131, .cpu_wait = 100});
+  EXPECT_EQ(cluster.status(leader).role, Role::kFollower);
+}
+
+TEST(Election, AFollowerOnABusyMachineWaitsLongerUnlessTheConnectionCloses) {
+  for (const bool closes : {false, true}) {
+    Cluster cluster(3);
+    const std::uint64_t leader = cluster.elect(), follower = leader % 3 + 1;
+    const auto wait = [&](int ticks) {
+      for (int i = 0; i < ticks; ++i) cluster.step(follower, Tick{.cpu_wait = 100});
+      return cluster.status(follower).role;
+    };
+    cluster.run(10);
+    wait(1);
+    cluster.tick(leader, 5);
+    cluster.settle();
+    if (closes) cluster.step(follower, LinkDown{MemberId(leader)});
+    EXPECT_EQ(wait(closes ? 0 : 125), Role::kFollower);
+    EXPECT_EQ(wait(closes ? 10 : 35), Role::kPreCandidate);
+  }
+}
+
 TEST(Election, AFollowerThatSleptBeginsItsTimerAnew) {
   Cluster cluster(3);
   const std::uint64_t leader = cluster.elect();

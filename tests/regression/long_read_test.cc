@@ -1,6 +1,6 @@
 // Counting millions of keys takes long. The bug: the apply thread did it in one piece and applied
 // no entries meanwhile. So a leader that was asked for such a count called itself stalled and
-// handed over. Now long reads are done in slices, with entries in between.
+// handed over. Now it reads one slice, and another thread the rest.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -91,30 +91,15 @@ TEST(LongRead, EntriesAreAppliedInBetween) {
   fixture.apply.apply(one_put(), {1, 1});
   fixture.run_until(2);
   ASSERT_EQ(fixture.events.size(), 2u);
-  ASSERT_TRUE(std::holds_alternative<server::EntriesApplied>(fixture.events[0]))
-      << "the entry waited for the whole read";
-  const auto& read = std::get<server::ReadDone>(fixture.events[1]);
+  const auto& read = std::get<server::ReadDone>(fixture.events[0]);
   EXPECT_EQ(read.request, 7u);
-  ASSERT_TRUE(read.result.is_ok()) << read.result.status().to_string();
-  const auto& counted = std::get<kv::RangeResult>(read.result.value().results.at(0));
-  EXPECT_EQ(counted.count, std::uint64_t{kKeys})
-      << "the count must be that of the moment when the read began";
   EXPECT_EQ(read.position.applied, base::Index(0));
-}
-
-TEST(LongRead, TheirNumberIsLimited) {
-  Fixture fixture;
-  for (std::uint64_t i = 0; i <= ApplyThread::kLongReads; ++i) fixture.apply.read(i, count_all());
-  fixture.run_until(ApplyThread::kLongReads + 1);
-  std::size_t counted = 0;
-  for (const auto& each : fixture.events) {
-    const auto& read = std::get<server::ReadDone>(each);
-    if (read.result.is_ok())
-      ++counted;
-    else
-      EXPECT_EQ(read.result.status().code(), base::Code::kOverloaded);
-  }
-  EXPECT_EQ(counted, ApplyThread::kLongReads);
+  ASSERT_NE(read.unfinished, nullptr) << "the entry waited for the whole read";
+  ASSERT_TRUE(std::holds_alternative<server::EntriesApplied>(fixture.events[1]));
+  kv::Reading& rest = *read.unfinished->reading;
+  while (!rest.done()) ASSERT_TRUE(rest.advance(1 << 20).is_ok());
+  EXPECT_EQ(std::get<kv::RangeResult>(rest.take().results.at(0)).count, std::uint64_t{kKeys})
+      << "the count must be that of the moment when the read began";
 }
 
 }  // namespace

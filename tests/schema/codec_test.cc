@@ -34,7 +34,13 @@ std::vector<kv::KeyValue> items(Random& random) {
   return list;
 }
 kv::Operation operation(Random& random) {
-  switch (random.below(9)) {
+  switch (random.below(11)) {
+    case 9:
+      return kv::LeasesOperation{
+          .lease = kv::LeaseId(random.next()), .keys = true, .keys_after = "k" + bytes(random)};
+    case 10:
+      return kv::UsersOperation{static_cast<kv::UsersOperation::Listed>(random.between(1, 3)),
+                                "name", random.chance(2), random.next()};
     case 6:
       return kv::GrantOperation{kv::LeaseId(random.next()), random.next(), random.chance(2)};
     case 7:

@@ -1,6 +1,6 @@
 // Admission against a simulated member that gets a fixed number of calls done each millisecond, in
 // the order in which they came.
-#include "server/door/admission.h"
+#include "server/pipeline/admission.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "server/door/audit.h"
+#include "server/pipeline/audit.h"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
-// The table of all calls and what they need (server/door/call_rights.h): every call by every kind
-// of user, at the leader and at a follower, before and after a change of their rights.
-#include "server/door/call_rights.h"
+// The table of all calls and what they need (server/pipeline/call_rights.h): every call by every
+// kind of user, at the leader and at a follower, before and after a change of their rights.
+#include "server/pipeline/call_rights.h"
 
 #include <capnp/schema.h>
 #include <gtest/gtest.h>

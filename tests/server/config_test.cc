@@ -2,7 +2,12 @@
 
 #include <gtest/gtest.h>
 
+#include <fstream>
 #include <map>
+#include <regex>
+
+#include "base/commit.h"
+#include "tests/server/running_node.h"
 
 namespace server {
 namespace {
@@ -146,7 +151,7 @@ TEST(Config, HelpAndVersionAreAnswers) {
   const CommandLine version = parse({"--version"});
   EXPECT_FALSE(version.config);
   EXPECT_EQ(version.exit_code, 0);
-  EXPECT_EQ(version.text, "holdfastd " HOLDFAST_VERSION "\n");
+  EXPECT_EQ(version.text, std::string("holdfastd " HOLDFAST_VERSION " (") + base::commit() + ")\n");
   const CommandLine help = parse({"--help"});
   EXPECT_EQ(help.exit_code, 0);
   for (const char* flag : {"--data-dir", "--initial-cluster", "--allow-faults", "--time-scale"}) {
@@ -268,6 +273,118 @@ TEST(Config, SpacesInTheListOfMembersChangeNoMember) {
             std::string::npos);
   EXPECT_EQ(parse_members("n1=a:1, n2=b:1", "t", " n2")->back().name, " n2")
       << "a member that has a space in its name should still start";
+}
+
+class ConfigFile : public ::testing::Test {
+ protected:
+  CommandLine read(const std::string& text, std::vector<std::string> flags = {},
+                   const Environment& environment = {}) const {
+    std::ofstream(path_, std::ios::binary) << text;
+    flags.insert(flags.end(), {"--config-file", path_});
+    return parse(flags, environment);
+  }
+  /// What --print-config says, without the origins.
+  std::string values(const std::string& text, std::vector<std::string> flags = {}) const {
+    flags.emplace_back("--print-config");
+    const CommandLine line = read(text, flags);
+    EXPECT_EQ(line.exit_code, 0) << line.text;
+    return std::regex_replace(line.text, std::regex(" +# (flag|default|file).*"), "");
+  }
+
+  const testing::TemporaryDirectory folder_;
+  const std::string path_ = folder_.path() + "/holdfast.conf";
+  const std::string least_ =
+      "name = n1\ndata-dir = /d\ncluster-token = t\n"
+      "initial-cluster = n1=127.0.0.1:1,n2=[::1]:2\n";
+};
+
+TEST_F(ConfigFile, FlagBeatsEnvironmentBeatsFile) {
+  const std::string text = least_ + "time-scale = 2\nprobe-ms = 200\nscrub-ms = 2s\njoin = true\n";
+  const Environment environment = {{"HOLDFAST_TIME_SCALE", "3"}, {"HOLDFAST_PROBE_MS", "300"}};
+  const Config config =
+      read(text, {"--time-scale", "4", "--join=false"}, environment).config.value_or(Config());
+  EXPECT_EQ(config.time_scale, 4U);
+  EXPECT_EQ(config.probe_ms, 300U);
+  EXPECT_EQ(config.scrub_ms, 2000U);
+  EXPECT_FALSE(config.join);
+  EXPECT_TRUE(parse({}, {{"HOLDFAST_CONFIG_FILE", path_}}).config.value_or(Config()).join);
+
+  const CommandLine printed = read(text, {"--time-scale", "4", "--print-config"}, environment);
+  EXPECT_FALSE(printed.config);
+  for (const char* line :
+       {"\ntime-scale = 4 +# flag\n", "\nprobe-ms = 300 +# environment HOLDFAST_PROBE_MS\n",
+        "\nscrub-ms = 2s +# file .*/holdfast.conf:7\n", "\nheartbeat-ms = 50 +# default\n",
+        "\nlisten-peer = 127.0.0.1:1 +# default\n"})
+    EXPECT_TRUE(std::regex_search(printed.text, std::regex(line))) << line << printed.text;
+}
+
+TEST_F(ConfigFile, TheExampleHasEveryOptionWithItsDefault) {
+  const std::string example = parse({"--example-config"}).text;
+  const std::string active = std::regex_replace(example, std::regex("\n#([a-z])"), "\n$1");
+  EXPECT_EQ(values(example, required()), values("", required()));
+  EXPECT_EQ(values(active, required()), values("", required()));
+  const std::string help = parse({"--help"}).text;
+  const std::regex option("\n  --(?!config-file|print-config|example-config|version)([a-z-]+)");
+  std::size_t count = 0;
+  for (std::sregex_iterator at(help.begin(), help.end(), option), end; at != end; ++at, ++count)
+    EXPECT_NE(active.find("\n" + at->str(1) + " ="), std::string::npos) << at->str(1);
+  EXPECT_GT(count, 20U);
+}
+
+TEST_F(ConfigFile, WhatIsPrintedCanBeReadAgain) {
+  for (const char* token : {"a #b", "#a", "\"a\\", " a", "[a]", "it's", "a,", "a=b:c"}) {
+    const CommandLine printed = read(least_, {"--print-config", "--cluster-token", token});
+    EXPECT_EQ(read(printed.text).config.value_or(Config()).cluster_token, token) << printed.text;
+  }
+}
+
+TEST_F(ConfigFile, IsReadAsPeopleWriteIt) {
+  for (const char* text : {
+           "\ufeffname=n1\r\ndata-dir\t=\t/d \r\ncluster-token = t\r\n\r\n"
+           "initial-cluster = n1=127.0.0.1:1,n2=[::1]:2",
+           "---\nname: 'n1'\ndata-dir: \"/d\" # why\ncluster-token: t ; why\ncerts:\n"
+           "initial-cluster: n1=127.0.0.1:1,n2=[::1]:2\n",
+           "; caf\xe9\n  Name\u00a0= n1\u200b\n  data_dir = /d\n  HOLDFAST_CLUSTER_TOKEN=t\n"
+           "  --initial-cluster = n1=127.0.0.1:1,  # first\n    # second\n    n2=[::1]:2\n",
+       })
+    EXPECT_EQ(values(text), values(least_)) << text;
+}
+
+TEST_F(ConfigFile, ARelativePathBeginsAtTheFile) {
+  EXPECT_EQ(read(least_ + "certs = tls").config.value_or(Config()).certs, folder_.path() + "/tls");
+  EXPECT_EQ(read(least_, {"--certs", "tls"}).config.value_or(Config()).certs, "tls");
+}
+
+TEST_F(ConfigFile, AnErrorNamesTheLineAndTheCause) {
+  for (const auto& [last, why] : std::vector<std::pair<std::string, std::string>>{
+           {"hartbeat-ms = 5", "unknown key 'hartbeat-ms'; did you mean heartbeat-ms?"},
+           {"listen-client-urls:", "unknown key"},
+           {"config-file = other", "unknown key"},
+           {"NAME = n2", "already set at " + path_ + ":1"},
+           {"insecure", "is not KEY = VALUE"},
+           {"listen-http 127.0.0.1:1", "is not KEY = VALUE"},
+           {"[member]", "no sections"},
+           {"certs = \"a", "closing quote"},
+           {"certs = \"a\" b", "behind the closing quote"},
+           {"certs = “a”", "typographic"},
+           {"certs = ~/a", "not expanded"},
+           {"certs = caf\xe9", "UTF-8"},
+           {"protections-off = [\"turns\"]", "without brackets"},
+           {"log-level = loud", "'loud' is none of"}}) {
+    const CommandLine line = read(least_ + last);
+    EXPECT_EQ(line.exit_code, 2) << last;
+    EXPECT_NE(line.text.find(path_ + ":5"), std::string::npos) << line.text;
+    EXPECT_NE(line.text.find(why), std::string::npos) << line.text;
+  }
+  for (const std::string& path : {path_ + ".missing", folder_.path(), std::string("/dev/zero")}) {
+    const CommandLine line = parse(with({"--config-file", path}));
+    EXPECT_EQ(line.exit_code, 2) << path;
+    EXPECT_NE(line.text.find(path), std::string::npos) << line.text;
+  }
+  EXPECT_EQ(read("nonsense", {"--version"}).exit_code, 0);
+  const CommandLine printed = read("name = n1", {"--print-config"});
+  EXPECT_EQ(printed.exit_code, 2);
+  EXPECT_TRUE(printed.text.starts_with("name = n1")) << printed.text;
 }
 
 }  // namespace

@@ -24,5 +24,22 @@ TEST(LongWork, EndsSomeDay) {
   EXPECT_EQ(now_ms, 1000 + LongWork::kMostMs);
 }
 
+TEST(LongWork, ExplainsTheProbesThatWaitedForIt) {
+  LongWork work;
+  for (std::uint64_t ms = 1000; ms <= 3000; ms += 100) (void)work.goes_on(ms, ms, ms * 1000);
+  EXPECT_FALSE(work.explains(1000)) << "many short entries";
+  for (std::uint64_t ms = 3100; ms <= 5000; ms += 100) (void)work.goes_on(ms, 3000, ms * 1000);
+  EXPECT_TRUE(work.explains(4000));
+  for (std::uint64_t ms = 5100; ms <= 9000; ms += 100) (void)work.goes_on(ms, 3000, 5'000'000);
+  EXPECT_FALSE(work.explains(6000)) << "it hangs by now";
+}
+
+TEST(LongWork, MayTakeLongerOnABusyMachine) {
+  LongWork work;
+  (void)work.goes_on(1000, 1000, 0);
+  for (std::uint64_t ms = 100; ms <= 2 * LongWork::kMostMs; ms += 100)
+    ASSERT_TRUE(work.goes_on(1000 + ms, 1000, ms * 100)) << "with a tenth of a processor: " << ms;
+}
+
 }  // namespace
 }  // namespace server

@@ -368,6 +368,26 @@ TEST_F(Observers, AFastDiskMakesAMemberWellAgain) {
   EXPECT_TRUE(member(1).standing.empty());
 }
 
+/// Rows pass a narrow link, and entries do not. So that member has nothing to do, and seems best.
+TEST_F(Observers, ASlowLeaderPassesOverAMemberBehindAFullLink) {
+  leads(1);
+  sync_us_[MemberId(3)] = 10'000;
+  run_ms(3000);
+  auto entry = std::make_shared<raft::Entry>();
+  entry->index = base::Index(1);
+  raft::AppendEntries append;
+  append.entries.push_back(entry);
+  raft::Message unanswered;
+  unanswered.to = MemberId(2);
+  unanswered.body = append;
+  member(1).observer.meter().sending(unanswered);
+  run_ms(1000);
+  sync_us_[MemberId(1)] = 90'000;
+  run_ms(5000);
+  ASSERT_FALSE(member(1).yielded.empty());
+  EXPECT_EQ(member(1).yielded.front().first, MemberId(3));
+}
+
 TEST_F(Observers, ALeaderWithoutRoomYieldsToOneThatHasSome) {
   leads(1);
   member(1).status.full_reason = member(2).status.full_reason = "0 MiB are free";

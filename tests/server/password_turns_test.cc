@@ -1,4 +1,4 @@
-#include "server/door/password_turns.h"
+#include "server/pipeline/password_turns.h"
 
 #include <gtest/gtest.h>
 

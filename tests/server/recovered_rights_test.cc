@@ -1,4 +1,4 @@
-#include "server/door/recovered_rights.h"
+#include "server/pipeline/recovered_rights.h"
 
 #include <gtest/gtest.h>
 

@@ -30,6 +30,28 @@ TEST(ReplicaLeases, ALeaderThatIsCutOffRenewsNothing) {
   EXPECT_NE(renew(2), base::Code::kOk);
 }
 
+TEST(ReplicaLeases, NoneEndsForTheTimeThatItsLeaderWaitedForTheCpu) {
+  Members members(1);
+  Member& leader = members.elect();
+  const base::LeaseId lease(1);
+  leader.replica().complete(
+      LeasesChanged{{{.kind = kv::LeaseChange::Kind::kGranted, .lease = lease, .ttl_ms = 2000}}});
+  members.tick();
+  leader.replica().expect_cpu_waits(3000);
+  members.boot_ms += 2500;
+  members.tick();
+  ASSERT_TRUE(leader.leads());
+  const base::Index last = leader.status().core.last;
+  EXPECT_EQ(leader.status().core.term, base::Term(1));
+  const auto last_after = [&](int ticks) {
+    for (int i = 0; i < ticks; ++i) members.tick();
+    leader.replica().pump();
+    return leader.status().core.last;
+  };
+  EXPECT_EQ(last_after(200), last);
+  EXPECT_GT(last_after(60), last) << "its end should be proposed by now";
+}
+
 /// Somebody asks again and again for a thousand leases, of which some are ending. The loop of the
 /// leader also sends the heartbeats, so it must not look up all of them for each question again.
 TEST(ReplicaLeases, ManyQuestionsThatWaitCostLittle) {

@@ -230,9 +230,37 @@ TEST(ReplicaScrub, IsProposedAfterSoLongWithoutOne) {
   EXPECT_GE(scrubs(next), before + 1);
 }
 
+TEST_F(ReplicaTimes, WhileTheStoresTimeIsAheadReadsByTimeAreRefused) {
+  const std::uint64_t right_ms = members_.wall_ms;
+  members_.wall_ms += 3'600'000;
+  run(1);
+  write();
+  run(10);
+  EXPECT_EQ(leader_->status().time_ahead, "");
+  members_.wall_ms = right_ms;
+  run(1);
+  EXPECT_NE(leader_->status().time_ahead.find("ahead of the clocks"), std::string::npos);
+  for (Member* each : {leader_, follower_}) {
+    each->replica().read_serializable(++request_, get_at(now()));
+    members_.settle();
+    EXPECT_EQ(code(*each), base::Code::kFutureRevision);
+  }
+  follower_->replica().read_serializable(++request_, get_at(HybridTime()), 200);
+  EXPECT_EQ(follower_->reads.size(), 0u) << "its timestamps cannot prove that the state is new";
+  run(1);
+
+  members_.wall_ms += 3'600'000;
+  run(1);
+  EXPECT_EQ(leader_->status().time_ahead, "");
+  leader_->replica().read_serializable(++request_, get_at(HybridTime(right_ms, 0)));
+  members_.settle();
+  EXPECT_EQ(code(*leader_), base::Code::kOk);
+}
+
 TEST_F(ReplicaTimes, HowLateAStateIsGoesByTheAgreedTime) {
   write();
   run(10);
+  members_.wall_ms += 5000;
   follower_->agreed = verdict(ClockState::kFar, 5'000'000);
   run(1);
   follower_->replica().read_serializable(++request_, get_at(HybridTime()), 200);

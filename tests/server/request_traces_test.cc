@@ -1,5 +1,5 @@
 // The traces that a member keeps of requests that were slow or failed.
-#include "server/door/request_traces.h"
+#include "server/pipeline/request_traces.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "server/door/turns.h"
+#include "server/pipeline/turns.h"
 
 #include <gtest/gtest.h>
 
@@ -10,18 +10,11 @@ constexpr TurnLimits kLimits{.least_us = 100'000, .most_us = 1'600'000};
 class TurnsTest : public ::testing::Test {
  protected:
   void add(int requests, std::uint64_t work_us = 25'000, int connection = 0) {
-    for (int i = 0; i < requests; ++i) {
-      ClientRequest request;
-      request.id = ++last_id_;
-      request.work_us = work_us;
-      EXPECT_TRUE(turns_.add(std::move(request), 100, &connections_[connection]));
-    }
+    for (int i = 0; i < requests; ++i)
+      EXPECT_TRUE(turns_.add(++last_id_, work_us, 100, &connections_[connection]));
   }
   std::vector<std::uint64_t> ids() {
-    std::vector<std::uint64_t> ids;
-    for (const auto& each : turns_.take([this](auto id) { return id != unwanted_; }).requests)
-      ids.push_back(each.id);
-    return ids;
+    return turns_.take([this](auto id) { return id != unwanted_; });
   }
   std::size_t take() { return ids().size(); }
   void pass(std::uint64_t ms, std::uint64_t waited_us) {
@@ -74,12 +67,12 @@ TEST_F(TurnsTest, WhatWaitsHasABoundInBytes) {
   unwanted_ = 1;  // these requests have the id 0
   constexpr std::size_t kEach = Turns::kWaitingBytes / 10;
   int added = 0;
-  while (added < 100 && turns_.add({}, kEach, &connections_[0])) ++added;
+  while (added < 100 && turns_.add(0, 0, kEach, &connections_[0])) ++added;
   EXPECT_EQ(added, 5) << "one connection should leave room for others";
-  EXPECT_TRUE(turns_.add({}, kEach, &connections_[1]));
-  EXPECT_FALSE(turns_.add({}, kEach, &connections_[1]));
+  EXPECT_TRUE(turns_.add(0, 0, kEach, &connections_[1]));
+  EXPECT_FALSE(turns_.add(0, 0, kEach, &connections_[1]));
   EXPECT_EQ(take(), 6u);
-  EXPECT_TRUE(turns_.add({}, kEach, &connections_[0])) << "requests whose turn came do not wait";
+  EXPECT_TRUE(turns_.add(0, 0, kEach, &connections_[0])) << "requests whose turn came do not wait";
 }
 
 TEST_F(TurnsTest, MoreWhileNobodyWaitsForThem) {

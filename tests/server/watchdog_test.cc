@@ -1,8 +1,11 @@
 #include "server/threads/watchdog.h"
 
 #include <gtest/gtest.h>
+#include <poll.h>
+#include <pthread.h>
 
 #include <atomic>
+#include <csignal>
 #include <thread>
 
 #include "base/clock.h"
@@ -36,6 +39,21 @@ TEST(Watchdog, EndsTheProcessWhenALoopStaysStuck) {
   EXPECT_EQ(watched.ends, 1);
   EXPECT_GE(base::boot_ms() - start, 200u);
   EXPECT_NE(watched.text.find("loop thread"), std::string::npos) << watched.text;
+}
+
+TEST(Watchdog, StillJudgesAfterTheProcessHasStoodStill) {
+  Watched watched;
+  watched.activities.loop.at_ms = base::boot_ms();
+  Watchdog watchdog(watched.options, watched.activities);
+  std::thread thread([&] { watchdog.run(); });
+  const auto handler = std::signal(SIGUSR1, [](int) { ::poll(nullptr, 0, 150); });
+  ::poll(nullptr, 0, 20);
+  ::pthread_kill(thread.native_handle(), SIGUSR1);
+  for (int i = 0; i < 2000 && watched.ends == 0; ++i) ::poll(nullptr, 0, 10);
+  watchdog.stop();
+  thread.join();
+  std::signal(SIGUSR1, handler);
+  EXPECT_EQ(watched.ends, 1);
 }
 
 TEST(Watchdog, SeesTheDoorToo) {

@@ -122,6 +122,20 @@ TEST_F(UpgradeTest, AWriteMayVisitOnlySoManyBytes) {
   }
 }
 
+TEST_F(UpgradeTest, OfLargeValuesAWriteVisitsOnlyThoseThatItReads) {
+  apply(Upgrade{2});
+  for (const char* key : {"a", "b"}) run({PutOperation{key, std::string(2000, 'v')}});
+  const Compare of_versions{.key = "a", .result = CompareResult::kGreater, .end = "c"};
+  const Compare of_values{
+      .key = "a", .target = CompareTarget::kValue, .result = CompareResult::kNotEqual, .end = "c"};
+  const RangeOperation all{.range = {"a", "c"}}, count{.range = {"a", "c"}, .count_only = true};
+  const PutOperation put{"z", "v"};
+  EXPECT_EQ(run({put}, {4, of_versions}), base::Code::kOk);
+  EXPECT_EQ(run({put}, {4, of_values}), base::Code::kTooLarge);
+  EXPECT_EQ(run({count, count, count, count, put}), base::Code::kOk);
+  EXPECT_EQ(run({all, all, all, all, put}), base::Code::kTooLarge);
+}
+
 /// Otherwise a member that has swept them would run a write that another one refuses.
 TEST_F(UpgradeTest, BytesThatAreLeftToSweepDoNotCount) {
   apply(Upgrade{2});

@@ -38,6 +38,12 @@ TEST_F(ZerosAhead, ALargeWriteGetsNone) {
   EXPECT_EQ(fs::file_size(file()), end_of_records(file()));
 }
 
+TEST_F(ZerosAhead, ASmallWriteAmongLargeOnesGetsNone) {
+  for (int i = 0; i < 20; ++i) add(50'000);
+  add(100);
+  EXPECT_EQ(fs::file_size(file()), end_of_records(file()));
+}
+
 TEST_F(ZerosAhead, AClosedFileHasNone) {
   const std::size_t end = end_of_records(file());
   ASSERT_GT(fs::file_size(file()), end);

@@ -1,0 +1,292 @@
+// `holdfast undo`: writes the old values of a prefix back. This file has the flags and the
+// dialogue; undo_keys.h does the work.
+#include <poll.h>
+#include <unistd.h>
+
+#include <charconv>
+#include <cstdio>
+#include <functional>
+#include <nlohmann/json.hpp>
+#include <optional>
+
+#include "base/clock.h"
+#include "base/duration.h"
+#include "base/text.h"
+#include "cli/bad_argument.h"
+#include "cli/blocking_client.h"
+#include "cli/escape.h"
+#include "cli/flags.h"
+#include "cli/print.h"
+#include "cli/report.h"
+#include "cli/undo_past.h"
+#include "cli/undo_report.h"
+#include "cli/verb.h"
+
+namespace client::ctl {
+namespace {
+
+/// A line from stdin. Nothing: stdin is at its end, or is no terminal and stays silent, as the pipe
+/// that a job inherits does.
+std::optional<std::string> read_answer() {
+  const int timeout_ms = ::isatty(STDIN_FILENO) != 0 ? -1 : 15'000;
+  std::string line;
+  pollfd input{STDIN_FILENO, POLLIN, 0};
+  char byte = 0;
+  while (line.size() < 4096 && !line.ends_with('\n') && ::poll(&input, 1, timeout_ms) == 1 &&
+         ::read(STDIN_FILENO, &byte, 1) == 1)
+    line += byte;
+  if (line.empty()) return std::nullopt;
+  return base::lower_case(base::trimmed(line));
+}
+
+/// The global flags that were given, also by the environment, as words for a shell. With them a
+/// command reaches the same cluster from another terminal.
+std::string global_words(const CLI::App& top) {
+  std::string words;
+  for (const CLI::Option* option : top.get_options()) {
+    if (option->get_expected_min() == 0) continue;
+    for (const std::string& value : option->results())
+      words += " " + option->get_name() + " " + base::shell_word(value);
+  }
+  return words;
+}
+
+class UndoVerb final : public Verb {
+ public:
+  explicit UndoVerb(CLI::App& app) : app_(app) {
+    app.add_option("--prefix", prefix_, "undo the changes of keys that begin with this; '': all")
+        ->required();
+    app.add_option("--to", to_,
+                   "the state to go back to: a revision, -10m, 2026-11-30T05:00:00Z, or seconds "
+                   "since 1970")
+        ->required();
+    app.add_option("--from", from_,
+                   "undo only changes up to this revision, and keep later writes (default: now)");
+    app.add_flag("--delete-newer", plan_.delete_newer, "also delete keys that --to did not have");
+    app.add_flag("--dry-run", dry_run_, "only show the plan");
+    app.add_flag("--list", list_, "print each key that differs before the plan");
+    app.add_flag("-y,--yes", yes_, "do not ask");
+    app.footer(
+        "Shows a plan, asks, and writes the old values back as new revisions. It is not atomic.\n"
+        "It leaves out keys with leases, and keys that are written after the plan. --timeout\n"
+        "bounds each call. docs/data-model.md has the details.");
+  }
+
+  base::Status prepare(const Global& global) override {
+    json_ = global.format == Format::kJson;
+    global_words_ = global_words(*app_.get_parent());
+    if (!prefix_.empty()) {
+      if (base::Status status = prepare_key(global, prefix_); !status.is_ok()) return status;
+    }
+    plan_.range = range_of_prefix(prefix_);
+    if (base::Status status = parse_to(); !status.is_ok()) return status;
+    if (app_.count("--from") == 0) return {};
+    if (!plan_.to) return bad("with --from, --to must be a revision, too");
+    if (from_ < plan_.to.value) return bad("--from must not be older than --to");
+    time_ms_.reset();
+    return {};
+  }
+
+  int run(const Global& global) override {
+    auto opened = BlockingClient::open(global);
+    if (!opened) return failed(opened.status());
+    BlockingClient& client = *opened.value();
+    const UndoCalls once{client.reader(Consistency::kLinearizable),
+                         std::bind_front(&BlockingClient::write, &client),
+                         std::bind_front(&BlockingClient::resolve, &client)};
+    const UndoCalls calls = with_patience(once, 6 * std::uint64_t{global.client.timeout_ms});
+    // A wrong endpoint is reported at once. But members that answer may still be busy with the
+    // mistake, such as a large delete.
+    base::Status status = fix_revisions(once.read);
+    if (status.retryable() && client.cluster_version()) status = fix_revisions(calls.read);
+    if (status.is_ok()) status = make_plan(calls);
+    if (!status.is_ok()) return failed(status);
+    const bool writes = planned_.writes() > 0 && !dry_run_;
+    if (writes) status = check_may_write(calls, plan_.range);
+    if (!status.is_ok()) return failed(status);
+    // Without the plan nobody could resume.
+    if (!say(json_ ? json_of_plan() : words_of_plan())) return failed(unwritable());
+    if (dry_run_) return kExitOk;
+    if (!writes) return json_ ? print_result(planned_) : kExitOk;
+    resumable_ = true;
+    if (!yes_) status = ask();
+    if (status.is_ok()) status = write(calls);
+    return status.is_ok() ? print_result(done_) : failed(status);
+  }
+
+ private:
+  /// A number may be a revision and a time. Only the cluster can tell which.
+  base::Status parse_to() {
+    constexpr std::uint64_t kFirstSeconds = 1'000'000'000;  // in the year 2001
+    const std::string text(base::trimmed(to_));
+    const char* end = text.data() + text.size();
+    const auto parsed = std::from_chars(text.data(), end, plan_.to.value);
+    if (parsed.ptr != end || parsed.ec != std::errc()) {
+      plan_.to = {};
+    } else if (plan_.to.value < kFirstSeconds) {
+      return plan_.to ? base::Status() : bad("--to: revisions begin at 1");
+    }
+    const auto time = base::parse_moment_ms(text, base::wall_ms());
+    if (time) time_ms_ = time.value();
+    if (time || plan_.to) return {};
+    if (base::parse_age_ms(text))
+      return bad("--to: for the state of " + text + " ago, write -" + text);
+    return bad("--to takes a revision or a time: " + time.status().detail());
+  }
+
+  base::Status fix_revisions(const Reader& read) {
+    if (plan_.to) {
+      const auto newest = try_to_read(read, {.range = plan_.range, .revision = plan_.to});
+      const base::Code code = newest.status().code();
+      const bool no_revision =
+          code == base::Code::kFutureRevision || code == base::Code::kCompacted;
+      if (!no_revision || !time_ms_) {
+        if (!newest) return newest.status();
+        time_ms_.reset();
+        plan_.from = from_ != 0 ? base::Revision(from_) : newest.value();
+        return {};
+      }
+    }
+    // The last timestamp of that millisecond, as in `get`.
+    const base::HybridTime time(*time_ms_, UINT16_MAX);
+    const auto newest = try_to_read(read, {.range = plan_.range, .time = time});
+    if (!newest) return newest.status();
+    plan_.from = newest.value();
+    const auto found = revision_of_time(read, plan_.range, time, plan_.from);
+    if (found) plan_.to = found.value();
+    return found.status();
+  }
+
+  base::Status make_plan(const UndoCalls& calls) {
+    bool listed = true;
+    const base::Status status =
+        undo_keys(calls, plan_, from_ != 0 ? UndoStep::kPreview : UndoStep::kCompare,
+                  [&](UndoFate fate, const std::string& key) {
+                    planned_.add(fate, key);
+                    if (list_ && listed && fate != UndoFate::kUnchanged)
+                      listed = say(undo_line(fate, key, json_));
+                  });
+    return listed ? status : unwritable();
+  }
+
+  base::Status ask() const {
+    if (!json_ || ::isatty(STDIN_FILENO) != 0)
+      print(stderr, "Change " + keys(planned_.writes()) + "? [y/N] ", kExitOk);
+    const std::optional<std::string> answer = read_answer();
+    if (!json_ && (!answer || ::isatty(STDIN_FILENO) == 0)) print(stderr, "\n", kExitOk);
+    if (!answer) return bad("no answer came on standard input; --yes does not ask");
+    return answer == "y" || answer == "yes" ? base::Status() : bad("the answer was not yes");
+  }
+
+  base::Status write(const UndoCalls& calls) {
+    began_ = true;
+    std::uint64_t shown_ms = base::boot_ms();
+    return undo_keys(calls, plan_, UndoStep::kWrite, [&](UndoFate fate, const std::string& key) {
+      done_.add(fate, key);
+      if (json_ || base::boot_ms() < shown_ms + 1000) return;
+      shown_ms = base::boot_ms();
+      print(stderr,
+            "changed " + std::to_string(done_.writes()) + " of " + keys(planned_.writes()) + "\n",
+            kExitOk);
+    });
+  }
+
+  static std::string keys(std::uint64_t count) {
+    return std::to_string(count) + (count == 1 ? " key" : " keys");
+  }
+  /// Returns whether it was written. print() is not told of a success, which it would report.
+  static bool say(const std::string& text) {
+    print(stdout, text, kExitFailure);
+    return std::ferror(stdout) == 0;
+  }
+  static base::Status unwritable() { return bad("the plan cannot be printed"); }
+
+  std::string resume_command() const {
+    const bool plain = base::printable(prefix_) == prefix_;
+    return "holdfast undo " + std::string(plain ? "" : "--hex ") + "--prefix " +
+           base::shell_word(plain ? prefix_ : escape(prefix_)) + " --to " +
+           std::to_string(plan_.to.value) + " --from " + std::to_string(plan_.from.value) +
+           (plan_.delete_newer ? " --delete-newer" : "") + " --yes" + global_words_;
+  }
+
+  std::string words_of_plan() const {
+    std::string text =
+        "Plan: take " + (prefix_.empty() ? "ALL keys" : "the prefix " + escape(prefix_)) +
+        " from revision " + std::to_string(plan_.from.value) + " back to revision " +
+        std::to_string(plan_.to.value) +
+        (time_ms_ ? ", as it was at " + base::format_moment(*time_ms_) : "") + ".\n\n";
+    const std::string table = planned_.table();
+    if (table.empty()) return text + "Nothing to undo: neither revision has such a key.\n";
+    if (planned_.writes() == 0) return text + table + "\nNothing to undo.\n";
+    return text + table +
+           "\nThe undo is not atomic: clients see the keys change in batches, as new revisions.\n"
+           "A key that is written or deleted after revision " +
+           std::to_string(plan_.from.value) +
+           " is skipped.\nThis command runs the plan, or resumes it:\n\n  " + resume_command() +
+           "\n\n";
+  }
+
+  std::string json_of_plan() const {
+    const nlohmann::ordered_json plan = {
+        {"prefix", base64(prefix_)},          {"to", plan_.to.value}, {"from", plan_.from.value},
+        {"delete_newer", plan_.delete_newer}, {"atomic", false},      {"keys", planned_.json()},
+        {"resume", resume_command()}};
+    return json_line({{"plan", plan}});
+  }
+
+  int print_result(const UndoReport& report) const {
+    if (json_) return print(stdout, json_line({{"result", {{"keys", report.json()}}}}), kExitOk);
+    return print(stdout, "Done: changed " + keys(report.writes()) + ".\n\n" + report.table(),
+                 kExitOk);
+  }
+
+  /// The usual words for an error are about one call. These say what the whole run has done.
+  int failed(const base::Status& status) const {
+    const bool unknown = began_ && status.applied() == base::Applied::kUnknown;
+    const bool compacted = status.code() == base::Code::kCompacted;
+    const int exit_code = base::traits(status.code()).exit_code;
+    if (json_) {
+      Outcome outcome;
+      outcome.status = status;
+      auto json = nlohmann::ordered_json::parse(failure("undo", outcome, Format::kJson));
+      json["error"]["applied"] = done_.writes() > 0 ? "in part" : unknown ? "unknown" : "no";
+      json["error"]["keys"] = done_.json();
+      if (resumable_ && !compacted) json["error"]["resume"] = resume_command();
+      return print(stderr, json_line(json), exit_code);
+    }
+    note("undo: " +
+         (status.code() == base::Code::kInvalidArgument ? status.detail() : status.to_string()));
+    std::string text = "This run has changed no key.\n";
+    if (done_.writes() > 0 || unknown) {
+      text = "The undo is incomplete. This run has changed " +
+             std::string(unknown ? "at least " : "") + std::to_string(done_.writes()) + " of " +
+             keys(planned_.writes()) + ".\n";
+    }
+    if (compacted) {
+      text += "The old values are gone from the store. Choose a later --to, or use a snapshot.\n";
+    } else if (resumable_) {
+      text += "To go on:\n\n  " + resume_command() + "\n";
+    } else if (status.code() == base::Code::kPermissionDenied) {
+      text += "An undo needs the permission to read and write the whole prefix.\n";
+    }
+    return print(stderr, text, exit_code);
+  }
+
+  const CLI::App& app_;  // it is gone when run() is called
+  std::string prefix_, to_, global_words_;
+  std::uint64_t from_ = 0;                // 0: the newest revision
+  std::optional<std::uint64_t> time_ms_;  // if --to is a time, or may be one
+  bool dry_run_ = false, list_ = false, yes_ = false, json_ = false;
+  bool resumable_ = false;  // the plan is printed
+  bool began_ = false;      // to write
+  UndoPlan plan_;
+  UndoReport planned_, done_;
+};
+
+}  // namespace
+
+void add_undo(Verbs& to) {
+  to.add<UndoVerb>("undo", "write the old values of a prefix back, after a mistake");
+}
+
+}  // namespace client::ctl

@@ -1,0 +1,64 @@
+#include "cli/undo_report.h"
+
+#include <nlohmann/json.hpp>
+#include <vector>
+
+#include "base/excerpt.h"
+#include "cli/escape.h"
+#include "cli/print.h"
+
+namespace client::ctl {
+namespace {
+
+struct FateWords {
+  const char* name;
+  const char* meaning;
+};
+/// In the order of UndoFate.
+constexpr FateWords kFateWords[] = {
+    {"recreate", "deleted keys come back"},
+    {"revert", "changed keys get their old value"},
+    {"delete", "newer keys are deleted"},
+    {"already_undone", "skipped: undone already"},
+    {"newer_write", "skipped: written or deleted after the plan"},
+    {"newer_key", "skipped: newer keys; see --delete-newer"},
+    {"leased", "skipped: keys with a lease"},
+    {"unchanged", "the same at both revisions"},
+};
+static_assert(std::size(kFateWords) == static_cast<std::size_t>(UndoFate::kUnchanged) + 1);
+
+}  // namespace
+
+void UndoReport::add(UndoFate fate, const std::string& key) {
+  constexpr std::uint64_t kExamples = 3;
+  Row& row = rows_.at(static_cast<std::size_t>(fate));
+  if (++row.keys > kExamples + 1) return;
+  if (row.keys > 1) row.examples += ", ";
+  row.examples += row.keys > kExamples ? "…" : base::excerpt(escape(key), 60);
+}
+
+std::uint64_t UndoReport::writes() const {
+  return count(UndoFate::kRecreate) + count(UndoFate::kRevert) + count(UndoFate::kDelete);
+}
+
+std::string UndoReport::table() const {
+  std::vector<std::vector<std::string>> cells = {{"KEYS", "WHAT", "SUCH AS"}};
+  for (std::size_t i = 0; i < rows_.size(); ++i) {
+    if (rows_[i].keys == 0) continue;
+    cells.push_back({std::to_string(rows_[i].keys), kFateWords[i].meaning, rows_[i].examples});
+  }
+  return cells.size() == 1 ? "" : ctl::table(std::move(cells));
+}
+
+nlohmann::ordered_json UndoReport::json() const {
+  nlohmann::ordered_json counts;
+  for (std::size_t i = 0; i < rows_.size(); ++i) counts[kFateWords[i].name] = rows_[i].keys;
+  return counts;
+}
+
+std::string undo_line(UndoFate fate, const std::string& key, bool json) {
+  const std::string name = kFateWords[static_cast<std::size_t>(fate)].name;
+  return json ? json_line({{"fate", name}, {"key", base64(key)}}) : name + " " + escape(key) + "\n";
+}
+
+}  // namespace client::ctl

@@ -1,0 +1,91 @@
+#include "server/door/etcd_door.h"
+
+#include <utility>
+
+#include "client/endpoint_metrics.h"
+#include "server/door/etcd_store.h"
+#include "server/door/wire.h"
+#include "server/status/etcd_figures.h"
+
+namespace server {
+namespace {
+
+/// The message of the line about a call that has ended with this code of gRPC. Anybody can be
+/// refused, or cancel his calls, as often as he likes. So these lines are limited. After INTERNAL
+/// and UNAVAILABLE the change may have taken effect.
+std::string_view audit_of(int code) {
+  switch (code) {
+    case 0:   // OK
+    case 13:  // INTERNAL
+    case 14:  // UNAVAILABLE, also after a time-out
+      return LogSink::kAudit;
+    case 1:  // CANCELLED
+      return "audit: cancelled";
+    default:
+      return "audit: refused";
+  }
+}
+
+etcd::PortOptions port_options(const Config& config, std::uint16_t client_port) {
+  const std::string& host = config.listen_client.host;
+  const bool everywhere = host == "0.0.0.0" || host == "::";
+  etcd::PortOptions options{
+      .listen = *config.listen_etcd,
+      .address = config.etcd_address(),
+      .endpoint = net::Address{everywhere ? "127.0.0.1" : host, client_port}.to_string(),
+      .cluster = config.cluster,
+      .member = config.self,
+      .joins = config.join};
+  for (const MemberConfig& each : config.members) {
+    options.initial_cluster.push_back(
+        {each.id, each.name, each.peer.to_string(), each.client_address});
+  }
+  return options;
+}
+
+}  // namespace
+
+EtcdDoor::EtcdDoor(net::Loop& loop, ClientDoor& clients, const HttpDoor& http,
+                   std::uint16_t client_port)
+    : loop_(loop),
+      clients_(clients),
+      parts_(clients.parts()),
+      http_(http),
+      port_(loop, port_options(parts_.shared.config, client_port), *this) {}
+
+etcd::MemberView EtcdDoor::view() const {
+  const auto status = parts_.shared.board.read();
+  return {.has_leader = static_cast<bool>(status->replica.core.leader),
+          .term = status->replica.core.term,
+          .revision = status->replica.position.revision,
+          .db_bytes = db_bytes(parts_.shared),
+          .db_quota_bytes = db_quota_bytes(parts_.shared)};
+}
+
+client::MemberStatus EtcdDoor::status() const {
+  return status_of(parts_.shared, parts_.http_address, true);
+}
+
+etcd::Page EtcdDoor::page(const std::string& url) const {
+  Page page = http_.page(url);
+  if (url == "/metrics") page.body += client::metrics_of(parts_.pipeline.report());
+  return {page.status, std::move(page.body), page.type};
+}
+
+std::unique_ptr<etcd::Store> EtcdDoor::open(const etcd::Login& login,
+                                            const std::shared_ptr<void>& connection) {
+  Caller caller{.author = {.user = login.token.empty() ? login.user : ""},
+                .address = login.address,
+                .connection = std::static_pointer_cast<Connection>(connection),
+                .uncertified = login.uncertified};
+  return make_etcd_store(loop_.timer(), clients_, std::move(caller), login.token);
+}
+
+void EtcdDoor::audit(const std::string& from, const std::string& call, int outcome) {
+  parts_.shared.lines.write(LogLevel::kInfo, audit_of(outcome),
+                            {{"from", from},
+                             {"what", "etcd " + call},
+                             {"outcome", outcome == 0 ? "ok" : "gRPC " + std::to_string(outcome)}});
+}
+
+}  // namespace server

@@ -1,0 +1,36 @@
+// What stands behind the port for clients of etcd (etcd/host.h): this member, and its pipeline.
+// Door thread.
+#pragma once
+
+#include "etcd/port.h"
+#include "server/door/client_door.h"
+#include "server/door/http_door.h"
+
+namespace server {
+
+class EtcdDoor final : private etcd::Host {
+ public:
+  /// `client_port`: the number of it. Requires: the configuration has `listen_etcd`.
+  EtcdDoor(net::Loop& loop, ClientDoor& clients, const HttpDoor& http, std::uint16_t client_port);
+
+  etcd::Port& port() { return port_; }
+
+ private:
+  etcd::MemberView view() const override;
+  client::MemberStatus status() const override;
+  bool checks_rights() const override { return parts_.shared.rights.read()->enabled; }
+  std::string forwarding_error() const override { return parts_.pipeline.forwarder().error(); }
+  etcd::Page page(const std::string& url) const override;
+  std::shared_ptr<void> connect() override { return std::make_shared<Connection>(); }
+  std::unique_ptr<etcd::Store> open(const etcd::Login& login,
+                                    const std::shared_ptr<void>& connection) override;
+  void audit(const std::string& from, const std::string& call, int outcome) override;
+
+  net::Loop& loop_;
+  ClientDoor& clients_;
+  const ClientDoor::Parts& parts_;
+  const HttpDoor& http_;
+  etcd::Port port_;
+};
+
+}  // namespace server

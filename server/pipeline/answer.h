@@ -1,0 +1,38 @@
+// The answer to a call, whether this member has made it or the leader. Door thread.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "client/outcome.h"
+#include "server/replica/ports.h"
+#include "server/status/shared.h"
+
+namespace server {
+
+/// `session` is the one that was opened.
+struct Answer : client::Outcome {
+  bool is_reply = false;       // the status is that of an entry that was applied
+  bool lacks_results = false;  // they did not fit into the message
+  base::MemberId leader;       // whom to ask instead; zero: unknown
+  base::Index index;           // of its entry; zero: it has none here
+  std::vector<LeaseTime> leases;
+  std::shared_ptr<void> counted;  // as RequestOutcome::counted
+  /// What a long read has seen. More of it can be read (Reader::read).
+  std::shared_ptr<kv::StateSnapshot> state;
+};
+
+Answer answer_of(RequestOutcome&& outcome, const Shared& shared);
+/// An answer that is given without asking the loop.
+Answer answer_of(base::Status status, const Shared& shared);
+
+/// The header for answers that are given without asking the loop.
+Header header_of(const Shared& shared);
+/// The same, for a state that stands at `position`.
+Header header_of(const Shared& shared, const kv::Position& position);
+/// With the addresses of the flags where the configuration has none.
+std::vector<schema::Member> members_of(const raft::Configuration& configuration,
+                                       const Shared& shared);
+
+}  // namespace server

@@ -1,0 +1,162 @@
+#include "server/pipeline/forwarder.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/clock.h"
+
+namespace server {
+namespace {
+
+using base::Code;
+
+/// For a dial and for a ping. It doubles with each connection that falls silent.
+constexpr std::uint64_t kPatienceMs = 1000, kMaxPatienceMs = 16'000;
+/// A leader that has handed over still answers what it has applied. A repeated write would lose
+/// large results.
+constexpr std::uint64_t kFarewellMs = 50;
+constexpr std::uint64_t kCheckAgainMs = 200;
+/// A failure that lasts so long is no failover.
+constexpr std::uint64_t kErrorAfterMs = 2000;
+
+std::string name_of(const Call& call) {
+  const Caller& caller = *call.caller;
+  if (call.is<LogInRequest>()) return "machine " + host_of(caller);
+  const std::string lane = call.is<LeasesRequest>() ? "leases " : "";
+  if (!caller.token.empty()) return lane + "token " + caller.token;
+  return caller.author.user.empty() ? lane : lane + "user " + caller.author.user;
+}
+
+client::IdentityPtr identity_of(const Caller& caller) {
+  if (caller.author.user.empty()) return nullptr;
+  auto identity = std::make_shared<client::Identity>();
+  identity->token = caller.token;
+  if (caller.token.empty()) identity->speaks_for = caller.author.user;
+  return identity;
+}
+
+}  // namespace
+
+Forwarder::Forwarder(net::Loop& loop, Shared& shared, bool checks,
+                     LeaderConnection::Answered answered)
+    : loop_(loop), shared_(shared), checks_(checks), answered_(std::move(answered)) {}
+
+void Forwarder::follow(base::MemberId leader) {
+  if (!leader || leader == leader_) return;
+  const std::uint64_t until_ms = base::boot_ms() + kFarewellMs + round_trip_ms_;
+  for (auto& [name, each] : std::exchange(connections_, {}))
+    retired_.emplace_back(std::move(each), until_ms);
+  leader_ = leader;
+  routes_.clear();
+  patience_ms_ = kPatienceMs * shared_.config.time_scale;
+  failed_since_ms_ = next_check_ms_ = 0;
+}
+
+void Forwarder::find_routes() {
+  const auto status = shared_.board.read();
+  const raft::CoreStatus& core = status->replica.core;
+  std::vector<LeaderConnection::Route> routes;
+  for (const schema::Member& each : members_of(core.configuration, shared_)) {
+    if (each.id != leader_) continue;
+    const auto moved = moved_to(*status, leader_);
+    const std::string client =
+        moved ? known_member(shared_, leader_).client_address : each.client_address;
+    routes.push_back({leader_, moved ? moved->to_string() : each.peer_address, true});
+    if (!client.empty()) routes.push_back({leader_, client, false});
+    reports_[leader_].address = routes.back().address;
+  }
+  const auto peer = std::ranges::find(core.peers, leader_, &raft::PeerStatus::id);
+  const bool may_be_old =
+      peer == core.peers.end() || peer->progress.max_cluster_version == kv::kFirstClusterVersion;
+  const bool by_client_port = routes_.empty() ? may_be_old : !routes_.front().is_peer_port;
+  if (by_client_port) std::ranges::reverse(routes);
+  routes_ = std::move(routes);
+}
+
+/// Null if the leader has no known address, or there are too many connections.
+LeaderConnection* Forwarder::connection(const std::string& name, const Caller& caller) {
+  if (const auto found = connections_.find(name); found != connections_.end())
+    return found->second.get();
+  find_routes();
+  if (routes_.empty() || connections_.size() >= kMaxConnections) return nullptr;
+  auto made = std::make_unique<LeaderConnection>(
+      loop_, shared_, routes_.front(), identity_of(caller), patience_ms_,
+      [this, &report = reports_[leader_]](std::uint64_t attempt, Answer&& answer) {
+        report.answered += answer.status.is_ok();
+        report.refused += answer.status.code() == Code::kOverloaded;
+        answered_(attempt, std::move(answer));
+      });
+  return connections_.emplace(name, std::move(made)).first->second.get();
+}
+
+void Forwarder::send(const CallPtr& call, base::MemberId leader) {
+  follow(leader);
+  // A login needs no identity, and that of one caller must not be taken for all of its machine.
+  LeaderConnection* to =
+      connection(name_of(*call), call->is<LogInRequest>() ? Caller() : *call->caller);
+  if (to == nullptr || to->is_closed()) {
+    const std::string why = to != nullptr     ? to->reason()
+                            : routes_.empty() ? "the address of the leader is not known"
+                                              : "too many users call at once";
+    return answered_(call->attempt, answer_of({Code::kUnavailable, why}, shared_));
+  }
+  ++reports_[leader_].sent;
+  to->add(call);
+  if (unflushed_.empty() || unflushed_.back() != to) unflushed_.push_back(to);
+}
+
+void Forwarder::flush() {
+  for (LeaderConnection* each : std::exchange(unflushed_, {})) each->flush();
+}
+
+void Forwarder::note_closed(const LeaderConnection& closed, std::uint64_t now_ms) {
+  if (failed_since_ms_ == 0) failed_since_ms_ = now_ms;
+  failure_ = closed.route().address + ": " + closed.reason();
+  if (closed.was_silent()) patience_ms_ = std::min(2 * patience_ms_, kMaxPatienceMs);
+  if (!routes_.empty() && routes_.front().is_peer_port == closed.route().is_peer_port)
+    std::ranges::reverse(routes_);
+}
+
+void Forwarder::tick(std::uint64_t now_ms) {
+  flush();
+  const base::MemberId leader = shared_.board.read()->replica.core.leader;
+  follow(leader);
+  if (checks_ && leader && leader != shared_.config.self && now_ms >= next_check_ms_) {
+    next_check_ms_ = now_ms + kCheckAgainMs;
+    (void)connection("", {});
+  }
+  const std::uint64_t idle_ms = connections_.size() >= kMaxConnections ? 0 : kIdleMs;
+  bool any_is_open = false;
+  std::erase_if(connections_, [&](const auto& each) {
+    LeaderConnection& to = *each.second;
+    const bool stays = checks_ && each.first.empty();
+    to.tick(now_ms, stays);
+    if (to.is_closed()) note_closed(to, now_ms);
+    if (to.is_open()) round_trip_ms_ = to.round_trip_ms();
+    any_is_open = any_is_open || to.is_open();
+    return to.is_closed() || (!stays && to.is_idle() && now_ms > to.used_ms() + idle_ms);
+  });
+  if (any_is_open || !leader) failed_since_ms_ = 0;
+  std::erase_if(retired_, [&](const auto& each) {
+    if (now_ms >= each.second) each.first->close("another member leads");
+    return each.first->is_closed();
+  });
+}
+
+std::string Forwarder::error() const {
+  const std::uint64_t after_ms = kErrorAfterMs * shared_.config.time_scale;
+  if (!has_failed() || base::boot_ms() < failed_since_ms_ + after_ms) return "";
+  return "this member cannot forward writes to the leader " + known_member(shared_, leader_).name +
+         " (" + failure_ + "): check the network between them";
+}
+
+std::vector<client::EndpointReport> Forwarder::report() const {
+  std::vector<client::EndpointReport> all;
+  for (const auto& [id, report] : reports_) {
+    all.push_back(report);
+    if (id == leader_ && has_failed()) all.back().breaker = client::Breaker::kOpen;
+  }
+  return all;
+}
+
+}  // namespace server

@@ -1,0 +1,66 @@
+// Passes managed calls to the leader that Raft knows. Each identity has a connection of its own, so
+// the leader decides what it may do. Door thread.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "server/pipeline/leader_connection.h"
+
+namespace server {
+
+/// The peer port is tried first, unless the leader may be one of 0.1.0. If one port fails, the
+/// other is tried.
+///
+/// Questions about leases have connections of their own, so that they wait behind no large write.
+/// So have the logins of each machine: the leader takes connections in turns (password_turns.h).
+class Forwarder {
+ public:
+  static constexpr std::size_t kMaxConnections = 1000;
+  static constexpr std::uint64_t kIdleMs = 60'000;
+
+  /// With `checks`, one connection stays open and is pinged, so that error() knows without a call.
+  Forwarder(net::Loop& loop, Shared& shared, bool checks, LeaderConnection::Answered answered);
+
+  /// The answer may come at once. The call leaves with the next flush().
+  void send(const CallPtr& call, base::MemberId leader);
+  void flush();
+  void tick(std::uint64_t now_ms);
+
+  /// Why the leader has not been reached for a while. Empty: it is, or there is none.
+  std::string error() const;
+  bool has_failed() const { return failed_since_ms_ != 0; }
+  std::uint64_t round_trip_ms() const { return round_trip_ms_; }
+  /// For each member that has led, by its address.
+  std::vector<client::EndpointReport> report() const;
+
+ private:
+  using ConnectionPtr = std::unique_ptr<LeaderConnection>;
+
+  void follow(base::MemberId leader);
+  void find_routes();
+  LeaderConnection* connection(const std::string& name, const Caller& caller);
+  void note_closed(const LeaderConnection& closed, std::uint64_t now_ms);
+
+  net::Loop& loop_;
+  Shared& shared_;
+  const bool checks_;
+  const LeaderConnection::Answered answered_;
+  base::MemberId leader_;                        // the last one that was known
+  std::vector<LeaderConnection::Route> routes_;  // the first one is in use
+  std::uint64_t patience_ms_ = 0;
+  std::uint64_t round_trip_ms_ = 0;
+  std::uint64_t failed_since_ms_ = 0;  // 0: no connection has failed since one was last open
+  std::string failure_;
+  std::uint64_t next_check_ms_ = 0;
+  std::map<std::string, ConnectionPtr> connections_;
+  std::vector<LeaderConnection*> unflushed_;
+  /// Those to an earlier leader, and when each is closed.
+  std::vector<std::pair<ConnectionPtr, std::uint64_t>> retired_;
+  std::map<base::MemberId, client::EndpointReport> reports_;
+};
+
+}  // namespace server

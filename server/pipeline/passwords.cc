@@ -1,0 +1,116 @@
+#include "server/pipeline/passwords.h"
+
+#include <utility>
+
+#include "base/clock.h"
+#include "net/password.h"
+#include "server/pipeline/tokens.h"
+
+namespace server {
+namespace {
+
+using base::Code;
+using base::Status;
+
+/// The names for which passwords are tried that belong to nobody take as long as all others.
+constexpr char kNoPassword[] = "";
+/// For so long, the same password gets the same token again.
+constexpr std::uint64_t kProofMs = 3'600'000;
+/// After so many others it is forgotten. To compare with it is quick, which would help to guess.
+constexpr int kMaxMisses = 20;
+
+}  // namespace
+
+Passwords::Passwords(Shared& shared, Background thread, Fresh fresh, Done done)
+    : shared_(shared),
+      thread_(std::move(thread)),
+      fresh_(std::move(fresh)),
+      done_(std::move(done)),
+      failed_logins_(shared.lines) {}
+
+/// Without the own token, which never leaves this process, nobody can compute it.
+std::string Passwords::quick_hash(const LogInRequest& login) const {
+  return net::hash_token(shared_.own_token + login.user + '\0' + login.password);
+}
+
+std::optional<std::string> Passwords::known_token(const LogInRequest& login) {
+  const auto known = proofs_.find(login.user);
+  if (known == proofs_.end()) return std::nullopt;
+  if (known->second.hash != quick_hash(login)) {
+    if (++known->second.misses == kMaxMisses) proofs_.erase(known);
+    return std::nullopt;
+  }
+  const auto found = find_login(shared_, known->second.token);
+  if (found && found->is_ok() && base::boot_ms() < known->second.until_ms)
+    return known->second.token;
+  proofs_.erase(known);
+  return std::nullopt;
+}
+
+void Passwords::remember(const LogInRequest& login, std::string token) {
+  proofs_[login.user] = {quick_hash(login), std::move(token), base::boot_ms() + kProofMs};
+}
+
+void Passwords::add(const CallPtr& call) {
+  const Caller& caller = *call->caller;
+  const auto* login = std::get_if<LogInRequest>(&call->body);
+  const std::string& name = login != nullptr ? login->user : caller.author.user;
+  // All names that belong to nobody share a queue. Otherwise invented names would get most turns.
+  const bool is_user = shared_.rights.read()->users.contains(name);
+  const std::string who = host_of(caller) + '\n' + (is_user ? name : "");
+  calls_.emplace(++last_id_, call);
+  if (const auto crowded_out = turns_.add(who, caller.connection->passwords++, last_id_)) {
+    done_(calls_.extract(*crowded_out).mapped(),
+          {{Code::kOverloaded, "too many passwords from this machine wait"}});
+  }
+  begin_next();
+}
+
+void Passwords::begin_next() {
+  while (const auto id = turns_.take()) {
+    if (calls_.at(*id)->has_ended()) {
+      calls_.erase(*id);
+      turns_.ended();
+      continue;
+    }
+    // A new leader may not know a new user yet.
+    fresh_([this, id = *id](const Status& told) {
+      if (!told.is_ok()) return end(id, {told});
+      const Call& call = *calls_.at(id);
+      if (call.is<LogInRequest>()) return check(id, std::get<LogInRequest>(call.body));
+      const Status may = kv::check(*shared_.rights.read(), call.caller->author);
+      may.is_ok() ? hash(id, std::get<HashRequest>(call.body).password) : end(id, {may});
+    });
+  }
+}
+
+void Passwords::hash(std::uint64_t id, const std::string& password) {
+  const auto made = std::make_shared<std::string>();
+  thread_([made, password] { *made = net::hash_password(password); },
+          [this, id, made] {
+            end(id, {Status::ok(), std::move(*made)});
+          });
+}
+
+void Passwords::check(std::uint64_t id, const LogInRequest& login) {
+  const RightsBoard::Copy rights = shared_.rights.read();
+  const auto user = rights->users.find(login.user);
+  const bool known = user != rights->users.end();
+  const base::Index password_set = known ? user->second.password_set : base::Index();
+  const std::string hash = known ? user->second.password : kNoPassword;
+  const auto fits = std::make_shared<bool>(false);
+  thread_([fits, hash, password = login.password] { *fits = net::is_password(password, hash); },
+          [this, id, fits, password_set, name = login.user] {
+            if (*fits) return end(id, {.status = Status::ok(), .password_set = password_set});
+            failed_logins_.add(*calls_.at(id)->caller, name, base::boot_ms());
+            end(id, {{Code::kUnauthenticated, "the name or the password is wrong"}});
+          });
+}
+
+void Passwords::end(std::uint64_t id, Worked worked) {
+  turns_.ended();
+  done_(calls_.extract(id).mapped(), std::move(worked));
+  begin_next();
+}
+
+}  // namespace server

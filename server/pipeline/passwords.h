@@ -1,0 +1,66 @@
+// Logins, and passwords that are to be stored. Their hashes are slow on purpose, so a thread of its
+// own computes them, and those who wait take turns (password_turns.h). Door thread.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <unordered_map>
+
+#include "server/pipeline/audit.h"
+#include "server/pipeline/call.h"
+#include "server/pipeline/password_turns.h"
+#include "server/pipeline/ports.h"
+
+namespace server {
+
+class Passwords {
+ public:
+  /// Calls its argument later: once this member's rights are as new as the call, or with why they
+  /// are not.
+  using Fresh = std::function<void(std::function<void(const base::Status&)> then)>;
+  struct Worked {
+    base::Status status;
+    std::string hash{};          // of a HashRequest
+    base::Index password_set{};  // of a user who has logged in
+  };
+  using Done = std::function<void(const CallPtr& call, Worked worked)>;
+
+  Passwords(Shared& shared, Background thread, Fresh fresh, Done done);
+
+  /// Hashes or checks the password of the call, unless the call ends before its turn.
+  void add(const CallPtr& call);
+  /// The token that this password has got before, if it is still valid. So whoever logs in again
+  /// and again needs no turn and no entry in the log.
+  std::optional<std::string> known_token(const LogInRequest& login);
+  void remember(const LogInRequest& login, std::string token);
+  void tick(std::uint64_t now_ms) { failed_logins_.tick(now_ms); }
+
+ private:
+  /// What is remembered of a password that was right.
+  struct Proof {
+    std::string hash, token;
+    std::uint64_t until_ms = 0;
+    int misses = 0;  // other passwords that were tried since
+  };
+
+  std::string quick_hash(const LogInRequest& login) const;
+  void begin_next();
+  void hash(std::uint64_t id, const std::string& password);
+  void check(std::uint64_t id, const LogInRequest& login);
+  void end(std::uint64_t id, Worked worked);
+
+  Shared& shared_;
+  const Background thread_;
+  const Fresh fresh_;
+  const Done done_;
+  PasswordTurns turns_;
+  std::unordered_map<std::uint64_t, CallPtr> calls_;  // by the numbers that turns_ has
+  std::uint64_t last_id_ = 0;
+  std::map<std::string, Proof> proofs_;  // by user
+  FailedLogins failed_logins_;
+};
+
+}  // namespace server

@@ -1,0 +1,180 @@
+// The one way of all calls, whichever protocol has brought them. A door decodes a call, and gets
+// its answer back. Door thread.
+//
+//   Cap'n Proto --+                                             +-> loop -> apply -> reader
+//                 +-> admission -> rights -> turn -> session ---+
+//   gRPC, JSON ---+                            ^                +-> forwarder -> the leader
+//                                              +------- retry -------+
+//
+// Sessions, forwarding and retries are for managed calls only (call.h). A call meets these limits:
+//
+// | Limit | What it bounds |
+// |---|---|
+// | AdmissionLimits, kMaxLeaseCalls | calls under way, of one connection and of all |
+// | kv::Limits | keys, values and operations of one transaction |
+// | TurnLimits | work of long calls under way; connections take turns |
+// | LoopThread::kRequestBytes | requests that wait for the loop thread |
+// | ReplicaOptions::pending_requests, pending_bytes | requests that the replica works on |
+// | raft::Options::uncommitted_bytes | writes that are not committed yet |
+//
+// pipeline.cc has the way there, pipeline_answers.cc the way back, and pipeline_rights.cc who may
+// go on.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <unordered_map>
+#include <unordered_set>
+#include <vector>
+
+#include <kj/async.h>
+
+#include "server/pipeline/admission.h"
+#include "server/pipeline/call.h"
+#include "server/pipeline/forwarder.h"
+#include "server/pipeline/identities.h"
+#include "server/pipeline/passwords.h"
+#include "server/pipeline/ports.h"
+#include "server/pipeline/read_lag.h"
+#include "server/pipeline/reader.h"
+#include "server/pipeline/recovered_rights.h"
+#include "server/pipeline/request_traces.h"
+#include "server/pipeline/sessions.h"
+#include "server/pipeline/turns.h"
+#include "server/status/node_metrics.h"
+
+namespace server {
+
+struct PipelineOptions {
+  kv::Limits limits;
+  AdmissionLimits admission;
+  bool turns = true;  // false: calls that may take long do not take turns
+  RecoveredRights recovered_rights;
+};
+
+/// Invariants:
+/// - Each call gets one answer, at its deadline at the latest. That of a managed call moves while
+///   the call waits behind others that succeed, or is being read.
+/// - No answer says "not applied" after an attempt that may have been applied.
+/// - The calls of one turn of the event loop reach the loop thread together.
+/// - The loop only gets requests that kv::validate has accepted.
+class Pipeline {
+ public:
+  /// etcd's own limit: 5 s, and twice its election timeout.
+  static constexpr std::uint32_t kManagedTimeoutMs = 7000;
+  static constexpr std::uint32_t kMaxTimeoutMs = 60'000;
+  /// Questions about leases need no admission, so that a flood of writes delays no renewal.
+  static constexpr std::size_t kMaxLeaseCalls = 4096;
+
+  Pipeline(net::Loop& loop, PipelineOptions options, Shared& shared, PipelinePorts ports,
+           DoorCounters& counters);
+
+  /// The answer may come at once. A call that is not managed is admitted: its door asks
+  /// admission() first, before it decodes the call.
+  void begin(const CallPtr& call);
+  /// Nobody waits for the answer. A call that was sent counts for its connection until it ends.
+  void cancel(const CallPtr& call);
+  void answer(std::vector<ClientAnswer> answers);
+  /// Call this every 10 ms. While is_idle(), it may be rarer.
+  void tick(std::uint64_t now_ms);
+  bool is_idle() const { return calls_.empty() && identities_.is_idle(); }
+
+  /// Calls `then` later: once this member has applied all that anybody was told by now, or with why
+  /// it cannot.
+  void with_fresh_rights(std::function<void(const base::Status&)> then);
+  /// Whether a restart may have taken a change of this user's rights back (recovered_rights.h).
+  bool rights_may_be_lost(const kv::Author& author) const;
+  /// To be called now and then while a token is in use. Some clients of etcd log in only once.
+  void renew_token(const CallerPtr& caller);
+
+  Admission& admission() { return admission_; }
+  Identities& identities() { return identities_; }
+  Reader& reader() { return reader_; }
+  const Forwarder& forwarder() const { return forwarder_; }
+  const RequestTraces& traces() const { return traces_; }
+  /// The managed calls of this member, and those that it has forwarded to each leader.
+  std::vector<client::EndpointReport> report() const;
+
+ private:
+  using Stage = Call::Stage;
+  struct Batch {
+    std::vector<ClientRequest> requests;
+    std::size_t size_bytes = 0;
+  };
+  struct Sent {
+    CallPtr call;
+    std::uint64_t at_ms = 0;
+  };
+
+  // pipeline.cc
+  void begin_own(Call::Body body, CallerPtr caller, bool managed,
+                 std::function<void(Answer&&)> done);
+  void admit(const CallPtr& call);
+  void admit_waiting(Connection& connection);
+  void dispatch(const CallPtr& call);
+  bool has_turn(const CallPtr& call);
+  Turns& turns_of(const Call& call);
+  void give_turns(Turns& turns);
+  bool goes_to_leader(const Call& call, base::MemberId leader) const;
+  std::uint64_t max_wait_ms(const Call& call) const;
+  void note_sent(const CallPtr& call, Stage stage);
+  void send(const CallPtr& call, ClientRequest request);
+  void send_batch(Batch& batch, const PipelinePorts::Send& port);
+  void plan_flush();
+  void flush();
+  // pipeline_rights.cc
+  bool is_allowed(const CallPtr& call);
+  void ask_for_fresh_rights();
+  void use_password(const CallPtr& call, base::MemberId leader);
+  void password_worked(const CallPtr& call, Passwords::Worked worked);
+  // pipeline_answers.cc
+  void answered(std::uint64_t attempt, Answer&& answer,
+                std::shared_ptr<UnfinishedRead> unfinished = nullptr);
+  void finish_read(const CallPtr& call, Answer&& answer, UnfinishedRead& unfinished);
+  void settle(const CallPtr& call, Answer&& answer);
+  void fail(const CallPtr& call, base::Status status);
+  bool retries(const CallPtr& call, const Answer& answer);
+  void wake_at(Call& call, std::uint64_t at_ms);
+  void look_at(const CallPtr& call, std::uint64_t now_ms);
+  void time_out(const CallPtr& call);
+  void end(const CallPtr& call, Answer&& answer);
+  void end_turn(Call& call);
+  void record(const Call& call, const Answer& answer);
+
+  const PipelineOptions options_;
+  Shared& shared_;
+  const PipelinePorts ports_;
+  DoorCounters& counters_;
+  Admission admission_;
+  /// Long reads let entries pass. So there may be more of them than of writes.
+  Turns read_turns_{{.least_us = 100'000, .most_us = 1'600'000}};
+  Turns write_turns_{{.least_us = 50'000, .most_us = 300'000}};
+  RequestTraces traces_;
+  Identities identities_;
+  Passwords passwords_;
+  Sessions sessions_;
+  Reader reader_;
+  Forwarder forwarder_;
+  ReadLag lag_;
+
+  std::uint64_t last_id_ = 0;                         // of calls and of their attempts
+  std::unordered_map<std::uint64_t, CallPtr> calls_;  // that have not ended
+  std::unordered_map<std::uint64_t, Sent> sent_;      // by attempt, until its answer comes
+  std::size_t lease_calls_ = 0, range_reads_ = 0, asked_for_rights_ = 0;
+  std::uint64_t next_look_ms_ = UINT64_MAX;  // no call needs tick() before
+  std::uint64_t led_ms_ = 0;                 // when a leader was last known
+  base::Index told_;                         // the newest entry that a managed call has seen
+  client::EndpointReport own_report_;
+  std::unordered_set<std::string> renewals_;  // tokens whose renewal is under way
+
+  // For the next flush().
+  std::vector<std::shared_ptr<Connection>> roomy_;  // they have calls that may be admitted now
+  std::vector<std::function<void(const base::Status&)>> awaiting_rights_;
+  Batch batch_, lease_batch_;
+  bool flush_planned_ = false;
+  kj::TaskSet tasks_;  // last, so that its tasks go before what they use
+};
+
+}  // namespace server

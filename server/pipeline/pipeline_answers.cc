@@ -1,0 +1,255 @@
+// The way back: what an answer, or the lack of one, means for a call.
+#include <algorithm>
+#include <utility>
+
+#include "base/clock.h"
+#include "client/call.h"
+#include "kv/size.h"
+#include "server/pipeline/pipeline.h"
+
+namespace server {
+namespace {
+
+using base::Code;
+using base::Status;
+
+/// A managed call that has waited so long for a leader ends before its deadline.
+constexpr std::uint64_t kLeaderlessMs = 1500;
+/// The pause before a retry doubles up to the last of these if the member is overloaded.
+constexpr std::uint64_t kFirstPauseMs = 5, kMaxPauseMs = 20, kMaxOverloadPauseMs = 200;
+constexpr std::size_t kMaxLongReads = 192;
+
+/// Whether entries wait behind one that takes long, such as a large delete, and apply goes on.
+bool is_applying_long(const Shared& shared) {
+  constexpr std::uint64_t kLongUs = 1'000'000;
+  if (shared.apply_backlog.waits_us() < kLongUs) return false;
+  const auto status = shared.board.read();
+  return status->replica.core.leader && !status->replica.core.stalled;
+}
+
+}  // namespace
+
+void Pipeline::answer(std::vector<ClientAnswer> answers) {
+  for (ClientAnswer& each : answers) {
+    auto unfinished = std::move(each.outcome.unfinished);
+    answered(each.id, answer_of(std::move(each.outcome), shared_), std::move(unfinished));
+  }
+}
+
+void Pipeline::answered(std::uint64_t attempt, Answer&& answer,
+                        std::shared_ptr<UnfinishedRead> unfinished) {
+  const auto found = sent_.extract(attempt);
+  CHECK(!found.empty(), "each request is answered once");
+  const CallPtr& call = found.mapped().call;
+  if (call->attempt != attempt) {  // a read that has gone to the leader meanwhile
+    const std::uint64_t now_ms = base::boot_ms();
+    return lag_.waited(now_ms - found.mapped().at_ms, now_ms);
+  }
+  call->attempt = 0;
+  call->wake_ms = UINT64_MAX;
+  if (call->has_ended()) return end_turn(*call);
+  if (call->stage == Stage::kLoop && call->managed) {
+    own_report_.answered += answer.status.is_ok();
+    own_report_.refused += answer.status.code() == Code::kOverloaded;
+  }
+  if (unfinished != nullptr) return finish_read(call, std::move(answer), *unfinished);
+  if (const auto* login = std::get_if<LogInRequest>(&call->body);
+      login != nullptr && call->stage == Stage::kLoop && answer.status.is_ok()) {
+    answer.secret = call->token + "." + std::to_string(answer.index.value);
+    passwords_.remember(*login, answer.secret);
+  }
+  settle(call, std::move(answer));
+}
+
+void Pipeline::finish_read(const CallPtr& call, Answer&& answer, UnfinishedRead& unfinished) {
+  if (call->done == nullptr) return end(call, std::move(answer));
+  call->stage = Stage::kReader;
+  // Only reads of ranges have waited for a turn. But many large values make a long read, too.
+  if (!call->reads_range && reader_.waiting() >= kMaxLongReads)
+    return fail(call, {Code::kOverloaded, "too many long reads are in progress"});
+  if (call->managed) {
+    answer.state = std::move(unfinished.state);
+    call->deadline_ms = base::boot_ms() + kMaxTimeoutMs;
+  }
+  const auto is_wanted = [call] {
+    if (call->managed) call->deadline_ms = base::boot_ms() + kMaxTimeoutMs;
+    return !call->has_ended();
+  };
+  reader_.finish(std::move(unfinished.reading),
+                 {call->caller->connection.get(), is_wanted,
+                  [this, call, answer = std::move(answer)](auto result) mutable {
+                    if (call->has_ended()) return;
+                    if (!result) return fail(call, result.status());
+                    answer.result = std::move(result).value();
+                    answer.counted = ports_.apply.count(kv::size_bytes(answer.result));
+                    settle(call, std::move(answer));
+                  }});
+}
+
+void Pipeline::fail(const CallPtr& call, Status status) {
+  settle(call, answer_of(std::move(status), shared_));
+}
+
+/// An attempt has ended.
+void Pipeline::settle(const CallPtr& call, Answer&& answer) {
+  if (!call->managed) return end(call, std::move(answer));
+  if (retries(call, answer)) return;
+  const Status& status = answer.status;
+  const bool is_final =
+      status.is_ok() || answer.is_reply || client::is_recorded_outcome(status.code());
+  if (!call->has_effect() && status.applied() == base::Applied::kUnknown) {
+    answer.status = {Code::kUnavailable, status.to_string()};
+  } else if (!is_final && !call->unknown.is_ok()) {
+    answer.status = call->unknown;
+  }
+  end(call, std::move(answer));
+}
+
+/// Plans another attempt of a managed call, if that can help.
+bool Pipeline::retries(const CallPtr& call, const Answer& answer) {
+  const Code code = answer.status.code();
+  if (auto* read = std::get_if<ReadRequest>(&call->body)) {
+    // A write is answered once the leader has applied it. This member may not have.
+    const bool is_stale = read->serializable && answer.header.applied < call->min_applied &&
+                          (code == Code::kOk || code == Code::kFutureRevision) &&
+                          shared_.board.read()->replica.core.leader;
+    if (is_stale && call->done != nullptr) {
+      read->serializable = false;
+      dispatch(call);
+      return true;
+    }
+    call->prefers_leader = call->stage == Stage::kLoop && code != Code::kOverloaded;
+  }
+  if (code == Code::kOk) return false;
+  if (call->is<kv::Write>() && (code == Code::kUnknownSession || code == Code::kSequenceReused)) {
+    // The second one proves that no attempt was applied. After the first, nobody can tell.
+    if (code == Code::kSequenceReused) call->unknown = {};
+    sessions_.release(*call, true);
+    if (!call->unknown.is_ok()) return false;
+  } else if (!answer.status.retryable() || code == Code::kDiskFull) {
+    return false;
+  } else if (call->has_effect() && answer.status.applied() == base::Applied::kUnknown) {
+    call->unknown = answer.status;
+  } else {
+    call->refusal = answer.status;
+  }
+  const std::uint64_t now_ms = base::boot_ms();
+  const bool is_leaderless = now_ms >= std::max(led_ms_, call->began_us / 1000) +
+                                           kLeaderlessMs * shared_.config.time_scale +
+                                           8 * forwarder_.round_trip_ms();
+  if (call->done == nullptr || call->local || (is_leaderless && call->unknown.is_ok()))
+    return false;
+  call->stage = Stage::kRetry;
+  wake_at(*call, now_ms + std::min(kFirstPauseMs << std::min(call->retries++, 8U),
+                                   code == Code::kOverloaded ? kMaxOverloadPauseMs : kMaxPauseMs));
+  return true;
+}
+
+void Pipeline::wake_at(Call& call, std::uint64_t at_ms) {
+  call.wake_ms = at_ms;
+  next_look_ms_ = std::min(next_look_ms_, at_ms);
+}
+
+/// Its deadline or its wake_ms has come.
+void Pipeline::look_at(const CallPtr& call, std::uint64_t now_ms) {
+  if (call->has_ended()) return;
+  const bool is_queued = call->stage == Stage::kAdmission || call->stage == Stage::kTurn ||
+                         call->refusal.code() == Code::kOverloaded;
+  if (call->managed && is_queued && call->unknown.is_ok() && call->done != nullptr) {
+    call->deadline_ms =
+        std::max(call->deadline_ms, call->caller->connection->answered_ms + call->timeout_ms);
+  }
+  if (call->managed && call->done != nullptr && is_applying_long(shared_) &&
+      now_ms + call->timeout_ms <= call->began_us / 1000 + kMaxTimeoutMs) {
+    call->deadline_ms = std::max(call->deadline_ms, now_ms + call->timeout_ms);
+  }
+  if (now_ms >= call->deadline_ms) return time_out(call);
+  if (now_ms < call->wake_ms) return;
+  call->wake_ms = UINT64_MAX;
+  if (call->stage == Stage::kLoop) {
+    lag_.waited(now_ms - sent_.at(call->attempt).at_ms, now_ms);
+    if (call->done == nullptr || !goes_to_leader(*call, shared_.board.read()->replica.core.leader))
+      return;
+  }
+  dispatch(call);
+}
+
+/// A call that was sent may still take effect. All others have none any more.
+void Pipeline::time_out(const CallPtr& call) {
+  counters_.timed_out_calls += call->admitted && !call->is<LeasesRequest>();
+  Status status(Code::kTimeoutBeforeSend, "not answered in time; the call had no effect");
+  // A lease may have been renewed all the same. That is harmless: its holder then believes that
+  // less time is left than there is, and asks again.
+  const bool is_under_way = call->attempt != 0 && (call->has_effect() || call->managed);
+  if (is_under_way || !call->unknown.is_ok()) {
+    status = {Code::kTimeout, "not answered in time"};
+  } else if (!call->refusal.is_ok()) {
+    status = call->refusal;
+  }
+  end(call, answer_of(std::move(status), shared_));
+}
+
+void Pipeline::cancel(const CallPtr& call) {
+  call->done = nullptr;
+  if (call->has_ended() || (call->attempt != 0 && !call->is<LeasesRequest>())) return;
+  // The read of fresh rights is its work, and a client could pile that up.
+  if (call->stage == Stage::kRights) return;
+  call->trace = 0;
+  const Status cancelled(Code::kTimeoutBeforeSend, "the client has cancelled it");
+  end(call, answer_of(call->unknown.is_ok() ? cancelled : call->unknown, shared_));
+}
+
+void Pipeline::end(const CallPtr& call, Answer&& answer) {
+  CHECK(!call->has_ended(), "a call ends once");
+  const CallPtr kept = calls_.extract(call->id).mapped();
+  // The leader audits what was forwarded to it.
+  if (call->stage != Stage::kLeader)
+    audit(shared_.lines, *call->caller, call->audit, answer.status);
+  static_assert(kCallKinds.size() == std::variant_size_v<Call::Body>);
+  const Code code = answer.status.code() > base::kLastCode ? Code::kInternal : answer.status.code();
+  counters_.answers[call->body.index()][static_cast<std::size_t>(code)] += !call->own;
+  counters_.failed_logins +=
+      call->is<LogInRequest>() && code == Code::kUnauthenticated && call->stage != Stage::kLeader;
+  call->stage = Stage::kEnded;
+  // Otherwise a client with short deadlines would fill the log with work for minutes.
+  if (call->attempt == 0 || call->is<ReadRequest>()) end_turn(*call);
+  if (call->managed && call->is<kv::Write>()) sessions_.release(*call);
+  if (call->managed && answer.status.is_ok()) told_ = std::max(told_, answer.header.applied);
+  Connection& connection = *call->caller->connection;
+  range_reads_ -= call->reads_range;
+  connection.range_reads -= call->reads_range;
+  if (call->is<LeasesRequest>()) {
+    --lease_calls_;
+  } else if (call->admitted) {
+    admission_.ended(connection.calls);
+    record(*call, answer);
+  }
+  if (!connection.unadmitted.empty()) roomy_.push_back(call->caller->connection);
+  plan_flush();
+  if (const auto done = std::exchange(call->done, nullptr)) done(std::move(answer));
+}
+
+void Pipeline::end_turn(Call& call) {
+  if (!std::exchange(call.has_turn, false)) return;
+  turns_of(call).ended(call.work_us);
+  plan_flush();
+}
+
+void Pipeline::record(const Call& call, const Answer& answer) {
+  const std::uint64_t now_us = base::boot_us();
+  const bool writes = call.has_effect() || call.is<MemberChange>();
+  const bool is_served = answer.status.is_ok() || answer.is_reply;
+  if (is_served) {
+    call.caller->connection->answered_ms = now_us / 1000;
+    (writes ? shared_.write_times : shared_.read_times).record_us(now_us - call.began_us);
+  }
+  traces_.ended({.trace = call.trace,
+                 .kind = writes ? "write" : "read",
+                 .began_us = call.began_us,
+                 .ended_us = now_us,
+                 .status = is_served ? Status::ok() : answer.status,
+                 .term = answer.header.term,
+                 .index = answer.index});
+}
+
+}  // namespace server

@@ -1,0 +1,121 @@
+// Whether a call may go on.
+//
+// The state machine decides about keys, when it applies a write or begins a read. The pipeline
+// decides about the rest, and keeps writes out of the log that would be refused in any case. It
+// knows the rights as this member's state has them, which may be old. So it never refuses by them
+// alone: it first makes a linearizable read. After that they are at least as new as the call. While
+// a restart may have taken a change of them back (recovered_rights.h), it allows nothing by them
+// alone either.
+#include <utility>
+
+#include "net/password.h"
+#include "server/pipeline/pipeline.h"
+#include "server/pipeline/requests.h"
+#include "server/pipeline/tokens.h"
+#include "storage/codec.h"
+
+namespace server {
+
+using base::Code;
+using base::Status;
+
+bool Pipeline::rights_may_be_lost(const kv::Author& author) const {
+  const RecoveredRights& recovered = options_.recovered_rights;
+  // The first question is for the empty state, and spares most members the lock of the board.
+  return !author.own && recovered.are_missing_at({}) &&
+         recovered.are_missing_at(shared_.board.read()->replica.position);
+}
+
+/// If not, the call has failed, or waits for fresh rights.
+bool Pipeline::is_allowed(const CallPtr& call) {
+  if (call->allowed) return true;
+  const bool may_be_lost = rights_may_be_lost(call->caller->author);
+  if (auto* read = std::get_if<ReadRequest>(&call->body)) {
+    if (!read->serializable || !may_be_lost) return true;
+    if (shared_.board.read()->replica.core.leader) {
+      read->serializable = false;
+      return true;
+    }
+    fail(call, {Code::kNoLeader,
+                "this member has restarted with a change of users or roles that it has not "
+                "applied yet, so it serves no reads until it has a leader"});
+    return false;
+  }
+  // The state machine could not refuse a change of the members, so old rights must not allow it. A
+  // new leader may not even know yet that rights are checked.
+  const Needs needs = needs_of(*call);
+  const bool doubts = needs == Needs::kAdministration || (needs == Needs::kUser && may_be_lost);
+  if (!doubts && check(*shared_.rights.read(), *call).is_ok()) return true;
+  call->stage = Stage::kRights;
+  with_fresh_rights([this, call](const Status& told) {
+    if (call->has_ended()) return;
+    Status status = told.is_ok() ? check(*shared_.rights.read(), *call) : told;
+    call->allowed = status.is_ok();
+    call->allowed ? dispatch(call) : fail(call, std::move(status));
+  });
+  return false;
+}
+
+void Pipeline::with_fresh_rights(std::function<void(const Status&)> then) {
+  awaiting_rights_.push_back(std::move(then));
+  plan_flush();
+}
+
+/// One read serves all that have asked in this turn.
+void Pipeline::ask_for_fresh_rights() {
+  constexpr std::size_t kMaxWaiting = 32'768;
+  if (awaiting_rights_.empty()) return;
+  const std::size_t count = awaiting_rights_.size();
+  auto tell = [this, waiting = std::exchange(awaiting_rights_, {})](Answer&& answer) {
+    asked_for_rights_ -= waiting.size();
+    for (const auto& then : waiting) then(answer.status);
+  };
+  asked_for_rights_ += count;
+  if (asked_for_rights_ > kMaxWaiting)
+    return tell(answer_of({Code::kOverloaded, "too much is queued at this member"}, shared_));
+  begin_own(ReadRequest{}, std::make_shared<Caller>(kv::Author{.own = true}), false,
+            std::move(tell));
+}
+
+// ---- Passwords and tokens ----
+
+void Pipeline::use_password(const CallPtr& call, base::MemberId leader) {
+  call->stage = Stage::kPassword;
+  if (const auto* login = std::get_if<LogInRequest>(&call->body)) {
+    if (leader != shared_.config.self)
+      return fail(call, {leader ? Code::kNotLeader : Code::kNoLeader, ""});
+    if (auto token = passwords_.known_token(*login)) {
+      Answer answer = answer_of(Status::ok(), shared_);
+      answer.secret = *std::move(token);
+      return end(call, std::move(answer));
+    }
+  }
+  passwords_.add(call);
+}
+
+/// A token leaves this member only after every later leader knows it.
+void Pipeline::password_worked(const CallPtr& call, Passwords::Worked worked) {
+  if (call->has_ended()) return;
+  const auto* login = std::get_if<LogInRequest>(&call->body);
+  if (login == nullptr || !worked.status.is_ok()) {
+    Answer answer = answer_of(std::move(worked.status), shared_);
+    answer.secret = std::move(worked.hash);
+    return settle(call, std::move(answer));
+  }
+  call->token = net::draw_token();
+  const kv::LogIn command{login->user, worked.password_set, net::hash_token(call->token)};
+  send(call, {.body = WriteRequest{storage::encode(command), true}});
+}
+
+/// A follower shows the token to the leader, which then renews it.
+void Pipeline::renew_token(const CallerPtr& caller) {
+  if (caller->token.empty() || renewals_.contains(caller->token)) return;
+  const auto renewal = login_renewal(shared_, caller->author, token_hash(caller->token));
+  if (!renewal) return;
+  renewals_.insert(caller->token);
+  const bool leads = shared_.board.read()->replica.core.role == raft::Role::kLeader;
+  begin_own(leads ? Call::Body(*renewal) : Call::Body(MemberChange()), caller, !leads,
+            [this, caller](Answer&&) { renewals_.erase(caller->token); });
+}
+
+}  // namespace server

@@ -1,0 +1,65 @@
+#include "server/pipeline/tokens.h"
+
+#include <algorithm>
+#include <cstdlib>
+
+#include "kv/rights.h"
+#include "net/password.h"
+
+namespace server {
+namespace {
+
+constexpr std::size_t kMostBytes = 100;  // real ones have about 50
+/// A member that is so many entries behind does not wait for a login.
+constexpr std::uint64_t kFarAhead = 1'000'000;
+
+/// How long ago the token was given out or last renewed. nullopt: the user has no such token.
+std::optional<std::uint64_t> age_ms(const kv::Rights& rights, const kv::Author& author,
+                                    const std::string& hash, const kv::Position& position) {
+  const auto user = rights.users.find(author.user);
+  if (user == rights.users.end()) return std::nullopt;
+  const std::vector<kv::Login>& logins = user->second.logins;
+  const auto newest = std::find_if(logins.rbegin(), logins.rend(),
+                                   [&](const kv::Login& each) { return each.hash == hash; });
+  if (newest == logins.rend()) return std::nullopt;
+  const std::uint64_t now_ms = position.time.milliseconds();
+  return now_ms - std::min(now_ms, newest->time.milliseconds());
+}
+
+}  // namespace
+
+std::optional<base::Result<kv::Author>> find_login(const Shared& shared, const std::string& token) {
+  const base::Status invalid(base::Code::kUnauthenticated, "the token is not valid any more");
+  if (token.size() > kMostBytes) return base::Result<kv::Author>(invalid);
+  const std::size_t dot = token.find('.');
+  // Read first: rights are published before the position that they belong to.
+  const kv::Position position = shared.board.read()->replica.position;
+  const std::uint64_t index =
+      dot == std::string::npos ? 0 : std::strtoull(token.c_str() + dot + 1, nullptr, 10);
+  const std::uint64_t applied = position.applied.value;
+  if (index > applied) {  // so this member cannot know it yet, and need not search for it
+    if (index - applied > kFarAhead) return base::Result<kv::Author>(invalid);
+    return std::nullopt;
+  }
+  const std::string hash = token_hash(token);
+  const RightsBoard::Copy rights = shared.rights.read();
+  // At the time 0, because kv would judge a renewed token by its first login.
+  const auto found = kv::find_login(*rights, hash, {});
+  if (found && age_ms(*rights, *found, hash, position) <= kv::kLoginLastsMs)
+    return base::Result<kv::Author>(*found);
+  return base::Result<kv::Author>(invalid);
+}
+
+std::string token_hash(const std::string& token) {
+  return net::hash_token(token.substr(0, token.find('.')));
+}
+
+std::optional<kv::LogIn> login_renewal(const Shared& shared, const kv::Author& author,
+                                       const std::string& hash) {
+  const kv::Position position = shared.board.read()->replica.position;
+  if (age_ms(*shared.rights.read(), author, hash, position).value_or(0) <= kv::kLoginLastsMs / 2)
+    return std::nullopt;
+  return kv::LogIn{author.user, author.password_set, hash};
+}
+
+}  // namespace server

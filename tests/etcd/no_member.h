@@ -1,0 +1,38 @@
+// For tests of the transports, whose methods call no store.
+#pragma once
+
+#include "etcd/backend.h"
+
+namespace etcd {
+
+class NoMember final : private Host, private kj::TaskSet::ErrorHandler {
+ public:
+  NoMember(net::Loop& loop, PortState& state) : port_{loop, options_, *this, background_} {
+    state.backend_for = [this, &state](Origin& origin, const std::string& sent, const auto&) {
+      token = sent;
+      return std::make_shared<Backend>(port_, state, origin, Login(), nullptr);
+    };
+  }
+  ~NoMember() noexcept override {}  // NOLINT(modernize-use-equals-default): a TaskSet's may throw
+
+  std::string token;  // of the last call
+
+ private:
+  MemberView view() const override { return {}; }
+  client::MemberStatus status() const override { return {}; }
+  bool checks_rights() const override { return false; }
+  std::string forwarding_error() const override { return ""; }
+  Page page(const std::string&) const override { return {}; }
+  std::shared_ptr<void> connect() override { return nullptr; }
+  std::unique_ptr<Store> open(const Login&, const std::shared_ptr<void>&) override {
+    return nullptr;
+  }
+  void audit(const std::string&, const std::string&, int) override {}
+  void taskFailed(kj::Exception&&) override {}
+
+  const PortOptions options_{};
+  kj::TaskSet background_{*this};
+  PortParts port_;
+};
+
+}  // namespace etcd
