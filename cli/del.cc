@@ -58,7 +58,7 @@ class DelVerb final : public Verb {
   Outcome remove_in_parts(BlockingClient& client) const {
     // Half of what every cluster version allows, because others may add keys between the read and
     // the deletion.
-    constexpr std::uint64_t kAtOnce = kv::Limits{}.v1_deleted_keys / 2;
+    constexpr std::uint64_t kAtOnce = kv::Limits{}.v2_deleted_keys / 2;
     kv::KeyRange left = keys_.range();
     std::uint64_t deleted = 0;
     for (;;) {

@@ -56,7 +56,7 @@ base::Status ImportedLeases::plan_move(const std::string& key, base::LeaseId fro
   if (!to) return {};
   const Gain gain = gains_[to] = {gains_[to].keys + 1, gains_[to].weight + weight};
   const auto held = static_cast<std::int64_t>(leases_[to].keys);
-  if (held + gain.keys <= static_cast<std::int64_t>(kLimits.v1_lease_keys)) return {};
+  if (held + gain.keys <= static_cast<std::int64_t>(kLimits.v2_lease_keys)) return {};
   if (!version_) {
     const base::Result<kv::ClusterVersion> version = to_.cluster_version();
     if (!version) return version.status();
@@ -68,7 +68,8 @@ base::Status ImportedLeases::plan_move(const std::string& key, base::LeaseId fro
       the_lease(to) + " would have more than " +
       std::to_string(kv::limits_at(kLimits, *version_).lease_keys) +
       " keys, which Holdfast does not allow" +
-      (is_old ? " at cluster version 1; run `holdfast upgrade finalize`, or"
+      (is_old ? " at cluster version " + std::to_string(*version_) +
+                    "; run `holdfast upgrade finalize`, or"
               : (gain.weight > gain.keys ? kv::how_long_keys_count(kLimits) : "") + ";") +
       " leave out --with-leases";
   if (held > 0) {

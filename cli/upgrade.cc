@@ -68,7 +68,7 @@ class UpgradeVerb final : public Verb {
     for (const std::uint64_t end_ms = base::boot_ms() + global.client.timeout_ms;;) {
       const UpgradeStatus now = upgrade_of(combine(ask(loop, global)));
       const bool all_know = std::all_of(now.rows.begin(), now.rows.end(), [&](const auto& row) {
-        return !row.member.reachable || row.member.status.cluster_version == now.target;
+        return !row.member.reachable || row.member.status.cluster_version >= before.target;
       });
       if (all_know || base::boot_ms() >= end_ms) {
         return print(stdout, global.format == Format::kJson ? json_of(now) : simple_of(now),

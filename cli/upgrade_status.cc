@@ -136,10 +136,13 @@ std::string headline_of(const UpgradeStatus& upgrade) {
 UpgradeStatus upgrade_of(const ClusterStatus& cluster) {
   UpgradeStatus upgrade;
   const std::vector<MemberRow> members = members_of(cluster);
+  kv::ClusterVersion offered = kv::kFirstClusterVersion;
   for (const MemberRow& row : members) {
     upgrade.version = std::max(upgrade.version, row.status.cluster_version);
-    upgrade.target = std::max(upgrade.target, row.status.max_cluster_version);
+    offered = std::max(offered, row.status.max_cluster_version);
   }
+  // The members may be on their way to an earlier version than this program's.
+  upgrade.target = offered > upgrade.version ? offered : std::max(offered, kv::kMaxClusterVersion);
   for (const MemberRow& row : members) {
     upgrade.rows.push_back({row, agreed_with(row.status, members)});
     if (!row.reachable) upgrade.silent.push_back(row.name);

@@ -12,15 +12,15 @@ using ClusterVersion = std::uint32_t;
 /// That of release 0.1.0, and of a state that has applied no Upgrade.
 inline constexpr ClusterVersion kFirstClusterVersion = 1;
 /// The newest one that this program can apply. It knows all earlier ones, too.
-inline constexpr ClusterVersion kMaxClusterVersion = 2;
+inline constexpr ClusterVersion kMaxClusterVersion = 3;
 
-// The version from which on each rule holds.
+// The version from which on each rule holds. Versions 1 and 2 are released: they get no new rule.
 inline constexpr ClusterVersion kScrubSkipsTexts = 2;   // of refusals, in sessions
 inline constexpr ClusterVersion kWritesCountBytes = 2;  // Limits::visited_bytes
 inline constexpr ClusterVersion kLeaseCheckpoints = 2;
-inline constexpr ClusterVersion kLargeDeletes = 2;        // limits_at()
-inline constexpr ClusterVersion kWritesSkipVersions = 2;  // RangeScan::skip_other_versions()
-inline constexpr ClusterVersion kValuesOnce = 2;          // encode_reference()
 inline constexpr ClusterVersion kLogStoresClaims = 2;     // storage/log_rows.h
+inline constexpr ClusterVersion kLargeDeletes = 3;        // limits_at()
+inline constexpr ClusterVersion kWritesSkipVersions = 3;  // RangeScan::skip_other_versions()
+inline constexpr ClusterVersion kValuesOnce = 3;          // encode_reference()
 
 }  // namespace kv

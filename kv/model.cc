@@ -101,7 +101,7 @@ Reply Model::expire(const Expire& expire, const AppliedEntry& entry) {
   } else {
     std::uint64_t deleted = 0;
     for (const LeaseGrant& ended : expire.leases) {
-      if (deleted >= limits_.deleted_keys || deleted >= limits_.v1_deleted_keys) break;
+      if (deleted >= limits_.deleted_keys || deleted >= limits_.v2_deleted_keys) break;
       const auto at = leases.find(ended.lease.value);
       if (at == leases.end() || at->second.granted != ended.granted) continue;
       const std::vector<std::string> keys = at->second.keys;
@@ -371,7 +371,7 @@ Model::Answer Model::run(const PutOperation& operation) {
     ++lease.attached;
     lease.extra_weight += extra_weight(operation.key);
     if (lease.attached + lease.extra_weight > limits_.lease_keys) return Code::kTooLarge;
-    if (cluster_version < kLargeDeletes && lease.attached > limits_.v1_lease_keys)
+    if (cluster_version < kLargeDeletes && lease.attached > limits_.v2_lease_keys)
       return Code::kTooLarge;
     lease.keys.push_back(operation.key);
     std::sort(lease.keys.begin(), lease.keys.end());
@@ -402,7 +402,7 @@ std::uint64_t Model::extra_weight(const std::string& key) const {
 /// Returns whether the transaction may still delete that much.
 bool Model::count_deleted(std::uint64_t weight) {
   deleted_ += weight;
-  if (cluster_version < kLargeDeletes && deleted_ > limits_.v1_deleted_keys) return false;
+  if (cluster_version < kLargeDeletes && deleted_ > limits_.v2_deleted_keys) return false;
   return deleted_ <= limits_.deleted_keys;
 }
 

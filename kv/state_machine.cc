@@ -457,7 +457,7 @@ Result<Reply> Machine::run(const Expire& expire, const AppliedEntry& entry, Effe
   }
   std::uint64_t deleted = 0;
   for (const LeaseGrant& ended : expire.leases) {
-    if (deleted >= std::min(limits_.deleted_keys, limits_.v1_deleted_keys)) break;
+    if (deleted >= std::min(limits_.deleted_keys, limits_.v2_deleted_keys)) break;
     const Result<std::optional<LeaseRow>> lease = find_grant(ended, overlay_);
     if (!lease.is_ok()) return lease.status();
     if (!lease.value()) continue;

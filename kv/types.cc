@@ -240,8 +240,8 @@ bool compares_ranges(const Transaction& transaction) {
 Limits limits_at(Limits limits, ClusterVersion version) {
   if (version < kWritesCountBytes) limits.visited_bytes = UINT64_MAX;
   if (version >= kLargeDeletes) return limits;
-  limits.deleted_keys = std::min(limits.deleted_keys, limits.v1_deleted_keys);
-  limits.lease_keys = std::min(limits.lease_keys, limits.v1_lease_keys);
+  limits.deleted_keys = std::min(limits.deleted_keys, limits.v2_deleted_keys);
+  limits.lease_keys = std::min(limits.lease_keys, limits.v2_lease_keys);
   limits.deleting_visited_keys = limits.visited_keys;
   limits.deleting_visited_bytes = limits.visited_bytes;
   limits.key_unit_bytes = SIZE_MAX;

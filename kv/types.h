@@ -69,8 +69,8 @@ struct Limits {
   std::uint64_t deleting_visited_bytes = 4ULL << 30;
   std::size_t key_unit_bytes = 256;  // see weight_of()
   /// Before kLargeDeletes.
-  std::uint64_t v1_deleted_keys = 20'000;
-  std::uint64_t v1_lease_keys = 10'000;
+  std::uint64_t v2_deleted_keys = 20'000;
+  std::uint64_t v2_lease_keys = 10'000;
 };
 
 /// The limits that hold at a cluster version.
@@ -516,7 +516,7 @@ struct LeaseGrant {
 /// Ends leases that nobody renewed in time, as the leader of `term` saw it. Each of them ends in a
 /// revision of its own, if it has keys. In an entry of another term the command does nothing
 /// (kSuperseded), since a new leader counts the time of each lease anew. After
-/// Limits::v1_deleted_keys deleted keys, at every cluster version, the other leases stay; the
+/// Limits::v2_deleted_keys deleted keys, at every cluster version, the other leases stay; the
 /// leader proposes their end again.
 struct Expire {
   Term term{};

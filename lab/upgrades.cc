@@ -46,14 +46,14 @@ class Restarts final : public Effect {
     return caller.wait(caller.client().members(change)).status;
   }
   std::vector<std::string> prove(Scene& scene) override {
-    const auto wanted =
-        kind_ == Kind::kFinalize ? kv::kMaxClusterVersion : kv::kFirstClusterVersion;
     std::vector<std::string> proofs;
     for (const std::size_t i : victims_) {
       const auto status = scene.cluster.status(i);
       if (!status) continue;
       const bool is_old = status->max_cluster_version < kv::kMaxClusterVersion;
-      if (is_old != scene.cluster.node(i).is_old || status->cluster_version != wanted) return {};
+      const bool is_finalized = status->cluster_version == kv::kMaxClusterVersion;
+      if (is_old != scene.cluster.node(i).is_old || is_finalized != (kind_ == Kind::kFinalize))
+        return {};
       proofs.push_back(status->name + " runs " + status->version + " at cluster version " +
                        std::to_string(status->cluster_version) + " of " +
                        std::to_string(status->max_cluster_version));

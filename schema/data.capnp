@@ -78,7 +78,7 @@ struct PutOperation {
 }
 struct DeleteOperation {
   # Deletes all keys of a range, at most 500,000 in one transaction; a key counts once for each 256
-  # bytes. At cluster version 1: 20,000 keys of any length.
+  # bytes. Before cluster version 3: 20,000 keys of any length.
   range @0 :KeyRange;
   previous @1 :Bool;  # return what was there before
 }
@@ -119,13 +119,13 @@ struct LeasesOperation {
 }
 struct LeaseKeysOperation {
   # Goes on with the keys of a lease where the last answer ended. Only in a transaction that does not
-  # write. Version 0.1.0 refuses it (`unsupported`).
+  # write. Releases before 0.3.0 refuse it (`unsupported`).
   lease @0 :UInt64;
   after @1 :Data;  # only the keys after this one
 }
 struct UsersOperation {
   # Lists users or roles, about 1 MiB in each answer. Only in a transaction that does not write, and
-  # no two different ones. Version 0.1.0 refuses it (`unsupported`).
+  # no two different ones. Releases before 0.3.0 refuse it (`unsupported`).
   listed @0 :UInt8;    # 1 nothing, 2 users, 3 roles
   name @1 :Text;       # only this user or role; empty: all
   namesOnly @2 :Bool;  # without the roles of users, and the permissions of roles
@@ -194,7 +194,7 @@ struct Transaction {
   # Bounds: 128 compares, 128 fences, 128 operations in each list, about 1.5 MiB in all. With inner
   # transactions 4,096 compares and operations together, and 8 transactions within each other. No
   # key may be written twice. If the transaction writes, its compares and range operations may visit
-  # at most 100,000 keys together, and from cluster version 2 on at most 128 MiB. From that version
+  # at most 100,000 keys together, and from cluster version 2 on at most 128 MiB. From version 3
   # on, one with a range delete may visit 1,000,000 keys and 4 GiB.
   compares @0 :List(Compare);
   then @1 :List(Operation);

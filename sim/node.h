@@ -253,8 +253,7 @@ class Node : private server::Transport, private server::ClientPort, private serv
   std::int64_t clock_gain_ppm_ = 0;
   Time clock_set_at_ = 0;      // when the gain was last changed
   Time clock_shown_then_ = 0;  // what the node's clock showed at that moment
-  kv::ClusterVersion program_ =
-      options_.upgrades ? kv::kFirstClusterVersion : kv::kMaxClusterVersion;
+  kv::ClusterVersion program_ = options_.upgrades ? options_.old_program : kv::kMaxClusterVersion;
   bool has_run_new_program_ = false;
   bool paused_ = false;
   bool full_ = false;

@@ -148,7 +148,10 @@ Options draw_options(std::uint64_t seed, std::size_t nodes, Length length, World
   options.write_bound += 2 * options.install_delay.high;
   options.uneven_logs = base::Random(seed ^ 0x756e6576656eu).chance(2);
   options.observers = base::Random(seed ^ 0x6f62736572766572u).chance(2);
-  options.upgrades = base::Random(seed ^ 0x75706772616465u).chance(3);
+  base::Random programs(seed ^ 0x75706772616465u);
+  options.upgrades = programs.chance(3);
+  options.old_program = static_cast<kv::ClusterVersion>(
+      programs.between(kv::kFirstClusterVersion, kv::kMaxClusterVersion - 1));
   draw_sessions(base::Random(seed ^ 0x73657373696f6e73u), options);
   options.request_cost = base::Random(seed ^ 0x636f7374u).between(1, 500);
   // The leader then does not step down when it stalls, and its followers must notice.

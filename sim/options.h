@@ -154,9 +154,11 @@ struct Options {
   bool look_into_disks = true;
   /// Members observe each other's health as in the server, and a slow leader hands over.
   bool observers = true;
-  /// All nodes begin with a program that knows only cluster version 1. While faults happen, an
-  /// operator upgrades them, rolls them back and finalizes at random (upgrades.h).
+  /// All nodes begin with a program that knows the cluster versions up to `old_program`. While
+  /// faults happen, an operator upgrades them, rolls them back and finalizes at random
+  /// (upgrades.h).
   bool upgrades = false;
+  kv::ClusterVersion old_program = kv::kFirstClusterVersion;
 
   Ending ending = Ending::kNone;
   std::uint64_t generation = 0;  // how many generations there were before

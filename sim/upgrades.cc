@@ -11,7 +11,7 @@ void Upgrades::go_on(Time end) {
       finalize();
     } else if (!finalized_ || random_.chance(4)) {
       swap(random_.below(cluster_.size()),
-           random_.chance(5) ? kv::kFirstClusterVersion : kv::kMaxClusterVersion);
+           random_.chance(5) ? cluster_.options().old_program : kv::kMaxClusterVersion);
     }
     go_on(end);
   });
@@ -30,8 +30,9 @@ void Upgrades::swap(std::size_t number, kv::ClusterVersion max) {
 void Upgrades::finalize() {
   const auto leader = cluster_.leader();
   if (!leader || finalized_) return;
-  const bool is_due =
-      cluster_.node(*leader).status().position.cluster_version < kv::kMaxClusterVersion;
+  // A cluster that was founded below the old program's version may rise to that one beside it.
+  const kv::ClusterVersion version = cluster_.node(*leader).status().position.cluster_version;
+  const bool is_due = version == cluster_.options().old_program;
   cluster_.node(*leader).finalize([this, is_due](const server::RequestOutcome& outcome) {
     if (!outcome.status.is_ok()) return journal_.count("finalize refused");
     finalized_ = true;

@@ -66,8 +66,9 @@ void Forwarder::find_routes() {
     reports_[leader_].address = routes.back().address;
   }
   const auto peer = std::ranges::find(core.peers, leader_, &raft::PeerStatus::id);
+  constexpr kv::ClusterVersion kOfRelease020 = 2;
   const bool may_be_old =
-      peer == core.peers.end() || peer->progress.max_cluster_version == kv::kFirstClusterVersion;
+      peer == core.peers.end() || peer->progress.max_cluster_version <= kOfRelease020;
   const bool by_client_port = routes_.empty() ? may_be_old : !routes_.front().is_peer_port;
   if (by_client_port) std::ranges::reverse(routes);
   routes_ = std::move(routes);

@@ -12,7 +12,7 @@
 
 namespace server {
 
-/// The peer port is tried first, unless the leader may be one of 0.1.0. If one port fails, the
+/// The peer port is tried first, unless the leader may be older than 0.3.0. If one port fails, the
 /// other is tried.
 ///
 /// Questions about leases have connections of their own, so that they wait behind no large write.

@@ -51,9 +51,9 @@ struct Texts {
   std::string scrub_ms = "3600000";
   std::string heartbeat_ms = "50";
   std::string election_ms = "300";
-  std::string max_cluster_version = "2";
+  std::string max_cluster_version = "3";
 };
-static_assert(kv::kMaxClusterVersion == 2, "the default above is the newest cluster version");
+static_assert(kv::kMaxClusterVersion == 3, "the default above is the newest cluster version");
 
 struct OptionRow {
   const char* name;  // without the two dashes
@@ -108,8 +108,8 @@ constexpr OptionRow kOptions[] = {
      "member lacks; for showing what they are for, with --allow-faults"},
     {"election-ms", &Texts::election_ms, "the shortest election timeout; at least four heartbeats"},
     {"max-cluster-version", &Texts::max_cluster_version,
-     "the newest cluster version to which this member agrees; with 1, a new\n"
-     "cluster can go back to Holdfast 0.1.0"},
+     "the newest cluster version to which this member agrees; with 2, a new\n"
+     "cluster can go back to Holdfast 0.2.0, and with 1 to 0.1.0"},
 };
 /// With less, the newest rows, which are still in memory, would matter more than those on the disk.
 constexpr std::uint64_t kLeastQuotaBytes = 16 << 20;

@@ -10,6 +10,17 @@
 #include "storage/codec.h"
 
 namespace server {
+namespace {
+
+/// The newest version that every member can apply. 0: some member has not reported yet.
+kv::ClusterVersion common_version(const raft::CoreStatus& leader, kv::ClusterVersion leaders_max) {
+  kv::ClusterVersion version = leaders_max;
+  for (const raft::PeerStatus& peer : leader.peers)
+    version = std::min(version, peer.progress.max_cluster_version);
+  return version;
+}
+
+}  // namespace
 
 /// A program that is too old for the cluster ends at the first entry that it does not know, and
 /// says why. Until then it counts as stalled, so that it is neither promoted nor made the leader.
@@ -31,11 +42,13 @@ bool Replica::try_finalize(HeldChange& held, const raft::CoreStatus& core) {
     finish_members(held.request, core.configuration, core.term);
     return true;
   }
-  const base::Status ready =
-      check_upgrade(core, max_cluster_version_, kv::kMaxClusterVersion, held.proof);
+  // If there is no rise that all can follow, the refusal names those that lack the newest version.
+  const kv::ClusterVersion common = common_version(core, max_cluster_version_);
+  const kv::ClusterVersion version =
+      common > position_.cluster_version ? common : kv::kMaxClusterVersion;
+  const base::Status ready = check_upgrade(core, max_cluster_version_, version, held.proof);
   if (ready.is_ok()) {
-    queued_writes_.push_back(
-        {held.request, {}, storage::encode(kv::Upgrade{kv::kMaxClusterVersion}), true});
+    queued_writes_.push_back({held.request, {}, storage::encode(kv::Upgrade{version}), true});
     return true;
   }
   if (waits_for_members(held, core)) return false;
@@ -46,9 +59,7 @@ bool Replica::try_finalize(HeldChange& held, const raft::CoreStatus& core) {
 /// All voters have elected the first leader, so their first reports come a round trip later.
 void Replica::upgrade_new_cluster() {
   const raft::CoreStatus core = core_.status();
-  kv::ClusterVersion version = max_cluster_version_;
-  for (const raft::PeerStatus& peer : core.peers)
-    version = std::min(version, peer.progress.max_cluster_version);
+  const kv::ClusterVersion version = common_version(core, max_cluster_version_);
   const bool leads = core.role == raft::Role::kLeader;
   founding_ = leads && version == 0;
   if (leads && version > position_.cluster_version)

@@ -35,7 +35,7 @@ class Store {
       }
       const auto* asked = std::get_if<kv::LeasesOperation>(&transaction.then.at(0));
       if (asked != nullptr && !asked->keys_after.empty()) {
-        outcome.status = {base::Code::kUnsupported, "as version 0.1.0 answers"};
+        outcome.status = {base::Code::kUnsupported, "as version 0.2.0 answers"};
         return outcome;
       }
       outcome.result.succeeded = true;

@@ -21,8 +21,8 @@ class UpgradeStatusTest : public testing::Test {
   }
   MemberStatus& upgraded(std::size_t id) {
     MemberStatus& status = cluster_.members.at(id - 1).status;
-    status.version = "0.2.0";
-    status.max_cluster_version = 2;
+    status.version = "0.3.0";
+    status.max_cluster_version = kv::kMaxClusterVersion;
     return status;
   }
   UpgradeStatus now() const { return upgrade_of(cluster_); }
@@ -44,8 +44,19 @@ TEST_F(UpgradeStatusTest, GoesThroughItsStages) {
   EXPECT_EQ(now().stage, Stage::kReady);
   EXPECT_TRUE(now().rows.at(2).agreed_with.empty()) << "the same program proves nothing";
   EXPECT_TRUE(check_finalize(now()).is_ok());
-  upgraded(1).cluster_version = 2;
+  upgraded(1).cluster_version = kv::kMaxClusterVersion;
   EXPECT_EQ(now().stage, Stage::kFinished);
+  EXPECT_EQ(reminder_of(now()), "");
+}
+
+TEST_F(UpgradeStatusTest, AimsAtTheNewestVersionThatAMemberOffers) {
+  for (MemberRow& row : cluster_.members) row.status.max_cluster_version = 2;
+  EXPECT_EQ(now().stage, Stage::kReady);
+  EXPECT_EQ(now().target, 2u);
+  EXPECT_TRUE(check_finalize(now()).is_ok());
+  for (MemberRow& row : cluster_.members) row.status.cluster_version = 2;
+  EXPECT_EQ(now().stage, Stage::kNotBegun);
+  EXPECT_EQ(now().target, kv::kMaxClusterVersion);
   EXPECT_EQ(reminder_of(now()), "");
 }
 
@@ -74,7 +85,7 @@ TEST_F(UpgradeStatusTest, NamesAMemberThatOnlyTheLeaderKnows) {
   upgraded(1).peers.emplace_back().name = "n4";
   EXPECT_THAT(simple_of(now()), testing::HasSubstr("No answer from n4"));
   EXPECT_THAT(check_finalize(now()).detail(), testing::HasSubstr("no answer from n4"));
-  upgraded(1).cluster_version = 2;
+  upgraded(1).cluster_version = kv::kMaxClusterVersion;
   EXPECT_THAT(simple_of(now()), testing::HasSubstr("No answer from n4"));
   cluster_.members.clear();
   EXPECT_EQ(now().stage, Stage::kUnknown);

@@ -1,5 +1,5 @@
 // One entry that deletes many keys may take seconds. It costs no leadership, and delays no renewal
-// of another lease. By default the deletes are just above the limits of cluster version 1.
+// of another lease. By default the deletes are just above the limits of cluster version 2.
 // HOLDFAST_LIMITS=all makes them as large as they may be, which takes minutes.
 #include <gtest/gtest.h>
 

@@ -23,14 +23,14 @@ using base::Random;
 inline Limits small_limits(std::size_t value_scale = 1) {
   Limits limits;
   limits.range_bytes = 700 * value_scale;
-  limits.v1_deleted_keys = 6;
+  limits.v2_deleted_keys = 6;
   limits.deleted_keys = 7;
   limits.key_unit_bytes = 1;
   limits.value_bytes = 300 * value_scale;
   limits.sessions = 5;
   limits.session_window = 8;
   limits.leases = 6;
-  limits.v1_lease_keys = 3;
+  limits.v2_lease_keys = 3;
   limits.lease_keys = 4;
   limits.lease_ttl_min_ms = 10;
   return limits;

@@ -39,8 +39,12 @@ class LargeDeletes : public MachineFixture {
   const KeyRange all_{"k/", "k0"};
 };
 
-TEST_F(LargeDeletes, Version1KeepsItsLimitsAndTheirTexts) {
+class ReleasedLimits : public LargeDeletes, public testing::WithParamInterface<ClusterVersion> {};
+INSTANTIATE_TEST_SUITE_P(AtVersion, ReleasedLimits, testing::Values(1, 2));
+
+TEST_P(ReleasedLimits, StayWithTheirTexts) {
   open({});
+  apply(Upgrade{GetParam()});
   grant();
   const std::string long_key = "k/" + std::string(300, 'k');
   EXPECT_EQ(fill(0, 10'000, kLease, long_key).code, Code::kOk);
@@ -51,10 +55,10 @@ TEST_F(LargeDeletes, Version1KeepsItsLimitsAndTheirTexts) {
   EXPECT_EQ(write({DeleteOperation{all_}}).code, Code::kOk);
 }
 
-TEST_F(LargeDeletes, Version2DeletesRevokesAndExpiresMore) {
+TEST_F(LargeDeletes, Version3DeletesRevokesAndExpiresMore) {
   constexpr int kKeys = 21'000;
   open({});
-  apply(Upgrade{2});
+  apply(Upgrade{kLargeDeletes});
   for (const Command& end :
        {Command(Write{.transaction = {.then = {DeleteOperation{all_}, DeleteOperation{all_}}}}),
         Command(Write{.transaction = {.then = {RevokeOperation{kLease}}}}), Command(Expire())}) {
@@ -72,7 +76,7 @@ TEST_F(LargeDeletes, Version2DeletesRevokesAndExpiresMore) {
 
 TEST_F(LargeDeletes, LongKeysCountSeveralTimes) {
   open({.deleted_keys = 30, .lease_keys = 30});
-  apply(Upgrade{2});
+  apply(Upgrade{kLargeDeletes});
   grant();
   const std::string thrice = "k/" + std::string(600, 'k');
   ASSERT_EQ(fill(0, 10, kLease, thrice).code, Code::kOk);
@@ -86,11 +90,11 @@ TEST_F(LargeDeletes, LongKeysCountSeveralTimes) {
   EXPECT_EQ(count(), 1u);
 }
 
-TEST_F(LargeDeletes, ALeaseWithLongKeysOfVersion1CanAlwaysEnd) {
+TEST_F(LargeDeletes, ALeaseWithLongKeysOfAnEarlierVersionCanAlwaysEnd) {
   open({.deleted_keys = 30, .lease_keys = 30});
   const LeaseGrant lease = grant();
   ASSERT_EQ(fill(0, 20, kLease, "k/" + std::string(600, 'k')).code, Code::kOk);
-  apply(Upgrade{2});
+  apply(Upgrade{kLargeDeletes});
   ASSERT_EQ(fill(0, 10, kLease).code, Code::kOk);
   apply(Expire{Term(1), {lease}});
   EXPECT_EQ(count(), 0u);
@@ -100,8 +104,11 @@ TEST_F(LargeDeletes, ATransactionMayCompareTheRangeThatItDeletes) {
   open({.visited_keys = 10, .visited_bytes = 10'000, .deleting_visited_keys = 40});
   fill(0, 20, LeaseId(), "k/", 4000);
   const Compare exist{.key = all_.begin, .result = CompareResult::kGreater, .end = all_.end};
-  EXPECT_EQ(write({DeleteOperation{all_}}, {exist}).code, Code::kTooLarge) << "at version 1";
-  apply(Upgrade{2});
+  for (const ClusterVersion released : {1, 2}) {
+    apply(Upgrade{released});
+    EXPECT_EQ(write({DeleteOperation{all_}}, {exist}).code, Code::kTooLarge) << released;
+  }
+  apply(Upgrade{kLargeDeletes});
   EXPECT_EQ(write({DeleteOperation{{"k/0", ""}}}, {exist}).code, Code::kTooLarge);
   EXPECT_EQ(write({DeleteOperation{all_}}, {3, exist}).detail,
             "the compares and ranges of the transaction hold more than 40 keys");

@@ -1,4 +1,4 @@
-// From cluster version 2 on, a large value is stored once, and read only by those who ask for it.
+// From cluster version 3 on, a large value is stored once, and read only by those who ask for it.
 #include <gtest/gtest.h>
 
 #include "kv/row.h"
@@ -45,6 +45,7 @@ class LargeValues : public MachineFixture {
 };
 
 TEST_F(LargeValues, AreStoredTwiceUntilTheUpgradeAndOnceAfterIt) {
+  apply(Upgrade{2});
   put_all('a');
   EXPECT_EQ(stored_values(), 2 * kKeys);
   apply(Upgrade{kValuesOnce});

@@ -49,7 +49,7 @@ class Trial {
       if (random_.chance(40)) compare_rows();
     }
   }
-  void upgrade() { upgrades_ = true; }
+  void upgrade(ClusterVersion version) { upgrade_ = version; }
   void finish() {
     compare_rows();
     EXPECT_GT(counts_[Code::kOk], log_.size() / 4);
@@ -82,7 +82,7 @@ class Trial {
   void make(std::size_t entries) {
     for (; entries > 0; --entries) {
       log_.push_back(generator_.entry(Index(log_.size() + 1)));
-      if (!log_.back().command && upgrades_) log_.back().command = Upgrade{kMaxClusterVersion};
+      if (!log_.back().command && upgrade_ != 0) log_.back().command = Upgrade{upgrade_};
       expected_.push_back(model_.apply(log_.back()));
       generator_.newest = model_.revision.value;
       ++counts_[expected_.back().code];
@@ -237,7 +237,7 @@ class Trial {
   void compare_leases(const std::map<std::string, std::string>& rows) const;
 
   const Limits limits_;
-  bool upgrades_ = false;
+  ClusterVersion upgrade_ = 0;
   Random random_;
   Generator generator_;
   Model model_;
@@ -332,17 +332,20 @@ class StateMachineProperty : public testing::TestWithParam<std::uint64_t> {};
 
 TEST_P(StateMachineProperty, DoesAsTheModelThroughRestartsAndCrashes) {
   Trial trial(GetParam());
-  trial.extend(kEntries / 2);
-  trial.upgrade();
-  trial.extend(kEntries / 2);
+  for (ClusterVersion version = 1; version <= kMaxClusterVersion; ++version) {
+    if (version > 1) trial.upgrade(version);
+    trial.extend(kEntries / kMaxClusterVersion);
+  }
   trial.finish();
 }
 
 /// About half of the values are large, and those from before the upgrade keep their rows.
 TEST_P(StateMachineProperty, DoesAsTheModelWithLargeValues) {
   Trial trial(GetParam(), 16);
-  trial.extend(1000);
-  trial.upgrade();
+  trial.extend(500);
+  trial.upgrade(2);
+  trial.extend(500);
+  trial.upgrade(kValuesOnce);
   trial.extend(kEntries / 8);
   trial.finish();
 }

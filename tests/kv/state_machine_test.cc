@@ -374,7 +374,7 @@ Code open_with(Space space, const std::string& key, const std::string& row) {
 
 TEST(StateMachineOpen, RefusesWhatItCannotRead) {
   const std::string position(kPositionKey);
-  EXPECT_EQ(open_with(Space::kMeta, position, "\x06"), Code::kNewerFormat);
+  EXPECT_EQ(open_with(Space::kMeta, position, "\x07"), Code::kNewerFormat);
   EXPECT_EQ(open_with(Space::kMeta, position, "\x04"), Code::kCorrupt);
   EXPECT_EQ(open_with(Space::kSessions, "odd", ""), Code::kCorrupt);
   EXPECT_EQ(open_with(Space::kSessions, session_key(SessionId(9)), encode_session(Index(9))),
@@ -488,17 +488,17 @@ TEST_F(ReadCostTest, ARangeInThePastSeeksPastNewerAndOlderVersions) {
   }
 }
 
-TEST_F(ReadCostTest, AWriteCountsAllVersionsOnlyAtClusterVersion1) {
+TEST_F(ReadCostTest, AWriteCountsAllVersionsOnlyBeforeClusterVersion3) {
   limits_.visited_keys = 50;
   open();
   for (int i = 0; i < 100; ++i) run(PutOperation{"hot", "v"});
-  for (const ClusterVersion version : {1, 2}) {
+  for (const ClusterVersion version : {1, 2, 3}) {
     apply(Upgrade{version});
     for (const char* end : {"", "i"}) {
       Write write{session_, ++sequence_, 0, {}};
       write.transaction.then = {RangeOperation{.range = {"hot", end}, .revision = filled_ + 50},
                                 PutOperation{"other", "v"}};
-      EXPECT_EQ(apply(write).code, version == 1 ? Code::kTooLarge : Code::kOk);
+      EXPECT_EQ(apply(write).code, version < 3 ? Code::kTooLarge : Code::kOk);
     }
   }
 }

@@ -92,16 +92,16 @@ bool Member::complete_apply() {
   return true;
 }
 
-Members::Members(std::size_t count, ReplicaOptions options, std::size_t new_programs) {
+Members::Members(std::size_t count, ReplicaOptions options, std::size_t new_programs,
+                 kv::ClusterVersion old_program) {
   raft::Configuration configuration;
   for (std::size_t i = 1; i <= count; ++i) {
     configuration.voters.push_back({base::MemberId(i), {}});
   }
   for (const auto& voter : configuration.voters) {
     const bool is_new = voter.id.value + new_programs > count;
-    members_.push_back(
-        std::make_unique<Member>(voter.id, configuration, options,
-                                 is_new ? kv::kMaxClusterVersion : kv::kFirstClusterVersion));
+    members_.push_back(std::make_unique<Member>(voter.id, configuration, options,
+                                                is_new ? kv::kMaxClusterVersion : old_program));
     by_id_[voter.id] = members_.back().get();
   }
   for (auto& member : members_) {

@@ -96,8 +96,10 @@ class Member : public LogPort,
 /// A cluster whose messages need no time, and whose members share one clock.
 class Members {
  public:
-  /// The last `new_programs` members can apply the newest cluster version.
-  explicit Members(std::size_t count, ReplicaOptions options = {}, std::size_t new_programs = 0);
+  /// The last `new_programs` members can apply the newest cluster version, and the others
+  /// `old_program`.
+  explicit Members(std::size_t count, ReplicaOptions options = {}, std::size_t new_programs = 0,
+                   kv::ClusterVersion old_program = kv::kFirstClusterVersion);
 
   Member& at(std::size_t i) { return *members_[i]; }
   std::size_t size() const { return members_.size(); }

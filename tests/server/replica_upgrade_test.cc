@@ -52,7 +52,8 @@ TEST(ReplicaUpgrade, ANewClusterGetsTheVersionThatAllCanApply) {
   for (const std::size_t new_programs : {0, 1, 2, 3}) {
     testing::Members members(3, {}, new_programs);
     found(members);
-    EXPECT_EQ(members.at(2).status().position.cluster_version, new_programs == 3 ? 2u : 1u);
+    EXPECT_EQ(members.at(2).status().position.cluster_version,
+              new_programs == 3 ? kv::kMaxClusterVersion : 1u);
   }
 }
 
@@ -75,7 +76,18 @@ TEST(ReplicaUpgrade, FinalizeNamesTheOldAndTheSilent) {
   EXPECT_TRUE(finalize(members, leader).is_ok());
   EXPECT_TRUE(finalize(members, leader).is_ok());
   EXPECT_EQ(logged<kv::Upgrade>(leader), 1u);
+  EXPECT_EQ(leader.status().position.cluster_version, kv::kMaxClusterVersion);
+}
+
+TEST(ReplicaUpgrade, FinalizeRisesAsFarAsAllCanFollow) {
+  testing::Members members(3, {}, 2, 2);
+  testing::Member& leader = members.elect();
+  run_ms(members, 1000);
+  ASSERT_EQ(leader.status().position.cluster_version, 1u);
+  EXPECT_TRUE(finalize(members, leader).is_ok());
   EXPECT_EQ(leader.status().position.cluster_version, 2u);
+  EXPECT_THAT(finalize(members, leader).detail(),
+              ::testing::HasSubstr("0000000000000001 can apply only version 2"));
 }
 
 class ReplicaCheckpoints : public ::testing::Test {

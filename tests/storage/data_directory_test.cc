@@ -86,7 +86,7 @@ TEST_F(DataDirectoryTest, BelongsToOneMemberOfOneCluster) {
 
 TEST_F(DataDirectoryTest, ANewerFormatIsRefused) {
   open_well();
-  write(member() + "/FORMAT", "holdfast 5\n");
+  write(member() + "/FORMAT", "holdfast 6\n");
   expect_refused(Code::kNewerFormat, "newer");
 }
 

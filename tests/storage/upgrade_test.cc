@@ -1,4 +1,4 @@
-// The cluster version in the state machine: how it rises, and what version 2 changes.
+// The cluster version in the state machine: how it rises, and what later versions change.
 #include <gtest/gtest.h>
 
 #include "kv/row.h"
@@ -123,7 +123,7 @@ TEST_F(UpgradeTest, AWriteMayVisitOnlySoManyBytes) {
 }
 
 TEST_F(UpgradeTest, OfLargeValuesAWriteVisitsOnlyThoseThatItReads) {
-  apply(Upgrade{2});
+  apply(Upgrade{kValuesOnce});
   for (const char* key : {"a", "b"}) run({PutOperation{key, std::string(2000, 'v')}});
   const Compare of_versions{.key = "a", .result = CompareResult::kGreater, .end = "c"};
   const Compare of_values{
@@ -138,12 +138,14 @@ TEST_F(UpgradeTest, OfLargeValuesAWriteVisitsOnlyThoseThatItReads) {
 
 /// Otherwise a member that has swept them would run a write that another one refuses.
 TEST_F(UpgradeTest, BytesThatAreLeftToSweepDoNotCount) {
-  apply(Upgrade{2});
-  for (int i = 0; i < 200; ++i) run({PutOperation{"hot", "v"}});
-  const Revision compacted = machine_->position().revision;
-  ASSERT_EQ(run({CompactOperation{compacted}}), base::Code::kOk);
-  const RangeOperation past{.range = {"a", "i"}, .revision = compacted};
-  EXPECT_EQ(run({past, PutOperation{"z", "v"}}), base::Code::kOk);
+  for (const ClusterVersion version : {2, 3}) {
+    apply(Upgrade{version});
+    for (int i = 0; i < 200; ++i) run({PutOperation{"hot", "v"}});
+    const Revision compacted = machine_->position().revision;
+    ASSERT_EQ(run({CompactOperation{compacted}}), base::Code::kOk);
+    const RangeOperation past{.range = {"a", "i"}, .revision = compacted};
+    EXPECT_EQ(run({past, PutOperation{"z", "v"}}), base::Code::kOk);
+  }
 }
 
 TEST_F(UpgradeTest, ACheckpointLastsUntilItIsCleared) {
