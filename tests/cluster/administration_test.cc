@@ -36,11 +36,10 @@ class Administration : public testing::Test {
 };
 
 TEST_F(Administration, ASlipInANameTakesNoQuorumAway) {
-  const std::size_t leader = nodes_.leader().value_or(0);
+  const std::size_t leader = nodes_.await_leader();
   const std::size_t dead = (leader + 1) % 3;
   const std::size_t alive = (leader + 2) % 3;
-  const std::uint64_t id =
-      nodes_.status(alive).value_or(client::MemberStatus{}).header.member.value;
+  const std::uint64_t id = nodes_.await_status(alive).header.member.value;
   nodes_.kill(dead);
   const Ended removed = nodes_.holdfast({"member", "remove", nodes_.name(alive)});
   ASSERT_EQ(removed.exit_code, 1) << removed.err;
@@ -56,7 +55,7 @@ TEST_F(Administration, ASlipInANameTakesNoQuorumAway) {
 TEST_F(Administration, ACrashTakesNoChangeOfRightsBack) {
   must({"put", "k", "hidden"});
   ASSERT_EQ(at(0, {"--timeout", "20s", "user", "add", "root"}).exit_code, 0);
-  const std::size_t victim = (nodes_.leader().value_or(0) + 1) % 3;
+  const std::size_t victim = (nodes_.await_leader() + 1) % 3;
   const std::vector<std::string> get = {"--timeout", "1s", "get", "k", "--consistency", "s"};
   ASSERT_TRUE(wait_until([&] { return at(victim, get).out == "hidden\n"; }));
   ASSERT_EQ(nodes_.terminate(victim, kPatienceMs), 0);  // this flushes the key
@@ -64,10 +63,12 @@ TEST_F(Administration, ACrashTakesNoChangeOfRightsBack) {
   ASSERT_TRUE(nodes_.wait_ready());
   ASSERT_EQ(at(victim, {"fault", "stall-apply"}).exit_code, 0);
   must({"auth", "enable"});
-  const auto last =
-      nodes_.status(nodes_.leader().value_or(0)).value_or(client::MemberStatus{}).last;
-  ASSERT_TRUE(wait_until(
-      [&] { return nodes_.status(victim).value_or(client::MemberStatus{}).durable >= last; }));
+  const Ended after =
+      at((victim + 1) % 3, {"--timeout", "20s", "--user", "root", "-w", "json", "get", "k"});
+  ASSERT_EQ(after.exit_code, 0) << after.err;
+  const base::Index enabled(
+      nlohmann::json::parse(after.out)["header"]["raft_applied_index"].get<std::uint64_t>());
+  ASSERT_TRUE(wait_until([&] { return nodes_.await_status(victim).durable >= enabled; }));
   for (std::size_t i = 0; i < 3; ++i) nodes_.kill(i);
   nodes_.start(victim);
   ASSERT_TRUE(wait_until([&] { return nodes_.status(victim).has_value(); }));
@@ -117,7 +118,7 @@ TEST_F(AdministrationOfOne, TheAuditHasAddressesAndCopiesOfTheState) {
   for (const char* what : {"snapshot save", "member add n2 --peer-address 127.0.0.1:1 --learner",
                            "member update n2 --client-address 127.0.0.1:2 --force"}) {
     const std::string line = "what=\"" + std::string(what) + "\" outcome=\"ok\"";
-    EXPECT_TRUE(wait_until(10'000, [&] { return has(nodes_.log(0), line); })) << line;
+    EXPECT_TRUE(wait_until([&] { return has(nodes_.log(0), line); })) << line;
   }
 }
 

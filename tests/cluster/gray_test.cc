@@ -49,7 +49,7 @@ class Gray : public UnderLoad {
     }
     return text;
   }
-  std::uint64_t term() { return nodes_.status(leader_)->header.term.value; }
+  std::uint64_t term() { return nodes_.await_status(leader_).header.term.value; }
 };
 
 TEST_F(Gray, ALeaderWithASlowDiskHandsOverAndSaysWhy) {
@@ -58,16 +58,17 @@ TEST_F(Gray, ALeaderWithASlowDiskHandsOverAndSaysWhy) {
     const auto now = nodes_.leader();
     return now.has_value() && *now != leader_;
   })) << "the slow leader did not hand over";
-  EXPECT_NE(nodes_.status(leader_)->step_down_reason.find("log syncs take"), std::string::npos);
+  EXPECT_NE(nodes_.await_status(leader_).step_down_reason.find("log syncs take"),
+            std::string::npos);
   const std::string change = last_change();
   EXPECT_NE(change.find("log syncs take"), std::string::npos) << change;
   EXPECT_TRUE(found("slow", leader_, 2));
   // The old leader is a slow follower now. It holds up nobody, so the leadership must not move
   // again.
   const std::size_t next = *nodes_.leader();
-  const std::uint64_t settled = nodes_.status(next)->header.term.value;
+  const std::uint64_t settled = nodes_.await_status(next).header.term.value;
   for (int i = 0; i < 10; ++i) EXPECT_TRUE(writing_goes_on());
-  EXPECT_EQ(nodes_.status(next)->header.term.value, settled);
+  EXPECT_EQ(nodes_.await_status(next).header.term.value, settled);
 }
 
 struct Slowness {
@@ -109,7 +110,7 @@ TEST_F(Gray, NarrowLinksCarryALargeValueWithoutLosingTheQuorum) {
   ASSERT_EQ(fault(leader_, {"narrow-link", "peer=all", "rate=40kB"}).exit_code, 0);
   const Ended put = nodes_.holdfast({"put", "large", std::string(120'000, 'x'), "--timeout=20s"});
   EXPECT_EQ(put.exit_code, 0) << put.err << kLate;
-  const std::string why = nodes_.status(leader_).value_or(client::MemberStatus{}).step_down_reason;
+  const std::string why = nodes_.await_status(leader_).step_down_reason;
   EXPECT_TRUE(why.empty() || why.starts_with("slow: network")) << why << kLate;
   writers_.reset();
 }
@@ -167,8 +168,8 @@ TEST_F(Gray, ALeaderWithAThreadThatStandsStillIsReplaced) {
     // The command line, which knows all endpoints, still gets through. The old leader does not
     // claim to lead.
     EXPECT_EQ(nodes_.holdfast({"put", "through", fault_name}).exit_code, 0);
-    EXPECT_FALSE(nodes_.status(sick)->leads());
-    EXPECT_FALSE(nodes_.status(sick)->reason.empty());
+    EXPECT_FALSE(nodes_.await_status(sick).leads());
+    EXPECT_FALSE(nodes_.await_status(sick).reason.empty());
     EXPECT_TRUE(writing_goes_on());
     EXPECT_TRUE(found(std::string(fault_name) == "stall-loop" ? "dead" : "stalled", sick, 2));
     ASSERT_EQ(fault(sick, {"clear"}).exit_code, 0);

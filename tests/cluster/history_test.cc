@@ -92,7 +92,7 @@ TEST_F(HistoryOfAKey, GoesByItselfByCount) {
     const Ended bench = nodes_.holdfast(
         {"bench", "put", "--clients", "16", "--duration", "1s", "--key-space", "5"});
     EXPECT_EQ(bench.exit_code, 0) << bench.err;
-    return nodes_.status(0).value_or(client::MemberStatus()).header.revision.value > 400;
+    return nodes_.await_status(0).header.revision.value > 400;
   }));
   const std::uint64_t last = put("x");
   EXPECT_EQ(nodes_.holdfast({"get", "k", "--rev", std::to_string(last - 40)}).exit_code, 3);

@@ -28,7 +28,7 @@ class HostileCalls : public testing::Test {
   void SetUp() override {
     ASSERT_TRUE(nodes_.wait_ready());
     ASSERT_EQ(nodes_.holdfast({"put", "before", "1"}).exit_code, 0);
-    leader_ = nodes_.leader().value_or(0);
+    leader_ = nodes_.await_leader();
     const auto shown = [&] {
       for (std::size_t i = 0; i < nodes_.size(); ++i) {
         const auto status = nodes_.status(i);
@@ -38,7 +38,7 @@ class HostileCalls : public testing::Test {
     };
     ASSERT_TRUE(wait_until(shown)) << "the first write did not reach every member";
     for (std::size_t i = 0; i < nodes_.size(); ++i) {
-      before_.push_back(nodes_.status(i).value_or(client::MemberStatus()));
+      before_.push_back(nodes_.await_status(i));
       resident_before_ = std::max(resident_before_, resident_bytes(nodes_.pid(i)));
     }
   }

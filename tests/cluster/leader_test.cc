@@ -134,8 +134,11 @@ TEST_F(Leader, WithAHungDiskIsReplacedSaysWhyAndComesBack) {
     EXPECT_NE(ready.body.find("log write"), std::string::npos) << ready.body;
     EXPECT_EQ(http_get(nodes_.http_port(*leader), "/livez").code, 200);
 
-    const base::Index written = nodes_.status(*next).value_or(client::MemberStatus{}).commit;
-    EXPECT_GT(written, status->durable) << "no write was committed while the disk hung";
+    base::Index written;
+    EXPECT_TRUE(wait_until([&] {
+      written = nodes_.await_status(*next).commit;
+      return written > status->durable;
+    })) << "no write was committed while the disk hung";
     ASSERT_TRUE(nodes_.hang_disk(*leader, false));
     const auto well = [&] {
       const auto now = nodes_.status(*leader);

@@ -27,7 +27,7 @@ TEST_F(LinkFaults, ALeaderThatIsCutOffLeavesOffice) {
   ASSERT_EQ(fault(leader_, {"cut-link", "peer=all"}).exit_code, 0);
   EXPECT_TRUE(another_leads()) << nodes_.last_words();
   EXPECT_TRUE(wait_until([&] { return !leads(leader_); }));
-  EXPECT_NE(nodes_.status(leader_)->step_down_reason.find("quorum"), std::string::npos);
+  EXPECT_NE(nodes_.await_status(leader_).step_down_reason.find("quorum"), std::string::npos);
   EXPECT_TRUE(writing_goes_on());
   heal_and_check();
 }
@@ -62,7 +62,7 @@ TEST_F(LinkFaults, OneFollowerThatDoesNotHearTheLeaderDeposesNobody) {
   EXPECT_TRUE(wait_until(lost)) << "the follower should notice that it hears no leader";
   for (int i = 0; i < 3; ++i) EXPECT_TRUE(writing_goes_on());
   EXPECT_TRUE(leads(leader_)) << nodes_.last_words();
-  EXPECT_EQ(nodes_.status(leader_)->header.term, before->header.term);
+  EXPECT_EQ(nodes_.await_status(leader_).header.term, before->header.term);
   heal_and_check();
 }
 

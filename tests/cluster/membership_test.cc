@@ -206,8 +206,12 @@ TEST_F(FarBehind, AFollowerGetsASnapshotUnderLoad) {
   const auto leader = nodes_.leader();
   ASSERT_TRUE(leader.has_value());
   const std::size_t victim = (*leader + 1) % 3;
-  const base::Index last = nodes_.status(victim).value_or(client::MemberStatus{}).last;
   nodes_.kill(victim);
+  // The victim can have no entry that was proposed after its end.
+  const Ended after = nodes_.holdfast({"-w", "json", "put", "after", "its end"});
+  ASSERT_EQ(after.exit_code, 0) << after.err;
+  const base::Index last(
+      nlohmann::json::parse(after.out)["header"]["raft_applied_index"].get<std::uint64_t>());
   const auto cut = [&] {
     const auto status = nodes_.status(*leader);
     return status && status->first > last + 100;
@@ -240,7 +244,7 @@ TEST_F(FarBehind, ASnapshotThatIsCutAtEachChunkResumes) {
   // The leader must have cut its log. Otherwise the new member would get all entries, and no
   // snapshot.
   ASSERT_TRUE(wait_until([&] {
-    const auto status = nodes_.status(nodes_.leader().value_or(0));
+    const auto status = nodes_.status(nodes_.await_leader());
     return status && status->first > base::Index(100);
   })) << "the leader has not cut its log";
   const std::size_t joined = nodes_.join();

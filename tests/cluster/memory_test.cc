@@ -25,7 +25,7 @@ class Memory : public testing::Test {
   explicit Memory(std::vector<std::string> flags = {}) : nodes_(3, std::move(flags)) {}
   void SetUp() override {
     ASSERT_TRUE(nodes_.wait_ready());
-    leader_ = nodes_.leader().value_or(0);
+    leader_ = nodes_.await_leader();
   }
   /// Looks at the leader for some seconds, and asks it for its status all the time.
   void watch_leader(std::uint64_t for_ms) {

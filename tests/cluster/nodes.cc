@@ -95,6 +95,19 @@ std::optional<std::size_t> Nodes::leader() {
   return leader;
 }
 
+std::size_t Nodes::await_leader() {
+  const std::optional<std::size_t> found = leader();
+  EXPECT_TRUE(found.has_value()) << "no member leads";
+  return found.value_or(0);
+}
+
+client::MemberStatus Nodes::await_status(std::size_t i) {
+  std::optional<client::MemberStatus> said;
+  EXPECT_TRUE(wait_until([&] { return (said = status(i)).has_value(); }))
+      << name(i) << " does not answer";
+  return said.value_or(client::MemberStatus());
+}
+
 bool Nodes::hang_disk(std::size_t i, bool on) {
   using Kind = client::FaultChange::Kind;
   const client::FaultChange change{on ? Kind::kSet : Kind::kClear, "hang-log-sync", {}, 0};

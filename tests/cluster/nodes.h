@@ -61,8 +61,13 @@ class Nodes {
   /// The index of the member that says it leads; of several, the one in the highest term. Waits
   /// until some member does, since an election may be under way. Nothing: none did in time.
   std::optional<std::size_t> leader();
-  /// What the member reports about itself; nothing if it does not answer within five seconds.
+  /// The same where there must be a leader. If none comes, the test fails.
+  std::size_t await_leader();
+  /// What the member reports about itself; nothing if it does not answer within five seconds. This
+  /// is a published copy, which may lack an acknowledged write. Take an index from a reply instead.
   std::optional<client::MemberStatus> status(std::size_t i);
+  /// The same where the member must answer. If it never does, the test fails.
+  client::MemberStatus await_status(std::size_t i);
   [[nodiscard]] bool hang_disk(std::size_t i, bool on);
 
   std::vector<std::string> endpoints() const { return members_->endpoints(); }

@@ -45,7 +45,7 @@ TEST(Overload, AClientThatAsksForLittleIsServed) {
   ASSERT_TRUE(nodes.wait_ready());
   const auto leader = nodes.leader();
   ASSERT_TRUE(leader.has_value());
-  const auto term = nodes.status(*leader)->header.term;
+  const auto term = nodes.await_status(*leader).header.term;
   // It writes one key after the other. So how many writes are done shows how long each one takes.
   Writers innocent({.endpoints = nodes.endpoints(), .clients = 1, .in_flight = 1});
   Flood flood(nodes);

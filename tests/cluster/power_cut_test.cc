@@ -21,11 +21,7 @@ class PowerCut : public testing::Test {
   Ended set(std::size_t i, const std::string& fault) {
     return nodes_.holdfast({"--endpoints", nodes_.client_address(i), "fault", fault});
   }
-  std::size_t leader() {
-    const auto leader = nodes_.leader();
-    EXPECT_TRUE(leader.has_value());
-    return leader.value_or(0);
-  }
+  std::size_t leader() { return nodes_.await_leader(); }
   /// Injects a fault that kills the member in the middle of its next write, and starts it again.
   void expect_torn(std::size_t i) {
     (void)set(i, "tear-log-sync");  // the member may be dead before it can answer

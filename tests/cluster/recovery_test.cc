@@ -128,7 +128,7 @@ TEST_F(Recovery, OneOfFiveGoesOnAndTheOthersComeBackWithNewDirectories) {
   for (const auto& wrong :
        compare_registers(writers.registers(), "w/", {nodes_.client_address(survivor)}))
     ADD_FAILURE() << wrong;
-  EXPECT_GT(nodes_.status(survivor)->header.revision, before->header.revision);
+  EXPECT_GT(nodes_.await_status(survivor).header.revision, before->header.revision);
 
   refuse_an_old_member(survivor, old, alone->last);
   if (HasFatalFailure()) return;

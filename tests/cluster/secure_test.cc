@@ -164,7 +164,7 @@ TEST_F(Secure, NewCertificatesAreTakenUnderLoadWithoutAFailedCall) {
   EXPECT_NE(bench.out.find(R"("errors":{})"), std::string::npos) << bench.out << bench.err;
   EXPECT_EQ(bench.out.find(R"("errors":{")"), std::string::npos) << bench.out;
   // After a restart, the connections between members are made with the new certificates, too.
-  const std::size_t leader = nodes_->leader().value_or(0);
+  const std::size_t leader = nodes_->await_leader();
   nodes_->kill(leader);
   nodes_->start(leader);
   nodes_->kill((leader + 1) % nodes_->size());
@@ -304,7 +304,7 @@ TEST_F(Secure, RevokedCertificatesEndOnOpenConnections) {
 
 TEST_F(Secure, ACrashTakesNoRevocationBack) {
   ASSERT_EQ(cert({"client", "bob", "--dir", certs_}).exit_code, 0);
-  const std::size_t leader = nodes_->leader().value_or(0);
+  const std::size_t leader = nodes_->await_leader();
   ASSERT_EQ(nodes_->holdfast({"cert", "revoke", "bob", "--dir", certs_}).exit_code, 0);
   for (std::size_t i = 0; i < nodes_->size(); ++i) nodes_->kill(i);
   nodes_->start(leader);
@@ -377,7 +377,7 @@ TEST_F(Secure, AMemberWhoseClockIsAYearOffIsNamedAndTheOthersGoOn) {
 }
 
 TEST_F(Secure, HandshakesThatFailNowAndThenAreNoticed) {
-  const std::size_t leader = nodes_->leader().value_or(0);
+  const std::size_t leader = nodes_->await_leader();
   const Ended set = run({holdfast_path(), "--endpoints", nodes_->client_address(leader), "fault",
                          "fail-handshakes", "share=60%", "--for", "60s"});
   ASSERT_EQ(set.exit_code, 0) << set.err;

@@ -37,11 +37,7 @@ class SnapshotFiles : public testing::Test {
     return nlohmann::json::parse(status.out, nullptr, false);
   }
   std::string file() const { return scratch_.path() + "/a.snap"; }
-  std::size_t a_follower() {
-    const auto leader = nodes_.leader();
-    EXPECT_TRUE(leader.has_value());
-    return (leader.value_or(0) + 1) % 3;
-  }
+  std::size_t a_follower() { return (nodes_.await_leader() + 1) % 3; }
 
   Scratch scratch_;
   Nodes nodes_{3};
@@ -82,7 +78,7 @@ TEST_F(SnapshotFiles, ANewClusterHasWhatWasAcknowledgedBeforeTheSave) {
   ASSERT_TRUE(member.has_value());
   EXPECT_EQ(member->header.generation, 1u);
   EXPECT_NE(base::to_hex(member->header.cluster.value), summary["cluster"]);
-  EXPECT_GT(member->header.revision.value, nodes_.status(0)->header.revision.value)
+  EXPECT_GT(member->header.revision.value, nodes_.await_status(0).header.revision.value)
       << "the new cluster's revisions should be above all those of the old one";
   // The new cluster accepts writes and survives restarts like any other.
   EXPECT_EQ(restored.holdfast({"put", "new", "value"}).exit_code, 0);

@@ -107,7 +107,7 @@ TEST(TypedVariables, ASlipIsNamedAndNotRefused) {
   Nodes nodes(1);
   ::unsetenv("HOLDFAST_QUOTA_BYTE");
   ASSERT_TRUE(nodes.wait_ready());
-  EXPECT_TRUE(wait_until(5000, [&] {
+  EXPECT_TRUE(wait_until([&] {
     return nodes.log(0).find("did you mean HOLDFAST_QUOTA_BYTES?") != std::string::npos;
   }));
 }

@@ -418,7 +418,7 @@ TEST_F(LimitsOfUndo, DeletedKeysComeBackUnderLoadAlsoAfterAKillOrAFailover) {
   pid = stop_half_way(to, log);
   ASSERT_NE(pid, 0);
   caller_.reset();
-  const std::size_t leader = nodes_.leader().value_or(0);
+  const std::size_t leader = nodes_.await_leader();
   ::kill(pid, SIGCONT);
   nodes_.kill(leader);
   int status = -1;

@@ -224,7 +224,7 @@ std::unique_ptr<net::RpcClient> connect(net::Loop& loop, std::uint16_t port) {
 TEST(Watch, AMemberWhoseStateIsOldBeginsNone) {
   Nodes nodes(3);
   ASSERT_TRUE(nodes.wait_ready());
-  const std::size_t late = (nodes.leader().value_or(0) + 1) % 3;
+  const std::size_t late = (nodes.await_leader() + 1) % 3;
   const Ended slowed = nodes.holdfast(
       {"--endpoints", nodes.client_address(late), "fault", "slow-apply", "delay=1500ms"});
   ASSERT_EQ(slowed.exit_code, 0) << slowed.err;
