@@ -1,10 +1,9 @@
 # holdfast_library(NAME DEPENDS …)  one library a folder, all its .cc files.
-# holdfast_test(NAME DEPENDS … [SOURCES …] [LIMIT_S SECONDS] [COMPUTES])
-#                                   one test program a folder of tests/, all its *_test.cc files. It is
-#                                   killed after LIMIT_S seconds, 120 if nothing is said; scripts/test runs
-#                                   those with low limits first. The code of the tests themselves is
-#                                   compiled without optimization, which halves the time that it takes.
-#                                   COMPUTES is for tests that compute much themselves.
+# holdfast_test(NAME DEPENDS … [SOURCES …] [COMPUTES])
+#                                   one test program a folder of tests/, all its *_test.cc files. The code of
+#                                   the tests themselves is compiled without optimization, which halves the
+#                                   time that it takes. COMPUTES is for tests that compute much themselves:
+#                                   they are optimized, and fewer others run beside them.
 # Both glob, so that adding a file is adding a file.
 find_package(Threads REQUIRED)
 
@@ -22,20 +21,17 @@ function(holdfast_library name)
 endfunction()
 
 function(holdfast_test name)
-  cmake_parse_arguments(ARG "COMPUTES" "LIMIT_S" "DEPENDS;SOURCES" ${ARGN})
-  if(NOT ARG_LIMIT_S)
-    set(ARG_LIMIT_S 120)
-  endif()
+  cmake_parse_arguments(ARG "COMPUTES" "" "DEPENDS;SOURCES" ${ARGN})
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_test.cc)
   list(APPEND sources ${ARG_SOURCES})
   find_package(GTest REQUIRED)
   add_executable(${name}_test ${sources})
+  set(kind computes)
   if(NOT ARG_COMPUTES)
+    set(kind waits)
     target_compile_options(${name}_test PRIVATE -O0)
   endif()
   target_include_directories(${name}_test PRIVATE ${PROJECT_SOURCE_DIR})
   target_link_libraries(${name}_test PRIVATE ${ARG_DEPENDS} GTest::gtest GTest::gtest_main GTest::gmock)
-  add_test(NAME ${name} COMMAND ${name}_test)
-  set_tests_properties(${name} PROPERTIES TIMEOUT ${ARG_LIMIT_S})
-  set_property(GLOBAL APPEND PROPERTY HOLDFAST_TESTS "${ARG_LIMIT_S} ${name} $<TARGET_FILE:${name}_test>")
+  set_property(GLOBAL APPEND PROPERTY HOLDFAST_TESTS "${name} ${kind} $<TARGET_FILE:${name}_test>")
 endfunction()

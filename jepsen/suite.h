@@ -25,7 +25,7 @@ struct Cell {
   bool secure() const { return nemesis.find("flaky-handshakes") != std::string::npos; }
   std::string name() const { return workload + "-" + nemesis + "-" + std::to_string(nodes); }
 };
-/// "ci" is what each change must pass, and takes a few minutes. "nightly" has 8 workloads under 12
+/// "ci" takes a few minutes; the gate has four of its cells. "nightly" has 8 workloads under 12
 /// kinds of faults, for two minutes each.
 std::vector<Cell> cells_of(const std::string& suite);
 

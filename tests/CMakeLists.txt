@@ -5,7 +5,17 @@ foreach(list_file ${test_folders})
   add_subdirectory(${folder})
 endforeach()
 
-# What scripts/test runs: a line a program, "LIMIT_S NAME PATH".
+# The test programs: a line each, "NAME computes|waits PATH".
 get_property(programs GLOBAL PROPERTY HOLDFAST_TESTS)
 list(JOIN programs "\n" programs)
 file(GENERATE OUTPUT ${CMAKE_BINARY_DIR}/tests.list CONTENT "${programs}\n")
+
+# CTest learns of them when it starts, since only a built program can list its tests.
+set(lines "set(source \"${PROJECT_SOURCE_DIR}\")" "set(build \"${CMAKE_BINARY_DIR}\")"
+          "include(\${source}/tests/runner/suites.cmake)")
+if(CMAKE_BINARY_DIR STREQUAL "${PROJECT_SOURCE_DIR}/build/release")
+  list(APPEND lines "include(\${source}/tests/runner/checks.cmake)")
+endif()
+list(JOIN lines "\n" lines)
+file(GENERATE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/declare.cmake CONTENT "${lines}\n")
+set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES ${CMAKE_CURRENT_BINARY_DIR}/declare.cmake)

@@ -6,8 +6,7 @@ target_compile_definitions(holdfast_cluster PRIVATE HOLDFASTD_PATH="$<TARGET_FIL
                            HOLDFAST_PATH="$<TARGET_FILE:holdfast>"
                            HOLDFAST_ETCD="${CMAKE_SOURCE_DIR}/build/tools/etcd-server/usr/bin/etcd"
                            HOLDFAST_SCENARIOS="${CMAKE_SOURCE_DIR}/tests/scenarios")
-holdfast_test(cluster DEPENDS holdfast_cluster etcd_messages holdfast_net_peer holdfast_storage CapnProto::kj-http
-             LIMIT_S 1800)
+holdfast_test(cluster DEPENDS holdfast_cluster etcd_messages holdfast_net_peer holdfast_storage CapnProto::kj-http)
 # scripts/setup puts Prometheus there.
 target_compile_definitions(cluster_test PRIVATE
   HOLDFAST_PROMETHEUS="${CMAKE_SOURCE_DIR}/build/tools/prometheus/usr/bin/prometheus"

@@ -1,1 +1,1 @@
-holdfast_test(health LIMIT_S 300 DEPENDS holdfast_health holdfast_base)
+holdfast_test(health DEPENDS holdfast_health holdfast_base)

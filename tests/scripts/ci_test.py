@@ -1,6 +1,10 @@
 #!/usr/bin/env python3
-"""What the scripts of CI let pass. Each runs in a scratch folder, on planted mistakes. Needs `scripts/setup lint`."""
+"""What the scripts of CI let pass. Each runs in a scratch folder, on planted mistakes.
+
+`Lint` needs `scripts/setup lint`, and `Page` needs Node.js.
+"""
 import json
+import os
 import re
 import shutil
 import subprocess
@@ -27,39 +31,110 @@ class InScratch(unittest.TestCase):
 
     def shell(self, line):
         done = subprocess.run(["bash", "-c", line], cwd=self.root, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                              text=True, timeout=600)
+                              text=True, timeout=600, env={**os.environ, "XDG_CACHE_HOME": f"{self.root}/.cache"})
         return done.returncode, done.stdout
 
 
-class SecondTry(InScratch):
-    def suite_that_fails_once(self, name, says):
-        """Returns the exit code of scripts/test, and its output."""
-        shutil.rmtree(self.root / "build", ignore_errors=True)
-        self.copy("scripts/test")
-        self.write("scripts/build", "#!/bin/sh\n")
-        self.write("build/release/tests.list", f"60 {name} build/suite\n")
-        self.write("build/suite", f"""#!/bin/sh
-            echo '[==========] Running 1 test'
-            [ -e build/tried ] && echo '[       OK ] A.B (1 ms)' && exit 0
-            touch build/tried; echo '{says}'; echo '[  FAILED  ] A.B (1 ms)'; exit 1""")
-        return self.shell("scripts/test --no-setup")
+class Runner(InScratch):
+    RUNS, OK = "echo '[==========] Running 1 test'", "echo '[       OK ] A.B (1 ms)'"
+    GOOD = f"{RUNS}; {OK}"
+    LISTS = """[ "$1" = --gtest_list_tests ] && printf 'A.\\n  B\\n  C  # GetParam() = [1;\\n' && exit"""
 
-    def test_a_test_of_cluster_gets_it_only_if_it_was_late(self):
-        code, said = self.suite_that_fails_once("cluster", "[   LATE   ] A.B")
-        self.assertEqual(code, 0, said)
-        self.assertIn("unsteady: A.B", said)
+    def given(self, suites, checks="", gate="A.B"):
+        """`suites` has a line of shell for each program."""
+        shutil.rmtree(self.root / "build", ignore_errors=True)
+        self.copy("scripts/test", *(f"tests/runner/{file.name}" for file in (ROOT / "tests/runner").iterdir()))
+        self.write("scripts/build", "#!/bin/sh\n")
+        self.write("tests/cluster/gate.txt", f"# a comment\n{gate}\n")
+        build = self.root / "build/release"
+        self.write(build / "tests.list", "".join(f"{name} waits {build}/{name}\n" for name in suites))
+        for name, line in suites.items():
+            self.write(build / name, f"#!/bin/sh\n{self.LISTS}\n{line}\n")
+        self.write(build / "CTestTestfile.cmake", f"""set(source {self.root})
+            set(build {build})
+            include({self.root}/tests/runner/suites.cmake)
+            {checks}""")
+
+    def expect(self, passed, failed, flags=""):
+        code, said = self.shell(f"scripts/test --no-setup {flags}")
+        self.assertEqual((code, said.splitlines()[-1]), (int(failed > 0), f"{passed} passed, {failed} failed"), said)
+        return said
+
+    def fails_once(self, how):
+        return f"{self.RUNS}; [ -e build/tried ] && {self.OK} && exit; touch build/tried; {how}"
+
+    def test_only_a_test_that_ran_and_said_ok_has_passed(self):
+        for line, passed in ((f"{self.RUNS}; echo '[  SKIPPED ] A.B (0 ms)'", 0),
+                             (f"{self.GOOD}; echo '  YOU HAVE 1 DISABLED TEST'", 1),
+                             (f"{self.RUNS}; kill -SEGV $$", 0),
+                             (f"{self.RUNS}; exit 0", 0),
+                             (f"{self.GOOD}; exit 1", 1),  # as after a leak
+                             ("echo '[==========] Running 0 tests'", 0),
+                             ("true", 0)):
+            for suite in ("kv", "cluster"):
+                with self.subTest(line=line, suite=suite):
+                    self.given({suite: line})
+                    self.expect(passed, 1)
+
+    def test_a_hang_is_cut_off(self):
+        self.given({"kv": f"{self.RUNS}; sleep 500"}, "set_tests_properties(kv PROPERTIES TIMEOUT 1)")
+        self.expect(0, 1)
+
+    def test_a_program_that_is_missing_has_failed(self):
+        self.given({"kv": self.GOOD, "cluster": self.GOOD})
+        (self.root / "build/release/cluster").unlink()
+        self.expect(1, 1)
+
+    def test_each_tier_includes_those_before_it(self):
+        self.given({"kv": self.GOOD, "cluster": self.GOOD}, "declare(style.x ci RUN true)\ndeclare(page all RUN true)")
+        for flags, passed in (("", 2), ("--ci", 3), ("--all", 5), ("--only cluster", 2), ("--only cluster --gate", 1),
+                              ("--only cluster.A.C,style", 2), ("--all --skip cluster", 3)):
+            self.expect(passed, 0, flags)
+        self.assertIn("there is no suite kw", self.expect(0, 1, "--only kw"))
+
+    def test_a_test_can_be_left_out_of_a_pattern(self):
+        self.given({"cluster": self.GOOD}, gate="-A.C\nA.*")
+        self.assertNotIn("A.C", self.expect(1, 0))
+        self.expect(2, 0, "--all")
+
+    def test_no_test_leaves_the_gate_by_a_new_name(self):
+        self.given({"cluster": self.GOOD}, gate="A.B\nA.Renamed")
+        self.assertIn("A.Renamed", self.expect(1, 1))
+
+    def test_fast_runs_no_cluster(self):
+        fast = re.search(r"^fast=(.*)", (ROOT / "scripts/test").read_text(), re.M)[1].split(",")
+        self.given({**dict.fromkeys(fast, self.GOOD), "cluster": "exit 1"})
+        self.expect(len(fast), 0, "--fast")
+
+    def test_two_tests_may_listen_on_the_same_port(self):
+        self.write("listen.py", """if True:
+            import os, pathlib, socket, sys, time
+            with socket.create_server(("127.0.0.1", 17409)):
+                pathlib.Path("build", sys.argv[1]).touch()
+                while "TESTS_SHARE_PORTS" not in os.environ and not os.path.exists("build/" + sys.argv[2]):
+                    time.sleep(0.01)""")
+        self.given({}, "declare(a gate RUN python3 listen.py a b)\ndeclare(b gate RUN python3 listen.py b a)")
+        self.expect(2, 0)
+
+    def test_a_test_of_cluster_gets_a_second_try_only_if_it_was_late(self):
+        self.given({"cluster": self.fails_once("echo '[   LATE   ] A.B'; exit 1")})
+        self.assertIn("unsteady: cluster.A.B", self.expect(1, 0))
+        self.given({"cluster": f"{self.RUNS}; echo '[   LATE   ] A.B'; exit 1"})
+        self.expect(0, 1)
         for name, says in (("cluster", "a write is lost"), ("cluster", "[   LATE   ] A.Bc"),
                            ("kv", "[   LATE   ] A.B")):
-            code, said = self.suite_that_fails_once(name, says)
-            self.assertEqual((code, said.splitlines()[-1]), (1, "0 passed, 1 failed"), said)
+            self.given({name: self.fails_once(f"echo '{says}'; exit 1")})
+            self.assertIn(says, self.expect(0, 1))
 
-    def test_a_command_gets_it_only_after_exit_code_75(self):
-        twice = re.search(r"^twice\(\) \{.*?^\}", (ROOT / ".ci/run").read_text(), re.M | re.S)[0]
-        for first, expected in ((75, 0), (1, 1), (139, 139)):
-            once = f"once() {{ [[ -v tried ]] && return; tried=1; return {first}; }}"
-            self.assertEqual(self.shell(f"{twice}\n{once}\ntwice once")[0], expected)
+    def test_a_check_gets_a_second_try_only_after_exit_code_75(self):
+        for code, passed in ((75, 1), (1, 0), (139, 0)):
+            self.write("once", f"#!/bin/sh\n{self.fails_once(f'exit {code}')}\n")
+            self.given({}, "declare(docs.x gate RUN tests/runner/may-be-late docs.x ./once)")
+            self.expect(passed, 1 - passed)
 
-    def test_the_page_gets_it_only_if_waits_ran_out(self):
+
+class Page(InScratch):
+    def test_it_gets_a_second_try_only_if_waits_ran_out(self):
         self.copy("scripts/page", "tests/page/lateness.js")
         for name in ("holdfast", "holdfastd"):
             self.write(f"build/release/bin/{name}", "")
@@ -70,19 +145,6 @@ class SecondTry(InScratch):
             self.write("tests/page/words_test.js", 'const { after, test } = require("node:test");' + body)
             code, said = self.shell("scripts/page --live")
             self.assertEqual(code, expected, said)
-
-
-class Fast(InScratch):
-    def test_it_runs_no_cluster_and_counts_the_suites_that_run_beside_the_others(self):
-        self.copy("scripts/test")
-        self.write("scripts/build", "#!/bin/sh\n")
-        self.write("build/good", "#!/bin/sh\necho '[==========] Running 1 test'; echo '[       OK ] A.B (1 ms)'\n")
-        self.write("build/bad", "#!/bin/sh\nbuild/good; exit 1\n")  # as after a leak
-        fast = re.search(r"^fast=(.*)", (ROOT / "scripts/test").read_text(), re.M)[1].split(",")
-        lines = [f"60 {name} build/{'bad' if name in ('net', 'cluster') else 'good'}\n" for name in [*fast, "cluster"]]
-        self.write("build/release/tests.list", "".join(lines))
-        code, said = self.shell("scripts/test --fast --no-setup")
-        self.assertEqual((code, said.splitlines()[-1]), (1, f"{len(fast)} passed, 1 failed"), said)
 
 
 class Lint(InScratch):
@@ -104,7 +166,7 @@ class Lint(InScratch):
         super().setUp()
         code, said = self.shell(f"git clone -qsn '{ROOT}' . && git checkout -q 6f76f62")
         self.assertEqual(code, 0, said)
-        self.copy("scripts/lint", ".clang-tidy", "ruff.toml", "eslint.config.js")
+        self.copy("scripts/lint", "scripts/lint_cache.py", ".clang-tidy", "ruff.toml", "eslint.config.js")
         unit = self.root / "build/release/Unity/unity_0_cxx.cxx"
         self.write(unit, f'#include "{self.root}/net/new.cc"\n')
         self.write("build/release/compile_commands.json",
@@ -118,6 +180,23 @@ class Lint(InScratch):
         self.assertEqual(code, 1, said)
         for name, (_, finding) in self.PLANTED.items():
             self.assertRegex(said, rf"{re.escape(name)}(\n.*|[:(].*){re.escape(finding)}")
+
+    def test_only_what_has_changed_since_it_passed_is_linted_again(self):
+        def expect(checks, failed):
+            code, said = self.shell("scripts/lint net/new.cc")
+            self.assertRegex(said, rf" {checks} checks.*, {failed} failed")
+            self.assertEqual(code, failed, said)
+
+        self.write("net/new.cc", '#include "outer.h"\nint divide(int a) { return a / kDivisor; }\n')
+        self.write("net/outer.h", '#include "inner.h"\n')
+        self.write("net/inner.h", "constexpr int kDivisor = 1;\n")
+        expect(1, 0)
+        expect(0, 0)
+        self.write(".clang-tidy", (ROOT / ".clang-tidy").read_text() + "# another setting\n")
+        expect(1, 0)
+        self.write("net/inner.h", "constexpr int kDivisor = 0;\n")
+        expect(1, 1)
+        expect(1, 1)
 
     def test_files_of_the_release_are_left_alone_also_when_they_move(self):
         self.shell("git mv scripts/demo scripts/moved && git -c user.name=a -c user.email=a@example.org commit -qm a")

@@ -1,20 +1,25 @@
-// How much the tests of the simulator run: everything in plain builds, and a tenth under
-// sanitizers. Those look for memory errors and undefined behaviour, and are ten to twenty times
-// slower.
+// How much the tests of the simulator run: everything, or a tenth. The gate asks for a tenth by
+// SIM_EFFORT=tenth. Sanitizers always get a tenth: they look for memory errors and undefined
+// behaviour, and are ten to twenty times slower.
 #pragma once
 
 #include <cstdint>
+#include <cstdlib>
+#include <string_view>
 
 namespace sim {
 
+inline bool is_full_effort() {
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-inline constexpr bool kFullEffort = false;
+  return false;
 #else
-inline constexpr bool kFullEffort = true;
+  const char* asked = std::getenv("SIM_EFFORT");
+  return asked == nullptr || std::string_view(asked) != "tenth";
 #endif
+}
 
-constexpr std::uint64_t effort(std::uint64_t full) {
-  return kFullEffort ? full : (full + 9) / 10;
+inline std::uint64_t effort(std::uint64_t full) {
+  return is_full_effort() ? full : (full + 9) / 10;
 }
 
 }  // namespace sim

@@ -44,7 +44,7 @@ std::vector<std::string> names() {
   std::sort(all.begin(), all.end());
   // Sanitizers take ten times as long, so only one file is run: it has elections, lost messages and
   // entries.
-  if (!kFullEffort) all = {"large-packets-lost-leader"};
+  if (!is_full_effort()) all = {"large-packets-lost-leader"};
   return all;
 }
 

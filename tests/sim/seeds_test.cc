@@ -138,7 +138,7 @@ TEST(Seeds, AThousandKeepEveryPromiseAndMeetEverything) {
     ASSERT_FALSE(simulation.journal().violation().has_value()) << explain(seed, options);
     for (const auto& [what, times] : simulation.journal().counts()) met[what] += times;
   }
-  if (!kFullEffort) return;
+  if (!is_full_effort()) return;
   for (std::size_t i = 0; i < kFaults; ++i) {
     const auto name = "fault " + std::string(name_of(static_cast<Fault>(i)));
     EXPECT_GE(met[name], 100u) << name;

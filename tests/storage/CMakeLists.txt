@@ -1,6 +1,4 @@
-# These tests damage and open thousands of logs, and each opening syncs. So they need more time than
-# others.
-holdfast_test(storage DEPENDS holdfast_storage LIMIT_S 300)
+holdfast_test(storage DEPENDS holdfast_storage)
 
 set(format1_data ${CMAKE_CURRENT_BINARY_DIR}/format-1)
 file(ARCHIVE_EXTRACT INPUT ${PROJECT_SOURCE_DIR}/tests/released/format-1/a138d3f.tar.xz DESTINATION ${format1_data})

@@ -1,0 +1,41 @@
+# The tests that are no GoogleTest programs. Each counts as one, and passes by its exit code. They need the release
+# build, and find its programs in PATH. suites.cmake has declare().
+
+# The Jepsen runs of the gate: kills, partitions, a hung disk and a power loss, each with another workload.
+foreach(cell watch-kill+lag-3 txn-halves+slow-disk-3 register-hang-disk-3 append-power-loss-all-3)
+  declare(runs.${cell} gate COST 90 RUN holdfast-jepsen suite ci --only ${cell} --time-scale 2 --out build/jepsen/${cell})
+endforeach()
+declare(runs.ci all ALONE RUN holdfast-jepsen suite ci --jobs 2 --out build/jepsen/ci)
+
+declare(released.upgrade gate COST 90 RUN tests/released/upgrade)
+declare(released.upgrade-from-1 ci COST 90 RUN tests/released/upgrade --from 1)
+declare(released.archives ci COST 90 RUN tests/released/check)
+declare(released.format-1 ci COST 90 RUN tests/released/format-1/check)
+declare(released.surface ci COST 90 RUN tests/released/surface --check)
+
+declare(operations.certificates all ALONE RUN python3 tests/certificates/certificates_test.py)
+declare(operations.causes all ALONE RUN python3 tests/operations/causes_test.py)
+declare(operations.monitoring all ALONE RUN python3 tests/operations/monitoring_test.py)
+
+# It configures the build again, so nothing else may use that meanwhile.
+declare(installed ci ALONE RUN scripts/check-package)
+declare(docs.reference ci RUN scripts/reference --check)
+declare(docs.readme all ALONE RUN tests/runner/may-be-late docs.readme scripts/check-readme)
+
+declare(style.format ci COMPUTES RUN
+        bash -o pipefail -c "git ls-files -z '*.h' '*.cc' | xargs -0 clang-format --dry-run -Werror")
+declare(style.lint ci ALONE RUN scripts/lint --last 6)
+declare(mutants all ALONE RUN tests/mutants/run --check)
+
+declare(page.build all ALONE RUN scripts/page)
+declare(page.trace all COMPUTES RUN scripts/page --check 1..3)
+declare(page.live all ALONE RUN tests/runner/may-be-late page.live scripts/page --live)
+set_tests_properties(page.trace page.live PROPERTIES DEPENDS page.build)
+# With empty caches these compile much.
+set_tests_properties(style.lint mutants page.build PROPERTIES TIMEOUT 3600)
+
+declare(scripts.waits gate RUN python3 tests/bench/wake_chain_test.py)
+declare(scripts.resilience gate RUN python3 tests/resilience/resilience_test.py)
+declare(scripts.runner gate RUN python3 tests/scripts/ci_test.py Runner)
+declare(scripts.lint ci COMPUTES RUN python3 tests/scripts/ci_test.py Lint)
+declare(scripts.page all RUN python3 tests/scripts/ci_test.py Page)
