@@ -29,8 +29,9 @@ class UpgradeVerb final : public Verb {
                             : ask(loop, global);
     if (const base::Status refusal = refusal_of(answers); !refusal.is_ok())
       return fail("upgrade", refusal, global.format);
-    const UpgradeStatus upgrade = upgrade_of(combine(answers));
-    return step_ == "finalize" ? finalize(loop, global, upgrade) : show(global, upgrade);
+    if (step_ != "finalize") return show(global, upgrade_of(combine(answers)));
+    // A finalize can be repeated, so it aims no higher than the members do.
+    return finalize(loop, global, upgrade_of(combine(answers), kv::kFirstClusterVersion + 1));
   }
 
  private:
@@ -66,11 +67,18 @@ class UpgradeVerb final : public Verb {
              : "the upgrade was finalized already");
     constexpr std::uint32_t kAgainMs = 50;
     for (const std::uint64_t end_ms = base::boot_ms() + global.client.timeout_ms;;) {
-      const UpgradeStatus now = upgrade_of(combine(ask(loop, global)));
+      const UpgradeStatus now = upgrade_of(combine(ask(loop, global)), before.target);
       const bool all_know = std::all_of(now.rows.begin(), now.rows.end(), [&](const auto& row) {
         return !row.member.reachable || row.member.status.cluster_version >= before.target;
       });
       if (all_know || base::boot_ms() >= end_ms) {
+        if (now.version < before.target && !now.old.empty()) {
+          return failed(base::Status(base::Code::kInvalidArgument,
+                                     "a member has gone back to an older program meanwhile, so the "
+                                     "cluster has only version " +
+                                         std::to_string(now.version) +
+                                         ". `holdfast upgrade` says what to do next"));
+        }
         return print(stdout, global.format == Format::kJson ? json_of(now) : simple_of(now),
                      kExitOk);
       }

@@ -133,7 +133,7 @@ std::string headline_of(const UpgradeStatus& upgrade) {
 
 }  // namespace
 
-UpgradeStatus upgrade_of(const ClusterStatus& cluster) {
+UpgradeStatus upgrade_of(const ClusterStatus& cluster, kv::ClusterVersion next) {
   UpgradeStatus upgrade;
   const std::vector<MemberRow> members = members_of(cluster);
   kv::ClusterVersion offered = kv::kFirstClusterVersion;
@@ -141,8 +141,7 @@ UpgradeStatus upgrade_of(const ClusterStatus& cluster) {
     upgrade.version = std::max(upgrade.version, row.status.cluster_version);
     offered = std::max(offered, row.status.max_cluster_version);
   }
-  // The members may be on their way to an earlier version than this program's.
-  upgrade.target = offered > upgrade.version ? offered : std::max(offered, kv::kMaxClusterVersion);
+  upgrade.target = offered > upgrade.version ? offered : std::max(offered, next);
   for (const MemberRow& row : members) {
     upgrade.rows.push_back({row, agreed_with(row.status, members)});
     if (!row.reachable) upgrade.silent.push_back(row.name);

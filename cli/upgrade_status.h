@@ -30,7 +30,10 @@ struct UpgradeStatus {
   bool is_unfinished() const { return stage > Stage::kNotBegun && stage < Stage::kFinished; }
 };
 
-UpgradeStatus upgrade_of(const ClusterStatus& cluster);
+/// The target is the newest version that a member offers. If the cluster has that already, it is
+/// `next`, unless that is lower.
+UpgradeStatus upgrade_of(const ClusterStatus& cluster,
+                         kv::ClusterVersion next = kv::kMaxClusterVersion);
 /// Why the upgrade must not be finalized, as far as the leader would not say so itself. Ok: ask it.
 base::Status check_finalize(const UpgradeStatus& upgrade);
 std::string simple_of(const UpgradeStatus& upgrade);

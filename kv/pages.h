@@ -1,6 +1,6 @@
 // Puts together lists that are longer than one reply, for clients. The caller runs next() as a read
 // and gives its outcome to take(), until that returns true. `status` and `result` are then those of
-// the whole list. Members of version 0.1.0 have no pages, and are asked in their own way. Pure.
+// the whole list. Members older than 0.3.0 have no pages, and are asked in their own way. Pure.
 #pragma once
 
 #include <optional>
@@ -40,7 +40,7 @@ class LeaseKeyPages {
 
   Lease lease_;        // with the keys so far; without a time to live if it has ended
   Revision revision_;  // of the last page
-  /// For a member of 0.1.0: reads all keys that follow, to find those of the lease among them.
+  /// For an older member: reads all keys that follow, to find those of the lease among them.
   std::optional<RangeOperation> search_;
 };
 

@@ -38,7 +38,9 @@ void Replica::receive(raft::Message message) {
 
 /// Proposes the upgrade, or finishes its request. Returns false if it has to wait for the members.
 bool Replica::try_finalize(HeldChange& held, const raft::CoreStatus& core) {
-  if (position_.cluster_version == kv::kMaxClusterVersion) {
+  // A repeated request succeeds, also if the members are held back at an earlier version.
+  if (position_.cluster_version == max_cluster_version_ &&
+      max_cluster_version_ > kv::kFirstClusterVersion) {
     finish_members(held.request, core.configuration, core.term);
     return true;
   }

@@ -57,6 +57,8 @@ TEST_F(UpgradeStatusTest, AimsAtTheNewestVersionThatAMemberOffers) {
   for (MemberRow& row : cluster_.members) row.status.cluster_version = 2;
   EXPECT_EQ(now().stage, Stage::kNotBegun);
   EXPECT_EQ(now().target, kv::kMaxClusterVersion);
+  EXPECT_EQ(upgrade_of(cluster_, 2).stage, Stage::kFinished);
+  EXPECT_TRUE(check_finalize(upgrade_of(cluster_, 2)).is_ok()) << "a finalize can be repeated";
   EXPECT_EQ(reminder_of(now()), "");
 }
 

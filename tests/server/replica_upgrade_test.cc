@@ -86,8 +86,16 @@ TEST(ReplicaUpgrade, FinalizeRisesAsFarAsAllCanFollow) {
   ASSERT_EQ(leader.status().position.cluster_version, 1u);
   EXPECT_TRUE(finalize(members, leader).is_ok());
   EXPECT_EQ(leader.status().position.cluster_version, 2u);
-  EXPECT_THAT(finalize(members, leader).detail(),
-              ::testing::HasSubstr("0000000000000001 can apply only version 2"));
+}
+
+TEST(ReplicaUpgrade, AFinalizeToAnEarlierVersionCanBeRepeated) {
+  testing::Members members(3, {}, 0, 2);
+  testing::Member& leader = members.elect();
+  run_ms(members, 1000);
+  EXPECT_TRUE(finalize(members, leader).is_ok());
+  EXPECT_TRUE(finalize(members, leader).is_ok());
+  EXPECT_EQ(logged<kv::Upgrade>(leader), 1u);
+  EXPECT_EQ(leader.status().position.cluster_version, 2u);
 }
 
 class ReplicaCheckpoints : public ::testing::Test {
