@@ -3,6 +3,7 @@ import functools
 import hashlib
 import os
 import re
+import time
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 
@@ -20,19 +21,27 @@ class Cache:
     def __init__(self, root: Path, always: list[Path]) -> None:
         self.root, self.always = root, always
         self.folder = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "holdfast/lint"
+        self.began_ns = time.time_ns()
+        self.files: dict[str, list[Path]] = {}  # by key
 
     def key(self, words: Iterable[str], files: Iterable[Path]) -> str:
-        contents = sorted(f"{digest_of(file)} {file}" for file in (*self.always, *files))
-        return hashlib.sha256("\0".join([*words, *contents]).replace(str(self.root), "").encode()).hexdigest()
+        inputs = [*self.always, *files]
+        lines = [*words, *sorted(f"{digest_of(file)} {file}" for file in inputs)]
+        key = hashlib.sha256("\0".join(lines).replace(str(self.root), "").encode()).hexdigest()
+        self.files[key] = inputs
+        return key
 
     def has(self, key: str) -> bool:
         return os.path.exists(self.folder / key)
 
-    def add(self, keys: Iterable[str]) -> None:
+    def add(self, key: str) -> None:
+        """Does nothing if a file has changed meanwhile: the linter may have seen another text than the key has."""
+        for file in filter(digest_of, self.files[key]):
+            if not file.exists() or file.stat().st_ctime_ns > self.began_ns:
+                return
         try:
             self.folder.mkdir(parents=True, exist_ok=True)
-            for key in keys:
-                (self.folder / key).touch()
+            (self.folder / key).touch()
         except OSError as error:
             print(f"lint: cannot remember what has passed: {error}; set XDG_CACHE_HOME to another folder")
 
