@@ -17,6 +17,12 @@ std::string word32(std::uint32_t value) {
   return bytes;
 }
 
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+constexpr std::uint64_t kMemoryScale = 5;
+#else
+constexpr std::uint64_t kMemoryScale = 1;
+#endif
+
 class Hostile : public testing::Test {
  protected:
   void SetUp() override {
@@ -29,7 +35,7 @@ class Hostile : public testing::Test {
     for (std::size_t i = 0; i < nodes_.size(); ++i) {
       EXPECT_TRUE(nodes_.runs(i)) << nodes_.name(i) << " ended with " << nodes_.exit_code(i);
       const std::uint64_t now = resident_bytes(nodes_.pid(i));
-      EXPECT_LT(now, resident_before_ + kAllowedBytes * time_scale()) << nodes_.name(i);
+      EXPECT_LT(now, resident_before_ + kAllowedBytes * kMemoryScale) << nodes_.name(i);
     }
     const Ended put = nodes_.holdfast({"put", "after", "2"});
     EXPECT_EQ(put.exit_code, 0) << put.err;

@@ -47,7 +47,8 @@ function(list_tests program filter)
   set(names "${names}" PARENT_SCOPE)
 endfunction()
 
-# Each test of real processes has a process of its own. Those that gate.txt does not name may need a quiet machine.
+# Each test of real processes has a process of its own. The gate runs those of gate.txt side by side, with patient
+# members. The tier `all` runs each one alone, with the default timeouts.
 function(declare_cluster program)
   list_tests(${program} *)
   if(NOT names)
@@ -67,7 +68,7 @@ function(declare_cluster program)
       declare(cluster.${pattern} gate LABEL gtest RUN echo "This line of gate.txt names no test. Correct or remove it.")
     endif()
     list(REMOVE_ITEM others ${matching})
-    if(line MATCHES "^-")
+    if(line MATCHES "^-" OR "$ENV{TEST_TIER}" STREQUAL "all")
       list(APPEND left_out ${matching})
       continue()
     endif()
