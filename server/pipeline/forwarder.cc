@@ -67,8 +67,10 @@ void Forwarder::find_routes() {
   }
   const auto peer = std::ranges::find(core.peers, leader_, &raft::PeerStatus::id);
   constexpr kv::ClusterVersion kOfRelease020 = 2;
-  const bool may_be_old =
-      peer == core.peers.end() || peer->progress.max_cluster_version <= kOfRelease020;
+  // Just after an election, the leader has not reported yet.
+  const kv::ClusterVersion max =
+      peer == core.peers.end() ? kv::kFirstClusterVersion : peer->progress.max_cluster_version;
+  const bool may_be_old = max != 0 && max <= kOfRelease020;
   const bool by_client_port = routes_.empty() ? may_be_old : !routes_.front().is_peer_port;
   if (by_client_port) std::ranges::reverse(routes);
   routes_ = std::move(routes);
