@@ -33,8 +33,11 @@ void Upgrades::finalize() {
   // A cluster that was founded below the old program's version may rise to that one beside it.
   const kv::ClusterVersion version = cluster_.node(*leader).status().position.cluster_version;
   const bool is_due = version == cluster_.options().old_program;
-  cluster_.node(*leader).finalize([this, is_due](const server::RequestOutcome& outcome) {
+  // A leader with the old program can only answer that there is nothing left to do.
+  const bool is_new = cluster_.node(*leader).program() == kv::kMaxClusterVersion;
+  cluster_.node(*leader).finalize([this, is_due, is_new](const server::RequestOutcome& outcome) {
     if (!outcome.status.is_ok()) return journal_.count("finalize refused");
+    if (!is_new) return;
     finalized_ = true;
     // A later generation may have inherited its version.
     if (!is_due || cluster_.options().generation > 0) return;

@@ -267,6 +267,7 @@ class ConfusedPeer : public ::testing::Test {
   }
 
   /// How many warnings and errors about the sender each member has logged: "LEVEL MEMBER" to count.
+  /// The real member is stopped. What is said of that comes after a time, and does not count.
   std::map<std::string, int> lines_about_sender() const {
     const std::string text = storage::read_file(logs_.path() + "/lines")->value_or("");
     std::map<std::string, int> found;
@@ -275,7 +276,8 @@ class ConfusedPeer : public ::testing::Test {
       const std::string line = text.substr(at, end - at);
       at = end + 1;
       const bool complains = line.find("peer=\"n3\"") != std::string::npos &&
-                             line.find("condition") == std::string::npos;
+                             line.find("condition") == std::string::npos &&
+                             line.find("cannot reach a member") == std::string::npos;
       for (const char* level : {"warn", "error"}) {
         const std::size_t place = line.find(std::string(" ") + level + " ");
         if (complains && place != std::string::npos) {
