@@ -112,7 +112,7 @@ class PipelineStore final : public etcd::Store {
     return kj::newAdaptedPromise<Answer, PendingCall>(
         pipeline_, Call{.body = std::move(body),
                         .caller = caller_,
-                        .timeout_ms = Pipeline::kManagedTimeoutMs,
+                        .timeout_ms = pipeline_.managed_timeout_ms(),
                         .managed = true,
                         .local = local});
   }

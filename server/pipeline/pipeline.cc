@@ -86,7 +86,7 @@ void Pipeline::begin_own(Call::Body body, CallerPtr caller, bool managed,
   begin(std::make_shared<Call>(Call{.body = std::move(body),
                                     .caller = std::move(caller),
                                     .done = std::move(done),
-                                    .timeout_ms = managed ? kManagedTimeoutMs : kMaxTimeoutMs,
+                                    .timeout_ms = managed ? managed_timeout_ms() : kMaxTimeoutMs,
                                     .managed = managed,
                                     .own = true}));
 }

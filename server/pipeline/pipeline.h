@@ -62,8 +62,6 @@ struct PipelineOptions {
 /// - The loop only gets requests that kv::validate has accepted.
 class Pipeline {
  public:
-  /// etcd's own limit: 5 s, and twice its election timeout.
-  static constexpr std::uint32_t kManagedTimeoutMs = 7000;
   static constexpr std::uint32_t kMaxTimeoutMs = 60'000;
   /// Questions about leases need no admission, so that a flood of writes delays no renewal.
   static constexpr std::size_t kMaxLeaseCalls = 4096;
@@ -89,6 +87,7 @@ class Pipeline {
   /// To be called now and then while a token is in use. Some clients of etcd log in only once.
   void renew_token(const CallerPtr& caller);
 
+  std::uint32_t managed_timeout_ms() const { return shared_.config.etcd_timeout_ms(); }
   Admission& admission() { return admission_; }
   Identities& identities() { return identities_; }
   Reader& reader() { return reader_; }

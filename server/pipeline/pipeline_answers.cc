@@ -69,10 +69,11 @@ void Pipeline::finish_read(const CallPtr& call, Answer&& answer, UnfinishedRead&
     return fail(call, {Code::kOverloaded, "too many long reads are in progress"});
   if (call->managed) {
     answer.state = std::move(unfinished.state);
-    call->deadline_ms = base::boot_ms() + kMaxTimeoutMs;
+    call->deadline_ms = base::boot_ms() + std::max(kMaxTimeoutMs, call->timeout_ms);
   }
   const auto is_wanted = [call] {
-    if (call->managed) call->deadline_ms = base::boot_ms() + kMaxTimeoutMs;
+    if (call->managed)
+      call->deadline_ms = base::boot_ms() + std::max(kMaxTimeoutMs, call->timeout_ms);
     return !call->has_ended();
   };
   reader_.finish(std::move(unfinished.reading),

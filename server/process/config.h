@@ -2,6 +2,7 @@
 // variable, that before the config file, and that before the default.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -79,6 +80,11 @@ struct Config {
   /// Empty: nowhere.
   std::string exposed() const;
   std::uint32_t tick_ms() const { return 10 * time_scale; }
+  /// How long a call at the etcd port may take. As in etcd: 5 s and twice the election timeout.
+  /// Its clients expect at least the 7 s of its defaults.
+  std::uint32_t etcd_timeout_ms() const {
+    return std::max(7000U, 5000 + 2 * election_ms) * time_scale;
+  }
 };
 
 using base::cluster_id_of;

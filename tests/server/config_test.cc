@@ -387,5 +387,14 @@ TEST_F(ConfigFile, AnErrorNamesTheLineAndTheCause) {
   EXPECT_TRUE(printed.text.starts_with("name = n1")) << printed.text;
 }
 
+TEST(Config, TheTimeoutOfTheEtcdPortGrowsWithThatOfElections) {
+  Config config;
+  EXPECT_EQ(config.etcd_timeout_ms(), 7000u);
+  config.election_ms = 10'000;
+  EXPECT_EQ(config.etcd_timeout_ms(), 25'000u);
+  config.time_scale = 4;
+  EXPECT_EQ(config.etcd_timeout_ms(), 100'000u);
+}
+
 }  // namespace
 }  // namespace server
