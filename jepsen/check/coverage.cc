@@ -97,7 +97,8 @@ Finding check_coverage(const History& history, const std::vector<Episode>& episo
   };
   constexpr double kCalmPart = 0.5;
   constexpr std::uint64_t kUnknownPermille = 200, kContendedPermille = 50;
-  if (calm_rate < rate * kCalmPart)
+  // A time scale stretches the calm, so a slower machine makes as many calls in it.
+  if (calm_rate * std::max(1.0, number(history, "time_scale")) < rate * kCalmPart)
     return weak("only " + std::to_string(static_cast<int>(calm_rate)) +
                 " calls a second went well before the first fault, of " +
                 std::to_string(static_cast<int>(rate)));

@@ -8,7 +8,8 @@
 namespace jepsen {
 
 /// kUnknown in these cases:
-/// - Before the first fault, fewer than half of the wanted calls succeeded.
+/// - Before the first fault, calls succeeded at less than half of the wanted rate, divided by the
+///   time scale.
 /// - A fifth or more of all calls had an unknown outcome (`unknown` is their number).
 /// - A member answered nobody.
 /// - Fewer than a twentieth of the writes overlapped with another write of the same key.

@@ -53,6 +53,16 @@ TEST(Coverage, ARunThatLookedTooLittleIsNoPass) {
             "37.5%");
 }
 
+TEST(Coverage, ATimeScaleLeavesMoreTimeForTheSameCalls) {
+  const auto at_scale = [](const std::string& scale) {
+    std::string head = about("none", 1, 1000);
+    head.insert(head.find(":rate"), ":time_scale " + scale + ", ");
+    return coverage(head + pairs(50, "ok"));  // 200 calls a second
+  };
+  EXPECT_EQ(at_scale("2").substr(0, 5), "only ");
+  EXPECT_EQ(at_scale("3"), "valid");
+}
+
 TEST(Coverage, EachFaultThatWasAskedForMustHaveHappened) {
   const std::string run = pairs(50, "ok") + kill_at(510, "begin") + kill_at(520, "proof") +
                           pairs(10, "ok", 530) + kill_at(700, "end");
