@@ -56,7 +56,8 @@ TEST_F(Administration, ACrashTakesNoChangeOfRightsBack) {
   must({"put", "k", "hidden"});
   ASSERT_EQ(at(0, {"--timeout", "20s", "user", "add", "root"}).exit_code, 0);
   const std::size_t victim = (nodes_.await_leader() + 1) % 3;
-  const std::vector<std::string> get = {"--timeout", "1s", "get", "k", "--consistency", "s"};
+  const std::vector<std::string> get = {
+      "--timeout", std::to_string(time_scale()) + "s", "get", "k", "--consistency", "s"};
   ASSERT_TRUE(wait_until([&] { return at(victim, get).out == "hidden\n"; }));
   ASSERT_EQ(nodes_.terminate(victim, kPatienceMs), 0);  // this flushes the key
   nodes_.start(victim);
@@ -77,9 +78,12 @@ TEST_F(Administration, ACrashTakesNoChangeOfRightsBack) {
   const Ended watched = run({"timeout", "2", holdfast_path(), "--endpoints",
                              nodes_.client_address(victim), "watch", "k", "--rev", "1"});
   EXPECT_EQ(watched.out, "");
-  const Ended read = at(victim, get);
-  EXPECT_EQ(read.out, "");
-  EXPECT_TRUE(has(read.err, "a change of users or roles")) << read.err;
+  Ended read;
+  EXPECT_TRUE(wait_until([&] {  // a deadline in the middle of an attempt hides the reason
+    read = at(victim, get);
+    EXPECT_EQ(read.out, "");
+    return has(read.err, "a change of users or roles");
+  })) << read.err;
   const Scratch folder;
   const Ended saved = at(victim, {"--timeout", "1s", "snapshot", "save", folder.path() + "/copy",
                                   "--consistency", "s"});
@@ -104,8 +108,8 @@ TEST_F(AdministrationOfOne, AWaitForALearnerEndsOnceItIsHeard) {
 }
 
 TEST_F(AdministrationOfOne, AWaitInVainDoesNotDenyTheChange) {
-  const Ended added = at(0, {"--timeout", "2s", "-w", "json", "member", "add", "n2",
-                             "--peer-address", "127.0.0.1:1", "--wait"});
+  const Ended added = at(0, {"--timeout", std::to_string(2 * time_scale()) + "s", "-w", "json",
+                             "member", "add", "n2", "--peer-address", "127.0.0.1:1", "--wait"});
   EXPECT_EQ(added.exit_code, 5) << added.err;
   EXPECT_TRUE(has(added.out, "\"n2\"")) << added.out;
 }
@@ -118,7 +122,7 @@ TEST_F(AdministrationOfOne, TheAuditHasAddressesAndCopiesOfTheState) {
   for (const char* what : {"snapshot save", "member add n2 --peer-address 127.0.0.1:1 --learner",
                            "member update n2 --client-address 127.0.0.1:2 --force"}) {
     const std::string line = "what=\"" + std::string(what) + "\" outcome=\"ok\"";
-    EXPECT_TRUE(wait_until([&] { return has(nodes_.log(0), line); })) << line;
+    EXPECT_TRUE(nodes_.wait_logged(0, line)) << line;
   }
 }
 

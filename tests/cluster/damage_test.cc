@@ -52,7 +52,7 @@ class Damage : public testing::Test {
     const auto leader = nodes_.leader();
     ASSERT_TRUE(leader.has_value());
     victim_ = (*leader + 1) % nodes_.size();
-    ASSERT_TRUE(wait_until([&] { return has_everything(*leader); }));
+    ASSERT_TRUE(nodes_.wait_caught_up());
     nodes_.kill(victim_);
     const auto files = wal_files(nodes_.data_dir(victim_));
     ASSERT_FALSE(files.empty());
@@ -62,10 +62,6 @@ class Damage : public testing::Test {
     ASSERT_GT(used_, 10'000u);
   }
 
-  bool has_everything(std::size_t leader) {
-    const auto theirs = nodes_.status(victim_), ours = nodes_.status(leader);
-    return theirs && ours && theirs->durable == ours->last && ours->last.value > 100;
-  }
   void restart() { nodes_.start(victim_); }
 
   void expect_well() {
@@ -93,7 +89,7 @@ class Damage : public testing::Test {
         << "a member that lost data should run, and say what it lost";
     EXPECT_TRUE(status->quarantined);
     EXPECT_FALSE(status->reason.empty());
-    EXPECT_NE(nodes_.log(victim_).find("quarantined"), std::string::npos);
+    EXPECT_TRUE(nodes_.wait_logged(victim_, "quarantined"));
     const Page ready = http_get(nodes_.http_port(victim_), "/readyz");
     EXPECT_EQ(ready.code, 503);
     EXPECT_NE(ready.body.find("quarantined: "), std::string::npos) << ready.body;
@@ -120,7 +116,7 @@ class Damage : public testing::Test {
     };
     EXPECT_TRUE(wait_until(well)) << "the member stays in quarantine";
     writers.stop();
-    EXPECT_NE(nodes_.log(victim_).find("quarantine-ended"), std::string::npos);
+    EXPECT_TRUE(nodes_.wait_logged(victim_, "quarantine-ended"));
     expect_that_the_cluster_goes_on();
     nodes_.kill(other());
     expect_that_the_cluster_goes_on();

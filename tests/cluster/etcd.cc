@@ -11,6 +11,13 @@ namespace cluster {
 
 using nlohmann::json;
 
+Ended etcdctl(const std::string& endpoints, std::vector<std::string> words,
+              const std::string& input) {
+  words.insert(words.begin(), {HOLDFAST_ETCDCTL, "--dial-timeout=30s", "--command-timeout=60s",
+                               "--endpoints", endpoints});
+  return run(words, {"ETCDCTL_API=3"}, kPatienceMs, input);
+}
+
 json JsonClient::post(const std::string& path, const json& body) {
   if (http_.get() == nullptr) connect();
   const std::string text = body.dump();

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include <kj/compat/http.h>
 #include <nlohmann/json.hpp>
@@ -13,6 +14,11 @@
 #include "tests/cluster/command.h"
 
 namespace cluster {
+
+/// Runs Debian's etcdctl. It waits much longer than by default, which may be too short for an
+/// election on a busy machine.
+Ended etcdctl(const std::string& endpoints, std::vector<std::string> words,
+              const std::string& input = "");
 
 /// Calls the JSON gateway on a port of 127.0.0.1.
 class JsonClient {

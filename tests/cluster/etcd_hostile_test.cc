@@ -27,6 +27,18 @@ class EtcdHostile : public testing::Test {
     EXPECT_EQ(nodes_.holdfast({"put", "after", "1"}).exit_code, 0);
   }
   std::uint16_t port() { return nodes_.members().node(0).etcd_port; }
+  /// What a watch of the JSON API says, up to the end of the first message with events.
+  std::string first_events(const std::string& request) {
+    Socket socket(port());
+    socket.send("POST /v3/watch HTTP/1.1\r\nHost: x\r\nContent-Length: " +
+                std::to_string(request.size()) + "\r\n\r\n" + request);
+    std::string got;
+    EXPECT_TRUE(wait_until([&] {
+      got += socket.receive_until_closed(100);
+      return got.find("}\n", got.find("\"events\"")) != std::string::npos;
+    })) << got;
+    return got;
+  }
 
   Nodes nodes_{1, {}, [](Nodes& made) { made.members().options().etcd = true; }};
 };
@@ -166,14 +178,12 @@ TEST_F(EtcdHostile, AWatchMayBeginAtTheNewestRevisionThatWasCompacted) {
   for (const char* value : {"1", "2"})
     ASSERT_EQ(nodes_.holdfast({"put", "key", value}).exit_code, 0);
   ASSERT_EQ(nodes_.holdfast({"compact", "3"}).exit_code, 0);
-  const auto watch = [&](const std::string& from, const char* for_s) {
-    return run({"curl", "--silent", "--no-buffer", "--max-time", for_s, "--data",
-                R"({"create_request":{"key":"a2V5","start_revision":)" + from + "}}",
-                "http://" + nodes_.members().node(0).etcd_endpoint() + "/v3/watch"});
-  };
-  const Ended newest = watch("3", "2");
-  EXPECT_NE(newest.out.find(R"("value":"Mg==")"), std::string::npos) << newest.out;
-  const Ended older = watch("2", "50");
+  const std::string newest =
+      first_events(R"({"create_request":{"key":"a2V5","start_revision":3}})");
+  EXPECT_NE(newest.find(R"("value":"Mg==")"), std::string::npos) << newest;
+  const Ended older =
+      run({"curl", "--silent", "--data", R"({"create_request":{"key":"a2V5","start_revision":2}})",
+           "http://" + nodes_.members().node(0).etcd_endpoint() + "/v3/watch"});
   EXPECT_EQ(older.exit_code, 0) << "the call should end with its only watch";
   EXPECT_NE(older.out.find(R"("compact_revision":")"), std::string::npos) << older.out;
 }
@@ -184,11 +194,10 @@ TEST_F(EtcdHostile, AWatchFromTheCompactedRevisionGetsNoValueFromBeforeIt) {
   for (const char* value : {"1", "2"})
     ASSERT_EQ(nodes_.holdfast({"put", "key", value}).exit_code, 0);
   ASSERT_EQ(nodes_.holdfast({"compact", "3"}).exit_code, 0);
-  const Ended watch = run({"curl", "--silent", "--no-buffer", "--max-time", "2", "--data",
-                           R"({"create_request":{"key":"a2V5","start_revision":3,"prev_kv":true}})",
-                           "http://" + nodes_.members().node(0).etcd_endpoint() + "/v3/watch"});
-  EXPECT_NE(watch.out.find(R"("value":"Mg==")"), std::string::npos) << watch.out;
-  EXPECT_EQ(watch.out.find("prev_kv"), std::string::npos) << watch.out;
+  const std::string told =
+      first_events(R"({"create_request":{"key":"a2V5","start_revision":3,"prev_kv":true}})");
+  EXPECT_NE(told.find(R"("value":"Mg==")"), std::string::npos) << told;
+  EXPECT_EQ(told.find("prev_kv"), std::string::npos) << told;
 }
 
 TEST_F(EtcdHostile, AProgressRequestDoesNotWaitForTheNextMark) {

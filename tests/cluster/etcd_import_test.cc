@@ -29,8 +29,7 @@ class EtcdImport : public testing::Test {
   }
   Ended ask(const std::string& address, Words words, const std::string& input = "") {
     if (address == address_) words.insert(words.end(), etcd_flags_.begin(), etcd_flags_.end());
-    words.insert(words.begin(), {HOLDFAST_ETCDCTL, "--endpoints", address});
-    return run(words, {"ETCDCTL_API=3"}, kPatienceMs, input);
+    return etcdctl(address, words, input);
   }
   std::string in_etcd(const Words& words, const std::string& input = "") {
     const Ended ended = ask(address_, words, input);
@@ -156,8 +155,10 @@ TEST_F(EtcdImport, ASecondImportRenewsTheLeasesOfTheFirst) {
         .get<int>();
   };
   ASSERT_TRUE(wait_until([&] { return left_s() <= 996; }));
+  const std::uint64_t began_ms = now_ms();
   ASSERT_EQ(import({"--with-leases"}).exit_code, 0);
-  EXPECT_GT(left_s(), 996);
+  const int renewed_s = left_s();
+  EXPECT_GE(renewed_s + (now_ms() - began_ms) / 1000, 998u);
 }
 
 TEST_F(EtcdImport, ALeaseMayHaveMoreKeysThanAtVersion1) {

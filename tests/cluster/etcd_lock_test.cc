@@ -3,6 +3,7 @@
 // service.
 #include <gtest/gtest.h>
 
+#include <fstream>
 #include <memory>
 #include <string>
 #include <vector>
@@ -94,8 +95,11 @@ TEST_F(EtcdLockTest, AnswersAsEtcdDoes) {
 TEST_F(EtcdLockTest, SharesItsLocksWithEtcdctl) {
   const std::string told = scratch_.path() + "/told";
   client::ctl::Child first;
-  ASSERT_TRUE(lock_with_etcdctl(first, "sleep 1; echo first >" + told).is_ok());
+  const std::string seen = scratch_.path() + "/seen";
+  const std::string until_seen = "until test -e " + seen + "; do sleep 0.05; done; ";
+  ASSERT_TRUE(lock_with_etcdctl(first, until_seen + "sleep 1; echo first >" + told).is_ok());
   ASSERT_TRUE(wait_until([&] { return places() == "1"; })) << "run scripts/setup tests";
+  std::ofstream(seen).close();
   const json locked = call("/v3/lock/lock", {{"name", base64("job")}});
   EXPECT_EQ(read_file(told), "first\n") << "two had the lock at once";
   ASSERT_TRUE(locked.contains("key")) << locked;

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/cluster/etcd.h"
 #include "tests/cluster/nodes.h"
 #include "tests/cluster/socket.h"
 
@@ -21,9 +22,7 @@ class EtcdOperators : public testing::Test {
 
   std::uint16_t port(std::size_t i = 0) { return nodes_.members().node(i).etcd_port; }
   Ended etcdctl(std::vector<std::string> words, const std::string& input = "") {
-    words.insert(words.begin(), {HOLDFAST_ETCDCTL, "--command-timeout=60s", "--endpoints",
-                                 nodes_.members().node(0).etcd_endpoint()});
-    return run(words, {"ETCDCTL_API=3"}, kPatienceMs, input);
+    return cluster::etcdctl(nodes_.members().node(0).etcd_endpoint(), std::move(words), input);
   }
   /// An empty object if no answer comes.
   Json post(std::size_t i, const std::string& path, const std::string& body = "{}",

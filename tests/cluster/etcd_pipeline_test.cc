@@ -140,9 +140,7 @@ class EtcdLongAnswers : public EtcdPipeline {
     return all;
   }
   Ended etcdctl(std::vector<std::string> words) {
-    words.insert(words.begin(), {HOLDFAST_ETCDCTL, "--command-timeout=60s", "--endpoints",
-                                 nodes_.members().node(0).etcd_endpoint()});
-    return run(words, {"ETCDCTL_API=3"});
+    return cluster::etcdctl(nodes_.members().node(0).etcd_endpoint(), std::move(words));
   }
 };
 

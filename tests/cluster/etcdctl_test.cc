@@ -13,13 +13,6 @@
 namespace cluster {
 namespace {
 
-/// Runs etcdctl with its flags in `words`, on the server at `endpoints`.
-Ended etcdctl(const std::string& endpoints, std::vector<std::string> words,
-              const std::string& input = "") {
-  words.insert(words.begin(), {HOLDFAST_ETCDCTL, "--endpoints", endpoints});
-  return run(words, {"ETCDCTL_API=3"}, kPatienceMs, input);
-}
-
 /// What etcdctl has printed, without what two clusters cannot have in common: the ids of leases,
 /// and the lines that it logs about its attempts.
 std::string printed(const Ended& ended) {
@@ -145,7 +138,6 @@ TEST_F(EtcdctlClusterTest, MembersWithTheSameKeysHaveTheSameHash) {
 /// A member that starts repeats its log first. Clients have seen all of it before.
 TEST_F(EtcdctlTest, AfterARestartNoRevisionIsOlder) {
   ASSERT_TRUE(nodes_.wait_ready());
-  ASSERT_EQ(nodes_.holdfast({"bench", "put", "--duration", "1s"}).exit_code, 0);
   const auto revision = [&] {
     Ended told;
     EXPECT_TRUE(wait_until([&] {
@@ -155,8 +147,11 @@ TEST_F(EtcdctlTest, AfterARestartNoRevisionIsOlder) {
     const std::string name = "\"revision\":";
     return std::stoull(told.out.substr(told.out.find(name) + name.size()));
   };
-  const std::uint64_t before = revision();
-  EXPECT_GT(before, 100u);
+  std::uint64_t before = 0;
+  ASSERT_TRUE(wait_until([&] {
+    EXPECT_EQ(nodes_.holdfast({"bench", "put", "--duration", "1s"}).exit_code, 0);
+    return (before = revision()) > 100;
+  }));
   nodes_.kill(0);
   nodes_.start(0);
   EXPECT_GE(revision(), before);
@@ -213,12 +208,15 @@ TEST_F(EtcdctlTest, PromotesOnlyALearnerThatIsInSync) {
 TEST_F(EtcdctlClusterTest, EachMemberNamesThePortsOfAll) {
   ASSERT_TRUE(nodes_.wait_ready());
   for (std::size_t i = 0; i < 3; ++i) {
-    const std::string listed = etcdctl(endpoint(i), {"member", "list"}).out;
-    for (std::size_t j = 0; j < 3; ++j)
-      EXPECT_NE(listed.find(", n" + std::to_string(j + 1) + ", http://" + nodes_.peer_address(j) +
-                            ", http://" + endpoint(j) + ", false"),
-                std::string::npos)
-          << listed;
+    for (std::size_t j = 0; j < 3; ++j) {
+      const std::string row = ", " + nodes_.name(j) + ", http://" + nodes_.peer_address(j) +
+                              ", http://" + endpoint(j) + ", false";
+      std::string listed;
+      EXPECT_TRUE(wait_until([&] {  // it waits only briefly for each of the others
+        listed = etcdctl(endpoint(i), {"member", "list"}).out;
+        return listed.find(row) != std::string::npos;
+      })) << listed;
+    }
   }
 }
 

@@ -125,6 +125,7 @@ TEST_F(Leader, WithAHungDiskIsReplacedSaysWhyAndComesBack) {
     ASSERT_TRUE(next.has_value() && *next != *leader)
         << "the leader with the hung disk still leads";
     ASSERT_TRUE(writing_goes_on());
+    ASSERT_TRUE(wait_until([&] { return nodes_.await_status(*leader).stalled; }));
     ASSERT_NO_FATAL_FAILURE(expect_that_status_says_why(nodes_, *leader));
     const auto status = nodes_.status(*leader);
     ASSERT_TRUE(status.has_value());

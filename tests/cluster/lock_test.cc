@@ -32,7 +32,7 @@ class LockTest : public testing::Test {
             "lock",
             "backup",
             "--ttl",
-            "3s",
+            std::to_string(3 * time_scale()) + "s",
             "--time-scale",
             std::to_string(time_scale()),
             "--",

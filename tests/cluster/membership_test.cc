@@ -220,7 +220,7 @@ TEST_F(FarBehind, AFollowerGetsASnapshotUnderLoad) {
       << "the leader should cut its log although one member lacks those entries";
   nodes_.start(victim);
   EXPECT_TRUE(wait_until([&] { return is_whole(victim); }));
-  EXPECT_NE(nodes_.log(victim).find("snapshot-installed"), std::string::npos);
+  EXPECT_TRUE(nodes_.wait_logged(victim, "snapshot-installed"));
   ASSERT_TRUE(writing_goes_on());
   // The member must still have the same state after a restart.
   nodes_.kill(victim);

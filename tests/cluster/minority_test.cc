@@ -12,6 +12,7 @@ class Minority : public testing::Test {
   void SetUp() override {
     ASSERT_TRUE(nodes_.wait_ready());
     ASSERT_EQ(nodes_.holdfast({"put", "k", "old"}).exit_code, 0);
+    ASSERT_TRUE(nodes_.wait_caught_up());
     const auto leader = nodes_.leader();
     ASSERT_TRUE(leader.has_value());
     leader_ = *leader;
@@ -36,11 +37,6 @@ void expect_early(const Ended& ended) {
 
 TEST_F(Minority, WithoutALeaderReadsAndWritesAreRefusedEarly) {
   const std::size_t alone = (leader_ + 1) % nodes_.size();
-  ASSERT_TRUE(wait_until([&] {  // a follower learns of a commit later than the client
-    return run({holdfast_path(), "--endpoints", nodes_.client_address(alone), "get", "k",
-                "--consistency", "s"})
-               .out == "old\n";
-  }));
   leave_only(alone);
   for (int i = 0; i < 2; ++i) {
     const Ended got = in_vain({"get", "k"});
@@ -91,7 +87,7 @@ TEST_F(Minority, ALeaderAloneLeavesAWriteThatWasSentOpen) {
 TEST_F(Minority, TheThirdLivesAndSaysWhyItIsNotReady) {
   const std::size_t alone = (leader_ + 1) % nodes_.size();
   const std::uint16_t http = nodes_.http_port(alone);
-  EXPECT_EQ(http_get(http, "/readyz").code, 200);
+  EXPECT_TRUE(wait_until([&] { return http_get(http, "/readyz").code == 200; }));
   leave_only(alone);
   // The member may notice the missing leader or the missing majority first.
   const auto misses_both = [&] {

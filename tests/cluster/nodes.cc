@@ -1,11 +1,14 @@
 #include "tests/cluster/nodes.h"
 
 #include <gtest/gtest.h>
+#include <sys/wait.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <random>
 
+#include "lab/caller.h"
 #include "tests/cluster/lateness.h"
 #include "tests/cluster/socket.h"
 
@@ -76,8 +79,40 @@ int Nodes::terminate(std::size_t i, std::uint64_t timeout_ms) {
   return exit_code(i);
 }
 
+void Nodes::signal(std::size_t i, int number) {
+  members_->signal(i, number);
+  siginfo_t change{};
+  if (number == SIGSTOP && runs(i))
+    waitid(P_PID, static_cast<id_t>(pid(i)), &change, WSTOPPED | WEXITED | WNOWAIT);
+}
+
 bool Nodes::wait_ready(std::uint64_t timeout_ms) {
   return note_wait(ask([&] { return members_->wait_until(lab::Well::kLed, timeout_ms).is_ok(); }));
+}
+
+bool Nodes::wait_caught_up() {
+  const client::Outcome read = ask([&] {
+    lab::Caller caller(*members_, kPatienceMs);
+    return caller.wait(caller.client().get("any"));
+  });
+  EXPECT_TRUE(read.status.is_ok()) << read.status.to_string();
+  const auto has_all = [&](std::size_t i) {
+    if (!runs(i)) return true;
+    const auto said = status(i);
+    return said && said->ready &&
+           std::min(said->durable, said->header.applied) >= read.header.applied;
+  };
+  return read.status.is_ok() &&
+         wait_until([&] { return std::ranges::all_of(members_->all(), has_all); });
+}
+
+bool Nodes::wait_logged(std::size_t i, const std::string& text) const {
+  return wait_until([&] { return log(i).find(text) != std::string::npos; });
+}
+
+bool Nodes::wait_logged(const std::string& text) const {
+  const auto has_it = [&](std::size_t i) { return log(i).find(text) != std::string::npos; };
+  return wait_until([&] { return std::ranges::any_of(members_->all(), has_it); });
 }
 
 std::optional<client::MemberStatus> Nodes::status(std::size_t i) {

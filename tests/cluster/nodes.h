@@ -50,7 +50,8 @@ class Nodes {
   /// Sends SIGTERM, and SIGKILL after timeout_ms. Returns the exit code, or 128 + the signal's
   /// number.
   int terminate(std::size_t i, std::uint64_t timeout_ms);
-  void signal(std::size_t i, int number) { members_->signal(i, number); }
+  /// After SIGSTOP, waits until all threads of the member have stopped.
+  void signal(std::size_t i, int number);
   /// Whether the member runs. Also notices a member that ended by itself.
   bool runs(std::size_t i) { return members_->runs(i); }
   /// The exit code of a member that has ended; -1 if it runs or never ran.
@@ -58,6 +59,14 @@ class Nodes {
 
   /// Waits until every running node answers and names the same leader, and that leader is ready.
   [[nodiscard]] bool wait_ready(std::uint64_t timeout_ms = kPatienceMs);
+  /// Waits until every running member is ready, and has synced and applied each write that was
+  /// acknowledged so far. An acknowledgement promises that of no single member, not even the
+  /// leader.
+  [[nodiscard]] bool wait_caught_up();
+  /// Waits until the log of member `i`, or of any member, has this text. A thread of its own writes
+  /// the lines, so they may come after the reply.
+  [[nodiscard]] bool wait_logged(std::size_t i, const std::string& text) const;
+  [[nodiscard]] bool wait_logged(const std::string& text) const;
   /// The index of the member that says it leads; of several, the one in the highest term. Waits
   /// until some member does, since an election may be under way. Nothing: none did in time.
   std::optional<std::size_t> leader();

@@ -42,10 +42,8 @@ TEST(Process, IdleConnectionsLeaveTheDiskItsFiles) {
   EXPECT_TRUE(writes_go_on());
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     EXPECT_TRUE(nodes.runs(i)) << nodes.name(i) << " ended with " << nodes.exit_code(i);
-    EXPECT_TRUE(wait_until([&] {
-      return nodes.log(i).find("connections refused") != std::string::npos;
-    })) << nodes.name(i)
-        << " should log that it refuses connections";
+    EXPECT_TRUE(nodes.wait_logged(i, "connections refused"))
+        << nodes.name(i) << " should log that it refuses connections";
   }
   writers.stop();
   idle.clear();
@@ -69,9 +67,7 @@ TEST(Process, AHangUpEndsNoMember) {
   ASSERT_TRUE(nodes.wait_ready());
   for (std::size_t i = 0; i < nodes.size(); ++i) nodes.signal(i, SIGHUP);
   for (std::size_t i = 0; i < nodes.size(); ++i) {
-    EXPECT_TRUE(wait_until([&] {
-      return nodes.log(i).find("SIGHUP ignored") != std::string::npos;
-    })) << nodes.log(i);
+    EXPECT_TRUE(nodes.wait_logged(i, "SIGHUP ignored")) << nodes.log(i);
     EXPECT_TRUE(nodes.runs(i));
   }
   EXPECT_EQ(nodes.holdfast({"put", "key", "value"}).exit_code, 0);

@@ -24,7 +24,10 @@ constexpr const char* kConsent = "--i-accept-the-loss-of-unreplicated-writes";
 
 class Recovery : public testing::Test {
  protected:
-  void SetUp() override { ASSERT_TRUE(nodes_.wait_ready()); }
+  void SetUp() override {
+    ASSERT_TRUE(nodes_.wait_ready());
+    ASSERT_TRUE(nodes_.wait_caught_up());
+  }
 
   Ended recover(std::size_t i, std::vector<std::string> more) {
     std::vector<std::string> words = {"recover", "--data-dir", nodes_.data_dir(i)};
@@ -33,6 +36,17 @@ class Recovery : public testing::Test {
   }
   Ended recover_with_consent(std::size_t i) {
     return recover(i, {kConsent, "--reason", "the others burnt", "-w", "json"});
+  }
+  /// Chooses the survivor as the manual says. That need not be the leader, whose own disk may lag
+  /// behind a majority.
+  std::size_t with_longest_log() {
+    std::map<std::uint64_t, std::size_t> by_last_index;
+    const std::string words = "above index ";
+    for (std::size_t i = 0; i < nodes_.size(); ++i) {
+      const std::string plan = recover(i, {}).out;
+      by_last_index[std::stoull(plan.substr(plan.find(words) + words.size()))] = i;
+    }
+    return by_last_index.rbegin()->second;
   }
   Ended add(std::size_t i) {
     return nodes_.holdfast({"member", "add", nodes_.name(i), "--peer-address",
@@ -100,13 +114,7 @@ TEST_F(Recovery, OneOfFiveGoesOnAndTheOthersComeBackWithNewDirectories) {
   writers.stop();
   // Waits until the survivor has every acknowledged write. Then the others lose their disks.
   const std::size_t survivor = 0, old = 1;
-  const auto leader = nodes_.leader();
-  ASSERT_TRUE(leader.has_value());
-  ASSERT_TRUE(wait_until([&] {
-    const auto ours = nodes_.status(survivor);
-    const auto theirs = nodes_.status(*leader);
-    return ours && theirs && ours->durable == theirs->last;
-  }));
+  ASSERT_TRUE(nodes_.wait_caught_up());
   const auto before = nodes_.status(survivor);
   ASSERT_TRUE(before.has_value());
   for (std::size_t i = 2; i < 5; ++i) lose(i);
@@ -152,31 +160,30 @@ TEST_F(Recovery, OneOfFiveGoesOnAndTheOthersComeBackWithNewDirectories) {
 /// Entries in the survivor's log may have been acknowledged although the survivor does not know
 /// that they were committed. So they must be kept.
 TEST_F(Recovery, WhatIsOnlyInTheLogIsKept) {
-  const auto leader = nodes_.leader();
-  ASSERT_TRUE(leader.has_value());
   Writers writers({.endpoints = nodes_.endpoints()});
   ASSERT_TRUE(wait_until([&] { return writers.acknowledged() > 200; }));
-  // All members stop at once while clients write. The survivor is the leader, which has every
-  // acknowledged write.
+  // All members stop at once while clients write.
   for (std::size_t i = 0; i < 5; ++i) nodes_.signal(i, SIGSTOP);
   for (std::size_t i = 0; i < 5; ++i) nodes_.kill(i);
   writers.stop();
-  const Ended plan = recover(*leader, {});
+  const std::size_t survivor = with_longest_log();
+  const Ended plan = recover(survivor, {});
   EXPECT_EQ(plan.exit_code, 2) << "recover should do nothing without the operator's consent";
   EXPECT_NE(plan.out.find("lost"), std::string::npos) << plan.out;
-  EXPECT_EQ(audit(*leader), "");
-  EXPECT_EQ(recover(*leader, {kConsent}).exit_code, 2)
+  EXPECT_EQ(audit(survivor), "");
+  EXPECT_EQ(recover(survivor, {kConsent}).exit_code, 2)
       << "recover should do nothing without a reason";
-  ASSERT_EQ(recover_with_consent(*leader).exit_code, 0);
-  nodes_.start(*leader);
-  ASSERT_TRUE(leads_alone(*leader)) << nodes_.last_words();
+  ASSERT_EQ(recover_with_consent(survivor).exit_code, 0);
+  nodes_.start(survivor);
+  ASSERT_TRUE(leads_alone(survivor)) << nodes_.last_words();
   for (const auto& wrong :
-       compare_with_cluster(writers.history(), "w/", {nodes_.client_address(*leader)}))
+       compare_with_cluster(writers.history(), "w/", {nodes_.client_address(survivor)}))
     ADD_FAILURE() << wrong;
 }
 
 TEST_F(Recovery, IsWrittenDownAndKeepsTheOldDirectory) {
   ASSERT_EQ(nodes_.holdfast({"put", "key", "value"}).exit_code, 0);
+  ASSERT_TRUE(nodes_.wait_caught_up());
   for (std::size_t i = 0; i < 5; ++i) nodes_.kill(i);
   for (std::uint64_t generation = 1; generation <= 2; ++generation) {
     const Ended recovered = recover_with_consent(0);
@@ -261,6 +268,7 @@ TEST_F(Recovery, ThatFailsLeavesNothing) {
   for (int n = 0; n < 10'000; ++n) value += std::to_string(n * n);
   for (int i = 0; i < 10; ++i)
     ASSERT_EQ(nodes_.holdfast({"put", "key" + std::to_string(i), value}).exit_code, 0);
+  ASSERT_TRUE(nodes_.wait_caught_up());
   ASSERT_EQ(nodes_.terminate(0, 20000 * time_scale()), 0);
   for (std::size_t i = 1; i < 5; ++i) nodes_.kill(i);
   int damaged = 0;

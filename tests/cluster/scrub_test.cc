@@ -3,9 +3,9 @@
 // processes.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
-#include <thread>
 
 #include "storage/rocks_engine.h"
 #include "tests/cluster/nodes.h"
@@ -22,6 +22,7 @@ class Scrub : public testing::TestWithParam<bool> {
     for (int i = 0; i < 20; ++i) {
       ASSERT_EQ(nodes_.holdfast({"put", "key" + std::to_string(i), "value"}).exit_code, 0);
     }
+    ASSERT_TRUE(nodes_.wait_caught_up());
   }
   std::string member_directory(std::size_t i) { return nodes_.data_dir(i) + "/member"; }
   void alter(std::size_t i) {
@@ -43,7 +44,23 @@ class Scrub : public testing::TestWithParam<bool> {
         .out;
   }
 
-  Nodes nodes_{3, {"--scrub-ms", "2000"}};
+  /// Makes a member the leader until `holds` is true. Only a leader begins scrubs.
+  bool leads_until(std::size_t i, const std::function<bool()>& holds) {
+    return wait_until([&] {
+      if (nodes_.leader() != i && nodes_.runs(i))
+        (void)nodes_.holdfast_in_vain({"move-leader", nodes_.name(i)});
+      return holds();
+    });
+  }
+  /// The index of the last scrub that all members have made.
+  double scrubbed() {
+    const auto at = [&](std::size_t i) {
+      return metric(nodes_.http_port(i), "holdfast_scrub_index").value_or(0);
+    };
+    return std::min({at(0), at(1), at(2)});
+  }
+
+  Nodes nodes_{3};
 };
 
 /// The member with the altered row ends, and gets a new state when it starts again. The same must
@@ -61,7 +78,12 @@ TEST_P(Scrub, TheOddOneIsNamedGoesAndComesBackSound) {
     ASSERT_EQ(nodes_.holdfast({"move-leader", nodes_.name(odd)}).exit_code, 0);
     EXPECT_EQ(nodes_.holdfast({"get", "key7"}).out, "valuX\n");
   }
-  EXPECT_TRUE(wait_until([&] { return !nodes_.runs(odd); }))
+  // Scrubs begin only now. An earlier one would have ended the member before these reads.
+  const std::size_t leader = is_leader ? odd : (odd + 1) % 3;
+  nodes_.members().options().flags = {"--scrub-ms", "2000"};
+  nodes_.kill(leader);
+  nodes_.start(leader);
+  EXPECT_TRUE(leads_until(leader, [&] { return !nodes_.runs(odd); }))
       << "the member with the altered state still runs";
   EXPECT_NE(nodes_.log(odd).find("keys 60..6f"), std::string::npos) << nodes_.log(odd);
   EXPECT_EQ(nodes_.holdfast({"get", "key7"}).out, "value\n")
@@ -76,7 +98,8 @@ TEST_P(Scrub, TheOddOneIsNamedGoesAndComesBackSound) {
   EXPECT_NE(why.find("is not that of 2 of 3 voters: keys 60..6f"), std::string::npos) << why;
   EXPECT_FALSE(fs::exists(member_directory(odd) + "/DISCARD-STATE"));
   // Later comparisons must find no difference any more.
-  std::this_thread::sleep_for(std::chrono::seconds(5));
+  for (int i = 0; i < 3; ++i)
+    ASSERT_TRUE(leads_until(leader, [&, before = scrubbed()] { return scrubbed() > before; }));
   for (std::size_t i = 0; i < 3; ++i) EXPECT_TRUE(nodes_.runs(i)) << i;
 }
 
@@ -89,6 +112,7 @@ TEST(ScrubOfOne, AStateThatCannotBeReadWholeComesAnewToo) {
     for (int n = 0; n < 2000; ++n) value += std::to_string(n * n * (i + 7));
     ASSERT_EQ(nodes.holdfast({"put", "key" + std::to_string(i), value}).exit_code, 0);
   }
+  ASSERT_TRUE(nodes.wait_caught_up());
   const std::size_t odd = (nodes.leader().value() + 1) % 3;
   const std::string member = nodes.data_dir(odd) + "/member";
   ASSERT_EQ(nodes.terminate(odd, 20000 * time_scale()), 0);

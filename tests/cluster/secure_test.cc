@@ -10,6 +10,7 @@
 #include "net/connection.h"
 #include "net/socket.h"
 #include "net/tls.h"
+#include "tests/cluster/etcd.h"
 #include "tests/cluster/nodes.h"
 #include "tests/cluster/socket.h"
 
@@ -82,9 +83,8 @@ TEST_F(Secure, ClientsOfEtcdUseTheSameCertificates) {
   const std::string address = "127.0.0.1:" + std::to_string(nodes_->members().node(0).etcd_port);
   const std::string own = certs_ + "/alice/";
   ASSERT_EQ(nodes_->holdfast({"put", "k", "v"}).exit_code, 0);
-  const Ended got = run({HOLDFAST_ETCDCTL, "--endpoints", address, "--cacert", own + "ca.crt",
-                         "--cert", own + "tls.crt", "--key", own + "tls.key", "get", "k"},
-                        {"ETCDCTL_API=3"});
+  const Ended got = etcdctl(address, {"--cacert", own + "ca.crt", "--cert", own + "tls.crt",
+                                      "--key", own + "tls.key", "get", "k"});
   EXPECT_EQ(got.out, "k\nv\n") << got.err << " (run scripts/setup tests)";
   // curl offers both protocols, as proxies do. It gets HTTP/2, and the pages in that.
   std::vector<std::string> curl = {"curl",     "--silent",     "--show-error",
@@ -126,9 +126,8 @@ TEST_F(Secure, ACertificateNamesItsUser) {
   const std::string own = certs_ + "/alice/";
   const auto etcdctl = [&](std::vector<std::string> words) {
     words.insert(words.begin(),
-                 {HOLDFAST_ETCDCTL, "--endpoints", nodes_->members().node(1).etcd_endpoint(),
-                  "--cacert", own + "ca.crt", "--cert", own + "tls.crt", "--key", own + "tls.key"});
-    return run(words, {"ETCDCTL_API=3"});
+                 {"--cacert", own + "ca.crt", "--cert", own + "tls.crt", "--key", own + "tls.key"});
+    return cluster::etcdctl(nodes_->members().node(1).etcd_endpoint(), words);
   };
   EXPECT_EQ(etcdctl({"get", "app/k"}).out, "app/k\nv\n");
   EXPECT_NE(etcdctl({"put", "app/k", "w"}).err.find("permission denied"), std::string::npos);
@@ -153,9 +152,7 @@ TEST_F(Secure, NewCertificatesAreTakenUnderLoadWithoutAFailedCall) {
   auto connected = until_stop(" bench put --clients 8 --rate 500 --duration 6s -w json");
   for (std::size_t i = 0; i < nodes_->size(); ++i) {
     EXPECT_EQ(cert({"member", nodes_->name(i), "--dir", certs_}).exit_code, 0);
-    EXPECT_TRUE(wait_until([&] {
-      return nodes_->log(i).find("new connections use the new certificates") != std::string::npos;
-    }));
+    EXPECT_TRUE(nodes_->wait_logged(i, "new connections use the new certificates"));
   }
   std::ofstream(stop).close();
   const Ended each = connecting.get(), bench = connected.get();
@@ -197,8 +194,11 @@ TEST_F(Secure, NoSecretIsShown) {
     const Ended pages = run({"curl", "--silent", "--cacert", certs_ + "/ca.crt", url + "/metrics",
                              url + "/health?verbose"});
     EXPECT_NE(pages.out.find("holdfast_"), std::string::npos);
-    shown += pages.out + nodes_->log(i);
+    shown += pages.out;
     shown += read_file("/proc/" + std::to_string(nodes_->pid(i)) + "/cmdline");
+    // Once it has ended, its log is complete, and RocksDB removes no more files.
+    ASSERT_EQ(nodes_->terminate(i, kPatienceMs), 0);
+    shown += nodes_->log(i);
     for (const auto& file : std::filesystem::recursive_directory_iterator(nodes_->data_dir(i)))
       if (file.is_regular_file() && file.file_size() < 4 << 20) shown += read_file(file.path());
     const std::string key = read_file(certs_ + "/" + nodes_->name(i) + "/tls.key");
@@ -306,6 +306,7 @@ TEST_F(Secure, ACrashTakesNoRevocationBack) {
   ASSERT_EQ(cert({"client", "bob", "--dir", certs_}).exit_code, 0);
   const std::size_t leader = nodes_->await_leader();
   ASSERT_EQ(nodes_->holdfast({"cert", "revoke", "bob", "--dir", certs_}).exit_code, 0);
+  ASSERT_TRUE(nodes_->wait_caught_up());
   for (std::size_t i = 0; i < nodes_->size(); ++i) nodes_->kill(i);
   nodes_->start(leader);
   ASSERT_TRUE(wait_until([&] { return nodes_->status(leader).has_value(); }));
@@ -333,8 +334,12 @@ TEST_F(Secure, WhoseCertificateIsRevokedHearsThat) {
       {nodes_->environment()});
   EXPECT_EQ(watch.exit_code, 1) << watch.err;
   EXPECT_NE(watch.err.find("was revoked"), std::string::npos) << watch.err;
-  const Ended status = run({"sh", "-c", bob + " status"}, {nodes_->environment()});
-  EXPECT_EQ(status.exit_code, 1) << status.out << status.err;
+  Ended status;
+  EXPECT_TRUE(wait_until([&] {  // a member refuses it once it has applied the revocation
+    status = run({"sh", "-c", bob + " status"}, {nodes_->environment()});
+    return status.exit_code == 1;
+  })) << status.out
+      << status.err;
   EXPECT_NE(status.err.find("was revoked"), std::string::npos) << status.err;
   EXPECT_EQ(status.out, "") << "it says that the cluster is down";
 }
@@ -343,8 +348,8 @@ TEST_F(Secure, WhoseCertificateIsRevokedHearsThat) {
 TEST_F(Secure, AMemberThatWasRemovedWhileItWasDownShowsNoOldData) {
   ASSERT_EQ(nodes_->holdfast({"put", "k", "old"}).exit_code, 0);
   const auto read = [&] {
-    return run({holdfast_path(), "--endpoints", nodes_->client_address(2), "--timeout", "1s", "get",
-                "k", "--consistency", "s"});
+    return run({holdfast_path(), "--endpoints", nodes_->client_address(2), "--timeout", "20s",
+                "get", "k", "--consistency", "s"});
   };
   ASSERT_TRUE(wait_until([&] { return read().out == "old\n"; }));
   nodes_->kill(2);
@@ -368,9 +373,8 @@ TEST_F(Secure, AMemberWhoseClockIsAYearOffIsNamedAndTheOthersGoOn) {
   EXPECT_EQ(asks.exit_code, 4) << "a wrong clock may pass, so the client may try again";
   EXPECT_EQ(nodes_->holdfast({"put", "k", "v"}).exit_code, 0);
   for (const std::size_t witness : {0, 1}) {
-    EXPECT_TRUE(wait_until([&] {
-      return nodes_->log(witness).find("condition=\"clock\" member=\"n3\"") != std::string::npos;
-    })) << nodes_->log(witness);
+    EXPECT_TRUE(nodes_->wait_logged(witness, "condition=\"clock\" member=\"n3\""))
+        << nodes_->log(witness);
   }
   EXPECT_TRUE(wait_until([&] { return nodes_->holdfast({"health"}).exit_code == 0; }))
       << "n3 should come back once its clock is right";

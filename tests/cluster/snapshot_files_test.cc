@@ -182,11 +182,15 @@ TEST_F(SnapshotFiles, ADamagedFileLeavesNoDirectory) {
 }
 
 TEST_F(SnapshotFiles, AMemberThatDiesMeanwhileLeavesNoFile) {
-  ASSERT_EQ(nodes_
-                .holdfast({"bench", "put", "--clients", "16", "--duration", "2s", "--value-size",
-                           "262144"})
-                .exit_code,
-            0);
+  for (int i = 0; i < 30; ++i) {
+    const Ended put =
+        nodes_.holdfast({"put", std::to_string(i)}, kPatienceMs, std::string(1 << 20, 'v'));
+    ASSERT_EQ(put.exit_code, 0) << put.err;
+  }
+  // The save would take half a minute, so the kill comes before its end.
+  const Ended narrowed = nodes_.holdfast({"--endpoints", nodes_.client_address(0), "fault",
+                                          "narrow-link", "peer=clients", "rate=1000kB/s"});
+  ASSERT_EQ(narrowed.exit_code, 0) << narrowed.err;
   Ended saved;
   std::thread saving([&] { saved = save(0); });
   const auto begun = [&] {
@@ -205,6 +209,7 @@ TEST_F(SnapshotFiles, AMemberThatDiesMeanwhileLeavesNoFile) {
 
 TEST_F(SnapshotFiles, WithoutALeaderOnlyWhatTheMemberHas) {
   ASSERT_EQ(nodes_.holdfast({"put", "key", "value"}).exit_code, 0);
+  ASSERT_TRUE(nodes_.wait_caught_up());
   nodes_.kill(1);
   nodes_.kill(2);
   const Ended refused = save(0);

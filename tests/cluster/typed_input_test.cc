@@ -5,6 +5,7 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 
+#include "tests/cluster/etcd.h"
 #include "tests/cluster/nodes.h"
 
 namespace cluster {
@@ -46,9 +47,7 @@ TEST_F(TypedInput, APasswordFileIsTheSameFromEveryEditor) {
 
 TEST_F(TypedInput, APasswordThatWasSetWithItsCrStillWorks) {
   const Ended added =
-      run({HOLDFAST_ETCDCTL, "--endpoints", nodes().members().node(0).etcd_endpoint(), "user",
-           "add", "root:secret\r"},
-          {"ETCDCTL_API=3"});
+      etcdctl(nodes().members().node(0).etcd_endpoint(), {"user", "add", "root:secret\r"});
   ASSERT_EQ(added.exit_code, 0) << added.err;
   ASSERT_EQ(nodes().holdfast({"auth", "enable"}).exit_code, 0);
   EXPECT_EQ(put_as_root("secret\r\n").err, "");
@@ -107,9 +106,7 @@ TEST(TypedVariables, ASlipIsNamedAndNotRefused) {
   Nodes nodes(1);
   ::unsetenv("HOLDFAST_QUOTA_BYTE");
   ASSERT_TRUE(nodes.wait_ready());
-  EXPECT_TRUE(wait_until([&] {
-    return nodes.log(0).find("did you mean HOLDFAST_QUOTA_BYTES?") != std::string::npos;
-  }));
+  EXPECT_TRUE(nodes.wait_logged(0, "did you mean HOLDFAST_QUOTA_BYTES?"));
 }
 
 TEST(TypedCert, TakesAListWithSpacesAndAnswersInJson) {

@@ -48,6 +48,7 @@ class UnreadableState : public testing::Test {
   void SetUp() override {
     ASSERT_TRUE(nodes_.wait_ready());
     put_rows(nodes_, "a", 40);
+    ASSERT_TRUE(nodes_.wait_caught_up());
     victim_ = (nodes_.leader().value() + 1) % nodes_.size();
   }
   std::string member() const { return nodes_.data_dir(victim_) + "/member"; }
@@ -77,7 +78,7 @@ TEST_F(UnreadableState, ThatCannotBeOpenedComesAnewAtTheNextStart) {
   for (const fs::path& file : files) fs::remove(file);
   nodes_.start(victim_);
   expect_whole("40\n");
-  EXPECT_NE(nodes_.log(victim_).find("the state cannot be used"), std::string::npos);
+  EXPECT_TRUE(nodes_.wait_logged(victim_, "the state cannot be used"));
 }
 
 TEST_F(UnreadableState, ThatCannotBeReadWhileItRunsComesAnewAfterOneEnd) {

@@ -7,6 +7,7 @@
 
 #include "cli/child.h"
 #include "tests/cluster/caller.h"
+#include "tests/cluster/etcd.h"
 #include "tests/cluster/nodes.h"
 
 namespace cluster {
@@ -26,9 +27,7 @@ class Users : public testing::Test {
     return run(words, environment);
   }
   Ended etcdctl(std::size_t member, std::vector<std::string> words) {
-    const std::string endpoint = nodes_.members().node(member).etcd_endpoint();
-    words.insert(words.begin(), {HOLDFAST_ETCDCTL, "--dial-timeout=10s", "--endpoints", endpoint});
-    return run(words, {"ETCDCTL_API=3"});
+    return cluster::etcdctl(nodes_.members().node(member).etcd_endpoint(), std::move(words));
   }
   Nodes nodes_;
 };
@@ -104,10 +103,8 @@ TEST_F(Users, AreMadeAndObeyed) {
   EXPECT_NE(argument.err.find("HOLDFAST_PASSWORD"), std::string::npos) << argument.err;
   // The members go on to serve themselves, so each is ready.
   EXPECT_TRUE(nodes_.wait_ready());
-  std::string logs;
-  for (std::size_t i = 0; i < nodes_.size(); ++i) logs += nodes_.log(i);
   for (const char* what : {"user add alice", "log in as alice", "fault set slow-apply"})
-    EXPECT_NE(logs.find(what), std::string::npos) << "no line of the audit: " << what;
+    EXPECT_TRUE(nodes_.wait_logged(what)) << "no line of the audit: " << what;
 }
 
 /// A token is valid at every member, and the texts of errors are those of etcd.
@@ -130,9 +127,8 @@ TEST_F(Users, OfEtcdctlAreTheSame) {
   good({"user", "grant-role", "alice", "app"});
   EXPECT_NE(good({"role", "get", "root"}).find("Role root"), std::string::npos);
   EXPECT_EQ(good({"auth", "enable"}), "Authentication Enabled\n");
-  EXPECT_TRUE(wait_until([&] {
-    return nodes_.log(0).find("what=\"etcd /etcdserverpb.Auth/UserAdd\"") != std::string::npos;
-  })) << "only the member that was asked knows from where";
+  EXPECT_TRUE(nodes_.wait_logged(0, "what=\"etcd /etcdserverpb.Auth/UserAdd\""))
+      << "only the member that was asked knows from where";
   for (std::size_t i = 0; i < nodes_.size(); ++i) {
     const std::string key = "app/" + std::to_string(i);
     EXPECT_EQ(etcdctl(i, {"--user", "root:secret", "put", key, "v"}).out, "OK\n");
@@ -187,11 +183,7 @@ TEST_F(Users, AFloodOfLoginsKeepsNobodyOutWhoComesFromAnotherMachine) {
       "--parallel-max 300 --data '{\"name\":\"root\",\"password\":\"guess\"}' '" +
       url + "/v3/auth/authenticate?[1-3000]'; done 2>/dev/null";
   ASSERT_TRUE(flood.start({"sh", "-c", tries}, {}, client::ctl::Child::Group::kOwn).is_ok());
-  ASSERT_TRUE(wait_until([&] {
-    std::string logs;
-    for (std::size_t i = 0; i < nodes_.size(); ++i) logs += nodes_.log(i);
-    return logs.find("log in as root") != std::string::npos;
-  }));
+  ASSERT_TRUE(nodes_.wait_logged("log in as root"));
   for (int i = 0; i < 3; ++i) {
     const Ended ended = etcdctl(0, {"--user", "root:secret", "put", "k", "v"});
     EXPECT_EQ(ended.out, "OK\n") << ended.err;

@@ -251,12 +251,12 @@ TEST(Watch, WhoCannotBeCalledAsks) {
   Nodes nodes(3);
   ASSERT_TRUE(nodes.wait_ready());
   for (const char* value : {"1", "2"}) ASSERT_EQ(nodes.holdfast({"put", "k", value}).exit_code, 0);
+  ASSERT_TRUE(nodes.wait_caught_up());
   net::Loop loop;
   const auto rpc = connect(loop, nodes.client_port(0));
   ASSERT_NE(rpc, nullptr);
   auto member = rpc->bootstrap().castAs<schema::Holdfast>();
   std::uint64_t told = 0, events = 0;
-  // The member may be behind, so the first two answers may hold one event each.
   for (int i = 0; i < 3; ++i) {
     auto request = member.eventsRequest();
     auto watch = request.initWatch();
