@@ -533,20 +533,20 @@ TEST_F(ClientTest, ADroppedClientLeavesNothingBehind) {
 
 TEST_F(ClientTest, StatusOfOneMember) {
   make_three();
-  auto ask = [&](const std::string& endpoint) {
+  auto ask = [&](const std::string& endpoint, std::uint32_t timeout_ms = 30'000) {
     auto answer = std::make_shared<base::Result<MemberStatus>>(
         base::Status(Code::kInternal, "never resolved"));
-    EXPECT_TRUE(
-        loop_.wait(status(loop_, endpoint, 300).then([answer](base::Result<MemberStatus>&& a) {
+    EXPECT_TRUE(loop_.wait(
+        status(loop_, endpoint, timeout_ms).then([answer](base::Result<MemberStatus>&& a) {
           *answer = std::move(a);
         }),
-                   2000));
+        60'000));
     return *answer;
   };
   ASSERT_TRUE(ask(member(0).address()).is_ok());
   EXPECT_TRUE(ask(member(0).address()).value().leads());
   member(1).frozen = true;
-  EXPECT_EQ(ask(member(1).address()).status().code(), Code::kUnavailable);
+  EXPECT_EQ(ask(member(1).address(), 300).status().code(), Code::kUnavailable);
   member(2).stop();
   EXPECT_EQ(ask(member(2).address()).status().code(), Code::kUnavailable);
   EXPECT_EQ(ask("nonsense").status().code(), Code::kInvalidArgument);

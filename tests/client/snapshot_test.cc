@@ -20,7 +20,7 @@ class SnapshotFetch : public testing::Test {
     got_.clear();
     SnapshotRequest request;
     request.consistency = consistency;
-    request.timeout_ms = 300;
+    request.timeout_ms = member_.snapshot_trouble == Trouble::kHold ? 3000 : 30'000;
     request.write = [this](std::string_view bytes) {
       got_ += bytes;
       return write_status_;
@@ -30,7 +30,7 @@ class SnapshotFetch : public testing::Test {
         snapshot(loop_, member_.address(), std::move(request)).then([result](auto&& header) {
           *result = std::move(header);
         }),
-        10'000));
+        60'000));
     return *result;
   }
   base::Status failure_with(Trouble trouble) {

@@ -10,7 +10,9 @@
 #include <vector>
 
 #include <gtest/gtest.h>
+#include <unistd.h>
 
+#include "lab/ports.h"
 #include "net/peer/links.h"
 #include "tests/net/echo.h"
 
@@ -33,14 +35,16 @@ struct Member {
 class LinkFaultsTest : public testing::Test {
  protected:
   LinkFaultsTest() {
-    for (const MemberId id : {kA, kB}) {
-      auto listener = Listener::listen(loop_, {"127.0.0.1", 0}, 1, [](std::shared_ptr<Socket>) {});
-      ports_[id] = listener.value()->port();
-    }
+    const auto ports = lab::free_ports(2, static_cast<std::uint64_t>(getpid())).value();
+    ports_ = {{kA, ports[0]}, {kB, ports[1]}};
     start(kA, kB, a_);
     start(kB, kA, b_);
     EXPECT_TRUE(run_until(loop_, [&] { return a_.ups == 1 && b_.ups == 1; }));
     EXPECT_TRUE(both_ways()) << "the connections for entries must be up, too";
+    // both_ways() repeats its messages. A test must not take one of those for its own.
+    EXPECT_TRUE(run_until(loop_, [&] {
+      return !a_.links->take_lanes().at(0).in_flight && !b_.links->take_lanes().at(0).in_flight;
+    }));
   }
   void start(MemberId self, MemberId peer, Member& member) {
     LinksOptions options;
@@ -110,6 +114,7 @@ TEST_F(LinkFaultsTest, ACutIsOfOneDirectionAndSilent) {
   const std::size_t at_a = a_.received.size(), at_b = b_.received.size();
   a_sends();
   b_sends();
+  ASSERT_TRUE(run_until(loop_, [&] { return a_.received.size() > at_a; }));
   pass(300);
   EXPECT_EQ(b_.received.size(), at_b) << "no message may pass in the cut direction";
   EXPECT_EQ(a_.received.size(), at_a + 1) << "messages in the other direction must arrive";

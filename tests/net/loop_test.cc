@@ -64,12 +64,13 @@ TEST(Loop, WaitSaysWhetherThePromiseCameInTime) {
 TEST(Loop, TimersFireInOrderAndDroppedOnesNever) {
   Loop loop;
   std::vector<int> fired;
+  const kj::TimePoint now = loop.timer().now();
   auto late = loop.timer()
-                  .afterDelay(40 * kj::MILLISECONDS)
+                  .atTime(now + 40 * kj::MILLISECONDS)
                   .then([&] { fired.push_back(2); })
                   .eagerlyEvaluate(nullptr);
   auto early = loop.timer()
-                   .afterDelay(10 * kj::MILLISECONDS)
+                   .atTime(now + 10 * kj::MILLISECONDS)
                    .then([&] { fired.push_back(1); })
                    .eagerlyEvaluate(nullptr);
   {

@@ -65,9 +65,10 @@ TEST_F(NamesTest, AnAnswerThatComesTooLateIsForTheNextAttempt) {
   // 127.0.0.1 only.
   const asio::ip::tcp::endpoint before(asio::ip::make_address("127.0.0.2"), port);
   loop_.names().remember("localhost", port, {before});
-  faults_.slow.set(2 * Names::kPatienceMs, kForever);
+  faults_.slow.set(10 * Names::kPatienceMs, kForever);
   EXPECT_NE(dial_localhost(), "") << "the old address must be tried first";
-  (void)loop_.wait(loop_.timer().afterDelay(600 * kj::MILLISECONDS), 5000);
+  ASSERT_TRUE(
+      run_until(loop_, [&] { return loop_.names().find("localhost", port)->front() != before; }));
   EXPECT_EQ(dial_localhost(), "");
   EXPECT_EQ(faults_.slow.hits(), 2u);
 }

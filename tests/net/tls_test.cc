@@ -47,7 +47,7 @@ class TlsTest : public testing::Test {
   }
 
   /// Calls the server. Returns why that failed, from the view of both sides; empty if it worked.
-  std::string call(const EchoServer& server) {
+  std::string call(const EchoServer& server, const std::string& awaited = "") {
     std::string why;
     try {
       auto rpc = connect(loop_, server.address());
@@ -57,11 +57,12 @@ class TlsTest : public testing::Test {
       why = exception.getDescription().cStr();
     }
     // The server may find out a little later than this client.
-    (void)loop_.wait(loop_.timer().afterDelay(20 * kj::MILLISECONDS), kPatienceMs);
-    return why + " / " + server.listener->counters().stranger;
+    const auto both = [&] { return why + " / " + server.listener->counters().stranger; };
+    (void)run_until(loop_, [&] { return both().find(awaited) != std::string::npos; });
+    return both();
   }
   void expect_refusal(const EchoServer& server, const std::string& reason) {
-    const std::string why = call(server);
+    const std::string why = call(server, reason);
     EXPECT_NE(why.find(reason), std::string::npos) << why;
     EXPECT_EQ(server.counts->delivered, 0u);
   }
@@ -138,10 +139,11 @@ TEST_F(TlsTest, ARevokedCertificateIsRefusedAlsoOnOpenConnections) {
   EXPECT_TRUE(server.sockets[0].lock()->open()) << "alice has done nothing";
   EXPECT_TRUE(server.sockets[2].lock()->open()) << "n2 is still a member";
 
-  loop_.set_credentials(Credentials::load(folder_ + "/bob").value());
-  EXPECT_NE(call(server).find("the certificate of 'bob' was revoked"), std::string::npos);
-  loop_.set_credentials(Credentials::load(folder_ + "/n3").value());
-  EXPECT_NE(call(server).find("'n3' was removed from the cluster"), std::string::npos);
+  for (const auto& [name, reason] : {std::pair{"bob", "the certificate of 'bob' was revoked"},
+                                     {"n3", "'n3' was removed from the cluster"}}) {
+    loop_.set_credentials(Credentials::load(folder_ + "/" + name).value());
+    EXPECT_NE(call(server, reason).find(reason), std::string::npos) << reason;
+  }
   loop_.set_credentials(client("bob"));
   EXPECT_EQ(call(server), "") << "a new certificate for the same name should be accepted";
 }

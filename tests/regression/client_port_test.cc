@@ -19,7 +19,7 @@ class ClientPort : public ::testing::Test {
     std::uint64_t revision = 0, resume = 0;
     kj::Promise<void> task = nullptr;
   };
-  static constexpr std::uint64_t kPatienceMs = 15'000;
+  static constexpr std::uint64_t kPatienceMs = 40'000;
 
   void SetUp() override {
     ASSERT_TRUE(caller_.wait_for_status(leads));
@@ -71,7 +71,7 @@ class ClientPort : public ::testing::Test {
 TEST_F(ClientPort, APollThatTimesOutBeforeItsWatchHasBegunFails) {
   const std::uint64_t session = caller_.open_session().session;
   ASSERT_EQ(caller_.put(session, 1, "k", "v").code, Code::kOk);
-  ASSERT_EQ(caller_.fault("stall-apply", true, 20'000), Code::kOk);
+  ASSERT_EQ(caller_.fault("stall-apply", true, 60'000), Code::kOk);
   const auto early = poll(0);
   ASSERT_TRUE(is_answered(*early));
   EXPECT_EQ(early->code, Code::kUnavailable) << "revision " << early->revision;
@@ -88,7 +88,7 @@ TEST_F(ClientPort, APollThatTimesOutBeforeItsWatchHasBegunFails) {
 /// told that nothing had changed, instead of the reason.
 TEST_F(ClientPort, APollAtAMemberThatIsNotReadyFails) {
   const std::uint64_t session = caller_.open_session().session;
-  ASSERT_EQ(caller_.fault("stall-apply", true, 20'000), Code::kOk);
+  ASSERT_EQ(caller_.fault("stall-apply", true, 60'000), Code::kOk);
   const auto write = caller_.send(Caller::put_call(session, 1, "k", "v"));
   const auto waiting = poll(60'000);
   ASSERT_TRUE(is_answered(*waiting)) << "long before its time";

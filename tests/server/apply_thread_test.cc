@@ -213,7 +213,10 @@ TEST(ApplyThread, FlushesOnceARestartWouldRepeatTooMuchWork) {
   fixture.apply.apply({fixture.open_session(), fixture.put(1, "v")}, {1, 1});
   fixture.start();
   // The thread looks every second how far the state is durable.
-  for (int i = 0; i < 500 && fixture.apply.durable_applied() < Index(2); ++i)
+  const auto is_flushed = [&] {
+    return fixture.apply.durable_applied() >= Index(2) && fixture.apply.unflushed_us() == 0;
+  };
+  for (int i = 0; i < 3000 && !is_flushed(); ++i)
     std::this_thread::sleep_for(std::chrono::milliseconds(20));
   EXPECT_EQ(fixture.apply.durable_applied(), Index(2));
   EXPECT_EQ(fixture.apply.unflushed_us(), 0u);

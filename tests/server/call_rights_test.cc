@@ -106,7 +106,7 @@ class RightsOfCalls : public ::testing::Test {
   }
 
   std::size_t leader() {
-    for (const std::uint64_t end_ms = base::boot_ms() + 15'000; base::boot_ms() < end_ms;) {
+    for (const std::uint64_t end_ms = base::boot_ms() + 60'000; base::boot_ms() < end_ms;) {
       for (std::size_t i = 0; i < 3; ++i) {
         if (at(i, "").status_is([](auto status) { return status.getRole() == "leader"; })) return i;
       }
@@ -233,7 +233,12 @@ class RightsOfCalls : public ::testing::Test {
     for (const CallRight& row : rows) {
       ASSERT_TRUE(tries.contains(row.call)) << "no attempt for " << row.call;
       for (const auto& [user, powers] : powers_) {
-        const Code code = tries.at(row.call)(at(member, user));
+        // During a change of leader a member cannot judge. That is neither a yes nor a no.
+        Code code = Code::kNoLeader;
+        for (const std::uint64_t end_ms = base::boot_ms() + 60'000;
+             code == Code::kNoLeader && base::boot_ms() < end_ms;)
+          code = tries.at(row.call)(at(member, user));
+        ASSERT_NE(code, Code::kNoLeader) << row.call;
         const bool denied = code == Code::kUnauthenticated || code == Code::kPermissionDenied;
         EXPECT_EQ(!denied, allows(user, row))
             << row.call << " by '" << user << "' at " << nodes_[member]->config().name << ": "

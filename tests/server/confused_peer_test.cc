@@ -69,7 +69,7 @@ class ConfusedPeer : public ::testing::Test {
 
   /// Writes a key at the member that leads. Repeats that while the members still elect a leader.
   void write(const std::string& key) {
-    for (int attempt = 0; attempt < 100; ++attempt) {
+    for (int attempt = 0; attempt < 600; ++attempt) {
       for (const auto& [i, node] : nodes_) {
         Caller client = caller(i);
         const Answer session = client.open_session();
@@ -315,6 +315,7 @@ TEST_F(ConfusedPeer, HarmsNobodyWhateverItsNumbers) {
   EXPECT_EQ(kinds_.size(), capnp::Schema::from<schema::Body>().getUnionFields().size())
       << "schema/peer.capnp has a kind of message that this test does not send";
   EXPECT_GT(numbers_, 200u);
+  for (int i = 0; i < 6000 && !lines_about_sender().contains("warn n1"); ++i) ::usleep(10'000);
   EXPECT_EQ(lines_about_sender().count("warn n1"), 1u)
       << "n1 should log a warning about the sender";
   for (const auto& [who, count] : lines_about_sender()) {

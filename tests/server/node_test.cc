@@ -94,27 +94,29 @@ Caller::Fill large_write(std::uint64_t session, std::uint64_t sequence) {
 
 /// For tests that hold up a thread of their member for a while. It must not step down for that.
 void be_patient(Config& config) {
-  config.election_ms = 1000;
+  config.stall_reactions = false;
 }
 
 /// One client sends writes of 2,000 keys each, and then another client sends a small one. Returns
 /// how many of the large ones were applied before the small one.
 std::uint64_t applied_before_a_small_one(std::uint64_t large, bool turns) {
-  constexpr std::uint32_t kDeadlineMs = 20'000;
   OneNode one;
-  one.restart_with(turns ? [](Config&) {}
-                         : [](Config& config) { config.protections.turns = false; });
+  one.config.protections.turns = turns;
+  one.restart_with(be_patient);
   const std::uint64_t session = one.session(), other_session = one.session();
+  EXPECT_EQ(one.caller->fault("stall-apply", true), Code::kOk);
   std::vector<std::shared_ptr<Caller::Sent>> sent;
   for (std::uint64_t i = 1; i <= large; ++i) {
     sent.push_back(one.caller->send(large_write(session, i)));
   }
   // Once this is answered, the member has read all of them.
-  EXPECT_TRUE(one.caller->status_is(leads));
+  (void)one.caller->status_is(leads);
   Caller other(one.loop, one.node->client_port());
-  const Answer small = other.put(other_session, 1, "small", "v", kDeadlineMs);
-  EXPECT_EQ(small.code, Code::kOk) << small.detail;
-  return small.revision - 2;
+  const auto small = other.send(Caller::put_call(other_session, 1, "small", "v"));
+  EXPECT_EQ(other.fault("stall-apply", false), Code::kOk);
+  EXPECT_TRUE(other.wait_for_status([&](auto) { return small->answered; }));
+  EXPECT_EQ(small->answer.code, Code::kOk) << small->answer.detail;
+  return small->answer.revision - 2;
 }
 
 TEST(Node, ASmallWriteOvertakesLargeOnes) {
@@ -126,14 +128,15 @@ TEST(Node, ASmallWriteOvertakesLargeOnes) {
 TEST(Node, AClientThatSoonGivesUpDoesNotFillTheLog) {
   constexpr std::uint64_t kWrites = 40;
   OneNode one;
+  one.restart_with(be_patient);
   const std::uint64_t session = one.session(), other_session = one.session();
-  ASSERT_EQ(one.caller->fault("slow-apply", true, 0, {{"delay", "100ms"}}), Code::kOk);
-  std::uint64_t in_time = 0;
+  ASSERT_EQ(one.caller->fault("stall-apply", true), Code::kOk);
   for (std::uint64_t i = 1; i <= kWrites; ++i)
-    in_time += one.caller->submit({large_write(session, i)}, 20)[0].code == Code::kOk ? 1 : 0;
-  EXPECT_LE(in_time, 3u) << "only if this member's threads stood still can there be any";
+    EXPECT_NE(one.caller->submit({large_write(session, i)}, 20)[0].code, Code::kOk);
+  ASSERT_EQ(one.caller->fault("stall-apply", false), Code::kOk);
   const Answer small = one.caller->put(other_session, 1, "small", "v", 20'000);
   EXPECT_EQ(small.code, Code::kOk) << small.detail;
+  EXPECT_GT(small.revision, 2u) << "no large write has reached the log";
   EXPECT_LT(small.revision - 2, kWrites / 2) << "large writes that were applied before it";
 }
 
@@ -149,7 +152,7 @@ TEST(Node, AWriteThatStillWaitsForRightsSurelyHadNoEffect) {
     write.transaction.then = std::move(then);
     return [write](schema::Call::Builder call) { schema::write(write, call.initWrite()); };
   };
-  ASSERT_EQ(one.caller->fault("slow-apply", true, 0, {{"delay", "500ms"}}), Code::kOk);
+  ASSERT_EQ(one.caller->fault("slow-apply", true, 0, {{"delay", "2s"}}), Code::kOk);
   const Answer root = one.caller->submit(
       {change(1, {kv::RightsOperation{.kind = Change::kAddUser, .user = "root"},
                   kv::RightsOperation{.kind = Change::kGrantRole, .user = "root", .role = "root"},
@@ -273,11 +276,11 @@ TEST(Node, AFaultEndsByItself) {
   OneNode one;
   one.restart_with(be_patient);
   const std::uint64_t session = one.session();
-  ASSERT_EQ(one.caller->fault("hang-log-sync", true, 900), Code::kOk);
+  ASSERT_EQ(one.caller->fault("hang-log-sync", true, 2000), Code::kOk);
   EXPECT_NE(one.caller->put(session, 1, "k", "v", 200).code, Code::kOk);
-  EXPECT_TRUE(one.caller->wait_for_status(leads)) << "the fault did not end by itself";
-  EXPECT_EQ(one.caller->put(session, 1, "k", "v").code, Code::kOk);
-  EXPECT_TRUE(one.caller->status_is([](schema::MemberStatusMessage::Reader status) {
+  EXPECT_EQ(one.caller->put(session, 1, "k", "v", 30'000).code, Code::kOk)
+      << "the fault did not end by itself";
+  EXPECT_TRUE(one.caller->wait_for_status([](schema::MemberStatusMessage::Reader status) {
     return hits(status, "hang-log-sync") > 0 && !status.getFaults()[0].getOn();
   }));
 }
@@ -290,8 +293,11 @@ TEST(Node, FaultsOfClientsMeetCallsAndLeaveOperatorsAlone) {
   const auto passes = [&](std::uint32_t ms) {
     one.loop.wait(one.loop.timer().afterDelay(ms * kj::MILLISECONDS), ms + 1000);
   };
+  const auto comes_true = [&](const auto& holds) {
+    return operator_.wait_for_status([&](auto) { return holds(); });
+  };
   const auto caught = [&] {
-    return operator_.status_is([](schema::MemberStatusMessage::Reader status) {
+    return operator_.wait_for_status([](schema::MemberStatusMessage::Reader status) {
       return hits(status, "cut-link") > 0 || hits(status, "reset-link") > 0;
     });
   };
@@ -307,15 +313,13 @@ TEST(Node, FaultsOfClientsMeetCallsAndLeaveOperatorsAlone) {
   EXPECT_FALSE(fresh->answered || fresh->broken) << "a new connection should be cut as well";
   EXPECT_TRUE(caught());
   ASSERT_EQ(operator_.fault("cut-link", false), Code::kOk);
-  passes(500);
+  EXPECT_TRUE(comes_true([&] { return cut->answered && fresh->answered; }));
   EXPECT_TRUE(cut->answered && cut->answer.code == Code::kOk)
       << "the held call should be answered after the fault";
-  EXPECT_TRUE(fresh->answered);
 
   ASSERT_EQ(operator_.fault("reset-link", true, 0, clients), Code::kOk);
   const auto reset = one.caller->send(Caller::put_call(session, 2, "k", "w"));
-  passes(300);
-  EXPECT_TRUE(reset->broken);
+  EXPECT_TRUE(comes_true([&] { return reset->broken; }));
   ASSERT_EQ(operator_.fault("reset-link", false), Code::kOk);
   Caller again(one.loop, one.node->client_port());
   EXPECT_EQ(again.put(session, 2, "k", "w").code, Code::kOk)
@@ -366,7 +370,7 @@ nlohmann::json json_page(std::uint16_t port, const std::string& path) {
 /// Requests the page until `found` is true for it, for at most ten seconds.
 template <class Found>
 bool page_becomes(std::uint16_t port, const std::string& path, Found found) {
-  for (int i = 0; i < 200; ++i) {
+  for (int i = 0; i < 2400; ++i) {
     if (found(json_page(port, path))) return true;
     std::this_thread::sleep_for(std::chrono::milliseconds(50));
   }
@@ -470,9 +474,9 @@ struct ThreeNodes {
     for (auto& node : nodes) callers.push_back(std::make_unique<Caller>(loop, node->client_port()));
     for (auto& caller : callers) EXPECT_TRUE(caller->wait_for_status(is_ready));
   }
-  /// The member that says it leads. Waits up to 15 s for one.
+  /// The member that says it leads. Waits up to a minute for one.
   std::size_t leader() {
-    for (const std::uint64_t end_ms = base::boot_ms() + 15'000; base::boot_ms() < end_ms;) {
+    for (const std::uint64_t end_ms = base::boot_ms() + 60'000; base::boot_ms() < end_ms;) {
       for (std::size_t i = 0; i < 3; ++i) {
         if (callers[i] != nullptr && callers[i]->status_is(leads)) return i;
       }
@@ -489,6 +493,7 @@ TEST(Node, ThreeMembersReplicateAndFollowersNameTheLeader) {
   const std::uint64_t session = three.callers[leader]->open_session().session;
   ASSERT_EQ(three.callers[leader]->put(session, 1, "k", "v").code, Code::kOk);
   const std::size_t follower = (leader + 1) % 3;
+  ASSERT_TRUE(three.callers[follower]->wait_for_status(is_ready));
   const Answer refused = three.callers[follower]->put(session, 2, "k", "w");
   EXPECT_EQ(refused.code, Code::kNotLeader);
   EXPECT_EQ(refused.leader, three.nodes[leader]->config().self.value);

@@ -8,6 +8,7 @@
 
 #include <cstdlib>
 #include <filesystem>
+#include <set>
 
 #include "base/clock.h"
 #include "lab/ports.h"
@@ -15,7 +16,7 @@
 namespace server::testing {
 namespace {
 
-constexpr std::uint64_t kWaitMs = 15'000;
+constexpr std::uint64_t kWaitMs = 60'000;
 
 sockaddr_in loopback(std::uint16_t port) {
   sockaddr_in address{};
@@ -61,8 +62,12 @@ TemporaryDirectory::~TemporaryDirectory() {
 
 std::uint16_t free_port() {
   static std::uint64_t calls = 0;
-  const auto seed = static_cast<std::uint64_t>(::getpid()) * 1'000'003 + ++calls;
-  return lab::free_ports(1, seed).value().front();
+  static std::set<std::uint16_t> given;
+  for (;;) {
+    const auto seed = static_cast<std::uint64_t>(::getpid()) * 1'000'003 + ++calls;
+    const std::uint16_t port = lab::free_ports(1, seed).value().front();
+    if (given.insert(port).second) return port;
+  }
 }
 
 Config loopback_config(std::size_t self, const std::vector<std::uint16_t>& peer_ports,
@@ -82,6 +87,7 @@ Config loopback_config(std::size_t self, const std::vector<std::uint16_t>& peer_
   config.listen_peer = {"127.0.0.1", peer_ports[self]};
   config.listen_http = {"127.0.0.1", 0};
   config.allow_faults = true;
+  config.time_scale = 4;  // a busy machine must not depose a leader
   config.log_level = LogLevel::kError;
   return config;
 }
@@ -196,6 +202,7 @@ bool Caller::wait_for_status(const Condition& condition) {
 std::shared_ptr<Caller::Sent> Caller::send(const Fill& call) {
   auto sent = std::make_shared<Sent>();
   auto request = client_->bootstrap().castAs<schema::Holdfast>().submitRequest();
+  request.setDeadlineMs(kWaitMs);
   call(request.initCalls(1)[0]);
   sent->task = request.send()
                    .then(

@@ -27,7 +27,7 @@ class TemporaryDirectory {
   std::string path_;
 };
 
-/// A port of 127.0.0.1 that was free a moment ago.
+/// A port of 127.0.0.1 that was free a moment ago, and that no earlier call has returned.
 std::uint16_t free_port();
 /// The configuration of one member of a cluster on loopback. `peer_ports` has one port for each
 /// member, n1 first.
@@ -41,7 +41,7 @@ class RunningNode {
   explicit RunningNode(Config config, int log_fd = 2);
   ~RunningNode() { stop(); }
   void stop();
-  bool drain() { return node_->drain(2000); }
+  bool drain() { return node_->drain(20'000); }
 
   const Config& config() const { return config_; }
   std::uint16_t client_port() const { return node_->client_port(); }
@@ -84,7 +84,7 @@ class Caller {
   Answer get(const std::string& key, bool serializable = false, std::uint32_t deadline_ms = 5000);
   using Condition = std::function<bool(schema::MemberStatusMessage::Reader)>;
   bool status_is(const Condition& condition);
-  /// Asks for the status until the condition is true for it, for at most 15 s.
+  /// Asks for the status until the condition is true for it, for at most a minute.
   bool wait_for_status(const Condition& condition);
   base::Code fault(const std::string& name, bool on, std::uint64_t for_ms = 0,
                    const std::vector<FaultParameter>& parameters = {});

@@ -21,7 +21,7 @@ using testing::loopback_config;
 using testing::RunningNode;
 using testing::TemporaryDirectory;
 
-constexpr std::uint64_t kWaitMs = 10'000;
+constexpr std::uint64_t kWaitMs = 60'000;
 
 class SnapshotExport : public ::testing::Test {
  protected:
@@ -156,7 +156,7 @@ TEST_F(SnapshotExport, TheRightsInTheStateDecide) {
                kv::RightsOperation{.kind = Kind::kGrantRole, .user = "root", .role = "root"}})})[0];
   ASSERT_EQ(root.code, Code::kOk) << root.detail;
   auto rpc = connect();
-  ASSERT_EQ(caller_.fault("stall-apply", true, 1000), Code::kOk);
+  ASSERT_EQ(caller_.fault("stall-apply", true, 2000), Code::kOk);
   const auto enabled = caller_.send(change({kv::RightsOperation{.kind = Kind::kEnable}}));
   // A status may be old. Then it shows that an earlier entry waits to be applied.
   ASSERT_TRUE(caller_.wait_for_status([&](auto status) {

@@ -32,9 +32,9 @@ struct Watched {
 
 TEST(Watchdog, EndsTheProcessWhenALoopStaysStuck) {
   Watched watched;
-  watched.activities.loop.at_ms = base::boot_ms();
-  Watchdog watchdog(watched.options, watched.activities);
   const std::uint64_t start = base::boot_ms();
+  watched.activities.loop.at_ms = start;
+  Watchdog watchdog(watched.options, watched.activities);
   watchdog.run();  // returns after it has called `end`
   EXPECT_EQ(watched.ends, 1);
   EXPECT_GE(base::boot_ms() - start, 200u);
