@@ -13,6 +13,7 @@
 #include "base/random.h"
 #include "tests/cluster/nodes.h"
 #include "tests/cluster/writers.h"
+#include "tests/storage/log_host.h"
 
 namespace cluster {
 namespace {
@@ -26,13 +27,6 @@ std::vector<fs::path> wal_files(const std::string& data_dir) {
     if (entry.path().extension() == ".log") files.push_back(entry.path());
   std::sort(files.begin(), files.end());
   return files;
-}
-
-/// The number of bytes up to the last one that is not zero, since RocksDB may preallocate its
-/// files.
-std::size_t used_bytes(const std::string& bytes) {
-  const auto last = bytes.find_last_not_of('\0');
-  return last == std::string::npos ? 0 : last + 1;
 }
 
 void overwrite(const fs::path& path, const std::string& bytes) {
@@ -58,7 +52,7 @@ class Damage : public testing::Test {
     ASSERT_FALSE(files.empty());
     newest_ = files.back();
     bytes_ = read_file(newest_);
-    used_ = used_bytes(bytes_);
+    used_ = storage_test::end_of_records(newest_);  // zeros follow, and a record may end in one
     ASSERT_GT(used_, 10'000u);
   }
 
