@@ -250,6 +250,11 @@ TEST_F(LinkFaultsTest, CorruptFramesAreRefused) {
   }
   EXPECT_GE(hits(a_, LinkFault::kCorrupt), 1u);
   a_.faults.clear(std::nullopt);
+  // After an altered length, the receiver may wait for megabytes before it can refuse the message.
+  EXPECT_TRUE(run_until(loop_, [&, before = b_.received.size()] {
+    a_sends(50'000);
+    return b_.received.size() > before;
+  }));
   EXPECT_TRUE(both_ways());
 }
 
