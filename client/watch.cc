@@ -274,6 +274,14 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
 
   void add(std::uint64_t id) {
     Watch& watch = watches_.at(id);
+    // A member would close the connection for such a message, and with it the other watches.
+    if (watch.options.range.begin.size() + watch.options.range.end.size() >
+        kv::Limits().value_bytes) {
+      watch.end.emplace(Status(Code::kTooLarge, "the keys of the watch are too long"), Revision());
+      return tasks_.add(kj::evalLater([this, id] {
+        if (watches_.contains(id)) end(id);
+      }));
+    }
     const std::uint64_t generation = stream_->connection->generation();
     // The protocol cannot ask for this check if the watch was told of generation 0.
     if (watch.generation.value_or(generation) != generation) {

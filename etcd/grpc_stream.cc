@@ -76,16 +76,25 @@ void GrpcStream::begin_call() {
   } else if (method_ == nullptr) {
     finish(
         {kUnimplemented, "holdfast: " + head_.url.substr(0, kQuotedBytes) + " is not supported"});
-  } else if (head_.requires_leader && !peer_.state.member().has_leader) {
+  } else if (head_.requires_leader && peer_.state.member().leaderless) {
     // handle_request() refuses it. A Go client that has yet to send its message would report EOF.
     leader_lost_ = peer_.state.timer.afterDelay(kFirstMessageWait)
-                       .then([this] { finish(no_leader()); })
+                       .then([this] { end_leaderless(); })
                        .eagerlyEvaluate(nullptr);
   } else {
     backend_ = peer_.state.backend_for(peer_.origin, head_.token, peer_.user);
     call_ = method_->begin(*backend_, *this);
-    if (head_.requires_leader && streams()) leader_lost_ = end_without_leader(peer_.state, *this);
+    if (!head_.requires_leader || !streams()) return;
+    leader_lost_ = when_leaderless(peer_.state, *call_)
+                       .then([this] { end_leaderless(); })
+                       .eagerlyEvaluate(nullptr);
   }
+}
+
+void GrpcStream::end_leaderless() {
+  if (finished_) return;
+  const bool tries_others = watches_ && head_.is_go_client;
+  finish(tries_others ? peer_.redirects.next(peer_.state.timer.now()) : no_leader());
 }
 
 void GrpcStream::data(std::string_view bytes) {
@@ -99,7 +108,7 @@ std::size_t GrpcStream::handle_request() {
   const std::size_t before = received_.size() - used_;
   if (!finished_ && call_ == nullptr) {
     if (before == 0 && !is_request_complete()) return 0;
-    finish(no_leader());
+    end_leaderless();
   }
   throttled_ = false;
   while (!finished_ && !is_blocked() && take_message()) {
@@ -229,7 +238,11 @@ void GrpcStream::finish(const GrpcStatus& status) {
   working_bytes_ = 0;
   free_room();
   count();
-  if (has_asked_) peer_.state.ended(*method_, peer_.origin.address, status);
+  if (has_asked_) {
+    peer_.state.ended(*method_, peer_.origin.address, status);
+  } else if (method_ != nullptr) {
+    peer_.state.refused(*method_, status);
+  }
   changed_();
 }
 

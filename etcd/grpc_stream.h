@@ -62,7 +62,10 @@ class GrpcStream final : public Http2Stream, public Reply {
   bool streams() const override { return method_ != nullptr && method_->streams; }
   /// Ends the call, unless it ends soon by itself.
   void stop() override;
-  void end_call() override { call_ = nullptr; }
+  void end_call() override {
+    leader_lost_ = nullptr;
+    call_ = nullptr;
+  }
 
  private:
   static constexpr std::size_t kFrameHeadBytes = 5;  // a flag, and the size of the message
@@ -73,6 +76,7 @@ class GrpcStream final : public Http2Stream, public Reply {
   bool waits_for_client() const override;
   bool is_busy() const { return call_ != nullptr && call_->is_busy(); }
   void begin_call();
+  void end_leaderless();
   bool take_message();
   bool take_room(std::size_t size);
   void free_room() { peer_.large_request_bytes -= std::exchange(large_bytes_, 0); }

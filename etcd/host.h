@@ -18,6 +18,7 @@ namespace etcd {
 /// As the member has last published it: at each change of its role, and ten times a second.
 struct MemberView {
   bool has_leader = true;
+  bool leaderless = false;  // it has had no leader for longer than a failover takes
   base::Term term{};
   base::Revision revision{};
   std::uint64_t db_bytes = 0;        // of the state; never 0

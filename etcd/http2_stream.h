@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "etcd/port_state.h"
+#include "etcd/require_leader.h"
 #include "etcd/token_bucket.h"
 
 namespace etcd {
@@ -33,6 +34,7 @@ struct Peer {
   bool throttled = false;  // a stream waits for `inflation`; the connection must come back to it
   std::string user;        // the name in the client's certificate, if it has one
   std::size_t large_request_bytes = 0;  // of those that streams may send now, or work on
+  WatchRedirects redirects;
 };
 
 /// A stream has a function `changed`, which it calls whenever there is something new to send.

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "etcd/json_request.h"
+#include "etcd/require_leader.h"
 
 namespace etcd {
 namespace {
@@ -45,7 +46,10 @@ class JsonCall final : public Reply {
         requires_leader_(requires_leader),
         held_(state.memory),
         call_(method.begin(backend, *this)) {
-    if (requires_leader && method.streams) leader_lost_ = end_without_leader(state, *this);
+    if (!requires_leader || !method.streams) return;
+    leader_lost_ = when_leaderless(state, *call_)
+                       .then([this] { finish(no_leader()); })
+                       .eagerlyEvaluate(nullptr);
   }
   ~JsonCall() noexcept(false) = default;
 
@@ -238,7 +242,10 @@ kj::Promise<void> answer_http(PortState& state, const RequestHead& head, const s
   const Method* method = find_method(state.methods, &Method::json_path, path);
   if (head.method != "POST" || method == nullptr || path.empty())
     return fail(response, {kUnimplemented, "holdfast: " + path + " is not supported"});
-  if (head.requires_leader && !state.member().has_leader) return fail(response, no_leader());
+  if (head.requires_leader && state.member().leaderless) {
+    state.refused(*method, no_leader());
+    return fail(response, no_leader());
+  }
   auto message = method->request();
   const GrpcStatus parsed = parse_json_request(body, *message);
   if (!parsed.is_ok()) return fail(response, parsed);

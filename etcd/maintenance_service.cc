@@ -6,6 +6,7 @@
 #include "base/ids.h"
 #include "etcd/backend.h"
 #include "etcd/read_pages.h"
+#include "etcd/require_leader.h"
 #include "etcd/translate.h"
 
 namespace etcd {

@@ -57,6 +57,8 @@ class Call {
   virtual void ended() = 0;
   /// Whether it has so much to do that the client must wait before it sends more.
   virtual bool is_busy() const { return false; }
+  /// Whether another member serves it, so that it needs no leader here.
+  virtual bool is_served_elsewhere() const { return false; }
 };
 
 inline constexpr char kWatchPath[] = "/etcdserverpb.Watch/Watch";

@@ -73,6 +73,9 @@ class Port::Impl final : private kj::TaskSet::ErrorHandler {
       return backend_for(origin, token, user);
     };
     state_.page = [this](const std::string& url) { return page(url); };
+    state_.refused = [this](const Method& method, const GrpcStatus& status) {
+      counts_.add(method, status.code);
+    };
     state_.ended = [this](const Method& method, const std::string& address,
                           const GrpcStatus& status) {
       counts_.add(method, status.code);

@@ -102,16 +102,10 @@ struct PortState {
   /// Called when a call of a client at `address` has ended. kCanceled: nobody waited for its end.
   std::function<void(const Method& method, const std::string& address, const GrpcStatus& status)>
       ended = [](const Method&, const std::string&, const GrpcStatus&) {};
+  /// Called instead if the call was refused before its service got a message.
+  std::function<void(const Method& method, const GrpcStatus& status)> refused =
+      [](const Method&, const GrpcStatus&) {};
 };
-
-inline GrpcStatus no_leader() {
-  return grpc_status_of({base::Code::kNoLeader, ""});
-}
-
-/// For a stream whose client requires a leader: ends it once the member had none at three looks in
-/// a row, a second apart. etcd does the same, so that one election ends no watch. Dropping the
-/// promise stops the looks.
-kj::Promise<void> end_without_leader(const PortState& state, Reply& reply);
 
 /// Null if there is none.
 inline const Method* find_method(const PortState::Methods& methods, std::string Method::*path,

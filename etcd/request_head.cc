@@ -30,6 +30,7 @@ void RequestHead::add(std::string_view name, std::string_view value) {
   // As in etcd, `token` counts if there are both.
   if (name == "token" || (name == "authorization" && token.empty())) token = value;
   if (name == "hasleader" || name == "grpc-metadata-hasleader") requires_leader = value == "true";
+  if (name == "client-api-version") is_go_client = true;
   if (name == "origin") has_origin = true;
   if (name == "expect") expects_continue = value == "100-continue";
 }

@@ -20,6 +20,7 @@ struct RequestHead {
   std::string grpc_encoding{};
   std::string token{};
   bool requires_leader = false;
+  bool is_go_client = false;  // etcd's own, which tries its endpoints in turn
   bool has_origin = false;
   bool expects_continue = false;
 };

@@ -57,6 +57,9 @@ class WatchCall final : public Call, private WatchSink, private kj::TaskSet::Err
     ask();
   }
   bool is_busy() const override { return request_bytes_ > kRequestBytes; }
+  bool is_served_elsewhere() const override {
+    return requests_.empty() && feed_.are_away() && feed_.unserved_ms() <= kLookAtWatchesMs;
+  }
   /// The watches go on. But a client that can begin no more of them must not wait for ever after
   /// the last one has ended. Patroni overlooks that end, and would go on with the keys that it
   /// knows.
@@ -234,7 +237,7 @@ class WatchCall final : public Call, private WatchSink, private kj::TaskSet::Err
   /// while the store is quiet.
   void look_later() {
     tasks_.add(backend_.state.timer.afterDelay(kLookAtWatchesMs * kj::MILLISECONDS).then([this] {
-      // Without a leader, end_without_leader() ends the call.
+      // Without a leader, the transport ends the call (require_leader.h).
       if (feed_.unserved_ms() > kUnservedMs && reply_.requires_leader() &&
           backend_.state.member().has_leader)
         return writer_.interrupt();

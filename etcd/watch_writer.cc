@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "etcd/previous_values.h"
+#include "etcd/require_leader.h"
 #include "etcd/translate.h"
 
 namespace etcd {
@@ -17,7 +18,8 @@ kj::Promise<void> retry_delay(const Backend& backend) {
   return backend.state.timer.afterDelay(200 * kj::MILLISECONDS);
 }
 
-/// One answer. It is put together from encoded events, in parts of about kFragmentBytes.
+/// One answer. It is put together from encoded events, in parts. Only a part with a single event
+/// exceeds kFragmentBytes.
 class WatchWriter::Encoder {
  public:
   Encoder(WatchWriter& writer, const WatchStyle& style, base::Revision at)
@@ -25,8 +27,10 @@ class WatchWriter::Encoder {
 
   void add(const kv::Change& change, bool with_previous) {
     constexpr std::size_t kFragmentBytes = 3 << 19;  // as in etcd
-    if (open_bytes_ >= kFragmentBytes) close_part(style_.fragments);
-    open_.push_back(writer_.backend_.port.events.encode(writer_.reply_, change, with_previous));
+    auto event = writer_.backend_.port.events.encode(writer_.reply_, change, with_previous);
+    if (!open_.empty() && open_bytes_ + event->size() > kFragmentBytes)
+      close_part(style_.fragments);
+    open_.push_back(std::move(event));
     open_bytes_ += open_.back()->size() + 1;
   }
 
@@ -144,9 +148,8 @@ kj::Promise<void> WatchWriter::drained() {
   return kj::mv(pair.promise);
 }
 
-/// After "no leader" a client would give its watches up.
 void WatchWriter::interrupt() {
-  reply_.finish({kUnavailable, "etcdserver: leader changed"});
+  reply_.finish(leader_changed());
 }
 
 /// Reads the next previous values of the first batch, and sends what is whole.

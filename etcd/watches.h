@@ -27,6 +27,8 @@ class Watches : private WatchSink {
   base::Revision reached() const;
   /// Another member tells its progress only twice a second, unless it is asked.
   void request_progress();
+  /// Whether there are watches, and another member is to serve them all.
+  bool are_away() const { return !away_.empty() && away_.size() == watches_.size(); }
   /// For how long no member has served some of the watches.
   std::uint64_t unserved_ms() const;
 

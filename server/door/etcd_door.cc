@@ -56,6 +56,7 @@ EtcdDoor::EtcdDoor(net::Loop& loop, ClientDoor& clients, const HttpDoor& http,
 etcd::MemberView EtcdDoor::view() const {
   const auto status = parts_.shared.board.read();
   return {.has_leader = static_cast<bool>(status->replica.core.leader),
+          .leaderless = parts_.pipeline.is_leaderless(),
           .term = status->replica.core.term,
           .revision = status->replica.position.revision,
           .db_bytes = db_bytes(parts_.shared),

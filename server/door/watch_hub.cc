@@ -149,13 +149,15 @@ Status WatchHub::check_share(const kv::Author& author, const std::shared_ptr<int
 }
 
 Status WatchHub::admit_watch(const kv::KeyRange& range) const {
+  // This comes first: after any other refusal the watch is kept, and tried at another member.
+  kv::Transaction as_read;
+  as_read.then.push_back(kv::RangeOperation{range});
+  if (Status status = kv::validate(as_read, kv::Limits()); !status.is_ok()) return status;
   if (Status status = admit_new(); !status.is_ok()) return status;
   // Before a watch begins, the apply thread is asked for the revision. Such a watch counts already.
   if (watches_ + pulls_.size() >= kWatches)
     return {Code::kOverloaded, "this member has too many watches"};
-  kv::Transaction as_read;
-  as_read.then.push_back(kv::RangeOperation{range});
-  return kv::validate(as_read, kv::Limits());
+  return Status::ok();
 }
 
 Result<WatchHub::Watch> WatchHub::understand(schema::WatchRequest::Reader request) const {

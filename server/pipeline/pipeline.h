@@ -88,6 +88,8 @@ class Pipeline {
   void renew_token(const CallerPtr& caller);
 
   std::uint32_t managed_timeout_ms() const { return shared_.config.etcd_timeout_ms(); }
+  /// Whether this member has had no leader for longer than a failover takes.
+  bool is_leaderless() const;
   Admission& admission() { return admission_; }
   Identities& identities() { return identities_; }
   Reader& reader() { return reader_; }

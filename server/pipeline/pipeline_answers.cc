@@ -13,11 +13,16 @@ namespace {
 using base::Code;
 using base::Status;
 
-/// A managed call that has waited so long for a leader ends before its deadline.
-constexpr std::uint64_t kLeaderlessMs = 1500;
 /// The pause before a retry doubles up to the last of these if the member is overloaded.
 constexpr std::uint64_t kFirstPauseMs = 5, kMaxPauseMs = 20, kMaxOverloadPauseMs = 200;
 constexpr std::size_t kMaxLongReads = 192;
+
+/// The time of two failed elections and a third.
+std::uint64_t failover_ms(const Config& config, std::uint64_t round_trip_ms) {
+  constexpr std::uint64_t kMinMs = 1500;
+  return std::max(kMinMs, 5 * std::uint64_t{config.election_ms}) * config.time_scale +
+         8 * round_trip_ms;
+}
 
 /// Whether entries wait behind one that takes long, such as a large delete, and apply goes on.
 bool is_applying_long(const Shared& shared) {
@@ -135,15 +140,28 @@ bool Pipeline::retries(const CallPtr& call, const Answer& answer) {
     call->refusal = answer.status;
   }
   const std::uint64_t now_ms = base::boot_ms();
-  const bool is_leaderless = now_ms >= std::max(led_ms_, call->began_us / 1000) +
-                                           kLeaderlessMs * shared_.config.time_scale +
-                                           8 * forwarder_.round_trip_ms();
-  if (call->done == nullptr || call->local || (is_leaderless && call->unknown.is_ok()))
-    return false;
+  const bool outwaited = now_ms >= std::max(led_ms_, call->began_us / 1000) +
+                                       failover_ms(shared_.config, forwarder_.round_trip_ms());
+  if (call->done == nullptr || call->local || (outwaited && call->unknown.is_ok())) return false;
   call->stage = Stage::kRetry;
   wake_at(*call, now_ms + std::min(kFirstPauseMs << std::min(call->retries++, 8U),
                                    code == Code::kOverloaded ? kMaxOverloadPauseMs : kMaxPauseMs));
   return true;
+}
+
+/// While a majority is heard, an election is under way. On slow disks it takes many timeouts.
+bool Pipeline::is_leaderless() const {
+  using Kind = health::ConditionKind;
+  const auto status = shared_.board.read();
+  if (status->replica.core.leader) return false;
+  const bool is_cut_off =
+      std::ranges::any_of(status->observer.conditions, [this](const auto& each) {
+        return each.subject == shared_.config.self &&
+               (each.kind == Kind::kNoQuorum || each.kind == Kind::kIsolated ||
+                each.kind == Kind::kNoMember);
+      });
+  return base::boot_ms() >=
+         led_ms_ + (is_cut_off ? 2 : 10) * failover_ms(shared_.config, forwarder_.round_trip_ms());
 }
 
 void Pipeline::wake_at(Call& call, std::uint64_t at_ms) {

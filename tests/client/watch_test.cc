@@ -446,5 +446,19 @@ TEST(Watcher, ManySlowCallbacksShareOneBound) {
   EXPECT_EQ(asked.back(), 7U) << "the batch that had no room must come again";
 }
 
+TEST(Watcher, AHugeKeyEndsOnlyItsOwnWatch) {
+  Setting setting({Script{{4, 6}}});
+  WatchOptions huge;
+  huge.range.begin.assign(20 << 20, 'k');
+  base::Code ended = base::Code::kOk;
+  setting.watcher->watch(
+      huge, [](WatchBatch&&) -> kj::Promise<void> { return kj::READY_NOW; },
+      [&](const base::Status& why, base::Revision) { ended = why.code(); });
+  setting.watch();
+  setting.run_until_told(1);
+  EXPECT_EQ(setting.revisions, Froms{6});
+  EXPECT_EQ(ended, base::Code::kTooLarge);
+}
+
 }  // namespace
 }  // namespace client

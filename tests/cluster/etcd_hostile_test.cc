@@ -393,7 +393,8 @@ TEST_F(EtcdCutOff, SaysSoAndStillTellsItsStatus) {
   })) << status;
   etcd::rpc::WatchRequest watch;
   watch.mutable_create_request()->set_key("key");
-  EXPECT_TRUE(has(call("Watch/Watch", watch, "hasleader: true"), "etcdserver: no leader"));
+  EXPECT_TRUE(wait_until(
+      [&] { return has(call("Watch/Watch", watch, "hasleader: true"), "etcdserver: no leader"); }));
   const std::uint16_t port = nodes_.members().node(0).etcd_port;
   Socket waiting(port);
   waiting.send(http2::greeting() + http2::call(1, "/etcdserverpb.Watch/Watch") +

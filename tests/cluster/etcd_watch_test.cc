@@ -2,6 +2,7 @@
 // HOLDFAST_LIMITS=all runs the large revision at its full size.
 #include <gtest/gtest.h>
 
+#include <array>
 #include <cstdlib>
 #include <deque>
 #include <set>
@@ -218,6 +219,103 @@ TEST_F(EtcdWatchesOfThree, OneMovesAwayFromAStuckMemberAndComesBack) {
     return watches_at(stuck) == 1 && watches_at(leader) + watches_at(3 - leader - stuck) == 0;
   }));
   EXPECT_TRUE(hears_of_a_put());
+}
+
+TEST_F(EtcdWatches, EachFragmentFitsTheDefaultLimitOfGrpc) {
+  const std::string value(1'450'000, 'v');
+  post("put", pair("a", value));
+  post("put", pair("b", value));
+  WatchCall call(port());
+  auto& request = call.create("a", "c");
+  request.set_prev_kv(true);
+  request.set_fragment(true);
+  call.next();
+  post("txn", {{"success", {{{"request_put", pair("a")}}, {{"request_put", pair("b", value)}}}}});
+  for (const bool is_last : {false, true}) {
+    const auto told = call.next();
+    ASSERT_LT(told.ByteSizeLong(), 4u << 20);
+    EXPECT_EQ(told.events_size(), 1);
+    EXPECT_EQ(told.fragment(), !is_last);
+  }
+}
+
+/// Go's client resumes each watch from the answer, and would get events twice.
+TEST_F(EtcdWatches, ProgressIsNeverBelowAnEventThatWasSent) {
+  for (int i = 0; i < 20; ++i) post("put", pair("old", std::string(300'000, 'v')));
+  WatchCall call(port());
+  call.create("busy");
+  call.create("old").set_start_revision(2);
+  call.request_progress();
+  std::int64_t newest = 0;
+  auto told = call.next();
+  for (; told.watch_id() != -1; told = call.next()) {
+    for (const auto& event : told.events()) newest = std::max(newest, event.kv().mod_revision());
+    post("put", pair("busy"));
+  }
+  EXPECT_GE(newest, 21);
+  EXPECT_GE(told.header().revision(), newest);
+}
+
+TEST_F(EtcdWatchesOfThree, AKeyThatIsTooLongIsRefusedInAnOutageToo) {
+  WatchCall call(port());
+  call.create("k");
+  call.next();
+  post("put", pair("k"));
+  call.next();
+  nodes_.kill(1);
+  nodes_.kill(2);
+  ASSERT_TRUE(
+      wait_until([&] { return metric(nodes_.http_port(0), "holdfast_door_watches") == 0; }));
+  call.create(std::string(10'000, 'k')).set_start_revision(1);
+  EXPECT_TRUE(call.next().created());
+  EXPECT_EQ(call.next().cancel_reason(), "etcdserver: request is too large");
+}
+
+/// etcdctl requires a leader for its watches, as Kubernetes does.
+TEST_F(EtcdWatchesOfThree, ThoseOfGoTellEachChangeOnceWhateverHappensToOneMember) {
+  std::string endpoints;
+  for (std::size_t i = 0; i < 3; ++i)
+    endpoints += (i == 0 ? "" : ",") + nodes_.members().node(i).etcd_endpoint();
+  const Scratch scratch;
+  std::array<client::ctl::Child, 12> watches;
+  const auto file = [&](std::size_t i) { return scratch.path() + "/" + std::to_string(i); };
+  for (std::size_t i = 0; i < watches.size(); ++i) {
+    const std::string command = "exec " HOLDFAST_ETCDCTL " --dial-timeout=60s --endpoints " +
+                                endpoints + " watch k --rev 1 >" + file(i);
+    ASSERT_TRUE(watches[i].start({"/bin/sh", "-c", command}, {{"ETCDCTL_API", "3"}}).is_ok());
+  }
+  std::string expected;
+  const auto all_tell = [&](const std::string& value) {
+    EXPECT_EQ(nodes_.holdfast({"put", "k", value}).exit_code, 0);
+    expected += "PUT\nk\n" + value + "\n";
+    for (std::size_t i = 0; i < watches.size() && !HasFailure(); ++i) {
+      wait_until(
+          [&] { return !watches[i].runs() || read_file(file(i)).size() >= expected.size(); });
+      EXPECT_EQ(read_file(file(i)), expected);
+    }
+    return !HasFailure();
+  };
+  ASSERT_TRUE(all_tell("first"));
+  for (int turn = 0; turn < 4; ++turn) {
+    const std::size_t leader = nodes_.await_leader();
+    if (turn == 0) nodes_.terminate(leader, kPatienceMs);
+    nodes_.kill(leader);
+    nodes_.start(leader);
+    ASSERT_TRUE(all_tell("turn" + std::to_string(turn)));
+    ASSERT_TRUE(nodes_.wait_caught_up());
+  }
+  // A removed member stays without a leader. The watches of the killed one come to it, too.
+  const std::size_t removed = nodes_.await_leader(), killed = (removed + 1) % 3;
+  ASSERT_EQ(nodes_.holdfast({"member", "remove", nodes_.name(removed), "--force"}).exit_code, 0);
+  ASSERT_TRUE(wait_until([&] {
+    return run({"curl", "--silent", "--header", "Grpc-Metadata-Hasleader: true", "--data",
+                "no JSON", nodes_.members().node(removed).etcd_endpoint() + "/v3/kv/range"})
+               .out.find("no leader") != std::string::npos;
+  }));
+  ASSERT_TRUE(all_tell("removed"));
+  nodes_.kill(killed);
+  nodes_.start(killed);
+  EXPECT_TRUE(all_tell("last"));
 }
 
 }  // namespace

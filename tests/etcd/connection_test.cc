@@ -342,7 +342,7 @@ TEST_F(Connection, AStreamThatRequiresALeaderOutlastsAnElectionButNoOutage) {
   }
   EXPECT_FALSE(has("no leader"));
   EXPECT_EQ(send_timeout_ms(), 0) << "its client may pause";
-  member_.has_leader = false;
+  member_ = {.has_leader = false, .leaderless = true};
   pass(4);
   EXPECT_TRUE(comes("etcdserver: no leader"));
   connect(false);

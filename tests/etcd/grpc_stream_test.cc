@@ -158,8 +158,15 @@ TEST_F(GrpcStreamTest, InflatesGzipUpToTheLimitOfARequest) {
 }
 
 TEST_F(GrpcStreamTest, RefusesAtOnceWhoRequiresALeaderWhileThereIsNone) {
-  EXPECT_FALSE(open("/echo", {.requires_leader = true})->finished());
   state_.member = [] { return MemberView{.has_leader = false}; };
+  const auto in_failover = open("/echo", {.requires_leader = true});
+  in_failover->data(framed("key"));
+  in_failover->handle_request();
+  EXPECT_EQ(answer(*in_failover), framed("key"));
+  in_failover->end_call();
+  int refused = 0;
+  state_.refused = [&refused](const Method&, const GrpcStatus&) { ++refused; };
+  state_.member = [] { return MemberView{.has_leader = false, .leaderless = true}; };
   const auto asks = open("/echo", {.requires_leader = true});
   const auto silent = open("/echo", {.requires_leader = true});
   asks->handle_request();
@@ -171,7 +178,21 @@ TEST_F(GrpcStreamTest, RefusesAtOnceWhoRequiresALeaderWhileThereIsNone) {
   for (int i = 0; i < 300 && !silent->finished(); ++i)
     (void)loop_.wait(loop_.timer().afterDelay(100 * kj::MILLISECONDS), 1000);
   EXPECT_EQ(silent->status().text, "etcdserver: no leader");
+  EXPECT_EQ(refused, 2);
   EXPECT_FALSE(open("/echo")->finished());
+}
+
+TEST(WatchRedirects, OnlyAClientThatKeepsComingBackHearsNoLeader) {
+  WatchRedirects redirects;
+  kj::TimePoint now = kj::origin<kj::TimePoint>();
+  for (const kj::Duration trip : {100 * kj::MILLISECONDS, 2 * kj::SECONDS}) {
+    for (int round = 0; round < 4; ++round, now += trip) {
+      for (int call = 0; call < 50; ++call)
+        ASSERT_EQ(redirects.next(now).text, leader_changed().text);
+    }
+    EXPECT_EQ(redirects.next(now).text, no_leader().text);
+    now += 1 * kj::MINUTES;
+  }
 }
 
 TEST_F(GrpcStreamTest, RefusesNewCallsWhileTooMuchIsHeld) {
