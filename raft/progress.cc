@@ -60,7 +60,10 @@ bool Progress::rejected(Index previous, Index hint, bool wait) {
   // An answer to an earlier question says nothing about the present one.
   if (previous <= match_ || state_ == State::kSnapshot) return false;
   if (state_ == State::kProbe && previous.next() != next_) return false;
-  if (state_ == State::kReplicate && previous >= next_) return false;
+  // In a pipeline each message begins where another has ended. If any other rejection counted, late
+  // rejections and acknowledgements in turn would each send the whole window again.
+  if (state_ == State::kReplicate && std::ranges::count(in_flight_, previous, &InFlight::last) == 0)
+    return false;
   // Finding out where the logs agree is progress, too. To learn that entries were lost is none.
   if (!wait && state_ == State::kProbe) stuck_ticks_ = 0;
   state_ = State::kProbe;

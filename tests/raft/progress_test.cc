@@ -113,5 +113,14 @@ TEST(Progress, OneLoadAtATime) {
   EXPECT_TRUE(progress.may_load());
 }
 
+TEST(Progress, ARejectionFromAnEarlierPipelineResendsNothing) {
+  Progress progress = replicating(7);
+  progress.sent(Index(20), 10);
+  progress.sent(Index(30), 10);
+  EXPECT_FALSE(progress.rejected(Index(12), Index(7), false));
+  EXPECT_EQ(progress.next(), Index(31));
+  EXPECT_TRUE(progress.rejected(Index(30), Index(7), false)) << "the watchdog asks like this";
+}
+
 }  // namespace
 }  // namespace raft
