@@ -85,6 +85,7 @@ Node& Cluster::displace(std::size_t number, base::Incarnation incarnation, Time 
   displaced_.emplace_back(number, std::move(nodes_[number]));
   nodes_[number] = make_node(number, raft::Configuration());
   nodes_[number]->replace_disks(incarnation, id);
+  nodes_[number]->succeed(*displaced_.back().second);
   nodes_[number]->disk().fsync = displaced_.back().second->disk().fsync;
   restart_after(number, down);
   return *displaced_.back().second;

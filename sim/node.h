@@ -176,6 +176,8 @@ class Node : private server::Transport, private server::ClientPort, private serv
   }
   /// Whether the clocks of this node have always been right.
   bool kept_time() const { return kept_time_; }
+  /// The timestamps of a displaced node's clock stay in the log.
+  void succeed(const Node& displaced) { kept_time_ = displaced.kept_time_; }
   /// From now on both clocks of the node gain this much, in millionths of the time. Requires: a
   /// value in (-1'000'000, 1'000'000].
   void set_clock_rate(std::int64_t gain_ppm);
