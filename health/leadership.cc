@@ -13,9 +13,14 @@ constexpr double kWorseByMs = 2;
 constexpr double kSlowAnywhereMs = 100;
 constexpr std::size_t kSecondRounds = SlowScore::kSlowRounds;
 constexpr std::uint64_t kTrialMs = 15'000;
-constexpr std::uint8_t kMaxInVain = 4;  // a trial then lasts an hour
+constexpr int kMaxSteps = 4;  // a trial then lasts an hour
+constexpr int kStepsOfPassing = 3;
+constexpr std::uint64_t kLullMs = 3000;
+constexpr std::uint64_t kForgetMs = 3'600'000;
+/// A member stays slow for up to 7 s after its last bad round (SlowScore).
+constexpr std::uint64_t kStaysSlowMs = 12'000;
 /// The share of its predecessor's load that a successor must carry.
-constexpr double kSameLoad = 0.8;
+constexpr double kSameLoad = 0.6;
 constexpr double kRoundWeight = 0.1;  // in the average
 
 /// Whether a stage is so slow that no load explains it: the others log and apply the same entries.
@@ -49,9 +54,15 @@ bool Leadership::is_worse(const WriteCost& own, const Estimate& other) const {
 
 /// Whether the load explains that this stage is slow.
 bool Leadership::is_excused(Stage stage, const LeadershipRound& round) const {
-  const bool on_trial = trial_ && round.now_ms < trial_->until_ms &&
-                        (trial_->before.stage == stage || trial_->before.in_vain > 0);
-  return round.busy || on_trial || (round.sends_snapshot && stage == Stage::kNetwork);
+  return round.busy || is_on_trial(stage, round.now_ms) ||
+         (round.sends_snapshot && stage == Stage::kNetwork);
+}
+
+bool Leadership::is_on_trial(Stage stage, std::uint64_t now_ms) const {
+  if (!trial_) return false;
+  const int steps = trial_->before.in_vain - (trial_->passed ? kStepsOfPassing : 0);
+  if (steps < 0 || (trial_->before.stage != stage && (steps == 0 || trial_->passed))) return false;
+  return now_ms < trial_->began_ms + (kTrialMs << (2 * std::min(steps, kMaxSteps))) * time_scale_;
 }
 
 std::uint64_t Leadership::log_bytes() const {
@@ -77,6 +88,8 @@ void Leadership::follow_term(std::uint64_t led_term) {
   if (led_term == led_term_) return;
   led_term_ = led_term;
   chosen_ = heard_ = false;
+  log_bytes_.clear();
+  slow_load_ = 0;
   trial_.reset();
   move_.reset();
   outdone_ = all_slow_ = SlowScore();
@@ -91,8 +104,7 @@ void Leadership::heard_of(const Transfer& transfer, std::uint64_t led_term, std:
     chosen_ = true;
     return;
   }
-  const std::uint64_t wait_ms = kTrialMs << (2 * std::min(transfer.in_vain, kMaxInVain));
-  trial_ = Trial{transfer, now_ms + wait_ms * time_scale_};
+  trial_ = Trial{transfer, now_ms, now_ms};
 }
 
 void Leadership::operator_chose(std::uint64_t led_term) {
@@ -129,7 +141,13 @@ void Leadership::judge_leader(const WriteCosts& costs, const LeadershipRound& ro
   if (worse && (chosen_ || !costs.are_complete())) {
     worse = is_worse(own, best->cost.at_distance(own.distance_ms));
   }
+  // Every leader waits for the disks of a majority, and so does the election.
+  worse = worse && kTimesWorse * own.total_ms() > costs.majority_disk_ms();
   follow_trial(worse, round);
+  // The bytes of a burst are logged before its bad rounds.
+  if (worse) worse_ms_ = round.now_ms;
+  slow_load_ =
+      std::max(log_bytes(), round.now_ms > worse_ms_ + kLullMs * time_scale_ ? 0 : slow_load_);
   move_.reset();
   const Stage stage = worse ? own.worst_beside(best->cost.peak) : Stage::kDisk;
   if (worse && (!is_excused(stage, round) || is_grave(stage, own, best->cost))) {
@@ -145,10 +163,15 @@ void Leadership::judge_leader(const WriteCosts& costs, const LeadershipRound& ro
 
 void Leadership::follow_trial(bool bad, const LeadershipRound& round) {
   if (!trial_) return;
-  trial_->good_rounds = bad || round.busy ? 0 : trial_->good_rounds + 1;
+  Trial& trial = *trial_;
   const bool same_load =
-      static_cast<double>(log_bytes()) >= kSameLoad * static_cast<double>(trial_->before.log_bytes);
-  if (trial_->good_rounds >= kSecondRounds && same_load) trial_.reset();
+      static_cast<double>(log_bytes()) >= kSameLoad * static_cast<double>(trial.before.log_bytes);
+  const bool counts = !bad && !round.busy && (same_load || trial.good_rounds > 0);
+  trial.good_rounds = counts ? trial.good_rounds + 1 : 0;
+  trial.passed = trial.passed || trial.good_rounds >= kSecondRounds;
+  if (bad) trial.bad_ms = round.now_ms;
+  const std::uint64_t quiet_ms = round.predecessor_is_slow ? kStaysSlowMs : kForgetMs;
+  if (round.now_ms >= trial.bad_ms + quiet_ms * time_scale_) trial_.reset();
 }
 
 void Leadership::judge_all(const WriteCosts& costs, const LeadershipRound& round) {
@@ -171,8 +194,9 @@ void Leadership::judge_all(const WriteCosts& costs, const LeadershipRound& round
 
 std::optional<Leadership::Move> Leadership::move() {
   if (!move_ || outdone_.bad_rounds() < SlowScore::kSlowRounds) return std::nullopt;
-  const int in_vain = trial_ ? std::min(trial_->before.in_vain, kMaxInVain) + 1 : 0;
-  transfer_ = Transfer{led_term_, move_stage_, log_bytes(), static_cast<std::uint8_t>(in_vain)};
+  const bool again = trial_ && (!trial_->passed || trial_->before.stage == move_stage_);
+  const int in_vain = again ? std::min(trial_->before.in_vain + 1, kMaxSteps + kStepsOfPassing) : 0;
+  transfer_ = Transfer{led_term_, move_stage_, slow_load_, static_cast<std::uint8_t>(in_vain)};
   return move_;
 }
 

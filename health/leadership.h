@@ -39,6 +39,8 @@ struct LeadershipRound {
   bool busy = false;
   /// A snapshot fills its links, and a transfer would begin that snapshot anew.
   bool sends_snapshot = false;
+  /// The leader of the term before calls itself slow, as a follower.
+  bool predecessor_is_slow = false;
   std::vector<Candidate> candidates;
 };
 
@@ -49,9 +51,13 @@ struct LeadershipRound {
 /// - A member that is only far away is not slow. As a leader it transfers all the same, unless an
 ///   operator chose it.
 /// - The load can make one stage slow wherever the leader is, for example if all links are narrow.
-///   So a transfer is a trial. It has helped once the successor has carried the same load for a
-///   second without a bad round. Until then the successor does not blame itself for that stage: for
-///   15 s, and four times as long after each transfer in vain.
+///   So a transfer is a trial. The successor does not blame itself for that stage: for 15 s, and
+///   four times as long after each transfer in vain.
+/// - A trial is passed by a second without a bad round that begins with the same load. That may be
+///   luck, so it only takes three steps off the wait, and the transfer still counts as in vain if
+///   the same stage is slow again.
+/// - All is forgotten if the predecessor stays slow as a follower, or after an hour without a bad
+/// round.
 class Leadership {
  public:
   explicit Leadership(std::uint32_t time_scale) : time_scale_(time_scale) {}
@@ -85,12 +91,15 @@ class Leadership {
  private:
   struct Trial {
     Transfer before;
-    std::uint64_t until_ms = 0;
-    std::size_t good_rounds = 0;  // in a row
+    std::uint64_t began_ms = 0;
+    std::uint64_t bad_ms = 0;     // of the last bad round
+    std::size_t good_rounds = 0;  // in a row, since one with the same load
+    bool passed = false;
   };
 
   bool is_worse(const WriteCost& own, const Estimate& other) const;
   bool is_excused(Stage stage, const LeadershipRound& round) const;
+  bool is_on_trial(Stage stage, std::uint64_t now_ms) const;
   void follow_term(std::uint64_t led_term);
   void follow_trial(bool bad, const LeadershipRound& round);
   void judge_self(const WriteCosts& costs, const LeadershipRound& round);
@@ -112,7 +121,9 @@ class Leadership {
   bool heard_ = false;   // of the transfer that began this term
   std::optional<Trial> trial_;
   SlowScore outdone_;
-  std::optional<Move> move_;  // if the last round was bad
+  std::uint64_t slow_load_ = 0;  // see Transfer::log_bytes
+  std::uint64_t worse_ms_ = 0;   // of the last round in which another member would have done better
+  std::optional<Move> move_;     // if the last round was bad
   Stage move_stage_ = Stage::kDisk;
   SlowScore all_slow_;
   std::string why_all_slow_;

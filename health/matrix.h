@@ -58,8 +58,8 @@ struct OwnDelays {
 struct Transfer {
   std::uint64_t term = 0;       // in which it led
   std::optional<Stage> stage;   // that was slow; nothing: an operator asked
-  std::uint64_t log_bytes = 0;  // what it logged in its last second
-  std::uint8_t in_vain = 0;     // how many transfers in a row have not helped before
+  std::uint64_t log_bytes = 0;  // the most that it logged in one of its slow seconds
+  std::uint8_t in_vain = 0;     // how many transfers in a row have not helped for long
   bool operator==(const Transfer&) const = default;
 };
 

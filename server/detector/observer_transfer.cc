@@ -23,17 +23,21 @@ constexpr std::uint64_t kMaxLag = 1024;  // a successor may lack so many entries
 /// A successor has the time of so many writes to catch up.
 constexpr double kPatienceWrites = 8;
 constexpr double kMaxPatienceMs = 10'000;
+constexpr double kTimesSlower = 1.5;
 
 }  // namespace
 
 void Observer::judge_cost(std::uint64_t now_us, const raft::CoreStatus& core) {
   const std::uint64_t now_ms = now_us / 1000;
+  health::LeadershipRound round;
   for (const auto& [id, known] : matrix_.rows()) {
-    if (known.row.transfer) leadership_.heard_of(*known.row.transfer, led_term(core), now_ms);
+    if (!known.row.transfer) continue;
+    leadership_.heard_of(*known.row.transfer, led_term(core), now_ms);
+    if (known.row.transfer->term + 1 == led_term(core))
+      round.predecessor_is_slow = known.row.has(ConditionKind::kSlow);
   }
   if (core.stalled) return leadership_.forget();
   const health::WriteCosts costs(matrix_, options_.self, voters_, now_ms, matrix_options_);
-  health::LeadershipRound round;
   round.now_ms = now_ms;
   round.count = measured_.took_us > scaled_us(kEveryMs * 3 / 2) ? 2 : 1;
   round.led_term = led_term(core);
@@ -92,8 +96,9 @@ const Condition* Observer::why_hand_over(std::uint64_t now_us) const {
 }
 
 /// The other voters that can lead. Some count only if there is no other: those whose probes fail,
-/// which may be this leader's fault, after them those that were slow leaders lately, whose fault
-/// may come back, and last those behind a full link, since writes stop while the target catches up.
+/// which may be this leader's fault, after them those that are slower than this one or were slow
+/// leaders lately, and last those behind a full link, since writes stop while the target catches
+/// up.
 std::vector<Candidate> Observer::candidates(const raft::CoreStatus& core,
                                             const health::WriteCosts& costs) const {
   std::vector<Candidate> proven, unserved, relapsing, backlogged;
@@ -108,10 +113,12 @@ std::vector<Candidate> Observer::candidates(const raft::CoreStatus& core,
                           peer.match + kMaxLag >= core.commit;
     if (!fit || !keeps_up) continue;
     const health::Row& row = known.row;
-    const bool still_slow = row.transfer && row.transfer->stage && row.has(ConditionKind::kSlow);
+    const bool was_slow_leader = row.transfer && row.transfer->stage;
+    const bool is_slower = cost->usual.total_ms() > kTimesSlower * leadership_.cost().total_ms();
     if (costs.is_backlogged(peer.id)) {
       backlogged.push_back({peer.id, *cost});
-    } else if (still_slow || !row.moves_ms.empty()) {
+    } else if ((row.has(ConditionKind::kSlow) && (was_slow_leader || is_slower)) ||
+               !row.moves_ms.empty()) {
       relapsing.push_back({peer.id, *cost});
     } else {
       (row.has(ConditionKind::kUnserved) ? unserved : proven).push_back({peer.id, *cost});

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <array>
 #include <functional>
 #include <map>
 
@@ -84,13 +85,16 @@ class Leaders : public ::testing::TestWithParam<unsigned> {
       ASSERT_TRUE(matrix_.take(row_of(id, machine), now_ms_, 0));
     for (auto& [id, machine] : machines_) {
       const WriteCosts costs(matrix_, id, voters_, now_ms_, options_);
-      LeadershipRound round{now_ms_,         1, id == leader_ ? term_ : 0, log_bytes_, machine.busy,
-                            sends_snapshot_, {}};
+      LeadershipRound round{
+          now_ms_, 1, id == leader_ ? term_ : 0, log_bytes_, machine.busy, sends_snapshot_,
+          false,   {}};
       for (const auto& [other, its] : machines_) {
         if (other == id) continue;
         round.candidates.push_back({other, costs.of(other).value()});
-        if (const auto& told = its.leadership.transfer())
-          machine.leadership.heard_of(*told, round.led_term, now_ms_);
+        const auto& told = its.leadership.transfer();
+        if (!told || told->term + 1 != term_) continue;
+        machine.leadership.heard_of(*told, round.led_term, now_ms_);
+        round.predecessor_is_slow = !its.leadership.why_slow().empty();
       }
       machine.leadership.round(costs, round, name);
     }
@@ -243,6 +247,49 @@ TEST_P(Leaders, IfAllLinksAreNarrowTransfersBecomeRare) {
   EXPECT_TRUE(moves_[5].starts_with("slow: disk")) << "no trial should excuse such a disk";
 }
 
+/// A large value is logged at once, and then fills the links for seconds.
+TEST_P(Leaders, IdleTimeBetweenBurstsPassesNoTrial) {
+  for (int burst = 1; burst <= 500; ++burst) {
+    log_bytes_ = 1'000'000;
+    run_ms(100);
+    log_bytes_ = 10;
+    everywhere(&Machine::append_ms, 1000);
+    run_ms(2000);
+    everywhere(&Machine::append_ms, 0);
+    run_ms(4900);
+    ASSERT_LE(moves_.size(), burst < 10 ? 2u : 5u) << burst;
+  }
+}
+
+TEST_P(Leaders, BurstsThatTheLogDoesNotShowMakeTransfersRareToo) {
+  for (int burst = 0; burst < 200; ++burst) {
+    everywhere(&Machine::append_ms, 300);
+    run_ms(2000);
+    everywhere(&Machine::append_ms, 0);
+    run_ms(16'000);
+  }
+  EXPECT_LE(moves_.size(), 8u);
+  const MemberId sick = leader_;
+  at(sick.value).apply_ms = 10;
+  run_ms(1100);
+  EXPECT_NE(leader_, sick) << "another stage is no relapse";
+}
+
+TEST_P(Leaders, WithTwoSlowMembersAThirdLeads) {
+  base::Random random(11);
+  const std::array stages = {&Machine::disk_ms, &Machine::apply_ms, &Machine::cpu_ms};
+  for (int draw = 0; draw < 60; ++draw) {
+    run_ms(10'000);
+    const std::array<std::uint64_t, 2> sick = {
+        leader_.value, (leader_.value + random.below(GetParam() - 1)) % GetParam() + 1};
+    for (const auto id : sick)
+      at(id).*stages.at(random.below(3)) += static_cast<double>(random.between(20, 400));
+    run_ms(20'000);
+    ASSERT_TRUE(leader_.value != sick[0] && leader_.value != sick[1]) << draw;
+    for (const auto stage : stages) everywhere(stage, stage == &Machine::disk_ms ? 1 : 0);
+  }
+}
+
 TEST_P(Leaders, ATrialIsNotPassedWithLessLoad) {
   everywhere(&Machine::append_ms, 300);
   run_ms(2000);
@@ -285,6 +332,16 @@ TEST_P(Leaders, BesideReleasedMembersOnlyAClearFaultMovesTheLeader) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Sizes, Leaders, ::testing::Values(3u, 5u));
+
+using ManyLeaders = Leaders;
+TEST_P(ManyLeaders, NobodyDoesBetterWhileAMajorityHasFarSlowerDisks) {
+  everywhere(&Machine::disk_ms, 800);
+  at(1).disk_ms = 120;
+  at(2).disk_ms = 30;
+  run_ms(20'000);
+  EXPECT_EQ(moves_.size(), 0u);
+}
+INSTANTIATE_TEST_SUITE_P(Sizes, ManyLeaders, ::testing::Values(5u, 7u));
 
 }  // namespace
 }  // namespace health

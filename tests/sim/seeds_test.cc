@@ -183,6 +183,16 @@ TEST(Seeds, ThatFailedOncePass) {
   }
 }
 
+TEST(Seeds, OfDrawnWorldsThatFailedOncePass) {
+  // Late rejections flooded a link. Transfers that gained nothing left no time for writes.
+  for (const std::uint64_t seed : {771631, 772819}) {
+    const Options options = draw_options(seed, 5, Length::kShort, Worlds::kDrawn);
+    Simulation simulation(seed, options);
+    simulation.run();
+    EXPECT_FALSE(simulation.journal().violation().has_value()) << explain(seed, options);
+  }
+}
+
 TEST(Seeds, GoAlikeEachTime) {
   std::uint64_t last = 0;
   for (std::uint64_t seed = 301; seed <= 300 + effort(12); ++seed) {
