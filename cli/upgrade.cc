@@ -30,17 +30,43 @@ class UpgradeVerb final : public Verb {
     if (const base::Status refusal = refusal_of(answers); !refusal.is_ok())
       return fail("upgrade", refusal, global.format);
     if (step_ != "finalize") return show(global, upgrade_of(combine(answers)));
-    // A finalize can be repeated, so it aims no higher than the members do.
-    return finalize(loop, global, upgrade_of(combine(answers), kv::kFirstClusterVersion + 1));
+    return finalize(loop, global, to_finalize(answers));
   }
 
  private:
   using Stage = UpgradeStatus::Stage;
+  static constexpr std::uint32_t kAgainMs = 50;
 
   static Answers ask(net::Loop& loop, const Global& global) {
     constexpr std::uint32_t kMemberMs = 1000;
     return ask_members(loop, global.client.endpoints,
                        std::min(kMemberMs, global.client.timeout_ms));
+  }
+
+  /// A finalize can be repeated, so it aims no higher than the members do.
+  static UpgradeStatus to_finalize(const Answers& answers) {
+    return upgrade_of(combine(answers), kv::kFirstClusterVersion + 1);
+  }
+
+  /// An earlier finalize may be in a log, and not committed yet. Once a later write is applied,
+  /// that one is applied, too, or never will be.
+  static base::Status settle(net::Loop& loop, const Global& global, BlockingClient& client,
+                             UpgradeStatus& upgrade) {
+    const Outcome barrier = client.write({});
+    const base::Code code = barrier.status.code();
+    if (code == base::Code::kUnauthenticated || code == base::Code::kPermissionDenied)
+      return barrier.status;
+    const std::uint64_t end_ms = base::boot_ms() + global.client.timeout_ms;
+    for (; barrier.status.is_ok() && base::boot_ms() < end_ms; client.sleep_ms(kAgainMs)) {
+      upgrade = to_finalize(ask(loop, global));
+      const auto shows_it = [&](const auto& row) {
+        return row.member.status.header.applied >= barrier.header.applied;
+      };
+      if (std::ranges::any_of(upgrade.rows, shows_it)) return base::Status::ok();
+    }
+    return {base::Code::kTimeout,
+            "the cluster commits nothing now, so an earlier finalize may still take effect. Do not "
+            "roll back: start all members with the new program, and run this again"};
   }
 
   static int show(const Global& global, const UpgradeStatus& upgrade) {
@@ -51,13 +77,17 @@ class UpgradeVerb final : public Verb {
   }
 
   /// Returns once every member that answers shows the new version, or after --timeout.
-  static int finalize(net::Loop& loop, const Global& global, const UpgradeStatus& before) {
+  static int finalize(net::Loop& loop, const Global& global, UpgradeStatus before) {
     const auto failed = [&](const auto& why) {
       return fail("upgrade finalize", why, global.format);
     };
-    if (const base::Status may = check_finalize(before); !may.is_ok()) return failed(may);
     auto client = BlockingClient::open(global, loop);
     if (!client.is_ok()) return failed(client.status());
+    if (!check_finalize(before).is_ok()) {
+      base::Status may = settle(loop, global, *client.value(), before);
+      if (may.is_ok()) may = check_finalize(before);
+      if (!may.is_ok()) return failed(may);
+    }
     MemberChange change;
     change.kind = MemberChange::Kind::kFinalize;
     const Outcome outcome = client.value()->members(change);
@@ -65,7 +95,6 @@ class UpgradeVerb final : public Verb {
     note(before.version < before.target
              ? "finalized: the way back to the old program is now a snapshot from before"
              : "the upgrade was finalized already");
-    constexpr std::uint32_t kAgainMs = 50;
     for (const std::uint64_t end_ms = base::boot_ms() + global.client.timeout_ms;;) {
       const UpgradeStatus now = upgrade_of(combine(ask(loop, global)), before.target);
       const bool all_know = std::all_of(now.rows.begin(), now.rows.end(), [&](const auto& row) {

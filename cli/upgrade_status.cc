@@ -54,9 +54,20 @@ bool is_proven(const UpgradeStatus& upgrade) {
   });
 }
 
+/// The first leader raises the version by itself, right after the entry with the configuration.
+bool is_forming(const UpgradeStatus& upgrade) {
+  constexpr base::Index kFirstEntries(4);
+  return upgrade.version == kv::kFirstClusterVersion && upgrade.old.empty() &&
+         std::ranges::all_of(upgrade.rows, [&](const auto& row) {
+           return row.member.status.last <= kFirstEntries &&
+                  row.member.status.header.applied.value <= 1;
+         });
+}
+
 Stage stage_of(const UpgradeStatus& upgrade) {
   const std::size_t answering = upgrade.rows.size() - upgrade.silent.size();
   if (answering == 0) return Stage::kUnknown;
+  if (is_forming(upgrade)) return Stage::kForming;
   if (upgrade.version == upgrade.target)
     return upgrade.old.empty() ? Stage::kFinished : Stage::kRolling;
   if (upgrade.old.size() == answering) return Stage::kNotBegun;
@@ -69,6 +80,8 @@ Stage stage_of(const UpgradeStatus& upgrade) {
 
 std::string next_step_of(const UpgradeStatus& upgrade) {
   if (upgrade.stage == Stage::kUnknown) return "No member answers. Check --endpoints.";
+  if (upgrade.stage == Stage::kForming)
+    return "It needs no upgrade. `holdfast status` says what it waits for.";
   if (upgrade.stage == Stage::kDiverged && upgrade.diverged.empty()) {
     return "Do not go on: the members' states differ, and none is a majority's. Start the old "
            "program on all of them. `holdfast health` says more.";
@@ -126,6 +139,8 @@ std::string scrub_of(const UpgradeStatus::Row& row) {
 
 std::string headline_of(const UpgradeStatus& upgrade) {
   if (upgrade.stage == Stage::kUnknown) return "The cluster version is not known.";
+  if (upgrade.stage == Stage::kForming)
+    return "The cluster is new, and gets its version from its first leader.";
   const std::string now = "The cluster has version " + std::to_string(upgrade.version);
   if (!upgrade.is_unfinished()) return now + ".";
   return now + ", and the upgrade to version " + std::to_string(upgrade.target) + " is unfinished.";
@@ -173,6 +188,9 @@ base::Status check_finalize(const UpgradeStatus& upgrade) {
     why = "there is no answer from " + with_commas(upgrade.silent);
   }
   if (why.empty()) return {};
+  if (upgrade.version == upgrade.target)
+    return {base::Code::kInvalidArgument,
+            "the upgrade is finalized already, and " + why + ". Start the new program there"};
   return {base::Code::kInvalidArgument,
           why + ". Nothing was changed. `holdfast upgrade` says what to do next"};
 }
@@ -196,7 +214,7 @@ std::string simple_of(const UpgradeStatus& upgrade) {
 
 std::string json_of(const UpgradeStatus& upgrade) {
   constexpr const char* kStages[] = {"unknown", "not-begun", "diverged", "proving",
-                                     "rolling", "ready",     "finished"};
+                                     "rolling", "ready",     "finished", "forming"};
   nlohmann::ordered_json members = nlohmann::ordered_json::array();
   for (const auto& [member, agreed] : upgrade.rows) {
     members.push_back({{"name", member.name}, {"reachable", member.reachable}});

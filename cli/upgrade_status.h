@@ -9,8 +9,18 @@
 namespace client::ctl {
 
 struct UpgradeStatus {
-  /// In the order of an upgrade. JSON has their names, which never change.
-  enum class Stage { kUnknown, kNotBegun, kDiverged, kProving, kRolling, kReady, kFinished };
+  /// In the order of an upgrade; a new cluster needs none. JSON has their names, which never
+  /// change.
+  enum class Stage {
+    kUnknown,
+    kNotBegun,
+    kDiverged,
+    kProving,
+    kRolling,
+    kReady,
+    kFinished,
+    kForming
+  };
   struct Row {
     MemberRow member;
     /// Those with which it agreed in a scrub, of the members that run another program.

@@ -54,6 +54,11 @@ bool Replica::try_finalize(HeldChange& held, const raft::CoreStatus& core) {
     return true;
   }
   if (waits_for_members(held, core)) return false;
+  if (position_.applied.next() < held.proof) {
+    fail(held.request, base::Code::kTimeout,
+         "earlier entries are not applied yet, and a finalize may be among them", core.leader);
+    return true;
+  }
   fail(held.request, ready.code(), ready.detail(), core.leader);
   return true;
 }

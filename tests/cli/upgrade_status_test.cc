@@ -17,6 +17,7 @@ class UpgradeStatusTest : public testing::Test {
       row.reachable = true;
       row.status.header.member = base::MemberId(id);
       row.status.version = "0.1.0";
+      row.status.last = base::Index(100);
     }
   }
   MemberStatus& upgraded(std::size_t id) {
@@ -91,6 +92,16 @@ TEST_F(UpgradeStatusTest, NamesAMemberThatOnlyTheLeaderKnows) {
   EXPECT_THAT(simple_of(now()), testing::HasSubstr("No answer from n4"));
   cluster_.members.clear();
   EXPECT_EQ(now().stage, Stage::kUnknown);
+}
+
+TEST_F(UpgradeStatusTest, ANewClusterHasNoUpgrade) {
+  for (const std::uint64_t last : {0, 2}) {
+    for (const std::size_t id : {1, 2, 3}) upgraded(id).last = base::Index(last);
+    EXPECT_EQ(now().stage, Stage::kForming);
+    EXPECT_EQ(reminder_of(now()), "");
+  }
+  upgraded(1).header.applied = base::Index(2);
+  EXPECT_EQ(now().stage, Stage::kReady);
 }
 
 }  // namespace
