@@ -40,6 +40,21 @@ base::Status refusal_in(const base::Status& status) {
   return refuses ? status : base::Status::ok();
 }
 
+/// Adds what only the answers of all members show: a second cluster, and members that are down and
+/// have no address at which to ask.
+void add_joint_findings(std::vector<HealthAnswer>& answers, const ClusterStatus& cluster) {
+  for (std::size_t i = 0; i < answers.size(); ++i) {
+    const std::optional<Condition> split = cluster.split_at(cluster.members[i]);
+    ordered_json& document = answers[i].document;
+    if (!split || !document.contains("healthy")) continue;
+    document["healthy"] = false;
+    document["conditions"].push_back(json_of(FoundCondition{*split, {split->member}}));
+  }
+  for (const PeerStatus& peer : cluster.unasked) {
+    if (!peer.link_up) answers.push_back({"-", kNoClientAddress, {}, peer.name});
+  }
+}
+
 template <class Question>
 std::vector<HealthAnswer> ask_each(net::Loop& loop, const Global& global, const Answers& told,
                                    Question question) {
@@ -70,6 +85,7 @@ std::vector<HealthAnswer> ask_each(net::Loop& loop, const Global& global, const 
                      }));
   }
   (void)loop.wait(kj::joinPromises(promises.finish()), max_question_ms(timeout_ms));
+  add_joint_findings(*answers, cluster);
   return *answers;
 }
 
@@ -188,7 +204,9 @@ std::string simple_health(const std::vector<HealthAnswer>& answers, const std::s
     const ordered_json& document = answer.document;
     text += base::printable(document.value("member", "?")) + "  " + document.value("role", "?") +
             "  " + (document.value("healthy", false) ? "healthy" : "not healthy") + "  disk " +
-            disk_of(document.value("speed", "unknown"), own_conditions(document)) + "\n";
+            document.value("disk",
+                           disk_of(document.value("speed", "unknown"), own_conditions(document))) +
+            "\n";
   }
   return text + condition_lines(answers, only) + lines_of(unreached_of(answers, only));
 }

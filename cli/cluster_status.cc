@@ -21,7 +21,6 @@ using nlohmann::ordered_json;
 
 /// A thread that needs more of a processor than this has no room for bursts, so calls wait long.
 constexpr double kFullLoad = 0.8;
-constexpr char kNoClientAddress[] = "its client address is not known";
 
 /// The name of each client address, as reachable members know it.
 std::map<std::string, std::string> names_of(const Answers& answers) {
@@ -332,8 +331,27 @@ std::string lines_of(const std::vector<Unreached>& all) {
   return text;
 }
 
+/// A deposed leader has its successor in its configuration, or is not ready.
+std::optional<Condition> ClusterStatus::split_at(const MemberRow& row) const {
+  if (row.leader || !row.status.leads() || !row.status.ready) return std::nullopt;
+  const auto other = std::ranges::find_if(members, &MemberRow::leader);
+  if (other == members.end() ||
+      std::ranges::count(row.status.peers, other->status.header.member, &PeerStatus::member) > 0)
+    return std::nullopt;
+  return Condition{.kind = "split-brain",
+                   .member = row.name,
+                   .other = "",
+                   .reason = "it leads a cluster of its own at " + row.endpoint + ", without " +
+                             other->name + " at " + other->endpoint};
+}
+
+bool ClusterStatus::is_split() const {
+  return std::ranges::any_of(members,
+                             [this](const auto& row) { return split_at(row).has_value(); });
+}
+
 bool ClusterStatus::healthy() const {
-  return !leader.empty() && stops_to_outage != 0u && wrong_of(*this).empty();
+  return !is_split() && !leader.empty() && stops_to_outage != 0u && wrong_of(*this).empty();
 }
 
 std::optional<std::uint32_t> ClusterStatus::tolerates() const {
@@ -375,6 +393,8 @@ ClusterStatus combine(const Answers& answers) {
   cluster.unasked = peers_without_row(cluster.members, witness->status);
   cluster.conditions = conditions_of(cluster.members);
   for (MemberRow& row : cluster.members) {
+    if (auto split = cluster.split_at(row))
+      add_condition(cluster.conditions, row.name, std::move(*split));
     const Condition* worst = worst_of(cluster.conditions, row.name);
     if (!row.reason.empty() || !row.reachable || worst == nullptr) continue;
     row.reason = worst->kind + (worst->reason.empty() ? "" : ": " + worst->reason);
@@ -408,6 +428,15 @@ Answers ask_members(net::Loop& loop, const std::vector<std::string>& endpoints,
 }
 
 std::string summary_of(const ClusterStatus& cluster) {
+  if (cluster.is_split()) {
+    std::vector<std::string> leaders;
+    for (const MemberRow& row : cluster.members) {
+      if (row.leader || cluster.split_at(row)) leaders.push_back(row.name);
+    }
+    return "split brain, " + base::list_of_names(leaders) +
+           " lead separate clusters: check --endpoints. If they are meant to be one, stop the "
+           "writers and all clusters but one";
+  }
   std::vector<std::string> wrong = wrong_of(cluster);
   if (cluster.leader.empty()) {
     const std::string quorum = lost_quorum_of(cluster);

@@ -14,6 +14,8 @@
 
 namespace client::ctl {
 
+inline constexpr char kNoClientAddress[] = "its client address is not known";
+
 /// What is known of one member. Invariant: if `reachable`, then `status` is its answer; otherwise
 /// `error` says why there is none.
 struct MemberRow {
@@ -53,6 +55,9 @@ struct ClusterStatus {
 
   /// Whether somebody leads, every member answers, and nothing is wrong with any of them.
   bool healthy() const;
+  /// The condition `split-brain`, if this member takes writes as the leader of another cluster.
+  std::optional<Condition> split_at(const MemberRow& row) const;
+  bool is_split() const;
   /// How many more members may fail, whichever they are, while the cluster can still write. Nothing
   /// if it is not known.
   std::optional<std::uint32_t> tolerates() const;

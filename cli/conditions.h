@@ -20,9 +20,9 @@ struct FoundCondition {
 /// added.
 void add_condition(std::vector<FoundCondition>& all, const std::string& by, Condition condition);
 
-/// How the disk of a member is, in a word. `speed`: how fast its syncs are, by its own word. A disk
-/// that hangs, fails or is full may have been fast until then. `conditions`: the kinds of what the
-/// member finds of itself.
+/// How the disk is of a member before 0.3.0, which has no field `disk`. `speed`: how fast its syncs
+/// are, by its own word. A disk that hangs, fails or is full may have been fast until then.
+/// `conditions`: the kinds of what the member finds of itself.
 std::string disk_of(const std::string& speed, const std::vector<std::string>& conditions);
 
 /// "n2: stalled for 700 ms: no log write has completed for 600 ms". For a link it begins

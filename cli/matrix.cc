@@ -58,9 +58,9 @@ constexpr std::size_t kClockColumn = 2;
 
 /// What the observer says of itself, in the order of kOwnColumns.
 std::vector<std::string> own_cells(const ordered_json& row) {
-  const std::string disk =
-      disk_of(row.value("starved", false) ? "starved" : row.value("speed", "-"),
-              row.value("conditions", std::vector<std::string>()));
+  const std::string disk = row.value(
+      "disk",
+      disk_of(row.value("speed", "-"), row.value("conditions", std::vector<std::string>())));
   char sync[32] = "-";
   if (row["sync_ms"].is_number()) {
     std::snprintf(sync, sizeof sync, "%.1f ms", row["sync_ms"].get<double>());

@@ -19,8 +19,8 @@ class StatusVerb final : public Verb {
   explicit StatusVerb(CLI::App& /*app*/) {}
   bool needs_user() const override { return false; }
 
-  /// The exit code is 0 if somebody leads, and 4 otherwise. Whoever is refused hears that, and not
-  /// that the cluster is down.
+  /// The exit code is 0 if somebody leads, 1 for a split brain, and 4 otherwise. Whoever is refused
+  /// hears that, and not that the cluster is down.
   int run(const Global& global) override {
     constexpr std::uint32_t kMemberMs = 1000;
     net::Loop loop;
@@ -33,7 +33,9 @@ class StatusVerb final : public Verb {
       cluster.unreached = unreached_of(ask_health(loop, global, answers), "");
     const bool json = global.format == Format::kJson;
     return print(stdout, json ? json_of(cluster) : simple_of(cluster),
-                 cluster.leader.empty() ? kExitUnavailable : kExitOk);
+                 cluster.leader.empty() ? kExitUnavailable
+                 : cluster.is_split()   ? kExitFailure
+                                        : kExitOk);
   }
 };
 

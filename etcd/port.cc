@@ -150,12 +150,7 @@ class Port::Impl final : private kj::TaskSet::ErrorHandler {
     }
     if (path == "/health") return health(url);
     if (path == "/livez") return host_.page("/livez");
-    if (path == "/readyz") {
-      if (asks_for(url, "exclude=linearizable_read")) return host_.page("/readyz?for=stale");
-      Page ready = host_.page("/readyz?for=read");
-      const std::string error = host_.forwarding_error();
-      return ready.status != 200 || error.empty() ? ready : Page{503, error + "\n", ready.type};
-    }
+    if (path == "/readyz") return readyz(url);
     for (const char* check :
          {"/livez/serializable_read", "/readyz/serializable_read", "/readyz/linearizable_read",
           "/readyz/data_corruption", "/readyz/non_learner"}) {
@@ -165,6 +160,19 @@ class Port::Impl final : private kj::TaskSet::ErrorHandler {
     return Page{404,
                 "{\"error\":\"no such page; there are /version, /health, /livez, /readyz and "
                 "/metrics\"}"};
+  }
+
+  /// As in etcd, it runs each single check that is not excluded.
+  Page readyz(const std::string& url) const {
+    Page page{200, "ok\n", "text/plain; charset=utf-8"};
+    for (const std::string check :
+         {"linearizable_read", "serializable_read", "data_corruption", "non_learner"}) {
+      if (page.status == 200 && !asks_for(url, "exclude=" + check))
+        page = host_.page("/readyz/" + check);
+    }
+    if (page.status != 200 || asks_for(url, "exclude=linearizable_read")) return page;
+    const std::string error = host_.forwarding_error();
+    return error.empty() ? page : Page{503, error + "\n", page.type};
   }
 
   /// As in etcd, a cluster without room for writes is not healthy, unless the client excludes that.
@@ -181,7 +189,10 @@ class Port::Impl final : private kj::TaskSet::ErrorHandler {
       const bool unknown = outcome.status.code() == base::Code::kUnauthenticated;
       const std::string error = unknown || outcome.status.is_ok() ? host_.forwarding_error()
                                                                   : backend->judge(outcome).text;
-      return error.empty() ? health_of_disks(needs_room) : unhealthy(error);
+      if (!error.empty()) return unhealthy(error);
+      // The leader may have served the read in this member's place.
+      const Page own = host_.page("/readyz/linearizable_read");
+      return own.status == 200 ? health_of_disks(needs_room) : unhealthy(own.body);
     });
   }
   Page health_of_disks(bool needs_room) const {

@@ -29,6 +29,7 @@ constexpr Traits kTraits[] = {
     {"stalled", Hinders::kWrites, Part::kNone},
     {"no-leader", Hinders::kReads, Part::kLeads, false},
     {"no-quorum", Hinders::kReads, Part::kLeads, false},
+    {"catching-up", Hinders::kReads, Part::kNone},
     {"apply-behind", Hinders::kReads},
     {"unserved", Hinders::kReads},
     {"clock", Hinders::kNothing, Part::kVotes},

@@ -33,6 +33,7 @@ enum class ConditionKind : std::uint8_t {
   kStalled,        // its work waits, and none of it completes
   kNoLeader,       // it follows no leader; or it leads, and cannot serve reads yet
   kNoQuorum,       // it reaches no majority of the voters
+  kCatchingUp,     // its log lacks entries that were committed seconds ago
   kApplyBehind,    // too many committed entries wait to be applied
   kUnserved,       // its own calls to its client port fail
   kClock,          // its clock is far from the time on which a majority agrees

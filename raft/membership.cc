@@ -88,16 +88,18 @@ std::optional<Peer> Core::Impl::take_stranger(MemberId id) {
 ///   while no leader is known, and is told otherwise that its directory is not known.
 /// - While this member has no configuration: everybody who says that this data directory is an old
 ///   copy.
-/// - The leader that this member follows, if it says that this member has lost data. The lost
-///   entries may be those that made the leader a member.
+/// - The leader that this member follows, if it says that this member has lost data or its
+///   directory. The lost entries may be those that made the leader a member.
 Peer* Core::Impl::find_peer(const Message& message) {
   const bool leads = std::holds_alternative<AppendEntries>(message.body) ||
                      std::holds_alternative<Heartbeat>(message.body) ||
                      std::holds_alternative<InstallSnapshot>(message.body);
   const bool asks = std::holds_alternative<RequestVote>(message.body);
   const auto* refusal = std::get_if<Refusal>(&message.body);
-  const bool tells = refusal != nullptr && refusal->reason == RefusalReason::kRolledBack &&
-                     (configuration().voters.empty() || message.from == known_leader());
+  const bool tells =
+      refusal != nullptr && refusal->reason != RefusalReason::kNoMember &&
+      (message.from == known_leader() ||
+       (configuration().voters.empty() && refusal->reason == RefusalReason::kRolledBack));
   const Member* member = configuration().find(message.from);
   if (member == nullptr) return leads || asks || tells ? &stranger(message.from) : nullptr;
   Peer& peer = peers_.at(message.from);

@@ -53,6 +53,7 @@ Observer::Observer(ObserverOptions options, ObserverPort& port)
       port_(port),
       swim_(options_.self, options_.self.value ^ options_.epoch, swim_options(options_.time_scale)),
       clock_(options_.time_scale),
+      lag_(options_.time_scale),
       leadership_(options_.time_scale) {}
 
 bool Observer::advance(std::uint64_t now_us, std::uint64_t clock_ms) {
@@ -83,6 +84,7 @@ void Observer::observe(std::uint64_t now_us, const ReplicaStatus& status, OwnRea
   next_us_ = now_us + scaled_us(kEveryMs - kJitterMs + jitter_ms);
   follow_members(now_us, core);
   follow_clock(now_us);
+  follow_commit(now_us, core);
   measured_ = meter_.end_round(own_.times, core);
   for (auto& [id, peer] : peers_) {
     peer.trips.end_round(now_us);
@@ -93,7 +95,7 @@ void Observer::observe(std::uint64_t now_us, const ReplicaStatus& status, OwnRea
   (void)matrix_.take(row, now_us / 1000, 0);
   send(now_us, row);
   judge(now_us, core);
-  compare_scrubs(status.applied_from);
+  compare_scrubs(now_us, status);
   assess();
   count_stops(now_us, core);
   judge_cost(now_us, core);

@@ -25,6 +25,7 @@
 #include "base/metrics.h"
 #include "health/agreed_time.h"
 #include "health/leadership.h"
+#include "health/log_lag.h"
 #include "health/matrix.h"
 #include "health/packet_loss.h"
 #include "health/phi.h"
@@ -174,6 +175,8 @@ class Observer {
     std::uint64_t back_us = 0;   // when the first row came after the last silence
     health::DelayMeter trips;    // the round trips since then
     health::LossMeter loss;
+    std::uint64_t down_us = 0;       // when its link was last found down
+    std::uint64_t agreed_epoch = 0;  // of its process in agreement_
     std::shared_ptr<base::DurationHistogram> all_trips =
         std::make_shared<base::DurationHistogram>();
   };
@@ -213,7 +216,11 @@ class Observer {
   std::vector<health::Condition> judge_rows(std::uint64_t now_us,
                                             const raft::CoreStatus& core) const;
   std::vector<base::MemberId> learners_with_rows(const raft::CoreStatus& core) const;
-  void compare_scrubs(base::Index applied_from);
+  void follow_commit(std::uint64_t now_us, const raft::CoreStatus& core);
+  std::string why_behind(const raft::CoreStatus& core, const raft::PeerStatus& peer) const;
+  void judge_logs(std::uint64_t now_us, const raft::CoreStatus& core,
+                  std::vector<health::Condition>& found) const;
+  void compare_scrubs(std::uint64_t now_us, const ReplicaStatus& status);
   void follow(std::vector<health::Condition> found);
   void count_stops(std::uint64_t now_us, const raft::CoreStatus& core);
   std::optional<double> load_after_a_stop(std::uint64_t now_us) const;
@@ -235,6 +242,7 @@ class Observer {
   health::Swim swim_;
   bool in_pool_ = false;  // there are more than kMostInMatrix members
   health::AgreedTime clock_;
+  health::LogLag lag_;
   std::vector<health::Condition> own_conditions_;  // what this member finds of itself now
   std::uint64_t hindered_ms_ = 0;  // when something else than kUnserved last hindered writes here
   std::vector<Finding> findings_;  // of all members; those of this one, too

@@ -48,7 +48,38 @@ void Observer::judge(std::uint64_t now_us, const raft::CoreStatus& core) {
     each.since_ms = now_us / 1000;
     found.push_back(std::move(each));
   }
+  judge_logs(now_us, core, found);
   follow(std::move(found));
+}
+
+void Observer::follow_commit(std::uint64_t now_us, const raft::CoreStatus& core) {
+  const auto leader = std::ranges::find(core.peers, core.leader, &raft::PeerStatus::id);
+  if (leader != core.peers.end()) lag_.note_commit(now_us / 1000, leader->progress.commit);
+  if (led_term(core) != 0) lag_.note_commit(now_us / 1000, core.commit);
+}
+
+/// Only a leader knows.
+std::string Observer::why_behind(const raft::CoreStatus& core, const raft::PeerStatus& peer) const {
+  if (led_term(core) == 0) return "";
+  if (peer.snapshot) return "it is receiving a snapshot";
+  return lag_.why_behind(std::max(peer.match, peer.progress.last));
+}
+
+/// Adds the followers that are behind. One that has just started may not know it yet, and one of an
+/// earlier release never says so.
+void Observer::judge_logs(std::uint64_t now_us, const raft::CoreStatus& core,
+                          std::vector<Condition>& found) const {
+  for (const raft::PeerStatus& peer : core.peers) {
+    std::string why = why_behind(core, peer);
+    const auto known = matrix_.rows().find(peer.id);
+    if (why.empty() || known == matrix_.rows().end() || !is_fresh(known->second, now_us)) continue;
+    const bool is_explained = std::ranges::any_of(found, [&](const Condition& each) {
+      return each.subject == peer.id && part_of(each.kind) == health::Part::kNone;
+    });
+    if (!is_explained)
+      found.push_back(
+          {ConditionKind::kCatchingUp, peer.id, MemberId(), std::move(why), now_us / 1000});
+  }
 }
 
 /// Learners judge, too, and are judged. So each of them learns whether its state is damaged.
@@ -84,15 +115,24 @@ std::vector<MemberId> Observer::learners_with_rows(const raft::CoreStatus& core)
 
 /// Notes who had the same state in this member's last scrub. That is the evidence for an upgrade.
 /// A state that came by a snapshot proves nothing, so only the entries since count.
-void Observer::compare_scrubs(base::Index applied_from) {
-  if (scrub_index_ <= applied_from.value) return;
+/// It holds for the process that took part: the next one may be another program.
+void Observer::compare_scrubs(std::uint64_t now_us, const ReplicaStatus& status) {
   std::vector<MemberId>& with = agreement_.with;
-  for (const auto& [id, known] : matrix_.rows()) {
-    if (id == options_.self || known.row.scrub_index != scrub_index_ || known.row.scrub != scrub_)
+  for (const raft::PeerStatus& link : status.core.peers) {
+    const auto known = matrix_.rows().find(link.id);
+    if (known == matrix_.rows().end() || !peers_.contains(link.id)) continue;
+    Peer& peer = peers_.at(link.id);
+    const health::Row& row = known->second.row;
+    if (!link.link_up) peer.down_us = now_us;
+    const bool runs = peer.heard_us > peer.down_us;
+    if (!runs || row.epoch != peer.agreed_epoch) std::erase(with, link.id);
+    if (!runs || scrub_index_ <= status.applied_from.value || row.scrub_index != scrub_index_ ||
+        row.scrub != scrub_)
       continue;
     if (std::exchange(agreed_index_, scrub_index_) != scrub_index_)
-      agreement_ = {{}, scrub_index_ - applied_from.value};
-    if (std::find(with.begin(), with.end(), id) == with.end()) with.push_back(id);
+      agreement_ = {{}, scrub_index_ - status.applied_from.value};
+    if (std::find(with.begin(), with.end(), link.id) == with.end()) with.push_back(link.id);
+    peer.agreed_epoch = row.epoch;
   }
 }
 
@@ -165,6 +205,9 @@ void Observer::count_stops(std::uint64_t now_us, const raft::CoreStatus& core) {
   };
   for (health::Voter& voter : voters) {
     if (voter.id == options_.self) std::erase_if(voter.hears, is_closed);
+    const auto peer = std::ranges::find(core.peers, voter.id, &raft::PeerStatus::id);
+    if (peer != core.peers.end() && !why_behind(core, *peer).empty())
+      voter.part = health::Part::kNone;
   }
   stops_to_outage_ = health::stops_to_outage(voters, options_.self);
 }

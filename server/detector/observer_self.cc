@@ -129,8 +129,10 @@ SelfReading Observer::read_self(std::uint64_t now_us) const {
 
 void Observer::look_at_self(std::uint64_t now_us, const ReplicaStatus& status) {
   const std::uint64_t now_ms = now_us / 1000;
-  std::vector<Condition> now = own_conditions(status, read_self(now_us), options_.limits);
   bool hindered = standing(ConditionKind::kGray, options_.self) != nullptr;
+  SelfReading reading = read_self(now_us);
+  if (!hindered && led_term(status.core) == 0) reading.behind = lag_.why_behind(status.core.last);
+  std::vector<Condition> now = own_conditions(status, reading, options_.limits);
   for (Condition& each : now) {
     const auto before = std::find_if(own_conditions_.begin(), own_conditions_.end(),
                                      [&](const Condition& one) { return one.same_as(each); });

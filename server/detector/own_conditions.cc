@@ -20,7 +20,7 @@ const raft::PeerStatus* find(const raft::CoreStatus& core, base::MemberId id) {
 /// Why the cluster does not take this member for one of its own, with what an operator can do about
 /// it. Empty if it does.
 std::string why_no_member(const raft::CoreStatus& core, const std::string& name) {
-  if (core.configuration.voters.empty()) {
+  if (core.configuration.voters.empty() && !core.unknown_directory) {
     return "waiting to be added to a cluster: `holdfast member add`";
   }
   if (core.unknown_directory) {
@@ -106,6 +106,8 @@ std::vector<Condition> own_conditions(const ReplicaStatus& status, const SelfRea
   const std::string no_leader = why_no_leader(core, limits);
   add_if(ConditionKind::kNoLeader, no_leader);
   add_if(ConditionKind::kNoQuorum, why_no_quorum(core, no_leader.empty(), limits));
+  // Each condition so far would be the cause.
+  if (found.empty()) add_if(ConditionKind::kCatchingUp, reading.behind);
   const std::uint64_t unapplied =
       core.commit > status.position.applied ? core.commit - status.position.applied : 0;
   add(ConditionKind::kApplyBehind, unapplied > limits.max_unapplied,

@@ -36,6 +36,7 @@ struct SelfReading {
   std::string all_slow;     // why writes are slow, although no member would do better
   std::string exposed;      // where other machines reach it without TLS
   std::string certificate;  // that its certificate ends soon, or is refused
+  std::string behind;       // how much its log lacks
 };
 
 /// All conditions of this member but kStuck, in the order of their kinds. `since_ms` is not set.

@@ -45,6 +45,25 @@ ordered_json unreached_json(const Shared& shared, const NodeStatus& status) {
   return json;
 }
 
+/// How the disk of a member is, in a word. A row has one speed for disk, apply and CPU.
+std::string_view disk_state(const health::Row& row) {
+  using Kind = health::ConditionKind;
+  const auto says = [&](Kind kind, std::string_view cause) {
+    return std::ranges::any_of(row.conditions, [&](const health::Condition& each) {
+      return each.kind == kind && each.reason.starts_with(cause);
+    });
+  };
+  if (row.has(Kind::kLogFailed)) return "failed";
+  if (says(Kind::kStalled, "no log write")) return "stalled";
+  if (row.has(Kind::kFull)) return "full";
+  if (!row.delays) return name_of(row.speed);  // 0.1.0 measures only its disk
+  const bool is_disk = row.has(Kind::kSlow)
+                           ? says(Kind::kSlow, name_of(health::Stage::kDisk))
+                           : row.delays->disk.peak_ms >
+                                 2 * std::max(row.delays->apply.peak_ms, row.delays->cpu.peak_ms);
+  return name_of(is_disk ? row.speed : health::SpeedClass::kHealthy);
+}
+
 /// `old_ms`: how long ago the loop has shown these rows. It is long if the loop stands still.
 ordered_json row_json(const Shared& shared, const SeenRow& seen, std::uint64_t old_ms) {
   const health::Row& row = seen.row;
@@ -64,6 +83,7 @@ ordered_json row_json(const Shared& shared, const SeenRow& seen, std::uint64_t o
           {"age_ms", seen.age_ms + old_ms},
           {"leads", row.leads},
           {"speed", health::name_of(row.speed)},
+          {"disk", disk_state(row)},
           {"score", rounded(row.score)},
           {"sync_ms", optional_ms(row.sync_ms)},
           {"starved", row.starved},
@@ -132,6 +152,7 @@ std::string health_page(const Shared& shared, const HealthQuery& query) {
       {"wall_ms", base::wall_ms()}};
   if (!report.rows.empty()) {
     json["speed"] = health::name_of(report.rows.front().row.speed);
+    json["disk"] = disk_state(report.rows.front().row);
     json["score"] = rounded(report.rows.front().row.score);
   }
   for (std::size_t i = 0; i < health::kStages; ++i) {

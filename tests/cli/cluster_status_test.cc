@@ -257,5 +257,17 @@ TEST(ClusterStatus, OneMemberUnderTwoAddressesCountsOnce) {
   EXPECT_FALSE(cluster.healthy());
 }
 
+TEST(ClusterStatus, LeadersThatDoNotKnowEachOtherAreASplitBrain) {
+  MemberStatus one = member(1, "leader", 1), other = member(2, "leader", 5);
+  EXPECT_FALSE(combine({{"h:1", one}, {"h:2", other}}).is_split()) << "n1 was just deposed";
+  for (MemberStatus* alone : {&one, &other}) {
+    alone->peers.clear();
+    const ClusterStatus cluster = combine({{"h:1", one}, {"h:2", other}});
+    EXPECT_FALSE(cluster.healthy());
+    EXPECT_TRUE(summary_of(cluster).starts_with("split brain, n1 and n2 lead separate clusters"));
+    EXPECT_EQ(cluster.conditions.at(0).condition.kind, "split-brain");
+  }
+}
+
 }  // namespace
 }  // namespace client::ctl

@@ -633,5 +633,67 @@ TEST_F(Observers, WhoseStateIsAnotherOneThanTheMajoritysIsToldSo) {
   EXPECT_EQ(member(1).divergence + member(3).divergence, "");
 }
 
+TEST_F(Observers, ASlowFollowerDoesNotHideOneThatHasHandedOverLately) {
+  leads(3);
+  sync_us_[MemberId(3)] = 50'000;
+  run_ms(3000);
+  ASSERT_FALSE(member(3).yielded.empty());
+  leads(2);
+  leads(1);
+  sync_us_[MemberId(3)] = 500;
+  sync_us_[MemberId(2)] = 200'000;
+  run_ms(10'000);
+  sync_us_[MemberId(1)] = 50'000;
+  run_ms(3000);
+  ASSERT_FALSE(member(1).yielded.empty());
+  EXPECT_EQ(member(1).yielded.front().first, MemberId(3));
+}
+
+TEST_F(Observers, AFollowerThatLacksOldEntriesCountsForNoMajority) {
+  leads(1);
+  raft::CoreStatus& leader = member(1).core;
+  const auto stops = [&] { return member(1).observer.report(now_us_).stops_to_outage; };
+  for (std::uint64_t commit = 10; commit < 5000; commit += 500) {
+    for (raft::PeerStatus& peer : leader.peers) peer.match = leader.commit;
+    leader.commit = base::Index(commit);
+    run_ms(1000);
+    ASSERT_EQ(stops(), 2u) << "under load each follower lacks the newest entries";
+  }
+  leader.peers[0].match = leader.commit;
+  run_ms(2000);
+  EXPECT_EQ(stops(), 1u);
+  EXPECT_EQ(member(1).standing, std::set<std::string>{"catching-up 3"});
+
+  member(3).core.peers[0].progress.commit = leader.commit;  // the first heartbeat after a start
+  run_ms(150);
+  EXPECT_EQ(health::hindering(member(3).observer.report(now_us_).conditions, MemberId(3),
+                              health::Purpose::kRead)
+                .size(),
+            1u);
+  member(3).core.last = leader.peers[1].match = leader.commit;
+  run_ms(1500);
+  EXPECT_EQ(stops(), 2u);
+  leader.peers[1].snapshot = leader.commit;
+  run_ms(150);
+  EXPECT_EQ(stops(), 1u);
+}
+
+TEST_F(Observers, AnAgreementEndsWithTheProcessThatTookPart) {
+  for (auto& each : members_) each->observer.scrubbed(base::Index(9), {1, 2});
+  const auto agreed = [&] {
+    run_ms(300);
+    return member(1).observer.report(now_us_).agreement.with.size();
+  };
+  EXPECT_EQ(agreed(), 2u);
+  bool& link_up = member(1).core.peers[1].link_up;
+  for (const bool restarts : {false, true}) {
+    link_up = false;
+    if (restarts) member(3).observer.scrubbed({}, {});
+    EXPECT_EQ(agreed(), 1u);
+    link_up = true;
+    EXPECT_EQ(agreed(), restarts ? 1u : 2u);
+  }
+}
+
 }  // namespace
 }  // namespace server

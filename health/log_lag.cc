@@ -1,0 +1,23 @@
+#include "health/log_lag.h"
+
+#include <algorithm>
+
+namespace health {
+
+void LogLag::note_commit(std::uint64_t now_ms, base::Index commit) {
+  if (!commit) return;
+  // A member that has just started does not know how old the entries are. Many cannot all be new.
+  constexpr std::uint64_t kNewEntries = 64;
+  if (commits_.empty()) due_ = base::Index(commit.value - std::min(commit.value, kNewEntries));
+  commits_.emplace_back(now_ms, commit);
+  for (; commits_.front().first + max_ms_ <= now_ms; commits_.pop_front())
+    due_ = commits_.front().second;
+}
+
+std::string LogLag::why_behind(base::Index last) const {
+  if (last >= due_) return "";
+  return "its log ends at entry " + std::to_string(last.value) + ", and " +
+         std::to_string(std::max(due_, commits_.back().second).value) + " are committed";
+}
+
+}  // namespace health
