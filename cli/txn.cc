@@ -46,6 +46,11 @@ class TxnVerb final : public Verb {
       (void)fail("txn", parsed.status(), format);
       return kExitUsage;
     }
+    if (!base::is_utf8(base::plain_text(text.value()))) {
+      note(
+          "txn: standard input is not UTF-8, so keys and values are taken byte by byte. If it is "
+          "text, save it as UTF-8");
+    }
     auto client = BlockingClient::open(global);
     if (!client.is_ok()) return fail("txn", client.status(), format);
     kv::Transaction transaction = std::move(parsed).value();

@@ -140,7 +140,9 @@ Result<std::string> read_edn(const std::string& path, const std::string& text,
     auto value = reader.next();
     if (!value.is_ok()) return Status(Code::kCorrupt, path + ": " + value.status().detail());
     if (!value->is_map())
-      return at_line(path, line, {Code::kCorrupt, "an event is no map; a history is JSON or EDN"});
+      return at_line(
+          path, line,
+          {Code::kCorrupt, "an event is no map; a history is JSON without comments, or EDN"});
     if (Status status = hand_over(path, line, std::move(value), take); !status.is_ok())
       return status;
   }

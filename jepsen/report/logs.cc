@@ -62,8 +62,8 @@ std::string html_of(const std::vector<LogLine>& lines) {
   for (std::size_t i = lines.size() - std::min(lines.size(), kLines); i < lines.size(); ++i) {
     const LogLine& line = lines[i];
     html += "<tr><td class=number>" + short_number(line.at_s) + "</td><td style=\"color: var(--" +
-            line.node + ")\">" + line.node + "</td><td>" + escaped(line.text.substr(0, 240)) +
-            "</td></tr>\n";
+            escaped(line.node) + ")\">" + escaped(line.node) + "</td><td>" +
+            escaped(line.text.substr(0, 240)) + "</td></tr>\n";
   }
   return html + "</table></div></details>\n";
 }

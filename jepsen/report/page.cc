@@ -61,7 +61,16 @@ std::string short_number(double number) {
   return text;
 }
 
-std::string html_table(const std::vector<std::vector<std::string>>& rows) {
+std::string html_table(const TableRows& cells) {
+  std::vector<std::vector<std::string>> rows;
+  for (const auto& row : cells) {
+    rows.emplace_back();
+    for (const auto& cell : row) {
+      const auto* markup = std::get_if<Html>(&cell);
+      rows.back().push_back(markup != nullptr ? markup->text
+                                              : escaped(std::get<std::string>(cell)));
+    }
+  }
   const auto is_number = [](const std::string& cell) {
     return !cell.empty() && cell.find_first_not_of("0123456789. –") == std::string::npos;
   };
@@ -81,7 +90,7 @@ std::string html_table(const std::vector<std::vector<std::string>>& rows) {
 }
 
 std::string badge(const std::string& verdict) {
-  return "<span class=\"badge " + verdict + "\">" + verdict + "</span>";
+  return "<span class=\"badge " + escaped(verdict) + "\">" + escaped(verdict) + "</span>";
 }
 
 std::string page(const std::string& title, const std::string& body) {

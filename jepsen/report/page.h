@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <variant>
 #include <vector>
 
 #include "base/status.h"
@@ -11,8 +12,13 @@ namespace jepsen {
 std::string escaped(const std::string& text);
 /// The number with only as many digits as people read, such as "12.3".
 std::string short_number(double number);
-/// The first row holds the headings. Cells are HTML.
-std::string html_table(const std::vector<std::vector<std::string>>& rows);
+/// Markup that a table takes as it is.
+struct Html {
+  std::string text;
+};
+using TableRows = std::vector<std::vector<std::variant<std::string, Html>>>;
+/// The first row holds the headings. Each string is escaped.
+std::string html_table(const TableRows& cells);
 /// The name of a verdict, in its colour.
 std::string badge(const std::string& verdict);
 /// A whole page. `body` is HTML. The page loads nothing from elsewhere, follows the light or dark

@@ -12,8 +12,6 @@
 namespace jepsen {
 namespace {
 
-using Rows = std::vector<std::vector<std::string>>;
-
 std::string about(const History& history, const std::string& key) {
   const auto found = history.about.find(key);
   return found == history.about.end() ? "" : found->second;
@@ -90,7 +88,7 @@ std::string calls(const History& history, const Outcomes& outcomes) {
       count.took_ms.push_back(static_cast<double>(operation.returned_ns - operation.invoked_ns) /
                               1e6);
   }
-  Rows rows = {{"call", "ok", "surely not", "unknown", "median ms", "99th ms", "longest ms"}};
+  TableRows rows = {{"call", "ok", "surely not", "unknown", "median ms", "99th ms", "longest ms"}};
   for (auto& [name, count] : kinds) {
     std::sort(count.took_ms.begin(), count.took_ms.end());
     const auto at = [&took = count.took_ms](double part) {
@@ -118,9 +116,9 @@ std::string wide(const std::string& html) {
 }
 
 std::string findings(const History& history, const Judgement& judgement) {
-  Rows rows = {{"check", "verdict", "why"}};
+  TableRows rows = {{"check", "verdict", "why"}};
   for (const Finding& finding : judgement.findings)
-    rows.push_back({finding.checker, badge(name_of(finding.verdict)), escaped(finding.why)});
+    rows.push_back({finding.checker, Html{badge(name_of(finding.verdict))}, finding.why});
   std::string html = "<h2>Checks</h2>\n" + html_table(rows);
   for (const Finding& finding : judgement.findings) {
     if (finding.words.empty()) continue;
@@ -134,8 +132,8 @@ std::string findings(const History& history, const Judgement& judgement) {
 
 std::string faults(const Judgement& judgement) {
   if (judgement.episodes.empty()) return "";
-  Rows rows = {{"from s", "to s", "fault", "of", "longest time without a write", "its bound",
-                "next write after it", "seen at the victim"}};
+  TableRows rows = {{"from s", "to s", "fault", "of", "longest time without a write", "its bound",
+                     "next write after it", "seen at the victim"}};
   for (const Episode& episode : judgement.episodes) {
     std::string proofs;
     for (const std::string& proof : episode.proofs) proofs += escaped(proof) + "<br>";
@@ -143,7 +141,7 @@ std::string faults(const Judgement& judgement) {
                     short_number(static_cast<double>(episode.end_ns) / 1e9), episode.fault,
                     episode.targets, std::to_string(episode.longest_ms) + " ms",
                     episode.bound_ms == 0 ? "–" : std::to_string(episode.bound_ms) + " ms",
-                    std::to_string(episode.recovery_ms) + " ms", proofs});
+                    std::to_string(episode.recovery_ms) + " ms", Html{proofs}});
   }
   return "<h2>Faults</h2>\n" + html_table(rows);
 }
@@ -153,11 +151,11 @@ std::string faults(const Judgement& judgement) {
 base::Status write_report(const std::string& folder, const History& history,
                           const Judgement& judgement) {
   const std::string title = title_of(history);
-  std::string body = "<h1>" + escaped(title) + ": " + badge(name_of(judgement.verdict)) +
-                     "</h1>\n<p>" + escaped(judgement.why) + "</p>\n<p class=faint>" +
-                     std::to_string(history.size()) + " operations in " +
-                     short_number(static_cast<double>(history.end_ns) / 1e9) + " s" +
-                     (history.about.empty() ? "" : ", seed " + about(history, "seed")) + "</p>\n";
+  std::string body =
+      "<h1>" + escaped(title) + ": " + badge(name_of(judgement.verdict)) + "</h1>\n<p>" +
+      escaped(judgement.why) + "</p>\n<p class=faint>" + std::to_string(history.size()) +
+      " operations in " + short_number(static_cast<double>(history.end_ns) / 1e9) + " s" +
+      (history.about.empty() ? "" : ", seed " + escaped(about(history, "seed"))) + "</p>\n";
   body += findings(history, judgement);
   body += "<h2>Calls a second</h2>\n" + wide(draw_rate(history, judgement.episodes));
   body += "<h2>How long they took</h2>\n" + wide(draw_latency(history, judgement.episodes));

@@ -8,19 +8,19 @@ namespace jepsen {
 
 base::Status write_suite_index(const std::string& folder, const std::string& title,
                                const std::vector<CellResult>& results) {
-  std::vector<std::vector<std::string>> rows = {
+  TableRows rows = {
       {"run", "verdict", "calls", "unknown", "faults", "longest time without a write", "took s"}};
   CellResult sum;
   std::size_t valid = 0;
   for (const CellResult& result : results) {
     std::string verdict = badge(result.verdict);
     if (result.verdict != "valid") verdict += "<br>" + escaped(result.why);
-    rows.push_back(
-        {"<a href=\"" + escaped(result.name) + "/index.html\">" + escaped(result.name) + "</a>",
-         verdict, std::to_string(result.operations), std::to_string(result.unknown),
-         std::to_string(result.faults),
-         result.bounded == 0 ? "–" : std::to_string(result.longest_ms) + " ms",
-         short_number(static_cast<double>(result.took_ms) / 1000)});
+    rows.push_back({Html{"<a href=\"" + escaped(result.name) + "/index.html\">" +
+                         escaped(result.name) + "</a>"},
+                    Html{verdict}, std::to_string(result.operations),
+                    std::to_string(result.unknown), std::to_string(result.faults),
+                    result.bounded == 0 ? "–" : std::to_string(result.longest_ms) + " ms",
+                    short_number(static_cast<double>(result.took_ms) / 1000)});
     valid += result.verdict == "valid" ? 1 : 0;
     sum.operations += result.operations;
     sum.unknown += result.unknown;

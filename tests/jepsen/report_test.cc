@@ -47,7 +47,7 @@ TEST_F(Report, HasVerdictFaultsContradictionAndLogs) {
     {:process 0, :type :invoke, :f :write, :value [1 5], :time 1000000}
     {:process 0, :type :ok, :f :write, :value [1 5], :time 2000000}
     {:process :nemesis, :type :info, :f :begin, :time 3000000,
-     :value {:number 1, :fault "kill", :targets "n1", :bound_ms 1500}}
+     :value {:number 1, :fault "kill<script>", :targets "n1<script>", :bound_ms 1500}}
     {:process :nemesis, :type :info, :f :proof, :time 4000000,
      :value {:number 1, :text "<script>gone</script>"}}
     {:process 1, :type :invoke, :f :read, :value [1 nil], :time 5000000}
