@@ -23,6 +23,7 @@
 #include "storage/discard.h"
 #include "storage/format1/conversion.h"
 #include "storage/volume.h"
+#include "storage/volume_owner.h"
 
 namespace server {
 namespace {
@@ -126,6 +127,12 @@ NodeStatus status_at_opening(base::MemberId self, const raft::Recovered& recover
   return status;
 }
 
+auto rocksdb_warnings(LogSink& lines) {
+  return [&lines](const std::string& database, const std::string& text) {
+    lines.write(LogLevel::kWarn, "RocksDB reports", {{"path", database}, {"text", text}});
+  };
+}
+
 WatchdogOptions watchdog_options(const Config& config, Node::End end) {
   WatchdogOptions options;
   options.stuck_ms *= config.time_scale;
@@ -195,6 +202,7 @@ class Node::Impl {
   BackgroundThread passwords_;
   BackgroundThread reader_;
   DoorThread door_;
+  std::optional<storage::VolumeOwner> volume_;  // until stop(): no thread may wait for room then
   std::future<Status> loop_started_;
   std::future<Status> door_started_;
   std::mutex mutex_;
@@ -251,6 +259,10 @@ Node::Impl::Impl(const Config& config, LogSink& lines, End end, FaultPlane& faul
              reader_}),
       loop_started_(loop_.started()),
       door_started_(door_.started()) {
+  volume_.emplace(directory_->member_directory(),
+                  storage::VolumeOwner::Hooks{rocksdb_warnings(lines), [this](std::uint64_t bytes) {
+                                                return shared_.space.make_room(bytes);
+                                              }});
   apply_.watch_space(shared_.space);
   apply_.show_rights_on(shared_.rights);
   if (!config.protections.slices) apply_.report_rarely();
@@ -334,6 +346,7 @@ bool Node::Impl::drain(std::uint32_t timeout_ms) {
 }
 
 void Node::Impl::stop() {
+  volume_.reset();
   door_.stop();
   loop_.stop();
   log_.stop();
@@ -350,6 +363,7 @@ bool Node::Impl::wait_until_stopped(std::uint32_t timeout_ms) {
 
 Result<std::unique_ptr<Node>> Node::open(const Config& config, LogSink& lines, FaultPlane& faults,
                                          End end) {
+  const storage::VolumeOwner opening(config.data_dir, {rocksdb_warnings(lines)});
   storage::DataDirectoryOptions options;
   options.path = config.data_dir;
   options.cluster = config.cluster;

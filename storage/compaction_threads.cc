@@ -13,6 +13,8 @@ constexpr int kDatabases = 3;
 
 void set_up_compaction_threads(rocksdb::DBOptions& options) {
   options.env->IncBackgroundThreadsIfNeeded(kDatabases, rocksdb::Env::Priority::LOW);
+  // A flush that waits for room must not hold up those of the other databases.
+  options.env->IncBackgroundThreadsIfNeeded(kDatabases, rocksdb::Env::Priority::HIGH);
 }
 
 }  // namespace storage

@@ -9,13 +9,14 @@
 #include "base/open_files.h"
 #include "storage/compaction_threads.h"
 #include "storage/rocks_status.h"
+#include "storage/volume_owner.h"
 
 namespace storage {
 namespace {
 
 constexpr std::size_t kSmallRows = 0, kEntries = 1;  // the column families
 
-rocksdb::DBOptions database_options(const LogDatabase::Options& asked) {
+rocksdb::DBOptions database_options(const std::string& path, const LogDatabase::Options& asked) {
   rocksdb::DBOptions options;
   options.env = asked.env != nullptr ? asked.env : rocksdb::Env::Default();
   options.create_if_missing = asked.create;
@@ -35,8 +36,8 @@ rocksdb::DBOptions database_options(const LogDatabase::Options& asked) {
   options.max_bgerror_resume_count = 0;
   options.max_open_files = static_cast<int>(base::open_files().each_database);
   options.stats_dump_period_sec = 0;
-  options.keep_log_file_num = 2;
   options.max_manifest_file_size = asked.manifest_bytes;
+  options.info_log = make_info_log(path);
   options.info_log_level = rocksdb::WARN_LEVEL;
   set_up_compaction_threads(options);
   return options;
@@ -67,8 +68,8 @@ rocksdb::Status LogDatabase::open(const std::string& path, const Options& option
   std::unique_ptr<LogDatabase> database(new LogDatabase);
   rocksdb::DB* db = nullptr;
   const rocksdb::Status status =
-      rocksdb::DB::Open(database_options(options), path, {{"default", family}, {"entries", family}},
-                        &database->families_, &db);
+      rocksdb::DB::Open(database_options(path, options), path,
+                        {{"default", family}, {"entries", family}}, &database->families_, &db);
   database->db_.reset(db);
   if (status.ok()) *opened = std::move(database);
   return status;

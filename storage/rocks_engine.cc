@@ -21,6 +21,7 @@
 #include "storage/rocks_files.h"
 #include "storage/rocks_status.h"
 #include "storage/volume.h"
+#include "storage/volume_owner.h"
 
 namespace storage {
 namespace {
@@ -76,7 +77,6 @@ rocksdb::DBOptions database_options(std::uint64_t memtable_bytes) {
   // After an error RocksDB must not try again by itself, as in log_database.cc.
   options.max_bgerror_resume_count = 0;
   options.stats_dump_period_sec = 0;
-  options.keep_log_file_num = 2;
   options.max_manifest_file_size = kMaxManifestBytes;
   options.info_log_level = rocksdb::WARN_LEVEL;
   // Files are synced in small steps. A flush that syncs hundreds of MiB at its end would delay the
@@ -260,11 +260,13 @@ base::Result<std::shared_ptr<RocksInstance>> RocksInstance::open(const std::stri
   }
   rocksdb::DB* opened = nullptr;
   rocksdb::DBOptions options = database_options(memtable_bytes);
-  if (faults != nullptr) {
-    instance->env = rocksdb::NewCompositeEnv(
-        make_fault_file_system(rocksdb::Env::Default()->GetFileSystem(), faults));
-    options.env = instance->env.get();
-  }
+  options.info_log = make_info_log(path);
+  auto system = rocksdb::Env::Default()->GetFileSystem();
+  // A snapshot that does not fit is given up, which frees its room.
+  if (!path.ends_with(RocksEngine::kIncoming)) system = make_waiting_file_system(system);
+  instance->env =
+      rocksdb::NewCompositeEnv(faults == nullptr ? system : make_fault_file_system(system, faults));
+  options.env = instance->env.get();
   const rocksdb::Status status =
       rocksdb::DB::Open(options, path, descriptors, &instance->families, &opened);
   instance->db.reset(opened);

@@ -51,6 +51,9 @@ struct RocksInstance {
 
 class RocksEngine final : public kv::Engine {
  public:
+  /// Ends the path of a state that is being received.
+  static constexpr char kIncoming[] = ".incoming";
+
   /// Opens the database in `path`, or creates it. Removes what an interrupted install() has left
   /// beside it. `faults`: injected ones; outlives the engine; null: none. Errors: kIo, kDiskFull,
   /// kCorrupt.
@@ -77,7 +80,7 @@ class RocksEngine final : public kv::Engine {
 
  private:
   RocksEngine(std::string path, VolumeFaults* faults) : path_(std::move(path)), faults_(faults) {}
-  std::string incoming_path() const { return path_ + ".incoming"; }
+  std::string incoming_path() const { return path_ + kIncoming; }
   bool is_flush_due(std::uint64_t changes, std::uint64_t removals, std::uint64_t removed_keys);
 
   const std::string path_;

@@ -20,6 +20,7 @@
 #include "storage/files.h"
 #include "storage/rocks_status.h"
 #include "storage/volume.h"
+#include "storage/volume_owner.h"
 #include "storage/zeros_ahead.h"
 
 namespace storage {
@@ -89,7 +90,8 @@ base::Result<std::unique_ptr<RocksLog>> RocksLog::open(const RocksLogOptions& op
 }
 
 Status RocksLog::recover() {
-  const auto system = make_zeros_ahead_file_system(rocksdb::Env::Default()->GetFileSystem());
+  const auto system = make_zeros_ahead_file_system(
+      make_waiting_file_system(rocksdb::Env::Default()->GetFileSystem()));
   env_ = rocksdb::NewCompositeEnv(
       options_.faults == nullptr ? system : make_fault_file_system(system, options_.faults));
   return options_.initialised ? open_guarded() : create();

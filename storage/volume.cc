@@ -35,14 +35,21 @@ Shares shares_at(const std::string& path) {
 }
 
 void Reserve::take(std::uint64_t bytes) {
-  if (held_bytes_ != 0) return;
-  const auto file = File::open(path_, O_WRONLY | O_CREAT | O_TRUNC);
+  if (held_bytes_ >= bytes) return;
+  const auto file = File::open(path_, O_WRONLY | O_CREAT);
   if (!file) return;
   if (::fallocate(file->descriptor(), 0, 0, static_cast<off_t>(bytes)) == 0) {
     held_bytes_ = bytes;
   } else {
     give_back();
   }
+}
+
+bool Reserve::shrink_to(std::uint64_t bytes) {
+  if (held_bytes_ <= bytes) return false;
+  held_bytes_ = bytes;
+  if (bytes == 0 || ::truncate(path_.c_str(), static_cast<off_t>(bytes)) != 0) give_back();
+  return true;
 }
 
 void Reserve::give_back() {

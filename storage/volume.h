@@ -48,9 +48,11 @@ class Reserve {
   Reserve& operator=(const Reserve&) = delete;
 
   static constexpr const char* kFileName = "reserve";
-  /// Takes so much room, unless some is held already. It stays without if the file system cannot
+  /// Takes so much room, unless it is held already. It stays without if the file system cannot
   /// promise room.
   void take(std::uint64_t bytes);
+  /// Gives back what it holds beyond this. Returns whether that was any.
+  bool shrink_to(std::uint64_t bytes);
   /// Also removes the file that a killed process has left.
   void give_back();
   std::uint64_t held_bytes() const { return held_bytes_; }

@@ -44,7 +44,7 @@ void SpaceProbe::measure() {
   const bool low = free < (low_ ? reserve + reserve / 4 : reserve);
   const bool takes = !low && free < kWatchedReserves * reserve;
   if (takes) file_.take(reserve / 2);
-  if (!takes && file_.held_bytes() != 0) file_.give_back();
+  if (!takes) file_.shrink_to(low ? reserve / 4 : 0);
   note(free, reserve, low);
 }
 
@@ -56,8 +56,15 @@ void SpaceProbe::look() {
   if (!volume) return;
   const std::uint64_t reserve = storage::shares_of(volume->total_bytes).reserve_bytes;
   if (volume->free_bytes >= reserve) return;
-  if (file_.held_bytes() != 0) file_.give_back();
+  file_.shrink_to(reserve / 4);
   note(volume->free_bytes, reserve, true);
+}
+
+bool SpaceProbe::make_room(std::uint64_t bytes) {
+  constexpr std::uint64_t kSlackBytes = 64 << 10;  // for partial blocks and metadata
+  const std::lock_guard lock(mutex_);
+  low_.store(true, std::memory_order_relaxed);
+  return file_.shrink_to(file_.held_bytes() - std::min(file_.held_bytes(), bytes + kSlackBytes));
 }
 
 std::string SpaceProbe::usage() const {

@@ -16,8 +16,9 @@ namespace server {
 
 /// The member keeps a reserve on the volume (storage::Shares). When the volume fills up, half of
 /// the reserve becomes a file, so that nobody else can use it. Once less than the reserve is free,
-/// the member removes this file, refuses writes that store something, and has all of the room for
-/// deletes and compactions. It accepts writes again once a quarter more than the reserve is free.
+/// the member refuses writes that store something, and frees half of this file for deletes and
+/// compactions. Another program may take that room, so the rest goes only to writes that fail.
+/// It accepts writes again once a quarter more than the reserve is free.
 ///
 /// Invariant: full() is false until the room was measured, and if it cannot be measured.
 class SpaceProbe {
@@ -32,6 +33,9 @@ class SpaceProbe {
   /// reached. Fast clients use up a small volume between two calls of measure(), and the disk
   /// thread may be busy for longer. Log thread.
   void look();
+  /// A write of so many bytes has found the volume full. Returns whether room was freed. Any
+  /// thread.
+  bool make_room(std::uint64_t bytes);
   /// Tells how large the state is on the disk. Apply thread.
   void note_state(std::uint64_t bytes) { state_bytes_.store(bytes, std::memory_order_relaxed); }
 

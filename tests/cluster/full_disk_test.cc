@@ -9,7 +9,10 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
+#include <filesystem>
+#include <fstream>
 #include <memory>
+#include <thread>
 
 #include "base/random.h"
 #include "storage/volume.h"
@@ -250,6 +253,51 @@ TEST_F(FullDisk, AQuotaThatIsUsedUpHealsTheSameWay) {
   EXPECT_EQ(refused.exit_code, 4) << refused.err;
   EXPECT_NE(refused.err.find("its quota of 32 MiB"), std::string::npos) << refused.err;
   EXPECT_LT(heal("k/"), kHealsWithinMs * time_scale()) << kLate;
+}
+
+TEST_F(FullDisk, AMemberOutlivesAProgramThatTakesEachFreeByte) {
+  start({"40m"});
+  put_all("data/", 32);
+  const std::string other = nodes_->data_dir(0) + "/other",
+                    reserve = nodes_->data_dir(0) + "/member/reserve";
+  const auto fill_up = [&](std::uint64_t leave_bytes) {
+    std::ofstream file(other, std::ios::app);
+    while (storage::measure_volume(other).value().free_bytes > leave_bytes &&
+           file << std::string(4096, 'x') << std::flush)
+      continue;
+  };
+  fill_up(20 << 20);
+  ASSERT_TRUE(wait_until([&] { return std::filesystem::exists(reserve); }));
+  int deletes = 0;
+  {
+    const std::jthread neighbour([&](const std::stop_token& stop) {
+      while (!wait_until([&] {
+        fill_up(0);
+        return stop.stop_requested();
+      }))
+        continue;
+    });
+    ASSERT_TRUE(wait_until([&] { return !nodes_->await_status(0).ready; }));
+    // Deletes go on until their entries have used up the reserve. Then the log waits.
+    std::string transaction = "\ndel data/0\n";
+    for (int i = 0; i < 100; ++i)
+      transaction += "del " + std::string(4000, 'k') + std::to_string(i) + "\n";
+    while (deletes < 1000 && nodes_->holdfast({"txn"}, kPatienceMs, transaction).exit_code == 0)
+      ++deletes;
+    expect_nobody_ended();
+  }
+  EXPECT_GT(deletes, 0);
+  EXPECT_LT(deletes, 1000);
+  std::filesystem::remove(other);
+  ASSERT_TRUE(wait_until([&] {
+    return nodes_->holdfast({"put", "after", "v"}).exit_code == 0;
+  })) << nodes_->last_words();
+  expect_nobody_ended();
+  EXPECT_EQ(nodes_->terminate(0, kPatienceMs), 0);
+  nodes_->start(0);
+  ASSERT_TRUE(nodes_->wait_ready());
+  EXPECT_EQ(nodes_->holdfast({"get", "after"}).out, "v\n");
+  EXPECT_EQ(nodes_->holdfast({"get", "data/31"}).exit_code, 0);
 }
 
 }  // namespace

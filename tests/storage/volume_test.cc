@@ -37,6 +37,11 @@ TEST(Reserve, TakesRoomAndGivesItBack) {
     reserve.take(3 * kMiB);
     ASSERT_EQ(reserve.held_bytes(), 3 * kMiB);
     EXPECT_EQ(std::filesystem::file_size(path), 3 * kMiB);
+    EXPECT_TRUE(reserve.shrink_to(kMiB));
+    EXPECT_FALSE(reserve.shrink_to(2 * kMiB));
+    EXPECT_EQ(std::filesystem::file_size(path), kMiB);
+    reserve.take(2 * kMiB);
+    EXPECT_EQ(std::filesystem::file_size(path), 2 * kMiB);
     reserve.give_back();
     EXPECT_EQ(reserve.held_bytes(), 0u);
     EXPECT_FALSE(std::filesystem::exists(path));
