@@ -79,6 +79,17 @@ ScratchCopy::~ScratchCopy() {
   if (!path_.empty()) (void)remove_directory(path_);
 }
 
+Status inherit_owner(const std::string& directory) {
+  if (::geteuid() != 0) return Status::ok();
+  struct stat parent {};
+  if (::stat((directory + "/..").c_str(), &parent) != 0)
+    return file_error("look at the parent of", directory, errno);
+  if ((parent.st_mode & S_IWOTH) == 0 &&
+      ::lchown(directory.c_str(), parent.st_uid, parent.st_gid) != 0)
+    return file_error("change the owner of", directory, errno);
+  return Status::ok();
+}
+
 Status match_owner(const std::string& directory) {
   if (::geteuid() != 0) return Status::ok();
   struct stat owner {};

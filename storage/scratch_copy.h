@@ -39,4 +39,8 @@ class ScratchCopy {
 /// Errors: kIo.
 base::Status match_owner(const std::string& directory);
 
+/// If root runs this, gives a new directory to the owner of its parent, unless everybody may write
+/// there. Errors: kIo.
+base::Status inherit_owner(const std::string& directory);
+
 }  // namespace storage

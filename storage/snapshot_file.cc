@@ -10,6 +10,7 @@
 
 #include "base/bytes.h"
 #include "kv/row.h"
+#include "storage/closing_digest.h"
 #include "storage/files.h"
 #include "storage/format1/rows.h"
 
@@ -122,9 +123,15 @@ Result<SnapshotFileSource::Part> SnapshotFileSource::next() {
   if (chunks_ == 0) out.raw(encode_header(header_));
   ++chunks_;
   out.u64(chunk->data->size()).raw(*chunk->data);
-  checksum_.add(out.view());
+  if (!measures_) checksum_.add(out.view());
   if (chunk->done) out.u64(0).u64(chunks_).u64(checksum_.value());
-  return Part{out.take(), chunk->done};
+  if (!measures_) return Part{out.take(), chunk->done, file_bytes_};
+  file_bytes_ += out.view().size();
+  if (chunk->done) {
+    measures_ = false;
+    chunks_ = 0;
+  }
+  return Part();
 }
 
 // ---- Reading ----
@@ -132,15 +139,19 @@ Result<SnapshotFileSource::Part> SnapshotFileSource::next() {
 Result<SnapshotFile> SnapshotFile::open(const std::string& path) {
   auto file = File::open(path, O_RDONLY);
   if (!file) return file.status();
-  return open(path,
-              [path, held = std::make_shared<File>(std::move(file).value())](
-                  char* to, std::size_t size) -> Result<std::size_t> {
-                for (;;) {
-                  const ssize_t n = ::read(held->descriptor(), to, size);
-                  if (n >= 0) return static_cast<std::size_t>(n);
-                  if (errno != EINTR) return file_error("read", path, errno);
-                }
-              });
+  const auto digest = std::make_shared<ClosingDigest>();
+  auto opened = open(path,
+                     [path, digest, held = std::make_shared<File>(std::move(file).value())](
+                         char* to, std::size_t size) -> Result<std::size_t> {
+                       for (;;) {
+                         const ssize_t n = ::read(held->descriptor(), to, size);
+                         if (n > 0) digest->add({to, static_cast<std::size_t>(n)});
+                         if (n >= 0) return static_cast<std::size_t>(n);
+                         if (errno != EINTR) return file_error("read", path, errno);
+                       }
+                     });
+  if (opened) opened->digest_matches_ = [digest] { return digest->matches(); };
+  return opened;
 }
 
 Result<SnapshotFile> SnapshotFile::open(const std::string& path, Read read) {
@@ -234,10 +245,9 @@ Status SnapshotFile::read_end() {
   return read_etcd_trailer();
 }
 
-/// Takes that trailer, or nothing. Its digest is only for etcd's tools: the checksums of the file
-/// cover all that is restored.
+/// Takes that trailer, or nothing.
 Status SnapshotFile::read_etcd_trailer() {
-  constexpr std::size_t kSectorBytes = 512, kDigestBytes = 32;
+  constexpr std::size_t kSectorBytes = 512, kDigestBytes = ClosingDigest::kBytes;
   const std::size_t zeros = (kSectorBytes - at_ % kSectorBytes) % kSectorBytes;
   std::string rest(zeros + kDigestBytes + 1, '\0');
   std::size_t got = 0;
@@ -249,6 +259,8 @@ Status SnapshotFile::read_etcd_trailer() {
   }
   const bool is_trailer = got == zeros + kDigestBytes && rest.find_first_not_of('\0') >= zeros;
   if (got != 0 && !is_trailer) return corrupt(at_, "there are bytes behind its end");
+  if (is_trailer && !(digest_matches_ && digest_matches_()))
+    return corrupt(at_ + zeros, "the file fails the SHA-256 at its end");
   at_ += got;
   return Status::ok();
 }

@@ -42,8 +42,12 @@ class SnapshotFileSource {
   const SnapshotFileHeader& header() const { return header_; }
   struct Part {
     std::string data;
-    bool done = false;  // this is the last part
+    bool done = false;             // this is the last part
+    std::uint64_t file_bytes = 0;  // after measure_first(), in each part with data
   };
+  /// Makes next() go through the state twice. The parts of the first pass are empty. Requires:
+  /// next() was not called yet.
+  void measure_first() { measures_ = true; }
   /// The next part, about as long as a chunk. Requires: the part before it was not the last.
   /// Errors: as EngineSnapshot::read. After an error the file cannot be completed.
   base::Result<Part> next();
@@ -51,6 +55,8 @@ class SnapshotFileSource {
  private:
   const SnapshotFileHeader header_;
   SnapshotReader reader_;
+  bool measures_ = false;
+  std::uint64_t file_bytes_ = 0;
   base::Hasher checksum_;
   std::uint64_t chunks_ = 0;
 };
@@ -88,6 +94,7 @@ class SnapshotFile {
 
   std::string path_;
   Read read_;
+  std::function<bool()> digest_matches_;  // of etcdctl's trailer; null: there can be none
   SnapshotFileHeader header_;
   bool is_format_1_ = false;
   // Kept until the first chunk is read, since the checksum at the end begins with the header.

@@ -230,7 +230,8 @@ std::string simple_of(const Survivor& survivor, std::uint64_t generation) {
          "  committed  up to index " + std::to_string(survivor.state.applied.value) +
          ", revision " + std::to_string(survivor.state.revision.value) + "\n" + "  kept       " +
          describe_kept(survivor) + " of its log, though perhaps never committed\n" +
-         "  lost       " + describe_loss(survivor) + "\n";
+         "  lost       " + describe_loss(survivor) + "\n" + "  last term  " +
+         std::to_string(survivor.last_term.value) + "\n";
 }
 
 /// Prints what a recovery would do. It works on a copy, so that nothing in `data_dir` changes.

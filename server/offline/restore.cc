@@ -123,7 +123,8 @@ Result<Restored> restore_snapshot(const RestoreOptions& options) {
   std::error_code error;
   const bool made_here = !std::filesystem::exists(options.data_dir, error);
   if (Status made = storage::make_directory(options.data_dir); !made.is_ok()) return made;
-  Status status = build(options, file.value(), restored);
+  Status status = made_here ? storage::inherit_owner(options.data_dir) : Status::ok();
+  if (status.is_ok()) status = build(options, file.value(), restored);
   if (status.is_ok()) return restored;
   // The unfinished directory is of no use. If it cannot be removed now, the next restore removes
   // it.

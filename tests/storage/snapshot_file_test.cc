@@ -3,6 +3,7 @@
 #include "storage/snapshot_file.h"
 
 #include <gtest/gtest.h>
+#include <openssl/sha.h>
 
 #include <filesystem>
 #include <fstream>
@@ -125,7 +126,10 @@ TEST_F(SnapshotFiles, EveryMissingEndAndEverythingMoreIsRefused) {
 
 TEST_F(SnapshotFiles, MayEndAsEtcdctlExpects) {
   const std::string padded = bytes_ + std::string(512 - bytes_.size() % 512, '\0');
-  const std::string saved = padded + std::string(32, 'd');
+  std::string saved = padded + std::string(32, 'd');
+  EXPECT_NE(summary_of(saved).status().detail().find("SHA-256"), std::string::npos);
+  auto* bytes = reinterpret_cast<unsigned char*>(saved.data());
+  SHA256(bytes, padded.size(), bytes + padded.size());
   ASSERT_TRUE(summary_of(saved).is_ok());
   EXPECT_EQ(summary_of(saved)->bytes, saved.size());
   EXPECT_FALSE(summary_of(padded).is_ok());

@@ -27,7 +27,7 @@ const std::vector<Layer> kLayers = {
     {"storage",
      "holdfast_storage",
      {"base", "raft", "kv", "schema"},
-     {"rocksdb/", "capnp/", "kj/"}},
+     {"rocksdb/", "capnp/", "kj/", "openssl/"}},
     {"net", "holdfast_net", {"base", "schema"}, {"asio", "capnp/", "kj/", "openssl/"}},
     {"net/peer", "holdfast_net_peer", {"base", "schema", "net", "raft"}, {"asio", "capnp/", "kj/"}},
     {"client",
