@@ -128,7 +128,10 @@ std::string not_asked(const std::vector<HealthAnswer>& answers) {
   std::string text;
   for (const HealthAnswer& each : answers)
     if (!each.answered())
-      text += "not asked: " + base::printable(each.endpoint + ": " + each.error) + "\n";
+      text +=
+          "not asked: " +
+          base::printable((each.endpoint == "-" ? each.name : each.endpoint) + ": " + each.error) +
+          "\n";
   return text;
 }
 

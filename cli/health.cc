@@ -39,9 +39,10 @@ ordered_json documents_of(const std::vector<HealthAnswer>& answers, const std::s
   ordered_json json = ordered_json::array();
   for (const HealthAnswer& answer : answers) {
     if (!is_meant(answer, only)) continue;
-    json.push_back(answer.answered()
-                       ? answer.document
-                       : ordered_json{{"endpoint", answer.endpoint}, {"error", answer.error}});
+    json.push_back(answer.answered() ? answer.document
+                                     : ordered_json{{"endpoint", answer.endpoint},
+                                                    {"error", answer.error},
+                                                    {"name", answer.name}});
   }
   return json;
 }

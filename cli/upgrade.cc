@@ -64,9 +64,12 @@ class UpgradeVerb final : public Verb {
       };
       if (std::ranges::any_of(upgrade.rows, shows_it)) return base::Status::ok();
     }
-    return {base::Code::kTimeout,
-            "the cluster commits nothing now, so an earlier finalize may still take effect. Do not "
-            "roll back: start all members with the new program, and run this again"};
+    const std::string why = check_finalize(upgrade).detail();
+    return {
+        base::Code::kTimeout,
+        why.substr(0, why.find(". ")) +
+            ", and the cluster commits nothing now. If you have run a finalize before, it may "
+            "still take effect: do not roll back then, but start all members, and run this again"};
   }
 
   static int show(const Global& global, const UpgradeStatus& upgrade) {

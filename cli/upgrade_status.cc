@@ -54,13 +54,14 @@ bool is_proven(const UpgradeStatus& upgrade) {
   });
 }
 
-/// The first leader raises the version by itself, right after the entry with the configuration.
+/// The first leader raises the version by itself, after the configuration and the rule for
+/// compactions.
 bool is_forming(const UpgradeStatus& upgrade) {
-  constexpr base::Index kFirstEntries(4);
+  constexpr base::Index kFirstEntries(16), kUpgradeEntry(5);
   return upgrade.version == kv::kFirstClusterVersion && upgrade.old.empty() &&
          std::ranges::all_of(upgrade.rows, [&](const auto& row) {
            return row.member.status.last <= kFirstEntries &&
-                  row.member.status.header.applied.value <= 1;
+                  row.member.status.header.applied < kUpgradeEntry;
          });
 }
 

@@ -14,8 +14,9 @@ void LogLag::note_commit(std::uint64_t now_ms, base::Index commit) {
     due_ = commits_.front().second;
 }
 
-std::string LogLag::why_behind(base::Index last) const {
-  if (last >= due_) return "";
+std::string LogLag::why_behind(base::Index last, bool was_behind) const {
+  if (commits_.empty()) return "";
+  if (last >= (was_behind ? commits_[commits_.size() / 2].second : due_)) return "";
   return "its log ends at entry " + std::to_string(last.value) + ", and " +
          std::to_string(std::max(due_, commits_.back().second).value) + " are committed";
 }

@@ -17,8 +17,9 @@ class LogLag {
 
   /// Call it in each round, with the leader's commit index as far as it is known.
   void note_commit(std::uint64_t now_ms, base::Index commit);
-  /// Why a log that ends at `last` is behind. Empty: it is not.
-  std::string why_behind(base::Index last) const;
+  /// Why a log that ends at `last` is behind. Empty: it is not. One that `was_behind` must come
+  /// twice as close.
+  std::string why_behind(base::Index last, bool was_behind = false) const;
 
  private:
   const std::uint64_t max_ms_;

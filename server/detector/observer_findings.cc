@@ -62,6 +62,9 @@ void Observer::follow_commit(std::uint64_t now_us, const raft::CoreStatus& core)
 std::string Observer::why_behind(const raft::CoreStatus& core, const raft::PeerStatus& peer) const {
   if (led_term(core) == 0) return "";
   if (peer.snapshot) return "it is receiving a snapshot";
+  // Until its first reply to a new leader, the report of a follower is old.
+  const bool is_new = led_term_ != core.term || turned_us_ < led_since_us_ + scaled_us(1000);
+  if (is_new && !peer.match) return "";
   return lag_.why_behind(std::max(peer.match, peer.progress.last));
 }
 

@@ -131,7 +131,11 @@ void Observer::look_at_self(std::uint64_t now_us, const ReplicaStatus& status) {
   const std::uint64_t now_ms = now_us / 1000;
   bool hindered = standing(ConditionKind::kGray, options_.self) != nullptr;
   SelfReading reading = read_self(now_us);
-  if (!hindered && led_term(status.core) == 0) reading.behind = lag_.why_behind(status.core.last);
+  if (!hindered && led_term(status.core) == 0) {
+    const bool was_behind =
+        std::ranges::count(own_conditions_, ConditionKind::kCatchingUp, &Condition::kind) > 0;
+    reading.behind = lag_.why_behind(status.core.last, was_behind);
+  }
   std::vector<Condition> now = own_conditions(status, reading, options_.limits);
   for (Condition& each : now) {
     const auto before = std::find_if(own_conditions_.begin(), own_conditions_.end(),

@@ -95,12 +95,12 @@ TEST_F(UpgradeStatusTest, NamesAMemberThatOnlyTheLeaderKnows) {
 }
 
 TEST_F(UpgradeStatusTest, ANewClusterHasNoUpgrade) {
-  for (const std::uint64_t last : {0, 2}) {
+  for (const std::uint64_t last : {0, 5}) {
     for (const std::size_t id : {1, 2, 3}) upgraded(id).last = base::Index(last);
     EXPECT_EQ(now().stage, Stage::kForming);
     EXPECT_EQ(reminder_of(now()), "");
   }
-  upgraded(1).header.applied = base::Index(2);
+  upgraded(1).header.applied = base::Index(5);
   EXPECT_EQ(now().stage, Stage::kReady);
 }
 
