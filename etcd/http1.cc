@@ -22,21 +22,31 @@ constexpr std::size_t kBodyPartBytes = 64 << 10;
 /// One request and its response.
 class Exchange final : public HttpResponse {
  public:
+  /// `http10`: the connection, if the client knows no chunks.
   Exchange(PortState& state, Origin& origin, net::Socket& socket, const kj::HttpHeaderTable& table,
-           kj::HttpService::Response& response)
+           kj::HttpService::Response& response, kj::AsyncOutputStream* http10)
       : state_(state),
         origin_(origin),
         socket_(socket),
         table_(table),
         response_(response),
+        http10_(http10),
         held_(state.memory) {}
 
   kj::Promise<void> run(RequestHead head, kj::AsyncInputStream& from) {
-    return read_body(from).then([this, head = std::move(head)](bool whole) {
-      if (!whole)
-        return send_page(*this, failure_page(grpc_status_of({base::Code::kOverloaded, ""})));
-      return answer_http(state_, head, body_, origin_, *this);
-    });
+    return read_body(from)
+        .then([this, head = std::move(head)](bool whole) {
+          if (!whole)
+            return send_page(*this, failure_page(grpc_status_of({base::Code::kOverloaded, ""})));
+          return answer_http(state_, head, body_, origin_, *this);
+        })
+        .then([this]() -> kj::Promise<void> {
+          if (to_.get() != nullptr) return kj::READY_NOW;
+          // This makes kj-http close the connection without a response of its own.
+          return write("").then([]() -> kj::Promise<void> {
+            return KJ_EXCEPTION(DISCONNECTED, "the response has ended");
+          });
+        });
   }
 
   void send_head(unsigned status, const std::string& type,
@@ -45,13 +55,17 @@ class Exchange final : public HttpResponse {
     headers.set(kj::HttpHeaderId::CONTENT_TYPE, type.c_str());
     kj::Maybe<std::uint64_t> length;
     if (size) length = *size;
-    to_ = response_.send(status, status == 200 ? "OK" : "Error", headers, length);
+    if (size || http10_ == nullptr) {
+      to_ = response_.send(status, status == 200 ? "OK" : "Error", headers, length);
+    } else {
+      unsent_head_ = "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Type: " + type + "\r\n\r\n";
+    }
     if (!size) pauses_ = allow_pauses(state_.timer, socket_, state_.memory, [] { return true; });
   }
   kj::Promise<void> write(std::string text) override {
-    text_ = std::move(text);
+    text_ = std::move(text.insert(0, std::exchange(unsent_head_, "")));
     held_.set(body_.size() + text_.size());
-    return to_->write(text_.data(), text_.size()).then([this] {
+    return (to_.get() != nullptr ? *to_ : *http10_).write(text_.data(), text_.size()).then([this] {
       std::string().swap(text_);
       held_.set(body_.size());
     });
@@ -88,6 +102,8 @@ class Exchange final : public HttpResponse {
   net::Socket& socket_;
   const kj::HttpHeaderTable& table_;
   kj::HttpService::Response& response_;
+  kj::AsyncOutputStream* const http10_;
+  std::string unsent_head_;
   std::string body_;  // of the request
   std::string text_;  // that is being written
   HeldBytes held_;
@@ -107,7 +123,10 @@ class Http1Connection final : public kj::HttpService {
         server_(state.timer, table_, *this, {.pipelineTimeout = kIdleTimeout}) {}
 
   kj::Promise<void> run() {
-    return server_.listenHttp(net::guard_http(net::byte_stream(socket_), PortState::kRequestBytes));
+    auto guarded =
+        net::guard_http(net::byte_stream(socket_), PortState::kRequestBytes, &is_http10_);
+    stream_ = guarded.get();
+    return server_.listenHttp(kj::mv(guarded));
   }
 
   kj::Promise<void> request(kj::HttpMethod method, kj::StringPtr url,
@@ -119,7 +138,8 @@ class Http1Connection final : public kj::HttpService {
       for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
       head.add(lower, value.cStr());
     });
-    auto exchange = kj::heap<Exchange>(state_, origin_, *socket_, table_, response);
+    auto exchange = kj::heap<Exchange>(state_, origin_, *socket_, table_, response,
+                                       is_http10_ ? stream_ : nullptr);
     auto done = exchange->run(std::move(head), body);
     return done.attach(kj::mv(exchange));
   }
@@ -128,6 +148,8 @@ class Http1Connection final : public kj::HttpService {
   PortState& state_;
   const std::shared_ptr<net::Socket> socket_;
   Origin origin_;
+  kj::AsyncOutputStream* stream_ = nullptr;
+  bool is_http10_ = false;  // of the request under way
   kj::HttpHeaderTable table_;
   kj::HttpServer server_;
 };

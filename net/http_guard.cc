@@ -1,4 +1,5 @@
 #include "net/http_guard.h"
+#include "base/text.h"
 
 #include <algorithm>
 #include <cctype>
@@ -72,10 +73,22 @@ std::optional<std::size_t> chunk_size(std::string_view line) {
   return size;
 }
 
+/// Drops the scheme and host from a target in absolute form. Returns by how many bytes `request`
+/// has shrunk. Requires: it begins with a whole line.
+std::size_t to_origin_form(std::string& request) {
+  const std::size_t before = request.size(), begin = request.find_first_of(" \r") + 1;
+  for (const std::string_view scheme : {"http://", "https://"}) {
+    if (lower(std::string_view(request).substr(begin, scheme.size())) != scheme) continue;
+    const std::size_t end = request.find_first_of("/? \r", begin + scheme.size());
+    request.replace(begin, end - begin, request[end] == '/' ? "" : "/");
+  }
+  return before - request.size();
+}
+
 class HttpGuard final : public kj::AsyncIoStream {
  public:
-  HttpGuard(kj::Own<kj::AsyncIoStream> inner, std::size_t body_bytes_max)
-      : inner_(kj::mv(inner)), body_bytes_max_(body_bytes_max) {}
+  HttpGuard(kj::Own<kj::AsyncIoStream> inner, std::size_t body_bytes_max, bool* is_http10)
+      : inner_(kj::mv(inner)), body_bytes_max_(body_bytes_max), is_http10_(is_http10) {}
 
   kj::Promise<size_t> tryRead(void* buffer, size_t min_bytes, size_t max_bytes) override {
     return read_more(static_cast<char*>(buffer), min_bytes, max_bytes, 0);
@@ -133,6 +146,7 @@ class HttpGuard final : public kj::AsyncIoStream {
   /// Judges the next head. If it passes, its bytes may be read, and this returns true. Requires:
   /// passed_ is 0.
   bool pass_head() {
+    while (bytes_.starts_with(kCrLf)) bytes_.erase(0, kCrLf.size());  // RFC 9112, section 2.2
     const std::size_t end = bytes_.find(kEnd);
     const bool whole = end != std::string::npos && end + kEnd.size() <= kMaxHeadBytes;
     if (!whole) {
@@ -148,7 +162,11 @@ class HttpGuard final : public kj::AsyncIoStream {
     chunk_room_ = body_bytes_max_;
     extra_room_ = kMaxHeadBytes;
     owes_continue_ = judged.expects_continue && (judged.chunked || body_left_ > 0);
-    if (judged.verdict != HeadVerdict::kRefused) return true;
+    if (is_http10_ != nullptr) *is_http10_ = judged.is_http10;
+    if (judged.verdict != HeadVerdict::kRefused) {
+      passed_ -= to_origin_form(bytes_);
+      return true;
+    }
     passed_ = 0;
     refused_ = true;
     return false;
@@ -203,6 +221,7 @@ class HttpGuard final : public kj::AsyncIoStream {
 
   kj::Own<kj::AsyncIoStream> inner_;
   const std::size_t body_bytes_max_;
+  bool* const is_http10_;
   std::string bytes_;          // first those that may be read, then those that are not judged yet
   std::size_t passed_ = 0;     // how many of bytes_ may be read
   std::size_t body_left_ = 0;  // of the body that follows them
@@ -230,12 +249,13 @@ Judged judge(std::string_view head, std::size_t body_bytes_max) {
     head.remove_prefix(end + 1);
     if (!is_plain(line)) return {};
     if (std::exchange(first, false)) {
-      last = old = line.ends_with(" HTTP/1.0");
+      last = old = judged.is_http10 = line.ends_with(" HTTP/1.0");
       continue;
     }
     const auto [name, value] = split_header(line);
     if (name.empty()) return {};
-    if (name == "connection" && lower(value) == "close") last = true;
+    if (name == "connection" && std::ranges::count(base::split_list(lower(value)), "close") > 0)
+      last = true;
     if (name == "expect") judged.expects_continue = !old && lower(value) == "100-continue";
     if (name == "transfer-encoding") {
       judged.chunked = true;
@@ -254,9 +274,9 @@ Judged judge(std::string_view head, std::size_t body_bytes_max) {
   return judged;
 }
 
-kj::Own<kj::AsyncIoStream> guard_http(kj::Own<kj::AsyncIoStream> inner,
-                                      std::size_t body_bytes_max) {
-  return kj::heap<HttpGuard>(kj::mv(inner), body_bytes_max);
+kj::Own<kj::AsyncIoStream> guard_http(kj::Own<kj::AsyncIoStream> inner, std::size_t body_bytes_max,
+                                      bool* is_http10) {
+  return kj::heap<HttpGuard>(kj::mv(inner), body_bytes_max, is_http10);
 }
 
 }  // namespace net

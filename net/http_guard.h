@@ -24,6 +24,7 @@ struct Judged {
   std::size_t body_bytes = 0;  // what follows the head
   bool chunked = false;        // then chunks follow instead
   bool expects_continue = false;
+  bool is_http10 = false;
 };
 /// Judges `head`: one request line and its headers, up to and including the empty line. It passes
 /// if all lines end in CR LF, no header continues on a second line, and at most one header gives
@@ -33,8 +34,9 @@ Judged judge(std::string_view head, std::size_t body_bytes_max = 0);
 
 /// Wraps `inner` in a stream that hands on one checked head with its body at a time. If a head or a
 /// chunk is refused, or a head has no end within 16 KiB, the stream answers 400 and then reads as
-/// ended. It also answers `Expect: 100-continue`.
+/// ended. It also answers `Expect: 100-continue`. `is_http10`: if not null, it gets that field of
+/// each head, since kj-http does not tell.
 kj::Own<kj::AsyncIoStream> guard_http(kj::Own<kj::AsyncIoStream> inner,
-                                      std::size_t body_bytes_max = 0);
+                                      std::size_t body_bytes_max = 0, bool* is_http10 = nullptr);
 
 }  // namespace net

@@ -180,7 +180,7 @@ std::string word_of(const std::string& text) {
 net::Address listening_for(const net::Address& reached) {
   in6_addr number{};
   const bool is_number = inet_pton(AF_INET, reached.host.c_str(), &number) == 1 ||
-                         inet_pton(AF_INET6, reached.host.c_str(), &number) == 1;
+                         reached.host.find(':') != std::string::npos;  // IPv6, perhaps with a zone
   if (is_number || reached.host == "localhost") return reached;
   return {"::", reached.port};
 }

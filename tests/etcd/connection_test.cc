@@ -393,5 +393,19 @@ TEST_F(Connection, Http1RefusesChunksThatTwoParsersCouldReadDifferently) {
   }
 }
 
+TEST_F(Connection, Http1TakesAnEmptyLineAndAnAbsoluteTarget) {
+  connect(false);
+  send("\r\nGET HTTP://host:1/well HTTP/1.1\r\n\r\n\r\nGET https://[::1]/ill HTTP/1.1\r\n\r\n");
+  EXPECT_TRUE(comes("HTTP/1.1 503"));
+  EXPECT_TRUE(has("HTTP/1.1 200"));
+}
+
+TEST_F(Connection, Http10GetsAStreamWithoutChunks) {
+  connect(false);
+  send("POST /stream HTTP/1.0\r\nContent-Length: 2\r\n\r\n{}");
+  EXPECT_TRUE(comes("\r\n\r\n{\"result\""));
+  EXPECT_FALSE(has("chunked"));
+}
+
 }  // namespace
 }  // namespace etcd

@@ -25,6 +25,8 @@ TEST(HttpGuard, RefusesEveryOtherLength) {
 }
 
 TEST(HttpGuard, SeesWhichRequestIsTheLast) {
+  EXPECT_EQ(HeadVerdict::kPassesLast,
+            judge("GET / HTTP/1.1\r\nConnection: TE, close\r\n\r\n").verdict);
   EXPECT_EQ(HeadVerdict::kPassesLast, judge("GET / HTTP/1.1\r\nconnection: Close\r\n\r\n").verdict);
   EXPECT_EQ(HeadVerdict::kPassesLast, judge("GET / HTTP/1.0\r\n\r\n").verdict);
   EXPECT_EQ(HeadVerdict::kPasses,

@@ -88,6 +88,7 @@ TEST(Config, ListensWhereTheOthersReachIt) {
   };
   EXPECT_EQ(listens("10.0.0.5:1@10.0.0.5:2"), "10.0.0.5:1 10.0.0.5:2");
   EXPECT_EQ(listens("[::1]:1@[::1]:2"), "[::1]:1 [::1]:2");
+  EXPECT_EQ(listens("[fe80::1%lo]:1@[fe80::1%2]:2"), "[fe80::1%lo]:1 [fe80::1%2]:2");
   EXPECT_EQ(listens("localhost:1@localhost:2"), "localhost:1 localhost:2");
   EXPECT_EQ(listens("db1.example.org:1@db1:2"), "[::]:1 [::]:2")
       << "the member should listen on all addresses, since its host may resolve its own name "
