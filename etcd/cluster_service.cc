@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/identity.h"
 #include "base/ids.h"
 #include "etcd/backend.h"
 #include "etcd/join.h"
@@ -24,7 +25,8 @@ kj::Promise<void> ask_addresses(Backend& backend, const std::vector<Member>& mem
   kj::Vector<kj::Promise<void>> asked;
   for (const Member& each : members) {
     if (each.id == backend.port.options.member || each.client_address.empty()) continue;
-    asked.add(client::status(backend.port.loop, each.client_address, Backend::kPeerStatusMs)
+    asked.add(client::status(backend.port.loop, each.client_address,
+                             Backend::kPeerStatusMs * backend.port.options.time_scale)
                   .then([&backend, id = each.id](base::Result<client::MemberStatus>&& status) {
                     if (status) {
                       backend.port.addresses[id] = status->etcd_address;
@@ -63,6 +65,9 @@ kj::Promise<Answer> answer_with_members(Backend& backend, Outcome&& outcome) {
   GrpcStatus status = backend.judge(outcome);
   // What is wrong with a change is in the detail, such as "n1 is the only voter".
   if (outcome.status.code() == base::Code::kInvalidArgument) status.code = kFailedPrecondition;
+  // Callers compare the whole text, and try again.
+  if (outcome.status.detail().starts_with("unhealthy cluster"))
+    status = {kUnavailable, "etcdserver: unhealthy cluster"};
   if (!status.is_ok()) return refuse(std::move(status));
   auto asked = ask_addresses(backend, outcome.members);
   return asked.then([&backend, members = std::move(outcome.members)] {
@@ -87,7 +92,8 @@ kj::Promise<bool> is_in_sync(Backend& backend, const std::vector<Member>& member
   using Told = base::Result<client::MemberStatus>;
   const auto leader = std::ranges::find(members, backend.port.host.status().leader, &Member::id);
   if (leader == members.end()) return true;
-  return client::status(backend.port.loop, leader->client_address, Backend::kPeerStatusMs)
+  return client::status(backend.port.loop, leader->client_address,
+                        Backend::kPeerStatusMs * backend.port.options.time_scale)
       .then([learner](Told&& told) {
         if (!told) return true;
         for (const client::PeerStatus& each : told->peers) {
@@ -114,42 +120,103 @@ kj::Promise<GrpcStatus> may_promote(Backend& backend, const std::vector<Member>&
   return GrpcStatus();
 }
 
+/// The id that `member add` has returned goes on to stand for the member that took its place. Null:
+/// there is no such member.
+const Member* find_by_id(const Backend& backend, const std::vector<Member>& members,
+                         const MemberChange& change) {
+  const Member *exact = nullptr, *successor = nullptr;
+  for (const Member& each : members) {
+    const base::MemberId placeholder =
+        base::member_id_of(backend.port.options.cluster_token, each.peer_address);
+    if (base::to_hex(each.id.value) == change.name) {
+      exact = &each;
+    } else if (base::to_hex(placeholder.value) == change.name) {
+      successor = &each;
+    }
+  }
+  // Both are listed for a moment, and a placeholder cannot be promoted.
+  const bool promotes = change.kind == MemberChange::Kind::kPromote && successor != nullptr;
+  return exact == nullptr || (promotes && exact->peer_address == successor->peer_address)
+             ? successor
+             : exact;
+}
+
+/// A promotion only marks the learner. The leader makes it a voter in two further entries.
+kj::Promise<Outcome> await_voter(Backend& backend, Outcome&& outcome, base::MemberId id,
+                                 std::uint32_t looks) {
+  const auto member = std::ranges::find(outcome.members, id, &Member::id);
+  const bool is_joint = std::ranges::any_of(outcome.members, &Member::outgoing);
+  if (!outcome.status.is_ok() || member == outcome.members.end() || (member->voter && !is_joint))
+    return std::move(outcome);
+  if (looks == 0) {
+    outcome.status = {base::Code::kTimeout, "it votes once it has caught up"};
+    return std::move(outcome);
+  }
+  return backend.state.timer.afterDelay(50 * kj::MILLISECONDS)
+      .then([&backend] { return backend.store->members({}); })
+      .then([&backend, id, looks](Outcome&& now) {
+        return await_voter(backend, std::move(now), id, looks - 1);
+      });
+}
+
 /// Changes a member that must be there, and answers with those that there are then.
 template <class Response>
 kj::Promise<Answer> change(Backend& backend, MemberChange wanted) {
-  return backend.store->members({}).then([&backend, wanted = std::move(wanted)](
-                                             Outcome&& known) mutable -> kj::Promise<Answer> {
-    const bool there =
-        std::any_of(known.members.begin(), known.members.end(),
-                    [&](const Member& each) { return base::to_hex(each.id.value) == wanted.name; });
-    if (known.status.is_ok() && !there) return refuse({kNotFound, "etcdserver: member not found"});
-    if (!known.status.is_ok()) return refuse(backend.judge(known));
-    if (removes_last_voter(wanted, known.members)) {
-      return refuse({kFailedPrecondition,
-                     "etcdserver: re-configuration failed due to not enough started members"});
-    }
-    const bool promotes = wanted.kind == MemberChange::Kind::kPromote;
-    auto allowed = promotes ? may_promote(backend, known.members, wanted.name)
-                            : kj::Promise<GrpcStatus>(GrpcStatus());
-    return allowed.then(
-        [&backend, wanted = std::move(wanted)](GrpcStatus&& status) mutable -> kj::Promise<Answer> {
-          if (!status.is_ok()) return refuse(std::move(status));
-          return backend.store->members(std::move(wanted)).then([&backend](Outcome&& outcome) {
-            return answer_with_members<Response>(backend, kj::mv(outcome));
-          });
-        });
+  return backend.store->members({}).then(
+      [&backend, wanted = std::move(wanted)](Outcome&& known) mutable -> kj::Promise<Answer> {
+        if (!known.status.is_ok()) return refuse(backend.judge(known));
+        const Member* member = find_by_id(backend, known.members, wanted);
+        if (member == nullptr) return refuse({kNotFound, "etcdserver: member not found"});
+        wanted.name = base::to_hex(member->id.value);
+        const auto has_address = [&](const Member& each) {
+          return &each != member && each.peer_address == wanted.peer_address;
+        };
+        if (!wanted.peer_address.empty() && std::ranges::any_of(known.members, has_address))
+          return refuse({kFailedPrecondition, "etcdserver: Peer URLs already exists"});
+        if (removes_last_voter(wanted, known.members)) {
+          return refuse({kFailedPrecondition,
+                         "etcdserver: re-configuration failed due to not enough started members"});
+        }
+        const bool promotes = wanted.kind == MemberChange::Kind::kPromote;
+        auto allowed = promotes ? may_promote(backend, known.members, wanted.name)
+                                : kj::Promise<GrpcStatus>(GrpcStatus());
+        return allowed.then(
+            [&backend, voter = promotes ? member->id : base::MemberId(),
+             wanted = std::move(wanted)](GrpcStatus&& status) mutable -> kj::Promise<Answer> {
+              if (!status.is_ok()) return refuse(std::move(status));
+              return backend.store->members(std::move(wanted))
+                  .then([&backend, voter](Outcome&& outcome) {
+                    constexpr std::uint32_t kLooks = 600;
+                    return await_voter(backend, std::move(outcome), voter,
+                                       kLooks * backend.port.options.time_scale);
+                  })
+                  .then([&backend](Outcome&& outcome) {
+                    return answer_with_members<Response>(backend, kj::mv(outcome));
+                  });
+            });
+      });
+}
+
+/// The read checks who asks.
+kj::Promise<Answer> own_list(Backend& backend) {
+  return backend.newest(Source::kThisMember).then([&backend](Outcome&& outcome) {
+    outcome.members = backend.port.host.members();
+    return answer_with_members<rpc::MemberListResponse>(backend, kj::mv(outcome));
   });
 }
 
-kj::Promise<Answer> list_of_leader(Backend& backend) {
-  return backend.store->members({}).then([&backend](Outcome&& outcome) {
+kj::Promise<Answer> list_of_leader(Backend& backend, bool or_own = false) {
+  if (or_own && !backend.state.member().has_leader) return own_list(backend);
+  return backend.store->members({}).then([&backend, or_own](Outcome&& outcome) {
+    if (or_own && backend.say(outcome.status).code == kUnavailable) return own_list(backend);
     return answer_with_members<rpc::MemberListResponse>(backend, kj::mv(outcome));
   });
 }
 
 /// A leader lists the members without asking whether it still leads. A linearizable read does ask.
 kj::Promise<Answer> list(Backend& backend, std::unique_ptr<rpc::MemberListRequest> request) {
-  if (!request->linearizable()) return list_of_leader(backend);
+  if (!request->linearizable())
+    return list_of_leader(backend, !backend.port.host.members().empty());
   return backend.newest(Source::kLinearizable).then([&backend](Outcome&& outcome) {
     GrpcStatus status = backend.judge(outcome);
     return status.is_ok() ? list_of_leader(backend) : refuse(std::move(status));
@@ -157,7 +224,8 @@ kj::Promise<Answer> list(Backend& backend, std::unique_ptr<rpc::MemberListReques
 }
 
 /// HOST:PORT of the only URL, whatever its scheme. Empty: there is no such URL.
-std::string peer_address_of(const rpc::MemberAddRequest& request) {
+template <class Request>
+std::string peer_address_of(const Request& request) {
   if (request.peerurls_size() != 1) return "";
   const std::string& url = request.peerurls(0);
   for (const std::string_view scheme : {"http://", "https://"}) {
@@ -177,6 +245,10 @@ MemberChange addition(const Backend& backend, const std::string& address,
   for (const InitialMember& each : backend.state.initial_cluster) {
     const bool moved = std::ranges::find(members, each.id, &Member::id) != members.end();
     if (each.peer_address != address || moved) continue;
+    // Another member may come in a removed one's place, if it can ask for that.
+    const bool can_ask =
+        !each.client_address.empty() && (backend.state.has_tls || !backend.checks_rights());
+    if (can_ask && backend.port.host.was_removed(each.id)) continue;
     wanted.name = each.name;
     wanted.client_address = each.client_address;
   }
@@ -220,13 +292,12 @@ kj::Promise<Answer> promote(Backend& backend, std::unique_ptr<rpc::MemberPromote
 }
 
 kj::Promise<Answer> update(Backend& backend, std::unique_ptr<rpc::MemberUpdateRequest> request) {
-  const std::string scheme = scheme_of(backend);
-  const std::string address = request->peerurls_size() == 1 ? request->peerurls(0) : "";
-  if (!address.starts_with(scheme)) {
+  const std::string address = peer_address_of(*request);
+  if (address.empty()) {
     return refuse({kInvalidArgument, "etcdserver: given member URLs are invalid"});
   }
   MemberChange wanted = change_of(MemberChange::Kind::kUpdate, request->id());
-  wanted.peer_address = address.substr(scheme.size());
+  wanted.peer_address = address;
   return change<rpc::MemberUpdateResponse>(backend, std::move(wanted));
 }
 

@@ -41,6 +41,11 @@ GrpcStatus grpc_status_of(const base::Status& status) {
   return {kUnavailable, "etcdserver: no leader"};
 }
 
+GrpcStatus message_too_large(std::size_t max_bytes) {
+  return {kResourceExhausted, "grpc: received message larger than max (" +
+                                  std::to_string(max_bytes) + " bytes): request is too large"};
+}
+
 int http_status_of(int code) {
   switch (code) {
     case kOk:

@@ -139,7 +139,7 @@ bool GrpcStream::take_message() {
   } else if (compressed && (encoding_ == Encoding::kIdentity || rest[0] != 1)) {
     finish({kInternal, "the flag of the message does not fit the header grpc-encoding"});
   } else if (size > PortState::kRequestBytes) {
-    finish(grpc_status_of({base::Code::kTooLarge, ""}));
+    finish(message_too_large(PortState::kRequestBytes));
   } else if (rest.size() < kFrameHeadBytes + size) {
     if (peer_.memory.is_full()) finish(overloaded());
     throttled_ = !finished_ && !take_room(size);

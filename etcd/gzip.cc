@@ -27,7 +27,7 @@ GrpcStatus gunzip(std::string_view compressed, std::size_t max_bytes, std::strin
   }
   inflateEnd(&stream);
   to.resize(size);
-  if (size > max_bytes) return grpc_status_of({base::Code::kTooLarge, ""});
+  if (size > max_bytes) return message_too_large(max_bytes);
   if (result != Z_STREAM_END) return {kInternal, "the message is no valid gzip"};
   return {};
 }

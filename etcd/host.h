@@ -96,6 +96,12 @@ class Host {
   virtual ~Host() noexcept(false) = default;
   virtual MemberView view() const = 0;
   virtual client::MemberStatus status() const = 0;
+  /// By this member's own configuration, which may be old.
+  virtual std::vector<client::Member> members() const = 0;
+  virtual bool was_removed(base::MemberId member) const = 0;
+  /// The name of a removed member whose certificate is shown at the peer address of `member`.
+  /// Empty: none is.
+  virtual std::string removed_member_at(const client::Member& member) const = 0;
   virtual bool checks_rights() const = 0;  // whether the cluster does
   /// Why writes do not reach the leader. Empty: they do, or there is none.
   virtual std::string forwarding_error() const = 0;

@@ -17,8 +17,12 @@ namespace etcd {
 bool is_placeholder(const client::Member& member);
 
 /// For a member that was started with --join. Asks the others once a second until it is a member,
-/// and no placeholder has its address. Gives up if they refuse it.
-kj::Promise<void> replace_placeholder(net::Loop& loop, base::MemberId self,
+/// and no placeholder has its address.
+kj::Promise<void> replace_placeholder(net::Loop& loop, const Host& host, base::MemberId self,
                                       const std::vector<InitialMember>& initial_cluster);
+
+/// A removed member cannot ask for its place, since its certificates are refused. So the others add
+/// it once they meet it at the address of a placeholder. Never resolves.
+kj::Promise<void> readmit_removed(kj::Timer& timer, Host& host);
 
 }  // namespace etcd

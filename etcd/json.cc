@@ -53,8 +53,10 @@ class JsonCall final : public Reply {
   }
   ~JsonCall() noexcept(false) = default;
 
-  void take(std::unique_ptr<Message> message) {
-    call_->take(std::move(message));
+  void take(std::vector<std::unique_ptr<Message>> messages) {
+    for (auto& each : messages) {
+      if (!finished_) call_->take(std::move(each));
+    }
     if (!finished_) call_->ended();
   }
   bool requires_leader() const override { return requires_leader_; }
@@ -166,6 +168,19 @@ std::string method_path(const std::string& url) {
   return path;
 }
 
+GrpcStatus parse_body(const std::string& body, const Method& method,
+                      std::vector<std::unique_ptr<Message>>& to) {
+  std::vector<std::string> texts;
+  GrpcStatus status = split_json_requests(body, texts);
+  if (status.is_ok() && texts.size() > 1 && !method.takes_stream())
+    return {kInvalidArgument,
+            "holdfast: " + method.json_path + " takes one JSON object, and nothing after it"};
+  for (const std::string& text : texts) {
+    if (status.is_ok()) status = parse_json_request(text, *to.emplace_back(method.request()));
+  }
+  return status;
+}
+
 kj::Promise<void> fail(HttpResponse& response, const GrpcStatus& status) {
   return send_page(response, failure_page(status));
 }
@@ -246,13 +261,13 @@ kj::Promise<void> answer_http(PortState& state, const RequestHead& head, const s
     state.refused(*method, no_leader());
     return fail(response, no_leader());
   }
-  auto message = method->request();
-  const GrpcStatus parsed = parse_json_request(body, *message);
+  std::vector<std::unique_ptr<Message>> messages;
+  const GrpcStatus parsed = parse_body(body, *method, messages);
   if (!parsed.is_ok()) return fail(response, parsed);
   // As in etcd, a certificate says nothing here: a gateway may stand before many users.
   auto backend = state.backend_for(origin, head.token, "");
   auto call = kj::heap<JsonCall>(state, *method, *backend, origin.address, head.requires_leader);
-  call->take(std::move(message));
+  call->take(std::move(messages));
   auto done =
       call->writable().then([&made = *call, &response] { return write_answer(made, response); });
   if (method->streams || method->waits) done = done.exclusiveJoin(response.client_gone());

@@ -75,6 +75,34 @@ std::string lost_in(const pb::Struct& object, const pb::Descriptor& type) {
 
 }  // namespace
 
+GrpcStatus split_json_requests(const std::string& body, std::vector<std::string>& to) {
+  constexpr std::size_t kMaxValues = 65'536;  // 16 for each operation of the largest transaction
+  std::size_t values = 0, depth = 0, begin = 0;
+  char quote = 0;  // the parser takes both kinds
+  for (std::size_t at = 0; at < body.size() && values <= kMaxValues; ++at) {
+    const char c = body[at];
+    if (quote != 0) {
+      if (c == '\\') ++at;
+      if (c == quote) quote = 0;
+    } else if (c == '"' || c == '\'') {
+      quote = c;
+    } else if (c == ',') {
+      ++values;
+    } else if (c == '{' || c == '[') {
+      values += depth++ == 0 ? 8 : 1;  // each request sets up a parser
+    } else if ((c == '}' || c == ']') && depth > 0 && --depth == 0) {
+      to.push_back(body.substr(begin, at + 1 - begin));
+      begin = at + 1;
+    }
+  }
+  if (values > kMaxValues)
+    return {kInvalidArgument, "holdfast: the JSON has too many values (" +
+                                  std::to_string(kMaxValues) + " at most): send smaller requests"};
+  if (to.empty() || body.find_first_not_of(" \t\r\n", begin) != std::string::npos)
+    to.push_back(body.substr(begin));
+  return {};
+}
+
 GrpcStatus parse_json_request(const std::string& text, Message& to) {
   pb::util::JsonParseOptions options;
   options.case_insensitive_enum_parsing = true;

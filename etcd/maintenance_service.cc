@@ -7,6 +7,7 @@
 #include "etcd/backend.h"
 #include "etcd/read_pages.h"
 #include "etcd/require_leader.h"
+#include "etcd/room.h"
 #include "etcd/translate.h"
 
 namespace etcd {
@@ -88,36 +89,42 @@ kj::Promise<Answer> alarm(Backend& backend, std::unique_ptr<rpc::AlarmRequest> r
                    "holdfast: an alarm cannot be activated: NOSPACE comes and goes with the room "
                    "on the disks"});
   }
-  const client::MemberStatus told = backend.port.host.status();
-  auto [answer, response] = answer_at<rpc::AlarmResponse>(backend, told.header.revision);
-  for (const client::Condition& each : told.conditions) {
-    if (each.kind != "full" || request->alarm() == rpc::CORRUPT) continue;
-    const base::MemberId member = subject_of(each, told);
-    if (request->memberid() != 0 && request->memberid() != member.value) continue;
-    if (request->action() == rpc::AlarmRequest::DEACTIVATE) {
-      return Answer{
-          {kFailedPrecondition, "holdfast: " + each.member +
-                                    " is still full: its alarm ends by itself once there is room"},
-          nullptr};
-    }
-    rpc::AlarmMember& alarm = *response->add_alarms();
-    alarm.set_memberid(member.value);
-    alarm.set_alarm(rpc::NOSPACE);
-  }
-  return std::move(answer);
+  const bool disarms = request->action() == rpc::AlarmRequest::DEACTIVATE;
+  return (disarms ? await_room(backend) : kj::READY_NOW)
+      .then([&backend, request = std::move(request)] {
+        const client::MemberStatus told = backend.port.host.status();
+        auto [answer, response] = answer_at<rpc::AlarmResponse>(backend, told.header.revision);
+        for (const client::Condition& each : told.conditions) {
+          if (each.kind != "full" || request->alarm() == rpc::CORRUPT) continue;
+          const base::MemberId member = subject_of(each, told);
+          if (request->memberid() != 0 && request->memberid() != member.value) continue;
+          if (request->action() == rpc::AlarmRequest::DEACTIVATE) {
+            return Answer{{kFailedPrecondition,
+                           "holdfast: " + each.member +
+                               " is still full: its alarm ends by itself once there is room"},
+                          nullptr};
+          }
+          rpc::AlarmMember& alarm = *response->add_alarms();
+          alarm.set_memberid(member.value);
+          alarm.set_alarm(rpc::NOSPACE);
+        }
+        return std::move(answer);
+      });
 }
 
-/// RocksDB gives the room of deleted rows back by itself. So this only refuses whom etcd refuses.
+kj::Promise<Answer> defragmented(Backend& backend) {
+  return await_room(backend).then(
+      [&backend] { return answer_at<rpc::DefragmentResponse>(backend, backend.now()).first; });
+}
+
 kj::Promise<Answer> defragment(Backend& backend, std::unique_ptr<rpc::DefragmentRequest>) {
-  if (!backend.checks_rights())
-    return answer_at<rpc::DefragmentResponse>(backend, backend.now()).first;
+  if (!backend.checks_rights()) return defragmented(backend);
   return read_pages(backend, kv::UsersPages({kv::UsersOperation::Listed::kNothing}))
       .then([&backend](Outcome&& outcome) {
         GrpcStatus status = backend.judge(outcome);
         if (status.is_ok() && !std::get<kv::UsersResult>(outcome.result.results.at(0)).all)
           status = grpc_status_of({base::Code::kPermissionDenied, ""});
-        if (!status.is_ok()) return Answer{std::move(status), nullptr};
-        return answer_at<rpc::DefragmentResponse>(backend, backend.now()).first;
+        return status.is_ok() ? defragmented(backend) : refuse(std::move(status));
       });
 }
 

@@ -71,6 +71,11 @@ struct Method {
   bool waits = false;  // for others, so the answer may take long, and the client may go away first
   std::function<std::unique_ptr<Message>()> request{};  // makes an empty one
   std::function<std::unique_ptr<Call>(Backend& backend, Reply& reply)> begin{};
+
+  /// Whether the client may send more than one message.
+  bool takes_stream() const {
+    return grpc_path == kWatchPath || grpc_path.ends_with("/LeaseKeepAlive");
+  }
 };
 
 /// What a method answers that returns one message. `message` is null if the status is not ok.

@@ -89,8 +89,9 @@ class Port::Impl final : private kj::TaskSet::ErrorHandler {
         [this](std::shared_ptr<net::Socket> socket) { connections_.add(serve(socket)); });
     if (!listener) return listener.status();
     listener_ = std::move(listener).value();
+    if (state_.has_tls) background_.add(readmit_removed(state_.timer, host_));
     if (options_.joins)
-      background_.add(replace_placeholder(loop_, options_.member, options_.initial_cluster));
+      background_.add(replace_placeholder(loop_, host_, options_.member, options_.initial_cluster));
     return base::Status::ok();
   }
 

@@ -20,6 +20,8 @@ struct PortOptions {
   std::string endpoint;  // the client port of the own member
   base::ClusterId cluster;
   base::MemberId member;
+  std::string cluster_token{};
+  std::uint32_t time_scale = 1;
   bool joins = false;  // the member was started with --join
   std::vector<InitialMember> initial_cluster{};
   std::uint32_t max_connections = 4096;

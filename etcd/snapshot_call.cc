@@ -12,6 +12,7 @@
 namespace etcd {
 namespace {
 
+constexpr int kCatchUpAttempts = 3;
 constexpr std::size_t kSectorBytes = 512;
 constexpr std::size_t kDigestBytes = 32;
 constexpr std::size_t kBlobBytes = 256 << 10;  // far below what clients take in one message
@@ -25,8 +26,15 @@ class SnapshotCall final : public Call {
     if (std::exchange(taken_, true)) return;
     task_ = backend_.store->client_api()
                 .then([this](schema::Holdfast::Client member) {
-                  return catch_up(member).then(
-                      [this, member]() mutable { return open(member).attach(kj::cp(member)); });
+                  return catch_up(member, kCatchUpAttempts)
+                      .then([this, member](bool may_save) mutable -> kj::Promise<GrpcStatus> {
+                        if (may_save) return open(member).attach(kj::cp(member));
+                        // After UNAVAILABLE etcdctl would try again without a word.
+                        return GrpcStatus{
+                            kFailedPrecondition,
+                            "holdfast: this member lags behind the cluster, so its snapshot would "
+                            "lack acknowledged writes: save it at another member"};
+                      });
                 })
                 .then([this](GrpcStatus&& end) { reply_.finish(end); },
                       [this](kj::Exception&& exception) {
@@ -41,15 +49,41 @@ class SnapshotCall final : public Call {
  private:
   /// After a linearizable read, this member has every write that was acknowledged. Without a
   /// majority it saves what it has, as etcd does.
-  kj::Promise<void> catch_up(schema::Holdfast::Client& member) {
-    if (!backend_.state.member().has_leader) return kj::READY_NOW;
+  kj::Promise<bool> catch_up(schema::Holdfast::Client member, int attempts) {
+    if (backend_.state.member().leaderless) return nobody_leads();
+    if (attempts == 0) return false;
     auto request = member.submitRequest();
     request.initCalls(1)[0].initRead().initTransaction();
-    return request.send().ignoreResult();
+    return request.send().then([this, member, attempts](auto&& reply) mutable -> kj::Promise<bool> {
+      using base::Code;
+      const auto code = static_cast<Code>(reply.getOutcomes()[0].getCode());
+      if (code == Code::kOk || code == Code::kUnauthenticated) return true;  // open() checks rights
+      const int left = attempts - (backend_.state.member().has_leader ? 1 : 0);
+      return backend_.state.timer.afterDelay(500 * kj::MILLISECONDS)
+          .then([this, member, left]() mutable { return catch_up(member, left); });
+    });
+  }
+
+  /// The client ports of the others may answer, although this member is cut off from its peers.
+  kj::Promise<bool> nobody_leads() {
+    kj::Vector<kj::Promise<bool>> asked;
+    for (const client::PeerStatus& peer : backend_.port.host.status().peers) {
+      if (peer.client_address.empty()) continue;
+      asked.add(client::status(backend_.port.loop, peer.client_address,
+                               Backend::kPeerStatusMs * backend_.port.options.time_scale)
+                    .then([](base::Result<client::MemberStatus>&& told) {
+                      return told && told->leader;
+                    }));
+    }
+    return kj::joinPromises(asked.releaseAsArray()).then([](kj::Array<bool>&& has_leader) {
+      return std::ranges::count(has_leader, true) == 0;
+    });
   }
 
   kj::Promise<GrpcStatus> open(schema::Holdfast::Client& member) {
-    return member.snapshotRequest().send().then([this](auto&& reply) -> kj::Promise<GrpcStatus> {
+    auto request = member.snapshotRequest();
+    request.setMeasure(true);
+    return request.send().then([this](auto&& reply) -> kj::Promise<GrpcStatus> {
       if (reply.getCode() != 0) return refusal(reply);
       snapshot_ = reply.getSnapshot();
       revision_ = base::Revision(reply.getHeader().getRevision());
@@ -65,6 +99,7 @@ class SnapshotCall final : public Call {
       const std::string_view part(bytes.begin(), bytes.size());
       if (base::hash64(part) != reply.getChecksum())
         return GrpcStatus{kInternal, "holdfast: a part of the snapshot fails its checksum"};
+      padded_bytes_ = (reply.getFileBytes() + kSectorBytes - 1) / kSectorBytes * kSectorBytes;
       add(part);
       if (!reply.getDone()) return reply_.drained().then([this] { return read(); });
       add(std::string((kSectorBytes - size_bytes_ % kSectorBytes) % kSectorBytes, '\0'));
@@ -76,14 +111,14 @@ class SnapshotCall final : public Call {
     });
   }
 
-  /// The size of the file is not known before its end. So `remaining_bytes` is a lower bound.
+  /// `remaining_bytes` includes the digest.
   void add(std::string_view bytes) {
     hashes_ = hashes_ && EVP_DigestUpdate(digest_.get(), bytes.data(), bytes.size()) == 1;
     size_bytes_ += bytes.size();
     while (!bytes.empty()) {
       const std::string_view blob = bytes.substr(0, kBlobBytes);
       bytes.remove_prefix(blob.size());
-      send(blob, bytes.size() + kDigestBytes);
+      send(blob, padded_bytes_ - size_bytes_ + bytes.size() + kDigestBytes);
     }
   }
 
@@ -114,7 +149,8 @@ class SnapshotCall final : public Call {
   bool taken_ = false;
   std::optional<schema::Snapshot::Client> snapshot_;
   base::Revision revision_;
-  std::uint64_t size_bytes_ = 0;  // sent so far
+  std::uint64_t size_bytes_ = 0;    // sent so far
+  std::uint64_t padded_bytes_ = 0;  // of all before the digest
   const std::unique_ptr<EVP_MD_CTX, decltype(&EVP_MD_CTX_free)> digest_{EVP_MD_CTX_new(),
                                                                         EVP_MD_CTX_free};
   bool hashes_ = false;  // no call of OpenSSL has failed

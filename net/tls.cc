@@ -25,6 +25,8 @@ using base::Status;
 
 namespace {
 
+constexpr std::string_view kWasRemoved = "' was removed from the cluster";
+
 constexpr const char* kClockHere = "by the clock of this machine it is ";
 
 constexpr int kRecordBytes = 16 << 10;      // the most that a TLS record holds
@@ -519,7 +521,13 @@ std::string Credentials::objection(const Identity& other) const {
   if (revocations_.has_certificate(other.serial)) return whose + "was revoked";
   const bool removed =
       other.is_member && revocations_.has_removed(other.name, token_, loaded_->own.cluster);
-  return removed ? "'" + other.name + "' was removed from the cluster" : "";
+  return removed ? "'" + other.name + std::string(kWasRemoved) : "";
+}
+
+std::string removed_member_in(std::string_view refusal) {
+  if (!refusal.ends_with(kWasRemoved)) return "";
+  refusal.remove_suffix(kWasRemoved.size());
+  return refusal.rfind('\'') == 0 ? std::string(refusal.substr(1)) : "";
 }
 
 void Credentials::note(Dispute about, const std::string& member) const {

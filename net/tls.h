@@ -64,6 +64,9 @@ inline constexpr std::string_view kOnlyOneSpeaksTls("\x15\x03\x01\x00\x02\x02\x4
 bool begins_tls(std::string_view first);
 /// Whether a wrong clock may be the cause of this refusal. It ends when that clock is set right.
 bool may_be_about_clocks(std::string_view refusal);
+/// Whose certificate this side has refused only because its member was removed. Empty: the refusal
+/// has another reason.
+std::string removed_member_in(std::string_view refusal);
 
 class Credentials;
 

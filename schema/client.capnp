@@ -85,10 +85,11 @@ interface Holdfast {
   # cleared. `on` false: the fault `name` ends. With an empty name, `clear` ends all faults, and
   # without `clear` nothing changes.
 
-  snapshot @3 () -> (code :UInt16, detail :Text, header :Header, snapshot :Snapshot);
+  snapshot @3 (measure :Bool) -> (code :UInt16, detail :Text, header :Header, snapshot :Snapshot);
   # Freezes this member's state as it is now, to be read as a file. To get everything that was
   # acknowledged so far, make a linearizable read at this member first. A member keeps at most four
-  # frozen states, and drops one that was not read for a minute.
+  # frozen states, and drops one that was not read for a minute. `measure`: it first goes through the
+  # state to learn `fileBytes`, and returns empty parts meanwhile.
 
   health @4 () -> (json :Text);
   # The same JSON as HTTP's /health?verbose: what is wrong with this member and the others, what
@@ -185,7 +186,8 @@ interface WatchReceiver {
 interface Snapshot {
   # The bytes of a snapshot file (storage/snapshot_file.h), as `holdfast snapshot save` writes it.
   # The member drops the frozen state when the client releases this capability.
-  read @0 () -> (code :UInt16, detail :Text, data :Data, checksum :UInt64, done :Bool);
+  read @0 () -> (code :UInt16, detail :Text, data :Data, checksum :UInt64, done :Bool,
+                 fileBytes :UInt64);
   # Returns the next part of the file, about 1 MiB. `checksum` is the XXH3-64 of `data`. `done`: the
   # file ends with this part. One call at a time; cancelling a call ends the snapshot.
 }

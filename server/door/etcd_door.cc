@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "client/endpoint_metrics.h"
+#include "net/revocations.h"
+#include "net/tls.h"
 #include "server/door/etcd_store.h"
 #include "server/door/wire.h"
 #include "server/status/etcd_figures.h"
@@ -35,7 +37,10 @@ etcd::PortOptions port_options(const Config& config, std::uint16_t client_port) 
       .endpoint = net::Address{everywhere ? "127.0.0.1" : host, client_port}.to_string(),
       .cluster = config.cluster,
       .member = config.self,
+      .cluster_token = config.cluster_token,
+      .time_scale = config.time_scale,
       .joins = config.join};
+  if (options.listen.host == "0.0.0.0") options.listen.host = "::";  // IPv6 too, as in etcd
   for (const MemberConfig& each : config.members) {
     options.initial_cluster.push_back(
         {each.id, each.name, each.peer.to_string(), each.client_address});
@@ -65,6 +70,25 @@ etcd::MemberView EtcdDoor::view() const {
 
 client::MemberStatus EtcdDoor::status() const {
   return status_of(parts_.shared, parts_.http_address, true);
+}
+
+std::vector<client::Member> EtcdDoor::members() const {
+  return members_of(parts_.shared.board.read()->replica.core.configuration, parts_.shared);
+}
+
+bool EtcdDoor::was_removed(base::MemberId member) const {
+  return net::Revocations(parts_.shared.board.read()->replica.core.configuration.revoked)
+      .has_member(member);
+}
+
+std::string EtcdDoor::removed_member_at(const client::Member& member) const {
+  const auto status = parts_.shared.board.read();
+  const auto reach = status->reach.find(member.id);
+  if (reach == status->reach.end()) return "";
+  for (const net::peer::DialFailure& each : reach->second.failures) {
+    if (each.address.to_string() == member.peer_address) return net::removed_member_in(each.reason);
+  }
+  return "";
 }
 
 etcd::Page EtcdDoor::page(const std::string& url) const {

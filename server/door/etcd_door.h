@@ -18,6 +18,9 @@ class EtcdDoor final : private etcd::Host {
  private:
   etcd::MemberView view() const override;
   client::MemberStatus status() const override;
+  std::vector<client::Member> members() const override;
+  bool was_removed(base::MemberId member) const override;
+  std::string removed_member_at(const client::Member& member) const override;
   bool checks_rights() const override { return parts_.shared.rights.read()->enabled; }
   std::string forwarding_error() const override { return parts_.pipeline.forwarder().error(); }
   etcd::Page page(const std::string& url) const override;

@@ -75,12 +75,13 @@ Status SnapshotExports::admit() const {
 }
 
 kj::Promise<void> SnapshotExports::open(Opening::Context context, Caller caller) {
-  return Opening::begin(context, [this, caller = std::move(caller)](Opening call) {
-    freeze(std::move(call), caller);
+  const bool measure = context.getParams().getMeasure();
+  return Opening::begin(context, [this, measure, caller = std::move(caller)](Opening call) {
+    freeze(std::move(call), caller, measure);
   });
 }
 
-void SnapshotExports::freeze(Opening call, Caller caller) {
+void SnapshotExports::freeze(Opening call, Caller caller, bool measure) {
   if (const Status status = admit(); !status.is_ok()) {
     audit(shared_.lines, caller, {kAuditedSnapshot}, status);
     return call.answer([&](auto results) { refuse(status, results); });
@@ -92,9 +93,11 @@ void SnapshotExports::freeze(Opening call, Caller caller) {
   added->caller = std::move(caller);
   added->used_ms = base::boot_ms();
   exports_.emplace(id, std::move(added));
-  state_.apply.freeze([id, post = post_, cluster = shared_.config.cluster,
+  state_.apply.freeze([id, measure, post = post_, cluster = shared_.config.cluster,
                        member = shared_.config.self](kv::StateSnapshot frozen) {
-    post({id, std::make_shared<Source>(std::move(frozen), cluster, member, base::wall_ms())});
+    auto source = std::make_shared<Source>(std::move(frozen), cluster, member, base::wall_ms());
+    if (measure) source->measure_first();
+    post({id, std::move(source)});
   });
 }
 
@@ -165,6 +168,7 @@ void SnapshotExports::done(SnapshotExportDone done) {
     results.setData(kj::arrayPtr(reinterpret_cast<const kj::byte*>(data.data()), data.size()));
     results.setChecksum(base::hash64(data));
     results.setDone(part->done);
+    results.setFileBytes(part->file_bytes);
   });
 }
 

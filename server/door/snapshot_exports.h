@@ -73,7 +73,7 @@ class SnapshotExports {
   using Reading = OpenCall<schema::Snapshot::ReadParams, schema::Snapshot::ReadResults>;
 
   base::Status admit() const;
-  void freeze(Opening call, Caller caller);
+  void freeze(Opening call, Caller caller, bool measure);
   void opened(std::uint64_t id, Export& each);
   kj::Promise<void> read(std::uint64_t id, Reading::Context context);
   void drop(std::uint64_t id);

@@ -57,8 +57,8 @@ std::string token_hash(const std::string& token) {
 std::optional<kv::LogIn> login_renewal(const Shared& shared, const kv::Author& author,
                                        const std::string& hash) {
   const kv::Position position = shared.board.read()->replica.position;
-  if (age_ms(*shared.rights.read(), author, hash, position).value_or(0) <= kv::kLoginLastsMs / 2)
-    return std::nullopt;
+  const std::uint64_t age = age_ms(*shared.rights.read(), author, hash, position).value_or(0);
+  if (age <= kv::kLoginLastsMs / 2 || age > kv::kLoginLastsMs) return std::nullopt;
   return kv::LogIn{author.user, author.password_set, hash};
 }
 

@@ -16,7 +16,7 @@ std::optional<base::Result<kv::Author>> find_login(const Shared& shared, const s
 /// What the state knows of a token.
 std::string token_hash(const std::string& token);
 /// The entry that gives a token in use another day: the same login once more. nullopt: it has more
-/// than half a day left, or has made room for newer ones.
+/// than half a day left, has expired, or has made room for newer ones.
 std::optional<kv::LogIn> login_renewal(const Shared& shared, const kv::Author& author,
                                        const std::string& hash);
 

@@ -1,10 +1,15 @@
 // What backup jobs, operators, alerts and long-lived clients do at the etcd port.
 #include <gtest/gtest.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
+#include <filesystem>
 #include <nlohmann/json.hpp>
+#include <sstream>
 #include <string>
 #include <vector>
 
+#include "base/random.h"
 #include "tests/cluster/etcd.h"
 #include "tests/cluster/nodes.h"
 #include "tests/cluster/socket.h"
@@ -16,8 +21,9 @@ class EtcdOperators : public testing::Test {
  protected:
   using Json = nlohmann::json;
 
-  explicit EtcdOperators(std::size_t members = 1)
-      : nodes_(members, {}, [](Nodes& made) { made.members().options().etcd = true; }) {}
+  explicit EtcdOperators(std::size_t members = 1, std::vector<std::string> flags = {})
+      : nodes_(members, std::move(flags),
+               [](Nodes& made) { made.members().options().etcd = true; }) {}
   void SetUp() override { ASSERT_TRUE(nodes_.wait_ready()); }
 
   std::uint16_t port(std::size_t i = 0) { return nodes_.members().node(i).etcd_port; }
@@ -31,6 +37,15 @@ class EtcdOperators : public testing::Test {
     const Ended ended =
         run({"curl", "--silent", "--header", "Authorization: " + token, "--data", body, url});
     return ended.out.empty() ? Json::object() : Json::parse(ended.out);
+  }
+  /// The body of a call about this member.
+  std::string id_of(std::size_t i) {
+    return Json{{"ID", nodes_.await_status(i).header.member.value}}.dump();
+  }
+  void inject(std::size_t at, std::vector<std::string> words) {
+    words.insert(words.begin(), {"--endpoints", nodes_.client_address(at), "fault"});
+    const Ended ended = nodes_.holdfast(words);
+    ASSERT_EQ(ended.exit_code, 0) << ended.err;
   }
   static bool has(const std::string& text, const std::string& part) {
     return text.find(part) != std::string::npos;
@@ -114,7 +129,7 @@ TEST_F(EtcdOperators, AFewKeysAreSelectedFromMoreThanAnAnswerHolds) {
 }
 
 TEST_F(EtcdOperators, ATokenEndsAfterADayUnlessItIsUsed) {
-  for (const char* user : {"root", "idle"}) {
+  for (const char* user : {"root", "idle", "late"}) {
     ASSERT_EQ(etcdctl({"user", "add", user + std::string(":pw")}).exit_code, 0);
     ASSERT_EQ(etcdctl({"user", "grant-role", user, "root"}).exit_code, 0);
   }
@@ -123,24 +138,33 @@ TEST_F(EtcdOperators, ATokenEndsAfterADayUnlessItIsUsed) {
     return post(0, "auth/authenticate", R"({"password":"pw","name":")" + user + "\"}")
         .value("token", "");
   };
-  const std::string used = log_in("root"), unused = log_in("idle");
+  const std::string used = log_in("root"), unused = log_in("idle"), late = log_in("late");
   const auto put = [&](const std::string& token) {
     return post(0, "kv/put", R"({"key":"aw=="})", token).value("message", "ok");
   };
   ASSERT_EQ(put(used), "ok");
+  ASSERT_EQ(put(late), "ok");
+  const auto time_ms = [&] { return nodes_.await_status(0).header.time.milliseconds(); };
+  ASSERT_TRUE(wait_until([&] { return time_ms() > 0; }));
   for (const char* by : {"by=13h", "by=26h"}) {
+    const std::uint64_t before_ms = time_ms();
     const Ended set = run({holdfast_path(), "--user", "root", "fault", "clock-ahead", by},
                           {nodes_.environment(), "HOLDFAST_PASSWORD=pw"});
     ASSERT_EQ(set.exit_code, 0) << set.err;
-    ASSERT_EQ(put(used), "ok");
-    (void)wait_until(1200, [] { return false; });  // the leader looks at a token once a second
+    ASSERT_TRUE(wait_until([&] { return time_ms() > before_ms + 3'600'000; }));
     for (int i = 0; i < 2; ++i) ASSERT_EQ(put(used), "ok");
   }
-  nodes_.kill(0);  // and with it all connections that have shown the token
+  for (int i = 0; i < 2; ++i) put(late);  // this member still knows it, and must not renew it
+  nodes_.kill(0);                         // and with it all connections that have shown the token
   nodes_.start(0);
   ASSERT_TRUE(nodes_.wait_ready());
   EXPECT_EQ(put(used), "ok");
+  ASSERT_TRUE(wait_until([&] {
+    const auto status = nodes_.await_status(0);
+    return status.header.applied == status.last;
+  }));
   EXPECT_EQ(put(unused), "etcdserver: invalid auth token");
+  EXPECT_EQ(put(late), "etcdserver: invalid auth token");
 }
 
 class EtcdOperatorsOfThree : public EtcdOperators {
@@ -170,6 +194,155 @@ TEST_F(EtcdOperatorsOfThree, AfterAFailoverAnIdlePortHasTheNewTermAndNoErrors) {
     return status && status->ready && !status->conditions.empty() &&
            !post(idle, "maintenance/status").contains("errors");
   })) << post(idle, "maintenance/status");
+}
+
+TEST_F(EtcdOperators, ASnapshotSaysHowMuchIsLeft) {
+  for (const char* key : {"a", "b", "c"})
+    ASSERT_EQ(etcdctl({"put", key}, std::string(1'000'000, 'v')).exit_code, 0);
+  std::istringstream lines(
+      run({"curl", "--silent", "--data", "{}",
+           nodes_.members().node(0).etcd_endpoint() + "/v3/maintenance/snapshot"})
+          .out);
+  std::uint64_t sent = 0, total = 0;
+  for (std::string line; std::getline(lines, line);) {
+    const Json part = Json::parse(line).at("result");
+    sent += (part.value("blob", "").find_last_not_of('=') + 1) * 3 / 4;
+    const std::uint64_t left = std::stoull(part.value("remaining_bytes", "0"));
+    if (total == 0) total = sent + left;
+    ASSERT_EQ(sent + left, total);
+  }
+  EXPECT_EQ(sent, total);
+  EXPECT_GT(total, 3'000'000u);
+}
+
+TEST_F(EtcdOperators, ARestoreBelongsToTheOwnerOfItsParent) {
+  const std::string file = scratch_.path() + "/backup", parent = scratch_.path() + "/service";
+  ASSERT_EQ(etcdctl({"snapshot", "save", file}).exit_code, 0);
+  ASSERT_EQ(::mkdir(parent.c_str(), 0700), 0);
+  const uid_t owner = ::chown(parent.c_str(), 65534, 65534) == 0 ? 65534 : ::geteuid();
+  ASSERT_EQ(
+      nodes_
+          .holdfast({"snapshot", "restore", file, "--data-dir", parent + "/n1", "--name", "n1",
+                     "--cluster-token", "next", "--initial-cluster", nodes_.initial_cluster()})
+          .exit_code,
+      0);
+  for (const auto& each : std::filesystem::recursive_directory_iterator(parent)) {
+    struct stat found {};
+    ASSERT_EQ(::stat(each.path().c_str(), &found), 0);
+    ASSERT_EQ(found.st_uid, owner) << each.path();
+  }
+}
+
+TEST_F(EtcdOperators, AJsonStreamTakesSeveralRequests) {
+  const std::string answers =
+      run({"curl", "--silent", "--http1.0", "--data", R"({"ID":7} {"ID":8})",
+           nodes_.members().node(0).etcd_endpoint() + "/v3/lease/keepalive"})
+          .out;
+  EXPECT_TRUE(has(answers, R"("ID":"7")") && has(answers, R"("ID":"8")") &&
+              answers.ends_with("}}\n"))
+      << answers;
+  EXPECT_EQ(post(0, "kv/put", R"({"key":"aw=="} {"key":"bA=="})").value("code", 0), 3);
+}
+
+/// kubeadm promotes a learner by the id that it got when it added it.
+TEST_F(EtcdOperators, TheOnlyMemberIsReplacedByALearner) {
+  const std::size_t joined = nodes_.join();
+  const Json request = {{"peerURLs", {"http://" + nodes_.peer_address(joined)}},
+                        {"isLearner", true}};
+  const Json id = {{"ID", post(0, "cluster/member/add", request.dump()).at("member").at("ID")}};
+  ASSERT_TRUE(wait_until([&] {
+    return http_get(port(joined), "/readyz?exclude=non_learner").code == 200 &&
+           !has(etcdctl({"member", "list"}).out, "unstarted");
+  }));
+  EXPECT_EQ(http_get(port(joined), "/readyz").code, 503);
+  Json promoted;
+  ASSERT_TRUE(wait_until([&] {
+    promoted = post(0, "cluster/member/promote", id.dump());
+    return !has(promoted.value("message", ""), "in sync");
+  }));
+  ASSERT_TRUE(promoted.contains("members") && !has(promoted.dump(), "isLearner")) << promoted;
+  const Json removed = post(joined, "cluster/member/remove", id_of(0));
+  EXPECT_EQ(removed.value("members", Json()).size(), 1u) << removed;
+}
+
+TEST_F(EtcdOperatorsOfThree, AnAddAtTheAddressOfARemovedMemberNamesNobody) {
+  const std::string id = id_of(2), url = "http://" + nodes_.peer_address(2);
+  nodes_.kill(2);
+  ASSERT_TRUE(nodes_.wait_ready());
+  ASSERT_TRUE(post(0, "cluster/member/remove", id).contains("members"));
+  ASSERT_TRUE(wait_until([&] { return nodes_.await_status(0).peers.size() == 1; }));
+  ASSERT_EQ(etcdctl({"member", "add", "n4", "--peer-urls", url}).exit_code, 0);
+  EXPECT_TRUE(has(etcdctl({"member", "list"}).out, "unstarted, , " + url));
+  EXPECT_TRUE(wait_until([&] {
+    return has(nodes_.holdfast({"health"}).out, "unreachable  " + nodes_.peer_address(2));
+  }));
+}
+
+TEST_F(EtcdOperatorsOfThree, WithoutAMajorityAMemberStillListsAndSaves) {
+  ASSERT_TRUE(nodes_.wait_caught_up());
+  nodes_.kill(2);
+  ASSERT_TRUE(nodes_.wait_ready());
+  const Json refused = post(0, "cluster/member/remove", id_of(1));
+  EXPECT_EQ(refused.value("code", 0), 14);
+  EXPECT_EQ(refused.value("message", ""), "etcdserver: unhealthy cluster");
+  nodes_.kill(1);
+  EXPECT_EQ(etcdctl({"snapshot", "save", scratch_.path() + "/backup"}).exit_code, 0);
+  EXPECT_EQ(post(0, "cluster/member/list").value("members", Json()).size(), 3u);
+}
+
+TEST_F(EtcdOperatorsOfThree, AMemberThatLagsSavesNoSnapshotAndBlamesNoDisk) {
+  ASSERT_TRUE(nodes_.wait_caught_up());
+  inject(0, {"stall-apply"});
+  ASSERT_EQ(nodes_.holdfast({"put", "k", "v"}).exit_code, 0);
+  const Ended saved = etcdctl({"snapshot", "save", scratch_.path() + "/backup"});
+  EXPECT_TRUE(saved.exit_code != 0 && has(saved.err, "lags behind")) << saved.err;
+  EXPECT_TRUE(wait_until([&] {
+    return has(nodes_.holdfast({"health", "n1"}).out, "not healthy  disk healthy");
+  }));
+}
+
+TEST_F(EtcdOperators, AFounderThatLostItsDiskHearsTheCure) {
+  for (int added = 0; added < 2; ++added) {
+    const std::size_t i = nodes_.join();
+    ASSERT_EQ(
+        nodes_
+            .holdfast({"member", "add", nodes_.name(i), "--peer-address", nodes_.peer_address(i),
+                       "--client-address", nodes_.client_address(i), "--wait"})
+            .exit_code,
+        0);
+  }
+  ASSERT_EQ(nodes_.holdfast({"put", "k", "v"}).exit_code, 0);
+  ASSERT_TRUE(nodes_.wait_caught_up());
+  nodes_.kill(0);
+  std::filesystem::remove_all(nodes_.data_dir(0));
+  nodes_.let_know(0, 1);
+  nodes_.await_leader();
+  nodes_.start(0);
+  ASSERT_TRUE(wait_until([&] { return has(nodes_.await_status(0).reason, "member replace n1"); }));
+  ASSERT_EQ(nodes_.holdfast({"member", "replace", "n1"}).exit_code, 0);
+  EXPECT_TRUE(wait_until([&] {
+    if (!nodes_.runs(0)) nodes_.start(0);  // it ends to discard a log of its own
+    return post(0, "kv/range", R"({"key":"aw==","serializable":true})").contains("kvs") &&
+           http_get(port(), "/readyz").code == 200;
+  })) << nodes_.last_words();
+}
+
+class EtcdQuota : public EtcdOperators {
+ protected:
+  EtcdQuota() : EtcdOperators(1, {"--quota-bytes", "16777216"}) {}
+};
+
+TEST_F(EtcdQuota, TheUsualStepsEndTheAlarm) {
+  base::Random random(1);
+  std::string value(1 << 20, '\0');
+  for (char& each : value) each = static_cast<char>(random.between(1, 255));
+  ASSERT_TRUE(wait_until([&] { return has(etcdctl({"put", "k"}, value).err, "space exceeded"); }));
+  ASSERT_TRUE(wait_until([&] { return has(etcdctl({"alarm", "list"}).out, "NOSPACE"); }));
+  const std::string revision = post(0, "kv/range", R"({"key":"YQ=="})").at("header").at("revision");
+  using Words = std::vector<std::string>;
+  for (const Words& step : {Words{"compact", revision}, Words{"defrag"}, Words{"alarm", "disarm"},
+                            Words{"put", "k", "v"}})
+    EXPECT_EQ(etcdctl(step).exit_code, 0) << step[0];
 }
 
 }  // namespace

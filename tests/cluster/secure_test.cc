@@ -393,5 +393,30 @@ TEST_F(Secure, HandshakesThatFailNowAndThenAreNoticed) {
   })) << health.out;
 }
 
+TEST_F(Secure, EtcdctlBringsARemovedMemberBackUnderItsName) {
+  nodes_->kill(2);
+  std::filesystem::remove_all(nodes_->data_dir(2));
+  ASSERT_EQ(nodes_->holdfast({"member", "remove", "n3"}).exit_code, 0);
+  for (const std::size_t i : {0, 1})
+    ASSERT_TRUE(nodes_->wait_logged(i, "these certificates are refused"));
+  const std::string own = certs_ + "/alice/";
+  const auto member = [&](std::vector<std::string> words) {
+    words.insert(words.begin(), {"--cacert", own + "ca.crt", "--cert", own + "tls.crt", "--key",
+                                 own + "tls.key", "member"});
+    return etcdctl(nodes_->members().node(0).etcd_endpoint(), words);
+  };
+  ASSERT_EQ(member({"add", "n3", "--peer-urls", "https://" + nodes_->peer_address(2)}).exit_code,
+            0);
+  nodes_->let_join(2);
+  nodes_->start(2);
+  std::string list;
+  EXPECT_TRUE(wait_until([&] {
+    list = member({"list"}).out;
+    return list.find("unstarted") == std::string::npos &&
+           list.find(nodes_->members().node(2).etcd_endpoint() + ", false") != std::string::npos;
+  })) << list
+      << nodes_->last_words();
+}
+
 }  // namespace
 }  // namespace cluster

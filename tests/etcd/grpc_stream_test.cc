@@ -126,7 +126,7 @@ TEST_F(GrpcStreamTest, RefusesWhatItCannotRead) {
     return stream->finished() ? stream->status().code : -1;
   };
   EXPECT_EQ(code_after(framed("key", 1), false), kInternal) << "compressed, but by nothing";
-  EXPECT_EQ(code_after(std::string("\0\x7f\xff\xff\xff", 5), false), kInvalidArgument) << "large";
+  EXPECT_EQ(code_after(std::string("\0\x7f\xff\xff\xff", 5), false), kResourceExhausted) << "large";
   EXPECT_EQ(code_after(std::string("\0\0\0\0\x02\x0a\x05", 7), false), kInternal) << "no message";
   EXPECT_EQ(code_after(framed("key").substr(0, 7), true), kInternal) << "cut off";
   EXPECT_EQ(code_after(framed("key").substr(0, 7), false), -1) << "the rest may still come";
@@ -154,7 +154,7 @@ TEST_F(GrpcStreamTest, InflatesGzipUpToTheLimitOfARequest) {
   EXPECT_EQ(code_of(whole + "more"), kInternal);
   EXPECT_EQ(code_of(""), kInternal);
   EXPECT_EQ(code_of(whole, "snappy"), kUnimplemented);
-  EXPECT_EQ(code_of(gzipped(std::string(PortState::kRequestBytes + 1, 'x'))), kInvalidArgument);
+  EXPECT_EQ(code_of(gzipped(std::string(PortState::kRequestBytes + 1, 'x'))), kResourceExhausted);
 }
 
 TEST_F(GrpcStreamTest, RefusesAtOnceWhoRequiresALeaderWhileThereIsNone) {

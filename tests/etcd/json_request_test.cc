@@ -53,5 +53,27 @@ TEST(JsonRequest, AnOperandOfAnotherTargetIsRefused) {
   EXPECT_EQ(code(R"("create_revision":0)"), kOk);
 }
 
+TEST(JsonRequest, ABodyIsCutBetweenItsRequests) {
+  using Texts = std::vector<std::string>;
+  for (const Texts& requests :
+       {Texts{""}, Texts{R"({"a":["}\"}\\"]})", "\n{b:'}'}", "{}"}, Texts{"{}", "]x"}}) {
+    std::string body;
+    for (const std::string& each : requests) body += each;
+    Texts texts;
+    EXPECT_TRUE(split_json_requests(body, texts).is_ok());
+    EXPECT_EQ(texts, requests);
+  }
+}
+
+TEST(JsonRequest, VeryManyValuesAreRefusedBeforeTheyAreParsed) {
+  for (const char* value : {"0,", "[", "{}", "\"a\":1,"}) {
+    std::string body;
+    for (int i = 0; i < 100'000; ++i) body += value;
+    std::vector<std::string> texts;
+    EXPECT_EQ(split_json_requests(body, texts).code, kInvalidArgument) << value;
+    EXPECT_TRUE(split_json_requests("{a:'" + body + "'}", texts).is_ok()) << value;
+  }
+}
+
 }  // namespace
 }  // namespace etcd

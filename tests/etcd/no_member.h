@@ -20,6 +20,9 @@ class NoMember final : private Host, private kj::TaskSet::ErrorHandler {
  private:
   MemberView view() const override { return {}; }
   client::MemberStatus status() const override { return {}; }
+  std::vector<client::Member> members() const override { return {}; }
+  bool was_removed(base::MemberId) const override { return false; }
+  std::string removed_member_at(const client::Member&) const override { return ""; }
   bool checks_rights() const override { return false; }
   std::string forwarding_error() const override { return ""; }
   Page page(const std::string&) const override { return {}; }
