@@ -81,14 +81,12 @@ class SnapshotCall final : public Call {
   }
 
   kj::Promise<GrpcStatus> open(schema::Holdfast::Client& member) {
-    auto request = member.snapshotRequest();
-    request.setMeasure(true);
-    return request.send().then([this](auto&& reply) -> kj::Promise<GrpcStatus> {
+    return member.snapshotRequest().send().then([this](auto&& reply) -> kj::Promise<GrpcStatus> {
       if (reply.getCode() != 0) return refusal(reply);
       snapshot_ = reply.getSnapshot();
       revision_ = base::Revision(reply.getHeader().getRevision());
       hashes_ = digest_ != nullptr && EVP_DigestInit(digest_.get(), EVP_sha256()) == 1;
-      return read();
+      return snapshot_->measureRequest().send().then([this](auto&&) { return read(); });
     });
   }
 

@@ -85,11 +85,10 @@ interface Holdfast {
   # cleared. `on` false: the fault `name` ends. With an empty name, `clear` ends all faults, and
   # without `clear` nothing changes.
 
-  snapshot @3 (measure :Bool) -> (code :UInt16, detail :Text, header :Header, snapshot :Snapshot);
+  snapshot @3 () -> (code :UInt16, detail :Text, header :Header, snapshot :Snapshot);
   # Freezes this member's state as it is now, to be read as a file. To get everything that was
   # acknowledged so far, make a linearizable read at this member first. A member keeps at most four
-  # frozen states, and drops one that was not read for a minute. `measure`: it first goes through the
-  # state to learn `fileBytes`, and returns empty parts meanwhile.
+  # frozen states, and drops one that was not read for a minute.
 
   health @4 () -> (json :Text);
   # The same JSON as HTTP's /health?verbose: what is wrong with this member and the others, what
@@ -190,6 +189,10 @@ interface Snapshot {
                  fileBytes :UInt64);
   # Returns the next part of the file, about 1 MiB. `checksum` is the XXH3-64 of `data`. `done`: the
   # file ends with this part. One call at a time; cancelling a call ends the snapshot.
+
+  measure @1 () -> ();
+  # Before the first `read`: asks for `fileBytes`. The member goes through the state twice then, and
+  # the parts of the first pass are empty.
 }
 
 struct Call {

@@ -36,6 +36,7 @@ struct SnapshotExports::Export {
   Caller caller;                   // who asked for it
   std::optional<Reading> reading;  // the read() that waits for its part
   std::uint64_t used_ms = 0;       // when it was last used, on the boot-time clock
+  bool begun = false;              // the disk thread has the source
 };
 
 class SnapshotExports::Capability final : public Cancellable<schema::Snapshot> {
@@ -48,6 +49,11 @@ class SnapshotExports::Capability final : public Cancellable<schema::Snapshot> {
   kj::Promise<void> read(ReadContext context) override {
     KJ_REQUIRE(*owner_ != nullptr, "the door is closed");
     return (*owner_)->read(id_, context);
+  }
+  kj::Promise<void> measure(MeasureContext) override {
+    KJ_REQUIRE(*owner_ != nullptr, "the door is closed");
+    (*owner_)->measure(id_);
+    return kj::READY_NOW;
   }
 
  private:
@@ -75,13 +81,12 @@ Status SnapshotExports::admit() const {
 }
 
 kj::Promise<void> SnapshotExports::open(Opening::Context context, Caller caller) {
-  const bool measure = context.getParams().getMeasure();
-  return Opening::begin(context, [this, measure, caller = std::move(caller)](Opening call) {
-    freeze(std::move(call), caller, measure);
+  return Opening::begin(context, [this, caller = std::move(caller)](Opening call) {
+    freeze(std::move(call), caller);
   });
 }
 
-void SnapshotExports::freeze(Opening call, Caller caller, bool measure) {
+void SnapshotExports::freeze(Opening call, Caller caller) {
   if (const Status status = admit(); !status.is_ok()) {
     audit(shared_.lines, caller, {kAuditedSnapshot}, status);
     return call.answer([&](auto results) { refuse(status, results); });
@@ -93,11 +98,9 @@ void SnapshotExports::freeze(Opening call, Caller caller, bool measure) {
   added->caller = std::move(caller);
   added->used_ms = base::boot_ms();
   exports_.emplace(id, std::move(added));
-  state_.apply.freeze([id, measure, post = post_, cluster = shared_.config.cluster,
+  state_.apply.freeze([id, post = post_, cluster = shared_.config.cluster,
                        member = shared_.config.self](kv::StateSnapshot frozen) {
-    auto source = std::make_shared<Source>(std::move(frozen), cluster, member, base::wall_ms());
-    if (measure) source->measure_first();
-    post({id, std::move(source)});
+    post({id, std::make_shared<Source>(std::move(frozen), cluster, member, base::wall_ms())});
   });
 }
 
@@ -130,11 +133,19 @@ void SnapshotExports::opened(std::uint64_t id, Export& each) {
   });
 }
 
+void SnapshotExports::measure(std::uint64_t id) {
+  const auto at = exports_.find(id);
+  KJ_REQUIRE(at != exports_.end() && !at->second->begun,
+             "measure a snapshot before its first read");
+  at->second->source->measure_first();
+}
+
 kj::Promise<void> SnapshotExports::read(std::uint64_t id, Reading::Context context) {
   const auto at = exports_.find(id);
   KJ_REQUIRE(at != exports_.end(), "nobody has read this snapshot for too long: begin anew");
   Export& each = *at->second;
   KJ_REQUIRE(!each.reading && each.source != nullptr, "one part at a time");
+  each.begun = true;
   return Reading::begin(context, [this, id, &each](Reading call) {
     call.when_given_up([this, id] { drop(id); });
     each.reading.emplace(std::move(call));

@@ -73,9 +73,10 @@ class SnapshotExports {
   using Reading = OpenCall<schema::Snapshot::ReadParams, schema::Snapshot::ReadResults>;
 
   base::Status admit() const;
-  void freeze(Opening call, Caller caller, bool measure);
+  void freeze(Opening call, Caller caller);
   void opened(std::uint64_t id, Export& each);
   kj::Promise<void> read(std::uint64_t id, Reading::Context context);
+  void measure(std::uint64_t id);
   void drop(std::uint64_t id);
 
   const Shared& shared_;

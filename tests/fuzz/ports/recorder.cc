@@ -85,6 +85,16 @@ void use_library(const std::string& endpoint) {
   wait(client.close_session());
 }
 
+std::unique_ptr<net::RpcClient> connect(net::Loop& loop, const std::string& endpoint) {
+  std::unique_ptr<net::RpcClient> rpc;
+  (void)loop.wait(net::dial(loop, net::parse_address(endpoint).value(), 5000)
+                      .then([&](std::shared_ptr<net::Socket> socket) {
+                        rpc = net::RpcClient::make(loop, std::move(socket), {});
+                      }),
+                  kWaitMs);
+  return rpc;
+}
+
 void use_tools(const std::string& endpoint) {
   net::Loop loop;
   const auto wait = [&](auto promise) { (void)loop.wait(promise.ignoreResult(), kWaitMs); };
@@ -96,16 +106,12 @@ void use_tools(const std::string& endpoint) {
   client::SnapshotRequest request;
   request.write = [](std::string_view) { return base::Status::ok(); };
   wait(client::snapshot(loop, endpoint, std::move(request)));
-}
-
-std::unique_ptr<net::RpcClient> connect(net::Loop& loop, const std::string& endpoint) {
-  std::unique_ptr<net::RpcClient> rpc;
-  (void)loop.wait(net::dial(loop, net::parse_address(endpoint).value(), 5000)
-                      .then([&](std::shared_ptr<net::Socket> socket) {
-                        rpc = net::RpcClient::make(loop, std::move(socket), {});
-                      }),
-                  kWaitMs);
-  return rpc;
+  if (const auto rpc = connect(loop, endpoint)) {
+    auto opened = rpc->bootstrap().castAs<schema::Holdfast>().snapshotRequest().send();
+    (void)loop.wait(
+        opened.getSnapshot().measureRequest().send().then([](auto&&) {}, [](kj::Exception&&) {}),
+        5000);
+  }
 }
 
 /// Makes the calls that use_library() does not cause. The client library uses other calls instead,
