@@ -56,10 +56,12 @@ class UndoVerb final : public Verb {
   explicit UndoVerb(CLI::App& app) : app_(app) {
     app.add_option("--prefix", prefix_, "undo the changes of keys that begin with this; '': all")
         ->required();
-    app.add_option("--to", to_,
-                   "the state to go back to: a revision, -10m, 2026-11-30T05:00:00Z, or seconds "
-                   "since 1970")
-        ->required();
+    CLI::Option* to = app.add_option(
+        "--to", to_,
+        "the state to go back to: a revision, -10m, 2026-11-30T05:00:00Z, or seconds "
+        "since 1970");
+    app.add_option("--to-rev", plan_.to.value, "in place of --to: a revision, and never a time")
+        ->excludes(to);
     app.add_option("--from", from_,
                    "undo only changes up to this revision, and keep later writes (default: now)");
     app.add_flag("--delete-newer", plan_.delete_newer, "also delete keys that --to did not have");
@@ -117,6 +119,10 @@ class UndoVerb final : public Verb {
  private:
   /// A number may be a revision and a time. Only the cluster can tell which.
   base::Status parse_to() {
+    if (app_.count("--to-rev") != 0)
+      return plan_.to ? base::Status() : bad("--to-rev: revisions begin at 1");
+    if (app_.count("--to") == 0)
+      return bad("name the state to go back to: --to -10m, or --to-rev REVISION");
     constexpr std::uint64_t kFirstSeconds = 1'000'000'000;  // in the year 2001
     const std::string text(base::trimmed(to_));
     const char* end = text.data() + text.size();
@@ -180,15 +186,33 @@ class UndoVerb final : public Verb {
 
   base::Status write(const UndoCalls& calls) {
     began_ = true;
+    const bool redraws = !json_ && ::isatty(STDERR_FILENO) != 0;
     std::uint64_t shown_ms = base::boot_ms();
-    return undo_keys(calls, plan_, UndoStep::kWrite, [&](UndoFate fate, const std::string& key) {
-      done_.add(fate, key);
-      if (json_ || base::boot_ms() < shown_ms + 1000) return;
+    const auto show = [&] {
       shown_ms = base::boot_ms();
-      print(stderr,
-            "changed " + std::to_string(done_.writes()) + " of " + keys(planned_.writes()) + "\n",
-            kExitOk);
-    });
+      // print() would escape the carriage return.
+      (void)std::fprintf(stderr, redraws ? "\r%s" : "%s\n", progress(redraws).c_str());
+    };
+    base::Status status =
+        undo_keys(calls, plan_, UndoStep::kWrite, [&](UndoFate fate, const std::string& key) {
+          done_.add(fate, key);
+          if (!json_ && base::boot_ms() >= shown_ms + (redraws ? 100 : 1000)) show();
+        });
+    if (redraws) {
+      show();
+      print(stderr, "\n", kExitOk);
+    }
+    return status;
+  }
+
+  /// Requires: the plan has writes.
+  std::string progress(bool with_bar) const {
+    constexpr std::uint64_t kWidth = 30;
+    const std::uint64_t filled = std::min(kWidth, kWidth * done_.writes() / planned_.writes());
+    const std::string bar =
+        "[" + std::string(filled, '#') + std::string(kWidth - filled, ' ') + "] ";
+    return (with_bar ? bar : "") + "changed " + std::to_string(done_.writes()) + " of " +
+           keys(planned_.writes());
   }
 
   static std::string keys(std::uint64_t count) {

@@ -287,6 +287,20 @@ TEST_F(Undo, FindsARevisionForEachTime) {
             base::Code::kCompacted);
 }
 
+TEST_F(Undo, TakesARevisionByItsOwnFlagAndDrawsABarOnATerminal) {
+  const std::string to = text(fill(3));
+  del("a/", "a0");
+  EXPECT_EQ(undo(to, {"--to-rev", to}).exit_code, 2);
+  EXPECT_EQ(nodes_.holdfast({"undo", "--prefix", "a/"}).exit_code, 2);
+  EXPECT_EQ(nodes_.holdfast({"undo", "--prefix", "a/", "--to-rev", "0"}).exit_code, 2);
+  const std::string command =
+      holdfast_path() + " undo --timeout 30s --prefix a/ --yes --to-rev " + to;
+  const Ended ended = run({"script", "--quiet", "--return", "--command", command, "/dev/null"},
+                          {nodes_.environment()});
+  EXPECT_EQ(ended.exit_code, 0) << ended.out;
+  expect_in(ended.out, "\r[" + std::string(30, '#') + "] changed 3 of 3 keys");
+}
+
 TEST_F(Undo, TakesTimesAsGetDoes) {
   fill(2);
   const base::Revision to = del(key_at(0));
