@@ -9,7 +9,9 @@
 
 #include "cli/escape.h"
 #include "tests/cluster/etcd.h"
+#include "tests/cluster/http2.h"
 #include "tests/cluster/nodes.h"
+#include "tests/cluster/socket.h"
 
 namespace cluster {
 namespace {
@@ -139,6 +141,26 @@ class EtcdLongAnswers : public EtcdPipeline {
     }
     return all;
   }
+  /// The frames of a call that reads all keys from "k" on.
+  static std::string list_call(std::uint32_t stream) {
+    etcd::rpc::RangeRequest request;
+    request.set_key("k");
+    request.set_range_end("l");
+    return http2::call(stream, "/etcdserverpb.KV/Range") + http2::message(stream, request) +
+           http2::frame(http2::kData, http2::kEndStream, stream, "");
+  }
+  /// Until a client sends this, it takes only 64 KiB.
+  static std::string open_windows() {
+    using namespace http2;
+    constexpr std::uint32_t kAll = 0x7fff0000;
+    return frame(kSettings, 0, 0, number(4, 2) + number(kAll, 4)) +
+           frame(kWindow, 0, 0, number(kAll, 4));
+  }
+  double lists_served() {
+    return metric(port(0), R"(grpc_server_handled_total{grpc_code="OK",grpc_method="Range",)"
+                           R"(grpc_service="etcdserverpb.KV",grpc_type="unary"})")
+        .value_or(0);
+  }
   Ended etcdctl(std::vector<std::string> words) {
     return cluster::etcdctl(nodes_.members().node(0).etcd_endpoint(), std::move(words));
   }
@@ -199,6 +221,45 @@ TEST_F(EtcdLongAnswers, AllPreviousValuesAreReturned) {
   std::string expected = "3\n";
   for (const int i : {6, 7, 8}) expected += key(i) + "\n" + value(i) + "\n";
   EXPECT_TRUE(deleted.out == expected) << deleted.out.size() << deleted.err;
+}
+
+TEST_F(EtcdLongAnswers, ACompactionDoesNotHarmARangeThatIsUnderWay) {
+  constexpr int kKeys = 100;  // more than is kept between the two passes
+  fill(kKeys);
+  Socket reader(port(0));
+  reader.send(http2::greeting() + list_call(1));
+  std::string got;
+  ASSERT_TRUE(wait_until([&] { return (got += reader.receive_until_closed(10)).size() > 10'000; }));
+  post("compaction", {{"revision", post("deleterange", range("k", "l"))["header"]["revision"]}});
+  reader.send(open_windows());
+  std::vector<etcd::rpc::RangeResponse> answers;
+  ASSERT_TRUE(wait_until([&] {
+    answers = http2::answers_in<etcd::rpc::RangeResponse>(got += reader.receive_until_closed(200));
+    return !answers.empty();
+  }));
+  ASSERT_EQ(answers[0].kvs_size(), kKeys);
+  for (int i = 0; i < kKeys; ++i) ASSERT_TRUE(answers[0].kvs(i).value() == value(i)) << i;
+}
+
+TEST_F(EtcdLongAnswers, ManyLargeReadsWaitTheirTurnAndHoldUpNoOtherConnection) {
+  constexpr std::uint32_t kCalls = 300;
+  fill(6);
+  Socket greedy(port(0));
+  std::string calls = http2::greeting();
+  for (std::uint32_t i = 0; i < kCalls; ++i) calls += list_call(2 * i + 1);
+  greedy.send(calls);
+  std::size_t bytes = 0;
+  ASSERT_TRUE(
+      wait_until([&] { return (bytes += greedy.receive_until_closed(10).size()) > 10'000; }));
+  post("put", pair("modest", "v"));
+  EXPECT_EQ(post("range", range("k", "l"))["kvs"].size(), 6u);
+  EXPECT_LT(lists_served(), kCalls / 2);
+  greedy.send(open_windows());
+  EXPECT_TRUE(wait_until([&] {
+    greedy.receive_until_closed(200);
+    return lists_served() == kCalls + 1;
+  })) << lists_served()
+      << " were served, and none may be refused";
 }
 
 }  // namespace

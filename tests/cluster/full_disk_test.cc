@@ -185,6 +185,12 @@ TEST_F(FullDisk, RefusesWritesAndHealsAfterADeleteAndACompaction) {
                 static_cast<unsigned long long>(took_ms));
     EXPECT_LT(took_ms, kHealsWithinMs * time_scale()) << kLate;
     expect_nobody_ended();
+    // A cut of the log may have made room for a write before the deleted values are gone.
+    for (std::size_t i = 0; i < nodes_->size(); ++i) {
+      ASSERT_TRUE(wait_until([&] {
+        return storage::measure_volume(nodes_->data_dir(i)).value().free_bytes > 100 << 20;
+      }));
+    }
   }
 }
 

@@ -418,5 +418,33 @@ TEST_F(Secure, EtcdctlBringsARemovedMemberBackUnderItsName) {
       << nodes_->last_words();
 }
 
+/// The links of Raft stay open, and the new leader takes no further connection.
+TEST_F(Secure, AFollowerThatCannotForwardWritesIsNotReady) {
+  ASSERT_TRUE(wait_until([&] { return nodes_->holdfast({"health"}).exit_code == 0; }));
+  const std::size_t old = nodes_->await_leader(), next = (old + 1) % 3;
+  const std::string own = certs_ + "/alice/";
+  const auto get = [&](const std::string& path) {
+    return run({"curl", "--silent", "--cacert", own + "ca.crt", "--cert", own + "tls.crt", "--key",
+                own + "tls.key", "--write-out", "%{http_code}",
+                "https://" + nodes_->members().node(old).etcd_endpoint() + path})
+        .out;
+  };
+  ASSERT_EQ(nodes_
+                ->holdfast({"--endpoints", nodes_->client_address(next), "fault", "fail-handshakes",
+                            "share=100%"})
+                .exit_code,
+            0);
+  nodes_->holdfast_in_vain({"--timeout", "2s", "--endpoints", nodes_->client_address(old),
+                            "move-leader", nodes_->name(next)});
+  std::string ready;
+  ASSERT_TRUE(wait_until([&] {
+    return (ready = get("/readyz")).find("cannot forward writes") != std::string::npos;
+  })) << ready;
+  EXPECT_TRUE(ready.ends_with("503") && get("/health").ends_with("503"));
+  EXPECT_EQ(get("/livez"), "ok\n200");
+  nodes_->kill(next);
+  EXPECT_TRUE(wait_until([&] { return get("/readyz") == "ok\n200"; }));
+}
+
 }  // namespace
 }  // namespace cluster
