@@ -1,27 +1,16 @@
-// Reads the configuration. CLI11 only splits the command line, because its own rules are not ours:
-// with CLI11, a configuration file counts before the environment, and exit codes may exceed 100. So
-// environment, file, types, bounds and exit codes are handled here.
-//
-// A new flag needs four things: a text with its default in `Texts`, a row in kOptions (or in kFlags
-// if it has no value), a field of Config, and a line that checks it in one of the functions that
-// understand() calls.
+// Checks the text of each option, and makes a Config of them.
 #include "server/process/config.h"
 
 #include <arpa/inet.h>
 
-#include <CLI/CLI.hpp>
 #include <algorithm>
-#include <cctype>
 #include <charconv>
-#include <filesystem>
-#include <map>
 #include <set>
 
-#include "base/commit.h"
 #include "base/duration.h"
 #include "base/size.h"
 #include "base/text.h"
-#include "server/process/config_file.h"
+#include "server/process/option_table.h"
 
 namespace server {
 namespace {
@@ -30,110 +19,8 @@ using base::Code;
 using base::Result;
 using base::Status;
 
-/// The text of every option, before it is parsed.
-struct Texts {
-  std::string name, data_dir, cluster_token, initial_cluster;
-  std::string listen_client, listen_peer, listen_http;  // empty: read_listening() chooses
-  std::string listen_etcd;                              // empty: nowhere
-  std::string certs;                                    // empty: no TLS
-  std::string client_cert_auth = "true";
-  std::string insecure = "false";
-  std::string log_format = "console";
-  std::string log_level = "info";
-  std::string allow_faults = "false";
-  std::string stall_reactions = "true";
-  std::string protections_off;  // names with commas between them
-  std::string join = "false";
-  std::string time_scale = "1";
-  std::string log_bytes_max = std::to_string(64 << 20);
-  std::string quota_bytes = "0";
-  std::string probe_ms = "1000";
-  std::string scrub_ms = "3600000";
-  std::string heartbeat_ms = "50";
-  std::string election_ms = "300";
-  std::string max_cluster_version = "3";
-};
-static_assert(kv::kMaxClusterVersion == 3, "the default above is the newest cluster version");
-
-struct OptionRow {
-  const char* name;  // without the two dashes
-  std::string Texts::*text;
-  const char* help;
-};
-
-constexpr const char* kListenClient = "listen-client";
-constexpr const char* kListenPeer = "listen-peer";
-constexpr const char* kListenHttp = "listen-http";
-constexpr const char* kListenEtcd = "listen-etcd";
-
-constexpr OptionRow kOptions[] = {
-    {"name", &Texts::name, "this member's name; required"},
-    {"data-dir", &Texts::data_dir, "where its data lives; created if missing; required"},
-    {"cluster-token", &Texts::cluster_token,
-     "a random word that all members share and no other cluster has; it is no secret; required"},
-    {"initial-cluster", &Texts::initial_cluster,
-     "NAME=HOST:PEERPORT[@HOST:CLIENTPORT],… of every member; required"},
-    {kListenClient, &Texts::listen_client,
-     "HOST:PORT for clients (default: what --initial-cluster says of this\nmember, or else "
-     "127.0.0.1:7400)"},
-    {kListenPeer, &Texts::listen_peer,
-     "HOST:PORT for the other members (default: what --initial-cluster says\nof this member)"},
-    {kListenHttp, &Texts::listen_http,
-     "HOST:PORT for health and metrics (default: 127.0.0.1:7402)"},
-    {kListenEtcd, &Texts::listen_etcd,
-     "HOST:PORT for clients of etcd, such as 127.0.0.1:2379 (default: none)"},
-    {"certs", &Texts::certs,
-     "the folder with ca.crt, tls.crt and tls.key of this member, or the one in which\n"
-     "`holdfast cert member` has made it; all ports then use TLS"},
-    {"client-cert-auth", &Texts::client_cert_auth,
-     "false: with --certs, a client may show a password and no certificate; such a\n"
-     "client is refused while authentication is off"},
-    {"log-format", &Texts::log_format, "console or json"},
-    {"log-level", &Texts::log_level, "trace, debug, info, warn or error"},
-    {"time-scale", &Texts::time_scale, "stretches every tick; for slow builds (1 to 100)"},
-    {"log-bytes-max", &Texts::log_bytes_max,
-     "above this size the log loses the entries that every member has; above\n"
-     "four times as much it loses others, too, and members that lack them get\na snapshot"},
-    {"quota-bytes", &Texts::quota_bytes,
-     "what the state may take on the disk (at least 16777216; 0: no quota); above\n"
-     "it, only deletes are accepted"},
-    {"scrub-ms", &Texts::scrub_ms,
-     "between comparisons of all members' states (at least 1000; 0: none)"},
-    {"probe-ms", &Texts::probe_ms, "between probes of itself as a client; 0: none"},
-    {"heartbeat-ms", &Texts::heartbeat_ms, "between heartbeats (10 to 10000)"},
-    {"stall-reactions", &Texts::stall_reactions,
-     "false: a leader whose disk hangs stays; for showing what it costs, with --allow-faults"},
-    {"protections-off", &Texts::protections_off,
-     "of shedding,turns,slices,ceiling: protections against overload that this\n"
-     "member lacks; for showing what they are for, with --allow-faults"},
-    {"election-ms", &Texts::election_ms, "the shortest election timeout; at least four heartbeats"},
-    {"max-cluster-version", &Texts::max_cluster_version,
-     "the newest cluster version to which this member agrees; with 2, a new\n"
-     "cluster can go back to Holdfast 0.2.0, and with 1 to 0.1.0"},
-};
 /// With less, the newest rows, which are still in memory, would matter more than those on the disk.
 constexpr std::uint64_t kLeastQuotaBytes = 16 << 20;
-constexpr const char* kAllowFaults = "allow-faults";
-constexpr const char* kInsecure = "insecure";
-constexpr const char* kJoin = "join";
-constexpr const char* kConfigFile = "config-file";
-
-/// A flag without a value. Its environment variable is true or false.
-constexpr OptionRow kFlags[] = {
-    {kAllowFaults, &Texts::allow_faults, "let clients inject faults; for tests only"},
-    {kInsecure, &Texts::insecure,
-     "listen for other machines without --certs; whoever reaches a port can then read and\n"
-     "change everything"},
-    {kJoin, &Texts::join,
-     "wait to be added to a running cluster (`holdfast member add`); --initial-cluster then names\n"
-     "its members and this one"},
-};
-
-std::vector<OptionRow> all_rows() {
-  std::vector<OptionRow> rows(std::begin(kOptions), std::end(kOptions));
-  rows.insert(rows.end(), std::begin(kFlags), std::end(kFlags));
-  return rows;
-}
 
 Status wrong(const std::string& option, const std::string& why) {
   return {Code::kInvalidArgument, "--" + option + ": " + why};
@@ -340,6 +227,8 @@ Status read_protections(const Texts& texts, Config* config) {
   return Status::ok();
 }
 
+}  // namespace
+
 Result<Config> understand(const Texts& texts) {
   Config config;
   Status status = read_identity(texts, &config);
@@ -356,132 +245,6 @@ Result<Config> understand(const Texts& texts) {
   if (!status.is_ok()) return status;
   return config;
 }
-
-/// The texts, and where each came from.
-struct Settings {
-  Texts texts;
-  std::map<std::string, std::string> origins;  // by option; none for a default
-
-  void set(const OptionRow& row, std::string text, std::string origin) {
-    texts.*row.text = std::move(text);
-    origins[row.name] = std::move(origin);
-  }
-};
-
-Status take_file(const std::string& path, Settings* settings) {
-  const std::vector<OptionRow> rows = all_rows();
-  std::vector<std::string> keys;
-  for (const OptionRow& row : rows) keys.emplace_back(row.name);
-  const auto entries = read_config_file(path, keys);
-  if (!entries) return entries.status();
-  for (auto [key, value, place] : entries.value()) {
-    if (value.empty()) continue;
-    const OptionRow& row = rows[std::find(keys.begin(), keys.end(), key) - keys.begin()];
-    if (row.text == &Texts::data_dir || row.text == &Texts::certs) {
-      if (value.starts_with('~') || value.find('$') != std::string::npos) {
-        return {Code::kInvalidArgument,
-                place + ": " + key + ": ~ and $ are not expanded here; write the whole path"};
-      }
-      // A member must find the same data from whichever folder it is started.
-      std::error_code ignored;
-      value = std::filesystem::absolute(path, ignored).parent_path() / value;
-    }
-    settings->set(row, value, "file " + place);
-  }
-  return Status::ok();
-}
-
-/// A flag wins over the environment, and that over the file. `app` has parsed the command line.
-Result<Settings> gather(const CLI::App& app,
-                        const std::function<const char*(const char*)>& getenv) {
-  const auto variable = [&](const char* option) -> std::string {
-    const char* value = getenv(environment_name(option).c_str());
-    return value == nullptr ? "" : value;
-  };
-  const auto flag = [&](const char* option) { return app.get_option(std::string("--") + option); };
-  Settings settings;
-  const bool file_is_typed = flag(kConfigFile)->count() > 0;
-  const auto file = file_is_typed ? flag(kConfigFile)->as<std::string>() : variable(kConfigFile);
-  if (file_is_typed || !file.empty()) {
-    if (const Status status = take_file(file, &settings); !status.is_ok()) return status;
-  }
-  for (const OptionRow& row : all_rows()) {
-    if (std::string text = variable(row.name); !text.empty())
-      settings.set(row, std::move(text), "environment " + environment_name(row.name));
-  }
-  for (const OptionRow& row : kOptions) {
-    if (flag(row.name)->count() > 0) settings.set(row, flag(row.name)->as<std::string>(), "flag");
-  }
-  for (const OptionRow& row : kFlags) {
-    if (flag(row.name)->count() > 0)
-      settings.set(row, flag(row.name)->as<bool>() ? "true" : "false", "flag");
-  }
-  return settings;
-}
-
-/// An error of wrong() names a flag. If the value came from elsewhere, this says from where.
-std::string with_origin(const std::string& error, const Settings& settings) {
-  for (const auto& [option, origin] : settings.origins) {
-    if (origin != "flag" && error.starts_with("--" + option + ": "))
-      return error + " (from " + origin + ")";
-  }
-  return error;
-}
-
-std::string setting_line(const char* key, const std::string& value) {
-  return key + std::string(" =") + (value.empty() ? "" : " " + config_value(value));
-}
-
-/// A config file with every value and its origin. `config` is null if the values are wrong.
-std::string listing(Settings settings, const Config* config) {
-  if (config != nullptr) {
-    for (const auto& [text, address] : {std::pair{&Texts::listen_client, config->listen_client},
-                                        std::pair{&Texts::listen_peer, config->listen_peer},
-                                        std::pair{&Texts::listen_http, config->listen_http}}) {
-      if ((settings.texts.*text).empty()) settings.texts.*text = address.to_string();
-    }
-  }
-  std::string text;
-  for (const OptionRow& row : all_rows()) {
-    std::string line = setting_line(row.name, settings.texts.*row.text);
-    line.resize(std::max<std::size_t>(line.size(), 38), ' ');
-    const std::string& origin = settings.origins[row.name];
-    text += base::printable(line + "  # " + (origin.empty() ? "default" : origin)) + "\n";
-  }
-  return text;
-}
-
-std::string example_config() {
-  std::string text =
-      "## The settings of one member of a Holdfast cluster, for holdfastd --config-file FILE.\n"
-      "## Each key is a flag without its dashes, and stands here with its default. Remove the #\n"
-      "## before a key to set it. The first four are required.\n"
-      "##\n"
-      "## A flag wins over the environment, and that over this file. A relative path begins at\n"
-      "## the folder of this file. The systemd unit lets a member write only below\n"
-      "## /var/lib/holdfast. holdfastd --config-file FILE --print-config checks the file.\n";
-  const Texts defaults;
-  for (const OptionRow& row : all_rows()) {
-    text += "\n## ";
-    for (const char each : std::string_view(row.help))
-      text += each == '\n' ? "\n## " : std::string(1, each);
-    text += "\n#" + setting_line(row.name, defaults.*row.text) + "\n";
-  }
-  return text;
-}
-
-CommandLine ended(std::string text, int exit_code) {
-  CommandLine line;
-  line.text = std::move(text);
-  line.exit_code = exit_code;
-  return line;
-}
-
-CommandLine refused(const std::string& why) {
-  return ended("holdfastd: " + base::printable(why) + "\nTry holdfastd --help.\n", 2);
-}
-
-}  // namespace
 
 const MemberConfig* Config::find(base::MemberId id) const {
   const auto at = std::find_if(members.begin(), members.end(),
@@ -558,68 +321,6 @@ raft::Configuration initial_configuration(const std::vector<MemberConfig>& membe
   std::sort(initial.voters.begin(), initial.voters.end(),
             [](const raft::Member& a, const raft::Member& b) { return a.id < b.id; });
   return initial;
-}
-
-std::string environment_name(std::string flag) {
-  for (char& c : flag) {
-    c = c == '-' ? '_' : static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
-  }
-  return "HOLDFAST_" + flag;
-}
-
-std::vector<std::string> environment_names() {
-  std::vector<std::string> names = {environment_name(kConfigFile)};
-  for (const OptionRow& row : all_rows()) names.push_back(environment_name(row.name));
-  return names;
-}
-
-CommandLine parse_command_line(int argc, const char* const* argv,
-                               const std::function<const char*(const char*)>& getenv) {
-  bool version = false, print = false, example = false;
-  CLI::App app(
-      "holdfastd: one member of a Holdfast cluster.\n"
-      "Each flag is also read from the environment: --data-dir as HOLDFAST_DATA_DIR.");
-  app.name("holdfastd");
-  app.allow_extras(false);
-  const auto add = [&](const char* name, const char* help) {
-    app.add_option(std::string("--") + name)->description(help)->type_name("TEXT");
-  };
-  add(kConfigFile,
-      "a file with lines such as `name = n1`; a flag wins over the environment, and\n"
-      "that over the file");
-  for (const auto& row : kOptions) add(row.name, row.help);
-  for (const auto& row : kFlags) app.add_flag(std::string("--") + row.name, row.help);
-  app.add_flag("--print-config", print,
-               "check the settings, print each with where it came from, and end");
-  app.add_flag("--example-config", example,
-               "print a config file with every key and its default, and end");
-  app.add_flag("--version", version, "print the version and the commit, and end");
-  Settings settings;
-  try {
-    app.parse(argc, argv);
-    if (version)
-      return ended(std::string("holdfastd " HOLDFAST_VERSION " (") + base::commit() + ")\n", 0);
-    if (example) return ended(example_config(), 0);
-    auto gathered = gather(app, getenv);
-    if (!gathered) return refused(gathered.status().detail());
-    settings = std::move(gathered).value();
-  } catch (const CLI::CallForHelp&) {
-    return ended(app.help(), 0);
-  } catch (const CLI::Error& error) {
-    return refused(error.what());
-  }
-  auto config = understand(settings.texts);
-  if (!config) {
-    CommandLine refusal = refused(with_origin(config.status().detail(), settings));
-    if (print) refusal.text.insert(0, listing(settings, nullptr));
-    return refusal;
-  }
-  if (print) return ended(listing(settings, &config.value()), 0);
-  CommandLine line;
-  line.config = std::move(config).value();
-  const char* root_token = getenv("HOLDFAST_ROOT_TOKEN");
-  if (root_token != nullptr && line.config->allow_faults) line.config->root_token = root_token;
-  return line;
 }
 
 std::string listening_advice(const Config& config, const std::string& failure) {

@@ -1,5 +1,5 @@
 // The syntax of holdfastd's config file: KEY = VALUE on each line. What the keys mean is in
-// config.cc. Any thread.
+// option_table.h. Any thread.
 #pragma once
 
 #include <string>
