@@ -9,5 +9,3 @@ add_executable(holdfast main.cc)
 target_link_libraries(holdfast PRIVATE holdfast_playground holdfast_ctl)
 # In the folder of `holdfastd`, because the playground looks for it there.
 set_target_properties(holdfast PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
-# Each unit of a unity build compiles all of CLI11 again, which takes longer than our own code in it.
-set_target_properties(holdfast_ctl holdfast_playground PROPERTIES UNITY_BUILD_BATCH_SIZE 32)

@@ -15,7 +15,7 @@ namespace {
 
 using nlohmann::ordered_json;
 
-constexpr std::uint32_t kMemberMs = 1000;
+constexpr std::uint32_t kStatusCallMs = 1000;
 
 /// Whether `only` stands for this member. `only` is a name, or the number in a name such as n2.
 /// Empty: it stands for every member.
@@ -58,7 +58,7 @@ void add_joint_findings(std::vector<HealthAnswer>& answers, const ClusterStatus&
 template <class Question>
 std::vector<HealthAnswer> ask_each(net::Loop& loop, const Global& global, const Answers& told,
                                    Question question) {
-  const std::uint32_t timeout_ms = std::min(kMemberMs, global.client.timeout_ms);
+  const std::uint32_t timeout_ms = std::min(kStatusCallMs, global.client.timeout_ms);
   const ClusterStatus cluster = combine(told);
   auto answers = std::make_shared<std::vector<HealthAnswer>>();
   for (const MemberRow& row : cluster.members) {
@@ -92,7 +92,7 @@ std::vector<HealthAnswer> ask_each(net::Loop& loop, const Global& global, const 
 template <class Question>
 std::vector<HealthAnswer> ask_each(const Global& global, Question question) {
   net::Loop loop;
-  const std::uint32_t timeout_ms = std::min(kMemberMs, global.client.timeout_ms);
+  const std::uint32_t timeout_ms = std::min(kStatusCallMs, global.client.timeout_ms);
   return ask_each(loop, global, ask_members(loop, global.client.endpoints, timeout_ms), question);
 }
 

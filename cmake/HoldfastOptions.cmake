@@ -16,8 +16,9 @@ add_compile_options(-Wall -Wextra -Wpedantic -Wshadow -Woverloaded-virtual -Wno-
 # Names files relative to this folder, in messages and for debuggers. So no object has a machine's path, and
 # every checkout can take the objects that ccache has from another one.
 add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}/=)
-# CHECK is on in every build type, so NDEBUG changes only what libraries do.
-set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1 -DNDEBUG")
+# CHECK is on in every build type, so NDEBUG changes only what libraries do. Symbols and frame pointers
+# are enough for stacks and profiles. CXXFLAGS=-g adds line numbers, and changes no instruction.
+set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")
 # The sanitizer presets bring their own: without any optimisation they would be ten times slower.
 if(NOT HOLDFAST_SANITIZE)
   set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g")
@@ -40,6 +41,21 @@ endif()
 # A file's own names stand beside those of its neighbours then; GCC takes them for a header's.
 if(CMAKE_UNITY_BUILD)
   add_compile_options(-Wno-subobject-linkage)
+endif()
+
+# GCC spends a sixth of its time on collecting garbage, since it assumes 1 GiB of memory at most. Where each of Ninja's
+# jobs can have 4 GiB, it may collect later. The code that it makes is the same.
+cmake_host_system_information(RESULT memory_mib QUERY TOTAL_PHYSICAL_MEMORY)
+cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
+foreach(file /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes)
+  if(EXISTS ${file})
+    file(STRINGS ${file} container_bytes REGEX "^[0-9]+$")
+  endif()
+endforeach()
+math(EXPR memory_bytes "${memory_mib} << 20")
+math(EXPR needed_bytes "(${cores} + 2) << 32")
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND memory_bytes GREATER needed_bytes AND NOT container_bytes LESS needed_bytes)
+  add_compile_options(--param=ggc-min-heapsize=1048576)
 endif()
 
 find_program(HOLDFAST_CCACHE ccache)

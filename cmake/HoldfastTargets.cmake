@@ -17,7 +17,9 @@ function(holdfast_library name)
   add_library(holdfast_${name} STATIC ${sources})
   target_include_directories(holdfast_${name} PUBLIC ${PROJECT_SOURCE_DIR})
   target_link_libraries(holdfast_${name} PUBLIC ${ARG_DEPENDS})
-  set_target_properties(holdfast_${name} PROPERTIES LINKER_LANGUAGE CXX)
+  # Each unit of a unity build optimises the same templates of KJ, CLI11 and the standard library again. That takes
+  # longer than our own code, so a library is one unit.
+  set_target_properties(holdfast_${name} PROPERTIES LINKER_LANGUAGE CXX UNITY_BUILD_BATCH_SIZE 0)
 endfunction()
 
 function(holdfast_test name)

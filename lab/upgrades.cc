@@ -66,13 +66,13 @@ class Restarts final : public Effect {
 
  private:
   Status restart(Cluster& cluster, bool is_old) const {
-    constexpr std::uint64_t kStopMs = 5000, kWholeMs = 60'000;
+    constexpr std::uint64_t kStopMs = 5000, kRejoinMs = 60'000;
     for (const std::size_t i : victims_) {
       if (cluster.node(i).is_old == is_old) continue;
       cluster.stop({i}, kStopMs * cluster.time_scale());
       cluster.let_be_old(i, is_old);
       Status status = cluster.start(i);
-      if (status.is_ok()) status = cluster.wait_until(Well::kWhole, kWholeMs);
+      if (status.is_ok()) status = cluster.wait_until(Well::kWhole, kRejoinMs);
       if (!status.is_ok()) return status;
       await_fault_tolerance(cluster);
     }

@@ -6,7 +6,7 @@
 namespace jepsen {
 namespace {
 
-constexpr std::uint32_t kNone = UINT32_MAX;
+constexpr std::uint32_t kNoNode = UINT32_MAX;
 
 bool has(Edges edges, Edge edge) {
   return (edges & static_cast<Edges>(edge)) != 0;
@@ -17,12 +17,12 @@ bool has(Edges edges, Edge edge) {
 /// Finds the strongly connected components, with Tarjan's algorithm (1972) but without recursion.
 /// Returns the component of each node.
 std::vector<std::uint32_t> Graph::components(Edges allowed) const {
-  std::vector<std::uint32_t> component(size(), kNone), index(size(), kNone), low(size(), 0);
+  std::vector<std::uint32_t> component(size(), kNoNode), index(size(), kNoNode), low(size(), 0);
   std::vector<std::uint32_t> stack;
   std::vector<std::pair<std::uint32_t, std::size_t>> calls;  // node, and its next arrow to follow
   std::uint32_t next = 0, components = 0;
   for (std::uint32_t root = 0; root < size(); ++root) {
-    if (index[root] != kNone) continue;
+    if (index[root] != kNoNode) continue;
     calls.emplace_back(root, 0);
     while (!calls.empty()) {
       auto& [node, arrow] = calls.back();
@@ -34,17 +34,17 @@ std::vector<std::uint32_t> Graph::components(Edges allowed) const {
       while (arrow < after_[node].size()) {
         const Arrow& to = after_[node][arrow++];
         if (!has(allowed, to.edge)) continue;
-        if (index[to.to] == kNone) {
+        if (index[to.to] == kNoNode) {
           calls.emplace_back(to.to, 0);
           went_down = true;
           break;
         }
-        if (component[to.to] == kNone) low[node] = std::min(low[node], index[to.to]);
+        if (component[to.to] == kNoNode) low[node] = std::min(low[node], index[to.to]);
       }
       if (went_down) continue;
       const std::uint32_t done = node;
       if (low[done] == index[done]) {
-        for (std::uint32_t member = kNone; member != done;) {
+        for (std::uint32_t member = kNoNode; member != done;) {
           member = stack.back();
           stack.pop_back();
           component[member] = components;
@@ -61,14 +61,14 @@ std::vector<std::uint32_t> Graph::components(Edges allowed) const {
 /// The shortest path that stays inside the component of `from`.
 std::vector<Graph::Step> Graph::path(std::uint32_t from, std::uint32_t to, Edges allowed,
                                      const std::vector<std::uint32_t>& component) const {
-  std::vector<Step> came(size(), {kNone, Edge::kTime});
+  std::vector<Step> came(size(), {kNoNode, Edge::kTime});
   std::deque<std::uint32_t> queue = {from};
   while (!queue.empty()) {
     const std::uint32_t node = queue.front();
     queue.pop_front();
     for (const Arrow& arrow : after_[node]) {
       if (!has(allowed, arrow.edge) || component[arrow.to] != component[from]) continue;
-      if (came[arrow.to].node != kNone) continue;
+      if (came[arrow.to].node != kNoNode) continue;
       came[arrow.to] = {node, arrow.edge};
       if (arrow.to != to) {
         queue.push_back(arrow.to);
