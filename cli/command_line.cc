@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <optional>
 #include <string_view>
 
@@ -70,6 +71,16 @@ void tidy_values(CLI::App& app, Lists lists) {
     tidy_values(*each, lists);
 }
 
+/// Newer versions of CLI11 silently drop a wrong value from the environment. This throws its error.
+void check_environment(CLI::App& app) {
+  for (CLI::Option* option : app.get_options()) {
+    const char* value = std::getenv(option->get_envname().c_str());
+    if (option->count() == 0 && value != nullptr && *value != '\0')
+      option->add_result(value)->run_callback();
+  }
+  for (CLI::App* each : app.get_subcommands()) check_environment(*each);
+}
+
 /// The whole command line. Only parse() uses it, and only once.
 class CommandLine {
  public:
@@ -97,6 +108,7 @@ class CommandLine {
   std::optional<Parsed> read(int argc, const char* const* argv) {
     try {
       app_.parse(argc, argv);
+      check_environment(app_);
     } catch (const CLI::CallForHelp&) {
       return say(app_.help());
     } catch (const CLI::CallForVersion&) {

@@ -19,8 +19,8 @@ class CommandLineTest : public testing::Test {
  protected:
   void SetUp() override { TearDown(); }
   void TearDown() override {
-    for (const char* name :
-         {"HOLDFAST_ENDPOINTS", "HOLDFAST_TIMEOUT", "HOLDFAST_WRITE_OUT", "HOLDFAST_LOCK_TOKEN"})
+    for (const char* name : {"HOLDFAST_ENDPOINTS", "HOLDFAST_TIMEOUT", "HOLDFAST_WRITE_OUT",
+                             "HOLDFAST_LOCK_TOKEN", "HOLDFAST_TIME_SCALE"})
       unsetenv(name);
   }
 };
@@ -179,6 +179,12 @@ TEST_F(CommandLineTest, FlagOverEnvironmentOverDefault) {
             (Words{"c:3", "d:4"}));
   setenv("HOLDFAST_TIMEOUT", "soon", 1);
   EXPECT_EQ(parse({"status"}).exit_code, kExitUsage);
+}
+
+TEST_F(CommandLineTest, AVariableOutOfRangeIsAnErrorUnlessAFlagWins) {
+  setenv("HOLDFAST_TIME_SCALE", "0", 1);
+  EXPECT_EQ(parse({"status"}).exit_code, kExitUsage);
+  EXPECT_NE(parse({"status", "--time-scale", "2"}).verb, nullptr);
 }
 
 /// Before this rule, `--timeout 5` meant milliseconds and `lease grant 60` meant seconds.
