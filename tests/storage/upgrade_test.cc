@@ -148,6 +148,29 @@ TEST_F(UpgradeTest, BytesThatAreLeftToSweepDoNotCount) {
   }
 }
 
+TEST_F(UpgradeTest, AWriteThatSeeksMeetsItsLimitAtTheSamePointAfterASweep) {
+  apply(Upgrade{kWritesSkipVersions});
+  for (int i = 0; i < 40; ++i) {
+    run({PutOperation{"hot", "v"}, PutOperation{"gone", "v"}, PutOperation{"cold", "v"}});
+    run({DeleteOperation{{"gone", ""}}});
+  }
+  const Revision compacted = machine_->position().revision;
+  ASSERT_EQ(run({CompactOperation{compacted}}), base::Code::kOk);
+  for (int i = 0; i < 40; ++i) run({PutOperation{"hot", "w"}});
+  const auto fitting_ranges = [&] {
+    std::vector<Operation> operations{PutOperation{"z", "v"}};
+    while (run(operations) == base::Code::kOk)
+      operations.emplace_back(RangeOperation{.range = {"a", "i"}, .revision = compacted});
+    return operations.size() - 2;
+  };
+  const std::size_t unswept = fitting_ranges();
+  ASSERT_GT(unswept, 10U);
+  ASSERT_LT(unswept, Limits().operations - 1) << "another limit came first";
+  while (machine_->sweep(1 << 20, compacted).value().more) {
+  }
+  EXPECT_EQ(fitting_ranges(), unswept);
+}
+
 TEST_F(UpgradeTest, ACheckpointLastsUntilItIsCleared) {
   const LeaseGrant lease = grant();
   EXPECT_EQ(apply(Checkpoint{kTerm, {{lease, 3000}}}).code, base::Code::kSuperseded);
