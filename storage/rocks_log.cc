@@ -119,7 +119,7 @@ Status RocksLog::cut(const raft::EntryId& through) {
 }
 
 Status RocksLog::sync_watermark() {
-  if (Status status = watermark_->sync(); !status.is_ok()) return status;
+  if (Status status = watermark_->sync_if_due(); !status.is_ok()) return status;
   // The first call comes after reconcile(), which may still find a loss by the state.
   return evidence_undecided_ ? settle_evidence() : Status::ok();
 }

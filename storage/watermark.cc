@@ -84,8 +84,18 @@ base::Result<std::unique_ptr<Watermark>> Watermark::open(const std::string& path
 Status Watermark::write(const Claim& claim, const raft::HardState& hard_state) {
   if (const int fault = before_write(faults_)) return file_error("write", path_, fault);
   ++sequence_;
-  return write_at(file_, path_, encode_record({sequence_, claim, hard_state}),
-                  sequence_ % 2 * kSlotSpacingBytes);
+  Status status = write_at(file_, path_, encode_record({sequence_, claim, hard_state}),
+                           sequence_ % 2 * kSlotSpacingBytes);
+  written_ = true;
+  return status;
+}
+
+Status Watermark::sync_if_due() {
+  constexpr int kMaxSkipped = 9;
+  // The flag is cleared first: a write during the sync needs another one.
+  if (!written_.exchange(false) && ++skipped_syncs_ <= kMaxSkipped) return Status::ok();
+  skipped_syncs_ = 0;
+  return sync();
 }
 
 Status Watermark::sync() {

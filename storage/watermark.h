@@ -3,10 +3,11 @@
 //
 // The file has two slots for records, each with a checksum. They are written in turn, so one of
 // them survives a torn write. Every sync of the log is followed by a write here. The file itself is
-// synced when term or vote change, and otherwise every 100 ms. So it is exact after the process was
-// killed, and may be a little old after a power cut.
+// synced when term or vote change, and otherwise within 100 ms. So it is exact after the process
+// was killed, and may be a little old after a power cut.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <optional>
 #include <string>
@@ -34,6 +35,9 @@ class Watermark {
   base::Status write(const Claim& claim, const raft::HardState& hard_state);
   /// Any thread. On return, everything that was written before the call is durable. Errors: kIo.
   base::Status sync();
+  /// One thread. Like sync(), but while nothing is written only each tenth call reaches the disk.
+  /// That one shows a disk that fails under an idle member.
+  base::Status sync_if_due();
 
  private:
   Watermark(std::string path, File file, VolumeFaults* faults);
@@ -41,7 +45,9 @@ class Watermark {
   const std::string path_;
   const File file_;
   VolumeFaults* const faults_;
-  std::uint64_t sequence_ = 0;  // of the newest record
+  std::uint64_t sequence_ = 0;        // of the newest record
+  std::atomic<bool> written_{false};  // since the last sync_if_due()
+  int skipped_syncs_ = 0;
 };
 
 }  // namespace storage

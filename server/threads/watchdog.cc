@@ -32,6 +32,23 @@ void Watchdog::fatal(const base::Status& status) {
   if (!reason_.is_ok()) return;
   reason_ = status;
   end_at_ms_.store(base::boot_ms() + options_.grace_ms, std::memory_order_release);
+  woken_.notify_one();
+}
+
+void Watchdog::stop() {
+  std::lock_guard lock(mutex_);
+  stopped_ = true;
+  woken_.notify_one();
+}
+
+bool Watchdog::wait() {
+  std::unique_lock lock(mutex_);
+  const std::uint64_t end_at = end_at_ms_.load(std::memory_order_acquire);
+  const std::uint64_t left_ms =
+      end_at == 0 ? UINT64_MAX : end_at - std::min(end_at, base::boot_ms());
+  const std::chrono::milliseconds pause(std::min<std::uint64_t>(options_.check_ms, left_ms));
+  if (!stopped_) woken_.wait_for(lock, pause);
+  return !stopped_;
 }
 
 base::Status Watchdog::reason() const {
@@ -57,11 +74,7 @@ std::string Watchdog::verdict(std::uint64_t now_ms) const {
 
 void Watchdog::run() {
   std::uint64_t last_ms = base::boot_ms();
-  while (!stopped_.load(std::memory_order_relaxed)) {
-    const std::uint64_t end_at = end_at_ms_.load(std::memory_order_acquire);
-    const std::uint64_t left_ms = end_at == 0 ? UINT64_MAX : end_at - std::min(end_at, last_ms);
-    std::this_thread::sleep_for(
-        std::chrono::milliseconds(std::min<std::uint64_t>(options_.check_ms, left_ms)));
+  while (wait()) {
     const std::uint64_t now = base::boot_ms();
     // If this thread did not run either, the whole process stood still (SIGSTOP, or the machine
     // slept). The other threads then get a second to leave new time stamps.

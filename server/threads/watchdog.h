@@ -5,6 +5,7 @@
 #pragma once
 
 #include <atomic>
+#include <condition_variable>
 #include <cstdint>
 #include <functional>
 #include <mutex>
@@ -18,7 +19,7 @@ namespace server {
 struct WatchdogOptions {
   std::uint64_t stuck_ms = 30'000;  // for how long a loop may stand still
   std::uint64_t grace_ms = 300;     // from fatal() to the end, for last messages and log lines
-  std::uint32_t check_ms = 100;
+  std::uint32_t check_ms = 1000;
   /// Writes the text and ends the process. Tests pass a function that returns.
   std::function<void(const std::string& text)> end;
 };
@@ -39,18 +40,21 @@ class Watchdog {
   /// Runs the thread until stop(), or until `end` was called.
   void run();
   /// Any thread.
-  void stop() { stopped_.store(true, std::memory_order_relaxed); }
+  void stop();
 
  private:
+  /// Waits for the next check, the end of the grace, fatal() or stop(). Returns false after stop().
+  bool wait();
   /// Why the process must end now. Empty: it may go on.
   std::string verdict(std::uint64_t now_ms) const;
 
   const WatchdogOptions options_;
   const Activities& activities_;
-  std::atomic<bool> stopped_{false};
   std::atomic<std::uint64_t> end_at_ms_{0};  // zero: nobody called fatal()
   mutable std::mutex mutex_;
-  base::Status reason_;  // guarded by mutex_
+  std::condition_variable woken_;
+  bool stopped_ = false;  // guarded by mutex_
+  base::Status reason_;   // guarded by mutex_
 };
 
 }  // namespace server

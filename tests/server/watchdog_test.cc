@@ -93,5 +93,18 @@ TEST(Watchdog, AFatalErrorEndsTheProcessAfterItsGraceWithTheFirstReason) {
   EXPECT_NE(watched.text.find("first"), std::string::npos) << watched.text;
 }
 
+TEST(Watchdog, NeitherAFatalErrorNorAStopWaitsForTheNextCheck) {
+  for (const bool is_fatal : {true, false}) {
+    Watched watched;
+    watched.options.stuck_ms = watched.options.check_ms = UINT32_MAX;
+    Watchdog watchdog(watched.options, watched.activities);
+    std::thread thread([&] { watchdog.run(); });
+    ::poll(nullptr, 0, 20);  // mostly it sleeps by then; the verdict is the same if not
+    is_fatal ? watchdog.fatal({base::Code::kIo, "failed"}) : watchdog.stop();
+    thread.join();
+    EXPECT_EQ(watched.ends, is_fatal ? 1 : 0);
+  }
+}
+
 }  // namespace
 }  // namespace server

@@ -80,6 +80,15 @@ TEST_F(SyncCount, TheWatermarkIsSyncedWhenAskedForAndAtTheEnd) {
   EXPECT_EQ(std::count(at_end.begin(), at_end.end(), "watermark"), 1);
 }
 
+TEST_F(SyncCount, AnUnchangedWatermarkIsSyncedOnlyEachTenthTime) {
+  const auto sync = [&] { ASSERT_TRUE(log_->sync_watermark().is_ok()); };
+  sync();
+  for (int i = 0; i < 9; ++i) EXPECT_EQ(syncs_of(sync), Names{});
+  EXPECT_EQ(syncs_of(sync), Names{"watermark"});
+  append(*log_, writer_.append({"a"}));
+  EXPECT_EQ(syncs_of(sync), Names{"watermark"});
+}
+
 TEST_F(SyncCount, ACutSyncsItsMarkerFirst) {
   append(*log_, writer_.append({"a", "b", "c"}));
   const auto meta = writer_.meta(base::Index(2));
