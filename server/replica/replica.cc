@@ -279,25 +279,6 @@ void Replica::apply_held() {
   start_waiting_reads();
 }
 
-void Replica::start_waiting_reads() {
-  const auto end = waiting_reads_.upper_bound(handed_);
-  for (auto at = waiting_reads_.begin(); at != end; ++at) {
-    start_read(at->second, pending_.at(at->second));
-  }
-  waiting_reads_.erase(waiting_reads_.begin(), end);
-}
-
-void Replica::start_read(Request request, Pending& pending) {
-  // The state may have been hidden since the read came in.
-  if (hides_state(core_.summary())) {
-    const Status why = why_state_is_hidden(core_.status());
-    return fail(request, why.code(), why.detail(), core_.summary().leader);
-  }
-  if (waits_for_time(request, pending)) return;
-  pending.stage = Stage::kInApply;
-  ports_.apply->read(request, std::move(pending.transaction));
-}
-
 void Replica::completed(EntriesApplied applied) {
   auto& [entries, replies, position] = applied;
   CHECK(!entries.empty() && entries.size() == replies.size(), "one reply an entry");

@@ -236,6 +236,10 @@ class Replica {
     std::vector<std::size_t> ending;
     base::Index barrier;  // kLeases: what was committed when the question came
     Seen seen;            // kRead, kAheadOfLeader
+    /// Of an early read: its state has applied the log up to here. And its result, once that has
+    /// come.
+    std::optional<base::Index> early_index;
+    std::unique_ptr<ReadDone> early_result;
     bool reads() const {
       return kind == Kind::kRead || kind == Kind::kLeases || kind == Kind::kAheadOfLeader;
     }
@@ -257,6 +261,8 @@ class Replica {
   static constexpr Request kOwnRequest = UINT64_MAX;
   /// That of the one kv::Checkpoint in flight. Renewals may wait for its commit.
   static constexpr Request kCheckpointRequest = kOwnRequest - 1;
+  /// That of the one early read at the apply thread. It may outlast its client's request.
+  static constexpr Request kEarlyRequest = kOwnRequest - 2;
 
   void step(raft::Input input) { dispatch(core_.step(std::move(input))); }
 
@@ -282,7 +288,7 @@ class Replica {
   void finish_members(Request request, const raft::Configuration& configuration, base::Term term);
   void follow_moves(const raft::TraceEvent& event);
 
-  // Results of the ports (replica.cc, and ReadDone in replica_requests.cc).
+  // Results of the ports (replica.cc, and ReadDone in replica_reads.cc).
   void completed(raft::Persisted persisted);
   void completed(const LogFailed& failed);
   void completed(raft::Loaded loaded) { step(std::move(loaded)); }
@@ -299,8 +305,6 @@ class Replica {
   void hand_to_apply(std::vector<raft::EntryPtr> entries);
   bool may_apply_late() const;
   void apply_held();
-  void start_read(Request request, Pending& pending);
-  void start_waiting_reads();
   void answer_write(const raft::Entry& entry, kv::Reply reply, base::Term term);
   void end_install(StateReplaced replaced);
   void fail_everything();
@@ -308,6 +312,13 @@ class Replica {
   base::Index cut_target(const raft::CoreStatus& core) const;
   void cut_log();
   void scrub_if_due();
+
+  // Reads at the apply thread (replica_reads.cc).
+  void read_early();
+  void start_read(Request request, Pending& pending);
+  void start_waiting_reads();
+  void take_early_result(ReadDone read);
+  void answer_read(Request request, ReadDone read);
 
   // Leases (replica_leases.cc).
   void follow_leadership();
@@ -380,6 +391,7 @@ class Replica {
   std::size_t pending_bytes_ = 0;
   std::vector<raft::Proposal> queued_writes_;
   std::vector<Request> queued_reads_;
+  std::optional<Request> early_request_;  // for which the apply thread has kEarlyRequest
   std::multimap<base::HybridTime, std::pair<Request, std::uint64_t>>
       waiting_times_;  // reads of a past time, by that time, and since when each waits
   /// The latest time that followers' reads wait for; zero: they wait for none. Used by a leader.

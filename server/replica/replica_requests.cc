@@ -233,6 +233,7 @@ void Replica::pump() {
     raft::ReadBarrier barrier{std::exchange(queued_reads_, {})};
     for (const Request request : barrier.ids) pending_.at(request).stage = Stage::kInCore;
     step(std::move(barrier));
+    read_early();
   }
 }
 
@@ -329,26 +330,6 @@ void Replica::follow_moves(const raft::TraceEvent& event) {
   }
 }
 
-void Replica::completed(ReadDone read) {
-  const auto at = pending_.find(read.request);
-  CHECK(at != pending_.end() && at->second.stage == Stage::kInApply, "a read that apply was given");
-  // The header says which state was read. For a long read, that is an older one than position_ by
-  // now.
-  RequestOutcome outcome;
-  outcome.is_read = true;
-  outcome.status = read.result.status();
-  if (read.result.is_ok()) outcome.result = std::move(read.result).value();
-  outcome.counted = std::move(read.counted);
-  outcome.unfinished = std::move(read.unfinished);
-  outcome.header = header(core_.summary().term);
-  outcome.header.revision = read.position.revision;
-  outcome.header.time = read.position.time;
-  outcome.header.applied = read.position.applied;
-  outcome.header.hash = read.position.hash;
-  finish(read.request, std::move(outcome));
-  apply_goes_on();
-}
-
 // ---- Ends of proposals and read barriers ----
 
 /// Takes what the core says of proposals: they were appended, or they have failed.
@@ -402,6 +383,7 @@ void Replica::take_read_outcomes(const std::vector<raft::ReadOutcome>& outcomes)
     if (at == pending_.end()) continue;  // it was answered when the log failed
     Pending& pending = at->second;
     CHECK(pending.reads() && pending.stage == Stage::kInCore);
+    if (pending.early_index < outcome.index) pending.early_index.reset();
     if (outcome.code != Code::kOk) {
       if (!leader) leader = core_.summary().leader;
       fail(outcome.id, outcome.code, "", *leader);

@@ -177,7 +177,9 @@ TEST(Replica, FollowersRefuseWritesAtOnceAndReadByTheirLeadersWord) {
   EXPECT_EQ(code_of(follower, 1), Code::kNotLeader);
   EXPECT_EQ(follower.finished[1].leader, leader.status().core.leader);
   // The follower answers the read only after the leader has told it the commit index.
-  EXPECT_TRUE(follower.reads.empty());
+  while (follower.complete_apply()) {
+  }
+  EXPECT_FALSE(follower.finished.contains(2));
   members.settle();
   ASSERT_TRUE(follower.finished.contains(2));
   EXPECT_EQ(code_of(follower, 2), Code::kOk);
@@ -215,7 +217,7 @@ TEST(Replica, AReadNeedsAMajority) {
   leader.replica().read(1, get("k"));
   leader.replica().pump();
   members.settle();
-  EXPECT_TRUE(leader.reads.empty()) << "the leader read without asking a majority";
+  EXPECT_TRUE(leader.finished.empty()) << "the leader answered without asking a majority";
   for (int i = 0; i < 200; ++i) members.tick();
   ASSERT_TRUE(leader.finished.contains(1));
   EXPECT_NE(code_of(leader, 1), Code::kOk);
