@@ -96,13 +96,13 @@ void Replay::sort() {
       for (const Micro& micro : history_.micros_of(operation))
         if (micro.writes()) vague_.insert(micro.key), ++unplaced_[{micro.key, micro.value}];
   }
-  struct Key {
+  struct SortKey {
     std::uint64_t revision;
     bool reads;
     std::uint32_t invoked;
-    auto operator<=>(const Key&) const = default;
+    auto operator<=>(const SortKey&) const = default;
   };
-  const auto key = [&](Number i) { return Key{at(i).revision, !wrote(at(i)), at(i).invoked}; };
+  const auto key = [&](Number i) { return SortKey{at(i).revision, !wrote(at(i)), at(i).invoked}; };
   std::sort(order_.begin(), order_.end(), [&](Number a, Number b) { return key(a) < key(b); });
 }
 
