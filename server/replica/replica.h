@@ -7,6 +7,7 @@
 // |---|---|
 // | replica.cc | time, the effects of the core's steps, the results of the ports |
 // | replica_requests.cc | clients' requests from their arrival to their answer |
+// | replica_reads.cc | reads on their way to the apply thread and back |
 // | replica_leases.cc | how long leases have left, their checkpoints, and their end |
 // | replica_history.cc | clients that know another history |
 // | replica_upgrade.cc | the cluster version |

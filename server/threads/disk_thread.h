@@ -23,8 +23,8 @@
 namespace server {
 
 /// Invariants:
-/// - the watermark, which says how far the log was synced, is itself synced about every
-///   kWatermarkMs, however much other work there is;
+/// - the watermark, which says how far the log was synced, is itself synced within about
+///   kWatermarkMs of a write, however much other work there is;
 /// - a write or sync that fails ends the member, as on the log thread. If entries cannot be loaded,
 ///   the answer has no entries; only a corrupt log ends the member;
 /// - if the state turns out to be damaged, the member ends, since the next start replaces the
