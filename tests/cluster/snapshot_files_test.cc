@@ -77,7 +77,7 @@ TEST_F(SnapshotFiles, ANewClusterHasWhatWasAcknowledgedBeforeTheSave) {
   const auto member = restored.status(0);
   ASSERT_TRUE(member.has_value());
   EXPECT_EQ(member->header.generation, 1u);
-  EXPECT_NE(base::to_hex(member->header.cluster.value), summary["cluster"]);
+  EXPECT_NE(summary["cluster"], base::to_hex(member->header.cluster.value));
   EXPECT_GT(member->header.revision.value, nodes_.await_status(0).header.revision.value)
       << "the new cluster's revisions should be above all those of the old one";
   // The new cluster accepts writes and survives restarts like any other.
