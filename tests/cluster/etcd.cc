@@ -40,7 +40,7 @@ json JsonClient::post(const std::string& path, const json& body) {
   json reply = json::parse(answer);
   // In etcd a reply that reports an error has HTTP trailers, which kj-http cannot read. So the next
   // call needs a new connection.
-  if (reply.contains("error")) disconnect();
+  if (reply.contains("error") || reply.contains("message")) disconnect();
   return reply;
 }
 

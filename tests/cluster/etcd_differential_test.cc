@@ -169,7 +169,7 @@ class Calls {
 
 /// Leaves out what two clusters cannot have in common.
 json comparable(const std::string& path, json reply) {
-  if (reply.contains("error")) return reply["error"];
+  if (reply.contains("message")) return reply["message"];  // not every etcd has "error", too
   for (const char* own : {"cluster_id", "member_id", "raft_term"}) reply["header"].erase(own);
   // In etcd the revision in replies about leases is that of an earlier moment.
   if (path.starts_with("/v3/lease/")) reply.erase("header");

@@ -84,7 +84,7 @@ TEST_F(EtcdLockTest, AnswersAsEtcdDoes) {
            {"/v3/kv/range", {{"key", a}, {"range_end", base64("z")}}}}) {
     json theirs = etcd.post(path, body), ours = call(path, body);
     for (json* each : {&theirs, &ours}) {
-      if (each->contains("error")) *each = (*each)["error"];
+      if (each->contains("message")) *each = (*each)["message"];
       if (!each->is_object()) continue;
       for (const char* own : {"cluster_id", "member_id", "raft_term"}) (*each)["header"].erase(own);
     }

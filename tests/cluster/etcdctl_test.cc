@@ -17,7 +17,9 @@ namespace {
 /// and the lines that it logs about its attempts.
 std::string printed(const Ended& ended) {
   static const std::regex kLog("[^\n]*\\{\"level\"[^\n]*\n"), kLease("[0-9a-f]{16}");
-  const std::string all = ended.out + ended.err + "exit code " + std::to_string(ended.exit_code);
+  static const std::regex kOwn("\"(ClusterID|MemberID|RaftTerm)\" : [0-9]+");
+  std::string all = ended.out + ended.err + "exit code " + std::to_string(ended.exit_code);
+  all = std::regex_replace(all, kOwn, "$1");
   return std::regex_replace(std::regex_replace(all, kLog, ""), kLease, "LEASE");
 }
 
