@@ -81,8 +81,8 @@ class LogStore {
   /// including `through`. The new first index is durable before anything is removed. Requires:
   /// `through` is not the last entry.
   virtual base::Status cut(const raft::EntryId& through) = 0;
-  /// Disk thread, every 100 ms. Syncs the watermark, which says how far the log is durable. One that
-  /// has not changed may be skipped.
+  /// Disk thread, every 100 ms. Syncs the watermark, which says how far the log is durable. One
+  /// that has not changed may be skipped.
   virtual base::Status sync_watermark() = 0;
   /// Writes down that this member is in quarantine, and why; an earlier reason stays. Durable on
   /// return. Log thread, in order with the appends; or before the threads start.
