@@ -34,6 +34,8 @@ constexpr std::size_t kCacheBytes = 8 << 20;
 // RocksDB divides a cache into shards. By default a small cache gets so many of them that a large
 // block fits into none.
 constexpr int kCacheShardBits = 1;
+/// Half a block. A long read needs the block of such a row only once, so it passes the cache by.
+constexpr std::size_t kLargeRowBytes = 2048;
 
 /// If so much of a new file are removals, RocksDB soon merges it with the rows that they remove.
 /// Where values are only replaced, it is a little more than half (SweepPace).
@@ -156,12 +158,9 @@ std::uint64_t property(RocksInstance& instance, kv::Space space, const std::stri
   return instance.db->GetIntProperty(instance.family(space), name, &value) ? value : 0;
 }
 
-/// `snapshot`: null for the latest rows.
 base::Result<std::optional<std::string>> read(RocksInstance& instance, kv::Space space,
                                               std::string_view key,
-                                              const rocksdb::Snapshot* snapshot = nullptr) {
-  rocksdb::ReadOptions options;
-  options.snapshot = snapshot;
+                                              const rocksdb::ReadOptions& options = {}) {
   std::string value;
   const rocksdb::Status status =
       instance.db->Get(options, instance.family(space), rocksdb::Slice(key), &value);
@@ -260,6 +259,7 @@ base::Result<std::shared_ptr<RocksInstance>> RocksInstance::open(const std::stri
   }
   rocksdb::DB* opened = nullptr;
   rocksdb::DBOptions options = database_options(memtable_bytes);
+  keep_bottommost_tables(options, descriptors);
   options.info_log = make_info_log(path);
   auto system = rocksdb::Env::Default()->GetFileSystem();
   // A snapshot that does not fit is given up, which frees its room.
@@ -271,11 +271,13 @@ base::Result<std::shared_ptr<RocksInstance>> RocksInstance::open(const std::stri
       rocksdb::DB::Open(options, path, descriptors, &instance->families, &opened);
   instance->db.reset(opened);
   if (!status.ok()) return to_status(status, "open the state " + path);
+  instance->bottommost.emplace(*opened, instance->families);
   return instance;
 }
 
 void RocksInstance::close() {
   if (db == nullptr) return;
+  bottommost.reset();
   {
     std::lock_guard lock(mutex);
     for (const rocksdb::Snapshot* each : snapshots) db->ReleaseSnapshot(each);
@@ -360,6 +362,7 @@ std::uint64_t RocksEngine::reclaim(bool urgent) {
       (void)rocksdb::experimental::SuggestCompactRange(&db, each, nullptr, nullptr);
     }
   }
+  if (++reclaims_ % kQuietCalls == 0 || urgent) instance_->bottommost->begin();
   std::uint64_t bytes = 0;
   return db.GetAggregatedIntProperty(rocksdb::DB::Properties::kLiveSstFilesSize, &bytes) ? bytes
                                                                                          : 0;
@@ -433,7 +436,12 @@ class RocksSnapshot final : public kv::EngineSnapshot {
     std::shared_lock lock(instance_->in_use, std::defer_lock);
     if (!scans_) lock.lock();
     if (instance_->db == nullptr) return gone();
-    return storage::read(*instance_, space, key, snapshot_);
+    rocksdb::ReadOptions options;
+    options.snapshot = snapshot_;
+    options.fill_cache = !reads_large_rows_;
+    auto row = storage::read(*instance_, space, key, options);
+    reads_large_rows_ = row && row.value() && row.value()->size() >= kLargeRowBytes;
+    return row;
   }
   Status scan(
       kv::Space space, std::string_view begin, std::string_view end,
@@ -473,6 +481,7 @@ class RocksSnapshot final : public kv::EngineSnapshot {
   const std::shared_ptr<RocksInstance> instance_;
   const rocksdb::Snapshot* const snapshot_;
   std::array<EmptyStretches, kv::kSpaces> empty_;  // what scan() has found
+  bool reads_large_rows_ = false;                  // as the last get() did
   bool scans_ = false;  // so the lock is held, and a `visit` that reads must not take it again
 };
 

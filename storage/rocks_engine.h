@@ -21,6 +21,7 @@
 #include <rocksdb/utilities/table_properties_collectors.h>
 
 #include "kv/engine.h"
+#include "storage/bottommost_tables.h"
 #include "storage/empty_stretches.h"
 #include "storage/faults.h"
 
@@ -44,6 +45,7 @@ struct RocksInstance {
   std::unique_ptr<rocksdb::Env> env;  // null: the default one; outlives db
   std::unique_ptr<rocksdb::DB> db;
   std::vector<rocksdb::ColumnFamilyHandle*> families;  // by space; owned, closed before db
+  std::optional<BottommostCompactor> bottommost;
   std::shared_mutex in_use;                      // keeps close() away from readers on other threads
   std::mutex mutex;                              // never held while the disk is used
   std::set<const rocksdb::Snapshot*> snapshots;  // not released yet; guarded by mutex
@@ -91,6 +93,7 @@ class RocksEngine final : public kv::Engine {
   /// So many further calls of reclaim() flush only if they are urgent, or if very many keys were
   /// removed.
   int quiet_calls_ = 0;
+  std::uint64_t reclaims_ = 0;
 };
 
 }  // namespace storage

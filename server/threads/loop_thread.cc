@@ -199,9 +199,8 @@ class LoopThread::Host : private LogPort,
     if (long_work_.goes_on(now_us_ / 1000, since_ms, used_us)) replica_.apply_goes_on();
   }
 
-  /// The release of a snapshot makes RocksDB rewrite the tables that it has not compacted yet. So a
-  /// state is frozen for a count only if somebody reads the metrics, or if it has hardly any
-  /// tables.
+  /// A count walks over all keys. So it runs only if somebody reads the metrics, or if the state is
+  /// tiny.
   bool wants_key_count(std::uint64_t now_ms) const {
     constexpr std::uint64_t kTinyStateBytes = 64 << 10, kSizeKnownAfterMs = 2000;
     const std::uint64_t scraped_ms = shared_.scraped_ms.load(std::memory_order_relaxed);

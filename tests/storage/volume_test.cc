@@ -8,6 +8,7 @@
 #include <cstring>
 #include <filesystem>
 #include <memory>
+#include <set>
 #include <thread>
 
 #include "base/random.h"
@@ -60,7 +61,7 @@ TEST(Reserve, IsNothingWhereThereIsNoPlaceForIt) {
 class Reclaim : public testing::Test {
  protected:
   static std::string key(int i) { return "key/" + std::to_string(1'000'000 + i); }
-  void put(int count) {
+  void put_in_memory(int count, kv::Space space) {
     for (int i = 0; i < count; ++i) {
       std::string value(16 << 10, '\0');
       for (std::size_t at = 0; at < value.size(); at += 8) {
@@ -68,9 +69,12 @@ class Reclaim : public testing::Test {
         std::memcpy(value.data() + at, &word, 8);
       }
       kv::EngineBatch batch;
-      batch.put(kv::Space::kLatest, key(i), std::move(value));
+      batch.put(space, key(i), std::move(value));
       ASSERT_TRUE(engine_->commit(batch).is_ok());
     }
+  }
+  void put(int count, kv::Space space = kv::Space::kLatest) {
+    put_in_memory(count, space);
     ASSERT_TRUE(engine_->flush().is_ok());
   }
   void remove(int count) {
@@ -87,6 +91,22 @@ class Reclaim : public testing::Test {
       std::this_thread::sleep_for(std::chrono::milliseconds(100));
     }
     return false;
+  }
+
+  std::set<std::string> tables() const {
+    std::set<std::string> names;
+    for (const auto& each : std::filesystem::directory_iterator(scratch_.path() + "/state")) {
+      if (each.path().extension() == ".sst") names.insert(each.path().filename());
+    }
+    return names;
+  }
+  /// Leaves a bottommost table with 4 MiB of rows and their tombstones.
+  std::unique_ptr<kv::EngineSnapshot> snapshot_of_removed_rows() {
+    put_in_memory(256, kv::Space::kLatest);
+    auto snapshot = engine_->snapshot().value();
+    remove(256);
+    EXPECT_TRUE(engine_->flush().is_ok());
+    return snapshot;
   }
 
   const conformance::ScratchDirectory scratch_;
@@ -106,6 +126,42 @@ TEST_F(Reclaim, FreesEvenFewRowsIfItIsUrgent) {
   const std::uint64_t full = engine_->reclaim(false);
   remove(200);
   EXPECT_TRUE(falls_below(full - 2 * kMiB, true)) << engine_->reclaim(true) << " of " << full;
+}
+
+TEST_F(Reclaim, FreesWhatASnapshotHeldAndRewritesNoOtherTable) {
+  put(8, kv::Space::kHistory);
+  const std::set<std::string> history = tables();
+  put_in_memory(1, kv::Space::kLatest);
+  (void)engine_->snapshot();  // RocksDB would compact the history now
+  auto snapshot = snapshot_of_removed_rows();
+  for (int i = 0; i < 30; ++i) ASSERT_GT(engine_->reclaim(false), 4 * kMiB);
+  EXPECT_TRUE(snapshot->get(kv::Space::kLatest, key(0)).value());
+  snapshot.reset();
+  EXPECT_TRUE(falls_below(kMiB, false)) << engine_->reclaim(false);
+  EXPECT_FALSE(engine_->get(kv::Space::kLatest, key(0)).value());
+  engine_.reset();
+  EXPECT_EQ(tables(), history);
+}
+
+TEST_F(Reclaim, FreesWhatASnapshotHeldBeforeARestart) {
+  snapshot_of_removed_rows();
+  engine_.reset();
+  engine_ = RocksEngine::open(scratch_.path() + "/state").value();
+  EXPECT_TRUE(falls_below(kMiB, false)) << engine_->reclaim(false);
+}
+
+TEST_F(Reclaim, FreesWhatASnapshotHeldDuringACompaction) {
+  put(2000);
+  auto snapshot = engine_->snapshot().value();
+  const std::string oldest = *tables().begin();
+  remove(2000);
+  for (int i = 0; i < 600 && tables().contains(oldest); ++i) {
+    ASSERT_GT(engine_->reclaim(false), 30 * kMiB);
+    std::this_thread::sleep_for(std::chrono::milliseconds(100));
+  }
+  ASSERT_FALSE(tables().contains(oldest));
+  snapshot.reset();
+  EXPECT_TRUE(falls_below(kMiB, false)) << engine_->reclaim(false);
 }
 
 }  // namespace

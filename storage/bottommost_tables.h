@@ -1,0 +1,40 @@
+// A bottommost table has no older table that overlaps it. A compaction into it drops tombstones
+// and the rows that they cover, unless a snapshot needs them. So when a snapshot is released,
+// RocksDB compacts each bottommost table that still has sequence numbers. That is nearly the whole
+// history, which is written in order, and each long read takes a snapshot. Here only the tables
+// with tombstones are compacted. A row that was overwritten waits for the next usual compaction.
+#pragma once
+
+#include <atomic>
+#include <future>
+#include <vector>
+
+#include <rocksdb/db.h>
+
+namespace storage {
+
+/// Turns RocksDB's own compactions of bottommost tables off. Call it before the database is opened.
+void keep_bottommost_tables(rocksdb::DBOptions& database,
+                            std::vector<rocksdb::ColumnFamilyDescriptor>& families);
+
+/// Takes their place. One thread at a time.
+class BottommostCompactor {
+ public:
+  /// The database and its families outlive this.
+  BottommostCompactor(rocksdb::DB& db, std::vector<rocksdb::ColumnFamilyHandle*> families);
+  /// Waits for the compaction of one table at most.
+  ~BottommostCompactor();
+
+  /// Begins to compact the bottommost tables whose tombstones no snapshot needs, on a thread of
+  /// RocksDB. It yields to other compactions, so call it again and again. An error stays with the
+  /// database, and the next write returns it.
+  void begin();
+
+ private:
+  rocksdb::DB& db_;
+  const std::vector<rocksdb::ColumnFamilyHandle*> families_;
+  std::atomic<bool> stops_ = false;
+  std::future<void> job_;
+};
+
+}  // namespace storage
