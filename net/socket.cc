@@ -6,9 +6,11 @@
 #include <sys/socket.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
 #include <cstring>
 #include <string_view>
+#include <system_error>
 #include <utility>
 
 #include <kj/debug.h>
@@ -95,8 +97,8 @@ Socket::~Socket() {
 void Socket::consume(std::size_t bytes) {
   CHECK(bytes <= available());
   read_begin_ += bytes;
-  // A read that is under way fills the buffer behind read_end_. So nothing may move before it is
-  // done.
+  // Bytes that a fault holds up lie behind read_end_. So nothing may move before they are handed
+  // on.
   if (read_begin_ != read_end_ || reads_buffer_) return;
   read_begin_ = read_end_ = 0;
   release_if_large(read_buffer_);
@@ -142,7 +144,6 @@ void Socket::make_room() {
 void Socket::read_more() {
   if (reading_ || !open_) return;
   reading_ = true;
-  if (available() > 0) return read_some();
   // Most connections wait most of the time. They need no buffer for that.
   socket_.async_wait(asio::ip::tcp::socket::wait_read,
                      [self = shared_from_this()](const asio::error_code& error) {
@@ -152,19 +153,19 @@ void Socket::read_more() {
                      });
 }
 
+/// An operation of Asio would cost another turn of the reactor before its handler runs.
 void Socket::read_some() {
   make_room();
-  reads_buffer_ = true;
-  socket_.async_read_some(
-      asio::buffer(read_buffer_.data() + read_end_, read_buffer_.size() - read_end_),
-      [self = shared_from_this()](const asio::error_code& error, std::size_t bytes) {
-        self->reading_ = self->reads_buffer_ = false;
-        self->last_active_us_ = base::boot_us();
-        if (!self->open_) return;
-        if (error && error != asio::error::eof) return self->close(error.message());
-        if (self->faults_) return self->hold_read(bytes, static_cast<bool>(error));
-        self->on_read(bytes, static_cast<bool>(error));
-      });
+  reading_ = false;
+  const ssize_t received = ::recv(descriptor(), read_buffer_.data() + read_end_,
+                                  read_buffer_.size() - read_end_, MSG_DONTWAIT);
+  if (received < 0) {
+    if (errno == EAGAIN || errno == EINTR) return read_more();
+    return close(std::generic_category().message(errno));
+  }
+  last_active_us_ = base::boot_us();
+  const auto bytes = static_cast<std::size_t>(received);
+  faults_ ? hold_read(bytes, bytes == 0) : on_read(bytes, bytes == 0);
 }
 
 /// Replaces the bytes behind read_end_, which were just received, by what they say. Returns false
@@ -299,6 +300,16 @@ void Socket::flush() {
 /// Gives what is in writing_ to the kernel.
 void Socket::send() {
   ++flushes_;
+  // The kernel nearly always takes a small write whole. Errors and the rest are left to Asio.
+  if (writing_.size() < kFlushBytes && !faults_) {
+    const ssize_t sent =
+        ::send(descriptor(), writing_.data(), writing_.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+    writing_.erase(writing_.begin(), writing_.begin() + std::max<ssize_t>(sent, 0));
+    if (writing_.empty()) {
+      last_active_us_ = base::boot_us();
+      return on_written();
+    }
+  }
   asio::async_write(socket_, asio::buffer(writing_),
                     [self = shared_from_this()](const asio::error_code& error, std::size_t) {
                       self->last_active_us_ = base::boot_us();

@@ -152,7 +152,7 @@ class Socket : public std::enable_shared_from_this<Socket> {
   std::size_t read_begin_ = 0;
   std::size_t read_end_ = 0;
   bool reading_ = false;          // an operation of Asio is under way
-  bool reads_buffer_ = false;     // and it writes into read_buffer_
+  bool reads_buffer_ = false;     // a fault holds up bytes behind read_end_
   bool ended_ = false;            // the other side has sent all that it will
   std::size_t wanted_bytes_ = 0;  // what fill() waits for
   kj::Maybe<kj::Own<kj::PromiseFulfiller<bool>>> reader_;

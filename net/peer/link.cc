@@ -252,7 +252,9 @@ bool Link::send(const raft::Message& message) {
 
 bool Link::send_rows(const std::string& rows) {
   if (!has_room(rows.size() + kCallBytes)) return false;
-  auto request = KJ_ASSERT_NONNULL(client_).observeRequest();
+  constexpr std::size_t kFieldWords = 8;
+  auto request = KJ_ASSERT_NONNULL(client_).observeRequest(
+      capnp::MessageSize{rows.size() / sizeof(capnp::word) + kFieldWords, 0});
   request.setCluster(options_.cluster.value);
   request.setFrom(options_.self.value);
   request.setTo(peer_.id.value);

@@ -19,7 +19,10 @@ constexpr double kBurstMs = 200, kMaxWaitMs = 6000;
 
 std::optional<SchedulerTimes> read_scheduler_times() {
   SchedulerTimes times{base::boot_ms()};
-  std::ifstream file("/proc/thread-self/schedstat");
+  // Opening the file costs several times as much as reading it.
+  thread_local std::ifstream file("/proc/thread-self/schedstat");
+  file.clear();
+  file.seekg(0);
   if (!(file >> times.ran_ns >> times.waited_ns)) return std::nullopt;
   return times;
 }
