@@ -1,5 +1,6 @@
 #include "storage/bottommost_tables.h"
 
+#include <rocksdb/convenience.h>
 #include <rocksdb/env.h>
 #include <rocksdb/version.h>
 
@@ -13,7 +14,6 @@ namespace storage {
 namespace {
 
 struct LiveTable {
-  rocksdb::ColumnFamilyHandle* family;
   int level;
   rocksdb::SstFileMetaData file;
 
@@ -29,7 +29,9 @@ std::uint64_t database_property(rocksdb::DB& db, const std::string& name) {
 
 /// The disk reserve has room for one compaction at a time.
 bool is_compacting(rocksdb::DB& db) {
-  return database_property(db, rocksdb::DB::Properties::kNumRunningCompactions) > 0;
+  std::uint64_t pending = 0;
+  db.GetAggregatedIntProperty(rocksdb::DB::Properties::kCompactionPending, &pending);
+  return pending > 0 || database_property(db, rocksdb::DB::Properties::kNumRunningCompactions) > 0;
 }
 
 rocksdb::SequenceNumber oldest_readable_sequence(rocksdb::DB& db) {
@@ -44,31 +46,18 @@ std::vector<LiveTable> live_tables(rocksdb::DB& db, rocksdb::ColumnFamilyHandle*
   db.GetColumnFamilyMetaData(family, &metadata);
   std::vector<LiveTable> tables;
   for (const auto& level : metadata.levels) {
-    for (const auto& file : level.files) tables.push_back({family, level.level, file});
+    for (const auto& file : level.files) tables.push_back({level.level, file});
   }
   return tables;
 }
 
-std::vector<LiveTable> tables_with_needless_tombstones(
-    rocksdb::DB& db, const std::vector<rocksdb::ColumnFamilyHandle*>& families) {
-  const rocksdb::SequenceNumber oldest = oldest_readable_sequence(db);
-  std::vector<LiveTable> found;
-  for (rocksdb::ColumnFamilyHandle* family : families) {
-    const std::vector<LiveTable> tables = live_tables(db, family);
-    for (auto table = tables.begin(); table != tables.end(); ++table) {
-      if (table->file.num_deletions == 0 || table->file.largest_seqno > oldest) continue;
-      const auto overlaps = [&](const LiveTable& older) { return table->overlaps(older); };
-      if (std::none_of(table + 1, tables.end(), overlaps)) found.push_back(*table);
-    }
-  }
-  return found;
-}
-
-void compact_table(rocksdb::DB& db, const LiveTable& table) {
+/// A table of level 0 goes to level 1, and takes the older ones along, as in a usual compaction.
+void compact_table(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, const LiveTable& table) {
   rocksdb::CompactionOptions options;
   options.compression = rocksdb::kDisableCompressionOption;  // means: that of the family
+  options.output_file_size_limit = db.GetOptions(family).target_file_size_base;
   // RocksDB refuses this if another compaction has taken the table meanwhile.
-  (void)db.CompactFiles(options, table.family, {table.file.name}, std::max(table.level, 1));
+  (void)db.CompactFiles(options, family, {table.file.name}, std::max(table.level, 1));
 }
 
 }  // namespace
@@ -91,24 +80,45 @@ BottommostCompactor::BottommostCompactor(rocksdb::DB& db,
     : db_(db), families_(std::move(families)) {}
 
 BottommostCompactor::~BottommostCompactor() {
-  stops_ = true;
+  rocksdb::CancelAllBackgroundWork(&db_);
   if (job_.valid()) job_.wait();
 }
 
 void BottommostCompactor::begin() {
   if (job_.valid() && job_.wait_for(std::chrono::seconds(0)) != std::future_status::ready) return;
-  std::vector<LiveTable> due = tables_with_needless_tombstones(db_, families_);
-  if (due.empty()) return;
   using Job = std::packaged_task<void()>;
-  auto job = std::make_unique<Job>([this, tables = std::move(due)] {
-    for (const LiveTable& table : tables) {
-      if (stops_ || is_compacting(db_)) return;
-      compact_table(db_, table);
-    }
+  auto job = std::make_unique<Job>([this] {
+    for (rocksdb::ColumnFamilyHandle* family : families_) compact(family);
   });
   job_ = job->get_future();
   db_.GetEnv()->Schedule([](void* owned) { (*std::unique_ptr<Job>(static_cast<Job*>(owned)))(); },
                          job.release());
+}
+
+void BottommostCompactor::compact(rocksdb::ColumnFamilyHandle* family) {
+  const rocksdb::SequenceNumber oldest = oldest_readable_sequence(db_);
+  const std::vector<LiveTable> tables = live_tables(db_, family);
+  for (auto table = tables.begin(); table != tables.end(); ++table) {
+    if (table->file.largest_seqno > oldest || !has_tombstones(family, table->file)) continue;
+    const auto overlaps = [&](const LiveTable& older) { return table->overlaps(older); };
+    if (std::any_of(table + 1, tables.end(), overlaps)) continue;
+    if (is_compacting(db_)) return;
+    compact_table(db_, family, *table);
+  }
+}
+
+bool BottommostCompactor::has_tombstones(rocksdb::ColumnFamilyHandle* family,
+                                         const rocksdb::SstFileMetaData& file) {
+  if (file.num_entries > 0) return file.num_deletions > 0;
+  // When RocksDB opens a family, it loads these counts for only 20 tables.
+  rocksdb::TablePropertiesCollection& known = properties_[family];
+  const std::string path = file.db_path + file.name;
+  if (!known.contains(path)) {
+    known.clear();
+    (void)db_.GetPropertiesOfAllTables(family, &known);
+    known.try_emplace(path);  // a table that is gone or cannot be read is left alone
+  }
+  return known[path] != nullptr && known[path]->num_deletions > 0;
 }
 
 }  // namespace storage

@@ -5,8 +5,8 @@
 // with tombstones are compacted. A row that was overwritten waits for the next usual compaction.
 #pragma once
 
-#include <atomic>
 #include <future>
+#include <map>
 #include <vector>
 
 #include <rocksdb/db.h>
@@ -22,7 +22,7 @@ class BottommostCompactor {
  public:
   /// The database and its families outlive this.
   BottommostCompactor(rocksdb::DB& db, std::vector<rocksdb::ColumnFamilyHandle*> families);
-  /// Waits for the compaction of one table at most.
+  /// Begins the shutdown of the database, which cancels a compaction.
   ~BottommostCompactor();
 
   /// Begins to compact the bottommost tables whose tombstones no snapshot needs, on a thread of
@@ -31,9 +31,13 @@ class BottommostCompactor {
   void begin();
 
  private:
+  void compact(rocksdb::ColumnFamilyHandle* family);
+  bool has_tombstones(rocksdb::ColumnFamilyHandle* family, const rocksdb::SstFileMetaData& file);
+
   rocksdb::DB& db_;
   const std::vector<rocksdb::ColumnFamilyHandle*> families_;
-  std::atomic<bool> stops_ = false;
+  std::map<rocksdb::ColumnFamilyHandle*, rocksdb::TablePropertiesCollection>
+      properties_;  // the job's
   std::future<void> job_;
 };
 

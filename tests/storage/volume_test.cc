@@ -10,6 +10,7 @@
 #include <memory>
 #include <set>
 #include <thread>
+#include <vector>
 
 #include "base/random.h"
 #include "storage/rocks_engine.h"
@@ -100,14 +101,6 @@ class Reclaim : public testing::Test {
     }
     return names;
   }
-  /// Leaves a bottommost table with 4 MiB of rows and their tombstones.
-  std::unique_ptr<kv::EngineSnapshot> snapshot_of_removed_rows() {
-    put_in_memory(256, kv::Space::kLatest);
-    auto snapshot = engine_->snapshot().value();
-    remove(256);
-    EXPECT_TRUE(engine_->flush().is_ok());
-    return snapshot;
-  }
 
   const conformance::ScratchDirectory scratch_;
   std::unique_ptr<RocksEngine> engine_ = RocksEngine::open(scratch_.path() + "/state").value();
@@ -133,7 +126,10 @@ TEST_F(Reclaim, FreesWhatASnapshotHeldAndRewritesNoOtherTable) {
   const std::set<std::string> history = tables();
   put_in_memory(1, kv::Space::kLatest);
   (void)engine_->snapshot();  // RocksDB would compact the history now
-  auto snapshot = snapshot_of_removed_rows();
+  put_in_memory(256, kv::Space::kLatest);
+  auto snapshot = engine_->snapshot().value();
+  remove(256);
+  ASSERT_TRUE(engine_->flush().is_ok());
   for (int i = 0; i < 30; ++i) ASSERT_GT(engine_->reclaim(false), 4 * kMiB);
   EXPECT_TRUE(snapshot->get(kv::Space::kLatest, key(0)).value());
   snapshot.reset();
@@ -144,10 +140,22 @@ TEST_F(Reclaim, FreesWhatASnapshotHeldAndRewritesNoOtherTable) {
 }
 
 TEST_F(Reclaim, FreesWhatASnapshotHeldBeforeARestart) {
-  snapshot_of_removed_rows();
+  // These tables do not overlap, so RocksDB moves them down as they are.
+  std::vector<std::unique_ptr<kv::EngineSnapshot>> snapshots;
+  for (int i = 0; i < 100; ++i) {
+    kv::EngineBatch puts, removals;
+    puts.put(kv::Space::kLatest, key(i), "value");
+    removals.remove(kv::Space::kLatest, key(i));
+    ASSERT_TRUE(engine_->commit(puts).is_ok());
+    snapshots.push_back(engine_->snapshot().value());
+    ASSERT_TRUE(engine_->commit(removals).is_ok());
+    ASSERT_TRUE(engine_->flush().is_ok());
+  }
+  snapshots.clear();
   engine_.reset();
+  ASSERT_GT(tables().size(), 60u);
   engine_ = RocksEngine::open(scratch_.path() + "/state").value();
-  EXPECT_TRUE(falls_below(kMiB, false)) << engine_->reclaim(false);
+  EXPECT_TRUE(falls_below(1, false)) << engine_->reclaim(false);
 }
 
 TEST_F(Reclaim, FreesWhatASnapshotHeldDuringACompaction) {
