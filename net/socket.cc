@@ -300,10 +300,12 @@ void Socket::flush() {
 /// Gives what is in writing_ to the kernel.
 void Socket::send() {
   ++flushes_;
-  // The kernel nearly always takes a small write whole. Errors and the rest are left to Asio.
+  // The kernel nearly always takes a small write whole. The rest is left to Asio.
   if (writing_.size() < kFlushBytes && !faults_) {
     const ssize_t sent =
         ::send(descriptor(), writing_.data(), writing_.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+    if (sent < 0 && errno != EAGAIN && errno != EINTR)
+      return close(std::generic_category().message(errno));
     writing_.erase(writing_.begin(), writing_.begin() + std::max<ssize_t>(sent, 0));
     if (writing_.empty()) {
       last_active_us_ = base::boot_us();

@@ -20,7 +20,8 @@ constexpr double kBurstMs = 200, kMaxWaitMs = 6000;
 std::optional<SchedulerTimes> read_scheduler_times() {
   SchedulerTimes times{base::boot_ms()};
   // Opening the file costs several times as much as reading it.
-  thread_local std::ifstream file("/proc/thread-self/schedstat");
+  thread_local std::ifstream file;
+  if (!file.is_open()) file.open("/proc/thread-self/schedstat");
   file.clear();
   file.seekg(0);
   if (!(file >> times.ran_ns >> times.waited_ns)) return std::nullopt;
