@@ -83,19 +83,9 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
 
   kj::Promise<void> run() {
     return socket_->fill(1).then([this](bool more) -> kj::Promise<void> {
-      if (!more) return kj::READY_NOW;
-      const ssize_t taken = nghttp2_session_mem_recv(
-          session_, reinterpret_cast<const std::uint8_t*>(socket_->data()), socket_->available());
-      if (taken < 0) return last_words();
-      socket_->consume(static_cast<std::size_t>(taken));
-      if (resets_.is_empty()) {
-        nghttp2_session_terminate_session(session_, NGHTTP2_ENHANCE_YOUR_CALM);
-        send();
-        return last_words();
-      }
-      call_services();
-      plan_send();
-      return is_over() ? last_words() : run();
+      if (!more) return closes_ ? socket_->drained_to(0) : kj::READY_NOW;
+      closes_ ? socket_->consume(socket_->available()) : receive();
+      return run();
     });
   }
 
@@ -137,6 +127,21 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
   }
   bool is_over() {
     return !nghttp2_session_want_read(session_) && !nghttp2_session_want_write(session_);
+  }
+
+  void receive() {
+    const ssize_t taken = nghttp2_session_mem_recv(
+        session_, reinterpret_cast<const std::uint8_t*>(socket_->data()), socket_->available());
+    if (taken < 0) return linger();
+    socket_->consume(static_cast<std::size_t>(taken));
+    if (resets_.is_empty()) {
+      nghttp2_session_terminate_session(session_, NGHTTP2_ENHANCE_YOUR_CALM);
+      send();
+      return linger();
+    }
+    call_services();
+    plan_send();
+    if (is_over()) linger();
   }
 
   // ---- What nghttp2 tells ----
@@ -312,6 +317,7 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
   }
 
   void send() {
+    if (closes_) return;
     send_planned_ = false;
     for (const std::int32_t id : std::exchange(changed_, {})) answer(id);
     while (socket_->open() && socket_->queued_bytes() < kQueuedBytes) {
@@ -326,7 +332,7 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
       tasks_.add(socket_->drained_to(kQueuedBytes / 2).then([this] { send(); }));
     }
     handle_blocked();
-    if (is_over()) tasks_.add(last_words().then([this] { socket_->close("it is over"); }));
+    if (is_over()) linger();
   }
 
   void answer(std::int32_t id) {
@@ -346,10 +352,14 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
                             only_head ? nullptr : &body);
   }
 
-  /// Resolves when all that was written is sent, or after a moment.
-  kj::Promise<void> last_words() {
-    return socket_->drained_to(0).exclusiveJoin(
-        state_.timer.afterDelay(kLastWordsMs * kj::MILLISECONDS));
+  /// Ends the sending side, and drops what still comes until the client closes, for a moment at
+  /// most. To close at once would answer those bytes with a reset, which discards unsent answers.
+  void linger() {
+    if (std::exchange(closes_, true)) return;
+    socket_->shutdown_send();
+    tasks_.add(state_.timer.afterDelay(kLastWordsMs * kj::MILLISECONDS).then([this] {
+      socket_->close("it is over");
+    }));
   }
 
   /// Ends streams whose client does not go on. Otherwise a few of them could hold all the memory
@@ -375,6 +385,7 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
   nghttp2_session* session_ = nullptr;
   Peer peer_;
   TokenBucket resets_;
+  bool closes_ = false;  // see linger()
   std::map<std::int32_t, std::unique_ptr<Http2Stream>> streams_;
   std::vector<std::unique_ptr<Http2Stream>> closed_;         // to be destroyed outside of nghttp2
   std::vector<std::pair<std::int32_t, Received>> received_;  // what the services were not told yet

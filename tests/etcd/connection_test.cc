@@ -300,6 +300,19 @@ TEST_F(Connection, RapidResetsEndTheConnection) {
   EXPECT_EQ(number_in(first(kGoAway, 0).substr(4)), kEnhanceYourCalm);
 }
 
+TEST_F(Connection, FramesAfterTheEndCauseNoReset) {
+  connect(true);
+  send(frame(kGoAway, 0, 0, big_endian(0, 8)));
+  ASSERT_TRUE(loop_.wait(kj::mv(reading_), kPatienceMs)) << "the client reads the end";
+  ASSERT_TRUE(served_->open());
+  const std::uint64_t received = served_->received_bytes();
+  send(grpc_head(1, "/stream") + message_frame(1, ""));
+  ASSERT_TRUE(until([&] { return served_->received_bytes() > received; }));
+  pass(2);
+  EXPECT_TRUE(until([&] { return !served_->open(); })) << "the client does not close";
+  EXPECT_EQ(taken_, 0);
+}
+
 TEST_F(Connection, CompressedMessagesAreInflatedAtABoundedRate) {
   connect(true);
   const std::string small = gzipped(put_bytes(std::string(1 << 20, 'k')));
