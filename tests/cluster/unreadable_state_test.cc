@@ -127,8 +127,12 @@ TEST(OnlyVoter, KeepsAStateThatCannotBeReadWhole) {
   Nodes nodes(1, {"--log-bytes-max", "65536"});
   ASSERT_TRUE(nodes.wait_ready());
   const std::string member = nodes.data_dir(0) + "/member";
+  // Each round has keys of its own. A read of the latest values meets no damage in replaced ones.
+  std::string prefix;
+  int round = 0;
   ASSERT_TRUE(wait_until([&] {
-    put_rows(nodes, "a", 40);
+    prefix = "a" + std::to_string(round++) + "/";
+    put_rows(nodes, prefix, 40);
     const auto status = nodes.status(0);
     return status && status->first > base::Index(1);
   })) << "the log was never cut";
@@ -140,7 +144,7 @@ TEST(OnlyVoter, KeepsAStateThatCannotBeReadWhole) {
   EXPECT_FALSE(fs::exists(member + "/discarded-state"));
   EXPECT_EQ(nodes.holdfast({"put", "b", "new"}).exit_code, 0);
   EXPECT_EQ(nodes.holdfast({"get", "b"}).out, "new\n");
-  const Ended last = nodes.holdfast({"get", "a39"});
+  const Ended last = nodes.holdfast({"get", prefix + "39"});
   EXPECT_EQ(last.exit_code, 0) << "the value that was written last is not damaged: " << last.err;
 }
 
