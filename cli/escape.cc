@@ -1,5 +1,7 @@
 #include "cli/escape.h"
 
+#include <kj/encoding.h>
+
 #include <cstdint>
 
 namespace client::ctl {
@@ -81,18 +83,7 @@ base::Result<std::string> unescape(std::string_view text) {
 }
 
 std::string base64(std::string_view bytes) {
-  constexpr char kAlphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  std::string text;
-  text.reserve((bytes.size() + 2) / 3 * 4);
-  for (std::size_t i = 0; i < bytes.size(); i += 3) {
-    std::uint32_t group = 0;
-    const std::size_t present = std::min<std::size_t>(3, bytes.size() - i);
-    for (std::size_t j = 0; j < 3; ++j)
-      group = group << 8 | (j < present ? static_cast<unsigned char>(bytes[i + j]) : 0u);
-    for (std::size_t j = 0; j < 4; ++j)
-      text += j <= present ? kAlphabet[group >> (18 - 6 * j) & 63] : '=';
-  }
-  return text;
+  return kj::encodeBase64(kj::arrayPtr(bytes.data(), bytes.size()).asBytes()).cStr();
 }
 
 }  // namespace client::ctl

@@ -1,5 +1,7 @@
 #include "cli/signals.h"
 
+#include <asio/io_context.hpp>
+
 #include <csignal>
 #include <utility>
 

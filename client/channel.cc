@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "client/identity.h"
+#include "client/member_api.h"
 
 namespace client {
 

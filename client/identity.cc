@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "client/client.h"
+#include "client/member_api.h"
 
 namespace client {
 namespace {

@@ -12,7 +12,6 @@
 #include "base/status.h"
 #include "client/options.h"
 #include "net/loop.h"
-#include "schema/client.capnp.h"
 
 namespace client {
 
@@ -35,10 +34,5 @@ IdentityPtr identity_of_environment();
 
 /// Gets a token. Errors: kUnauthenticated: the name or the password is wrong; those of calls.
 kj::Promise<base::Status> log_in(net::Loop& loop, IdentityPtr identity);
-
-/// Tells the member at the other end of a new connection who we are. If it does not believe that,
-/// the calls on this connection fail with kUnauthenticated. `identity` may be null.
-kj::Promise<schema::Holdfast::Client> introduce(net::Loop& loop, schema::Holdfast::Client member,
-                                                IdentityPtr identity);
 
 }  // namespace client

@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "client/channel.h"
+#include "client/member_connector.h"
 #include "schema/members_codec.h"
 
 namespace client {
@@ -37,6 +38,10 @@ struct LeaseCaller::Told {
   std::string leader;  // its address, if the member knows it
   std::vector<LeaseTime> leases;
 };
+
+LeaseCaller::LeaseCaller(net::Loop& loop, const Options& options)
+    : loop_(loop), connector_(std::make_unique<MemberConnector>(loop, options)), tasks_(*this) {}
+LeaseCaller::~LeaseCaller() noexcept(false) = default;
 
 kj::Promise<LeaseCaller::Answer> LeaseCaller::ask(std::vector<LeaseId> leases, bool renew,
                                                   std::uint32_t timeout_ms) {
@@ -72,7 +77,7 @@ Status LeaseCaller::failure(const Question& question) {
 }
 
 kj::Promise<LeaseCaller::Answer> LeaseCaller::attempt(std::shared_ptr<Question> question) {
-  return connector_.connection().then(
+  return connector_->connection().then(
       [this, question](MemberConnectionPtr connection) {
         return send(question, std::move(connection));
       },
@@ -117,7 +122,7 @@ kj::Promise<LeaseCaller::Answer> LeaseCaller::send(std::shared_ptr<Question> que
   const auto fail = [this, question, connection, open](std::string why) -> kj::Promise<Answer> {
     if (!std::exchange(*open, false)) return kj::NEVER_DONE;
     question->unknown = true;
-    connector_.leave(connection);
+    connector_->leave(connection);
     return again(question, Status(Code::kUnavailable, connection->address() + ": " + why));
   };
   auto answered = told.then(
@@ -152,7 +157,7 @@ kj::Promise<LeaseCaller::Answer> LeaseCaller::settle(std::shared_ptr<Question> q
   if (why.applied() != base::Applied::kNo || why.code() == Code::kTimeoutBeforeSend)
     question->unknown = true;
   if (!why.retryable()) return Answer(why);
-  connector_.follow(connection, told.leader);
+  connector_->follow(connection, told.leader);
   return again(std::move(question), why);
 }
 

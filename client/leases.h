@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -13,12 +14,14 @@
 
 #include "base/ids.h"
 #include "base/status.h"
-#include "client/member_connector.h"
 #include "client/options.h"
 #include "client/outcome.h"
 #include "net/loop.h"
 
 namespace client {
+
+class MemberConnection;
+class MemberConnector;
 
 /// Asks the leader about leases. Tries one member after the other until the leader answers.
 class LeaseCaller final : private kj::TaskSet::ErrorHandler {
@@ -26,8 +29,8 @@ class LeaseCaller final : private kj::TaskSet::ErrorHandler {
   static constexpr std::size_t kMaxLeases = 1000;  // in one question
 
   /// Requires: `options` has at least one endpoint.
-  LeaseCaller(net::Loop& loop, const Options& options)
-      : loop_(loop), connector_(loop, options), tasks_(*this) {}
+  LeaseCaller(net::Loop& loop, const Options& options);
+  ~LeaseCaller() noexcept(false);
   /// Returns the leases in the order of `leases`; with `renew`, they are renewed first. The promise
   /// is rejected only if this object is destroyed first. Errors:
   /// - kTooLarge: more than kMaxLeases.
@@ -45,14 +48,15 @@ class LeaseCaller final : private kj::TaskSet::ErrorHandler {
   struct Told;
   kj::Promise<Answer> attempt(std::shared_ptr<Question> question);
   kj::Promise<Answer> again(std::shared_ptr<Question> question, base::Status why);
-  kj::Promise<Answer> send(std::shared_ptr<Question> question, MemberConnectionPtr connection);
+  kj::Promise<Answer> send(std::shared_ptr<Question> question,
+                           std::shared_ptr<MemberConnection> connection);
   kj::Promise<Answer> settle(std::shared_ptr<Question> question,
-                             const MemberConnectionPtr& connection, Told&& told);
+                             const std::shared_ptr<MemberConnection>& connection, Told&& told);
   static base::Status failure(const Question& question);
   void taskFailed(kj::Exception&&) override {}
 
   net::Loop& loop_;
-  MemberConnector connector_;
+  const std::unique_ptr<MemberConnector> connector_;
   std::uint64_t answer_ms_ = 0;
   kj::TaskSet tasks_;  // last, so that its tasks are cancelled before what they use goes
 };

@@ -5,7 +5,7 @@
 #include "base/clock.h"
 #include "client/channel.h"
 #include "client/client.h"
-#include "client/identity.h"
+#include "client/member_api.h"
 #include "schema/members_codec.h"
 
 namespace client {

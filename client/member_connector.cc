@@ -8,7 +8,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "client/channel.h"
-#include "client/identity.h"
+#include "client/member_api.h"
 #include "schema/members_codec.h"
 
 namespace client {

@@ -6,7 +6,7 @@
 #include "base/hash.h"
 #include "client/channel.h"
 #include "client/client.h"
-#include "client/identity.h"
+#include "client/member_api.h"
 #include "schema/members_codec.h"
 
 namespace client {

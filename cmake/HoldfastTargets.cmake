@@ -1,4 +1,6 @@
-# holdfast_library(NAME DEPENDS …)  one library a folder, all its .cc files.
+# holdfast_library(NAME DEPENDS … [APART …])
+#                                   one library a folder, all its .cc files. Those of APART stay out of its
+#                                   unity unit, since only they need the code of client.capnp.
 # holdfast_test(NAME DEPENDS … [SOURCES …] [COMPUTES])
 #                                   one test program a folder of tests/, all its *_test.cc files. The code of
 #                                   the tests themselves is compiled without optimization, which halves the
@@ -8,7 +10,7 @@
 find_package(Threads REQUIRED)
 
 function(holdfast_library name)
-  cmake_parse_arguments(ARG "" "" "DEPENDS;EXCLUDE" ${ARGN})
+  cmake_parse_arguments(ARG "" "" "DEPENDS;EXCLUDE;APART" ${ARGN})
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/*.h)
   foreach(pattern ${ARG_EXCLUDE})
     list(FILTER sources EXCLUDE REGEX ${pattern})
@@ -20,6 +22,7 @@ function(holdfast_library name)
   # Each unit of a unity build optimises the same templates of KJ, CLI11 and the standard library again. That takes
   # longer than our own code, so a library is one unit.
   set_target_properties(holdfast_${name} PROPERTIES LINKER_LANGUAGE CXX UNITY_BUILD_BATCH_SIZE 0)
+  set_property(SOURCE ${ARG_APART} PROPERTY SKIP_UNITY_BUILD_INCLUSION ON)
 endfunction()
 
 function(holdfast_test name)

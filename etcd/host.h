@@ -11,7 +11,10 @@
 
 #include "client/outcome.h"
 #include "etcd/watch_feed.h"
-#include "schema/client.capnp.h"
+
+namespace client {
+struct MemberApi;
+}
 
 namespace etcd {
 
@@ -88,7 +91,7 @@ class Store {
   /// For the user that the last call has found. `sink` outlives the feed.
   virtual std::unique_ptr<WatchFeed> watch(WatchSink& sink) = 0;
   /// The client API of this member, as this user, without a socket.
-  virtual kj::Promise<schema::Holdfast::Client> client_api() = 0;
+  virtual kj::Promise<client::MemberApi> client_api() = 0;
 };
 
 class Host {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "client/member_api.h"
 #include "etcd/backend.h"
 
 namespace etcd {
@@ -25,7 +26,8 @@ class SnapshotCall final : public Call {
   void take(std::unique_ptr<Message>) override {
     if (std::exchange(taken_, true)) return;
     task_ = backend_.store->client_api()
-                .then([this](schema::Holdfast::Client member) {
+                .then([this](client::MemberApi api) {
+                  schema::Holdfast::Client member = kj::mv(api.calls);
                   return catch_up(member, kCatchUpAttempts)
                       .then([this, member](bool may_save) mutable -> kj::Promise<GrpcStatus> {
                         if (may_save) return open(member).attach(kj::cp(member));

@@ -25,7 +25,6 @@ class Recorder {
   std::uint64_t note(std::string actor, std::string f, Value value, std::string node = "");
   /// The time since the file was opened, by the monotonic clock.
   std::uint64_t now_ns() const;
-  std::uint64_t next_place() const { return index_; }
 
  private:
   explicit Recorder(int fd);

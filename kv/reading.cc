@@ -122,23 +122,6 @@ Result<KeyValue> latest_item(std::string_view key, std::string_view row, Wanted 
   return item;
 }
 
-Result<std::optional<Version>> version_before(std::string_view key, Revision revision,
-                                              RowReader& rows) {
-  std::optional<Version> found;
-  Status decoded;
-  const std::string begin = version_key(key, Revision(revision.value - 1));
-  const Status scanned = rows.scan(Space::kVersions, begin, versions_end(key),
-                                   [&](std::string_view row_key, std::string_view row) {
-                                     Result<Version> version = decode_version(row_key, row);
-                                     decoded = version.status();
-                                     if (version.is_ok()) found = std::move(version).value();
-                                     return false;
-                                   });
-  if (!scanned.is_ok()) return scanned;
-  if (!decoded.is_ok()) return decoded;
-  return found;
-}
-
 Result<Event> event_of(const Version& version, RowReader& rows) {
   const std::string key = history_key(version.revision, version.sub_index);
   const Result<std::string> row = event_row(key, rows);

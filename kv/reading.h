@@ -79,11 +79,6 @@ base::Result<KeyValue> latest_item(std::string_view key, std::string_view row, W
                                    RowReader& rows, ReadBudget* budget = nullptr,
                                    Version* version = nullptr);
 
-/// The newest version of `key` before `revision`. nullopt: there was none, or it was compacted and
-/// removed. This reads no value, however large the values are. Errors: as event_of().
-base::Result<std::optional<Version>> version_before(std::string_view key, Revision revision,
-                                                    RowReader& rows);
-
 /// Scans from `wanted` up to `end`, and passes over the rows before `wanted`, which `visit` may
 /// raise. It walks over a few, and seeks past many. Those that it walks over use up `budget`,
 /// unless that is replicated, but do not end the scan. Errors: as RowReader::scan().

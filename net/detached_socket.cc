@@ -1,6 +1,7 @@
 #include "net/detached_socket.h"
 
 #include <unistd.h>
+#include <asio/io_context.hpp>
 
 #include <utility>
 

@@ -8,7 +8,10 @@
 
 #include <kj/async.h>
 #include <kj/timer.h>
-#include <asio/io_context.hpp>
+
+namespace asio {
+class io_context;
+}
 
 namespace net {
 

@@ -13,16 +13,9 @@
 #include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
 
-#include "base/fault_switch.h"
+#include "net/name_faults.h"
 
 namespace net {
-
-/// Faults of the name resolver that can be injected. Any thread.
-struct NameFaults {
-  base::FaultSwitch fail;  // every name is unknown
-  base::FaultSwitch hang;  // no answer comes
-  base::FaultSwitch slow;  // the resolver is asked `strength` milliseconds late
-};
 
 /// Each net::Loop has one.
 /// Invariant: a name has at most one list of addresses, from when it was last resolved

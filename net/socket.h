@@ -12,6 +12,7 @@
 #include <vector>
 
 #include <kj/async.h>
+#include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
 #include <asio/steady_timer.hpp>
 

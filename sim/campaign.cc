@@ -10,6 +10,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/commit.h"
 #include "sim/shrink.h"
 #include "sim/simulation.h"
 #include "sim/totals.h"
@@ -78,7 +79,7 @@ void explain(const CampaignOptions& campaign, std::uint64_t seed) {
   again.journal().keep(kLines);
   again.run();
   std::fprintf(stderr, "\nseed %llu, %zu nodes, commit %s\n", static_cast<Seed>(seed),
-               again.cluster().size(), *HOLDFAST_COMMIT ? HOLDFAST_COMMIT : "not given");
+               again.cluster().size(), base::commit());
   for (const std::string& line : again.journal().kept()) {
     std::fprintf(stderr, "  %s\n", line.c_str());
   }
@@ -113,7 +114,7 @@ class Campaign {
               std::to_string(options.last) +
               (options.length == Length::kShort ? " short" : " whole") + " nodes " +
               std::to_string(options.nodes) + flag_of(options.worlds) + " commit " +
-              HOLDFAST_COMMIT) {
+              base::commit()) {
     totals_.floor = options.first;
   }
 

@@ -205,7 +205,6 @@ class Node : private server::Transport, private server::ClientPort, private serv
   void post(std::function<void()> work);
   /// Passes the result of a port to the replica, in a turn of its own.
   void complete(server::Completion completion);
-  void observe_others();
   void condition_changed(const health::Condition& condition, bool stands);
   void tick();
   void end_later(Time delay, bool orderly);

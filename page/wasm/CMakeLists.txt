@@ -54,7 +54,6 @@ add_executable(simulator ${sources} simulator.cc kj.cc ${made_sources} ${capnp_s
 set_target_properties(simulator PROPERTIES SUFFIX .wasm)
 target_include_directories(simulator PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/instead ${root})
 target_include_directories(simulator SYSTEM PRIVATE ${CMAKE_BINARY_DIR} ${HOLDFAST_CAPNP} ${CMAKE_BINARY_DIR}/headers)
-target_compile_definitions(simulator PRIVATE CAPNP_LITE=1 KJ_USE_FUTEX=1 HOLDFAST_COMMIT=""
-                           XXH_INLINE_ALL=1)
+target_compile_definitions(simulator PRIVATE CAPNP_LITE=1 KJ_USE_FUTEX=1 XXH_INLINE_ALL=1)
 target_compile_options(simulator PRIVATE -fvisibility=hidden)
 target_link_options(simulator PRIVATE -mexec-model=reactor -Wl,--strip-all -Wl,-z,stack-size=1048576)

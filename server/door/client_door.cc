@@ -31,6 +31,15 @@ kj::Promise<Status> fresh_rights(Pipeline& pipeline) {
   return kj::mv(pair.promise);
 }
 
+std::string audited_fault(schema::Holdfast::FaultParams::Reader fault) {
+  const std::string name = fault.getName();
+  if (!fault.getOn()) return name.empty() && !fault.getClear() ? "" : "fault clear " + name;
+  std::string all = "fault set " + name;
+  for (const auto each : fault.getParameters())
+    all += " " + std::string(each.getName()) + "=" + std::string(each.getValue());
+  return all;
+}
+
 /// Each fault that is injected or cleared is logged and put into the journal, so that people who
 /// look into an incident can tell it from a real one.
 Status switch_fault(Shared& shared, schema::Holdfast::FaultParams::Reader params) {
@@ -208,7 +217,7 @@ class ClientDoor::Capability final : public Cancellable<schema::Holdfast> {
     return admitted.is_ok() ? check(*rights, caller_->author, needs) : admitted;
   }
   void audit_fault(schema::Holdfast::FaultParams::Reader fault, const Status& outcome) const {
-    audit(door().shared.lines, *caller_, {audited(fault)}, outcome);
+    audit(door().shared.lines, *caller_, {audited_fault(fault)}, outcome);
   }
   template <class Results>
   static void answer(const Status& status, Results to) {

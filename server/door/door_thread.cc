@@ -15,6 +15,7 @@
 #include "net/ticker.h"
 #include "server/door/etcd_door.h"
 #include "server/door/http_door.h"
+#include "server/door/probe.h"
 
 namespace server {
 namespace {

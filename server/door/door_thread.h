@@ -9,8 +9,10 @@
 #include <vector>
 
 #include "base/mailbox.h"
+#include "net/connection.h"
 #include "net/doorbell.h"
-#include "server/door/client_door.h"
+#include "server/door/state_threads.h"
+#include "server/pipeline/pipeline.h"
 #include "server/status/shared.h"
 #include "server/threads/background_thread.h"
 #include "server/threads/events.h"

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "client/member_api.h"
+
 namespace server {
 namespace {
 
@@ -88,9 +90,10 @@ class PipelineStore final : public etcd::Store {
   std::unique_ptr<etcd::WatchFeed> watch(etcd::WatchSink& sink) override {
     return clients_.parts().watches.open(sink, caller_->author);
   }
-  kj::Promise<schema::Holdfast::Client> client_api() override {
+  kj::Promise<client::MemberApi> client_api() override {
     return identify().then([this](base::Status&&) {
-      return clients_.connect(nullptr, std::make_shared<kj::Canceler>(), *caller_);
+      return client::MemberApi{
+          clients_.connect(nullptr, std::make_shared<kj::Canceler>(), *caller_)};
     });
   }
 

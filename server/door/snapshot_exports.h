@@ -14,20 +14,12 @@
 #include "kv/types.h"
 #include "schema/client.capnp.h"
 #include "server/door/open_call.h"
+#include "server/door/state_threads.h"
 #include "server/pipeline/caller.h"
 #include "server/status/shared.h"
 #include "storage/snapshot_file.h"
 
 namespace server {
-
-class ApplyThread;
-class DiskThread;
-
-/// The threads that freeze the state and read it. They outlive the door.
-struct StateThreads {
-  ApplyThread& apply;
-  DiskThread& disk;
-};
 
 /// An answer for one export: the frozen state, from the apply thread, or one part of the file, from
 /// the disk thread.

@@ -103,15 +103,6 @@ std::string audited(const schema::MemberChange& change) {
   return all;
 }
 
-std::string audited(schema::Holdfast::FaultParams::Reader fault) {
-  const std::string name = fault.getName();
-  if (!fault.getOn()) return name.empty() && !fault.getClear() ? "" : "fault clear " + name;
-  std::string all = "fault set " + name;
-  for (const auto each : fault.getParameters())
-    all += " " + std::string(each.getName()) + "=" + std::string(each.getValue());
-  return all;
-}
-
 void audit(LogSink& lines, const Caller& caller, const std::vector<std::string>& changes,
            const base::Status& outcome) {
   const std::string& user = caller.author.user;

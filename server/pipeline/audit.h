@@ -9,7 +9,6 @@
 
 #include "base/status.h"
 #include "kv/types.h"
-#include "schema/client.capnp.h"
 #include "schema/members.h"
 #include "server/pipeline/caller.h"
 #include "server/process/log_sink.h"
@@ -19,7 +18,6 @@ namespace server {
 /// What is worth a line: such as "user add alice". Empty: nothing. Never holds a secret.
 std::vector<std::string> audited(const kv::Transaction& transaction);
 std::string audited(const schema::MemberChange& change);
-std::string audited(schema::Holdfast::FaultParams::Reader fault);
 inline constexpr const char* kAuditedSnapshot = "snapshot save";
 
 /// Writes a line for each of these changes, as above, that is not empty.

@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "client/channel.h"
+#include "client/member_api.h"
 #include "client/wire.h"
 #include "net/peer/forwarding.h"
 #include "net/socket.h"
@@ -91,6 +92,8 @@ LeaderConnection::LeaderConnection(net::Loop& loop, Shared& shared, Route route,
                  .then([this](auto socket) { return connected(std::move(socket)); }));
 }
 
+LeaderConnection::~LeaderConnection() noexcept(false) = default;
+
 kj::Promise<void> LeaderConnection::connected(std::shared_ptr<net::Socket> socket) {
   const Config& config = shared_.config;
   heard_ms_ = base::boot_ms();
@@ -104,18 +107,18 @@ kj::Promise<void> LeaderConnection::connected(std::shared_ptr<net::Socket> socke
   tasks_.add(rpc_->on_disconnect().then(
       [this] { close(rpc_->refusal().empty() ? "the connection was closed" : rpc_->refusal()); }));
   auto leader = rpc_->bootstrap().castAs<schema::Holdfast>();
-  return ping(leader)
+  return ping({leader})
       .then(
           [this, leader]() mutable { return client::introduce(loop_, kj::mv(leader), identity_); })
       .then([this](schema::Holdfast::Client known) {
-        leader_ = kj::mv(known);
+        leader_ = std::make_unique<client::MemberApi>(kj::mv(known));
         flush();
       });
 }
 
-kj::Promise<void> LeaderConnection::ping(schema::Holdfast::Client& leader) {
+kj::Promise<void> LeaderConnection::ping(client::MemberApi leader) {
   pings_ = true;
-  auto request = leader.statusRequest();
+  auto request = leader.calls.statusRequest();
   request.setBrief(true);
   return request.send().then([this, asked_ms = base::boot_ms()](auto&& reply) {
     const Header header = schema::read(reply.getStatus().getHeader());
@@ -164,7 +167,8 @@ void LeaderConnection::flush() {
 
 kj::Promise<std::vector<Answer>> LeaderConnection::submit(const std::vector<CallPtr>& calls,
                                                           std::size_t bytes) {
-  auto request = leader_->submitRequest(capnp::MessageSize{bytes / 8 + calls.size() * 32 + 24, 0});
+  auto request =
+      leader_->calls.submitRequest(capnp::MessageSize{bytes / 8 + calls.size() * 32 + 24, 0});
   auto list = request.initCalls(static_cast<unsigned>(calls.size()));
   for (unsigned i = 0; i < list.size(); ++i) {
     request.setDeadlineMs(std::max(request.getDeadlineMs(), left_ms(*calls[i])));
@@ -183,7 +187,7 @@ kj::Promise<std::vector<Answer>> LeaderConnection::submit(const std::vector<Call
 
 kj::Promise<std::vector<Answer>> LeaderConnection::ask_leases(const Call& call) {
   const LeaseQuestion& question = std::get<LeasesRequest>(call.body).question;
-  auto request = leader_->leasesRequest();
+  auto request = leader_->calls.leasesRequest();
   auto ids = request.initIds(static_cast<unsigned>(question.leases.size()));
   for (unsigned i = 0; i < ids.size(); ++i) ids.set(i, question.leases[i].value);
   request.setRenew(question.renew);

@@ -17,6 +17,10 @@
 #include "net/connection.h"
 #include "server/pipeline/call.h"
 
+namespace client {
+struct MemberApi;
+}
+
 namespace server {
 
 /// Invariants:
@@ -38,6 +42,7 @@ class LeaderConnection final : private kj::TaskSet::ErrorHandler {
   /// `answered` must not destroy this object. `patience_ms`: for a dial, and for a ping.
   LeaderConnection(net::Loop& loop, Shared& shared, Route route, client::IdentityPtr identity,
                    std::uint64_t patience_ms, Answered answered);
+  ~LeaderConnection() noexcept(false);
 
   /// It leaves with the next flush(). Requires: !is_closed().
   void add(CallPtr call);
@@ -47,7 +52,7 @@ class LeaderConnection final : private kj::TaskSet::ErrorHandler {
   void close(const std::string& why);
 
   const Route& route() const { return route_; }
-  bool is_open() const { return leader_.has_value() && !is_closed(); }
+  bool is_open() const { return leader_ != nullptr && !is_closed(); }
   bool is_closed() const { return !reason_.empty(); }
   const std::string& reason() const { return reason_; }
   bool was_silent() const { return was_silent_; }
@@ -67,7 +72,7 @@ class LeaderConnection final : private kj::TaskSet::ErrorHandler {
   };
 
   kj::Promise<void> connected(std::shared_ptr<net::Socket> socket);
-  kj::Promise<void> ping(schema::Holdfast::Client& leader);
+  kj::Promise<void> ping(client::MemberApi leader);
   kj::Promise<std::vector<Answer>> submit(const std::vector<CallPtr>& calls, std::size_t bytes);
   kj::Promise<std::vector<Answer>> ask_leases(const Call& call);
   void settle(std::uint64_t number, std::vector<Answer> answers);
@@ -80,7 +85,7 @@ class LeaderConnection final : private kj::TaskSet::ErrorHandler {
   const std::uint64_t patience_ms_;
   const Answered answered_;
   std::unique_ptr<net::RpcClient> rpc_;
-  std::optional<schema::Holdfast::Client> leader_;
+  std::unique_ptr<client::MemberApi> leader_;
   std::deque<Queued> queued_;
   std::map<std::uint64_t, Sent> in_flight_;
   std::size_t in_flight_bytes_ = 0;

@@ -5,7 +5,7 @@
 #include <cstdint>
 
 #include "base/fault_switch.h"
-#include "net/names.h"
+#include "net/name_faults.h"
 
 namespace server {
 

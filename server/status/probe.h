@@ -1,20 +1,11 @@
-// The probe: once a second this member connects to its own client port and makes the calls of a
-// client. It asks for a linearizable read. If it leads, it first asks for a write that changes no
-// key, which is proposed, synced, committed and applied like any other. So it notices failures that
-// no internal figure shows. Door thread.
+// What the probes of this member (server/door/probe.h) have shown. Any thread.
 #pragma once
 
 #include <array>
 #include <cstdint>
-#include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
-
-#include "base/random.h"
-#include "net/connection.h"
-#include "net/loop.h"
-#include "schema/client.capnp.h"
 
 namespace server {
 
@@ -53,6 +44,9 @@ struct ProbeOptions {
   /// For the connection and its first answer, which need neither disk nor peers. A write or read
   /// has at least as long, and three times what the last ones took or were given.
   std::uint32_t timeout_ms = 1000;
+
+  /// The pause before a probe is drawn within this much around the period.
+  std::uint32_t jitter_ms() const { return every_ms / 5; }
 };
 
 /// That this member does not serve clients, and why.
@@ -65,39 +59,5 @@ struct ProbeComplaint {
 /// ended.
 std::optional<ProbeComplaint> probe_complaint(const ProbeResult& result, std::uint64_t now_ms,
                                               const ProbeOptions& options);
-
-class Probe {
- public:
-  /// `address`: the client port of this member. `leads`: whether this member leads; it is asked
-  /// before each probe. `token` proves to the member that it asks itself. `loop`, `board` and what
-  /// `leads` uses outlive the probe.
-  Probe(net::Loop& loop, net::Address address, ProbeOptions options, std::uint64_t seed,
-        std::string token, std::function<bool()> leads, ProbeBoard& board);
-  ~Probe() noexcept(false);
-
- private:
-  struct Attempt;
-  kj::Promise<void> again();
-  kj::Promise<void> once();
-  kj::Promise<void> connect(std::shared_ptr<Attempt> attempt);
-  using Submit = capnp::Request<schema::Holdfast::SubmitParams, schema::Holdfast::SubmitResults>;
-  using Reply = capnp::Response<schema::Holdfast::SubmitResults>;
-  kj::Promise<Reply> send(Submit request);
-  void note_call(std::uint64_t began_ms);
-  kj::Promise<void> write(std::shared_ptr<Attempt> attempt);
-  kj::Promise<void> read(std::shared_ptr<Attempt> attempt);
-
-  net::Loop& loop_;
-  const net::Address address_;
-  const ProbeOptions options_;
-  const std::string token_;
-  const std::function<bool()> leads_;
-  ProbeBoard& board_;
-  base::Random random_;
-  std::uint32_t call_timeout_ms_;
-  std::uint64_t session_ = 0;  // 0: none is open
-  std::uint64_t sequence_ = 0;
-  kj::Promise<void> task_ = nullptr;
-};
 
 }  // namespace server

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "net/names.h"
 #include "net/ticker.h"
 #include "server/process/certificates.h"
 #include "server/replica/generation_fence.h"

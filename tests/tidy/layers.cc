@@ -265,6 +265,33 @@ Complaints check_order(const std::vector<Layer>& table) {
   return complaints;
 }
 
+Complaints check_reach(const std::vector<Source>& sources, const std::string& header,
+                       const std::vector<std::string>& allowed) {
+  std::multimap<std::string, const Source*> includers;
+  for (const Source& source : sources) {
+    if (!is_cpp(source)) continue;
+    for (const Include& each : includes_of(source))
+      includers.emplace(each.path.starts_with(header) ? header : each.path, &source);
+  }
+  Complaints complaints;
+  std::set<std::string> reached;
+  for (std::vector<std::string> open = {header}; !open.empty();) {
+    const std::string through = open.back();
+    open.pop_back();
+    for (auto [at, end] = includers.equal_range(through); at != end; ++at) {
+      const std::string& path = at->second->path;
+      if (!reached.insert(path).second) continue;
+      if (std::ranges::any_of(allowed, [&](const auto& each) { return path.starts_with(each); })) {
+        open.push_back(path);
+      } else {
+        complaints.push_back(
+            complaint(*at->second, 0, "may not depend on " + header + ", but includes " + through));
+      }
+    }
+  }
+  return complaints;
+}
+
 Complaints check_links(const std::vector<Source>& sources) {
   Complaints complaints;
   const Links links = links_of(sources);

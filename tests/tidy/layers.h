@@ -26,6 +26,11 @@ Complaints check_includes(const Source& source);
 /// No layer may include one that stands after it in `table`, so includes form no cycle.
 Complaints check_order(const std::vector<Layer>& table);
 
+/// Only files whose paths begin with one of `allowed` may include a header whose path begins with
+/// `header`, directly or not.
+Complaints check_reach(const std::vector<Source>& sources, const std::string& header,
+                       const std::vector<std::string>& allowed);
+
 /// Checks the link lists of all CMakeLists.txt: a library must link, directly or not, exactly the
 /// libraries that its layer may include.
 Complaints check_links(const std::vector<Source>& sources);

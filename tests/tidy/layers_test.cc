@@ -110,5 +110,13 @@ TEST(Links, OneMissingIsSeenAndOneThroughAnotherCounts) {
   EXPECT_NE(complaints[0].find("does not link holdfast_schema"), std::string::npos);
 }
 
+TEST(Layers, AHeaderIsFollowedThroughOthers) {
+  const std::vector<Source> sources = {{"net/a.h", "#include <asio/post.hpp>\n"},
+                                       {"cli/b.cc", "#include \"net/a.h\"\n"},
+                                       {"cli/c.cc", "#include <string>\n"}};
+  EXPECT_EQ(check_reach(sources, "asio", {"net/"}).size(), 1u);
+  EXPECT_EQ(check_reach(sources, "asio", {"net/", "cli/b"}), Complaints{});
+}
+
 }  // namespace
 }  // namespace tidy

@@ -43,6 +43,18 @@ TEST(Tree, IncludesFollowTheLayers) {
   expect_each(check_includes);
 }
 
+// One more source that needs such a header makes a unity build compile its whole library with it.
+TEST(Tree, CostlyHeadersReachFewSources) {
+  expect_none(
+      check_reach(tree(), "schema/client.capnp.h",
+                  {"schema/members_codec.", "client/", "server/door/", "etcd/snapshot_call.cc",
+                   "server/pipeline/leader_connection.cc", "tests/"}));
+  expect_none(check_reach(tree(), "asio",
+                          {"net/", "cli/", "etcd/", "server/door/door_thread.cc",
+                           "server/pipeline/leader_connection.cc", "server/threads/contacts.cc",
+                           "server/threads/loop_thread.cc", "tests/"}));
+}
+
 TEST(Tree, LinkListsFollowTheLayers) {
   expect_none(check_links(tree()));
 }
