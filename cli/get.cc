@@ -54,6 +54,7 @@ class GetVerb final : public Verb {
         client.value()->reader(consistency_, max_staleness_ms_),
         {keys_.range(), limit_, keys_only_, count_only_, base::Revision(revision_), time_});
     if (!outcome.status.is_ok()) return fail("get", outcome, global.format);
+    warn_of_old_state("get", outcome.header);
     const auto& range = std::get<kv::RangeResult>(outcome.result.results.front());
     const bool missing = !keys_.is_range() && !count_only_ && range.items.empty();
     const int exit_code = missing ? kExitNotFound : kExitOk;

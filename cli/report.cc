@@ -34,6 +34,14 @@ int print(std::FILE* to, const std::string& text, int exit_code) {
   return exit_code == kExitOk ? kExitFailure : exit_code;
 }
 
+void warn_of_old_state(const std::string& what, const Header& header) {
+  if (!header.lacks_writes) return;
+  note(what + ": warning: this is revision " + std::to_string(header.revision.value) +
+       ", and the member's log has more writes, which may have been acknowledged. It has "
+       "restarted, and needs a leader to apply them. Start the other members; if the majority is "
+       "lost for good, run `holdfast recover`");
+}
+
 void note(const std::string& text) {
   std::fprintf(stderr, "holdfast: %s\n", base::printable(text).c_str());
 }

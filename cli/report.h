@@ -18,6 +18,8 @@ int print(std::FILE* to, const std::string& text, int exit_code);
 
 /// Writes "holdfast: " and the text to stderr, on one line.
 void note(const std::string& text);
+/// Warns on stderr if the command `what` has read a state that a restart has set back.
+void warn_of_old_state(const std::string& what, const Header& header);
 
 /// Prints to stderr that the command `what` has failed, and returns the exit code of the error.
 int fail(const std::string& what, const base::Status& status, Format format);

@@ -187,6 +187,7 @@ class SnapshotSaveVerb final : public Verb {
     }
     const Status committed = file.commit();
     if (!committed.is_ok()) return fail("snapshot save", committed, format);
+    warn_of_old_state("snapshot save", saved->header);
     const bool json = format == Format::kJson;
     return print(piped ? stderr : stdout,
                  json ? json_saved(saved.value(), path_) : simple_saved(saved.value(), path_),

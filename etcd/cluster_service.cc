@@ -197,9 +197,10 @@ kj::Promise<Answer> change(Backend& backend, MemberChange wanted) {
       });
 }
 
-/// The read checks who asks.
+/// The read checks who asks. The members are those of the log, however old the state is.
 kj::Promise<Answer> own_list(Backend& backend) {
   return backend.newest(Source::kThisMember).then([&backend](Outcome&& outcome) {
+    if (outcome.status.code() == base::Code::kLagging) outcome = {};
     outcome.members = backend.port.host.members();
     return answer_with_members<rpc::MemberListResponse>(backend, kj::mv(outcome));
   });

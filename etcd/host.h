@@ -22,6 +22,7 @@ namespace etcd {
 struct MemberView {
   bool has_leader = true;
   bool leaderless = false;  // it has had no leader for longer than a failover takes
+  bool caught_up = true;    // its state has been current at some time since its start
   base::Term term{};
   base::Revision revision{};
   std::uint64_t db_bytes = 0;        // of the state; never 0
@@ -68,7 +69,7 @@ struct Read : client::Outcome {
   std::shared_ptr<Snapshot> snapshot;  // only if the read was long, and this member has served it
 };
 
-/// Every read sees all that this port has answered before, if there is a leader.
+/// Every read sees all that this port has answered before, or fails with kLagging.
 enum class Source : std::uint8_t { kLinearizable, kSerializable, kThisMember };
 
 /// The cluster, for one user on one connection. Calls wait for their turn, go to the leader if they

@@ -29,13 +29,9 @@ class SnapshotCall final : public Call {
                 .then([this](client::MemberApi api) {
                   schema::Holdfast::Client member = kj::mv(api.calls);
                   return catch_up(member, kCatchUpAttempts)
-                      .then([this, member](bool may_save) mutable -> kj::Promise<GrpcStatus> {
-                        if (may_save) return open(member).attach(kj::cp(member));
-                        // After UNAVAILABLE etcdctl would try again without a word.
-                        return GrpcStatus{
-                            kFailedPrecondition,
-                            "holdfast: this member lags behind the cluster, so its snapshot would "
-                            "lack acknowledged writes: save it at another member"};
+                      .then([this, member](GrpcStatus&& why) mutable -> kj::Promise<GrpcStatus> {
+                        if (!why.is_ok()) return std::move(why);
+                        return open(member).attach(kj::cp(member));
                       });
                 })
                 .then([this](GrpcStatus&& end) { reply_.finish(end); },
@@ -49,21 +45,41 @@ class SnapshotCall final : public Call {
   }
 
  private:
-  /// After a linearizable read, this member has every write that was acknowledged. Without a
-  /// majority it saves what it has, as etcd does.
-  kj::Promise<bool> catch_up(schema::Holdfast::Client member, int attempts) {
-    if (backend_.state.member().leaderless) return nobody_leads();
-    if (attempts == 0) return false;
+  /// After UNAVAILABLE etcdctl would try again without a word.
+  static GrpcStatus lags() {
+    return {kFailedPrecondition,
+            "holdfast: this member lags behind the cluster, so its snapshot would "
+            "lack acknowledged writes: save it at another member"};
+  }
+
+  /// Without a majority a member saves what a serializable read would show, as in etcd.
+  kj::Promise<GrpcStatus> check_own_state() {
+    return backend_.newest(Source::kThisMember).then([](Read&& read) -> GrpcStatus {
+      if (read.status.is_ok() || read.status.code() == base::Code::kUnauthenticated) return {};
+      return {kFailedPrecondition,
+              "holdfast: the snapshot could lack acknowledged writes: " + read.status.detail() +
+                  ". Start the other members; if the majority is lost for good, run `holdfast "
+                  "recover`"};
+    });
+  }
+
+  /// After a linearizable read, this member has every write that was acknowledged.
+  kj::Promise<GrpcStatus> catch_up(schema::Holdfast::Client member, int attempts) {
+    if (backend_.state.member().leaderless)
+      return nobody_leads().then([this](bool alone) { return alone ? check_own_state() : lags(); });
+    if (attempts == 0) return lags();
     auto request = member.submitRequest();
     request.initCalls(1)[0].initRead().initTransaction();
-    return request.send().then([this, member, attempts](auto&& reply) mutable -> kj::Promise<bool> {
-      using base::Code;
-      const auto code = static_cast<Code>(reply.getOutcomes()[0].getCode());
-      if (code == Code::kOk || code == Code::kUnauthenticated) return true;  // open() checks rights
-      const int left = attempts - (backend_.state.member().has_leader ? 1 : 0);
-      return backend_.state.timer.afterDelay(500 * kj::MILLISECONDS)
-          .then([this, member, left]() mutable { return catch_up(member, left); });
-    });
+    return request.send().then(
+        [this, member, attempts](auto&& reply) mutable -> kj::Promise<GrpcStatus> {
+          using base::Code;
+          const auto code = static_cast<Code>(reply.getOutcomes()[0].getCode());
+          // open() checks rights.
+          if (code == Code::kOk || code == Code::kUnauthenticated) return GrpcStatus();
+          const int left = attempts - (backend_.state.member().has_leader ? 1 : 0);
+          return backend_.state.timer.afterDelay(500 * kj::MILLISECONDS)
+              .then([this, member, left]() mutable { return catch_up(member, left); });
+        });
   }
 
   /// The client ports of the others may answer, although this member is cut off from its peers.

@@ -29,6 +29,10 @@ kv::KeyRange watched_range(const rpc::WatchCreateRequest& request) {
   return {request.key().empty() ? std::string(1, '\0') : request.key(), request.range_end()};
 }
 
+bool is_from_now(const rpc::WatchRequest& request) {
+  return request.has_create_request() && request.create_request().start_revision() == 0;
+}
+
 /// Why a client may not watch, in etcd's words. They name the code of gRPC, too.
 std::string refusal_text(const GrpcStatus& status) {
   const char* const code = status.code == kPermissionDenied  ? "PermissionDenied"
@@ -94,7 +98,10 @@ class WatchCall final : public Call, private WatchSink, private kj::TaskSet::Err
     if (asking_ || requests_.empty()) return;
     asking_ = true;
     std::size_t count = requests_.size();
-    Source consistency = Source::kSerializable;
+    // Otherwise writes from before a restart would come as news.
+    const bool catches_up =
+        !backend_.state.member().caught_up && std::ranges::any_of(requests_, is_from_now);
+    Source consistency = catches_up ? Source::kLinearizable : Source::kSerializable;
     kv::Transaction question;
     if (backend_.checks_rights()) {
       count = 1;
@@ -133,8 +140,8 @@ class WatchCall final : public Call, private WatchSink, private kj::TaskSet::Err
 
   /// Whether only the newest revision can say where the watch begins.
   bool needs_newest(const rpc::WatchRequest& request) const {
-    return request.has_create_request() && (request.create_request().start_revision() == 0 ||
-                                            !backend_.state.revision || backend_.login.uncertified);
+    return request.has_create_request() &&
+           (is_from_now(request) || !backend_.state.revision || backend_.login.uncertified);
   }
 
   /// `allowed`: what the cluster says of this client.

@@ -77,6 +77,8 @@ Core::Impl::Impl(Options options, Recovered recovered)
     CHECK(decoded.has_value(), "a configuration in the log that nobody can have written");
     configurations_.push_back({entry->index, std::move(*decoded)});
   }
+  // A restore and a conversion leave a state that no entry binds yet.
+  opened_with_data_ = binds_self(configuration()) || (applied_ && configuration().unbound());
   configuration_changed();
   output_.configuration.reset();  // the owner knows it: it is in `recovered`
   reset_election_timer();
@@ -90,6 +92,11 @@ Output Core::Impl::step(Input input) {
   return std::exchange(output_, Output());
 }
 
+bool Core::Impl::binds_self(const Configuration& which) const {
+  const Member* self = which.find(options_.self);
+  return self != nullptr && self->incarnation == options_.incarnation;
+}
+
 // ---- Inputs ----
 
 void Core::Impl::on(const Tick& tick) {
@@ -101,6 +108,14 @@ void Core::Impl::on(const Tick& tick) {
     return waited ? tick_once() : slept(tick.count);
   }
   for (std::uint32_t i = 0; i < tick.count; ++i) tick_once();
+}
+
+/// With an equal chain hash the logs are equal up to there. A leader that is known tells it anyway.
+void Core::Impl::on(const KnownCommit& known) {
+  if (failed_ || quarantined_ || known_leader()) return;
+  if (known.index > commit_ && known.index <= log_.last() &&
+      log_.hash_at(known.index) == known.hash)
+    commit_to(known.index);
 }
 
 /// A large message fills a narrow link, and heartbeats are then late or lost. So its bytes count as

@@ -222,10 +222,17 @@ struct Disowned {
   MemberId by;
 };
 
+/// A leader has told the owner, not with a message, that it has applied this entry. Followers learn
+/// the commit index a little later, and never if the majority is lost just then.
+struct KnownCommit {
+  Index index;
+  ChainHash hash;
+};
+
 using Input = std::variant<Tick, Receive, LinkUp, LinkDown, Propose, ChangeMembership, ReadBarrier,
                            WantLaterEntry, Persisted, PersistFailed, Loaded, Applied, LogCut,
                            SnapshotRead, SnapshotStored, SnapshotInstalled, SelfAssessment,
-                           NewestStamp, StepDown, TransferLeadership, Disowned>;
+                           NewestStamp, StepDown, TransferLeadership, Disowned, KnownCommit>;
 
 // ---- Output ----
 
@@ -369,6 +376,9 @@ struct CoreSummary {
   Index configuration_index;  // of the entry that set the configuration; zero: none has
   /// A committed configuration leaves this member out; or others say so, and no leader is known.
   bool removed = false;
+  /// The data directory is new, and its state has not reached the entry that binds it. So the state
+  /// may lack any write from before.
+  bool awaits_data = false;
 };
 
 /// Everything that can be seen of a core from outside, with names and texts.

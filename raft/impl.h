@@ -229,6 +229,8 @@ class Core::Impl {
   void on(const StepDown& step_down);
   void on(const TransferLeadership& transfer);
   void on(const Disowned& disowned);
+  void on(const KnownCommit& known);
+  bool binds_self(const Configuration& which) const;
   void tick_once();
   void note_lanes(const std::vector<BulkLane>& lanes);
   BulkLane lane(MemberId peer) const;
@@ -432,6 +434,7 @@ class Core::Impl {
   /// The configuration as of the applied index, and every later one in the log. The last is in
   /// force.
   std::vector<SetConfiguration> configurations_;
+  bool opened_with_data_ = false;   // see CoreSummary::awaits_data
   std::map<MemberId, Peer> peers_;  // every other member of the configuration in force
   std::set<MemberId> links_up_;     // members whose link is up, also outside of the configuration
   std::vector<BulkLane> lanes_;     // as of the last tick

@@ -269,6 +269,9 @@ struct Header $Cxx.name("HeaderMessage") {
   time @5 :UInt64;        # the timestamp of the newest applied entry, as in KeyValue.time
   applied @6 :UInt64;     # the index of the newest applied entry
   hash @7 :UInt64;        # a hash over all entries up to `applied`: names this history
+  lacksWrites @8 :Bool;
+  # The member has restarted, and its log has writes that this state lacks. They may have been
+  # acknowledged. It applies them once there is a leader.
 }
 
 struct Seen $Cxx.name("SeenMessage") {

@@ -25,6 +25,8 @@ struct Header {
   base::HybridTime time;  // timestamp of the last applied entry
   base::Index applied;    // the last applied entry
   base::ChainHash hash;   // chain hash of the log up to there
+  /// The member has restarted, and its log has writes that this state lacks.
+  bool lacks_writes = false;
 };
 
 /// The newest entry that a client knows of, from the headers of earlier answers. If the client

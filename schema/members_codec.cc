@@ -64,7 +64,8 @@ Header read(HeaderMessage::Reader from) {
           .term = base::Term(from.getTerm()),
           .time = base::HybridTime(from.getTime()),
           .applied = base::Index(from.getApplied()),
-          .hash = base::ChainHash{from.getHash()}};
+          .hash = base::ChainHash{from.getHash()},
+          .lacks_writes = from.getLacksWrites()};
 }
 
 void write(const Header& from, HeaderMessage::Builder to) {
@@ -76,6 +77,7 @@ void write(const Header& from, HeaderMessage::Builder to) {
   to.setTime(from.time.value);
   to.setApplied(from.applied.value);
   to.setHash(from.hash.value);
+  to.setLacksWrites(from.lacks_writes);
 }
 
 Seen read(SeenMessage::Reader from) {

@@ -71,7 +71,7 @@ LoopOptions loop_options(const Config& config, const storage::LogStore& log,
   return options;
 }
 
-DoorOptions door_options(const Protections& protections, const RecoveredRights& rights) {
+DoorOptions door_options(const Protections& protections, const ReplayPoint& rights) {
   DoorOptions options;
   options.pipeline.recovered_rights = rights;
   options.pipeline.admission.sheds = protections.shedding;
@@ -124,6 +124,7 @@ NodeStatus status_at_opening(base::MemberId self, const raft::Recovered& recover
   status.replica.core.configuration = storage::newest_configuration(recovered);
   status.replica.core.first = recovered.first();
   status.replica.position = position;
+  status.replica.last_write = ReplayPoint(recovered.entries, changes_data);
   return status;
 }
 
@@ -190,7 +191,7 @@ class Node::Impl {
 
   std::unique_ptr<storage::DataDirectory> directory_;
   const kv::Position position_;  // of the state when the directory was opened
-  const RecoveredRights recovered_rights_;
+  const ReplayPoint recovered_rights_;
   storage::StateGuard state_guard_;
   Shared shared_;
   JournalFile journal_file_;
@@ -215,7 +216,7 @@ Node::Impl::Impl(const Config& config, LogSink& lines, End end, FaultPlane& faul
                  std::unique_ptr<kv::StateMachine> machine, raft::Recovered recovered)
     : directory_(std::move(directory)),
       position_(machine->position()),
-      recovered_rights_(recovered.entries),
+      recovered_rights_(recovered.entries, changes_permissions),
       state_guard_(directory_->member_directory(),
                    config.allow_faults ? &faults.storage().state : nullptr,
                    [this, self = config.self] {

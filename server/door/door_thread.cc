@@ -69,7 +69,10 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
               });
             },
             [this](auto then) { pipeline_.with_fresh_rights(std::move(then)); },
-            [this](const kv::Author& author) { return pipeline_.rights_may_be_lost(author); },
+            [this](const kv::Author& author, bool from_now) {
+              return pipeline_.rights_may_be_lost(author) ||
+                     (from_now && !pipeline_.has_caught_up());
+            },
             [this] { stir(); }),
         http_(loop.timer(), shared_, counters_),
         connections_(*this) {}

@@ -62,6 +62,7 @@ etcd::MemberView EtcdDoor::view() const {
   const auto status = parts_.shared.board.read();
   return {.has_leader = static_cast<bool>(status->replica.core.leader),
           .leaderless = parts_.pipeline.is_leaderless(),
+          .caught_up = parts_.pipeline.has_caught_up(),
           .term = status->replica.core.term,
           .revision = status->replica.position.revision,
           .db_bytes = db_bytes(parts_.shared),

@@ -88,7 +88,17 @@ class HttpDoor::Impl final : public kj::HttpService {
     const auto purpose = purpose_of(
         at == std::string::npos ? "write" : parts.substr(begin, parts.find('&', begin) - begin));
     if (!purpose) return {400, "Bad Request", "text/plain", "for= is write, read or stale\n"};
-    return ready_page(hindering(shared_, *purpose));
+    const auto conditions = hindering(shared_, *purpose);
+    const base::Status refusal = why_no_stale_reads(shared_.board.read()->replica.core);
+    if (!conditions.empty() || refusal.is_ok()) return ready_page(conditions);
+    return {503, "Service Unavailable", "text/plain", refusal.detail() + "\n"};
+  }
+
+  /// The etcd port cannot warn of a state that a restart has set back, so it needs a leader then.
+  Page serializable_read() const {
+    const auto status = shared_.board.read();
+    const bool lacks_writes = status->replica.last_write.is_missing_at(status->replica.position);
+    return readyz(lacks_writes ? "for=read" : "for=stale");
   }
 
   /// Fails only if a restart would help. That needs no other member and no disk, so a lost quorum
@@ -122,7 +132,7 @@ class HttpDoor::Impl final : public kj::HttpService {
     if (path == "/livez" || path == "/livez/serializable_read") return livez();
     if (path == "/readyz") return readyz(query);
     if (path == "/readyz/linearizable_read") return readyz("for=read");
-    if (path == "/readyz/serializable_read") return readyz("for=stale");
+    if (path == "/readyz/serializable_read") return serializable_read();
     if (path == "/readyz/data_corruption") return corruption();
     if (path == "/readyz/non_learner") return votes();
     if (path == "/health") {

@@ -73,7 +73,7 @@ SnapshotExports::~SnapshotExports() {
 
 Status SnapshotExports::admit() const {
   const auto status = shared_.board.read();
-  if (Status refusal = why_state_is_hidden(status->replica.core); !refusal.is_ok()) return refusal;
+  if (Status refusal = why_no_stale_reads(status->replica.core); !refusal.is_ok()) return refusal;
   if (exports_.size() >= kMost) {
     return {Code::kOverloaded, std::to_string(kMost) + " snapshots are being read already"};
   }
@@ -114,18 +114,15 @@ void SnapshotExports::opened(std::uint64_t id, Export& each) {
   Status status = kv::check(*shared_.rights.read(), each.caller.author, kv::kSnapshots);
   const kv::Position& position = each.source->header().position;
   if (status.is_ok() && !position.applied)
-    status = {Code::kUnavailable, "nothing has been applied at this member yet"};
+    status = {Code::kUnavailable,
+              "nothing has been applied at this member yet: wait for a leader, or see `holdfast "
+              "recover` if the majority is lost for good"};
   audit(shared_.lines, each.caller, {kAuditedSnapshot}, status);
   if (!status.is_ok()) {
     call.answer([&](auto results) { refuse(status, results); });
     return drop(id);
   }
-  Header header = header_of(shared_);
-  header.generation = position.generation;
-  header.revision = position.revision;
-  header.time = position.time;
-  header.applied = position.applied;
-  header.hash = position.hash;
+  const Header header = header_of(shared_, position);
   schema::Snapshot::Client capability = kj::heap<Capability>(self_, id);
   call.answer([&](auto results) {
     schema::write(header, results.initHeader());

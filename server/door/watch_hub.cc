@@ -244,7 +244,7 @@ void WatchHub::add(const StreamPtr& stream, std::uint64_t id, Watch watch, Added
   const Status fair = check_share(stream->author, share, watches_ + pulls_.size(), kWatches);
   if (!fair.is_ok()) return added(fair, Revision());
   watch.share = share;
-  if (!doubts_(stream->author) && may_read(stream, watch).is_ok())
+  if (!doubts_(stream->author, !watch.from) && may_read(stream, watch).is_ok())
     return begin(stream, id, std::move(watch), std::move(added));
   fresh_([this, stream, id, watch = std::move(watch),
           added = std::move(added)](const Status& told) mutable {

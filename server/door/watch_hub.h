@@ -64,8 +64,9 @@ class WatchHub : private kj::TaskSet::ErrorHandler {
   using Pull = std::function<void(ChangesPull pull)>;
   /// Calls its argument once this member's rights are as new as the call, or with why they are not.
   using Fresh = std::function<void(std::function<void(const base::Status&)> then)>;
-  /// Whether a restart may have taken a change of this user's rights back (recovered_rights.h).
-  using Doubts = std::function<bool(const kv::Author& author)>;
+  /// Whether a restart may have taken back a change of this user's rights (replay_point.h) or, for
+  /// a watch from now on, the revision.
+  using Doubts = std::function<bool(const kv::Author& author, bool from_now)>;
   using WatchContext =
       capnp::CallContext<schema::Holdfast::WatchParams, schema::Holdfast::WatchResults>;
   using EventsCall = OpenCall<schema::Holdfast::EventsParams, schema::Holdfast::EventsResults>;

@@ -66,7 +66,8 @@ Header header_of(const Shared& shared, const kv::Position& position) {
           .term = status->replica.core.term,
           .time = position.time,
           .applied = position.applied,
-          .hash = position.hash};
+          .hash = position.hash,
+          .lacks_writes = status->replica.last_write.is_missing_at(position)};
 }
 
 std::vector<schema::Member> members_of(const raft::Configuration& configuration,

@@ -15,6 +15,7 @@
 
 #include "server/pipeline/answer.h"
 #include "server/pipeline/caller.h"
+#include "server/pipeline/read_floor.h"
 #include "server/threads/events.h"
 
 namespace server {
@@ -77,7 +78,8 @@ struct Call {
   bool reads_range = false;
   bool prefers_leader = false;  // a read that this member has refused
   std::uint32_t retries = 0;
-  base::Index min_applied{};         // a managed read sees all that managed calls were told before
+  bool serializable = false;  // as the client has asked; an attempt may be linearizable
+  ReadFloor floor{};
   base::Status unknown{};            // of the last attempt that may have been applied
   base::Status refusal{};            // of the last attempt that was surely not applied
   std::vector<std::string> audit{};  // what it changes, a line each

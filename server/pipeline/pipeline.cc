@@ -67,7 +67,11 @@ void Pipeline::begin(const CallPtr& call) {
   call->id = ++last_id_;
   call->began_us = base::boot_us();
   call->deadline_ms = call->began_us / 1000 + call->timeout_ms;
-  call->min_applied = told_;
+  call->floor = floor_;
+  if (auto* read = std::get_if<ReadRequest>(&call->body)) {
+    call->serializable = read->serializable;
+    read->known_commit = floor_.commit();
+  }
   next_look_ms_ = std::min(next_look_ms_, call->deadline_ms);
   calls_.emplace(call->id, call);
   Connection& connection = *call->caller->connection;

@@ -39,10 +39,10 @@
 #include "server/pipeline/ports.h"
 #include "server/pipeline/read_lag.h"
 #include "server/pipeline/reader.h"
-#include "server/pipeline/recovered_rights.h"
 #include "server/pipeline/request_traces.h"
 #include "server/pipeline/sessions.h"
 #include "server/pipeline/turns.h"
+#include "server/replica/replay_point.h"
 #include "server/status/node_metrics.h"
 
 namespace server {
@@ -51,7 +51,7 @@ struct PipelineOptions {
   kv::Limits limits;
   AdmissionLimits admission;
   bool turns = true;  // false: calls that may take long do not take turns
-  RecoveredRights recovered_rights;
+  ReplayPoint recovered_rights;
 };
 
 /// Invariants:
@@ -82,7 +82,7 @@ class Pipeline {
   /// Calls `then` later: once this member has applied all that anybody was told by now, or with why
   /// it cannot.
   void with_fresh_rights(std::function<void(const base::Status&)> then);
-  /// Whether a restart may have taken a change of this user's rights back (recovered_rights.h).
+  /// Whether a restart may have taken a change of this user's rights back (replay_point.h).
   bool rights_may_be_lost(const kv::Author& author) const;
   /// To be called now and then while a token is in use. Some clients of etcd log in only once.
   void renew_token(const CallerPtr& caller);
@@ -90,6 +90,8 @@ class Pipeline {
   std::uint32_t managed_timeout_ms() const { return shared_.config.etcd_timeout_ms(); }
   /// Whether this member has had no leader for longer than a failover takes.
   bool is_leaderless() const;
+  /// Whether the state has been current at some time since this process started.
+  bool has_caught_up() const { return floor_.has_caught_up(); }
   Admission& admission() { return admission_; }
   Identities& identities() { return identities_; }
   Reader& reader() { return reader_; }
@@ -136,6 +138,7 @@ class Pipeline {
   void finish_read(const CallPtr& call, Answer&& answer, UnfinishedRead& unfinished);
   void settle(const CallPtr& call, Answer&& answer);
   void fail(const CallPtr& call, base::Status status);
+  bool shows_old_state(const CallPtr& call, const Answer& answer);
   bool retries(const CallPtr& call, const Answer& answer);
   void wake_at(Call& call, std::uint64_t at_ms);
   void look_at(const CallPtr& call, std::uint64_t now_ms);
@@ -166,7 +169,8 @@ class Pipeline {
   std::size_t lease_calls_ = 0, range_reads_ = 0, asked_for_rights_ = 0;
   std::uint64_t next_look_ms_ = UINT64_MAX;  // no call needs tick() before
   std::uint64_t led_ms_ = 0;                 // when a leader was last known
-  base::Index told_;                         // the newest entry that a managed call has seen
+  const std::uint64_t started_ms_ = led_ms_;
+  ReadFloor floor_;
   client::EndpointReport own_report_;
   std::unordered_set<std::string> renewals_;  // tokens whose renewal is under way
 

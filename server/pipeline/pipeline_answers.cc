@@ -57,6 +57,11 @@ void Pipeline::answered(std::uint64_t attempt, Answer&& answer,
     own_report_.answered += answer.status.is_ok();
     own_report_.refused += answer.status.code() == Code::kOverloaded;
   }
+  if (const auto* read = std::get_if<ReadRequest>(&call->body)) {
+    if (read->serializable && call->managed && shows_old_state(call, answer)) return;
+    if (!read->serializable && call->stage == Stage::kLoop && answer.status.is_ok())
+      floor_.note_caught_up();
+  }
   if (unfinished != nullptr) return finish_read(call, std::move(answer), *unfinished);
   if (const auto* login = std::get_if<LogInRequest>(&call->body);
       login != nullptr && call->stage == Stage::kLoop && answer.status.is_ok()) {
@@ -64,6 +69,24 @@ void Pipeline::answered(std::uint64_t attempt, Answer&& answer,
     passwords_.remember(*login, answer.secret);
   }
   settle(call, std::move(answer));
+}
+
+/// If the state of a serializable read is too old (read_floor.h), this repeats or fails the call.
+bool Pipeline::shows_old_state(const CallPtr& call, const Answer& answer) {
+  const Code code = answer.status.code();
+  if ((code != Code::kOk && code != Code::kFutureRevision) ||
+      call->floor.is_reached_by(answer.header))
+    return false;
+  if (shared_.board.read()->replica.core.leader && call->done != nullptr) {
+    std::get<ReadRequest>(call->body).serializable = false;
+    dispatch(call);
+    return true;
+  }
+  const bool is_starting = base::boot_ms() < started_ms_ + failover_ms(shared_.config, 0);
+  Status status = call->floor.check_without_leader(answer.header, is_starting);
+  if (status.is_ok()) return false;
+  fail(call, std::move(status));
+  return true;
 }
 
 void Pipeline::finish_read(const CallPtr& call, Answer&& answer, UnfinishedRead& unfinished) {
@@ -115,15 +138,7 @@ void Pipeline::settle(const CallPtr& call, Answer&& answer) {
 bool Pipeline::retries(const CallPtr& call, const Answer& answer) {
   const Code code = answer.status.code();
   if (auto* read = std::get_if<ReadRequest>(&call->body)) {
-    // A write is answered once the leader has applied it. This member may not have.
-    const bool is_stale = read->serializable && answer.header.applied < call->min_applied &&
-                          (code == Code::kOk || code == Code::kFutureRevision) &&
-                          shared_.board.read()->replica.core.leader;
-    if (is_stale && call->done != nullptr) {
-      read->serializable = false;
-      dispatch(call);
-      return true;
-    }
+    read->serializable = call->serializable;  // the leader may be gone
     call->prefers_leader = call->stage == Stage::kLoop && code != Code::kOverloaded;
   }
   if (code == Code::kOk) return false;
@@ -233,7 +248,8 @@ void Pipeline::end(const CallPtr& call, Answer&& answer) {
   // Otherwise a client with short deadlines would fill the log with work for minutes.
   if (call->attempt == 0 || call->is<ReadRequest>()) end_turn(*call);
   if (call->managed && call->is<kv::Write>()) sessions_.release(*call);
-  if (call->managed && answer.status.is_ok()) told_ = std::max(told_, answer.header.applied);
+  if (call->managed && answer.status.is_ok())
+    floor_.note_answer(answer.header, answer.result.revision);
   Connection& connection = *call->caller->connection;
   range_reads_ -= call->reads_range;
   connection.range_reads -= call->reads_range;

@@ -4,7 +4,7 @@
 // decides about the rest, and keeps writes out of the log that would be refused in any case. It
 // knows the rights as this member's state has them, which may be old. So it never refuses by them
 // alone: it first makes a linearizable read. After that they are at least as new as the call. While
-// a restart may have taken a change of them back (recovered_rights.h), it allows nothing by them
+// a restart may have taken a change of them back (replay_point.h), it allows nothing by them
 // alone either.
 #include <utility>
 
@@ -20,10 +20,10 @@ using base::Code;
 using base::Status;
 
 bool Pipeline::rights_may_be_lost(const kv::Author& author) const {
-  const RecoveredRights& recovered = options_.recovered_rights;
+  const ReplayPoint& recovered = options_.recovered_rights;
   // The first question is for the empty state, and spares most members the lock of the board.
-  return !author.own && recovered.are_missing_at({}) &&
-         recovered.are_missing_at(shared_.board.read()->replica.position);
+  return !author.own && recovered.is_missing_at({}) &&
+         recovered.is_missing_at(shared_.board.read()->replica.position);
 }
 
 /// If not, the call has failed, or waits for fresh rights.

@@ -51,6 +51,13 @@ Status why_state_is_hidden(const raft::CoreStatus& core) {
   return {Code::kUnavailable, "this member was removed from the cluster: ask another one"};
 }
 
+Status why_no_stale_reads(const raft::CoreStatus& core) {
+  if (hides_state(core) || !core.awaits_data) return why_state_is_hidden(core);
+  return {Code::kUnavailable,
+          "this member has a new data directory, and has not received the cluster's data: ask "
+          "another one"};
+}
+
 Replica::Replica(ReplicaOptions options, raft::Options core_options, raft::Recovered recovered,
                  kv::Position position, ReplicaPorts ports)
     : options_(options),
@@ -59,6 +66,7 @@ Replica::Replica(ReplicaOptions options, raft::Options core_options, raft::Recov
       election_ticks_(core_options.election_ticks),
       proof_ms_(std::uint64_t{3} * core_options.check_quorum_ticks * options.tick_ms),
       max_cluster_version_(core_options.max_cluster_version),
+      last_write_(recovered.entries, changes_data),
       core_(with_ticks(std::move(core_options), options.tick_ms), recovered),
       position_(std::move(position)),
       began_empty_(recovered.metas.empty()),
@@ -409,6 +417,7 @@ ReplicaStatus Replica::status() const {
   status.failed_proposals = failed_proposals_;
   status.failed_reads = failed_reads_;
   status.applied_from = applied_from_;
+  status.last_write = last_write_;
   status.leases = lessor_.size();
   status.expired_leases = lessor_.expired();
   return status;

@@ -33,6 +33,7 @@
 #include "server/replica/lessor.h"
 #include "server/replica/membership.h"
 #include "server/replica/ports.h"
+#include "server/replica/replay_point.h"
 #include "server/replica/unapplied_revokes.h"
 
 namespace server {
@@ -95,6 +96,7 @@ struct ReplicaStatus {
   std::uint64_t expired_leases = 0;  // ended because this member proposed it
   /// This process has applied the entries after this one itself, and not got them by a snapshot.
   base::Index applied_from;
+  ReplayPoint last_write;
 };
 
 /// Whether clients must not read the state of this member, not even as an old one. It is so if the
@@ -103,6 +105,8 @@ struct ReplicaStatus {
 bool hides_state(const raft::CoreSummary& core);
 /// Why that is so, as an answer for clients; ok if they may read it.
 base::Status why_state_is_hidden(const raft::CoreStatus& core);
+/// The same for a read or a snapshot that no leader confirms.
+base::Status why_no_stale_reads(const raft::CoreStatus& core);
 
 /// All calls are made on the loop thread. Requests are queued, and pump() hands them to the core.
 /// The owner calls pump() at the end of each turn of its loop. So all requests of a turn share one
@@ -128,6 +132,7 @@ class Replica {
   void receive(raft::Message message);
   void link_up(base::MemberId peer) { step(raft::LinkUp{peer}); }
   void link_down(base::MemberId peer) { step(raft::LinkDown{peer}); }
+  void learn(raft::KnownCommit known) { step(known); }
 
   // Clients' requests, from the door. `request` is an id that is used once while the process runs.
   // A request that is refused is finished at once.
@@ -144,7 +149,8 @@ class Replica {
   /// Reads this member's state as it is, without asking the leader. If `max_staleness_ms` is not 0
   /// and the newest applied entry is older than that, this becomes a linearizable read(). A read of
   /// a past time (kv::RangeOperation::time) waits until this member has applied everything up to
-  /// that time. Requires: kv::writes(transaction) is false.
+  /// that time. While a leader is known, a state that a restart has set back is read linearizably,
+  /// too. Requires: kv::writes(transaction) is false.
   void read_serializable(std::uint64_t request, kv::Transaction transaction,
                          std::uint32_t max_staleness_ms = 0, const Seen& seen = {});
   /// Changes the members. Only the leader accepts it. The request finishes with the new
@@ -370,6 +376,7 @@ class Replica {
   const std::uint32_t election_ticks_;
   const std::uint64_t proof_ms_;  // how long a HeldChange waits at least
   const kv::ClusterVersion max_cluster_version_;
+  const ReplayPoint last_write_;
   raft::Core core_;
   /// Clients tell which time they have seen, and the clock moves beyond that. Followers refuse a
   /// leader that is kClocksDifferMs ahead. But their bound is up to 100 ms old, so this leaves

@@ -85,6 +85,7 @@ void Replica::answer_read(Request request, ReadDone read) {
   outcome.header.time = read.position.time;
   outcome.header.applied = read.position.applied;
   outcome.header.hash = read.position.hash;
+  outcome.header.lacks_writes = last_write_.is_missing_at(read.position);
   finish(request, std::move(outcome));
 }
 

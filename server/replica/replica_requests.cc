@@ -102,6 +102,10 @@ void Replica::read_serializable(Request request, kv::Transaction transaction,
                                 std::uint32_t max_staleness_ms, const Seen& seen) {
   CHECK(!kv::writes(transaction), "reads do not write");
   if (refuses_reads(request) || !check_history(request, seen, true)) return;
+  const raft::CoreSummary core = core_.summary();
+  if (core.awaits_data) return refuse(request, why_no_stale_reads(core_.status()));
+  if (core.leader && last_write_.is_missing_at(position_))
+    return read_linearizable(request, std::move(transaction), seen);
   // The newest entry is too old. Either this member is behind, or nobody has written since. Only a
   // linearizable read can tell. And a timestamp that is ahead tells no age.
   const std::uint64_t applied_ms = position_.time.milliseconds();
@@ -276,7 +280,8 @@ Header Replica::header(Term term) const {
           .term = term,
           .time = position_.time,
           .applied = position_.applied,
-          .hash = position_.hash};
+          .hash = position_.hash,
+          .lacks_writes = last_write_.is_missing_at(position_)};
 }
 
 // ---- Membership ----

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "kv/size.h"
 #include "server/replica/applied_entry.h"
+#include "server/replica/replay_point.h"
 
 namespace server {
 namespace {
@@ -16,6 +17,9 @@ using base::Status;
 
 constexpr std::uint32_t kIdleMs = 1000;
 constexpr std::uint32_t kLearnEveryMs = 1000;
+/// A state is quiet so long after its last write. Each flush makes files that RocksDB must compact,
+/// so a write every few seconds does not get a flush of its own.
+constexpr std::uint64_t kQuietMs = 2000, kQuietFlushEveryMs = 10'000;
 
 /// Whether this error of a read is an answer for the client. Any other error means that the state
 /// cannot be read, and ends the member.
@@ -87,11 +91,14 @@ Status ApplyThread::bound_unflushed_work() {
   return machine_->begin_flush();
 }
 
-/// After a crash, a member whose state lacks a change of the rights serves nobody until it has a
-/// leader (server/pipeline/recovered_rights.h). A flush in the background keeps that rare.
-Status ApplyThread::flush_changed_rights() {
-  if (machine_->rights()->changed <= durable_applied() || durable_applied() < flushes_through_)
-    return Status::ok();
+/// After a crash, a member whose state lacks a write or a change of the rights refuses reads until
+/// it has a leader (server/replica/replay_point.h). A flush in the background keeps that rare.
+Status ApplyThread::flush_for_restart() {
+  const std::uint64_t now_ms = base::boot_ms();
+  const bool is_quiet = last_write_ > durable_applied() && now_ms >= quiet_flush_ms_;
+  const bool is_due = is_quiet || machine_->rights()->changed > durable_applied();
+  if (!is_due || durable_applied() < flushes_through_) return Status::ok();
+  quiet_flush_ms_ = now_ms + kQuietFlushEveryMs;
   flushes_through_ = machine_->position().applied;
   return machine_->begin_flush();
 }
@@ -137,7 +144,7 @@ void ApplyThread::run() {
       next_learning_ms_ = base::boot_ms() + kLearnEveryMs;
       learn_durable_position();
       if (space_ != nullptr) space_->note_state(machine_->reclaim(space_->full()));
-      status = flush_changed_rights();
+      status = flush_for_restart();
     }
     if (!status.is_ok()) return end(std::move(status));
   }
@@ -278,6 +285,10 @@ Status ApplyThread::apply_slice(std::vector<raft::EntryPtr> entries, base::Ordin
     if (!one) {
       entry_failed_ = true;
       return one.status();
+    }
+    if (one->command && changes_data(*one->command)) {
+      last_write_ = one->index;
+      quiet_flush_ms_ = std::max(quiet_flush_ms_, began_us / 1000 + kQuietMs);
     }
     applied.push_back(std::move(one).value());
   }

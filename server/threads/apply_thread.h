@@ -47,7 +47,7 @@ struct PulledChanges {
 /// - entries are applied in slices of about kAppliedBytes, which take about kSliceMs. The results
 ///   of a slice are sent before the next one begins;
 /// - the state is flushed once a restart would repeat more than kRepeatedMs of work, or a change
-///   of the rights;
+///   of the rights, and soon after writes have stopped;
 /// - while anybody watches, compacted changes stay for kSpareMs. So a watch that keeps up misses
 ///   none of them, however soon a compaction comes after a change;
 /// - an entry that cannot be decoded or applied ends the member: if it skipped the entry, its state
@@ -183,7 +183,7 @@ class ApplyThread : public ApplyPort {
   std::uint32_t idle_ms() const;
   base::Status flush_state();
   base::Status bound_unflushed_work();
-  base::Status flush_changed_rights();
+  base::Status flush_for_restart();
   void learn_durable_position();
   void report_leases();
   void show_rights();
@@ -207,8 +207,10 @@ class ApplyThread : public ApplyPort {
   UnflushedWork unflushed_;
   std::atomic<std::uint64_t> unflushed_us_{0};  // of unflushed_, for other threads
   std::uint64_t repeated_ms_ = kRepeatedMs;
-  std::uint64_t next_flush_ms_ = 0;  // before that, no flush is begun for unflushed_
-  base::Index flushes_through_;      // what the last flush in the background makes durable
+  std::uint64_t next_flush_ms_ = 0;   // before that, no flush is begun for unflushed_
+  base::Index flushes_through_;       // what the last flush in the background makes durable
+  base::Index last_write_;            // the last entry that has changed data
+  std::uint64_t quiet_flush_ms_ = 0;  // when that is flushed, unless another one comes
   std::function<void(kv::StateSnapshot)> scrub_;
   std::function<base::Status(const base::Status&)> judge_;
   SpaceProbe* space_ = nullptr;

@@ -52,6 +52,7 @@ struct ReadRequest {
   bool serializable = false;
   /// How old the state may be for a serializable read; 0: any age.
   std::uint32_t max_staleness_ms = 0;
+  raft::KnownCommit known_commit{};  // never the word of a client
 };
 struct LeasesRequest {
   LeaseQuestion question;

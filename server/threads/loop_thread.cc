@@ -353,7 +353,10 @@ class LoopThread::Host : private LogPort,
         changed_ = true;
       }
       if (std::holds_alternative<StateReplaced>(*completion)) changed_ = true;
-      if (std::holds_alternative<EntriesApplied>(*completion)) applied_ms_ = now_us_ / 1000;
+      if (std::holds_alternative<EntriesApplied>(*completion)) {
+        applied_ms_ = now_us_ / 1000;
+        changed_ = changed_ || replica_.summary().awaits_data;
+      }
       if (const auto* persisted = std::get_if<raft::Persisted>(completion))
         observer_.meter().logged(persisted->ordinal);
       replica_.complete(std::move(*completion));
@@ -399,6 +402,7 @@ class LoopThread::Host : private LogPort,
     }
     auto& read = std::get<ReadRequest>(request.body);
     if (read.serializable) {
+      if (read.known_commit.index > replica_.summary().commit) replica_.learn(read.known_commit);
       replica_.read_serializable(request.id, std::move(read.transaction), read.max_staleness_ms,
                                  request.seen);
     } else {

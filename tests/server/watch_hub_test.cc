@@ -158,11 +158,14 @@ class WatchHubTest : public ::testing::Test {
   kv::Author author_;  // who opens streams
   /// Classes with promises have destructors that may throw. A unique_ptr hides that.
   bool rights_may_be_lost_ = false;
+  bool caught_up_ = true;
   base::Status fresh_rights_;
   std::unique_ptr<WatchHub> hub_ = std::make_unique<WatchHub>(
       shared_, [this](const ChangesPull& pull) { take(pull); },
       [this](const auto& then) { then(fresh_rights_); },
-      [this](const kv::Author&) { return rights_may_be_lost_; });
+      [this](const kv::Author&, bool from_now) {
+        return rights_may_be_lost_ || (from_now && !caught_up_);
+      });
   std::unique_ptr<schema::WatchStream::Client> stream_;
 
  private:
