@@ -67,6 +67,15 @@ class Import {
               "and so cannot take " +
                   too_large.to_string() + "; choose a --prefix without such keys"};
     }
+    if (has_kubernetes_ && !options_.revisions_go_back &&
+        std::cmp_less(counts_.holdfast_revision, from_.newest_revision())) {
+      return {Code::kInvalidArgument,
+              "the keys below /registry/ are those of Kubernetes, which stops working if the "
+              "revision goes back: etcd is at " +
+                  std::to_string(from_.newest_revision()) + ", and Holdfast at " +
+                  std::to_string(counts_.holdfast_revision) + ". First " + kHowToRaiseRevisions +
+                  ", or add --revisions-go-back"};
+    }
     if (different.count == 0 || options_.overwrite) return {};
     return {Code::kInvalidArgument, "Holdfast has another value or lease than etcd for " +
                                         different.to_string() +
@@ -148,6 +157,7 @@ class Import {
     if (!status.is_ok()) return status;
     Differences differences;
     for (std::size_t i = 0; i < items.size(); ++i) {
+      has_kubernetes_ = has_kubernetes_ || items[i].key.starts_with("/registry/");
       const base::Result<bool> copied = should_copy(items[i]);
       if (!copied) return copied.status();
       if (!copied.value()) {
@@ -172,6 +182,7 @@ class Import {
       const Outcome outcome = read_range(to_.reader(Consistency::kLinearizable),
                                          {.range = range, .limit = 500, .uncounted = true});
       if (!outcome.status.is_ok()) return outcome.status;
+      counts_.holdfast_revision = outcome.result.revision.value;
       const auto& part = std::get<kv::RangeResult>(outcome.result.results.front());
       for (const kv::KeyValue& item : part.items) visit(item);
       if (!part.more || part.items.empty()) break;
@@ -231,6 +242,7 @@ class Import {
   ImportCounts& counts_;
   Tally tally_;                       // of the walk that is under way, or of the last one
   std::optional<std::uint64_t> all_;  // keys in the range, as etcd counted them at first
+  bool has_kubernetes_ = false;
   ImportedLeases leases_{from_, to_};
 };
 

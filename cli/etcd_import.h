@@ -21,13 +21,14 @@ namespace client::ctl {
 
 struct ImportOptions {
   kv::KeyRange range;
-  bool overwrite = false;    // replace keys that are different in Holdfast
-  bool with_leases = false;  // also copy keys that have a lease, and their leases
+  bool overwrite = false;          // replace keys that are different in Holdfast
+  bool with_leases = false;        // also copy keys that have a lease, and their leases
+  bool revisions_go_back = false;  // copy the keys of Kubernetes even then
   /// Called after each page, with the keys that this step has done.
   std::function<void(std::string_view step, std::uint64_t done, std::uint64_t all)> progress;
 };
 
-/// Numbers of keys, except for the last two.
+/// Numbers of keys, except for the last three.
 struct ImportCounts {
   std::uint64_t written = 0;
   std::uint64_t unchanged = 0;         // were the same in Holdfast already
@@ -35,7 +36,11 @@ struct ImportCounts {
   std::uint64_t only_in_holdfast = 0;  // are in the range, but not in etcd; they stay
   std::uint64_t written_bytes = 0;
   std::uint64_t leases = 0;
+  std::uint64_t holdfast_revision = 0;  // at the last read
 };
+
+inline constexpr char kHowToRaiseRevisions[] =
+    "save a snapshot of Holdfast and restore it, which raises its revision (docs/from-etcd.md)";
 
 /// If this succeeds, Holdfast had each key of etcd with the same value and lease during the check,
 /// except for those that are left out. After an error `counts` says what was written before.

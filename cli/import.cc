@@ -2,6 +2,7 @@
 // etcd_import.h does the work.
 #include <cstdio>
 #include <nlohmann/json.hpp>
+#include <utility>
 
 #include "base/clock.h"
 #include "base/text.h"
@@ -31,6 +32,8 @@ class ImportEtcdVerb final : public Verb {
     app.add_flag("--overwrite", options_.overwrite, "replace keys that are different in Holdfast");
     app.add_flag("--with-leases", options_.with_leases,
                  "also copy keys that have a lease; the lease keeps its id and time to live");
+    app.add_flag("--revisions-go-back", options_.revisions_go_back,
+                 "copy the keys of Kubernetes although Holdfast's revision is below etcd's");
     app.add_option("--etcd-cacert", endpoint_.ca_file, "the authority of etcd's certificate");
     CLI::Option* cert =
         app.add_option("--etcd-cert", endpoint_.cert_file, "the certificate to show to etcd");
@@ -87,6 +90,13 @@ class ImportEtcdVerb final : public Verb {
       etcd::source::Reader etcd(endpoint_, {user_, password}, global.client.timeout_ms);
       status = import_keys(etcd, *client.value(), options_, counts);
       if (status.is_ok()) {
+        if (std::cmp_less(counts.holdfast_revision, etcd.newest_revision())) {
+          note("import: warning: the revision goes back from " +
+               std::to_string(etcd.newest_revision()) + " to " +
+               std::to_string(counts.holdfast_revision) +
+               ", so a watch that resumes misses changes. Restart each client, or " +
+               kHowToRaiseRevisions);
+        }
         return print(stdout,
                      global.format == Format::kJson ? json(etcd, counts) : words(etcd, counts),
                      kExitOk);
@@ -164,7 +174,8 @@ class ImportEtcdVerb final : public Verb {
                       {"unchanged", counts.unchanged},
                       {"left_out", counts.left_out},
                       {"only_in_holdfast", counts.only_in_holdfast},
-                      {"leases", counts.leases}});
+                      {"leases", counts.leases},
+                      {"holdfast_revision", counts.holdfast_revision}});
   }
 
   std::string address_, prefix_, user_, password_file_;
