@@ -220,7 +220,7 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
   static ssize_t on_read(nghttp2_session* session, std::int32_t id, std::uint8_t* to,
                          std::size_t size, std::uint32_t* flags, nghttp2_data_source*, void* user) {
     Http2Stream* stream = of(user).find(id);
-    if (stream == nullptr) return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+    if (stream == nullptr || stream->is_cut_short()) return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
     const std::size_t taken = stream->take_answer(to, size);
     if (stream->finished() && stream->waiting_bytes() == 0) {
       *flags |= NGHTTP2_DATA_FLAG_EOF;

@@ -59,7 +59,10 @@ class Snapshot {
  public:
   using Results = base::Result<kv::TransactionResult>;
   using Sizes = std::shared_ptr<std::vector<std::size_t>>;
-  virtual ~Snapshot() = default;
+  virtual ~Snapshot() noexcept(false) = default;
+  /// The member drops it if it is not read for long, or if its room is needed. read() requires
+  /// this.
+  virtual bool is_held() const = 0;
   /// As much as one reply holds. No rights are checked: ask only for what that read has asked for.
   /// `sizes`: if it is not null, the items have no values, and it gets the size of each.
   virtual kj::Promise<Results> read(std::vector<kv::RangeOperation> ranges, Sizes sizes) = 0;

@@ -1,5 +1,7 @@
 #include "etcd/http1.h"
 
+#include <sys/socket.h>
+
 #include <algorithm>
 #include <cctype>
 #include <utility>
@@ -40,6 +42,10 @@ class Exchange final : public HttpResponse {
             return send_page(*this, failure_page(grpc_status_of({base::Code::kOverloaded, ""})));
           return answer_http(state_, head, body_, origin_, *this);
         })
+        .catch_([this](kj::Exception&& exception) -> kj::Promise<void> {
+          if (streams_) reset();
+          return kj::mv(exception);
+        })
         .then([this]() -> kj::Promise<void> {
           if (to_.get() != nullptr) return kj::READY_NOW;
           // This makes kj-http close the connection without a response of its own.
@@ -60,6 +66,7 @@ class Exchange final : public HttpResponse {
     } else {
       unsent_head_ = "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Type: " + type + "\r\n\r\n";
     }
+    streams_ = !size;
     if (!size) pauses_ = allow_pauses(state_.timer, socket_, state_.memory, [] { return true; });
   }
   kj::Promise<void> write(std::string text) override {
@@ -80,6 +87,13 @@ class Exchange final : public HttpResponse {
   }
 
  private:
+  /// kj-http would send the last chunk. And in HTTP/1.0 an orderly close is the end of the body.
+  void reset() {
+    const linger at_once{.l_onoff = 1, .l_linger = 0};
+    ::setsockopt(socket_.descriptor(), SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once);
+    socket_.close("the response is cut short");
+  }
+
   /// Resolves with false if the port has no memory for it. The guard bounds its length.
   kj::Promise<bool> read_body(kj::AsyncInputStream& from) {
     const std::size_t before = body_.size();
@@ -103,6 +117,7 @@ class Exchange final : public HttpResponse {
   const kj::HttpHeaderTable& table_;
   kj::HttpService::Response& response_;
   kj::AsyncOutputStream* const http10_;
+  bool streams_ = false;  // the response has begun, and has no length
   std::string unsent_head_;
   std::string body_;  // of the request
   std::string text_;  // that is being written

@@ -71,6 +71,8 @@ class Http2Stream {
   /// Requires: finished(). Empty: there are none.
   virtual Headers trailers() const { return {}; }
   virtual bool finished() const = 0;
+  /// Whether the rest of the answer cannot be sent, so that the stream must be reset.
+  virtual bool is_cut_short() const { return false; }
   virtual std::size_t waiting_bytes() const = 0;
   /// Copies at most `size` bytes of the answer to `to`.
   virtual std::size_t take_answer(std::uint8_t* to, std::size_t size) = 0;

@@ -43,11 +43,12 @@ void HttpStream::start(kj::Promise<void> answered) {
   task_ =
       answered
           .catch_([this](kj::Exception&& exception) -> kj::Promise<void> {
-            if (!response_head_.empty()) return kj::READY_NOW;
+            cut_short_ = !response_head_.empty();
+            if (cut_short_) return kj::READY_NOW;
             return send_page(*this, failure_page({kInternal, exception.getDescription().cStr()}));
           })
           .then([this] {
-            finished_ = true;
+            finished_ = !cut_short_;
             changed_();
           })
           .eagerlyEvaluate(nullptr);

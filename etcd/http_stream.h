@@ -21,6 +21,7 @@ class HttpStream final : public Http2Stream, private HttpResponse {
   std::size_t handle_request() override;
   Headers head() const override { return response_head_; }
   bool finished() const override { return finished_; }
+  bool is_cut_short() const override { return cut_short_; }
   std::size_t waiting_bytes() const override { return waiting_.size() - sent_; }
   std::size_t take_answer(std::uint8_t* to, std::size_t size) override;
   bool streams() const override { return streams_; }
@@ -41,6 +42,7 @@ class HttpStream final : public Http2Stream, private HttpResponse {
   bool started_ = false;  // the answer; more of the request means nothing then
   bool streams_ = false;
   bool finished_ = false;
+  bool cut_short_ = false;
   Headers response_head_;
   std::string waiting_;  // of the answer; the first sent_ bytes are gone
   std::size_t sent_ = 0;

@@ -26,7 +26,8 @@ class HttpResponse {
   virtual kj::Promise<void> client_gone() = 0;
 };
 
-/// Resolves when the answer is complete. `state`, `origin` and `response` must live until then.
+/// Resolves when the answer is complete. If it is rejected after the head, HTTP must show the
+/// client that the body is cut short. `state`, `origin` and `response` must live until then.
 kj::Promise<void> answer_http(PortState& state, const RequestHead& head, const std::string& body,
                               Origin& origin, HttpResponse& response);
 

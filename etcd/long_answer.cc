@@ -99,6 +99,7 @@ class Sender {
     }
     // The next page is read while the client takes this one.
     return listings_[next_]->next().then([this](Pager::Page&& page) -> kj::Promise<GrpcStatus> {
+      // Any other error would say of a write that it was not applied.
       if (!page) return grpc_status_of({base::Code::kTimeout, ""});
       return reply_.drained().then([this, items = std::move(page).value()]() mutable {
         reply_.send_piece(encode(std::move(items)));

@@ -28,7 +28,7 @@ kv::KeyRange unbounded(kv::KeyRange range) {
 
 kj::Promise<Snapshot::Results> Pager::read(std::vector<kv::RangeOperation> ranges,
                                            Snapshot::Sizes sizes) {
-  if (snapshot_ != nullptr) return snapshot_->read(std::move(ranges), std::move(sizes));
+  if (has_snapshot()) return snapshot_->read(std::move(ranges), std::move(sizes));
   return backend_.store->read({.then = {ranges.begin(), ranges.end()}}, Source::kSerializable)
       .then([this](Read&& read) -> Snapshot::Results {
         if (!read.status.is_ok()) return read.status;

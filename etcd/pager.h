@@ -9,7 +9,7 @@
 
 namespace etcd {
 
-/// It reads from a snapshot as soon as a read has given it one. Until then each page is a read of
+/// It reads from a snapshot as soon as a read has given it one. Without one each page is a read of
 /// its own, which a compaction may overtake. It must outlive its promises.
 class Pager {
  public:
@@ -21,7 +21,7 @@ class Pager {
       : backend_(backend), parts_(std::move(parts)), snapshot_(std::move(snapshot)) {}
 
   bool is_done() const { return part_ == parts_.size(); }
-  bool has_snapshot() const { return snapshot_ != nullptr; }
+  bool has_snapshot() const { return snapshot_ != nullptr && snapshot_->is_held(); }
   /// At most `limit` items, unless that is 0. There may be none. Requires: !is_done(). `sizes`: as
   /// in Snapshot::read(); it requires has_snapshot().
   kj::Promise<Page> next(std::uint64_t limit, Snapshot::Sizes sizes = nullptr);

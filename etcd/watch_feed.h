@@ -39,7 +39,8 @@ class WatchFeed {
  public:
   virtual ~WatchFeed() noexcept(false) = default;
   /// Requires: `id` is in no use, and options.from is set. The watch ends with kUnavailable when
-  /// this member cannot serve it, since its state may be old.
+  /// this member cannot serve it, since its state may be old. It counts against the limits all the
+  /// same, until it is cancelled or added again.
   virtual void add(std::uint64_t id, const client::WatchOptions& options) = 0;
   virtual void cancel(std::uint64_t id) = 0;
   /// Whether this member would serve a new watch.

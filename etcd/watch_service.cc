@@ -58,11 +58,12 @@ class WatchCall final : public Call, private WatchSink, private kj::TaskSet::Err
   void take(std::unique_ptr<Message> message) override {
     requests_.push_back(std::move(static_cast<rpc::WatchRequest&>(*message)));
     request_bytes_ += size_bytes(requests_.back());
+    if (!std::exchange(looks_, true)) look_later();
     ask();
   }
   bool is_busy() const override { return request_bytes_ > kRequestBytes; }
   bool is_served_elsewhere() const override {
-    return requests_.empty() && feed_.are_away() && feed_.unserved_ms() <= kLookAtWatchesMs;
+    return requests_.empty() && feed_.are_away() && unserved_ms() <= kLookAtWatchesMs;
   }
   /// The watches go on. But a client that can begin no more of them must not wait for ever after
   /// the last one has ended. Patroni overlooks that end, and would go on with the keys that it
@@ -83,6 +84,10 @@ class WatchCall final : public Call, private WatchSink, private kj::TaskSet::Err
 
   rpc::WatchResponse response(std::int64_t id, base::Revision at) const {
     return writer_.response(id, at);
+  }
+
+  std::uint64_t unserved_ms() const {
+    return std::max({feed_.unserved_ms(), writer_.unserved_ms(), request_outage_.ms()});
   }
 
   void end_if_over() {
@@ -125,6 +130,7 @@ class WatchCall final : public Call, private WatchSink, private kj::TaskSet::Err
         requests_.pop_front();
         handle(request, served ? status : GrpcStatus());
       }
+      request_outage_.note(left == 0);
       if (was_busy && !is_busy()) reply_.ready();
       end_if_over();
       return (left > 0 ? retry_delay(backend_) : kj::READY_NOW).then([this] {
@@ -193,7 +199,6 @@ class WatchCall final : public Call, private WatchSink, private kj::TaskSet::Err
                         .from = options.from,
                         .told_ms = base::boot_ms()};
     last_from_ = std::max(last_from_, options.from);
-    if (!std::exchange(looks_, true)) look_later();
     feed_.add(number, std::move(options));
   }
 
@@ -245,7 +250,7 @@ class WatchCall final : public Call, private WatchSink, private kj::TaskSet::Err
   void look_later() {
     tasks_.add(backend_.state.timer.afterDelay(kLookAtWatchesMs * kj::MILLISECONDS).then([this] {
       // Without a leader, the transport ends the call (require_leader.h).
-      if (feed_.unserved_ms() > kUnservedMs && reply_.requires_leader() &&
+      if (unserved_ms() > kUnservedMs && reply_.requires_leader() &&
           backend_.state.member().has_leader)
         return writer_.interrupt();
       look_later();
@@ -273,10 +278,10 @@ class WatchCall final : public Call, private WatchSink, private kj::TaskSet::Err
     if (why == base::Code::kUnauthenticated || writer_.holds(id)) return writer_.interrupt();
     rpc::WatchResponse last = response(id, backend_.state.revision);
     last.set_canceled(true);
-    base::Revision resume = batch.resume;
+    // With any revision here, a client hears "compacted".
+    base::Revision resume = why == base::Code::kCompacted ? batch.resume : base::Revision();
     // After a restore from a backup, the client has to read everything again.
     if (why == base::Code::kRolledBack) resume = backend_.state.revision;
-    if (why == base::Code::kOverloaded) resume = {};  // or it would hear "compacted"
     last.set_compact_revision(static_cast<std::int64_t>(resume.value));
     last.set_cancel_reason(backend_.say(batch.end).text);
     reply_.send(last);
@@ -330,6 +335,7 @@ class WatchCall final : public Call, private WatchSink, private kj::TaskSet::Err
   base::Revision last_from_;  // no watch begins later
   base::Revision wanted_;     // the newest revision when the client asked for progress
   base::Revision told_;       // of the newest event; progress below it would make a client go back
+  ReadOutage request_outage_;
   WatchWriter writer_;
   Watches feed_{backend_, *this};
   kj::Promise<void> progress_ = nullptr;

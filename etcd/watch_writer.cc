@@ -156,6 +156,7 @@ void WatchWriter::interrupt() {
 void WatchWriter::complete() {
   tasks_.add(held_.front()->values.read().then([this](GrpcStatus&& read) -> kj::Promise<void> {
     Held& first = *held_.front();
+    outage_.note(is_served(read) || !first.is_wanted);
     if (first.is_wanted) {
       if (!is_served(read)) return retry_delay(backend_).then([this] { complete(); });
       if (!read.is_ok() || backend_.state.memory.is_full()) {

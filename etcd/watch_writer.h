@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "base/clock.h"
 #include "etcd/backend.h"
 
 namespace etcd {
@@ -22,6 +23,18 @@ struct WatchStyle {
 /// Whether a read has reached a member that could answer it. If not, try again after retry_delay().
 bool is_served(const GrpcStatus& status);
 kj::Promise<void> retry_delay(const Backend& backend);
+
+/// For how long reads have not been served.
+class ReadOutage {
+ public:
+  void note(bool served) {
+    if (served || since_ms_ == 0) since_ms_ = served ? 0 : base::boot_ms();
+  }
+  std::uint64_t ms() const { return since_ms_ == 0 ? 0 : base::boot_ms() - since_ms_; }
+
+ private:
+  std::uint64_t since_ms_ = 0;
+};
 
 /// Invariants:
 /// - All changes of one revision are in one answer, unless the client wants it in parts. Clients
@@ -38,6 +51,8 @@ class WatchWriter : private kj::TaskSet::ErrorHandler {
   /// Whether all events were sent; whether some of this watch were not.
   bool is_idle() const { return held_.empty(); }
   bool holds(std::int64_t id) const;
+  /// For how long events have been held back since no member tells their previous values.
+  std::uint64_t unserved_ms() const { return outage_.ms(); }
   /// Sends no more events of this watch.
   void forget(std::int64_t id);
   /// Resolves once all events were sent, and the client has taken nearly all. It may outlive this.
@@ -56,6 +71,7 @@ class WatchWriter : private kj::TaskSet::ErrorHandler {
   Reply& reply_;
   std::deque<std::unique_ptr<Held>> held_;
   std::vector<kj::Own<kj::PromiseFulfiller<void>>> drains_;
+  ReadOutage outage_;
   kj::TaskSet tasks_;
 };
 

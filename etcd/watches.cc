@@ -4,6 +4,8 @@
 #include <tuple>
 #include <utility>
 
+#include "base/clock.h"
+
 namespace etcd {
 
 Watches::~Watches() noexcept(false) {
@@ -17,7 +19,8 @@ void Watches::add(std::uint64_t id, client::WatchOptions options) {
 
 void Watches::cancel(std::uint64_t id) {
   if (watches_.erase(id) == 0) return;
-  if (const auto away = away_.extract(id)) return backend_.watcher().cancel(away.mapped());
+  if (const auto away = away_.extract(id)) backend_.watcher().cancel(away.mapped());
+  stranded_ms_.erase(id);
   feed_->cancel(id);
 }
 
@@ -37,7 +40,10 @@ void Watches::request_progress() {
 }
 
 std::uint64_t Watches::unserved_ms() const {
-  return away_.empty() ? 0 : backend_.watcher().silent_ms();
+  if (away_.empty()) return 0;
+  const std::uint64_t stranded_ms =
+      stranded_ms_.empty() ? 0 : base::boot_ms() - stranded_ms_.begin()->second;
+  return std::max(stranded_ms, backend_.watcher().silent_ms());
 }
 
 /// What this member tells.
@@ -83,8 +89,12 @@ kj::Promise<void> Watches::told_by_another(std::uint64_t id, client::WatchBatch&
 /// The limits of another member's client port end no watch.
 void Watches::ended_by_another(std::uint64_t id, const base::Status& why, base::Revision resume) {
   away_.at(id) = 0;
-  if (why.code() == base::Code::kTooLarge || why.code() == base::Code::kOverloaded) return;
+  if (why.code() == base::Code::kTooLarge || why.code() == base::Code::kOverloaded) {
+    stranded_ms_.emplace(id, base::boot_ms());
+    return;
+  }
   away_.erase(id);
+  feed_->cancel(id);
   watches_.erase(id);
   std::ignore = sink_.tell({{.watch = id, .end = why, .resume = resume}});
 }
@@ -97,6 +107,7 @@ kj::Promise<void> Watches::bring_back() {
       backend_.watcher().cancel(there);
       feed_->add(id, watches_.at(id));
     }
+    stranded_ms_.clear();
     brings_back_ = false;
     return kj::READY_NOW;
   });

@@ -46,6 +46,7 @@ class Watches : private WatchSink {
   std::unordered_map<std::uint64_t, client::WatchOptions> watches_;
   /// With their ids at Backend::watcher(). 0: the watch waits for this member.
   std::map<std::uint64_t, std::uint64_t> away_;
+  std::map<std::uint64_t, std::uint64_t> stranded_ms_;  // since when each of the last kind waits
   std::unique_ptr<WatchFeed> feed_;
   bool brings_back_ = false;
   kj::Promise<void> bringing_back_ = nullptr;

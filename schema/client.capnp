@@ -88,7 +88,7 @@ interface Holdfast {
   snapshot @3 () -> (code :UInt16, detail :Text, header :Header, snapshot :Snapshot);
   # Freezes this member's state as it is now, to be read as a file. To get everything that was
   # acknowledged so far, make a linearizable read at this member first. A member keeps at most four
-  # frozen states, and drops one that was not read for a minute.
+  # frozen states, and drops one that was not read for a minute; sooner if it keeps the store full.
 
   health @4 () -> (json :Text);
   # The same JSON as HTTP's /health?verbose: what is wrong with this member and the others, what

@@ -2,7 +2,9 @@
 
 #include <utility>
 
+#include "base/clock.h"
 #include "client/member_api.h"
+#include "server/door/snapshot_expiry.h"
 
 namespace server {
 namespace {
@@ -28,10 +30,16 @@ class PendingCall {
 
 class FrozenState final : public etcd::Snapshot {
  public:
-  FrozenState(Reader& reader, CallerPtr caller, std::shared_ptr<kv::StateSnapshot> state)
-      : reader_(reader), caller_(std::move(caller)), state_(std::move(state)) {}
+  FrozenState(kj::Timer& timer, const ClientDoor::Parts& parts, CallerPtr caller,
+              std::shared_ptr<kv::StateSnapshot> state)
+      : reader_(parts.pipeline.reader()),
+        caller_(std::move(caller)),
+        state_(std::move(state)),
+        expiry_(expire(timer, parts.shared).eagerlyEvaluate(nullptr)) {}
 
+  bool is_held() const override { return state_ != nullptr; }
   kj::Promise<Results> read(std::vector<kv::RangeOperation> ranges, Sizes sizes) override {
+    used_ms_ = base::boot_ms();
     auto pair = kj::newPromiseAndFulfiller<Results>();
     const auto told = std::make_shared<decltype(pair.fulfiller)>(kj::mv(pair.fulfiller));
     reader_.read(state_, std::move(ranges), std::move(sizes),
@@ -41,9 +49,21 @@ class FrozenState final : public etcd::Snapshot {
   }
 
  private:
+  kj::Promise<void> expire(kj::Timer& timer, const Shared& shared) {
+    return timer.afterDelay(500 * kj::MILLISECONDS)
+        .then([this, &timer, &shared]() -> kj::Promise<void> {
+          if (!has_expired(shared, state_->position, base::boot_ms() - used_ms_))
+            return expire(timer, shared);
+          state_ = nullptr;
+          return kj::READY_NOW;
+        });
+  }
+
   Reader& reader_;
   const CallerPtr caller_;
-  const std::shared_ptr<kv::StateSnapshot> state_;
+  std::shared_ptr<kv::StateSnapshot> state_;
+  std::uint64_t used_ms_ = base::boot_ms();
+  kj::Promise<void> expiry_;
 };
 
 class PipelineStore final : public etcd::Store {
@@ -65,7 +85,7 @@ class PipelineStore final : public etcd::Store {
           etcd::Read read;
           if (answer.state != nullptr)
             read.snapshot =
-                std::make_shared<FrozenState>(pipeline_.reader(), caller_, answer.state);
+                std::make_shared<FrozenState>(timer_, clients_.parts(), caller_, answer.state);
           static_cast<client::Outcome&>(read) = std::move(answer);
           return read;
         });

@@ -1,5 +1,6 @@
 #include "server/door/snapshot_exports.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -7,6 +8,7 @@
 #include "base/hash.h"
 #include "kv/rights.h"
 #include "schema/members_codec.h"
+#include "server/door/snapshot_expiry.h"
 #include "server/door/wire.h"
 #include "server/pipeline/audit.h"
 #include "server/threads/apply_thread.h"
@@ -192,7 +194,8 @@ void SnapshotExports::expire(std::uint64_t now_ms) {
   for (auto at = exports_.begin(); at != exports_.end();) {
     const std::uint64_t id = at->first;
     const bool busy = at->second->source == nullptr || at->second->reading.has_value();
-    const bool idle = !busy && now_ms >= at->second->used_ms + kIdleMs;
+    const bool idle = !busy && has_expired(shared_, at->second->source->header().position,
+                                           now_ms - std::min(now_ms, at->second->used_ms));
     ++at;
     if (idle) drop(id);
   }

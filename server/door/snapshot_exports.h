@@ -39,7 +39,6 @@ struct SnapshotExportDone {
 class SnapshotExports {
  public:
   static constexpr std::size_t kMost = 4;
-  static constexpr std::uint64_t kIdleMs = 60'000;
   /// Any thread may call it. It passes the value to done() on the door thread.
   using Post = std::function<void(SnapshotExportDone)>;
   using Opening =
@@ -55,7 +54,7 @@ class SnapshotExports {
   /// have it.
   kj::Promise<void> open(Opening::Context context, Caller caller);
   void done(SnapshotExportDone done);
-  /// Ends exports that nobody has read for kIdleMs.
+  /// Ends exports that nobody has read for too long (snapshot_expiry.h).
   void expire(std::uint64_t now_ms);
   std::size_t size() const { return exports_.size(); }
 

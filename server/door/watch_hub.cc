@@ -149,15 +149,12 @@ Status WatchHub::check_share(const kv::Author& author, const std::shared_ptr<int
 }
 
 Status WatchHub::admit_watch(const kv::KeyRange& range) const {
-  // This comes first: after any other refusal the watch is kept, and tried at another member.
   kv::Transaction as_read;
   as_read.then.push_back(kv::RangeOperation{range});
   if (Status status = kv::validate(as_read, kv::Limits()); !status.is_ok()) return status;
-  if (Status status = admit_new(); !status.is_ok()) return status;
-  // Before a watch begins, the apply thread is asked for the revision. Such a watch counts already.
-  if (watches_ + pulls_.size() >= kWatches)
-    return {Code::kOverloaded, "this member has too many watches"};
-  return Status::ok();
+  if (counted_watches() >= kWatches) return {Code::kOverloaded, "this member has too many watches"};
+  // This comes last: after its refusal the watch is kept, and tried at another member.
+  return admit_new();
 }
 
 Result<WatchHub::Watch> WatchHub::understand(schema::WatchRequest::Reader request) const {
@@ -241,7 +238,7 @@ Status WatchHub::may_read(const StreamPtr& stream, const Watch& watch) const {
 /// be old, and admits nobody by rights that a restart may have taken back.
 void WatchHub::add(const StreamPtr& stream, std::uint64_t id, Watch watch, Added added) {
   const std::shared_ptr<int>& share = shares_[stream->author.user].watches;
-  const Status fair = check_share(stream->author, share, watches_ + pulls_.size(), kWatches);
+  const Status fair = check_share(stream->author, share, counted_watches(), kWatches);
   if (!fair.is_ok()) return added(fair, Revision());
   watch.share = share;
   if (!doubts_(stream->author, !watch.from) && may_read(stream, watch).is_ok())

@@ -113,6 +113,9 @@ class WatchHub : private kj::TaskSet::ErrorHandler {
                            std::size_t all, std::size_t most) const;
   base::Result<Watch> understand(schema::WatchRequest::Reader request) const;
   base::Status admit_watch(const kv::KeyRange& range) const;
+  /// Before a watch begins, the apply thread is asked for the revision. Such a watch counts
+  /// already.
+  std::size_t counted_watches() const { return watches_ + parked_ + pulls_.size(); }
   using Added = std::function<void(const base::Status&, kv::Revision)>;
   void add(const StreamPtr& stream, std::uint64_t id, Watch watch, Added added);
   void begin(const StreamPtr& stream, std::uint64_t id, Watch watch, Added added);
@@ -175,6 +178,7 @@ class WatchHub : private kj::TaskSet::ErrorHandler {
   };
   std::map<std::string, Share> shares_;
   std::size_t watches_ = 0;
+  std::size_t parked_ = 0;  // watches of the etcd port that wait until this member can serve them
   std::size_t polls_ = 0;
   std::uint64_t sent_events_ = 0;
   /// Capabilities reach this object through it. Clients may keep them after this object was

@@ -30,11 +30,16 @@ class WatchHub::Local final : public Stream {
   bool has_room() const override { return sink != nullptr && sink->has_room(); }
   bool wants(std::uint64_t id) const override { return beginning.contains(id); }
 
-  etcd::WatchSink* sink;              // null once the feed is gone
-  std::set<std::uint64_t> beginning;  // added, and neither begun nor refused
+  void park(WatchHub& hub, std::uint64_t id) {
+    hub.parked_ += parked.emplace(id, hub.shares_[author.user].watches).second ? 1 : 0;
+  }
+
+  etcd::WatchSink* sink;                                 // null once the feed is gone
+  std::set<std::uint64_t> beginning;                     // added, and neither begun nor refused
+  std::map<std::uint64_t, std::shared_ptr<int>> parked;  // each with its part of a WatchHub::Share
 
  private:
-  kj::Promise<void> pass(WatchHub& hub, const std::vector<Batch>& batches) const {
+  kj::Promise<void> pass(WatchHub& hub, const std::vector<Batch>& batches) {
     if (sink == nullptr || batches.empty()) return kj::READY_NOW;
     std::vector<etcd::Changed> all;
     all.reserve(batches.size());
@@ -42,6 +47,7 @@ class WatchHub::Local final : public Stream {
       all.push_back({each.watch, each.revision, each.changes,
                      each.with_previous_above.value_or(Revision()), each.end, each.resume});
       hub.sent_events_ += each.changes.size();
+      if (each.end.code() == base::Code::kUnavailable) park(hub, each.watch);
     }
     return sink->tell(all);
   }
@@ -53,12 +59,16 @@ class WatchHub::LocalFeed final : public etcd::WatchFeed {
       : hub_(std::move(hub)), stream_(std::move(stream)) {}
   ~LocalFeed() noexcept(false) override {
     stream_->sink = nullptr;
-    if (*hub_ != nullptr) (*hub_)->drop(stream_->number);
+    stream_->beginning.clear();
+    if (*hub_ == nullptr) return;
+    (*hub_)->parked_ -= std::exchange(stream_->parked, {}).size();
+    (*hub_)->drop(stream_->number);
   }
 
   void add(std::uint64_t id, const client::WatchOptions& options) override {
     WatchHub& hub = **hub_;
     stream_->beginning.insert(id);
+    hub.parked_ -= stream_->parked.erase(id);
     Added added = [&hub, stream = stream_, id](const Status& why, Revision resume) {
       if (why.is_ok()) return void(stream->beginning.erase(id));
       hub.tasks_.add(kj::evalLater([&hub, stream, id, why, resume] {
@@ -66,8 +76,15 @@ class WatchHub::LocalFeed final : public etcd::WatchFeed {
           stream->tell_last(hub, {{.watch = id, .end = for_the_port(why), .resume = resume}});
       }));
     };
-    if (const Status refusal = hub.admit_watch(options.range); !refusal.is_ok())
+    const kv::Author& author = stream_->author;
+    Status refusal =
+        hub.check_share(author, hub.shares_[author.user].watches, hub.counted_watches(), kWatches);
+    if (refusal.is_ok()) refusal = hub.admit_watch(options.range);
+    if (!refusal.is_ok()) {
+      // At once, since thousands more may come in this turn.
+      if (for_the_port(refusal).code() == base::Code::kUnavailable) stream_->park(hub, id);
       return added(refusal, Revision());
+    }
     Watch watch;
     watch.range = options.range;
     watch.previous = options.previous;
@@ -78,6 +95,7 @@ class WatchHub::LocalFeed final : public etcd::WatchFeed {
   }
   void cancel(std::uint64_t id) override {
     stream_->beginning.erase(id);
+    (*hub_)->parked_ -= stream_->parked.erase(id);
     (*hub_)->remove(*stream_, id);
   }
   bool is_ready() const override { return (*hub_)->admit_new().is_ok(); }
