@@ -86,6 +86,7 @@ std::optional<Peer> Core::Impl::take_stranger(MemberId id) {
 ///   which this member does not have yet. If it were ignored, perhaps nobody could be elected.
 ///   Whoever asks for votes from another data directory than the configuration names is heard only
 ///   while no leader is known, and is told otherwise that its directory is not known.
+/// - A leader that was removed, when it hands over.
 /// - While this member has no configuration: everybody who says that this data directory is an old
 ///   copy.
 /// - The leader that this member follows, if it says that this member has lost data or its
@@ -93,7 +94,8 @@ std::optional<Peer> Core::Impl::take_stranger(MemberId id) {
 Peer* Core::Impl::find_peer(const Message& message) {
   const bool leads = std::holds_alternative<AppendEntries>(message.body) ||
                      std::holds_alternative<Heartbeat>(message.body) ||
-                     std::holds_alternative<InstallSnapshot>(message.body);
+                     std::holds_alternative<InstallSnapshot>(message.body) ||
+                     std::holds_alternative<TimeoutNow>(message.body);
   const bool asks = std::holds_alternative<RequestVote>(message.body);
   const auto* refusal = std::get_if<Refusal>(&message.body);
   const bool tells =
