@@ -106,7 +106,7 @@ class Host {
   /// By this member's own configuration, which may be old.
   virtual std::vector<client::Member> members() const = 0;
   virtual bool was_removed(base::MemberId member) const = 0;
-  /// The name of a removed member whose certificate is shown at the peer address of `member`.
+  /// The name of a removed member that has proved its key at the peer address of `member`.
   /// Empty: none is.
   virtual std::string removed_member_at(const client::Member& member) const = 0;
   virtual bool checks_rights() const = 0;  // whether the cluster does

@@ -172,7 +172,7 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
     expire_at(deadline_.expiry() + distance);
     const auto handshake = timeout_ + std::chrono::ceil<std::chrono::milliseconds>(distance);
     shake_hands(
-        loop_, std::move(winner), credentials_->for_dialling(),
+        loop_, std::move(winner), credentials_->for_dialling(address_.to_string()),
         static_cast<std::uint32_t>(handshake.count()),
         [self = shared_from_this()](base::Result<std::shared_ptr<Socket>> greeted) {
           if (self->fulfiller_ == nullptr) return;

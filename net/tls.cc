@@ -25,8 +25,6 @@ using base::Status;
 
 namespace {
 
-constexpr std::string_view kWasRemoved = "' was removed from the cluster";
-
 constexpr const char* kClockHere = "by the clock of this machine it is ";
 
 constexpr int kRecordBytes = 16 << 10;      // the most that a TLS record holds
@@ -162,29 +160,27 @@ struct TlsCallbacks {
   static int verify(int fine, X509_STORE_CTX* store) {
     Tls& tls = tls_of(static_cast<const SSL*>(
         X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx())));
+    const Identity other = identity_of(X509_STORE_CTX_get0_cert(store));
+    // A member acts on finding another one expired or removed. But certificates are public. So a
+    // dial goes on until the other side has proved its key, and shake_hands() refuses it then.
+    const bool awaits_proof =
+        SSL_is_server(tls.ssl_) == 0 && tls.own_.is_member && is_mate(tls, other);
     if (fine == 0) {
       tls.complaint_ = complain(store, tls.credentials_->now_s());
-      if (is_of_time(X509_STORE_CTX_get_error(store))) {
-        // Two times that OpenSSL tells apart. The other side should hear the same of both. It may
-        // be the authority that is not valid, so this looks for the owner of the connection.
-        X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_HAS_EXPIRED);
-        const Identity other = identity_of(X509_STORE_CTX_get0_cert(store));
-        // Whoever connects to this port may show the certificate of a member without its key. So
-        // only a connection that this side has made says something about that member.
-        if (SSL_is_server(tls.ssl_) == 0 && is_mate(tls, other))
-          tls.credentials_->note(Dispute::kExpired, other.name);
-      }
-      return 0;
+      tls.other_expired_ = is_of_time(X509_STORE_CTX_get_error(store));
+      // Two times that OpenSSL tells apart. The other side should hear the same of both.
+      if (tls.other_expired_) X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_HAS_EXPIRED);
+      return tls.other_expired_ && awaits_proof ? 1 : 0;
     }
-    if (X509_STORE_CTX_get_error_depth(store) > 0) return 1;
-    const Identity other = identity_of(X509_STORE_CTX_get_current_cert(store));
+    if (X509_STORE_CTX_get_error_depth(store) > 0 || tls.other_expired_) return 1;
     tls.complaint_ = why_not(tls, other);
     if (!tls.complaint_.empty()) {
       X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REJECTED);
       return 0;
     }
     tls.complaint_ = tls.credentials_->objection(other);
-    if (tls.complaint_.empty()) return 1;
+    if (tls.complaint_.empty() || (awaits_proof && tls.credentials_->was_only_removed(other)))
+      return 1;
     X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REVOKED);
     return 0;
   }
@@ -290,6 +286,13 @@ std::string Tls::refusal_as_revoked() const {
          "' was revoked, or its member was removed";
 }
 
+void Tls::note_proved_refusal() const {
+  const std::string name = identity_of(SSL_get0_peer_certificate(ssl_)).name;
+  if (other_expired_) return credentials_->note(Dispute::kExpired, name);
+  const std::lock_guard lock(credentials_->mutex_);
+  credentials_->removed_at_[address_] = {name, base::boot_ms()};
+}
+
 /// What to tell people after a call of OpenSSL has failed.
 Status Tls::failure() const {
   // The names in a certificate may be long, and whoever shows it has chosen them.
@@ -336,6 +339,10 @@ Result<bool> Tls::shake_hands(std::string_view received, std::vector<char>& to_s
   ERR_clear_error();
   const int done = SSL_do_handshake(ssl_);
   const int error = done == 1 ? SSL_ERROR_NONE : SSL_get_error(ssl_, done);
+  if (done == 1 && !complaint_.empty()) {
+    note_proved_refusal();
+    return failure();  // without our last message, so the other side has no connection either
+  }
   const Status why = error == SSL_ERROR_NONE ? Status::ok() : failure();
   // OpenSSL says nothing to somebody who does not speak TLS, who would wait for an answer then.
   const int reason = ERR_GET_REASON(ERR_peek_last_error());
@@ -521,13 +528,22 @@ std::string Credentials::objection(const Identity& other) const {
   if (revocations_.has_certificate(other.serial)) return whose + "was revoked";
   const bool removed =
       other.is_member && revocations_.has_removed(other.name, token_, loaded_->own.cluster);
-  return removed ? "'" + other.name + std::string(kWasRemoved) : "";
+  return removed ? "'" + other.name + "' was removed from the cluster" : "";
 }
 
-std::string removed_member_in(std::string_view refusal) {
-  if (!refusal.ends_with(kWasRemoved)) return "";
-  refusal.remove_suffix(kWasRemoved.size());
-  return refusal.rfind('\'') == 0 ? std::string(refusal.substr(1)) : "";
+bool Credentials::was_only_removed(const Identity& other) const {
+  const std::lock_guard lock(mutex_);
+  return other.expires_s > now_s() && !revocations_.has_certificate(other.serial) &&
+         revocations_.has_removed(other.name, token_, loaded_->own.cluster);
+}
+
+std::string Credentials::removed_member_at(const std::string& address) const {
+  const std::uint64_t now_ms = base::boot_ms();
+  const std::lock_guard lock(mutex_);
+  std::erase_if(removed_at_,
+                [&](const auto& each) { return each.second.second + kDisputeMs < now_ms; });
+  const auto found = removed_at_.find(address);
+  return found == removed_at_.end() ? "" : found->second.first;
 }
 
 void Credentials::note(Dispute about, const std::string& member) const {
@@ -565,12 +581,13 @@ std::unique_ptr<Tls> Credentials::make_tls() const {
   return tls;
 }
 
-std::unique_ptr<Tls> Credentials::for_dialling() {
+std::unique_ptr<Tls> Credentials::for_dialling(std::string address) {
   if (base::boot_ms() >= next_look_ms_) {
     next_look_ms_ = base::boot_ms() + kLookMs;
     (void)refresh();  // if the new files cannot be used, the old certificate may still be valid
   }
   auto tls = make_tls();
+  tls->address_ = std::move(address);
   SSL_set_connect_state(tls->ssl_);
   SSL_set_verify(tls->ssl_, SSL_VERIFY_PEER, TlsCallbacks::verify);
   return tls;

@@ -64,9 +64,6 @@ inline constexpr std::string_view kOnlyOneSpeaksTls("\x15\x03\x01\x00\x02\x02\x4
 bool begins_tls(std::string_view first);
 /// Whether a wrong clock may be the cause of this refusal. It ends when that clock is set right.
 bool may_be_about_clocks(std::string_view refusal);
-/// Whose certificate this side has refused only because its member was removed. Empty: the refusal
-/// has another reason.
-std::string removed_member_in(std::string_view refusal);
 
 class Credentials;
 
@@ -109,14 +106,17 @@ class Tls {
   base::Status failure() const;
   std::string refusal_of_time() const;
   std::string refusal_as_revoked() const;
+  void note_proved_refusal() const;
 
   const std::shared_ptr<const void> context_;  // the certificates, which `ssl_` uses
   ssl_st* const ssl_;
   std::shared_ptr<const Credentials> credentials_;
   Admits admits_ = Admits::kMembers;
   Identity own_;
-  bool fails_ = false;     // an injected fault lets the handshake fail
-  std::string complaint_;  // why the other side's certificate was refused; empty: it was not
+  bool fails_ = false;          // an injected fault lets the handshake fail
+  std::string complaint_;       // why the other side's certificate was refused; empty: it was not
+  bool other_expired_ = false;  // the complaint is that it is not valid now
+  std::string address_;         // that this side has dialled
   std::unique_ptr<Identity> other_;
   bool ended_ = false;
   /// How often the other side has changed its keys while it also sent more. Each change costs a few
@@ -164,8 +164,11 @@ class Credentials : public std::enable_shared_from_this<Credentials> {
   std::string objection(const Identity& other) const;
 
   /// The members with which there was such a dispute in the last seconds. Only members whose
-  /// certificate is genuine count.
+  /// certificate is genuine count, and only if they have proved its key.
   std::vector<std::string> disputes(Dispute about) const;
+  /// The member that a dial to this address has met in the last seconds, and refused only because
+  /// it was removed. It has proved its key. Empty: there was none.
+  std::string removed_member_at(const std::string& address) const;
 
   // For injected faults. Call both before the first loop is made.
   /// Takes the time, in milliseconds since 1970, from `clock` instead of the system.
@@ -175,7 +178,7 @@ class Credentials : public std::enable_shared_from_this<Credentials> {
   /// The time by which certificates are judged, in seconds since 1970.
   std::uint64_t now_s() const;
 
-  std::unique_ptr<Tls> for_dialling();
+  std::unique_ptr<Tls> for_dialling(std::string address = "");
   /// Requires: `admits` is not kPlain.
   std::unique_ptr<Tls> for_accepting(Admits admits) const;
 
@@ -187,6 +190,7 @@ class Credentials : public std::enable_shared_from_this<Credentials> {
   std::shared_ptr<const Loaded> loaded() const;
   std::unique_ptr<Tls> make_tls() const;
   void note(Dispute about, const std::string& member) const;
+  bool was_only_removed(const Identity& other) const;
   bool draw_failure() const;
 
   const std::string folder_;
@@ -202,6 +206,8 @@ class Credentials : public std::enable_shared_from_this<Credentials> {
   std::shared_ptr<const Loaded> loaded_;
   Revocations revocations_;
   mutable std::map<std::pair<Dispute, std::string>, std::uint64_t> disputes_;  // when, by boot_ms()
+  /// By address: who, and when.
+  mutable std::map<std::string, std::pair<std::string, std::uint64_t>> removed_at_;
 };
 
 /// Sets whom this process is to others. Each net::Loop that is made afterwards uses TLS. Call it

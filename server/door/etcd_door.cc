@@ -83,13 +83,8 @@ bool EtcdDoor::was_removed(base::MemberId member) const {
 }
 
 std::string EtcdDoor::removed_member_at(const client::Member& member) const {
-  const auto status = parts_.shared.board.read();
-  const auto reach = status->reach.find(member.id);
-  if (reach == status->reach.end()) return "";
-  for (const net::peer::DialFailure& each : reach->second.failures) {
-    if (each.address.to_string() == member.peer_address) return net::removed_member_in(each.reason);
-  }
-  return "";
+  const auto credentials = loop_.credentials();
+  return credentials == nullptr ? "" : credentials->removed_member_at(member.peer_address);
 }
 
 etcd::Page EtcdDoor::page(const std::string& url) const {
