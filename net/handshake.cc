@@ -59,13 +59,17 @@ class Handshake : public std::enable_shared_from_this<Handshake> {
     if (done_ == nullptr) return;  // it was too late
     if (!result_.is_ok()) return to_send_.empty() ? finish(result_.status()) : let_read();
     if (result_.value()) return finish(base::Status::ok());
-    connection_.async_read_some(
-        asio::buffer(received_),
-        [self = shared_from_this()](const asio::error_code& error, std::size_t bytes) {
-          if (self->done_ == nullptr) return;
-          if (error) return self->finish(failed("the other side has hung up: " + error.message()));
-          self->step({self->received_.data(), bytes});
-        });
+    connection_.async_read_some(asio::buffer(received_), [self = shared_from_this()](
+                                                             const asio::error_code& error,
+                                                             std::size_t bytes) {
+      if (self->done_ == nullptr) return;
+      if (error) {
+        return self->finish({self->heard_ ? base::Code::kUnavailable : base::Code::kDisconnected,
+                             "the other side has hung up: " + error.message()});
+      }
+      self->heard_ = true;
+      self->step({self->received_.data(), bytes});
+    });
   }
 
   /// The other side was told why it is refused. If the connection were closed now, while bytes of
@@ -111,6 +115,7 @@ class Handshake : public std::enable_shared_from_this<Handshake> {
   std::unique_ptr<Tls> tls_;
   Done done_;  // null once it was called
   base::Result<bool> result_ = false;
+  bool heard_ = false;
   std::vector<char> to_send_;
   std::array<char, 8192> received_{};
 };

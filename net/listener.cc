@@ -114,6 +114,8 @@ class Acceptor : public std::enable_shared_from_this<Acceptor> {
                       self->forget_handshake(machine, number);
                       if (!self->acceptor.is_open()) return;
                       if (greeted) return self->keep(std::move(greeted).value(), machine);
+                      // Load balancers probe a port like this.
+                      if (greeted.status().code() == base::Code::kDisconnected) return;
                       ++self->counters.strangers;
                       self->counters.stranger = greeted.status().detail();
                     });

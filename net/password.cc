@@ -25,27 +25,32 @@ std::string to_hex(const unsigned char* bytes, std::size_t size) {
   return text;
 }
 
-std::string hash_with(const std::string& password, const std::string& salt) {
+base::Result<std::string> hash_with(const std::string& password, const std::string& salt) {
   unsigned char hash[kHashBytes];
   const int made = EVP_PBE_scrypt(password.data(), password.size(),
                                   reinterpret_cast<const unsigned char*>(salt.data()), salt.size(),
                                   kCost, kBlock, kLanes, kMemoryBytes, hash, sizeof hash);
-  CHECK(made == 1, "OpenSSL can compute scrypt");
+  if (made != 1) {
+    return base::Status(base::Code::kUnsupported,
+                        "passwords need scrypt, which the OpenSSL of this member does not compute, "
+                        "as in FIPS mode: identify users by their certificates");
+  }
   return std::string(kForm) + salt + "$" + to_hex(hash, sizeof hash);
 }
 
 }  // namespace
 
-std::string hash_password(const std::string& password) {
+base::Result<std::string> hash_password(const std::string& password) {
   return hash_with(password, draw_token());
 }
 
-bool is_password(const std::string& password, const std::string& hash) {
+base::Result<bool> is_password(const std::string& password, const std::string& hash) {
   const bool known = hash.starts_with(kForm) && hash.size() > kForm.size() + kSaltDigits;
   const std::string salt =
       known ? hash.substr(kForm.size(), kSaltDigits) : std::string(kSaltDigits, '0');
-  const std::string made = hash_with(password, salt);
-  return made.size() == hash.size() && CRYPTO_memcmp(made.data(), hash.data(), made.size()) == 0;
+  const auto made = hash_with(password, salt);
+  if (!made) return made.status();
+  return made->size() == hash.size() && CRYPTO_memcmp(made->data(), hash.data(), made->size()) == 0;
 }
 
 std::string draw_token() {

@@ -3,13 +3,17 @@
 
 #include <string>
 
+#include "base/status.h"
+
 namespace net {
 
 /// What is stored of a password. It is slow on purpose (scrypt, with 16 MiB and some 50 ms), so
 /// that whoever gets hold of it can try few passwords. So no event loop may call it.
-std::string hash_password(const std::string& password);
+/// Errors: kUnsupported: OpenSSL computes no scrypt.
+base::Result<std::string> hash_password(const std::string& password);
 /// Whether `hash` was made of this password. As slow as hash_password(), also if it was not.
-bool is_password(const std::string& password, const std::string& hash);
+/// Errors: the same.
+base::Result<bool> is_password(const std::string& password, const std::string& hash);
 
 /// A new token: 128 random bits, as hex digits.
 std::string draw_token();

@@ -457,8 +457,8 @@ struct Credentials::Loaded {
     // The other side chooses the group of the key exchange. By default OpenSSL also takes
     // ffdhe8192, which costs hundreds of times as much. So a stranger with few messages could
     // occupy the loop.
-    if (SSL_CTX_set1_groups_list(context, "X25519:P-256") != 1)
-      return refused("OpenSSL on this machine lacks X25519 or P-256, which TLS needs here");
+    if (SSL_CTX_set1_groups_list(context, "X25519:P-256:P-384") != 1)
+      return refused("OpenSSL on this machine lacks X25519, P-256 or P-384, which TLS needs here");
     SSL_CTX_set_num_tickets(context, 0);
     SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);

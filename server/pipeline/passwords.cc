@@ -85,10 +85,10 @@ void Passwords::begin_next() {
 }
 
 void Passwords::hash(std::uint64_t id, const std::string& password) {
-  const auto made = std::make_shared<std::string>();
+  const auto made = std::make_shared<base::Result<std::string>>(std::string());
   thread_([made, password] { *made = net::hash_password(password); },
           [this, id, made] {
-            end(id, {Status::ok(), std::move(*made)});
+            end(id, {made->status(), made->is_ok() ? made->value() : ""});
           });
 }
 
@@ -98,10 +98,12 @@ void Passwords::check(std::uint64_t id, const LogInRequest& login) {
   const bool known = user != rights->users.end();
   const base::Index password_set = known ? user->second.password_set : base::Index();
   const std::string hash = known ? user->second.password : kNoPassword;
-  const auto fits = std::make_shared<bool>(false);
+  const auto fits = std::make_shared<base::Result<bool>>(false);
   thread_([fits, hash, password = login.password] { *fits = net::is_password(password, hash); },
           [this, id, fits, password_set, name = login.user] {
-            if (*fits) return end(id, {.status = Status::ok(), .password_set = password_set});
+            if (!fits->is_ok()) return end(id, {fits->status()});
+            if (fits->value())
+              return end(id, {.status = Status::ok(), .password_set = password_set});
             failed_logins_.add(*calls_.at(id)->caller, name, base::boot_ms());
             end(id, {{Code::kUnauthenticated, "the name or the password is wrong"}});
           });

@@ -81,7 +81,7 @@ TEST_F(TlsStrangers, CannotChooseAnExpensiveExchangeOfKeys) {
   for (const char* group : {"X25519", "P-256", "P-384", "P-521", "ffdhe8192"}) {
     ASSERT_EQ(SSL_CTX_set1_groups_list(stranger_.get(), group), 1) << group;
     const auto taken = greet(*n1_->for_accepting(Admits::kAnybody), stranger_.get());
-    const bool cheap = std::string(group) == "X25519" || std::string(group) == "P-256";
+    const bool cheap = std::string(group) != "P-521" && std::string(group) != "ffdhe8192";
     EXPECT_EQ(taken.is_ok() && taken.value(), cheap) << group << ": " << taken.status().to_string();
   }
 }

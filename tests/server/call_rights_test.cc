@@ -87,8 +87,9 @@ class RightsOfCalls : public ::testing::Test {
     };
     for (const auto& [name, powers] : powers_) {
       if (name.empty()) continue;
-      all.push_back(
-          {.kind = RightsKind::kAddUser, .user = name, .password = net::hash_password(name)});
+      all.push_back({.kind = RightsKind::kAddUser,
+                     .user = name,
+                     .password = net::hash_password(name).value()});
       all.push_back({.kind = RightsKind::kAddRole, .role = name});
       if (powers.read || powers.write) grant(name, powers.read, powers.write, 0);
       if (powers.administration) grant(name, false, false, kv::kAdministration);
@@ -324,8 +325,9 @@ TEST_F(RightsOfCalls, ANewLeaderLetsNobodyChangeMembersByOldRights) {
 
 /// Neither one of wrong passwords, for whatever name, nor one of right passwords.
 TEST_F(RightsOfCalls, AFloodOfLoginsKeepsNobodyOut) {
-  change(*root_,
-         {{.kind = RightsKind::kAddUser, .user = "late", .password = net::hash_password("late")}});
+  change(*root_, {{.kind = RightsKind::kAddUser,
+                   .user = "late",
+                   .password = net::hash_password("late").value()}});
   const auto log_in = [](const std::string& user, const std::string& password) -> Caller::Fill {
     return [=](schema::Call::Builder call) {
       call.initLogIn().setUser(user);
