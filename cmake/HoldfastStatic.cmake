@@ -42,13 +42,16 @@ function(holdfast_static_program program)
 endfunction()
 
 # A static C library would load the host's modules for names and users, which are made for another version of it.
+# The host's openssl.cnf may name such modules, too, and settings that our OpenSSL does not know.
 file(CONFIGURE OUTPUT static_names.cc CONTENT [[
 #include <nss.h>
+#include <openssl/crypto.h>
 __attribute__((constructor)) static void use_built_in_lookups() {
   __nss_configure_lookup("hosts", "files dns");
   __nss_configure_lookup("passwd", "files");
   __nss_configure_lookup("group", "files");
   __nss_configure_lookup("services", "files");
+  OPENSSL_init_crypto(OPENSSL_INIT_NO_LOAD_CONFIG, nullptr);
 }
 ]])
 add_library(static_names OBJECT EXCLUDE_FROM_ALL ${PROJECT_BINARY_DIR}/static_names.cc)

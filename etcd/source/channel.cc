@@ -11,6 +11,7 @@
 #include <openssl/ssl.h>
 
 #include <cerrno>
+#include <cstdlib>
 #include <cstring>
 
 #include "base/clock.h"
@@ -76,10 +77,24 @@ std::string openssl_reason() {
   return reason != nullptr ? reason : "TLS failed";
 }
 
+/// The defaults of OpenSSL are the paths of the system that built it. A packaged program runs on
+/// others, too.
+void trust_system_authorities(SSL_CTX* context) {
+  SSL_CTX_set_default_verify_paths(context);
+  if (std::getenv("SSL_CERT_FILE") != nullptr || std::getenv("SSL_CERT_DIR") != nullptr) return;
+  for (const char* bundle :
+       {"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt",
+        "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", "/etc/ssl/ca-bundle.pem",
+        "/etc/ssl/cert.pem"}) {
+    if (SSL_CTX_load_verify_file(context, bundle) == 1) break;
+  }
+  ERR_clear_error();
+}
+
 base::Status load_certificates(SSL_CTX* context, const Endpoint& endpoint) {
   base::Status status;
   if (endpoint.ca_file.empty()) {
-    SSL_CTX_set_default_verify_paths(context);
+    trust_system_authorities(context);
   } else {
     status = net::load_authority(context, endpoint.ca_file);
   }
