@@ -28,6 +28,7 @@
 #include "server/process/fault_plane.h"
 #include "server/process/log_sink.h"
 #include "server/process/notify_socket.h"
+#include "server/process/preflight.h"
 #include "server/status/shared.h"
 #include "server/threads/watchdog.h"
 
@@ -36,9 +37,11 @@ extern "C" {
 const char* malloc_conf =
     // Free memory goes back to the system within about a second, also while the member is idle.
     // Otherwise the member would keep what a burst of clients has needed.
-    "dirty_decay_ms:1000,background_thread:true,max_background_threads:1,"
+    "dirty_decay_ms:1000,max_background_threads:1,"
     // With these two, a member takes no more memory on a machine with many cores or huge pages.
     "narenas:2,thp:never";
+/// Null in a build without jemalloc.
+[[gnu::weak]] int mallctl(const char*, void*, std::size_t*, void*, std::size_t);
 }
 
 namespace {
@@ -47,6 +50,14 @@ constexpr std::uint32_t kDrainMs = 2000;
 constexpr std::uint32_t kStopMs = 2000;
 /// How long an end without the destructors waits until the last log lines are written.
 constexpr std::uint32_t kLastLinesMs = 200;
+constexpr int kExitWrongSetting = 2;  // the systemd unit does not restart a member then
+
+/// Not by malloc_conf: that early, a static C library still asks for an executable stack, which
+/// MemoryDenyWriteExecute= of the systemd unit refuses.
+void start_allocator_thread() {
+  bool on = true;
+  if (mallctl != nullptr) mallctl("background_thread", nullptr, nullptr, &on, sizeof on);
+}
 
 /// Blocks SIGTERM, SIGINT, SIGHUP, SIGUSR1 and SIGUSR2 in this thread and in all threads that it
 /// starts, so that only wait_for_end() receives them, and EndWhileOpening before it. Ignores
@@ -242,21 +253,39 @@ int serve(const server::Config& config, server::Node& node, server::LogSink& lin
   return 0;
 }
 
+/// The second half of --print-config. Returns the exit code.
+int check_printed(const server::Config& config) {
+  std::fflush(stdout);
+  base::forbid_core_dumps();
+  std::vector<std::string> warnings;
+  const base::Status status = server::preflight(config, warnings);
+  if (!status.is_ok() && !config.overridden.empty()) warnings.push_back(config.overridden);
+  for (const std::string& each : warnings)
+    std::fprintf(stderr, "holdfastd: warning: %s\n", base::printable(each).c_str());
+  if (status.is_ok()) return 0;
+  std::fprintf(stderr, "holdfastd: %s\n", base::printable(status.detail()).c_str());
+  return kExitWrongSetting;
+}
+
 int run(const server::Config& config, const sigset_t& signals) {
   // Both are on the heap, so that they can be left to threads that hang (see the end of this
   // function).
   auto faults = std::make_unique<server::FaultPlane>();
-  auto lines = std::make_unique<server::LogSink>(
-      server::LogOptions{.node = config.name,
-                         .format = config.log_format,
-                         .level = config.log_level,
-                         .blocked = &faults->process().block_lines});
+  auto lines = std::make_unique<server::LogSink>(server::LogOptions{
+      .node = config.name,
+      .format = config.log_format,
+      .level = config.log_level,
+      .blocked = &faults->process().block_lines,
+      .priorities = server::is_journal(STDERR_FILENO, std::getenv("JOURNAL_STREAM"))});
   warn_of_slips(config, *lines);
   if (!check_open_files(*lines)) return 1;
   const auto refuse = [&](const base::Status& status) {
-    lines->write(server::LogLevel::kError, "cannot start", {{"reason", status.to_string()}});
-    return 1;
+    lines->write(server::LogLevel::kError, "cannot start",
+                 {{"reason", status.to_string()}, {"note", config.overridden}});
+    return server::is_wrong_setting(status) ? kExitWrongSetting : 1;
   };
+  if (const base::Status status = server::check_ports_and_paths(config); !status.is_ok())
+    return refuse(status);
   if (const base::Status status = server::use_certificates(config, *faults); !status.is_ok())
     return refuse(status);
   auto opened = [&] {
@@ -281,13 +310,14 @@ int run(const server::Config& config, const sigset_t& signals) {
 
 int main(int argc, char** argv) {
   const auto getenv = [](const char* name) -> const char* { return std::getenv(name); };
+  start_allocator_thread();
   base::raise_open_files_limit();
   if (const auto exit_code = server::run_offline(argc, argv, getenv)) return *exit_code;
   const sigset_t signals = block_signals();
   const server::CommandLine line = server::parse_command_line(argc, argv, getenv);
   if (!line.config) {
     std::fputs(line.text.c_str(), line.exit_code == 0 ? stdout : stderr);
-    return line.exit_code;
+    return line.printed ? check_printed(*line.printed) : line.exit_code;
   }
   if (!line.config->certs.empty()) base::forbid_core_dumps();
   return run(*line.config, signals);

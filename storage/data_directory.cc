@@ -121,6 +121,11 @@ Status above_max_cluster_version(kv::ClusterVersion version, kv::ClusterVersion 
               ", which refuses a newer version: start this member without that flag"};
 }
 
+Status check_directory_owner(const DataDirectoryOptions& options) {
+  bool initialised = false;
+  return identify(options.path + "/member", options, &initialised).status();
+}
+
 base::Result<File> lock_member_directory(const std::string& member_directory) {
   const std::string path = member_directory + "/LOCK";
   auto file = File::open(path, O_RDWR | O_CREAT);

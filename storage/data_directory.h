@@ -67,6 +67,10 @@ class DataDirectory {
   virtual std::string member_directory() const = 0;
 };
 
+/// Whether open() would refuse the directory as that of another cluster or member. Changes nothing,
+/// and takes no lock. Errors: kWrongCluster, kWrongMember; kIo and kCorrupt: it cannot be told.
+base::Status check_directory_owner(const DataDirectoryOptions& options);
+
 /// Locks a member's directory as open() does. The lock lasts until the returned file is closed.
 /// Errors: kLocked, kIo.
 base::Result<File> lock_member_directory(const std::string& member_directory);

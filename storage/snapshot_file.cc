@@ -182,6 +182,12 @@ Result<std::string> SnapshotFile::read(std::size_t size, const std::string& what
 Status SnapshotFile::read_header() {
   auto fixed = read(kFixedBytes, "its header");
   if (!fixed) return fixed.status();
+  // bbolt has this number after the header of its first page.
+  if (fixed->compare(16, 4, "\xed\xda\x0c\xed") == 0) {
+    return {Code::kCorrupt, path_ +
+                                " is a database of etcd, and no snapshot of Holdfast: restore it "
+                                "into an etcd, and run `holdfast import etcd`"};
+  }
   if (!fixed->starts_with(kMagic)) return corrupt(0, "this is no snapshot of Holdfast");
   LittleEndianReader numbers(std::string_view(fixed.value()).substr(kMagic.size()));
   const std::uint64_t version = numbers.u64();

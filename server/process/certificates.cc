@@ -25,13 +25,6 @@ std::vector<std::string> members_in(net::Dispute about) {
   return credentials->disputes(about);
 }
 
-/// The folder in which `holdfast cert` has made all of them works, too.
-std::string certificates_folder(const Config& config) {
-  const std::string own = config.certs + "/" + config.name;
-  std::error_code ignored;
-  return std::filesystem::exists(own, ignored) ? own : config.certs;
-}
-
 Status not_own_certificate(const Config& config, const net::Identity& own) {
   std::string why = certificates_folder(config) + "/tls.crt is the certificate of the " +
                     (own.is_member ? "member '" : "client '") + own.name + "'";
@@ -48,6 +41,20 @@ Status not_own_certificate(const Config& config, const net::Identity& own) {
                                       "/OU=member/O=" + config.cluster_token};
 }
 
+base::Result<std::shared_ptr<net::Credentials>> load_own(const Config& config) {
+  auto credentials = net::Credentials::load(certificates_folder(config));
+  if (!credentials) return credentials.status();
+  const net::Identity own = credentials.value()->own();
+  // Now, so that no data directory is made with a wrong token.
+  std::error_code error;
+  const bool is_new =
+      !config.join && !std::filesystem::exists(config.data_dir + "/member", error) && !error;
+  if (!own.is_member || own.name != config.name || own.cluster.empty() ||
+      (is_new && own.cluster != config.cluster_token))
+    return not_own_certificate(config, own);
+  return credentials;
+}
+
 /// Short-lived certificates are renewed by programs, such as cert-manager after two thirds of their
 /// time. An authority is replaced by people, however long it has lasted.
 std::uint64_t warning_s(const net::ChainEnd& end) {
@@ -62,18 +69,20 @@ std::string ends_in(std::uint64_t left_s) {
 }
 }  // namespace
 
+std::string certificates_folder(const Config& config) {
+  const std::string own = config.certs + "/" + config.name;
+  std::error_code ignored;
+  return std::filesystem::exists(own, ignored) ? own : config.certs;
+}
+
+Status check_certificates(const Config& config) {
+  return load_own(config).status();
+}
+
 Status use_certificates(const Config& config, FaultPlane& faults) {
   if (config.certs.empty()) return Status::ok();
-  auto credentials = net::Credentials::load(certificates_folder(config));
+  auto credentials = load_own(config);
   if (!credentials) return credentials.status();
-  const net::Identity own = credentials.value()->own();
-  // Now, so that no data directory is made with a wrong token.
-  std::error_code error;
-  const bool is_new =
-      !config.join && !std::filesystem::exists(config.data_dir + "/member", error) && !error;
-  if (!own.is_member || own.name != config.name || own.cluster.empty() ||
-      (is_new && own.cluster != config.cluster_token))
-    return not_own_certificate(config, own);
   credentials.value()->set_cluster_token(config.cluster_token);
   if (config.allow_faults) {
     ProcessFaults& process = faults.process();

@@ -13,11 +13,17 @@
 
 namespace server {
 
+/// That of this member. --certs may also name the one in which `holdfast cert` has made all of
+/// them.
+std::string certificates_folder(const Config& config);
+
 /// Loads the folder of --certs, if there is one, for all connections of this process. Call it
 /// before any net::Loop is made. `faults` outlive those. Errors: kInvalidArgument; also if the
 /// certificate is that of another member, or that of another cluster and this would begin a new
 /// one.
 base::Status use_certificates(const Config& config, FaultPlane& faults);
+/// Has the same errors, and no effect. Requires: there is --certs.
+base::Status check_certificates(const Config& config);
 
 /// The certificate may name another token than --cluster-token only if the cluster was restored
 /// from that one. `revoked`: of the data directory; nullopt if it has to come from the others, who

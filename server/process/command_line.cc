@@ -10,6 +10,7 @@
 #include "base/commit.h"
 #include "base/text.h"
 #include "server/process/config_file.h"
+#include "server/process/etcd_settings.h"
 #include "server/process/option_table.h"
 
 namespace server {
@@ -29,6 +30,7 @@ std::vector<OptionRow> all_rows() {
 struct Settings {
   Texts texts;
   std::map<std::string, std::string> origins;  // by option; none for a default
+  std::string overridden;                      // as in Config
 
   void set(const OptionRow& row, std::string text, std::string origin) {
     texts.*row.text = std::move(text);
@@ -75,8 +77,15 @@ Result<Settings> gather(const CLI::App& app,
     if (const Status status = take_file(file, &settings); !status.is_ok()) return status;
   }
   for (const OptionRow& row : all_rows()) {
-    if (std::string text = variable(row.name); !text.empty())
-      settings.set(row, std::move(text), "environment " + environment_name(row.name));
+    std::string text = variable(row.name);
+    if (text.empty()) continue;
+    if (settings.origins.contains(row.name) && text != settings.texts.*row.text &&
+        flag(row.name)->count() == 0) {
+      settings.overridden += (settings.overridden.empty() ? "the variable " : "; the variable ") +
+                             environment_name(row.name) + " overrides " +
+                             settings.origins[row.name];
+    }
+    settings.set(row, std::move(text), "environment " + environment_name(row.name));
   }
   for (const OptionRow& row : kOptions) {
     if (flag(row.name)->count() > 0) settings.set(row, flag(row.name)->as<std::string>(), "flag");
@@ -139,6 +148,15 @@ std::string example_config() {
   return text;
 }
 
+std::string advice_on_flags(const std::vector<std::string>& unknown) {
+  for (const std::string& word : unknown) {
+    if (!word.starts_with("--")) continue;
+    const std::string advice = advice_on_etcd_setting(word.substr(2, word.find('=') - 2));
+    if (!advice.empty()) return "; " + advice;
+  }
+  return "";
+}
+
 CommandLine ended(std::string text, int exit_code) {
   CommandLine line;
   line.text = std::move(text);
@@ -198,7 +216,7 @@ CommandLine parse_command_line(int argc, const char* const* argv,
   } catch (const CLI::CallForHelp&) {
     return ended(app.help(), 0);
   } catch (const CLI::Error& error) {
-    return refused(error.what());
+    return refused(error.what() + advice_on_flags(app.remaining()));
   }
   auto config = understand(settings.texts);
   if (!config) {
@@ -206,8 +224,13 @@ CommandLine parse_command_line(int argc, const char* const* argv,
     if (print) refusal.text.insert(0, listing(settings, nullptr));
     return refusal;
   }
-  if (print) return ended(listing(settings, &config.value()), 0);
+  config->overridden = settings.overridden;
   CommandLine line;
+  if (print) {
+    line.text = listing(settings, &config.value());
+    line.printed = std::move(config).value();
+    return line;
+  }
   line.config = std::move(config).value();
   const char* root_token = getenv("HOLDFAST_ROOT_TOKEN");
   if (root_token != nullptr && line.config->allow_faults) line.config->root_token = root_token;

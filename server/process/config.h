@@ -72,6 +72,8 @@ struct Config {
   std::uint32_t election_ms = 300;  // at least four heartbeats, at most 60,000
   /// This member acts like a program that knows no newer cluster version.
   kv::ClusterVersion max_cluster_version = kv::kMaxClusterVersion;
+  /// Which variables have replaced values of the config file, as a sentence. Empty: none has.
+  std::string overridden;
 
   const MemberConfig* find(base::MemberId id) const;
   /// Where clients reach etcd's API on this member. Empty if it does not serve it.
@@ -111,8 +113,9 @@ std::vector<std::string> environment_names();
 /// --version and errors).
 struct CommandLine {
   std::optional<Config> config;
-  std::string text;   // for stdout if exit_code is 0, else for stderr
-  int exit_code = 0;  // 0 or 2
+  std::string text;               // for stdout if exit_code is 0, else for stderr
+  int exit_code = 0;              // 0 or 2
+  std::optional<Config> printed;  // by --print-config; it is still to be held against the machine
 };
 
 /// `getenv` returns the value of an environment variable, or null if there is none.

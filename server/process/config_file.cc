@@ -9,6 +9,7 @@
 #include "base/excerpt.h"
 #include "base/suggestion.h"
 #include "base/text.h"
+#include "server/process/etcd_settings.h"
 
 namespace server {
 namespace {
@@ -113,9 +114,11 @@ base::Result<ConfigEntry> config_entry(std::string_view line,
     return bad_config(cited(line) + " is not KEY = VALUE; a comment begins with #");
   if (std::find(keys.begin(), keys.end(), key) == keys.end()) {
     const std::string meant = base::closest(key, keys);
-    return bad_config("unknown key " + cited(base::trimmed(line.substr(0, sign))) +
-                      (meant.empty() ? "; holdfastd --example-config lists all keys"
-                                     : "; did you mean " + meant + "?"));
+    std::string advice = advice_on_etcd_setting(key);
+    if (advice.empty())
+      advice = meant.empty() ? "holdfastd --example-config lists all keys"
+                             : "did you mean " + meant + "?";
+    return bad_config("unknown key " + cited(base::trimmed(line.substr(0, sign))) + "; " + advice);
   }
   auto value = plain_value(line.substr(sign + 1));
   if (!value) return bad_config(key + ": " + value.status().detail());

@@ -7,6 +7,7 @@
 #include <spdlog/async_logger.h>
 #include <spdlog/pattern_formatter.h>
 #include <spdlog/sinks/base_sink.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -159,6 +160,12 @@ std::string format_line(LogFormat format, LogLevel level, std::uint64_t wall_ms,
   return line;
 }
 
+bool is_journal(int fd, const char* journal_stream) {
+  struct stat file {};
+  return journal_stream != nullptr && ::fstat(fd, &file) == 0 &&
+         std::to_string(file.st_dev) + ":" + std::to_string(file.st_ino) == journal_stream;
+}
+
 class LogSink::Impl {
  public:
   explicit Impl(LogOptions options)
@@ -177,9 +184,11 @@ class LogSink::Impl {
   void write(LogLevel level, std::string_view message, std::initializer_list<LogField> fields) {
     if (!admit(message)) return;
     queued_.fetch_add(1, std::memory_order_relaxed);
-    logger_->log(to_spdlog(level),
-                 spdlog::string_view_t(format_line(options_.format, level, base::wall_ms(),
-                                                   options_.node, message, fields)));
+    static constexpr std::string_view kPriorities[] = {"<7>", "<7>", "<6>", "<4>", "<3>"};
+    std::string line =
+        format_line(options_.format, level, base::wall_ms(), options_.node, message, fields);
+    if (options_.priorities) line.insert(0, kPriorities[static_cast<std::size_t>(level)]);
+    logger_->log(to_spdlog(level), spdlog::string_view_t(line));
   }
   void wait_until_written(std::uint32_t timeout_ms) const {
     const std::uint64_t end_ms = base::boot_ms() + timeout_ms;

@@ -33,6 +33,9 @@ std::string format_line(LogFormat format, LogLevel level, std::uint64_t wall_ms,
                         std::string_view node, std::string_view message,
                         std::initializer_list<LogField> fields);
 
+/// Whether `fd` leads to journald. `journal_stream`: the variable JOURNAL_STREAM, or null.
+bool is_journal(int fd, const char* journal_stream);
+
 struct LogOptions {
   std::string node;
   LogFormat format = LogFormat::kConsole;
@@ -44,6 +47,7 @@ struct LogOptions {
   base::FaultSwitch* blocked = nullptr;
   /// How many lines with the same message are written; more are only counted.
   std::uint32_t repeats_per_second = 10;
+  bool priorities = false;  // each line begins with its syslog priority, which journald takes off
 };
 
 /// Invariants:

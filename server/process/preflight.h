@@ -1,0 +1,22 @@
+// Finds settings with which no member can start, without starting one. Main thread.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/status.h"
+#include "server/process/config.h"
+
+namespace server {
+
+/// Whether this failure of a start comes back until somebody changes a setting.
+bool is_wrong_setting(const base::Status& status);
+
+/// Errors: kInvalidArgument: two ports have one address, or the data directory is a file.
+base::Status check_ports_and_paths(const Config& config);
+
+/// For --print-config. It also reads the certificates and the owner of the data directory, and
+/// changes no file. `warnings` gets what it could not check, and what may be mended before a start.
+base::Status preflight(const Config& config, std::vector<std::string>& warnings);
+
+}  // namespace server
