@@ -200,7 +200,10 @@ kj::Promise<Answer> change(Backend& backend, MemberChange wanted) {
 /// The read checks who asks. The members are those of the log, however old the state is.
 kj::Promise<Answer> own_list(Backend& backend) {
   return backend.newest(Source::kThisMember).then([&backend](Outcome&& outcome) {
-    if (outcome.status.code() == base::Code::kLagging) outcome = {};
+    const base::Code code = outcome.status.code();
+    if (code == base::Code::kLagging ||
+        (code == base::Code::kUnavailable && backend.state.member().awaits_data))
+      outcome = {};
     outcome.members = backend.port.host.members();
     return answer_with_members<rpc::MemberListResponse>(backend, kj::mv(outcome));
   });

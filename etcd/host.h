@@ -21,8 +21,9 @@ namespace etcd {
 /// As the member has last published it: at each change of its role, and ten times a second.
 struct MemberView {
   bool has_leader = true;
-  bool leaderless = false;  // it has had no leader for longer than a failover takes
-  bool caught_up = true;    // its state has been current at some time since its start
+  bool leaderless = false;   // it has had no leader for longer than a failover takes
+  bool caught_up = true;     // its state has been current at some time since its start
+  bool awaits_data = false;  // its data directory is new, and its state empty
   base::Term term{};
   base::Revision revision{};
   std::uint64_t db_bytes = 0;        // of the state; never 0

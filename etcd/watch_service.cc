@@ -122,9 +122,12 @@ class WatchCall final : public Call, private WatchSink, private kj::TaskSet::Err
     tasks_.add(answered.then([this, count](client::Outcome&& outcome) {
       const GrpcStatus status = backend_.judge(outcome);
       const bool served = is_served(status);
+      // An old state can still tell the changes from a given revision on.
+      const bool is_old =
+          outcome.status.code() == base::Code::kLagging && !backend_.checks_rights();
       const bool was_busy = is_busy();
       std::size_t left = count;
-      for (; left > 0 && (served || !needs_newest(requests_.front())); --left) {
+      for (; left > 0 && (served || !needs_newest(requests_.front(), is_old)); --left) {
         request_bytes_ -= size_bytes(requests_.front());
         const rpc::WatchRequest request = std::move(requests_.front());
         requests_.pop_front();
@@ -145,9 +148,10 @@ class WatchCall final : public Call, private WatchSink, private kj::TaskSet::Err
   }
 
   /// Whether only the newest revision can say where the watch begins.
-  bool needs_newest(const rpc::WatchRequest& request) const {
+  bool needs_newest(const rpc::WatchRequest& request, bool is_old) const {
     return request.has_create_request() &&
-           (is_from_now(request) || !backend_.state.revision || backend_.login.uncertified);
+           (is_from_now(request) ||
+            (!is_old && (!backend_.state.revision || backend_.login.uncertified)));
   }
 
   /// `allowed`: what the cluster says of this client.
@@ -185,8 +189,10 @@ class WatchCall final : public Call, private WatchSink, private kj::TaskSet::Err
       while (numbers_.contains(next_id_)) ++next_id_;
       id = next_id_++;
     }
-    rpc::WatchResponse created =
-        response(reason.empty() ? id : kAllWatches, backend_.state.revision);
+    base::Revision at = backend_.state.revision;
+    if (!at && request.start_revision() > 0)
+      at = base::Revision(static_cast<std::uint64_t>(request.start_revision() - 1));
+    rpc::WatchResponse created = response(reason.empty() ? id : kAllWatches, at);
     created.set_created(true);
     created.set_canceled(!reason.empty());
     created.set_cancel_reason(reason);

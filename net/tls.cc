@@ -287,10 +287,13 @@ std::string Tls::refusal_as_revoked() const {
 }
 
 void Tls::note_proved_refusal() const {
-  const std::string name = identity_of(SSL_get0_peer_certificate(ssl_)).name;
-  if (other_expired_) return credentials_->note(Dispute::kExpired, name);
-  const std::lock_guard lock(credentials_->mutex_);
-  credentials_->removed_at_[address_] = {name, base::boot_ms()};
+  const Identity other = identity_of(SSL_get0_peer_certificate(ssl_));
+  {
+    const std::lock_guard lock(credentials_->mutex_);
+    if (credentials_->revocations_.has_certificate(other.serial)) return;  // its key may be stolen
+    if (!other_expired_) credentials_->removed_at_[address_] = {other.name, base::boot_ms()};
+  }
+  if (other_expired_) credentials_->note(Dispute::kExpired, other.name);
 }
 
 /// What to tell people after a call of OpenSSL has failed.

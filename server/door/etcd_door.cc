@@ -63,6 +63,7 @@ etcd::MemberView EtcdDoor::view() const {
   return {.has_leader = static_cast<bool>(status->replica.core.leader),
           .leaderless = parts_.pipeline.is_leaderless(),
           .caught_up = parts_.pipeline.has_caught_up(),
+          .awaits_data = status->replica.core.awaits_data,
           .term = status->replica.core.term,
           .revision = status->replica.position.revision,
           .db_bytes = db_bytes(parts_.shared),

@@ -52,7 +52,7 @@ class FrozenState final : public etcd::Snapshot {
   kj::Promise<void> expire(kj::Timer& timer, const Shared& shared) {
     return timer.afterDelay(500 * kj::MILLISECONDS)
         .then([this, &timer, &shared]() -> kj::Promise<void> {
-          if (!has_expired(shared, state_->position, base::boot_ms() - used_ms_))
+          if (!has_expired(shared, state_->position, base::boot_ms() - used_ms_, kRangeGraceMs))
             return expire(timer, shared);
           state_ = nullptr;
           return kj::READY_NOW;

@@ -141,7 +141,9 @@ void SnapshotExports::measure(std::uint64_t id) {
 
 kj::Promise<void> SnapshotExports::read(std::uint64_t id, Reading::Context context) {
   const auto at = exports_.find(id);
-  KJ_REQUIRE(at != exports_.end(), "nobody has read this snapshot for too long: begin anew");
+  KJ_REQUIRE(
+      at != exports_.end(),
+      "nobody has read this snapshot for too long, or a full store needs its space: begin anew");
   Export& each = *at->second;
   KJ_REQUIRE(!each.reading && each.source != nullptr, "one part at a time");
   each.begun = true;
@@ -194,8 +196,9 @@ void SnapshotExports::expire(std::uint64_t now_ms) {
   for (auto at = exports_.begin(); at != exports_.end();) {
     const std::uint64_t id = at->first;
     const bool busy = at->second->source == nullptr || at->second->reading.has_value();
-    const bool idle = !busy && has_expired(shared_, at->second->source->header().position,
-                                           now_ms - std::min(now_ms, at->second->used_ms));
+    const bool idle =
+        !busy && has_expired(shared_, at->second->source->header().position,
+                             now_ms - std::min(now_ms, at->second->used_ms), kBackupGraceMs);
     ++at;
     if (idle) drop(id);
   }

@@ -239,7 +239,7 @@ Status WatchHub::may_read(const StreamPtr& stream, const Watch& watch) const {
 void WatchHub::add(const StreamPtr& stream, std::uint64_t id, Watch watch, Added added) {
   const std::shared_ptr<int>& share = shares_[stream->author.user].watches;
   const Status fair = check_share(stream->author, share, counted_watches(), kWatches);
-  if (!fair.is_ok()) return added(fair, Revision());
+  if (!fair.is_ok() && !watch.share) return added(fair, Revision());
   watch.share = share;
   if (!doubts_(stream->author, !watch.from) && may_read(stream, watch).is_ok())
     return begin(stream, id, std::move(watch), std::move(added));

@@ -68,7 +68,12 @@ class WatchHub::LocalFeed final : public etcd::WatchFeed {
   void add(std::uint64_t id, const client::WatchOptions& options) override {
     WatchHub& hub = **hub_;
     stream_->beginning.insert(id);
-    hub.parked_ -= stream_->parked.erase(id);
+    Watch watch;
+    // A parked watch has its place already.
+    if (auto parked = stream_->parked.extract(id)) {
+      --hub.parked_;
+      watch.share = std::move(parked.mapped());
+    }
     Added added = [&hub, stream = stream_, id](const Status& why, Revision resume) {
       if (why.is_ok()) return void(stream->beginning.erase(id));
       hub.tasks_.add(kj::evalLater([&hub, stream, id, why, resume] {
@@ -77,15 +82,15 @@ class WatchHub::LocalFeed final : public etcd::WatchFeed {
       }));
     };
     const kv::Author& author = stream_->author;
-    Status refusal =
-        hub.check_share(author, hub.shares_[author.user].watches, hub.counted_watches(), kWatches);
-    if (refusal.is_ok()) refusal = hub.admit_watch(options.range);
+    Status refusal = watch.share ? hub.admit_new()
+                                 : hub.check_share(author, hub.shares_[author.user].watches,
+                                                   hub.counted_watches(), kWatches);
+    if (refusal.is_ok() && !watch.share) refusal = hub.admit_watch(options.range);
     if (!refusal.is_ok()) {
       // At once, since thousands more may come in this turn.
       if (for_the_port(refusal).code() == base::Code::kUnavailable) stream_->park(hub, id);
       return added(refusal, Revision());
     }
-    Watch watch;
     watch.range = options.range;
     watch.previous = options.previous;
     watch.no_puts = options.no_puts;

@@ -1,6 +1,7 @@
 #include "server/process/certificates.h"
 
 #include <algorithm>
+#include <array>
 #include <filesystem>
 #include <memory>
 
@@ -55,6 +56,15 @@ base::Result<std::shared_ptr<net::Credentials>> load_own(const Config& config) {
   return credentials;
 }
 
+/// An agent may still be writing them, as after a boot. So that is no wrong setting.
+bool awaits_files(const std::string& folder) {
+  std::error_code error;
+  if (!std::filesystem::is_directory(folder, error)) return false;
+  return std::ranges::any_of(std::array{"/ca.crt", "/tls.crt", "/tls.key"}, [&](const char* name) {
+    return std::filesystem::file_size(folder + name, error) == 0 || error;
+  });
+}
+
 /// Short-lived certificates are renewed by programs, such as cert-manager after two thirds of their
 /// time. An authority is replaced by people, however long it has lasted.
 std::uint64_t warning_s(const net::ChainEnd& end) {
@@ -75,13 +85,21 @@ std::string certificates_folder(const Config& config) {
   return std::filesystem::exists(own, ignored) ? own : config.certs;
 }
 
-Status check_certificates(const Config& config) {
-  return load_own(config).status();
+Status check_certificates(const Config& config, std::vector<std::string>& warnings) {
+  const auto credentials = load_own(config);
+  if (credentials && !config.join && credentials.value()->own().cluster != config.cluster_token) {
+    warnings.push_back("the certificate is of the cluster '" + credentials.value()->own().cluster +
+                       "', and the token is '" + config.cluster_token +
+                       "': a new data directory would be refused");
+  }
+  return credentials.status();
 }
 
 Status use_certificates(const Config& config, FaultPlane& faults) {
   if (config.certs.empty()) return Status::ok();
   auto credentials = load_own(config);
+  if (!credentials && awaits_files(certificates_folder(config)))
+    return {Code::kUnavailable, credentials.status().detail()};
   if (!credentials) return credentials.status();
   credentials.value()->set_cluster_token(config.cluster_token);
   if (config.allow_faults) {

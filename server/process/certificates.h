@@ -23,7 +23,7 @@ std::string certificates_folder(const Config& config);
 /// one.
 base::Status use_certificates(const Config& config, FaultPlane& faults);
 /// Has the same errors, and no effect. Requires: there is --certs.
-base::Status check_certificates(const Config& config);
+base::Status check_certificates(const Config& config, std::vector<std::string>& warnings);
 
 /// The certificate may name another token than --cluster-token only if the cluster was restored
 /// from that one. `revoked`: of the data directory; nullopt if it has to come from the others, who

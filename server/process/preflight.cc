@@ -62,7 +62,7 @@ Status preflight(const Config& config, std::vector<std::string>& warnings) {
     warnings.push_back("the certificates were not checked: this user may not read " + key);
     return Status::ok();
   }
-  return check_certificates(config);
+  return check_certificates(config, warnings);
 }
 
 }  // namespace server

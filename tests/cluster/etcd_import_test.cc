@@ -64,7 +64,7 @@ class EtcdImport : public testing::Test {
     };
     const std::string lowest(1, '\0');
     client::ctl::ImportCounts counts;
-    return import_keys(from, *to.value(), {{lowest, lowest}, false, true, progress}, counts);
+    return import_keys(from, *to.value(), {{lowest, lowest}, false, true, false, progress}, counts);
   }
   /// Grants a lease in etcd, and returns its id.
   std::string lease_of(const std::string& seconds) {
@@ -114,6 +114,33 @@ TEST_F(EtcdImport, TakesOnlyThePrefixAndReplacesOnlyIfAsked) {
   const Ended done = import({"--prefix", "a/", "--overwrite"});
   EXPECT_TRUE(has(done.out, "kept 1 key that only Holdfast has")) << done.out << done.err;
   EXPECT_EQ(in_holdfast({"get", "a", "--prefix"}), "a/1\netcd\na/2\netcd\na/3\nown\n");
+}
+
+TEST_F(EtcdImport, TakesNoRevisionBackInSilence) {
+  start_etcd();
+  for (const char* key : {"a", "a", "a", "/registry/pods/p"}) in_etcd({"put", key, "v"});
+  const Ended refused = import();
+  EXPECT_EQ(refused.exit_code, 1);
+  EXPECT_TRUE(has(refused.err, "etcd is at 5, and Holdfast at 1")) << refused.err;
+  EXPECT_EQ(in_holdfast(kAll), "");
+  for (const Words& flags : {Words{"--prefix", "a"}, Words{"--revisions-go-back"}}) {
+    const Ended warned = import(flags);
+    EXPECT_EQ(warned.exit_code, 0) << warned.err;
+    EXPECT_TRUE(has(warned.err, "the revision goes back from 5")) << warned.err;
+  }
+  for (const char* key : {"b", "c"}) in_holdfast({"put", key, "v"});
+  const Ended level = import();
+  EXPECT_EQ(level.exit_code, 0) << level.err;
+  EXPECT_FALSE(has(level.err, "goes back")) << level.err;
+}
+
+TEST_F(EtcdImport, IsTheAdviceForASnapshotOfEtcd) {
+  start_etcd();
+  const Scratch scratch;
+  in_etcd({"snapshot", "save", scratch.path() + "/etcd.db"});
+  const Ended refused = nodes_.holdfast({"snapshot", "status", scratch.path() + "/etcd.db"});
+  EXPECT_NE(refused.exit_code, 0);
+  EXPECT_TRUE(has(refused.err, "holdfast import etcd")) << refused.err;
 }
 
 TEST_F(EtcdImport, WritesNothingIfAKeyIsTooLong) {

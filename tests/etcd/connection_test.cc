@@ -420,5 +420,32 @@ TEST_F(Connection, Http10GetsAStreamWithoutChunks) {
   EXPECT_FALSE(has("chunked"));
 }
 
+TEST_F(Connection, ALongAnswerThatIsCutShortDoesNotEndWell) {
+  const auto fails = [this](Reply& reply, const Message&) {
+    reply.begin_long(100);
+    reply.send_piece("the beginning");
+    return timer_.afterDelay(1 * kj::SECONDS).then([] { return GrpcStatus{kUnavailable, "gone"}; });
+  };
+  state_.methods.push_back(
+      method<rpc::PutRequest>("/cut", "/cut", [fails](Backend&, auto put) -> kj::Promise<Answer> {
+        return Answer{{}, std::move(put), fails};
+      }));
+  for (const std::string version : {"1.0", "1.1"}) {
+    connect(false);
+    send("POST /cut HTTP/" + version + "\r\nContent-Length: 2\r\n\r\n{}");
+    ASSERT_TRUE(comes("the beginning"));
+    pass(1);
+    EXPECT_TRUE(until([&] { return !client_->open(); })) << "no reset in HTTP/" << version;
+    EXPECT_FALSE(has("\r\n0\r\n"));
+  }
+  state_.has_tls = true;
+  connect(true);
+  send(headers_frame(1, request_of("POST", "/cut")) + frame(kData, kEndStream, 1, "{}"));
+  ASSERT_TRUE(comes("the beginning"));
+  pass(1);
+  EXPECT_EQ(reset_code(1), 2) << "INTERNAL_ERROR";
+  EXPECT_TRUE(serves(3));
+}
+
 }  // namespace
 }  // namespace etcd

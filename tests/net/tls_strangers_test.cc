@@ -12,6 +12,7 @@
 #include <gtest/gtest.h>
 
 #include "base/check.h"
+#include "base/identity.h"
 #include "net/authority.h"
 #include "net/tls.h"
 
@@ -63,6 +64,30 @@ class TlsStrangers : public testing::Test {
       if (!answer.empty())
         BIO_write(SSL_get_rbio(ssl), answer.data(), static_cast<int>(answer.size()));
     }
+  }
+  /// n1 dials "there", where this certificate is shown. Returns whether it has connected.
+  bool dial(const CertificateTexts& texts, bool has_key) const {
+    const std::string text = texts.certificate + texts.key;
+    BIO* file = BIO_new_mem_buf(text.data(), static_cast<int>(text.size()));
+    const std::unique_ptr<X509, FreeAny> shown(PEM_read_bio_X509(file, nullptr, nullptr, nullptr));
+    const std::unique_ptr<EVP_PKEY, FreeAny> key(
+        has_key ? PEM_read_bio_PrivateKey(file, nullptr, nullptr, nullptr) : EVP_EC_gen("P-256"));
+    BIO_free(file);
+    // OpenSSL takes only a key whose public half fits.
+    unsigned char* point = nullptr;
+    const std::size_t size =
+        EVP_PKEY_get1_encoded_public_key(X509_get0_pubkey(shown.get()), &point);
+    EXPECT_EQ(EVP_PKEY_set1_encoded_public_key(key.get(), point, size), 1);
+    OPENSSL_free(point);
+    const std::unique_ptr<SSL_CTX, FreeAny> context(SSL_CTX_new(TLS_method()));
+    EXPECT_EQ(SSL_CTX_use_cert_and_key(context.get(), shown.get(), key.get(), nullptr, 1), 1);
+    const auto ssl = connect(context.get());
+    SSL_set_accept_state(ssl.get());
+    const auto tls = n1_->for_dialling("there");
+    std::vector<char> hello;
+    EXPECT_TRUE(tls->shake_hands("", hello).is_ok());
+    BIO_write(SSL_get_rbio(ssl.get()), hello.data(), static_cast<int>(hello.size()));
+    return greet(*tls, ssl.get()).is_ok();
   }
   static std::string sent_by(SSL* ssl) {
     std::string sent(BIO_ctrl_pending(SSL_get_wbio(ssl)), '\0');
@@ -157,6 +182,29 @@ TEST_F(TlsStrangers, DoNotPassForTheMemberWhoseCertificateTheyShow) {
   EXPECT_NE(taken.status().detail().find("alert"), std::string::npos)
       << "the certificate was not even looked at: " << taken.status().detail();
   EXPECT_EQ(port->other(), nullptr);
+}
+
+TEST_F(TlsStrangers, DoNotPassForARemovedMember) {
+  const CertificateTexts n2 = certificate_of("n2");
+  EXPECT_TRUE(dial(n2, true));
+  Revocations removed;
+  removed.add_member(base::member_id_of("demo", "n2"));
+  n1_->refuse(removed);
+  EXPECT_FALSE(dial(n2, false));
+  EXPECT_EQ(n1_->removed_member_at("there"), "");
+  EXPECT_FALSE(dial(n2, true));
+  EXPECT_EQ(n1_->removed_member_at("there"), "n2");
+  EXPECT_EQ(n1_->removed_member_at("elsewhere"), "");
+}
+
+TEST_F(TlsStrangers, DoNotPassForAMemberWhoseCertificateHasExpired) {
+  const CertificateOptions expired{.is_member = true, .name = "n2", .days = 0};
+  const CertificateTexts n2 = make_certificate(authority_, expired).value();
+  EXPECT_FALSE(dial(n2, false));
+  EXPECT_FALSE(dial(make_certificate(make_authority("demo", 30).value(), expired).value(), true));
+  EXPECT_TRUE(n1_->disputes(Dispute::kExpired).empty());
+  EXPECT_FALSE(dial(n2, true));
+  EXPECT_EQ(n1_->disputes(Dispute::kExpired), std::vector<std::string>{"n2"});
 }
 
 }  // namespace

@@ -223,6 +223,14 @@ TEST_F(TlsTest, ConnectionsThatSayNothingKeepNobodyOut) {
   EXPECT_GE(server.listener->counters().strangers, 600u - 512u) << "all handshakes were kept";
 }
 
+TEST_F(TlsTest, AProbeThatSendsNoByteIsNoFailedHandshake) {
+  loop_.set_credentials(member("n1"));
+  EchoServer server(loop_, {});
+  for (int i = 0; i < 5; ++i) const RawClient probe(server.address());
+  EXPECT_EQ(call(server), "");
+  EXPECT_EQ(server.listener->counters().strangers, 0u);
+}
+
 /// Another machine opens connections without end, and says nothing on them.
 TEST_F(TlsTest, AFloodOfOneMachineIsOnlyInItsOwnWay) {
   loop_.set_credentials(member("n1"));

@@ -178,6 +178,35 @@ TEST_F(Membership, ALeaderThatIsRemovedHandsOverAndGoes) {
   EXPECT_EQ(cluster_->leader(), leader_);
 }
 
+TEST_F(Membership, TheSuccessorOfARemovedLeaderWaitsForNoTimeout) {
+  start(3);
+  EXPECT_EQ(change(without(leader_)), base::Code::kOk);
+  cluster_->run(3);
+  EXPECT_NE(cluster_->leader(), 0u);
+  EXPECT_NE(cluster_->leader(), leader_);
+}
+
+TEST_F(Membership, ANewDirectoryAwaitsDataUntilItsStateHasReachedItsBinding) {
+  start(3);
+  cluster_->join(4);
+  cluster_->node(4).hang_apply = true;
+  EXPECT_EQ(change(with_learner(4, false)), base::Code::kOk);
+  cluster_->run(20);
+  EXPECT_TRUE(cluster_->status(4).awaits_data);
+  cluster_->node(4).hang_apply = false;
+  cluster_->run(60);
+  EXPECT_FALSE(cluster_->status(4).awaits_data);
+  cluster_->crash(4);
+  cluster_->restart(4);
+  EXPECT_FALSE(cluster_->status(4).awaits_data);
+  const std::uint64_t wiped = leader_ % 3 + 1;
+  EXPECT_FALSE(cluster_->status(wiped).awaits_data);
+  cluster_->wipe(wiped);
+  cluster_->restart(wiped);
+  cluster_->run(60);
+  EXPECT_TRUE(cluster_->status(wiped).awaits_data);
+}
+
 TEST_F(Membership, OnlyOneChangeAtATimeAndNoneByANewLeader) {
   start(3);
   cluster_->join(4);

@@ -557,5 +557,23 @@ TEST_F(Replication, AfterAFailedWriteNothingIsSentOrAccepted) {
   EXPECT_EQ(cluster->node(leader).reads[read].code, base::Code::kUnavailable);
 }
 
+TEST(KnownCommits, CountOnlyForTheSameEntry) {
+  Cluster cluster(3);
+  const std::uint64_t leader = cluster.elect(), follower = leader % 3 + 1;
+  cluster.run(10);
+  cluster.propose(leader, "x");
+  cluster.settle();
+  const CoreStatus told = cluster.status(leader);
+  ASSERT_EQ(told.commit, told.last);
+  cluster.isolate(follower);
+  cluster.run(200);
+  cluster.step(follower, KnownCommit{told.last.next(), told.last_hash});
+  cluster.step(follower, KnownCommit{told.last, ChainHash{told.last_hash.value + 1}});
+  EXPECT_LT(cluster.status(follower).commit, told.last);
+  cluster.step(follower, KnownCommit{told.last, told.last_hash});
+  cluster.settle();
+  EXPECT_EQ(cluster.status(follower).applied, told.last);
+}
+
 }  // namespace
 }  // namespace raft::testing

@@ -222,5 +222,14 @@ TEST(ApplyThread, FlushesOnceARestartWouldRepeatTooMuchWork) {
   EXPECT_EQ(fixture.apply.unflushed_us(), 0u);
 }
 
+TEST(ApplyThread, FlushesOnceWritesHaveStopped) {
+  ApplyFixture fixture;
+  fixture.apply.apply({fixture.open_session(), fixture.put(1, "v")}, {1, 1});
+  fixture.start();
+  for (int i = 0; i < 3000 && fixture.apply.durable_applied() < Index(2); ++i)
+    std::this_thread::sleep_for(20ms);
+  EXPECT_EQ(fixture.apply.durable_applied(), Index(2));
+}
+
 }  // namespace
 }  // namespace server

@@ -397,5 +397,15 @@ TEST(Config, TheTimeoutOfTheEtcdPortGrowsWithThatOfElections) {
   EXPECT_EQ(config.etcd_timeout_ms(), 100'000u);
 }
 
+TEST_F(ConfigFile, SettingsOfEtcdGetAdvice) {
+  for (const CommandLine& line :
+       {read("election-timeout: 1000"), read("ETCD_ELECTION_TIMEOUT=1000"),
+        read(least_, {"--election-timeout=1000"})}) {
+    EXPECT_EQ(line.exit_code, 2);
+    EXPECT_NE(line.text.find("use election-ms"), std::string::npos) << line.text;
+  }
+  EXPECT_EQ(read("timeout: 1").text.find("etcd"), std::string::npos);
+}
+
 }  // namespace
 }  // namespace server

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <nlohmann/json.hpp>
@@ -132,6 +133,19 @@ TEST(LogSink, NamesKeepTheirLetters) {
   };
   EXPECT_EQ(nlohmann::json::parse(line(LogFormat::kJson))["user"], "José 東\\xfc\xc2\x9b");
   EXPECT_TRUE(line(LogFormat::kConsole).ends_with(R"(user="José 東\\xfc\u009b")"));
+}
+
+TEST(LogSink, OnlyTheJournalGetsPriorities) {
+  Pipe pipe, other;
+  struct stat file {};
+  ASSERT_EQ(::fstat(pipe.ends[1], &file), 0);
+  const std::string stream = std::to_string(file.st_dev) + ":" + std::to_string(file.st_ino);
+  EXPECT_FALSE(is_journal(pipe.ends[1], nullptr));
+  for (const int fd : {pipe.ends[1], other.ends[1]})
+    LogSink({.node = "n1", .fd = fd, .priorities = is_journal(fd, stream.c_str())})
+        .write(LogLevel::kWarn, "line");
+  EXPECT_TRUE(pipe.drain().starts_with("<4>2"));
+  EXPECT_TRUE(other.drain().starts_with("2"));
 }
 
 }  // namespace

@@ -284,5 +284,44 @@ TEST_F(WatchHubTest, PreviousValuesAreReadForTheWatchesThatWantThem) {
   EXPECT_EQ(told_, (std::vector<Told>{{2, Revision(55), true}}));
 }
 
+TEST_F(WatchHubTest, NoWatchBeginsFromNowBeforeTheMemberHasCaughtUp) {
+  caught_up_ = false;
+  fresh_rights_ = {Code::kNoLeader, "no leader is known"};
+  watch(1, "a", Revision());
+  watch(2, "a", kNow.next());
+  put("a");
+  answer_newest();
+  EXPECT_EQ(told_, (std::vector<Told>{{2, Revision(101)}}));
+}
+
+TEST_F(WatchHubTest, WatchesThatWaitForThisMemberCountAgainstTheLimits) {
+  struct Ends final : etcd::WatchSink {
+    kj::Promise<void> tell(const std::vector<etcd::Changed>& batches) override {
+      for (const etcd::Changed& each : batches) refused += each.end.code() == Code::kOverloaded;
+      return kj::READY_NOW;
+    }
+    std::size_t refused = 0;
+  } ends;
+  NodeStatus cut_off;
+  cut_off.unready_since_ms = 1;
+  shared_.board.publish(cut_off);
+  auto feed = hub_->open(ends, {});
+  std::uint64_t id = 0;
+  const auto refused_of = [&](std::size_t count) {
+    client::WatchOptions options;
+    options.range.begin = "a";
+    options.from = kNow;
+    while (count-- > 0) feed->add(++id, options);
+    EXPECT_TRUE(loop_.wait(kj::evalLast([] {}), 60'000));
+    return std::exchange(ends.refused, 0);
+  };
+  EXPECT_EQ(refused_of(WatchHub::kWatches + 5), 5u);
+  feed->cancel(1);
+  EXPECT_EQ(refused_of(2), 1u);
+  check_rights();
+  feed = hub_->open(ends, {.user = "mallory"});
+  EXPECT_EQ(refused_of(WatchHub::kWatches / 2 + 5), 5u);
+}
+
 }  // namespace
 }  // namespace server
