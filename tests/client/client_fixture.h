@@ -15,6 +15,7 @@
 #include <vector>
 
 #include <kj/timer.h>
+#include <asio/io_context.hpp>
 
 #include "client/client.h"
 #include "tests/client/fake_cluster.h"

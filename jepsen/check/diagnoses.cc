@@ -1,0 +1,176 @@
+#include "jepsen/check/diagnoses.h"
+
+#include <algorithm>
+#include <map>
+
+#include "base/check.h"
+
+namespace jepsen {
+namespace {
+
+using Causes = std::set<std::string_view>;
+
+/// What an operator would call true of the member or link that has a fault.
+struct Truth {
+  Causes must;  // one of these
+  Causes may = {};
+};
+
+const Truth& truth_of(const InjectedFault& fault) {
+  // From outside, a member that nobody hears is dead. Links come back one direction at a time.
+  static const std::map<std::string_view, Truth> table = {
+      {"kill", {{"dead"}}},
+      {"pause", {{"dead"}, {"stuck", "slow/cpu"}}},
+      {"starve", {{"slow/cpu"}, {"stuck"}}},
+      {"skew-clock", {{"clock"}}},
+      {"hang-disk", {{"stalled/disk"}, {"slow/disk"}}},
+      {"slow-disk", {{"slow/disk", "stalled/disk"}}},
+      {"fill-disk", {{"full"}}},
+      {"stall-apply", {{"stalled/apply"}, {"slow/apply"}}},
+      {"slow-apply", {{"slow/apply", "stalled/apply"}}},
+      {"isolate", {{"dead"}, {"partial", "one-way"}}},
+      {"one-way-out", {{"one-way", "dead"}}},
+      {"one-way-in", {{"one-way"}, {"gray"}}},
+      {"cut", {{"partial"}, {"one-way"}}},
+      {"slow-link", {{"slow/network", "slow-link"}}},
+      {"narrow-link", {{"slow/network", "slow-link", "gray"}}},
+      {"lossy", {{"slow/network", "slow-link", "gray", "one-way", "partial", "dead"}}},
+  };
+  const auto row = table.find(fault.kind);
+  CHECK(row != table.end(), fault.kind);
+  return row->second;
+}
+
+bool is_about(const Diagnosis& said, const InjectedFault& fault) {
+  const auto is_hit = [&](const std::string& member) {
+    return member == fault.member || member == fault.other;
+  };
+  if (said.other.empty()) return is_hit(said.member);
+  // The member of a one-way link is the one that is not heard.
+  if (fault.kind == "one-way-out") return said.member == fault.member;
+  if (fault.kind == "one-way-in") return said.other == fault.member;
+  return fault.other.empty() ? is_hit(said.member) || is_hit(said.other)
+                             : is_hit(said.member) && is_hit(said.other);
+}
+
+bool explains(const InjectedFault& fault, const Diagnosis& said) {
+  if (said.from_ms < fault.from_ms) return false;
+  const Truth& truth = truth_of(fault);
+  const auto allows = [&](std::string_view cause) {
+    return truth.must.contains(cause) || truth.may.contains(cause);
+  };
+  // It blames a stage, and no member.
+  if (said.cause.starts_with("all-slow/")) return allows(said.cause.substr(sizeof("all")));
+  return is_consequence(said.cause) || (allows(said.cause) && is_about(said, fault));
+}
+
+bool is_backlog(const InjectedFault& fault, const Diagnosis& said) {
+  static const Causes of_full_link = {"slow/network", "slow-link", "one-way"};
+  return said.from_ms >= fault.until_ms && of_full_link.contains(said.cause) &&
+         is_about(said, fault);
+}
+
+bool is_naming(const Diagnosis& said, const InjectedFault& fault) {
+  return said.observer != fault.member && truth_of(fault).must.contains(said.cause) &&
+         is_about(said, fault) && said.until_ms >= fault.from_ms && said.from_ms <= fault.until_ms;
+}
+
+/// One fault may hide another at the same member, and it takes a sound majority to judge.
+bool can_be_observed(const DiagnosedRun& run, const InjectedFault& fault) {
+  std::multiset<std::string> hit;
+  std::size_t faults = 0;
+  for (const InjectedFault& each : run.faults) {
+    if (each.from_ms > fault.until_ms || each.until_ms + run.clear_within_ms < fault.from_ms)
+      continue;
+    ++faults;
+    hit.insert(each.member);
+    if (!each.other.empty()) hit.insert(each.other);
+  }
+  return faults == 1 || (hit.count(fault.member) == 1 && 2 * hit.size() < run.members);
+}
+
+/// Until when several faults together have kept all others from hearing this member.
+std::optional<std::uint64_t> unheard_until_ms(const DiagnosedRun& run, const Diagnosis& said) {
+  std::set<std::string> deaf;
+  std::uint64_t until_ms = UINT64_MAX;
+  for (const InjectedFault& each : run.faults) {
+    const bool is_cut = each.kind == "cut" && is_about(said, each);
+    if (each.from_ms > said.from_ms ||
+        (!is_cut && each.kind != "one-way-in" && each.kind != "lossy"))
+      continue;
+    deaf.insert(each.member == said.member ? each.other : each.member);
+    until_ms = std::min(until_ms, each.until_ms);
+  }
+  deaf.erase("");
+  return deaf.size() + 1 == run.members ? std::optional(until_ms) : std::nullopt;
+}
+
+std::string place_text(const std::string& member, const std::string& other) {
+  return other.empty() ? member : member + "-" + other;
+}
+
+std::string why_untrue(const DiagnosedRun& run, const Diagnosis& said) {
+  if (run.background.contains(said.cause)) return "";
+  auto healed_ms = said.cause == "dead" ? unheard_until_ms(run, said) : std::nullopt;
+  for (const InjectedFault& fault : run.faults) {
+    if (explains(fault, said) || (run.has_narrow_links && is_backlog(fault, said)))
+      healed_ms = std::max(healed_ms.value_or(0), fault.until_ms);
+  }
+  if (healed_ms && said.until_ms <= *healed_ms + run.clear_within_ms) return "";
+  return (healed_ms ? "lingers " : "false ") + said.cause + " of " +
+         place_text(said.member, said.other) + ", said by " + said.observer + " from " +
+         std::to_string(said.from_ms) + " to " + std::to_string(said.until_ms) +
+         " ms: " + said.reason;
+}
+
+std::string why_missed(const DiagnosedRun& run, const InjectedFault& fault) {
+  const std::uint64_t due_ms = fault.from_ms + run.named_within_ms;
+  if (!fault.above_threshold || fault.until_ms < due_ms || !can_be_observed(run, fault)) return "";
+  const std::string missed =
+      "missed " + fault.kind + " of " + place_text(fault.member, fault.other);
+  const Diagnosis* first = first_naming(run, fault);
+  if (first == nullptr) return missed + ": never named";
+  if (first->from_ms > due_ms)
+    return missed + ": named only after " + std::to_string(first->from_ms - fault.from_ms) + " ms";
+  const bool lasts = std::ranges::any_of(run.diagnoses, [&](const Diagnosis& said) {
+    return is_naming(said, fault) && said.until_ms >= fault.until_ms;
+  });
+  return lasts ? "" : missed + ": no longer named when it was healed";
+}
+
+}  // namespace
+
+std::string cause_of(std::string_view condition, std::string_view reason) {
+  const std::string name(condition);
+  if (name == "stalled")
+    return name + (reason.find("log write") != std::string_view::npos ? "/disk" : "/apply");
+  if (name != "slow" && name != "all-slow") return name;
+  reason = reason.substr(0, reason.find(':'));
+  return name + "/" + std::string(reason.substr(reason.rfind(' ') + 1));
+}
+
+bool is_consequence(std::string_view cause) {
+  static const Causes all = {"no-leader",    "no-quorum", "isolated",      "catching-up",
+                             "apply-behind", "unserved",  "no-agreed-time"};
+  return all.contains(cause);
+}
+
+const Diagnosis* first_naming(const DiagnosedRun& run, const InjectedFault& fault) {
+  const Diagnosis* first = nullptr;
+  for (const Diagnosis& said : run.diagnoses) {
+    if (is_naming(said, fault) && (first == nullptr || said.from_ms < first->from_ms))
+      first = &said;
+  }
+  return first;
+}
+
+std::vector<std::string> check_diagnoses(const DiagnosedRun& run) {
+  std::vector<std::string> violations;
+  violations.reserve(run.diagnoses.size() + run.faults.size());
+  for (const Diagnosis& said : run.diagnoses) violations.push_back(why_untrue(run, said));
+  for (const InjectedFault& fault : run.faults) violations.push_back(why_missed(run, fault));
+  std::erase(violations, "");
+  return violations;
+}
+
+}  // namespace jepsen

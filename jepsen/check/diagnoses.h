@@ -1,0 +1,59 @@
+// Checks what members said was wrong against the faults that were injected. Pure.
+//
+// - Accurate: no member, link or stage is blamed that has had no such fault.
+// - Complete: a fault that can be observed is named in time, and is still named when it is healed.
+// - It clears: nothing is said for long after the healing.
+//
+// A cause is the name of a condition, with its stage if it has one: "dead", "slow/disk".
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace jepsen {
+
+std::string cause_of(std::string_view condition, std::string_view reason);
+/// Whether it says what a member cannot do, and blames nobody. Any fault may lead to it.
+bool is_consequence(std::string_view cause);
+
+struct InjectedFault {
+  std::string kind;  // a row of the table in diagnoses.cc, such as "hang-disk"
+  std::string member;
+  std::string other;  // for a fault of one link: its other end
+  std::uint64_t from_ms = 0, until_ms = 0;
+  bool above_threshold = true;  // false: it may go unnoticed
+};
+
+/// One member has listed one condition, without a break.
+struct Diagnosis {
+  std::string observer;
+  std::string cause;
+  std::string member;
+  std::string other;  // for a condition of a link
+  std::uint64_t from_ms = 0, until_ms = 0;
+  std::string reason = {};
+};
+
+struct DiagnosedRun {
+  std::size_t members = 0;
+  std::vector<InjectedFault> faults;
+  std::vector<Diagnosis> diagnoses;
+  /// The causes that are true without any fault, such as "all-slow/disk".
+  std::set<std::string> background;
+  /// A member that catches up after its fault fills its links for seconds.
+  bool has_narrow_links = false;
+  std::uint64_t named_within_ms = 0, clear_within_ms = 0;
+};
+
+/// One sentence for each violation, which begins with "false", "missed" or "lingers".
+/// Requires: the table has the kind of each fault.
+std::vector<std::string> check_diagnoses(const DiagnosedRun& run);
+
+/// The first diagnosis by which another member has named the fault while it lasted; null: none.
+const Diagnosis* first_naming(const DiagnosedRun& run, const InjectedFault& fault);
+
+}  // namespace jepsen
