@@ -10,7 +10,7 @@ namespace health {
 
 /// A member is judged by its own `now_ms`, and by the other two figures of the others. So noise
 /// that all of them have, as on a busy machine, speaks against nobody. Those two are of the last
-/// twenty rounds with work, and never below `now_ms`.
+/// twenty rounds with work that are not too old, and never below `now_ms`.
 struct Delay {
   double now_ms = 0;    // in the last round
   double usual_ms = 0;  // the median
@@ -22,10 +22,20 @@ struct Delay {
 /// lowest figure of the last three: an idle member is slow only if it was so three times in a row.
 class DelayMeter {
  public:
+  /// kRemote: the work goes to a peer, and only its time on the link counts. Since the peer may
+  /// hold it, pending work has no age, except by missing_above().
+  enum class Place : std::uint8_t { kLocal, kRemote };
+  DelayMeter() = default;
+  explicit DelayMeter(Place place) : place_(place) {}
+
   /// Work begins. Keys grow. Work that begins a second time keeps its first time.
   void begin(std::uint64_t key, std::uint64_t bytes, std::uint64_t now_us);
   /// All work up to `key` has ended.
   void end(std::uint64_t key, std::uint64_t now_us);
+  /// The same at a peer, which has held the work with `key` for `held_us`; 0: for an unknown time.
+  void acknowledged(std::uint64_t key, std::uint64_t now_us, std::uint64_t held_us);
+  /// The peer says that no work above `key` has arrived.
+  void missing_above(std::uint64_t key, std::uint64_t now_us);
   /// Takes a duration that was measured elsewhere.
   void add(double ms);
   /// Pending work will never end.
@@ -45,12 +55,23 @@ class DelayMeter {
     std::uint64_t late_from_us = 0;  // when it began, plus the time that its bytes may take
   };
 
+  /// The figures of the last rounds, the oldest first.
+  struct Window {
+    std::vector<double> ms;
+    std::deque<std::uint64_t> rounds;  // the number of each
+    void push(std::uint64_t round, double figure_ms);
+    void expire(std::uint64_t before_round);
+  };
+
+  Place place_ = Place::kLocal;
+  std::uint64_t round_ = 0;
   std::deque<Pending> pending_;
   std::uint64_t pending_bytes_ = 0;
   double sum_ms_ = 0;  // of this round
   std::uint64_t count_ = 0;
-  std::vector<double> means_ms_;  // of the last rounds in which work ended; the oldest first
-  std::vector<double> nows_ms_;   // of the last rounds in which work ended or was pending
+  double missing_ms_ = 0;
+  Window means_;  // of the rounds in which work ended
+  Window nows_;   // of those in which work ended or was pending
   Delay delay_;
 };
 

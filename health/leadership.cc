@@ -13,20 +13,30 @@ constexpr double kWorseByMs = 2;
 constexpr double kSlowAnywhereMs = 100;
 constexpr std::size_t kSecondRounds = SlowScore::kSlowRounds;
 constexpr std::uint64_t kTrialMs = 15'000;
+constexpr std::size_t kLinkTrialSeconds = 5;
 constexpr int kMaxSteps = 4;  // a trial then lasts an hour
 constexpr int kStepsOfPassing = 3;
 constexpr std::uint64_t kLullMs = 3000;
 constexpr std::uint64_t kForgetMs = 3'600'000;
-/// A member stays slow for up to 7 s after its last bad round (SlowScore).
+/// A member stays slow for up to 5 s after its last bad round (SlowScore).
 constexpr std::uint64_t kStaysSlowMs = 12'000;
 /// The share of its predecessor's load that a successor must carry.
 constexpr double kSameLoad = 0.6;
-constexpr double kRoundWeight = 0.1;  // in the average
+constexpr std::uint64_t kLoadBytes = 1000;  // a second; probes alone log less
+constexpr double kRoundWeight = 0.1;        // in the average
 
 /// Whether a stage is so slow that no load explains it: the others log and apply the same entries.
 bool is_grave(Stage stage, const WriteCost& own, const Estimate& other) {
   return (stage == Stage::kDisk || stage == Stage::kApply) &&
          own[stage] > 2 * other.peak[stage] + kSlowAnywhereMs;
+}
+
+/// Whether this stage alone is clearly slower. A write that truncates the log takes two fsyncs, and
+/// on slow disks that fills a second of rounds.
+bool stands_out(Stage stage, const WriteCost& own, const Estimate& other) {
+  if (stage == Stage::kDisk && other.usual[stage] > kSlowAnywhereMs)
+    return is_grave(stage, own, other);
+  return own[stage] > kTimesWorse * other.usual[stage];
 }
 
 }  // namespace
@@ -115,21 +125,27 @@ void Leadership::operator_chose(std::uint64_t led_term) {
 }
 
 void Leadership::forget() {
-  if (slow_.speed() != SpeedClass::kSlow) slow_ = SlowScore();
+  slow_.forget();
   outdone_ = SlowScore();
   move_.reset();
 }
 
 void Leadership::judge_self(const WriteCosts& costs, const LeadershipRound& round) {
-  const WriteCost own = costs.own();
+  WriteCost own = costs.own_share(log_bytes() >= kLoadBytes);
   const std::optional<Estimate> other = costs.best_other();
-  const Stage stage = own.worst_beside(other.value_or(Estimate()).peak);
-  const bool bad =
-      other && is_worse(own, *other) && (!is_excused(stage, round) || is_grave(stage, own, *other));
-  slow_.round(bad, round.count);
-  if (!bad) return;
-  slow_stage_ = stage;
-  why_slow_ = describe(own, stage) + ", and " + in_ms(other->usual[stage]) + " at the best member";
+  std::optional<BadRound> bad;
+  if (other && is_worse(own, *other)) {
+    const Stage stage = costs.blame(own, other->peak);
+    if (stands_out(stage, own, *other) &&
+        (!is_excused(stage, round) || is_grave(stage, own, *other)))
+      bad = {stage, own[stage], other->usual[stage]};
+  }
+  // Appends show a leader's bad links sooner than reports. Once these confirm it, those rounds
+  // count.
+  const bool confirms = bad && bad->stage == Stage::kNetwork && move_ &&
+                        move_stage_ == Stage::kNetwork &&
+                        outdone_.bad_rounds() >= SlowScore::kSlowRounds - 1;
+  slow_.round(bad, confirms ? SlowScore::kSlowRounds : round.count);
 }
 
 void Leadership::judge_leader(const WriteCosts& costs, const LeadershipRound& round,
@@ -149,12 +165,13 @@ void Leadership::judge_leader(const WriteCosts& costs, const LeadershipRound& ro
   slow_load_ =
       std::max(log_bytes(), round.now_ms > worse_ms_ + kLullMs * time_scale_ ? 0 : slow_load_);
   move_.reset();
-  const Stage stage = worse ? own.worst_beside(best->cost.peak) : Stage::kDisk;
+  WriteCost shown = own;
+  const Stage stage = worse ? costs.blame(shown, best->cost.peak) : Stage::kDisk;
   if (worse && (!is_excused(stage, round) || is_grave(stage, own, best->cost))) {
     move_stage_ = stage;
     move_ =
         Move{best->id,
-             "slow: " + describe(own, move_stage_) + "; a write costs " + in_ms(own.total_ms()) +
+             "slow: " + describe(shown, move_stage_) + "; a write costs " + in_ms(own.total_ms()) +
                  " here, and " + in_ms(best->cost.usual.total_ms()) + " at " + name_of(best->id),
              own.total_ms()};
   }
@@ -168,7 +185,9 @@ void Leadership::follow_trial(bool bad, const LeadershipRound& round) {
       static_cast<double>(log_bytes()) >= kSameLoad * static_cast<double>(trial.before.log_bytes);
   const bool counts = !bad && !round.busy && (same_load || trial.good_rounds > 0);
   trial.good_rounds = counts ? trial.good_rounds + 1 : 0;
-  trial.passed = trial.passed || trial.good_rounds >= kSecondRounds;
+  // A link that loses packets has good seconds.
+  const std::size_t seconds = trial.before.stage == Stage::kNetwork ? kLinkTrialSeconds : 1;
+  trial.passed = trial.passed || trial.good_rounds >= seconds * kSecondRounds;
   if (bad) trial.bad_ms = round.now_ms;
   const std::uint64_t quiet_ms = round.predecessor_is_slow ? kStaysSlowMs : kForgetMs;
   if (round.now_ms >= trial.bad_ms + quiet_ms * time_scale_) trial_.reset();

@@ -15,6 +15,7 @@
 
 #include "base/ids.h"
 #include "health/slow_score.h"
+#include "health/slow_stages.h"
 #include "health/write_cost.h"
 
 namespace health {
@@ -53,7 +54,8 @@ struct LeadershipRound {
 /// - The load can make one stage slow wherever the leader is, for example if all links are narrow.
 ///   So a transfer is a trial. The successor does not blame itself for that stage: for 15 s, and
 ///   four times as long after each transfer in vain.
-/// - A trial is passed by a second without a bad round that begins with the same load. That may be
+/// - A trial is passed by a second without a bad round that begins with the same load; for the
+/// network, by five. That may be
 ///   luck, so it only takes three steps off the wait, and the transfer still counts as in vain if
 ///   the same stage is slow again.
 /// - All is forgotten if the predecessor stays slow as a follower, or after an hour without a bad
@@ -81,10 +83,10 @@ class Leadership {
   /// For the row of this member.
   const std::optional<Transfer>& transfer() const { return transfer_; }
   /// The reasons of the conditions kSlow and kAllSlow. Empty: it is not so.
-  std::string why_slow() const { return slow_.speed() == SpeedClass::kSlow ? why_slow_ : ""; }
+  std::string why_slow() const { return slow_.reason(); }
   const std::string& why_all_slow() const { return why_all_slow_; }
   /// How slow the machine of this member is. Slow links do not count.
-  SlowScore machine() const { return slow_stage_ == Stage::kNetwork ? SlowScore() : slow_; }
+  SlowScore machine() const { return slow_.machine(); }
   /// What a write costs here, averaged over about a second.
   const WriteCost& cost() const { return average_; }
 
@@ -111,9 +113,7 @@ class Leadership {
   WriteCost average_;
   std::deque<std::uint64_t> log_bytes_;  // of each round in the last second
 
-  SlowScore slow_;
-  Stage slow_stage_ = Stage::kDisk;
-  std::string why_slow_;
+  SlowStages slow_;
 
   // Of the term in which this member leads.
   std::uint64_t led_term_ = 0;

@@ -149,23 +149,25 @@ class Judgement {
     return true;
   }
 
-  /// The member answers, but acknowledges none of the leader's entries. Either it is full, or it
+  /// The member answers, but acknowledges none of the leader's entries. Yet it
   /// calls itself well. After a silence it needs some time to take in what it has missed.
   void judge_gray(MemberId id, const Row& row) {
     for (const ConditionKind known :
          {ConditionKind::kQuarantined, ConditionKind::kNoMember, ConditionKind::kNeedsSnapshot,
-          ConditionKind::kLogFailed, ConditionKind::kStalled}) {
+          ConditionKind::kLogFailed, ConditionKind::kStalled, ConditionKind::kFull}) {
       if (row.has(known)) return;
     }
     for (const auto& [from, fresh] : fresh_) {
       if (from == id || !fresh.row->leads || !hears_steadily(from, id)) continue;
       const std::uint32_t append_age_ms = view(from, id)->append_age_ms;
-      if (append_age_ms <= options_.append_ms) continue;
-      const std::string how = row.has(ConditionKind::kFull) ? "it is full, and has"
-                                                            : "it answers " + name_of_(from) +
-                                                                  " and calls itself well, but has";
+      // Its term, a probe and the entries may each take a round trip and an fsync.
+      const double step_ms = std::max(row.sync_ms.value_or(0), fresh.row->sync_ms.value_or(0)) +
+                             view(from, id)->round_trip_ms.value_or(0);
+      if (append_age_ms <= options_.append_ms + 3 * step_ms) continue;
       report(ConditionKind::kGray, id, MemberId(),
-             how + " acknowledged no append for " + std::to_string(append_age_ms) + " ms");
+             "it answers " + name_of_(from) +
+                 " and calls itself well, but has acknowledged no append for " +
+                 std::to_string(append_age_ms) + " ms");
       return;
     }
   }
@@ -175,7 +177,8 @@ class Judgement {
     const bool a_deaf = deaf(a, b), b_deaf = deaf(b, a);
     if (a_deaf && b_deaf) {
       for (const MemberId third : everybody_) {
-        if (third == a || third == b || !hears(third, a) || !hears(third, b)) continue;
+        if (third == a || third == b || !hears_steadily(third, a) || !hears_steadily(third, b))
+          continue;
         report(ConditionKind::kPartial, a, b,
                "neither hears the other for " +
                    std::to_string(std::min(last_heard_ms(a, b), last_heard_ms(b, a))) + " ms; " +
@@ -199,13 +202,20 @@ class Judgement {
                " ms, which hears it");
   }
 
-  /// The round trip between two members. Both ends measure it, and the shorter figure counts.
+  /// The round trip between two members. Both ends measure it, and the shorter figure counts,
+  /// without the standstills of their loops.
   std::optional<double> round_trip(MemberId a, MemberId b) const {
     std::optional<double> best;
     for (const auto& [from, to] : {std::pair(a, b), std::pair(b, a)}) {
       if (!hears_steadily(from, to)) continue;
       const LinkView* link = view(from, to);
       if (link->round_trip_ms) best = std::min(best.value_or(1e9), *link->round_trip_ms);
+      if (best && fresh_.at(from).row->delays) best = std::min(*best, link->trip.now_ms);
+    }
+    for (const MemberId end : {a, b}) {
+      if (!best || !fresh_.contains(end)) return std::nullopt;
+      const auto& delays = fresh_.at(end).row->delays;
+      if (delays) best = std::max(0.0, *best - delays->cpu.peak_ms);
     }
     return best;
   }
@@ -225,12 +235,11 @@ class Judgement {
         all.push_back(*trip);
       }
     }
-    if (all.size() < 2) return {};
     // Only the faster half of the links tells what is usual. With three members, one slow member
     // already makes two of the three links slow.
     std::sort(all.begin(), all.end());
     all.resize(all.size() / 2);
-    const double usual_ms = median(all);
+    const double usual_ms = all.empty() ? 0 : median(all);
     std::map<Link, std::string> slow;
     for (const auto& [link, trip_ms] : trips) {
       const double before_ms = matrix_.shortest_trip_ms(link.first, link.second).value_or(0);

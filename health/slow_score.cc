@@ -7,7 +7,7 @@ namespace health {
 namespace {
 
 constexpr int kWindowRounds = 30;
-constexpr int kLingerRounds = 50;
+constexpr int kLingerRounds = 25;
 
 }  // namespace
 

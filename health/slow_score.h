@@ -24,7 +24,7 @@ class SlowScore {
   /// `count`: a round that has come late stands for several.
   void round(bool bad, int count = 1);
   int bad_rounds() const;
-  /// Slow until five seconds after there were last kSlowRounds. Degraded from half as many.
+  /// Slow until 2.5 s after there were last kSlowRounds. Degraded from half as many.
   SpeedClass speed() const;
   /// 100 while it is slow; otherwise below 80.
   double score() const;

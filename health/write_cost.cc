@@ -47,12 +47,14 @@ Estimate Estimate::at_distance(double ms) const {
   return moved;
 }
 
-std::string describe(const WriteCost& cost, Stage stage) {
-  constexpr std::string_view kTexts[kStages] = {
-      "its log syncs take ", "a round trip on its links takes ", "each batch waits for ",
-      "its loop stood still for "};
-  return std::string(name_of(stage)) + ": " + std::string(kTexts[static_cast<std::size_t>(stage)]) +
-         in_ms(cost[stage]);
+std::string describe(const WriteCost& cost, Stage stage, bool is_past) {
+  constexpr std::string_view kTexts[kStages][2] = {
+      {"its log syncs take ", "its log syncs took "},
+      {"a round trip on its links takes ", "a round trip on its links took "},
+      {"each batch waits for ", "each batch waited for "},
+      {"its loop stood still for ", "its loop stood still for "}};
+  return std::string(name_of(stage)) + ": " +
+         std::string(kTexts[static_cast<std::size_t>(stage)][is_past ? 1 : 0]) + in_ms(cost[stage]);
 }
 
 OwnDelays delays_of(const Row& row) {
@@ -140,6 +142,59 @@ WriteCost WriteCosts::own() const {
     cost[stage] = std::max(0.0, cost[stage] - cost[Stage::kCpu]);
   }
   return cost;
+}
+
+WriteCost WriteCosts::own_share(bool has_load) const {
+  WriteCost cost = own();
+  std::vector<double> trips_ms;
+  double fed_ms = 0;
+  std::optional<double> others_fed_ms;  // on the leader's best other link
+  const auto works = [&](const LinkView* link) {
+    return link != nullptr && link->silent_ms <= options_.silent_ms &&
+           link->heard_for_ms >= options_.settled_ms;
+  };
+  const auto is_fed_alike = [&](const Row& row) {
+    return hindering(row.conditions, row.observer, Purpose::kWrite).empty() &&
+           !row.has(ConditionKind::kSlow) && works(row.find(leader_->observer)) &&
+           delays_of(row).disk.usual_ms < delays_of(own_).disk.usual_ms + kBacklogMs;
+  };
+  for (const LinkView& link : own_.links) {
+    const Row* theirs = row_of(link.peer);
+    if (theirs == nullptr || std::ranges::count(voters_, link.peer) == 0) continue;
+    const double still_ms =
+        kStandstills * std::max(0.0, delays_of(*theirs).cpu.peak_ms - delays_of(own_).cpu.peak_ms);
+    const double distance_ms = matrix_.shortest_trip_ms(own_.observer, link.peer).value_or(0);
+    trips_ms.push_back(link.trip.peak_ms - still_ms - distance_ms);
+    if (!has_load || leader_ == nullptr || own_.leads) continue;
+    const LinkView* fed = leader_->find(theirs == leader_ ? own_.observer : link.peer);
+    if (!works(fed)) continue;
+    if (theirs == leader_) {
+      fed_ms = fed->append.now_ms - still_ms - distance_ms;
+    } else if (is_fed_alike(*theirs)) {
+      const double ms = std::max({fed->append.now_ms, fed->append.peak_ms, fed->trip.peak_ms}) -
+                        matrix_.shortest_trip_ms(leader_->observer, link.peer).value_or(0);
+      others_fed_ms = std::min(others_fed_ms.value_or(ms), ms);
+    }
+  }
+  std::ranges::sort(trips_ms);
+  // The cost at a leader is that of most links already. Reports on any one of them confirm it.
+  const bool leads_all =
+      own_.leads && has_load && trips_ms.size() + 1 == voters_.size() &&
+      std::ranges::all_of(own_.links, [&](const LinkView& link) { return works(&link); });
+  const double of_most_ms =
+      trips_ms.size() < 2 ? 0 : trips_ms[(trips_ms.size() - 1) / (leads_all ? 1 : 2)];
+  const bool fed_worse = others_fed_ms && fed_ms > kAsFastTimes * *others_fed_ms;
+  const double shown_ms = std::max({0.0, of_most_ms, fed_worse ? fed_ms : 0});
+  cost[Stage::kNetwork] = std::min(cost[Stage::kNetwork], cost.distance_ms + shown_ms);
+  return cost;
+}
+
+Stage WriteCosts::blame(WriteCost& own, const WriteCost& other) const {
+  const Stage worst = own.worst_beside(other);
+  const double still_ms = delays_of(own_).cpu.peak_ms;
+  if (kStandstills * (still_ms - other[Stage::kCpu]) < own[worst] - other[worst]) return worst;
+  own[Stage::kCpu] = still_ms;
+  return Stage::kCpu;
 }
 
 std::optional<Estimate> WriteCosts::of(MemberId id) const {

@@ -17,6 +17,9 @@ namespace health {
 /// worse by so many times their waits. Measured under overload, and beside twenty busy processes.
 inline constexpr double kLoopWaits = 4, kApplyWaits = 2;
 
+/// Any stage may include so many standstills of a loop.
+inline constexpr double kStandstills = 2;
+
 /// "disk", "network", "apply" or "cpu". These names never change.
 std::string_view name_of(Stage stage);
 
@@ -41,7 +44,7 @@ struct Estimate {
 };
 
 /// "disk: its log syncs take 60 ms".
-std::string describe(const WriteCost& cost, Stage stage);
+std::string describe(const WriteCost& cost, Stage stage, bool is_past = false);
 
 /// The delays of a member. Those of 0.1.0 tell only the median of their fsyncs.
 OwnDelays delays_of(const Row& row);
@@ -55,6 +58,12 @@ class WriteCosts {
 
   /// Of `self`, in the last round.
   WriteCost own() const;
+  /// The same, as far as it can be blamed on `self`. A link has two ends. So the network counts
+  /// only if most links of `self` are slow, or if `has_load` and the leader's appends reach another
+  /// follower much sooner.
+  WriteCost own_share(bool has_load) const;
+  /// The stage to blame if `self` costs `own`. It gets the figure that shows it.
+  Stage blame(WriteCost& own, const WriteCost& other) const;
   /// Of another member. Nothing without a recent row, or if it hears no majority.
   std::optional<Estimate> of(base::MemberId id) const;
   /// The cheapest of the other voters, if it were as far from a majority as `self` is.

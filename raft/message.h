@@ -89,6 +89,9 @@ struct AppendEntriesReply {
   ProgressReport progress;
   /// Rejection: so many committed entries wait to be applied that the follower takes no others now.
   bool backlogged = false;
+  /// Success: for how long the follower has had the entry at `match`; 0: it does not say. The
+  /// failure detector sets and reads it.
+  std::uint32_t held_us = 0;
 };
 
 /// Tells the followers that the leader lives, and how far its work has come. It leaves on a

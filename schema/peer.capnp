@@ -178,6 +178,7 @@ struct AppendEntriesReply {
   progress @4 :ProgressReport;
   clock @5 :Bool;      # refused because the timestamps are too far ahead of the members' clocks
   backlogged @6 :Bool;  # refused because too many committed entries wait to be applied
+  heldUs @7 :UInt32;   # with success: for how long the receiver has had `match`; 0: not told
 }
 struct Heartbeat {
   commit @0 :UInt64;   # at most up to where the receiver's log is known to be equal

@@ -145,7 +145,7 @@ std::optional<raft::MessageBody> read(schema::Body::Reader from) {
       const auto in = from.getAppendEntriesReply();
       return raft::AppendEntriesReply{
           in.getSuccess(), base::Index(in.getMatch()), base::Index(in.getHint()), in.getDiverged(),
-          in.getClock(),   get(in.getProgress()),      in.getBacklogged()};
+          in.getClock(),   get(in.getProgress()),      in.getBacklogged(),        in.getHeldUs()};
     }
     case schema::Body::HEARTBEAT: {
       const auto in = from.getHeartbeat();

@@ -108,6 +108,7 @@ struct Writer {
     to.setDiverged(from.diverged);
     to.setClock(from.clock);
     to.setBacklogged(from.backlogged);
+    to.setHeldUs(from.held_us);
     put(from.progress, to.initProgress());
   }
   void operator()(const raft::Heartbeat& from) {

@@ -13,8 +13,6 @@ using base::MemberId;
 
 constexpr std::uint32_t kElectionMs = 300;  // T, the lowest election timeout
 constexpr std::uint64_t kJitterMs = 20;
-/// A follower's time for an append varies, and its row is up to a round old.
-constexpr double kFollowerMargin = 1.5;
 /// TCP resends after 200 ms at the earliest. Rounds see such a wait as at least this long.
 constexpr std::uint64_t kStallMs = 80;
 
@@ -164,25 +162,27 @@ health::Row Observer::own_row(std::uint64_t now_us, const raft::CoreStatus& core
     link.append = appends_to(id);
     for (const raft::PeerStatus& known : core.peers) {
       const bool waits = row.leads && known.id == id && !known.progress.needs_snapshot;
-      if (waits) link.append_age_ms = known.stuck_ticks * options_.limits.tick_ms;
+      if (waits)
+        link.append_age_ms = static_cast<std::uint32_t>(
+            std::min(std::uint64_t{known.stuck_ticks} * options_.limits.tick_ms,
+                     (now_us - peer.hindered_us) / 1000));
     }
     row.links.push_back(link);
   }
   return row;
 }
 
-/// What appends to this peer take on the link. The rest of their time is the peer's own.
+/// What appends to this peer take on the link. The peer does not see them wait while its loop
+/// stands still.
 health::Delay Observer::appends_to(MemberId peer) const {
   const auto known = matrix_.rows().find(peer);
   if (known == matrix_.rows().end()) return {};
-  const health::OwnDelays theirs = health::delays_of(known->second.row);
-  const double theirs_ms = kFollowerMargin * theirs.disk.peak_ms + theirs.cpu.peak_ms;
+  const double theirs_ms = health::delays_of(known->second.row).cpu.peak_ms;
   const health::Delay all = meter_.appends_to(peer);
   const auto net = [&](double ms) { return std::max(0.0, ms - theirs_ms); };
   // A link that loses packets is fast, except that it stands still again and again. Clients' calls
   // meet the same loss. So it counts as slow in between, too.
-  const double stalls_ms =
-      net(all.peak_ms) - std::max(measured_.delays.cpu.peak_ms, measured_.delays.disk.peak_ms);
+  const double stalls_ms = net(all.peak_ms) - measured_.delays.cpu.peak_ms;
   const bool stalls = stalls_ms > static_cast<double>(scaled_ms(kStallMs));
   return {std::max({net(all.now_ms), stalls ? stalls_ms : 0, peers_.at(peer).loss.cost_ms()}),
           net(all.usual_ms), net(all.peak_ms)};
@@ -245,6 +245,13 @@ void Observer::receive(MemberId from, const std::string& bytes, std::uint64_t no
     peer.back_us = now_us;
     peer.trips.forget();
   }
+  // Appends that wait for a known reason say nothing else.
+  using enum health::ConditionKind;
+  if (peer.back_us == now_us || first.row.has(kFull) || first.row.has(kStalled))
+    peer.hindered_us = now_us;
+  const health::LinkView* back = first.row.find(options_.self);
+  if (peer.hindered_us == now_us || (back != nullptr && back->silent_ms > matrix_options_.fresh_ms))
+    meter_.forget_appends(from);
   peer.phi.heard(now_us / 1000);
   peer.heard_us = now_us;
   peer.sent_us = first.sent_us;

@@ -148,6 +148,8 @@ class Observer {
   /// Takes the rows that another member has sent. Malformed ones are ignored.
   void receive(base::MemberId from, const std::string& rows, std::uint64_t now_us);
   ObserverReport report(std::uint64_t now_us) const;
+  /// Those of report().
+  std::vector<health::Condition> conditions() const;
   /// The owner shows it all writes of the log, and all messages of Raft.
   WriteMeter& meter() { return meter_; }
   /// How long a successor may take to catch up. It follows what a write costs here.
@@ -175,6 +177,7 @@ class Observer {
     std::uint64_t back_us = 0;   // when the first row came after the last silence
     health::DelayMeter trips;    // the round trips since then
     health::LossMeter loss;
+    std::uint64_t hindered_us = 0;   // when it was last silent, stalled or full
     std::uint64_t down_us = 0;       // when its link was last found down
     std::uint64_t agreed_epoch = 0;  // of its process in agreement_
     std::shared_ptr<base::DurationHistogram> all_trips =
@@ -224,7 +227,6 @@ class Observer {
   void follow(std::vector<health::Condition> found);
   void count_stops(std::uint64_t now_us, const raft::CoreStatus& core);
   std::optional<double> load_after_a_stop(std::uint64_t now_us) const;
-  std::vector<health::Condition> conditions() const;
   void judge_cost(std::uint64_t now_us, const raft::CoreStatus& core);
   void consider_moving(std::uint64_t now_us, const raft::CoreStatus& core,
                        std::vector<health::Candidate> candidates);

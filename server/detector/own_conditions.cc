@@ -29,6 +29,12 @@ std::string why_no_member(const raft::CoreStatus& core, const std::string& name)
            name + "` gives its place to this one";
   }
   if (!core.removed) return "";
+  // A new member replays the configurations from before it was added.
+  const raft::PeerStatus* leader = find(core, core.leader);
+  if (leader != nullptr && leader->progress.commit > core.commit && core.awaits_data)
+    return "it has not received the entry that adds it yet";
+  if (core.awaits_data && !core.commit)
+    return "the others do not have this member: add it with `holdfast member add`";
   return "the others say that this member was removed from the cluster. End its process, or add it "
          "again with an empty data directory: `holdfast member add`";
 }
@@ -106,8 +112,9 @@ std::vector<Condition> own_conditions(const ReplicaStatus& status, const SelfRea
   const std::string no_leader = why_no_leader(core, limits);
   add_if(ConditionKind::kNoLeader, no_leader);
   add_if(ConditionKind::kNoQuorum, why_no_quorum(core, no_leader.empty(), limits));
-  // Each condition so far would be the cause.
-  if (found.empty()) add_if(ConditionKind::kCatchingUp, reading.behind);
+  // Each condition so far would be the cause. But `full` alone does not say that reads wait.
+  if (found.size() == (status.full_reason.empty() ? 0 : 1))
+    add_if(ConditionKind::kCatchingUp, reading.behind);
   const std::uint64_t unapplied =
       core.commit > status.position.applied ? core.commit - status.position.applied : 0;
   add(ConditionKind::kApplyBehind, unapplied > limits.max_unapplied,

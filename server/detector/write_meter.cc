@@ -7,6 +7,8 @@
 namespace server {
 namespace {
 
+constexpr std::size_t kMaxArrivals = 4096;
+
 std::uint64_t bytes_of(const std::vector<raft::EntryPtr>& entries) {
   std::uint64_t bytes = 0;
   for (const raft::EntryPtr& entry : entries) bytes += entry->size_bytes();
@@ -30,23 +32,48 @@ void WriteMeter::logged(base::Ordinal ordinal) {
   disk_.end(ordinal.counter, now_us_);
 }
 
-void WriteMeter::sending(const raft::Message& message) {
+void WriteMeter::follow_term(base::Term term) {
+  if (std::exchange(term_, term) == term) return;
+  appends_.clear();
+  arrived_us_.clear();
+}
+
+void WriteMeter::note_held(raft::AppendEntriesReply& reply) {
+  if (!reply.success) {
+    arrived_us_.erase(arrived_us_.upper_bound(reply.progress.last), arrived_us_.end());
+    return;
+  }
+  if (const auto at = arrived_us_.find(reply.match); at != arrived_us_.end())
+    reply.held_us =
+        static_cast<std::uint32_t>(std::clamp<std::uint64_t>(now_us_ - at->second, 1, UINT32_MAX));
+  arrived_us_.erase(arrived_us_.begin(), arrived_us_.upper_bound(reply.match));
+}
+
+void WriteMeter::sending(raft::Message& message) {
+  if (auto* reply = std::get_if<raft::AppendEntriesReply>(&message.body)) return note_held(*reply);
   const auto* append = std::get_if<raft::AppendEntries>(&message.body);
   if (append == nullptr || append->entries.empty()) return;
-  if (std::exchange(term_, message.term) != message.term) appends_.clear();
-  appends_[message.to].begin(append->entries.back()->index.value, bytes_of(append->entries),
-                             now_us_);
+  follow_term(message.term);
+  health::DelayMeter& meter =
+      appends_.try_emplace(message.to, health::DelayMeter::Place::kRemote).first->second;
+  meter.begin(append->entries.back()->index.value, bytes_of(append->entries), now_us_);
 }
 
 void WriteMeter::received(const raft::Message& message) {
-  const auto* reply = std::get_if<raft::AppendEntriesReply>(&message.body);
-  const auto meter = reply == nullptr ? appends_.end() : appends_.find(message.from);
-  if (meter == appends_.end()) return;
-  if (reply->success) {
-    meter->second.end(reply->match.value, now_us_);
-  } else {
-    meter->second.abandon();
+  const auto* append = std::get_if<raft::AppendEntries>(&message.body);
+  if (append != nullptr && !append->entries.empty()) {
+    follow_term(message.term);
+    if (arrived_us_.size() < kMaxArrivals)
+      arrived_us_.emplace(append->entries.back()->index, now_us_);
   }
+  const auto meter = appends_.find(message.from);
+  if (meter == appends_.end()) return;
+  if (const auto* beat = std::get_if<raft::HeartbeatReply>(&message.body))
+    return meter->second.missing_above(beat->progress.last.value, now_us_);
+  const auto* reply = std::get_if<raft::AppendEntriesReply>(&message.body);
+  if (reply == nullptr) return;
+  if (!reply->success) return meter->second.abandon();
+  meter->second.acknowledged(reply->match.value, now_us_, reply->held_us);
 }
 
 WriteMeter::Round WriteMeter::end_round(const ThreadTimes& times, const raft::CoreStatus& core) {

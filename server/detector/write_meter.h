@@ -25,7 +25,8 @@ class WriteMeter {
   void advance(std::uint64_t now_us, std::uint64_t late_us);
   void logging(const raft::PersistRequest& request);
   void logged(base::Ordinal ordinal);
-  void sending(const raft::Message& message);
+  /// Sets AppendEntriesReply::held_us.
+  void sending(raft::Message& message);
   void received(const raft::Message& message);
 
   struct Round {
@@ -36,14 +37,20 @@ class WriteMeter {
     bool busy = false;  // the loop was on the CPU for more than half of the time
   };
   Round end_round(const ThreadTimes& times, const raft::CoreStatus& core);
-  /// From an append to its answer, as of the last round.
+  /// From an append to its answer, without the time at the peer, as of the last round.
   health::Delay appends_to(base::MemberId peer) const;
+  /// What appends to this peer have taken so far says nothing of its link.
+  void forget_appends(base::MemberId peer) { appends_.erase(peer); }
 
  private:
+  void follow_term(base::Term term);
+  void note_held(raft::AppendEntriesReply& reply);
+
   std::uint64_t now_us_ = 0;
   health::DelayMeter disk_, apply_, cpu_;
   std::map<base::MemberId, health::DelayMeter> appends_;  // while this member leads
-  base::Term term_;                                       // of these appends
+  std::map<base::Index, std::uint64_t> arrived_us_;  // unacknowledged appends, by their last entry
+  base::Term term_;                                  // of these appends
 
   // Of this round.
   std::uint64_t began_us_ = 0;

@@ -120,20 +120,16 @@ kj::Promise<void> Probe::connect(std::shared_ptr<Attempt> attempt) {
 kj::Promise<Probe::Reply> Probe::send(Submit request) {
   request.setDeadlineMs(call_timeout_ms_);
   const std::uint64_t began_ms = base::boot_ms();
-  return within<Reply>(loop_, call_timeout_ms_, request.send())
-      .then(
-          [this, began_ms](Reply&& reply) {
-            note_call(began_ms);
-            return kj::mv(reply);
-          },
-          [this, began_ms](kj::Exception&& exception) -> Reply {
-            note_call(began_ms);
-            kj::throwFatalException(kj::mv(exception));
-          });
+  return within<Reply>(loop_, call_timeout_ms_ + call_timeout_ms_ / 5, request.send())
+      .then([this, began_ms](Reply&& reply) {
+        note_call(began_ms);
+        return kj::mv(reply);
+      });
 }
 
-/// Where all disks or links are slow, so are the calls, and no other member would serve better. The
-/// timeout falls slowly, since a fast read follows each slow write.
+/// Where all disks or links are slow, so are the calls, and no other member would serve better.
+/// Only an answer shows that, be it that the deadline has passed. The timeout falls slowly, since a
+/// fast read follows each slow write.
 void Probe::note_call(std::uint64_t began_ms) {
   const std::uint64_t wanted_ms =
       std::max<std::uint64_t>(3 * (base::boot_ms() - began_ms), call_timeout_ms_ * 7 / 8);

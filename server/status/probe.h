@@ -42,7 +42,7 @@ class ProbeBoard {
 struct ProbeOptions {
   std::uint32_t every_ms = 1000;  // give or take a fifth; 0: never
   /// For the connection and its first answer, which need neither disk nor peers. A write or read
-  /// has at least as long, and three times what the last ones took or were given.
+  /// has at least as long, and three times what the last answers took.
   std::uint32_t timeout_ms = 1000;
 
   /// The pause before a probe is drawn within this much around the period.

@@ -39,8 +39,8 @@ TEST_F(Delays, ThePeakIsWhatHasHappenedTwice) {
   EXPECT_EQ(round(1), (Delay{1, 1, 1}));
   for (const double ms : {7, 7, 1}) round(ms);
   EXPECT_EQ(round(2), (Delay{2, 2, 7}));
-  for (int i = 0; i < 50; ++i) round();
-  EXPECT_EQ(meter_.delay().peak_ms, 7) << "rounds without work should not lower it";
+  for (int i = 0; i < 30; ++i) round();
+  EXPECT_EQ(meter_.delay().peak_ms, 7) << "a few seconds without work should not lower it";
   for (int i = 0; i < 20; ++i) round(1);
   EXPECT_EQ(meter_.delay().peak_ms, 1);
 }
@@ -57,6 +57,31 @@ TEST_F(Delays, AbandonedWorkDoesNotAge) {
   meter_.begin(1, 0, now_us_);
   meter_.abandon();
   EXPECT_EQ(round(), Delay());
+}
+
+TEST(RemoteDelay, CountsOnlyTheTimeOnTheLink) {
+  DelayMeter meter(DelayMeter::Place::kRemote);
+  meter.begin(1, 0, 0);
+  meter.end_round(400'000);
+  EXPECT_EQ(meter.delay().now_ms, 0) << "the peer may hold it";
+  meter.acknowledged(1, 502'000, 500'000);
+  meter.end_round(502'000);
+  EXPECT_EQ(meter.delay().now_ms, 2);
+  meter.begin(2, 0, 600'000);
+  meter.missing_above(1, 650'000);
+  meter.missing_above(2, 690'000);
+  meter.acknowledged(2, 900'000, 0);
+  meter.end_round(900'000);
+  EXPECT_EQ(meter.delay().now_ms, 50) << "a peer of an earlier release does not say what it held";
+}
+
+TEST(IdleDelay, OldFiguresExpire) {
+  DelayMeter meter;
+  for (std::uint64_t round = 0; round < 90; ++round) {
+    if (round < 20 || round % 10 == 0) meter.add(round < 20 ? 50 : 1);
+    meter.end_round(round * 100'000);
+  }
+  EXPECT_EQ(meter.delay(), (Delay{1, 1, 1}));
 }
 
 }  // namespace

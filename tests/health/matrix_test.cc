@@ -199,13 +199,12 @@ TEST_P(FoundConditions, WhoAnswersAndTakesInNothingIsGray) {
 }
 
 /// A full member takes in little, and does not call itself well.
-TEST_P(FoundConditions, WhyAFullMemberTakesInNothingIsNamed) {
+TEST_P(FoundConditions, AFullMemberIsNotGray) {
   set_up(GetParam());
   row(1).leads = true;
   link(1, 2).append_age_ms = 1500;
   says(2, ConditionKind::kFull, "0 MiB are free");
-  EXPECT_EQ(names(3), (Names{"full 2", "gray 2"}));
-  EXPECT_EQ(judged_by(3).back().reason, "it is full, and has acknowledged no append for 1500 ms");
+  EXPECT_EQ(names(3), (Names{"full 2"}));
 }
 
 TEST_P(FoundConditions, OnlyALeaderKnowsOfAppends) {

@@ -31,10 +31,10 @@ TEST(SlowScore, TheyNeedNotFollowEachOther) {
   EXPECT_NE(fifth.speed(), SpeedClass::kSlow);
 }
 
-TEST(SlowScore, IsWellSevenSecondsAfterTheLastBadRound) {
+TEST(SlowScore, IsWellWithinFiveSecondsAfterTheLastBadRound) {
   SlowScore score;
   run(score, "x", 1000);
-  run(score, ".", 69);
+  run(score, ".", 44);
   EXPECT_EQ(score.speed(), SpeedClass::kSlow);
   run(score, ".");
   EXPECT_EQ(score.speed(), SpeedClass::kHealthy);

@@ -22,6 +22,12 @@ class Observers : public ::testing::Test, protected testing::ObservedMembers {
     member(id).own.unserved = reason;
     member(id).own.unserved_since_ms = now_ms();
   }
+  void answer_heartbeat(std::uint64_t from, base::Index last) {
+    raft::Message message;
+    message.from = MemberId(from);
+    message.body.emplace<raft::HeartbeatReply>().progress.last = last;
+    member(1).observer.meter().received(message);
+  }
   /// Member 1 sends both others an entry, and they answer after this time.
   void append(std::uint64_t answer_ms) {
     auto entry = std::make_shared<raft::Entry>();
@@ -32,12 +38,22 @@ class Observers : public ::testing::Test, protected testing::ObservedMembers {
       message.to = MemberId(to);
       member(1).observer.meter().sending(message);
     }
-    run_ms(answer_ms);
+    // Heartbeats tell whether it has arrived.
+    for (std::uint64_t ms = 0; ms < answer_ms; ms += 10) {
+      run_ms(10);
+      for (const std::uint64_t from : {2, 3}) {
+        const auto sync = sync_us_.find(MemberId(from));
+        const bool has_it = sync != sync_us_.end() && sync->second >= (answer_ms - ms) * 1000;
+        answer_heartbeat(from, has_it ? entry->index : base::Index());
+      }
+    }
     auto& reply = message.body.emplace<raft::AppendEntriesReply>();
     reply.success = true;
     reply.match = entry->index;
     for (const std::uint64_t from : {2, 3}) {
       message.from = MemberId(from);
+      reply.held_us = static_cast<std::uint32_t>(
+          sync_us_.contains(message.from) ? sync_us_[message.from] : 500);
       member(1).observer.meter().received(message);
     }
   }
@@ -381,9 +397,11 @@ TEST_F(Observers, ASlowLeaderPassesOverAMemberBehindAFullLink) {
   unanswered.to = MemberId(2);
   unanswered.body = append;
   member(1).observer.meter().sending(unanswered);
-  run_ms(1000);
-  sync_us_[MemberId(1)] = 90'000;
-  run_ms(5000);
+  for (int i = 0; i < 120; ++i) {
+    if (i == 20) sync_us_[MemberId(1)] = 90'000;
+    run_ms(50);
+    answer_heartbeat(2, base::Index());
+  }
   ASSERT_FALSE(member(1).yielded.empty());
   EXPECT_EQ(member(1).yielded.front().first, MemberId(3));
 }

@@ -148,6 +148,11 @@ class ObservedMembers {
   std::uint64_t now_us_ = 1'000'000'000;
 
  private:
+  struct Log {
+    std::uint64_t waiting = 0, syncing = 0, since_us = 0;
+  };
+  std::map<base::MemberId, Log> logs_;
+
   /// The ordinal of a write is the time at which it began.
   void write_log(Observed& one) {
     if (now_us_ % 100'000 == 0) {
@@ -155,7 +160,17 @@ class ObservedMembers {
       request.ordinal = {1, now_us_};
       one.observer.meter().logging(request);
     }
-    one.observer.meter().logged({1, now_us_ - sync_us_[one.self] / turn_us_ * turn_us_});
+    // One fsync at a time, for all writes that have waited.
+    auto& [waiting, syncing, since_us] = logs_[one.self];
+    if (now_us_ % 100'000 == 0) waiting = now_us_;
+    for (int pass = 0; pass < 2; ++pass) {
+      if (syncing == 0) {
+        syncing = std::exchange(waiting, 0);
+        since_us = now_us_;
+      }
+      if (syncing != 0 && now_us_ - since_us >= sync_us_[one.self] / turn_us_ * turn_us_)
+        one.observer.meter().logged({1, std::exchange(syncing, 0)});
+    }
   }
   bool has_turn(base::MemberId id) const {
     const auto starved = starved_us_.find(id);

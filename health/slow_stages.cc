@@ -1,0 +1,49 @@
+#include "health/slow_stages.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "health/write_cost.h"
+
+namespace health {
+
+void SlowStages::round(const std::optional<BadRound>& bad, int count) {
+  for (std::size_t i = 0; i < kStages; ++i) {
+    Record& record = records_[i];
+    const bool is_bad = bad && static_cast<std::size_t>(bad->stage) == i;
+    record.score.round(is_bad, count);
+    record.good_rounds = is_bad ? 0 : std::min(record.good_rounds + count, SlowScore::kSlowRounds);
+    if (is_bad)
+      record.evidence.insert(record.evidence.end(), static_cast<std::size_t>(count), *bad);
+    while (std::ssize(record.evidence) > SlowScore::kSlowRounds) record.evidence.pop_front();
+  }
+}
+
+void SlowStages::forget() {
+  for (Record& record : records_) {
+    if (record.score.speed() != SpeedClass::kSlow) record = {};
+  }
+}
+
+const SlowStages::Record& SlowStages::worst(std::initializer_list<Stage> stages) const {
+  const Stage stage = std::ranges::max(stages, {}, [&](Stage each) {
+    const SlowScore& score = records_[static_cast<std::size_t>(each)].score;
+    return std::pair(score.speed(), score.bad_rounds());
+  });
+  return records_[static_cast<std::size_t>(stage)];
+}
+
+std::string SlowStages::reason() const {
+  const Record& record = worst({Stage::kDisk, Stage::kNetwork, Stage::kApply, Stage::kCpu});
+  if (record.score.speed() != SpeedClass::kSlow) return "";
+  std::deque<BadRound> sorted = record.evidence;
+  std::ranges::stable_sort(sorted, {}, &BadRound::own_ms);
+  const BadRound& median = sorted[sorted.size() / 2];
+  const bool is_past = record.good_rounds == SlowScore::kSlowRounds;
+  WriteCost cost;
+  cost[median.stage] = median.own_ms;
+  return describe(cost, median.stage, is_past) + ", and " + in_ms(median.best_ms) +
+         " at the best member" + (is_past ? ", until a moment ago" : "");
+}
+
+}  // namespace health
