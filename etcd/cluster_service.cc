@@ -41,14 +41,31 @@ std::string scheme_of(const Backend& backend) {
   return backend.port.loop.credentials() == nullptr ? "http://" : "https://";
 }
 
-void tell(const Member& from, const Backend& backend, rpc::Member& to) {
+/// Where a member serves this API; empty: it does not, or has never started. One that has not
+/// answered since this process began needs an address, too, or monitors would not check it.
+std::string etcd_address_of(const Member& member, const std::vector<Member>& all,
+                            const Backend& backend) {
+  const auto known = backend.port.addresses.find(member.id);
+  if (known != backend.port.addresses.end()) return known->second;
+  if (!member.incarnation || member.client_address.empty()) return "";
+  const auto port_of = [](const std::string& address) {
+    return address.substr(address.rfind(':') + 1);
+  };
+  const auto self = std::ranges::find(all, backend.port.options.member, &Member::id);
+  const std::string& stored = member.client_address;
+  // A guessed port might be that of another member, which would pass the check in its place.
+  if (self == all.end() || port_of(self->client_address) != port_of(stored)) return stored;
+  return stored.substr(0, stored.rfind(':') + 1) + port_of(backend.port.options.address);
+}
+
+void tell(const Member& from, const std::vector<Member>& all, const Backend& backend,
+          rpc::Member& to) {
   to.set_id(from.id.value);
   if (!is_placeholder(from))
     to.set_name(from.name);  // etcdctl calls one without a name "unstarted"
   to.add_peerurls(scheme_of(backend) + from.peer_address);
-  const auto at = backend.port.addresses.find(from.id);
-  const bool served = at != backend.port.addresses.end() && !at->second.empty();
-  if (served) to.add_clienturls(scheme_of(backend) + at->second);
+  const std::string address = etcd_address_of(from, all, backend);
+  if (!address.empty()) to.add_clienturls(scheme_of(backend) + address);
   to.set_islearner(!from.voter && !(from.promote && !from.incarnation));
 }
 
@@ -72,7 +89,7 @@ kj::Promise<Answer> answer_with_members(Backend& backend, Outcome&& outcome) {
   auto asked = ask_addresses(backend, outcome.members);
   return asked.then([&backend, members = std::move(outcome.members)] {
     auto [answer, response] = answer_at<Response>(backend, backend.now());
-    for (const Member& each : members) tell(each, backend, *response->add_members());
+    for (const Member& each : members) tell(each, members, backend, *response->add_members());
     return std::move(answer);
   });
 }

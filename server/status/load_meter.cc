@@ -23,13 +23,39 @@ std::optional<std::uint64_t> idle_time() {
 
 }  // namespace
 
+std::optional<double> cpu_quota(const std::string& root, std::istream& groups) {
+  std::optional<double> lowest;
+  for (std::string line; std::getline(groups, line);) {
+    const bool is_v2 = line.starts_with("0::");
+    if (!is_v2 && line.find(":cpu,") == std::string::npos &&
+        line.find(":cpu:") == std::string::npos)
+      continue;
+    for (std::string path = line.substr(line.find(':', line.find(':') + 1) + 1) + "/";
+         path.starts_with('/');) {
+      path.resize(path.rfind('/'));
+      double quota_us = 0, period_us = 0;
+      if (is_v2) {
+        std::ifstream(root + path + "/cpu.max") >> quota_us >> period_us;
+      } else {
+        std::ifstream(root + "/cpu" + path + "/cpu.cfs_quota_us") >> quota_us;
+        std::ifstream(root + "/cpu" + path + "/cpu.cfs_period_us") >> period_us;
+      }
+      if (quota_us <= 0 || period_us <= 0) continue;
+      lowest = std::min(lowest.value_or(quota_us / period_us), quota_us / period_us);
+    }
+  }
+  return lowest;
+}
+
 std::optional<ProcessorTimes> read_processor_times(const Activities& activities) {
   const auto loop = processor_us(activities.loop), log = processor_us(activities.log);
   const auto apply = processor_us(activities.apply), door = processor_us(activities.door);
   const auto idle = idle_time();
   if (!loop || !log || !apply || !door || !idle) return std::nullopt;
   const auto processors = static_cast<std::uint32_t>(std::max(1L, ::sysconf(_SC_NPROCESSORS_ONLN)));
-  return ProcessorTimes{base::boot_us(), *loop, *log, *apply, *door, *idle, processors};
+  std::ifstream groups("/proc/self/cgroup");
+  return ProcessorTimes{base::boot_us(), *loop, *log,       *apply,
+                        *door,           *idle, processors, cpu_quota("/sys/fs/cgroup", groups)};
 }
 
 void LoadMeter::measure(const Activities& activities, std::uint64_t now_ms) {
@@ -48,9 +74,12 @@ void LoadMeter::add(const ProcessorTimes& times) {
     return static_cast<double>(times.*time - from.*time) / passed_us;
   };
   const double idle = share(&ProcessorTimes::idle_us) / times.processors;
-  work_ = std::max({share(&ProcessorTimes::loop_us), share(&ProcessorTimes::log_us),
-                    share(&ProcessorTimes::apply_us)});
-  door_ = share(&ProcessorTimes::door_us);
+  const double loop = share(&ProcessorTimes::loop_us), log = share(&ProcessorTimes::log_us);
+  const double apply = share(&ProcessorTimes::apply_us), door = share(&ProcessorTimes::door_us);
+  // All threads stop together when the quota is used up.
+  const double of_quota = times.quota ? (loop + log + apply + door) / *times.quota : 0;
+  work_ = std::max({loop, log, apply, of_quota});
+  door_ = std::max(door, door / times.quota.value_or(1));
   known_ms_ = 1 - idle > kBusyMachine ? 0 : times.now_us / 1000;
 }
 

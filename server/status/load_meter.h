@@ -5,7 +5,9 @@
 #include <atomic>
 #include <cstdint>
 #include <deque>
+#include <iosfwd>
 #include <optional>
+#include <string>
 
 #include "health/headroom.h"
 #include "server/status/activity.h"
@@ -16,9 +18,13 @@ namespace server {
 struct ProcessorTimes {
   std::uint64_t now_us = 0;  // boot-time clock
   std::uint64_t loop_us = 0, log_us = 0, apply_us = 0, door_us = 0;
-  std::uint64_t idle_us = 0;     // of all processors of the machine together
-  std::uint32_t processors = 1;  // of the machine
+  std::uint64_t idle_us = 0;         // of all processors of the machine together
+  std::uint32_t processors = 1;      // of the machine
+  std::optional<double> quota = {};  // of the cgroup, in processors
 };
+/// The lowest CPU quota of a cgroup and those above it. `root`: where cgroups are mounted.
+/// `groups`: as in /proc/self/cgroup.
+std::optional<double> cpu_quota(const std::string& root, std::istream& groups);
 /// Nothing while a thread has not started, or if the system does not tell.
 std::optional<ProcessorTimes> read_processor_times(const Activities& activities);
 

@@ -114,6 +114,14 @@ void peer_metrics(base::MetricsText& text, const Shared& shared, const NodeStatu
     text.sample("holdfast_network_peer_up", {{"peer", known_member(shared, peer.id).name}},
                 peer.link_up ? 1 : 0);
   }
+  text.family("holdfast_peer_entries_behind",
+              "At the leader: committed entries that this peer has not applied.", "gauge");
+  const raft::CoreStatus& core = status.replica.core;
+  for (const auto& peer : core.peers) {
+    if (core.role != raft::Role::kLeader || !peer.progress.applied) continue;
+    text.sample("holdfast_peer_entries_behind", {{"peer", known_member(shared, peer.id).name}},
+                number(core.commit - std::min(core.commit, peer.progress.applied)));
+  }
   text.family("holdfast_network_peer_silent_seconds", "Since anything was heard.", "gauge");
   for (const auto& [id, counters] : status.links) {
     text.sample("holdfast_network_peer_silent_seconds", {{"peer", known_member(shared, id).name}},
@@ -224,7 +232,7 @@ void answer_metrics(base::MetricsText& text, const DoorCounters& door) {
               "Calls that have ended, by their kind and the code of their answer.", "counter");
   for (std::size_t kind = 0; kind < door.answers.size(); ++kind) {
     for (std::size_t code = 0; code < door.answers[kind].size(); ++code) {
-      if (code != 0 && door.answers[kind][code] == 0) continue;
+      // Zeros, too: rate() misses what a series has counted before its first sample.
       text.sample("holdfast_door_answers_total",
                   {{"kind", std::string(kCallKinds[kind])},
                    {"code", std::string(base::traits(static_cast<base::Code>(code)).name)}},

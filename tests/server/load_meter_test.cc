@@ -3,6 +3,9 @@
 
 #include <gtest/gtest.h>
 
+#include <filesystem>
+#include <fstream>
+#include <sstream>
 #include <thread>
 
 #include "base/clock.h"
@@ -61,6 +64,22 @@ TEST(LoadMeter, ReadsTheClocksOfThreads) {
     EXPECT_GE(now->processors, 1u);
   }).join();
   EXPECT_FALSE(read_processor_times(activities)) << "the thread has ended";
+}
+
+TEST(LoadMeter, AllThreadsShareTheLowestQuotaOfTheirCgroups) {
+  const std::string root = ::testing::TempDir() + "cgroups-" + std::to_string(base::boot_us());
+  std::filesystem::create_directories(root + "/pod/member");
+  std::ofstream(root + "/pod/cpu.max") << "50000 100000\n";
+  std::ofstream(root + "/pod/member/cpu.max") << "max 100000\n";
+  std::istringstream inside("0::/pod/member\n"), outside("3:cpuset:/pod\n0::/\n");
+  ProcessorTimes times = after(10, 0.1, 0.1, 0.15, 1.5);
+  times.quota = cpu_quota(root, inside);
+  EXPECT_EQ(cpu_quota(root, outside), std::nullopt);
+  std::filesystem::remove_all(root);
+  LoadMeter meter;
+  meter.add(after(0, 0, 0, 0, 0));
+  meter.add(times);
+  EXPECT_NEAR(meter.read(1'010'000).value_or(health::ThreadLoad()).work, 0.9, 1e-3);
 }
 
 }  // namespace
