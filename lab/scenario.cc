@@ -47,6 +47,16 @@ base::Result<std::uint32_t> time_of(const std::string& word) {
   return base::parse_duration_ms(word);
 }
 
+/// The names of health/condition.h.
+bool is_condition(const std::string& word) {
+  static const Words all = words_before_comment(
+      "stuck draining quarantined no-member needs-snapshot full log-failed stalled no-leader "
+      "no-quorum catching-up apply-behind unserved clock no-agreed-time time-ahead nearly-full "
+      "exposed certificate all-slow slow suspected dead stopped moved isolated partial one-way "
+      "slow-link gray diverged states-differ");
+  return std::ranges::count(all, word) > 0;
+}
+
 class ScenarioParser {
  public:
   base::Status take(const std::string& line) {
@@ -68,6 +78,8 @@ class ScenarioParser {
   base::Result<Scenario> end() {
     if (scenario_.steps.empty()) return wrong("nothing is to happen: there is no line TIME ACT …");
     scenario_.end_ms = std::max(scenario_.end_ms, scenario_.steps.back().at_ms);
+    if (scenario_.pause_ms && scenario_.end_ms - scenario_.first_fault_ms() <= *scenario_.pause_ms)
+      return wrong("it ends before writes could pause for so long: add a later `end`");
     return std::move(scenario_);
   }
 
@@ -81,14 +93,32 @@ class ScenarioParser {
   }
 
   base::Status expect(const Words& words) {
-    const bool known = words.size() >= 3 && words[1] == "leader";
-    if (known && words[2] == "stays" && words.size() == 3) return expect(Leadership::kStays, 0);
-    if (known && words[2] == "moves" && words.size() == 5 && words[3] == "within") {
-      auto within = base::parse_duration_ms(words[4]);
-      if (!within.is_ok()) return within.status();
-      return expect(Leadership::kMoves, within.value());
+    const Words said(words.begin() + 1, words.end());
+    if (said == Words{"leader", "stays"}) return expect(Leadership::kStays, 0);
+    if (said == Words{"no", "write", "is", "lost"}) {
+      scenario_.loses_nothing = true;
+      return base::Status::ok();
     }
-    return wrong("expect: write `leader moves within TIME` or `leader stays`");
+    const bool moves = said == Words{"leader", "moves", "within", words.back()};
+    const bool pauses = said == Words{"writes", "pause", "at", "most", words.back()};
+    if (!moves && !pauses && (said.size() != 3 || said[1] != "within")) {
+      return wrong(
+          "expect: write `leader moves within TIME` or `leader stays`, `CONDITION within TIME`, "
+          "`healthy within TIME`, `writes pause at most TIME`, or `no write is lost`");
+    }
+    const auto ms = base::parse_duration_ms(words.back());
+    if (!ms.is_ok()) return ms.status();
+    if (moves) return expect(Leadership::kMoves, ms.value());
+    if (pauses || said[0] == "healthy") {
+      auto& limit_ms = pauses ? scenario_.pause_ms : scenario_.healthy_ms;
+      limit_ms = std::min(limit_ms.value_or(ms.value()), ms.value());
+      return base::Status::ok();
+    }
+    if (!is_condition(said[0]))
+      return wrong("expect: " + said[0] + " is no condition; docs/reference.md lists them");
+    std::uint32_t& within_ms = scenario_.conditions_ms.emplace(said[0], ms.value()).first->second;
+    within_ms = std::min(within_ms, ms.value());
+    return base::Status::ok();
   }
 
   /// Each expectation must hold, so of two times the shorter one counts.
@@ -128,6 +158,19 @@ class ScenarioParser {
 
 bool Scenario::fits(std::size_t size) const {
   return nodes.empty() || std::find(nodes.begin(), nodes.end(), size) != nodes.end();
+}
+
+std::uint32_t Scenario::first_fault_ms() const {
+  const auto fault =
+      std::ranges::find_if(steps, [](const Step& step) { return step.order.clients() == 0; });
+  return (fault == steps.end() ? steps.front() : *fault).at_ms;
+}
+
+std::uint64_t Scenario::watched_ms() const {
+  std::uint64_t until_ms = std::uint64_t{steps.back().at_ms} + healthy_ms.value_or(0);
+  for (const auto& [condition, ms] : conditions_ms)
+    until_ms = std::max(until_ms, std::uint64_t{first_fault_ms()} + ms);
+  return std::max<std::uint64_t>(until_ms, end_ms);
 }
 
 std::uint32_t Scenario::lasts_ms() const {

@@ -8,9 +8,15 @@
 //   3.5s   heal
 //   5s     end                                  when it is over; default: with the last step
 //   expect leader moves within 900ms            or: expect leader stays
+//   expect stalled within 1s                    any condition
+//   expect writes pause at most 1500ms
+//   expect healthy within 8s                    counted from the last step
+//   expect no write is lost
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,7 +30,7 @@ struct Step {
   Order order;
 };
 
-/// What must become of the leadership. The time for kMoves counts from the first step.
+/// What must become of the leadership. The time for kMoves counts from the first fault.
 enum class Leadership : std::uint8_t { kUnsaid, kMoves, kStays };
 
 /// Invariants: there is at least one step; steps are in the order of their times; end_ms is not
@@ -35,7 +41,15 @@ struct Scenario {
   std::vector<Step> steps;
   std::uint32_t end_ms = 0;
   Leadership leadership = Leadership::kUnsaid;
-  std::uint32_t within_ms = 0;  // for kMoves
+  std::uint32_t within_ms = 0;                         // for kMoves
+  std::map<std::string, std::uint32_t> conditions_ms;  // within which each must stand
+  std::optional<std::uint32_t> pause_ms, healthy_ms;
+  bool loses_nothing = false;
+
+  /// When the first step is taken that does not only change the load; without one, the first step.
+  std::uint32_t first_fault_ms() const;
+  /// Until when a player has to watch: the end, or the last deadline of an expectation.
+  std::uint64_t watched_ms() const;
   bool fits(std::size_t size) const;
   /// How long the trouble lasts: from the first step to the first `heal` after it, or else to the
   /// end.

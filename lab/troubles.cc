@@ -53,6 +53,10 @@ base::Result<std::string> Troubles::carry_out(const Order& said) {
 }
 
 base::Status Troubles::begin(const Order& order, const Aim& aim) {
+  if (order.act->is("wipe") && aim.victims.size() == aim.names.size())
+    return {
+        base::Code::kInvalidArgument,
+        "no member would keep the data: wipe one at a time, or begin anew with `down` and `up`"};
   // Each member gets an act of its own, so that it can be healed alone.
   const bool is_shared = order.act->reach == Reach::kCluster || order.act->reach == Reach::kGroups;
   for (const std::size_t i : aim.victims) {

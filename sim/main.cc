@@ -9,6 +9,7 @@
 #include <CLI/CLI.hpp>
 
 #include "sim/campaign.h"
+#include "sim/diagnosis_table.h"
 #include "sim/scenario_table.h"
 
 namespace {
@@ -58,9 +59,7 @@ int main(int argc, char** argv) {
   std::string faults;
   std::string worlds;
   std::vector<std::string> scenarios;
-  bool shorter = false;
-  bool shrinks = false;
-  bool whole_only = false;
+  bool shorter = false, shrinks = false, whole_only = false, diagnoses = false;
   auto* one = app.add_option("--seed", seed, "One seed");
   auto* many = app.add_option("--seeds", seeds, "Seeds A..B, both included (1..200)");
   one->excludes(many);
@@ -91,6 +90,9 @@ int main(int argc, char** argv) {
   app.add_flag("--each", options.each, "Prints a line for each seed, with the hash of its trace");
   app.add_flag("--print-coverage", options.coverage,
                "Prints at the end how often each thing happened");
+  app.add_flag("--diagnoses", diagnoses, "Checks each diagnosis against the injected faults")
+      ->excludes("--scenario", "--short", "--worlds", "--resume", "--only-faults", "--shrink",
+                 "--each", "--print-coverage");
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
@@ -108,6 +110,7 @@ int main(int argc, char** argv) {
   if (!faults.empty() && !parse_faults(faults, options)) {
     return usage("--only-faults", "numbers with commas between them, or none", faults);
   }
+  if (diagnoses) return sim::run_diagnoses(options);
   if (shrinks) return sim::shrink_seed(options, seed);
   std::signal(SIGABRT, print_last_words);
   if (!scenarios.empty()) return sim::run_scenarios(scenarios, options);

@@ -388,6 +388,16 @@ void Node::finish(std::uint64_t request, server::RequestOutcome outcome) {
   process_->finished.emplace_back(request, std::move(outcome));
 }
 
+std::vector<health::Condition> Node::conditions() const {
+  if (!running() || paused_ || process_->observation == nullptr) return {};
+  return process_->observation->observer().conditions();
+}
+
+std::optional<server::ObserverReport> Node::health_report() const {
+  if (!running() || paused_ || process_->observation == nullptr) return std::nullopt;
+  return process_->observation->observer().report(boot_us());
+}
+
 void Node::condition_changed(const health::Condition& condition, bool stands) {
   Journal& journal = *surroundings_.journal;
   const std::string kind(health::name_of(condition.kind));

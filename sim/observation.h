@@ -44,6 +44,7 @@ class Observation : private server::ObserverPort {
     return observer_.patience_ms();
   }
   server::WriteMeter& meter() { return observer_.meter(); }
+  const server::Observer& observer() const { return observer_; }
 
  private:
   void send_rows(base::MemberId to, const std::string& rows) override {

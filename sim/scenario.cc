@@ -28,7 +28,7 @@ class Run {
     for (int i = 0; i < 200 && !simulation_.cluster().leader(); ++i) {
       simulation_.run_until(simulation_.now() + kTick);
     }
-    const Time begin = simulation_.now();
+    const Time begin = begin_ = simulation_.now();
     for (const lab::Step& step : scenario_.steps) {
       watch_until(begin + step.at_ms * kMillisecond);
       if (!leader_) {
@@ -40,17 +40,29 @@ class Run {
         start_ = simulation_.now();
         end_ = start_ + scenario_.lasts_ms() * kMillisecond;
       }
+      if (run_.observed.leader.empty() && step.at_ms == scenario_.first_fault_ms()) {
+        reign_ = reign();
+        run_.observed.leader = reign_.first;
+      }
       const base::Status taken = steps_.take(step.order);
       CHECK(taken.is_ok(), taken.to_string());
+      observe(step.at_ms);
     }
     watch_until(std::max(end_, begin + scenario_.end_ms * kMillisecond));
-    run_.led_at_end = simulation_.cluster().leader().has_value();
+    observe(scenario_.end_ms);
+    run_.observed.pause_ms =
+        longest_gap(simulation_.history(), begin + scenario_.first_fault_ms() * kMillisecond,
+                    begin + scenario_.end_ms * kMillisecond) /
+        kMillisecond;
+    // As in a playground, the load ends, and one client goes on.
+    if (scenario_.watched_ms() > scenario_.end_ms) simulation_.set_clients(1);
+    watch_until(begin + scenario_.watched_ms() * kMillisecond);
     run_.gap_ms =
         static_cast<std::int64_t>(longest_gap(simulation_.history(), start_, end_) / kMillisecond);
     steps_.heal_all();
     simulation_.run_until(simulation_.now() + kSecond);
     simulation_.finish();
-    run_.wrong = simulation_.journal().violation().value_or("");
+    run_.wrong = run_.observed.lost = simulation_.journal().violation().value_or("");
     for (const auto& [what, count] : simulation_.journal().counts()) {
       constexpr std::string_view kCondition = "condition ";
       if (what.starts_with(kCondition)) run_.conditions[what.substr(kCondition.size())] = count;
@@ -67,9 +79,34 @@ class Run {
   std::int64_t since_start() {
     return static_cast<std::int64_t>((simulation_.now() - start_) / kMillisecond);
   }
+  /// The leader that can answer reads, and its term.
+  std::pair<std::string, base::Term> reign() {
+    const auto leader = simulation_.cluster().leader();
+    if (!leader) return {};
+    const raft::CoreSummary core = simulation_.cluster().node(*leader).summary();
+    if (!core.can_read && !run_.observed.leader.empty() && core.term != reign_.second) return {};
+    return {"n" + std::to_string(*leader + 1), core.term};
+  }
+  void observe(std::uint64_t at_ms) {
+    lab::Observed& observed = run_.observed;
+    if (observed.leader.empty()) return;
+    if (const auto now = reign(); std::exchange(reign_, now) != now)
+      observed.changes.push_back({at_ms, now.first});
+    bool healthy = !reign_.first.empty();
+    for (const auto& node : simulation_.cluster().nodes()) {
+      const auto conditions = node->conditions();
+      healthy = healthy && node->running() && !node->paused() && conditions.empty();
+      for (const health::Condition& each : conditions)
+        observed.found_ms.emplace(name_of(each.kind), at_ms);
+    }
+    observed.note_health(scenario_, at_ms, healthy);
+  }
   void watch_until(Time time) {
     while (simulation_.now() + kTick <= time && !simulation_.journal().violation()) {
+      // Time passes only by events, and a cluster that is down has few.
+      simulation_.queue().after(kTick, [] {});
       simulation_.run_until(simulation_.now() + kTick);
+      observe((simulation_.now() - begin_) / kMillisecond);
       if (!leader_ || run_.leader_ms >= 0 || simulation_.now() > end_) continue;
       const auto now = simulation_.cluster().leader();
       if (now && now != leader_ && simulation_.cluster().node(*now).summary().can_read) {
@@ -83,6 +120,8 @@ class Run {
   Steps steps_;
   ScenarioRun run_;
   std::optional<std::size_t> leader_;  // who led when the first step was taken
+  std::pair<std::string, base::Term> reign_;
+  Time begin_ = 0;  // of the clock of the steps
   Time start_ = 0;
   Time end_ = 0;
 };

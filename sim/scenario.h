@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "lab/scenario.h"
+#include "lab/expectations.h"
 #include "sim/simulation.h"
 
 namespace sim {
@@ -19,11 +19,11 @@ struct ScenarioRun {
   std::int64_t detected_ms = -1;
   /// Until another leader could answer reads; -1 also if the leader stayed.
   std::int64_t leader_ms = -1;
-  bool led_at_end = false;    // whether anybody still led when the scenario was over
   std::int64_t gap_ms = 0;    // the longest time without an acknowledged write
   std::uint64_t changes = 0;  // how often a member became leader
   std::map<std::string, std::uint64_t> conditions;  // how often each kind was found
   std::string wrong;                                // the first violation; empty: none
+  lab::Observed observed;
 };
 
 /// The first fault of the scenario that the simulator cannot inject, by its name in the file;

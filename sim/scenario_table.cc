@@ -8,7 +8,6 @@
 namespace sim {
 namespace {
 
-using lab::Leadership;
 using lab::Scenario;
 
 std::string spread(std::vector<std::int64_t> values) {
@@ -49,18 +48,14 @@ std::size_t run_row(const std::string& name, const Scenario& scenario, std::size
 
 std::string unmet(const Scenario& scenario, const ScenarioRun& run) {
   if (!run.wrong.empty()) return run.wrong;
-  const std::string after = std::to_string(run.leader_ms) + " ms";
-  if (scenario.leadership == Leadership::kStays && run.leader_ms >= 0)
-    return "another leads after " + after;
-  if (scenario.leadership == Leadership::kStays && !run.led_at_end) return "nobody leads any more";
-  if (scenario.leadership != Leadership::kMoves) return "";
-  if (run.leader_ms < 0) return "nobody else leads";
-  if (run.leader_ms > scenario.within_ms) return "another leads only after " + after;
+  for (const lab::Expectation& each : lab::judge(scenario, run.observed)) {
+    if (!each.met) return "expected: " + each.expected + ": no: " + each.seen;
+  }
   return "";
 }
 
 int run_scenarios(const std::vector<std::string>& paths, const CampaignOptions& options) {
-  std::size_t failed = 0;
+  std::size_t failed = 0, played = 0;
   for (const std::string& path : paths) {
     const auto scenario = lab::read_scenario(path);
     if (!scenario.is_ok()) {
@@ -75,11 +70,17 @@ int run_scenarios(const std::vector<std::string>& paths, const CampaignOptions& 
     }
     for (const std::size_t nodes : {std::size_t{3}, std::size_t{5}}) {
       const bool wanted = options.nodes == 0 || options.nodes == nodes;
-      if (wanted && scenario.value().fits(nodes))
-        failed += run_row(name, scenario.value(), nodes, options);
+      if (!wanted || !scenario.value().fits(nodes)) continue;
+      ++played;
+      failed += run_row(name, scenario.value(), nodes, options);
     }
   }
-  return failed == 0 ? 0 : 1;
+  if (played == 0)
+    std::fputs(
+        "holdfast-sim: none of these scenarios could be played: check --nodes, or use `holdfast "
+        "playground run`\n",
+        stderr);
+  return failed == 0 && played > 0 ? 0 : 1;
 }
 
 }  // namespace sim

@@ -64,14 +64,27 @@ TEST(ScenariosThatAreNotSimulated, AreThoseWithoutACounterpart) {
   EXPECT_EQ(left_out, (std::vector<std::string>{"log-lines-blocked", "names-do-not-resolve"}));
 }
 
-TEST(ALeaderThatMustStay, LeadsUntilTheEnd) {
-  Scenario what;
-  what.leadership = lab::Leadership::kStays;
-  ScenarioRun run;
-  run.led_at_end = true;
-  EXPECT_EQ(unmet(what, run), "");
-  run.led_at_end = false;
-  EXPECT_EQ(unmet(what, run), "nobody leads any more");
+TEST(AnExpectation, FailsIfTheClusterDoesNotMeetIt) {
+  for (const char* text : {"500ms kill all\nexpect leader stays",
+                           "500ms kill follower\n1s heal\n2s kill leader\nexpect leader stays",
+                           "500ms pause leader\nexpect writes pause at most 100ms",
+                           "500ms hang-disk follower\nexpect healthy within 2s",
+                           "500ms hang-disk follower\nexpect dead within 2s"}) {
+    const Scenario what = lab::parse_scenario(std::string(text) + "\n3s end").value();
+    const std::string why = unmet(what, run_scenario(what, 3, 1, {.clients = 2}));
+    EXPECT_TRUE(why.starts_with("expected: ")) << text << ": " << why;
+  }
+}
+
+TEST(AnExpectation, MayNameEachCondition) {
+  for (int kind = 0; kind <= static_cast<int>(health::ConditionKind::kStatesDiffer); ++kind) {
+    const std::string name(health::name_of(static_cast<health::ConditionKind>(kind)));
+    EXPECT_TRUE(lab::parse_scenario("1s heal\nexpect " + name + " within 1s").is_ok()) << name;
+  }
+}
+
+TEST(ScenariosThatAreNotSimulated, DoNotPassAlone) {
+  EXPECT_EQ(run_scenarios({HOLDFAST_SCENARIOS "/log-lines-blocked.scenario"}, {}), 1);
 }
 
 // ---- Each reaction, switched off ----
@@ -87,7 +100,9 @@ void no_step_down_nor_withdrawal(Options& options) {
 /// Checks that the cluster meets the scenario, and that it does not with `without`, which switches
 /// a reaction off.
 void needs(const std::string& name, void (*without)(Options& options)) {
-  const Scenario what = scenario(name);
+  Scenario what = scenario(name);
+  what.conditions_ms.clear();  // without observers these fail anyway
+  what.healthy_ms.reset();
   EXPECT_EQ(unmet(what, run_scenario(what, 3, 1, {.clients = kClients})), "") << name;
   EXPECT_NE(unmet(what, run_scenario(what, 3, 1, {.clients = kClients, .tune = without})), "")
       << name << " needs no reaction";

@@ -116,7 +116,7 @@ const std::vector<Layer> kLayers = {
       "server/replica", "server/detector", "server/status", "server/threads", "server/pipeline",
       "server/offline", "client", "lab", "jepsen/history", "jepsen/check"},
      {"CLI/"}},
-    {"page", "", {"base", "raft", "lab", "sim"}, {"kj/", "nlohmann/"}},
+    {"page", "", {"base", "health", "raft", "lab", "sim"}, {"kj/", "nlohmann/"}},
     {"tests", "", {"*"}, {"*"}},
 };
 

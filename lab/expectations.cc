@@ -1,0 +1,97 @@
+#include "lab/expectations.h"
+
+#include <algorithm>
+
+namespace lab {
+namespace {
+
+std::string ms_text(std::uint64_t ms) {
+  return std::to_string(ms) + " ms";
+}
+
+std::uint64_t ms_from(std::uint64_t from_ms, std::uint64_t at_ms) {
+  return at_ms - std::min(at_ms, from_ms);
+}
+
+/// Whether all that was done up to then has been healed.
+bool is_healed_at(const Scenario& scenario, std::uint64_t at_ms) {
+  bool healed = false;
+  std::vector<std::string> broken;  // as the steps name them
+  for (const Step& step : scenario.steps) {
+    const bool heals = step.order.act->is("heal");
+    if (step.at_ms + std::uint64_t{heals} > at_ms) break;
+    if (step.order.clients() != 0 || step.order.act->is("resume")) continue;
+    const std::string node = step.order.value("NODE");
+    if (!heals) {
+      broken.push_back(node);
+    } else if (node.starts_with("broken") && !broken.empty()) {
+      broken.erase(broken.begin());
+    } else {
+      std::erase_if(broken, [&](const std::string& each) { return node == "all" || node == each; });
+    }
+    healed = broken.empty();
+  }
+  return healed;
+}
+
+Expectation judge_leader(const Scenario& scenario, const Observed& observed) {
+  const bool stays = scenario.leadership == Leadership::kStays;
+  Expectation result{stays ? "leader stays" : "leader moves within " + ms_text(scenario.within_ms),
+                     stays, observed.leader + " stayed"};
+  if (observed.leader.empty()) return {result.expected, false, "nobody led before the fault"};
+  for (const auto& [at_ms, leader] : observed.changes) {
+    if (at_ms > scenario.end_ms || (stays && !result.met && is_healed_at(scenario, at_ms))) break;
+    const std::uint64_t after_ms = ms_from(scenario.first_fault_ms(), at_ms);
+    result.seen = (leader.empty() ? "nobody" : leader) +
+                  (leader == observed.leader ? " was elected again" : " led") + " after " +
+                  ms_text(after_ms);
+    if (is_healed_at(scenario, at_ms)) {
+      result.seen += ", when no fault was in force";
+    } else if (stays || (!leader.empty() && leader != observed.leader)) {
+      result.met = !stays && after_ms <= scenario.within_ms;
+      if (!leader.empty()) break;
+    }
+  }
+  return result;
+}
+
+Expectation judge_time(const std::string& what, std::uint32_t within_ms, std::uint64_t from_ms,
+                       std::optional<std::uint64_t> at_ms) {
+  const std::string expected = what + " within " + ms_text(within_ms);
+  if (!at_ms) return {expected, false, "not by then"};
+  const std::uint64_t after_ms = ms_from(from_ms, *at_ms);
+  return {expected, after_ms <= within_ms, "after " + ms_text(after_ms)};
+}
+
+}  // namespace
+
+void Observed::note_health(const Scenario& scenario, std::uint64_t at_ms, bool healthy) {
+  if (at_ms > scenario.watched_ms()) return;
+  healthy_ms = healthy ? std::optional(healthy_ms.value_or(at_ms)) : std::nullopt;
+}
+
+std::vector<Expectation> judge(const Scenario& scenario, const Observed& observed) {
+  std::vector<Expectation> all;
+  if (scenario.leadership != Leadership::kUnsaid) all.push_back(judge_leader(scenario, observed));
+  for (const auto& [condition, within_ms] : scenario.conditions_ms) {
+    const auto found = observed.found_ms.find(condition);
+    all.push_back(
+        judge_time(condition, within_ms, scenario.first_fault_ms(),
+                   found == observed.found_ms.end() ? std::nullopt : std::optional(found->second)));
+  }
+  if (scenario.pause_ms) {
+    all.push_back({"writes pause at most " + ms_text(*scenario.pause_ms),
+                   observed.pause_ms <= *scenario.pause_ms,
+                   "they paused for " + ms_text(observed.pause_ms)});
+  }
+  if (scenario.healthy_ms)
+    all.push_back(judge_time("healthy", *scenario.healthy_ms, scenario.steps.back().at_ms,
+                             observed.healthy_ms));
+  if (scenario.loses_nothing) {
+    all.push_back({"no write is lost", observed.lost.empty(),
+                   observed.lost.empty() ? "all were read back" : observed.lost});
+  }
+  return all;
+}
+
+}  // namespace lab

@@ -1,0 +1,43 @@
+// Judges the `expect` lines of a scenario by what a player has seen. The playground and the
+// simulator share it. Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "lab/scenario.h"
+
+namespace lab {
+
+/// Times are milliseconds on the clock of the steps.
+struct Observed {
+  struct LeaderChange {
+    std::uint64_t at_ms = 0;
+    std::string leader;  // empty: nobody leads
+  };
+  std::string leader;                 // at the first fault
+  std::vector<LeaderChange> changes;  // since then, the oldest first
+  std::uint64_t pause_ms =
+      0;             // the longest time without an acknowledged write, since the first fault
+  std::string lost;  // why it is not sure that all acknowledged writes are there
+  std::map<std::string, std::uint64_t>
+      found_ms;  // when each condition first stood, since the first fault
+  std::optional<std::uint64_t> healthy_ms;  // since when, at the deadline of `expect healthy`
+
+  /// To be called again and again, up to Scenario::watched_ms().
+  void note_health(const Scenario& scenario, std::uint64_t at_ms, bool healthy);
+};
+
+struct Expectation {
+  std::string expected;  // "leader stays"
+  bool met = false;
+  std::string seen;  // "n2 led after 640 ms"
+};
+
+/// One for each expectation. The steps must have the times at which they were really taken.
+std::vector<Expectation> judge(const Scenario& scenario, const Observed& observed);
+
+}  // namespace lab

@@ -1,0 +1,236 @@
+#include "sim/diagnosis.h"
+
+#include <algorithm>
+#include <array>
+#include <cstdio>
+#include <map>
+#include <tuple>
+
+#include "base/check.h"
+#include "sim/steps.h"
+#include "storage/codec.h"
+
+namespace sim {
+namespace {
+
+constexpr Time kSampleEvery = 100 * kMillisecond;
+/// An idle cluster has one write a second to go by. A slow world adds so many of its writes.
+constexpr Time kNamedUnderLoad = 3 * kSecond, kNamedWhenIdle = 7 * kSecond, kClear = 8 * kSecond;
+constexpr Time kWritesToJudge = 10;
+/// Beyond this round trip, members need a higher election timeout (docs/failures.md).
+constexpr Time kLongestTrip = 500 * kMillisecond;
+
+struct Recipe {
+  std::string_view kind;   // as the checker calls it
+  std::string_view order;  // with @ for each member; the strength and its unit follow
+  std::uint64_t low = 0, high = 0;
+  std::string_view unit = {};
+};
+constexpr auto kRecipes = std::to_array<Recipe>({
+    {"kill", "kill @"},
+    {"pause", "pause @"},
+    {"starve", "starve @ --share ", 2, 60},
+    {"skew-clock", "skew-clock @ --by ", 2, 4000, "s"},
+    {"skew-clock", "skew-clock @ --by -", 2, 4000, "s"},
+    {"hang-disk", "hang-disk @"},
+    {"slow-disk", "slow-disk @ --delay ", 5, 1000, "ms"},
+    {"fill-disk", "fill-disk @"},
+    {"stall-apply", "stall @ --thread apply"},
+    {"slow-apply", "fault @ slow-apply delay=", 5, 400, "ms"},
+    {"isolate", "isolate @"},
+    {"one-way-out", "one-way-out @"},
+    {"one-way-in", "one-way-in @"},
+    {"cut", "cut @ @"},
+    {"slow-link", "slow-link @ --delay ", 3, 250, "ms"},
+    {"slow-link", "slow-link @ @ --delay ", 10, 250, "ms"},
+    {"narrow-link", "narrow-link @ --rate ", 50, 1000, "kB/s"},
+    {"lossy", "lossy @ --loss ", 2, 30, "%"},
+});
+
+/// Small values are as likely as large ones, by their ratio.
+std::uint64_t draw_strength(base::Random& random, std::uint64_t low, std::uint64_t high) {
+  std::vector<std::uint64_t> octaves{low};
+  while (2 * octaves.back() < high) octaves.push_back(2 * octaves.back());
+  const std::uint64_t from = octaves[random.below(octaves.size())];
+  return random.between(from, std::min(2 * from, high));
+}
+
+Options equal_world(base::Random& random, std::size_t nodes) {
+  Options options;
+  options.nodes = nodes;
+  options.clients = std::array<std::size_t, 3>{0, 2, 8}[random.below(3)];
+  options.holders = options.watchers = options.writers = options.readers = 0;
+  options.look_into_disks = false;
+  options.chunk_bytes = 64 << 10;
+  if (random.chance(2)) return options;
+  options.slowest = draw_worlds(random, 1, 1).front().front();
+  options.worlds = {World(nodes, options.slowest)};
+  options.client_timeout.low += 2 * options.write_time();
+  options.client_timeout.high += 4 * options.write_time();
+  return options;
+}
+
+class DiagnosisRun {
+ public:
+  DiagnosisRun(std::uint64_t seed, std::size_t nodes, bool trace)
+      : random_(seed ^ 0x646961676e6f7365u),
+        options_(equal_world(random_, nodes)),
+        simulation_(seed, options_),
+        steps_(simulation_) {
+    if (trace)
+      simulation_.journal().print_to([](const std::string& line) { std::puts(line.c_str()); });
+    result_.run.members = nodes;
+    result_.about =
+        std::to_string(nodes) + " members, " + std::to_string(options_.clients) + " clients, " +
+        (options_.worlds.empty() ? "the fast world" : to_string(World{options_.slowest}));
+    note_background();
+  }
+
+  DiagnosisSeed run() {
+    const Time slack = kWritesToJudge * options_.write_time();
+    simulation_.start();
+    probe();
+    simulation_.run_until(4 * kSecond + slack);
+    watch(2 * kSecond);
+    const std::uint64_t faults = random_.chance(10) ? 0 : random_.chance(3) ? 2 : 1;
+    for (std::uint64_t i = 0; i < faults; ++i) {
+      watch(random_.below(2 * kSecond));
+      inject(kRecipes[random_.below(kRecipes.size())]);
+    }
+    const Time named =
+        (options_.clients == 0 ? kNamedWhenIdle : kNamedUnderLoad) + slack + 3 * delays_;
+    watch(named + random_.between(kSecond, 4 * kSecond));
+    steps_.heal_all();
+    if (random_.chance(3)) {
+      simulation_.set_clients(0);
+      result_.about += "; the load ends";
+    }
+    result_.about += "; heal at " + std::to_string(now_ms());
+    for (jepsen::InjectedFault& fault : result_.run.faults) fault.until_ms = now_ms();
+    const Time clear = (result_.run.has_narrow_links ? 2 : 1) * kClear + slack;
+    watch(clear + 2 * kSecond);
+    result_.run.named_within_ms = named / kMillisecond;
+    result_.run.clear_within_ms = clear / kMillisecond;
+    result_.violations = jepsen::check_diagnoses(result_.run);
+    if (const auto& other = simulation_.journal().violation()) result_.violations = {*other};
+    return std::move(result_);
+  }
+
+ private:
+  using Key = std::tuple<std::size_t, std::string, base::MemberId, base::MemberId>;
+
+  static std::string name(std::size_t number) { return "n" + std::to_string(number + 1); }
+  std::uint64_t now_ms() const { return simulation_.now() / kMillisecond; }
+
+  /// `all-slow` names the largest of four stages that take 100 ms together.
+  void note_background() {
+    constexpr Time kShare = 25 * kMillisecond;
+    const Speeds& speeds = options_.slowest;
+    result_.run.has_narrow_links = speeds.transmission(500'000) >= kSecond;  // 4 Mbit/s
+    // Each leader finds its own links narrowest, and a transfer is the trial of that.
+    if (speeds.transmission(options_.max_value_bytes) >= kMillisecond)
+      result_.run.background.insert("no-leader");
+    if (2 * speeds.fsync >= kShare) result_.run.background.insert("all-slow/disk");
+    if (speeds.round_trip + speeds.transmission(options_.clients * options_.max_value_bytes) >=
+        kShare)
+      result_.run.background.insert("all-slow/network");
+  }
+
+  /// As in the server, a leader writes once a second.
+  void probe() {
+    if (const auto leader = simulation_.cluster().leader()) {
+      simulation_.cluster().node(*leader).write(storage::encode(kv::Tick{}), [](const auto&) {},
+                                                {});
+    }
+    simulation_.queue().after(random_.between(800, 1200) * kMillisecond, [this] { probe(); });
+  }
+
+  /// Whether the manual promises that a fault of this strength is named.
+  bool is_above_threshold(const jepsen::InjectedFault& fault, std::uint64_t strength) const {
+    const Time write =
+        options_.write_time() + 2 * options_.sync_delay.high + 2 * options_.link_delay.high;
+    const Time delay = strength * kMillisecond;
+    if (fault.kind == "slow-link" && !fault.other.empty())
+      return 2 * delay > 20 * kMillisecond + 8 * options_.slowest.round_trip;
+    if (fault.kind.starts_with("slow-")) return delay > write;
+    if (fault.kind == "starve") return (80 - strength) * kMillisecond > 2 * write;
+    // Loss and bandwidth show only in what is sent.
+    if (fault.kind == "lossy")
+      return strength >= 15 && options_.clients > 0 && write < 10 * kMillisecond;
+    return fault.kind != "narrow-link";
+  }
+
+  void inject(const Recipe& recipe) {
+    const std::size_t nodes = options_.nodes;
+    const auto leader = simulation_.cluster().leader();
+    const std::size_t victim = leader && random_.chance(3) ? *leader : random_.below(nodes);
+    jepsen::InjectedFault fault{std::string(recipe.kind), name(victim), "", now_ms()};
+    std::string text(recipe.order);
+    text.replace(text.find('@'), 1, fault.member);
+    if (const std::size_t at = text.find('@'); at != std::string::npos) {
+      fault.other = name((victim + random_.between(1, nodes - 1)) % nodes);
+      text.replace(at, 1, fault.other);
+    }
+    if (recipe.high != 0) {
+      std::uint64_t strength = draw_strength(random_, recipe.low, recipe.high);
+      if (fault.kind == "slow-link")
+        strength =
+            std::min(strength, (kLongestTrip - options_.slowest.round_trip) / 2 / kMillisecond);
+      if (recipe.unit == "ms") delays_ += strength * kMillisecond;
+      fault.above_threshold = is_above_threshold(fault, strength);
+      text += std::to_string(strength) + std::string(recipe.unit);
+    }
+    // The limit of a stall follows the last writes. A new process has had none, and one that ends
+    // during a pause seems fast.
+    if ((fault.kind == "pause" || fault.kind == "kill") &&
+        options_.slowest.fsync >= 300 * kMillisecond)
+      result_.run.background.insert("stalled/disk");
+    const auto order = lab::parse_order(text);
+    const base::Status taken = order.is_ok() ? steps_.take(order.value()) : order.status();
+    CHECK(taken.is_ok(), taken.to_string());
+    result_.about +=
+        "; " + text + (victim == leader ? " (the leader)" : "") + " at " + std::to_string(now_ms());
+    result_.run.faults.push_back(std::move(fault));
+  }
+
+  void watch(Time duration) {
+    for (Time at = simulation_.now(), end = at + duration; at < end;) {
+      at = std::min(end, at + kSampleEvery);
+      simulation_.run_until(at);
+      const auto before = std::exchange(listed_, {});
+      for (std::size_t i = 0; i < options_.nodes; ++i) sample(i, before);
+    }
+  }
+
+  void sample(std::size_t observer, const std::map<Key, std::size_t>& before) {
+    std::vector<jepsen::Diagnosis>& all = result_.run.diagnoses;
+    for (const health::Condition& each : simulation_.cluster().node(observer).conditions()) {
+      const std::string cause = jepsen::cause_of(health::name_of(each.kind), each.reason);
+      const Key key{observer, cause, each.subject, each.other};
+      const auto known = before.find(key);
+      if (known == before.end()) {
+        all.push_back({name(observer), cause, name(number_of(each.subject)),
+                       each.other ? name(number_of(each.other)) : "", now_ms(), 0, each.reason});
+      }
+      const std::size_t place = listed_[key] =
+          known == before.end() ? all.size() - 1 : known->second;
+      all[place].until_ms = now_ms();
+    }
+  }
+
+  base::Random random_;
+  const Options options_;
+  Simulation simulation_;
+  Steps steps_;
+  DiagnosisSeed result_;
+  Time delays_ = 0;                    // that faults add to a stage
+  std::map<Key, std::size_t> listed_;  // in the last sample, with their places in the diagnoses
+};
+
+}  // namespace
+
+DiagnosisSeed run_diagnosis(std::uint64_t seed, std::size_t nodes, bool trace) {
+  return DiagnosisRun(seed, nodes, trace).run();
+}
+
+}  // namespace sim

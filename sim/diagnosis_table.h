@@ -1,0 +1,12 @@
+// `holdfast-sim --diagnoses`: runs many seeds of diagnosis.h, and prints what was injected against
+// what was diagnosed. Starts threads of its own.
+#pragma once
+
+#include "sim/campaign.h"
+
+namespace sim {
+
+/// Returns the exit code: 1 if a seed has failed, otherwise 0.
+int run_diagnoses(const CampaignOptions& options);
+
+}  // namespace sim
