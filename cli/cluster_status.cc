@@ -9,6 +9,7 @@
 #include "base/duration.h"
 #include "base/natural_order.h"
 #include "base/text.h"
+#include "cli/broken_links.h"
 #include "cli/faults.h"
 #include "cli/print.h"
 #include "cli/upgrade_status.h"
@@ -134,6 +135,36 @@ const Condition* worst_of(const std::vector<FoundCondition>& all, const std::str
   return worst;
 }
 
+/// Its peers cannot tell a member that they do not hear from a dead one. A client can.
+Condition of_one_that_answers(Condition condition) {
+  if (condition.kind != "dead") return condition;
+  condition.kind = "unheard";
+  condition.reason = "it answers clients, but " + condition.reason;
+  return condition;
+}
+
+/// Whether this process is no member, but has more of the cluster's history than its leader. A
+/// member that was removed has less.
+bool is_ahead_outside(const ClusterStatus& cluster, const MemberRow& row) {
+  const auto leader = std::ranges::find_if(cluster.members, &MemberRow::leader);
+  if (row.belongs || !row.reachable || leader == cluster.members.end()) return false;
+  const MemberStatus &its = row.status, &led = leader->status;
+  return its.header.cluster == led.header.cluster &&
+         its.header.generation == led.header.generation && its.leader != led.header.member &&
+         ((its.header.revision > led.header.revision && its.header.applied <= led.header.applied) ||
+          its.commit > led.last);
+}
+
+std::string lost_writes_of(const ClusterStatus& cluster) {
+  std::vector<std::string> names;
+  for (const MemberRow& row : cluster.members) {
+    if (is_ahead_outside(cluster, row)) names.push_back(row.name);
+  }
+  if (names.empty()) return "";
+  return "the members lack writes that are committed at " + base::list_of_names(names) +
+         ". If they began anew with empty data directories, stop them, and see `holdfast recover`";
+}
+
 /// Whether the leader refuses whatever stores something. Others may have room and take its place
 /// soon, but until then nobody can write.
 bool refuses_writes(const MemberStatus& leader) {
@@ -216,17 +247,23 @@ std::string silence_of(const ClusterStatus& cluster, const std::string& name) {
 std::vector<std::string> wrong_of(const ClusterStatus& cluster) {
   std::vector<std::string> wrong;
   std::set<std::string> answering;
+  const auto sides = partition_of(cluster);
+  if (!sides.empty()) wrong.push_back(describe_partition(sides));
+  std::vector<FoundCondition> unexplained = cluster.conditions;
+  std::erase_if(unexplained, [&](const auto& each) {
+    return !sides.empty() && follows_from_partition(each.condition);
+  });
   for (const bool leads : {true, false}) {
     for (const MemberRow& row : cluster.members) {
       if (!row.belongs || row.leader != leads) continue;
-      const Condition* worst = worst_of(cluster.conditions, row.name);
+      const Condition* worst = worst_of(unexplained, row.name);
       if (row.reachable) answering.insert(row.name);
       if (!row.reachable) {
         wrong.push_back((row.name.empty() ? row.endpoint : row.name) + " unreachable" +
                         silence_of(cluster, row.name) +
                         (worst == nullptr ? "" : ", " + worst->kind));
       } else if (worst != nullptr) {
-        wrong.push_back(describe(*worst));
+        wrong.push_back(describe(of_one_that_answers(*worst)));
       }
     }
   }
@@ -234,6 +271,7 @@ std::vector<std::string> wrong_of(const ClusterStatus& cluster) {
     if (!peer.link_up && worst_of(cluster.conditions, peer.name) == nullptr)
       wrong.push_back(peer.name + " unreachable" + silence_of(cluster, peer.name));
   }
+  std::vector<Condition> links;
   for (const FoundCondition& each : cluster.conditions) {
     const Condition& condition = each.condition;
     const bool is_link =
@@ -243,8 +281,11 @@ std::vector<std::string> wrong_of(const ClusterStatus& cluster) {
         condition.other.empty() &&
         std::none_of(cluster.members.begin(), cluster.members.end(),
                      [&](const MemberRow& row) { return row.name == condition.member; });
-    if (is_link || has_no_row) wrong.push_back(describe(condition));
+    if (is_link) links.push_back(condition);
+    if (has_no_row) wrong.push_back(describe(condition));
   }
+  for (std::string& each : describe_links(links)) wrong.push_back(std::move(each));
+  if (std::string lost = lost_writes_of(cluster); !lost.empty()) wrong.push_back(std::move(lost));
   return wrong;
 }
 
@@ -261,7 +302,7 @@ std::string lost_quorum_of(const ClusterStatus& cluster) {
 std::vector<std::string> strangers_of(const ClusterStatus& cluster) {
   std::vector<std::string> strangers;
   for (const MemberRow& row : cluster.members) {
-    if (row.belongs || !row.reachable) continue;
+    if (row.belongs || !row.reachable || is_ahead_outside(cluster, row)) continue;
     strangers.push_back(row.name + ": " + (row.reason.empty() ? "no member" : row.reason));
   }
   return strangers;
@@ -395,9 +436,12 @@ ClusterStatus combine(const Answers& answers) {
   for (MemberRow& row : cluster.members) {
     if (auto split = cluster.split_at(row))
       add_condition(cluster.conditions, row.name, std::move(*split));
+    if (is_ahead_outside(cluster, row))
+      row.reason = "it has writes that the members lack: keep its data directory";
     const Condition* worst = worst_of(cluster.conditions, row.name);
     if (!row.reason.empty() || !row.reachable || worst == nullptr) continue;
-    row.reason = worst->kind + (worst->reason.empty() ? "" : ": " + worst->reason);
+    const Condition shown = of_one_that_answers(*worst);
+    row.reason = shown.kind + (shown.reason.empty() ? "" : ": " + shown.reason);
   }
   return cluster;
 }

@@ -58,6 +58,10 @@ constexpr std::size_t kClockColumn = 2;
 
 /// What the observer says of itself, in the order of kOwnColumns.
 std::vector<std::string> own_cells(const ordered_json& row) {
+  constexpr std::uint64_t kOutdatedMs = 3000;
+  const auto age_ms = row.value("age_ms", std::uint64_t{0});
+  const std::string seen = base::format_duration(age_ms) + " ago";
+  if (age_ms > kOutdatedMs) return {"?", "?", "?", seen};
   const std::string disk = row.value(
       "disk",
       disk_of(row.value("speed", "-"), row.value("conditions", std::vector<std::string>())));
@@ -71,8 +75,7 @@ std::vector<std::string> own_cells(const ordered_json& row) {
     const auto off_ms = row.value("clock_off_ms", std::int64_t{0});
     std::snprintf(off, sizeof off, " %+.1f s", static_cast<double>(off_ms) / 1000);
   }
-  return {disk, sync, clock + off,
-          base::format_duration(row.value("age_ms", std::uint64_t{0})) + " ago"};
+  return {disk, sync, clock + off, seen};
 }
 
 /// In a cluster of more than nine members only the voters tell each other whom they hear. A row

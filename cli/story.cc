@@ -134,10 +134,21 @@ class Leaders {
       }
       changes.push_back(std::move(change));
     }
+    if (!reigns_.empty()) {
+      if (auto end = end_without_successor(reigns_.rbegin()->second)) changes.push_back(*end);
+    }
     return changes;
   }
 
  private:
+  static std::optional<Happening> end_without_successor(const Reign& last) {
+    if (!last.gave_up) return std::nullopt;
+    Happening end;
+    end.at_ms = last.gave_up->at_ms;
+    end.member = last.leader;
+    end.text = "gave up: " + last.gave_up->reason + ". No later leader is known";
+    return end;
+  }
   void take(const Event& event, std::map<std::string, std::uint64_t>& leading) {
     if (event.what == "became-leader") {
       Reign& reign = reign_of(event.term, event.by);

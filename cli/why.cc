@@ -1,4 +1,5 @@
 // `holdfast why`: tells what happened in the last day.
+#include "base/text.h"
 #include "cli/print.h"
 #include "cli/report.h"
 #include "cli/story.h"
@@ -13,12 +14,16 @@ class WhyVerb final : public Verb {
   bool needs_user() const override { return false; }
 
   int run(const Global& global) override {
-    const auto answers = ask_health(global);
+    constexpr std::uint32_t kMemberMs = 1000;
+    net::Loop loop;
+    const Answers told =
+        ask_members(loop, global.client.endpoints, std::min(kMemberMs, global.client.timeout_ms));
+    const auto answers = ask_health(loop, global, told);
     if (nobody_answered(answers)) return report_silence("why", answers, global.format);
     const auto story = story_of(answers);
     if (global.format == Format::kJson) return print(stdout, json_line(json_of(story)), kExitOk);
-    std::string text = simple_why(story);
-    return print(stdout, text + not_asked(answers), kExitOk);
+    const std::string now = "now: " + base::printable(summary_of(combine(told))) + "\n";
+    return print(stdout, simple_why(story) + not_asked(answers) + now, kExitOk);
   }
 };
 

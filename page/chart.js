@@ -23,6 +23,7 @@ function measures_of(model) {
   });
   const writes = 1.1 * Math.max(highest("writes", 20), highest("beside", 0));
   const measures = [count("Writes a second", "writes", writes)];
+  if (model.read_only) return measures;
   if (model.beside !== null) {
     measures[0].name = "Holdfast, writes/s";
     measures.push(count("etcd, writes/s", "beside", writes));
@@ -112,7 +113,10 @@ function draw_chart(svg, model) {
 
   model.names.forEach((name, i) => {
     const y = lanes + i * lane;
-    parts.push(shape("text", { class: "name", x: is_narrow ? 4 : left - 30, y: y + 13 }, name));
+    // Names often differ only at their ends.
+    const most = is_narrow ? 3 : 14,
+      short = name.length > most ? `…${name.slice(1 - most)}` : name;
+    parts.push(shape("text", { class: "name", x: left - 8, y: y + 13, "text-anchor": "end" }, short));
     const runs = [];
     for (const bucket of buckets) {
       const kind = bucket.members[name] ?? "off",

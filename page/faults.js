@@ -2,7 +2,6 @@
 // `holdfast playground`. Draws nothing.
 "use strict";
 
-/// serves: whether the member still counts among those that can store writes.
 /// options: what follows the member in the order.
 /// strength: the option that says how bad it is, its values from mild to severe, the one that the
 ///   act has without the option, and what a value means.
@@ -13,7 +12,6 @@ const FAULTS = {
     button: "Hang disk",
     is: "disk hangs",
     whose: "whose disk hangs",
-    serves: false,
     about: "The disk accepts what is written, and never finishes.",
     did: (member) => `You made the disk of ${member} hang`,
   },
@@ -21,7 +19,6 @@ const FAULTS = {
     button: "Crash",
     is: "crashed",
     whose: "which crashed",
-    serves: false,
     about: "The program ends at once. Its disk keeps what was stored.",
     did: (member) => `You crashed ${member}`,
   },
@@ -29,7 +26,6 @@ const FAULTS = {
     button: "Freeze",
     is: "frozen",
     whose: "which is frozen",
-    serves: false,
     about: "The program stands still, as if its computer had far too much to do.",
     did: (member) => `You froze ${member}`,
   },
@@ -37,7 +33,6 @@ const FAULTS = {
     button: "Cut off",
     is: "cut off",
     whose: "which is cut off",
-    serves: false,
     links: true,
     about: "The member runs, but no message passes between it and the others.",
     did: (member) => `You cut ${member} off from the others`,
@@ -46,7 +41,6 @@ const FAULTS = {
     button: "Cut links",
     is: "out of reach",
     whose: "which is out of reach",
-    serves: true,
     between: true,
     about: "Draw a line across links to cut them, or click the two members at the ends of a link.",
     did: (member) => `You cut a link of ${member} in one direction`, // only a terminal can do that
@@ -55,7 +49,6 @@ const FAULTS = {
     button: "Slow disk",
     is: "slow disk",
     whose: "whose disk is slow",
-    serves: true,
     about: "Storing takes longer. Nothing has failed.",
     strength: {
       option: "--delay",
@@ -69,7 +62,6 @@ const FAULTS = {
     button: "Slow network",
     is: "slow network",
     whose: "whose network is slow",
-    serves: true,
     links: true,
     about: "Messages from and to the member take longer.",
     strength: {
@@ -84,7 +76,6 @@ const FAULTS = {
     button: "Narrow network",
     is: "narrow network",
     whose: "whose network is narrow",
-    serves: true,
     links: true,
     about: "Few bytes a second pass from and to the member.",
     strength: {
@@ -99,7 +90,6 @@ const FAULTS = {
     button: "Lose messages",
     is: "loses messages",
     whose: "which loses messages",
-    serves: true,
     links: true,
     about: "Packets from and to the member get lost.",
     strength: {
@@ -114,7 +104,6 @@ const FAULTS = {
     button: "Little CPU",
     is: "little CPU",
     whose: "which gets little CPU",
-    serves: true,
     about: "The program runs only for a part of the time.",
     strength: {
       option: "--share",
@@ -129,7 +118,6 @@ const FAULTS = {
     options: "--thread apply",
     is: "stuck",
     whose: "which is stuck",
-    serves: false,
     about: "The program still talks to the others, but finishes no work.",
     did: (member) => `You made ${member} get stuck`,
   },
@@ -153,6 +141,13 @@ const PROTECTIONS = {
 /// What the page says of members that do not work although nobody did anything to them here.
 const ENDED = { is: "does not run", whose: "which does not run" };
 const REMOVED = { is: "removed", whose: "which was removed from the cluster" };
+/// The same for a condition that the cluster has found.
+function found_trouble({ condition, reason }) {
+  const stage = condition === "slow" ? ` (${reason.split(":")[0]})` : "";
+  const finding = FINDINGS[condition] ?? `has the condition “${condition}”`;
+  const is = condition === "dead" ? "silent" : condition.replaceAll("-", " ");
+  return { is: is + stage, whose: `which ${finding}${stage}` };
+}
 
 /// `heal` ends everything that was done to a member. Two acts end only some of it.
 const ENDED_BY = { restart: ["kill", "kill-all", "stop"], resume: ["pause", "starve"] };
@@ -164,7 +159,6 @@ function other_fault(verb, what) {
   return {
     is: verb.replaceAll("-", " "),
     whose: `which has the fault “${verb}”`,
-    serves: !["one-way-in", "one-way-out", "fill-disk"].includes(verb),
     about: `${what}.`,
     did: (member) => `“${verb}” was done to ${member}: ${what}`,
   };

@@ -1,5 +1,6 @@
 // What the page knows of the cluster. Takes the frames of source.js, and what was done to the
-// members. Draws nothing. Times are microseconds, of the simulation or since 1970.
+// members. How healthy they are, only the verdict in the frames says.
+// Draws nothing. Times are microseconds, of the simulation or since 1970.
 "use strict";
 
 const SECOND = 1e6;
@@ -7,14 +8,23 @@ const BUCKET = SECOND / 10; // each column of the chart
 const SPAN = 20 * SECOND; // how far back the chart goes at most
 /// Clients write all the time, so a pause that is longer than this has a reason.
 const LONG_PAUSE = 0.12 * SECOND;
+/// Conditions that a member has for lack of the others.
+const LONELY = ["no-leader", "no-quorum", "isolated"];
+/// With these two a member serves no clients, but still stores writes.
+const stores_nothing = ({ condition, hinders_writes }) =>
+  hinders_writes && !["unserved", "apply-behind"].includes(condition);
 
 class Model {
-  constructor({ members, clients, off = [] }) {
+  constructor({ members, names, clients, off = [], read_only = false }) {
+    this.read_only = read_only; // the page has no clients of its own, and gives no orders
     this.clients = clients;
     this.off = off; // the protections that the members lack
-    this.names = Array.from({ length: members }, (_, i) => `n${i + 1}`);
+    this.names = names ?? Array.from({ length: members }, (_, i) => `n${i + 1}`);
+    /// What the cluster has found out: see cli/playground/page_verdict.h.
+    this.verdict = { healthy: false, stops_to_outage: null, conditions: [] };
+    this.revision = 0; // of the store, if the frames have no writes
     this.story = new Story();
-    this.faults = new Map(); // what is wrong with a member now: {verb, at, led}
+    this.faults = new Map(); // what was done to a member, and lasts: {verb, at, led}
     /// Links that are cut now, by the order that cut them: {links, leader, end}. They heal together
     /// with the member `end`.
     this.cuts = new Map();
@@ -43,7 +53,11 @@ class Model {
   // ---- What comes in ----
 
   frame(frame) {
+    const before = this.now;
     this.now = frame.at;
+    // The relief begins when the cluster has recovered, too.
+    if (!this.verdict.healthy && this.healed_at > -Infinity) this.healed_at = frame.at;
+    this.verdict = frame.verdict;
     this.begun ??= frame.at;
     this.last_write ||= frame.at;
     this.members = frame.members;
@@ -53,6 +67,9 @@ class Model {
     leaders.sort((a, b) => b.term - a.term);
     this.leader = leaders[0]?.name ?? null;
     const bucket = this.bucket(frame.at);
+    if (frame.revision) this.count_revisions(frame.revision, before);
+    // A real cluster has faults that the page was not told of.
+    if (frame.verdict.summary) this.story.begun ??= frame.events.find(is_news)?.at ?? null;
     // What was heard and what was answered belong together, in the order of their times.
     const events = [
       ...frame.events.map((event) => [event.at, () => this.story.heard(event)]),
@@ -69,7 +86,8 @@ class Model {
     if (!this.gets_little_done()) this.busy_at = frame.at;
     if (this.has_collapsed()) this.story.collapsed(frame.at);
     for (const { name, runs } of frame.members)
-      bucket.members[name] = runs || this.faults.has(name) ? this.state(name).kind : "off";
+      bucket.members[name] =
+        runs || this.read_only || this.faults.has(name) ? this.state(name).kind : "off";
   }
 
   /// For stepping back to this moment.
@@ -91,6 +109,13 @@ class Model {
     return this.buckets.at(-1);
   }
 
+  /// Spreads the new revisions over the columns since the frame before.
+  count_revisions(revision, before) {
+    const columns = this.buckets.filter(({ at }) => at > before);
+    const count = this.revision ? Math.max(0, revision - this.revision) : 0;
+    for (const column of columns) column.writes += count / columns.length;
+    this.revision = revision;
+  }
   bucket_of(at) {
     return this.buckets.findLast((each) => each.at <= at) ?? this.buckets[0];
   }
@@ -112,7 +137,8 @@ class Model {
   waited(at, bucket) {
     const pause = this.last_write ? at - this.last_write : 0;
     if (pause > LONG_PAUSE) bucket.slowest = Math.max(bucket.slowest, pause);
-    if (!this.is_well()) this.pause = Math.max(this.pause, pause);
+    const is_troubled = !this.is_well() || (!this.verdict.healthy && this.story.begun !== null);
+    if (is_troubled) this.pause = Math.max(this.pause, pause);
     this.gap = Math.max(this.gap, pause);
   }
 
@@ -187,6 +213,7 @@ class Model {
     // An order that parts the cluster is done to all members.
     return [...new Set(at.flatMap((name) => (this.names.includes(name) ? name : this.names)))];
   }
+  /// Whether nothing that was done to the cluster lasts.
   is_well() {
     return !this.faults.size && !this.cuts.size;
   }
@@ -205,22 +232,28 @@ class Model {
     const is_it = (pair) => pair.includes(a) && pair.includes(b);
     return [...this.cuts.values()].some(({ links }) => links.some(is_it));
   }
-  /// The members that cannot store writes now: they do not work, or are out of the leader's reach.
-  /// If nobody leads, as many as possible are taken to be in reach of each other.
+  /// What the cluster finds wrong with this member; first what keeps it from storing writes.
+  found(name) {
+    return this.verdict.conditions
+      .filter((each) => each.member === name && !each.other && !LONELY.includes(each.condition))
+      .sort((a, b) => b.hinders_writes - a.hinders_writes);
+  }
+  found_links() {
+    return this.verdict.conditions.filter(({ other }) => other);
+  }
+  /// The members that cannot store writes now.
   out() {
     if (this.begun === null) return [];
-    const works = this.names.filter((name) => {
-      const fault = this.faults.get(name);
+    return this.names.filter((name) => {
       const { runs, membership } = this.member(name);
-      return runs && membership !== "removed" && (!fault || FAULTS[fault.verb].serves);
+      return !runs || membership === "removed" || this.found(name).some(stores_nothing);
     });
-    const voters = new Set(this.voters());
-    const votes = (group) => group.filter((name) => voters.has(name)).length;
-    const near = (name) => works.filter((other) => other === name || !this.is_cut(name, other));
-    const led = works.includes(this.leader) ? near(this.leader) : [];
-    const larger = (a, b) => (votes(b) > votes(a) ? b : a);
-    const together = votes(led) >= this.needed ? led : works.map(near).reduce(larger, []);
-    return this.names.filter((name) => !together.includes(name));
+  }
+  /// Whether too few voters work, or none of them hears a majority.
+  lacks_quorum() {
+    const alone = this.verdict.conditions.filter(({ condition }) => condition === "isolated");
+    const lost = [...this.out(), ...alone.map(({ member }) => member)];
+    return this.working() < this.needed || this.voters().every((name) => lost.includes(name));
   }
   /// How many voters can store writes now.
   working() {
@@ -233,13 +266,20 @@ class Model {
     const { runs, membership } = this.member(name);
     if (membership === "removed") return REMOVED;
     if (fault) return FAULTS[fault.verb];
-    return runs ? FAULTS.cut : ENDED;
+    if (!runs) return this.read_only ? found_trouble({ condition: "unreachable" }) : ENDED;
+    const [found] = this.found(name);
+    const is_cut = this.names.some((other) => other !== name && this.is_cut(name, other));
+    return !found || (is_cut && found.condition === "dead") ? FAULTS.cut : found_trouble(found);
   }
   /// How far back the chart goes now. A young run fills it, too.
   span() {
     return Math.min(SPAN, Math.max(3 * SECOND, this.now - this.begun));
   }
   waiting() {
+    if (this.read_only) {
+      const is_hindered = this.found(this.leader).some((each) => each.hinders_writes);
+      return !this.leader || is_hindered || this.verdict.stops_to_outage === 0;
+    }
     return this.now - this.last_write > LONG_PAUSE;
   }
   /// Whether the page has told what came of the last fault: writes go on, or wait for long.
@@ -247,7 +287,7 @@ class Model {
     const since = Math.max(...this.bands.map((band) => band.from), 0);
     const out = this.out();
     const is_led = this.leader !== null && !out.includes(this.leader);
-    const can_write = this.working() >= this.needed;
+    const can_write = !this.lacks_quorum();
     return this.now - since > SECOND && (can_write ? is_led && !this.waiting() : this.waiting());
   }
   /// How many of them there were in the last second. `what`: "writes", "refused" or "beside".
@@ -269,17 +309,17 @@ class Model {
     return this.off.includes("shedding") && this.now - this.busy_at > 2 * SECOND;
   }
 
+  is_troubled(name) {
+    return this.faults.has(name) || this.out().includes(name) || this.found(name).length > 0;
+  }
   /// The state of one member in a word or two, and what it means.
   state(name) {
     if (this.begun === null) return { kind: "follows", is: "starts" };
-    const { runs, commit, membership } = this.member(name);
+    const { runs, membership } = this.member(name);
     const leads = name === this.leader && runs;
-    if (this.faults.has(name) || this.out().includes(name))
+    if (this.is_troubled(name))
       return { kind: "trouble", is: this.trouble(name).is, leads };
     if (leads) return { kind: "leads", is: "leader" };
-    const best = Math.max(...this.members.map((each) => each.commit ?? 0));
-    const is_near = best - commit <= 100; // not if it has not said yet what it has
-    const copies = membership === "learner" ? "copy, no vote" : "keeps a copy";
-    return { kind: "follows", is: is_near ? copies : "catches up" };
+    return { kind: "follows", is: membership === "learner" ? "copy, no vote" : "keeps a copy" };
   }
 }

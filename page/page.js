@@ -1,7 +1,7 @@
 // Connects the page: what the visitor does goes to the cluster, and what comes back is shown.
 "use strict";
 
-/// Whether the page shows the real processes of a playground, which serves it then.
+/// Whether the page shows real processes: those of a playground, or any cluster, read-only.
 const IS_REAL = typeof PLAYGROUND !== "undefined";
 /// `call_us`: the CPU time that a call takes of a simulated member. With 64 clients the members are
 /// near their limit then, and 256 are far too many.
@@ -56,6 +56,7 @@ function set_pace(factor) {
 
 /// The visitor does something to the cluster, all at one moment.
 function act(...orders) {
+  if (model.read_only) return;
   record.interrupt();
   source?.act(...orders);
 }
@@ -73,6 +74,7 @@ function click_member(name) {
 }
 /// What a click on the member would do.
 function action(name) {
+  if (model.read_only) return "";
   if (is_down(name)) return "Heal it";
   if (chosen() !== "cut") return FAULTS[chosen()].button;
   if (name === first_end) return "Cut no link";
@@ -198,6 +200,8 @@ function show_sentence() {
     );
   }
   write(element("margin"), failure ? "" : margin_of(model));
+  const { summary } = model.verdict;
+  write(element("status"), summary && !failure ? `holdfast status: ${summary}` : "");
   const out = new Set(model.out());
   const pips = model.voters().map((name) => (out.has(name) ? "○" : "●"));
   write(element("pips"), failure ? "" : pips.join(""));
@@ -302,6 +306,9 @@ function speak_of_processes() {
   write(element("sentence"), "Asking the cluster how it is.");
   write(element("about"), "Your playground: real processes on this computer.");
   for (const id of ["share", "back", "pace", "protections"]) element(id).hidden = true;
+  if (!model.read_only) return;
+  document.body.classList.add("read-only");
+  write(element("about"), "Your cluster. This page changes nothing.");
 }
 /// Its members may come and go.
 function show_members() {
@@ -377,6 +384,9 @@ const first_run = run;
 const Source = IS_REAL ? PlaygroundSource : SimulatorSource;
 Source.start(run, {
   frame(frame) {
+    // Members have come or gone.
+    if (frame.members.map(({ name }) => name).join() !== model.names.join())
+      return location.reload();
     model.frame(frame);
     guide.go_on(model);
     if (is_due) return;

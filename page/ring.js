@@ -107,7 +107,7 @@ class Ring {
     const out = model.out(),
       waiting = model.waiting() || model.has_collapsed();
     this.clients.classList.toggle("wait", waiting);
-    write(this.clients.firstChild, String(model.clients));
+    write(this.clients.firstChild, String(model.clients ?? ""));
     write(this.clients.lastChild, waiting ? "clients wait" : "clients");
     for (const [name, { button, state }] of this.buttons) {
       const { kind, is, leads } = model.state(name);
@@ -119,7 +119,10 @@ class Ring {
     const is_off = (name) => ["isolate", "kill"].includes(model.faults.get(name)?.verb);
     for (const link of this.links) {
       const { base, flow, a, b } = link;
-      const is_cut = a && (is_off(a) || is_off(b) || model.is_cut(a, b));
+      const is_found = model.found_links().some(({ condition, member, other }) => {
+        return condition !== "slow-link" && [member, other].every((end) => end === a || end === b);
+      });
+      const is_cut = a && (is_off(a) || is_off(b) || model.is_cut(a, b) || is_found);
       const other = a === model.leader ? b : a;
       const copies = a && (a === model.leader || b === model.leader) && !out.includes(other);
       const flows = !waiting && !is_cut && (a ? copies : b === model.leader);

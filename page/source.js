@@ -87,19 +87,20 @@ class PlaygroundSource {
     frames.onopen = () => is_lost && location.reload();
     frames.onerror = () => {
       is_lost = true;
-      on.failed("The playground does not answer. Has it ended?");
+      const who = run.cluster.read_only ? "“holdfast page”" : "The playground";
+      on.failed(`${who} does not answer. Has it ended?`);
     };
     return source;
   }
 
-  take({ at_ms, faults, clients, events, ...frame }) {
+  take({ at_ms, faults = [], writes = [], clients, events, ...frame }) {
     const at = at_ms * 1000;
     if (clients !== this.clients) this.on.acted({ at, words: `clients ${clients}` });
     this.clients = clients;
     this.names = frame.members.map(({ name }) => name);
     // The newest fault of a member counts. Several orders may cut links.
     this.compare(new Map(faults.map((fault) => [this.place_of(fault), fault])), at);
-    this.on.frame({ ...frame, at, events: events.map(read_event) });
+    this.on.frame({ ...frame, at, writes, events: events.map(read_event) });
   }
   place_of({ order, member }) {
     return links_cut_by(order, this.names) ? order : member;

@@ -6,6 +6,9 @@
 const FINDINGS = {
   stalled: "stores nothing any more",
   dead: "is silent",
+  unreachable: "does not answer",
+  unserved: "serves no clients",
+  "catching-up": "catches up",
   stopped: "was shut down",
   "time-ahead": "leads a store whose time is ahead of the clocks",
   gray: "answers, but does no work",
@@ -27,6 +30,9 @@ const list = (names) =>
 const in_words = (ms) => (ms >= 995 ? `${(ms / 1000).toFixed(1)} s` : `${Math.round(ms)} ms`);
 const by_number = (a, b) => a.localeCompare(b, "en", { numeric: true }); // n2 before n10
 const quote = (words) => words && `“${words}”`;
+
+/// Whether an event begins a story, although the visitor has done nothing.
+const is_news = ({ what }) => ["finds", "stalled", "stepped-down", "became-leader"].includes(what);
 
 /// What is done within this time was one gesture, in microseconds.
 const ONE_GESTURE = 200_000;

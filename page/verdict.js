@@ -22,10 +22,12 @@ function sentence_of(model) {
       ["The cluster has collapsed. ", "bad"],
       ["It works on writes for which nobody waits any more."],
     ];
+  if (model.read_only && !model.members.some(({ runs }) => runs))
+    return [["No member answers.", "bad"]];
   const out = model.out();
   const leader = out.includes(model.leader) ? null : model.leader;
-  const is_whole = model.is_well() && !out.length;
-  if (model.waiting() || (is_whole && !leader)) return why_writes_wait(model);
+  const is_whole = model.is_well() && model.verdict.healthy && !out.length;
+  if (model.waiting() || !model.leader) return why_writes_wait(model);
   if (is_whole && model.refuses_many())
     return [
       [`${clients} clients ask for too much. `],
@@ -56,15 +58,14 @@ function what_is_broken(model, out, leader) {
     const took_over = [`${leader} took over`, "good"];
     return [["Writes go on. "], took_over, [` from ${fallen}, `], trouble(fallen), ["."]];
   }
-  if (out.includes(fallen))
+  if (fallen === model.leader && (model.verdict.healthy || out.includes(fallen)))
     return [[`The leader is ${fallen}, `], trouble(fallen), [". Who notices?"]];
-  const troubled = names.filter((name) => faults.has(name) || out.includes(name));
-  if (!troubled.length)
-    return [
-      ["Writes go on, although "],
-      ["links are cut", "bad"],
-      [". The leader still reaches everybody."],
-    ];
+  const troubled = names.filter((name) => model.is_troubled(name));
+  if (!troubled.length) {
+    const links = model.found_links().map(({ member, other }) => `${member}–${other}`);
+    const found = links.length ? `links are bad: ${list(links)}` : "the cluster is degraded";
+    return [["Writes go on, although "], [cuts.size ? "links are cut" : found, "bad"], ["."]];
+  }
   if (troubled.length === 1) {
     const how = out.length ? "without" : "with";
     return [[`Writes go on ${how} ${troubled[0]}, `], trouble(troubled[0]), ["."]];
@@ -84,11 +85,17 @@ function why_writes_wait(model) {
       ["Writes wait. ", "bad"],
       ["The leader gets nothing done, and stays: a protection is off."],
     ];
-  if (works >= model.needed)
-    return [["Writes wait ", "bad"], ["until the members have chosen a new leader."]];
-  const how = model.cuts.size ? "reach each other" : "work";
-  const some = `${capital(in_letters(works))} of ${in_letters(voters.length)} ${how}`;
-  return [["Writes wait. ", "bad"], [`${some}, ${in_letters(model.needed)} are needed.`]];
+  const needed = in_letters(model.needed);
+  if (works < model.needed) {
+    const how = model.read_only ? "are known to work" : "work";
+    const some = `${capital(in_letters(works))} of ${in_letters(voters.length)} ${how}`;
+    return [["Writes wait. ", "bad"], [`${some}, ${needed} are needed.`]];
+  }
+  if (model.lacks_quorum())
+    return [["Writes wait. ", "bad"], [`No ${needed} members reach each other.`]];
+  if (model.leader && !model.is_troubled(model.leader))
+    return [["Writes wait ", "bad"], [`for ${model.leader}, which leads.`]];
+  return [["Writes wait ", "bad"], ["until the members have chosen a new leader."]];
 }
 
 /// How many members may still fail.
@@ -96,16 +103,23 @@ function margin_of(model) {
   const voters = model.voters(),
     total = voters.length,
     works = model.working(),
-    spare = works - model.needed;
+    stops = model.verdict.stops_to_outage,
+    spare = stops - 1;
   const needed = capital(in_letters(model.needed));
   if (model.begun === null) return "";
   if (model.has_collapsed()) return "Let fewer clients write, or tick the protection again.";
-  if (spare >= 0 && model.waiting() && model.off.includes("stall-reactions"))
-    return `${capital(in_letters(works))} of ${in_letters(total)} could go on without this leader.`;
+  if (works > model.needed && model.waiting() && model.off.includes("stall-reactions"))
+    return "The others could go on without this leader.";
+  if (stops === null && !model.lacks_quorum()) return "It is not known how many members may fail.";
+  if (spare < 0 && model.read_only) return "";
   if (spare < 0) {
     const what = model.cuts.size && !model.faults.size ? "the links" : "a member";
     return `Every write that was confirmed is still there. Heal ${what}, and writes go on.`;
   }
+  if (spare > works - model.needed)
+    return `As the members see it, ${spare ? in_letters(spare) : "no"} more may fail.`;
+  if (spare < works - model.needed)
+    return `Not all members can take over for each other, so ${in_letters(spare)} may fail.`;
   // Others only keep a copy.
   const all_vote = total === model.names.length;
   if (works === total) {

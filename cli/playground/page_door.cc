@@ -5,9 +5,11 @@
 #include <utility>
 
 #include <kj/compat/http.h>
+#include <nlohmann/json.hpp>
 
 #include "base/ids.h"
 #include "cli/playground/page_files.h"
+#include "cli/print.h"
 #include "lab/act.h"
 #include "net/connection.h"
 #include "net/http_guard.h"
@@ -96,7 +98,8 @@ class PageDoor::Impl final : public kj::HttpService, private kj::TaskSet::ErrorH
     const std::string why = why_not(path, headers);
     if (!why.empty()) return send(refusal(why), response);
     const std::string name = path.substr(root_.size());
-    if (method == HttpMethod::POST && name == "order") return order(headers, response);
+    if (method == HttpMethod::POST && name == "order" && ports_.carry_out)
+      return order(headers, response);
     if (method != HttpMethod::GET)
       return send({.status = 405, .status_text = "Method Not Allowed", .body = "GET only\n"},
                   response);
@@ -128,7 +131,8 @@ class PageDoor::Impl final : public kj::HttpService, private kj::TaskSet::ErrorH
     if (!site.empty() && site != "same-origin" && site != "none")
       return "links of other web pages are refused; type the address, or paste it";
     if (!begins_with(path, root_))
-      return "the token is missing or wrong; `holdfast playground page` prints the whole address";
+      return std::string("the token is missing or wrong; `holdfast ") +
+             (ports_.carry_out ? "playground page" : "page") + "` prints the whole address";
     return "";
   }
 
@@ -154,6 +158,10 @@ class PageDoor::Impl final : public kj::HttpService, private kj::TaskSet::ErrorH
   Answer file(const std::string& name) const {
     // Tells the page what it shows. Without a playground, scripts/page makes this file, and the
     // simulator is in it.
+    if (name == "cluster.js" && ports_.names != nullptr)
+      return {.type = type_of(name),
+              .body = "const PLAYGROUND = " +
+                      json_line({{"names", *ports_.names}, {"read_only", true}})};
     if (name == "cluster.js")
       return {.type = type_of(name),
               .body = "const PLAYGROUND = { members: " + std::to_string(ports_.members) +

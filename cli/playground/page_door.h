@@ -15,6 +15,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include <kj/async.h>
 
@@ -32,8 +33,10 @@ struct PagePorts {
   /// Called again and again as long as a page is open.
   std::function<void()> watched;
   /// Carries out an order (lab/act.h), and returns what was done, in words. Only lines that are an
-  /// order come here.
+  /// order come here. Null: the page is read-only.
   std::function<kj::Promise<base::Result<std::string>>(std::string order)> carry_out;
+  /// Of the members of a cluster that is no playground.
+  const std::vector<std::string>* names = nullptr;
 };
 
 class PageDoor {

@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "cli/playground/etcd_load.h"
+#include "cli/playground/page_verdict.h"
 #include "cli/playground/playground.h"
 #include "cli/print.h"
 #include "cli/story.h"
@@ -30,33 +31,6 @@ constexpr std::uint64_t kFirstMs = 700;
 constexpr std::uint64_t kUntoldMs = 3000;
 /// A page that is loaded anew is away for a moment.
 constexpr std::uint64_t kUnwatchedMs = 5000;
-
-std::uint64_t at_ms_of(const ordered_json& event) {
-  return event.value("at_ms", std::uint64_t{0});
-}
-
-/// Finds the events of one journal that were not there the last time.
-class NewEvents {
- public:
-  /// `events`: the whole journal, oldest first. The first time, only events from `from_ms` on are
-  /// new.
-  std::vector<ordered_json> take(const ordered_json& events, std::uint64_t from_ms) {
-    auto first = events.begin();
-    const auto last = std::find(events.rbegin(), events.rend(), last_);
-    if (last != events.rend()) {
-      first = last.base();
-    } else {
-      // After a kill, the newest events may be missing in the journal.
-      const std::uint64_t after_ms = last_.is_null() ? from_ms : at_ms_of(last_) + 1;
-      while (first != events.end() && at_ms_of(*first) < after_ms) ++first;
-    }
-    if (!events.empty()) last_ = events.back();
-    return std::vector<ordered_json>(first, events.end());
-  }
-
- private:
-  ordered_json last_;
-};
 
 }  // namespace
 
@@ -111,7 +85,7 @@ class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
         member.process = cluster_.node(i).process;
         member.status.reset();  // it was about another process
       }
-      if (member.process && !member.is_asked) tasks_.add(ask(i));
+      if (!member.is_asked) tasks_.add(ask(i));
     }
     const std::uint64_t now_ms = base::boot_ms();
     if (now_ms < next_ms_ || (now_ms < first_ms_ + kFirstMs && !have_all_answered())) return "";
@@ -157,6 +131,7 @@ class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
     using Text = base::Result<std::string>;
     return client::status(loop_, endpoint, kMemberMs)
         .then([this, i, endpoint](base::Result<MemberStatus>&& status) -> kj::Promise<Text> {
+          answers_.insert_or_assign(endpoint, status);
           if (!status.is_ok()) return Text(status.status());
           members_[i].status = std::move(status).value();
           note_membership(i);
@@ -212,10 +187,12 @@ class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
   std::string frame(std::uint64_t at_ms) {
     ordered_json now = ordered_json::array();
     for (std::size_t i = 0; i < members_.size(); ++i) now.push_back(member_json(i));
-    seen_.emplace_back(base::wall_ms(), std::move(now));
+    seen_.emplace_back(base::wall_ms(), ordered_json{{"members", std::move(now)},
+                                                     {"verdict", verdict_json(combine(answers_))}});
     while (seen_.size() > 1 && seen_[1].first <= at_ms) seen_.pop_front();
     ordered_json json = {{"at_ms", at_ms},
-                         {"members", seen_.front().second},
+                         {"members", seen_.front().second["members"]},
+                         {"verdict", seen_.front().second["verdict"]},
                          {"faults", faults_json(at_ms)},
                          {"clients", clients_},
                          {"events", events_json(at_ms)},
@@ -332,8 +309,10 @@ class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
   const std::uint64_t first_ms_;
   std::uint64_t next_ms_;  // when the next frame is due
   std::vector<Member> members_;
+  Answers answers_;         // the newest of each member
   base::Term newest_term_;  // of the leaders that have answered
-  /// The members as they were at these times, from the moment of the newest frame on.
+  /// The members and the verdict as they were at these times, from the moment of the newest frame
+  /// on.
   std::deque<std::pair<std::uint64_t, ordered_json>> seen_;
   std::vector<Fault> faults_;              // in the newest frame
   std::vector<Event> events_;              // read, and not shown yet

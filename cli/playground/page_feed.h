@@ -56,6 +56,7 @@ class PageFeed {
   /// - at_ms: the moment that it shows, in ms since 1970;
   /// - members: name, runs, membership (voter, learner or removed), and what the member said last:
   ///   role, term, commit;
+  /// - verdict: see page_verdict.h;
   /// - faults: what is wrong on purpose: act (lab/acts.cc), what, the whole order, member, at_ms,
   ///   and whether the member led;
   /// - clients: how many write;

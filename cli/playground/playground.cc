@@ -101,6 +101,7 @@ int PlaygroundVerb::run(const Global& global) {
 }
 
 void add_playground(Verbs& to) {
+  add_page(to);
   Verbs playground =
       to.add_group("playground", "run a cluster on this machine, to try out failures");
   add_up(playground);

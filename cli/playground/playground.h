@@ -35,7 +35,7 @@ class PlaygroundVerb : public Verb {
   std::string tag_ = "default";
 };
 
-AddVerb add_up, add_down, add_run, add_share, add_logs, add_acts;
+AddVerb add_up, add_down, add_run, add_share, add_logs, add_acts, add_page;
 
 /// How long a member may take to answer a call of the playground.
 inline constexpr std::uint32_t kMemberMs = 1000;

@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "cli/bad_argument.h"
 #include "cli/playground/playground.h"
+#include "cli/playground/witness.h"
 #include "cli/report.h"
 #include "cli/story.h"
 #include "lab/scenario.h"
@@ -88,15 +89,12 @@ class ScenarioRun {
     if (!loaded.is_ok()) return failed(loaded);
     start_ms_ = base::wall_ms();
     say(seconds(0) + "  " + std::to_string(clients_) + " clients write");
-    // Expectations count from the first fault. If there is none, they count from the first step.
-    const bool only_load = std::ranges::all_of(
-        scenario_.steps, [](const lab::Step& step) { return step.order.clients() != 0; });
-    for (const lab::Step& step : scenario_.steps) {
+    Witness witness(state_.endpoints(), start_ms_, scenario_.loses_nothing || scenario_.pause_ms);
+    for (std::size_t i = 0; i < scenario_.steps.size(); ++i) {
+      const lab::Step& step = scenario_.steps[i];
       wait_until(step.at_ms);
-      if (first_ms_ == 0 && (only_load || step.order.clients() == 0)) {
-        leader_ = leader();
-        first_ms_ = base::wall_ms();
-      }
+      if (!leader_ && step.at_ms == scenario_.first_fault_ms()) leader_ = leader();
+      played_.steps[i].at_ms = static_cast<std::uint32_t>(base::wall_ms() - start_ms_);
       if (const std::uint32_t clients = step.order.clients()) {
         loaded = begin_load(clients, step.at_ms);
         if (!loaded.is_ok()) return failed(loaded);
@@ -107,16 +105,20 @@ class ScenarioRun {
       const auto done = carry_out(state_, step.order.text());
       if (!done.is_ok()) return failed(done.status());
       say(at + "  " + done.value());
+      if (!exited_ms_ && has_leader_exited()) exited_ms_ = played_.steps[i].at_ms;
     }
     wait_until(scenario_.end_ms);
+    played_.end_ms = static_cast<std::uint32_t>(base::wall_ms() - start_ms_);
+    wait_until(played_.watched_ms());
     say(seconds(base::wall_ms() - start_ms_) + "  the end");
+    lab::Observed observed = witness.end(played_);
     std::string written;
     for (auto& [clients, load] : loads_) {
       if (loads_.size() > 1)
         written += (written.empty() ? "" : "\n") + std::to_string(clients) + " clients: ";
       written += load->end();
     }
-    return conclude(written);
+    return conclude(written, std::move(observed));
   }
 
  private:
@@ -134,7 +136,7 @@ class ScenarioRun {
     return report("playground run", status, global_.format);
   }
 
-  void wait_until(std::uint32_t at_ms) const {
+  void wait_until(std::uint64_t at_ms) const {
     while (base::wall_ms() < start_ms_ + at_ms) {
       if (isatty(STDERR_FILENO) != 0)
         std::fprintf(stderr, "\r%s", seconds(base::wall_ms() - start_ms_).c_str());
@@ -148,28 +150,36 @@ class ScenarioRun {
     return combine(ask_members(loop, state_.endpoints(), kMemberMs)).leader;
   }
 
-  int conclude(const std::string& written) {
+  /// Its followers go on naming it for a moment.
+  bool has_leader_exited() const {
+    const auto now = ask_state(state_.tag, state_.directory);
+    for (std::size_t i = 0; now.is_ok() && i < state_.nodes.size(); ++i) {
+      if (state_.nodes[i].name == leader_)
+        return now.value().nodes.at(i).process != state_.nodes[i].process;
+    }
+    return false;
+  }
+
+  int conclude(const std::string& written, lab::Observed observed) {
     Global global = global_;
     global.client.endpoints = state_.endpoints();
     std::vector<Happening> story = story_of(ask_health(global));
     std::erase_if(story, [&](const Happening& each) { return each.at_ms < start_ms_; });
     say("\nWhat came of it:\n" + simple_why(story) + written);
-    if (scenario_.leadership == lab::Leadership::kUnsaid) return kExitOk;
-    const auto moved = std::find_if(story.begin(), story.end(), [&](const Happening& each) {
-      return each.kind == Happening::Kind::kLeaderChange && each.at_ms >= first_ms_ &&
-             each.at_ms < first_ms_ + scenario_.lasts_ms() && each.member != leader_;
-    });
-    const std::string now =
-        moved == story.end()
-            ? leader_ + " stayed"
-            : moved->member + " led after " + std::to_string(moved->at_ms - first_ms_) + " ms";
-    bool met = moved == story.end();
-    std::string expected = "leader stays";
-    if (scenario_.leadership == lab::Leadership::kMoves) {
-      met = moved != story.end() && moved->at_ms - first_ms_ <= scenario_.within_ms;
-      expected = "leader moves within " + std::to_string(scenario_.within_ms) + " ms";
+    observed.leader = leader_.value_or("");
+    for (const Happening& each : story) {
+      if (each.kind == Happening::Kind::kLeaderChange &&
+          each.at_ms >= start_ms_ + played_.first_fault_ms())
+        observed.changes.push_back({each.at_ms - start_ms_, each.member});
     }
-    say("expected: " + expected + ": " + (met ? "yes, " : "no: ") + now);
+    std::ranges::stable_sort(observed.changes, {}, &lab::Observed::LeaderChange::at_ms);
+    if (exited_ms_ && (observed.changes.empty() || observed.changes.front().at_ms > *exited_ms_))
+      observed.changes.insert(observed.changes.begin(), {*exited_ms_, ""});
+    bool met = true;
+    for (const lab::Expectation& each : lab::judge(played_, observed)) {
+      say("expected: " + each.expected + ": " + (each.met ? "yes, " : "no: ") + each.seen);
+      met = met && each.met;
+    }
     return met ? kExitOk : kExitFailure;
   }
 
@@ -177,10 +187,11 @@ class ScenarioRun {
   const std::uint32_t clients_;  // how many clients write in the meantime
   const State state_;
   const lab::Scenario scenario_;
+  lab::Scenario played_ = scenario_;  // with the times at which the steps were taken
   std::vector<std::pair<std::uint32_t, std::unique_ptr<Load>>> loads_;  // with their clients
   std::uint64_t start_ms_ = 0;
-  std::uint64_t first_ms_ = 0;  // when the first step was carried out; 0: not yet
-  std::string leader_;          // the leader at that moment
+  std::optional<std::string> leader_;       // at the first fault
+  std::optional<std::uint64_t> exited_ms_;  // when a step ended its process
 };
 
 class RunVerb final : public PlaygroundVerb {

@@ -56,6 +56,7 @@ std::string json_of(const State& state, const ClusterStatus& cluster, const std:
       {"tag", state.tag},         {"supervisor_pid", state.supervisor.pid},
       {"data", state.data},       {"keep_data", state.keep_data},
       {"leader", cluster.leader}, {"nodes", nodes}};
+  json["faults"] = state.faults;
   if (!page.empty()) json["page"] = page;
   return json.dump() + "\n";
 }
@@ -73,6 +74,7 @@ std::string simple_of(const State& state, const ClusterStatus& cluster) {
             pad(node.state, 8) + pad(role_of(row), 9) + pad(node.endpoint(), 15) +
             pad(http_of(state, node), http_width) + condition_of(node, row) + "\n";
   }
+  for (const std::string& order : state.faults) text += "in force: " + order + "\n";
   return text;
 }
 

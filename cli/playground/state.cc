@@ -93,9 +93,15 @@ base::Result<std::string> directory_of(const std::string& tag) {
 }
 
 base::Status take_control(const State& state) {
+  // Only once, since another thread may read the environment by now.
+  static std::optional<std::string> controlled;
+  if (controlled == state.root_token + state.certs) return base::Status::ok();
   ::setenv(kRootTokenVariable, state.root_token.c_str(), 1);
   ::unsetenv("HOLDFAST_USER");
-  return state.certs.empty() ? base::Status::ok() : lab::use_certificates(state.certs, state.token);
+  base::Status status =
+      state.certs.empty() ? base::Status::ok() : lab::use_certificates(state.certs, state.token);
+  if (status.is_ok()) controlled = state.root_token + state.certs;
+  return status;
 }
 
 std::string to_json(const State& state) {
@@ -112,7 +118,8 @@ std::string to_json(const State& state) {
                              {"server_flags", state.server_flags},
                              {"etcd", state.etcd},
                              {"supervisor", process_json(state.supervisor)},
-                             {"nodes", nodes}};
+                             {"nodes", nodes},
+                             {"faults", state.faults}};
   return json.dump() + "\n";
 }
 
@@ -121,6 +128,7 @@ base::Result<State> from_json(const std::string& text) {
     const auto json = ordered_json::parse(text);
     State state;
     json.at("tag").get_to(state.tag);
+    state.faults = json.value("faults", state.faults);
     json.at("token").get_to(state.token);
     json.at("directory").get_to(state.directory);
     json.at("data").get_to(state.data);

@@ -34,6 +34,7 @@ struct State {
   std::string etcd;  // path of the program that runs beside the nodes; empty: none does
   lab::ProcessId supervisor;
   std::vector<lab::Node> nodes;
+  std::vector<std::string> faults;  // the orders that are in force
 
   std::string state_path() const { return directory + "/state.json"; }
   std::string socket_path() const { return directory + "/control.sock"; }

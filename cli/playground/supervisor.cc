@@ -86,6 +86,10 @@ void Supervisor::look() {
       waiting_.push_back({held->line(), [held](const auto& answer) { held->answer(answer); }});
       continue;
     }
+    state_.faults.clear();
+    for (const lab::Standing& each : troubles_.standing()) {
+      if (std::ranges::count(state_.faults, each.order) == 0) state_.faults.push_back(each.order);
+    }
     state_.nodes = cluster_.nodes();
     std::string json = to_json(state_);
     json.pop_back();  // removes the end of the line, which answer() adds again

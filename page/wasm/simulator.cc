@@ -13,6 +13,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "health/condition.h"
 #include "lab/act.h"
 #include "sim/simulation.h"
 #include "sim/steps.h"
@@ -79,6 +80,7 @@ class Stage {
     for (std::size_t i = 0; i < simulation_.cluster().size(); ++i) members.push_back(member(i));
     return {{"at", simulation_.now()},
             {"members", std::move(members)},
+            {"verdict", verdict()},
             {"lines", std::exchange(lines_, json::array())},
             {"writes", std::exchange(writes_, json::array())},
             {"refused", refused()},
@@ -105,6 +107,35 @@ class Stage {
     member["term"] = core.term.value;
     member["commit"] = core.commit.value;
     return member;
+  }
+
+  /// As cli/playground/page_verdict.h has it for real members, without the summary.
+  json verdict() {
+    json conditions = json::array(), stops;
+    const auto name = [](base::MemberId id) {
+      return id ? "n" + std::to_string(sim::number_of(id) + 1) : "";
+    };
+    const auto add = [&](std::string_view kind, const health::Condition& about, bool hinders) {
+      conditions.push_back({{"condition", kind},
+                            {"member", name(about.subject)},
+                            {"other", name(about.other)},
+                            {"reason", with_names(about.reason)},
+                            {"hinders_writes", hinders}});
+    };
+    const auto leader = simulation_.cluster().leader();
+    for (std::size_t i = 0; i < simulation_.cluster().size(); ++i) {
+      const sim::Node& node = simulation_.cluster().node(i);
+      if (!node.running()) add("unreachable", {{}, node.id(), {}, ""}, true);
+      const auto report = node.health_report();
+      if (!report) continue;
+      for (const health::Condition& each : report->conditions)
+        add(name_of(each.kind), each, hinders(each.kind, health::Purpose::kWrite));
+      if (report->stops_to_outage && (stops.is_null() || i == leader))
+        stops = *report->stops_to_outage;
+    }
+    return {{"healthy", leader && conditions.empty()},
+            {"stops_to_outage", stops},
+            {"conditions", conditions}};
   }
 
   /// Notes when each write returned that has returned by now, and how long it took.

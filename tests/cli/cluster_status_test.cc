@@ -269,5 +269,32 @@ TEST(ClusterStatus, LeadersThatDoNotKnowEachOtherAreASplitBrain) {
   }
 }
 
+TEST(ClusterStatus, NamesTheSidesOfAPartition) {
+  MemberStatus leader =
+      with(with_stops(member(1, "leader", 5), 1), {"dead", "n3", "", "silent", 900, true});
+  leader.peers[0].link_up = true;
+  Answers answers = {
+      {"h:1", leader}, {"h:2", member(2, "follower", 5)}, {"h:3", member(3, "follower", 5)}};
+  EXPECT_EQ(combine(answers).members[2].reason, "unheard: it answers clients, but silent");
+  EXPECT_EQ(summary_of(combine(answers)).find("partition"), std::string::npos);
+  answers.at("h:3") = with(member(3, "follower", 5), {"isolated", "n3", "", "", 900, false});
+  EXPECT_EQ(summary_of(combine(answers)),
+            "degraded, tolerates 0 more failures, led by n1: partitioned into n1,n2 / n3");
+}
+
+TEST(ClusterStatus, IsNotHealthyIfAProcessOutsideHasMoreWrites) {
+  const auto with_outsider_at = [](std::uint64_t revision) {
+    MemberStatus leader = member(1, "leader", 5), outsider = member(4, "follower", 5);
+    leader.header.revision = base::Revision(7);
+    outsider.header.revision = base::Revision(revision);
+    return combine({{"h:1", leader},
+                    {"h:2", member(2, "follower", 5)},
+                    {"h:3", member(3, "follower", 5)},
+                    {"h:4", outsider}});
+  };
+  EXPECT_TRUE(with_outsider_at(7).healthy()) << "it was removed";
+  EXPECT_FALSE(with_outsider_at(8).healthy());
+}
+
 }  // namespace
 }  // namespace client::ctl

@@ -140,6 +140,23 @@ class OldStates(Answers):
         self.assertEqual(self.until(lambda: self.stale_value("n1")), b64("v"))
 
 
+class Outages(Answers):
+    def test_a_dead_member_is_listed_and_a_lost_quorum_is_told(self) -> None:
+        for name in NAMES:
+            self.restart(name)
+        for name in NAMES:
+            self.must(name, "kv/put", key=b64("k"))
+        self.kill("n1", "n3")
+        self.restart("n1")
+        self.must("n1", "kv/put", key=b64("k"))
+        members = self.must("n1", "cluster/member/list")["members"]
+        self.assertEqual(len({each["clientURLs"][0] for each in members}), 3)
+        self.until(lambda: self.at("n1", "move-leader", "n1").returncode == 0)
+        self.kill("n2")
+        self.until(lambda: "No later leader is known" in self.at("n1", "why").stdout)
+        self.assertIn("now: unavailable", self.at("n1", "why").stdout)
+
+
 class Streams(Answers):
     def test_a_watch_that_nobody_can_feed_ends(self) -> None:
         self.start_all()

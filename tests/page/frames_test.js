@@ -27,7 +27,9 @@ async function show(t, members) {
     if (name !== "frames") return answer.end(readFileSync(join(__dirname, "../../page", name)));
     const tell = () => {
       const at_ms = Date.now();
-      const frame = { at_ms, members, faults: [], clients: 16, events: [], wrong: "" };
+      const voters = members.filter(({ membership }) => membership === "voter").length;
+      const verdict = { healthy: true, stops_to_outage: Math.ceil(voters / 2), conditions: [] };
+      const frame = { at_ms, members, verdict, faults: [], clients: 16, events: [], wrong: "" };
       answer.write(`data: ${JSON.stringify({ ...frame, writes: [[at_ms * 1000, 2000]] })}\n\n`);
     };
     const timer = setInterval(tell, 50);

@@ -2,7 +2,8 @@
 // `scripts/page --live`. With PICTURES=FOLDER it also saves screenshots there.
 "use strict";
 const assert = require("node:assert/strict");
-const { execFileSync } = require("node:child_process");
+const { execFileSync, spawn } = require("node:child_process");
+const { once } = require("node:events");
 const { mkdtempSync, rmSync, writeFileSync } = require("node:fs");
 const { join } = require("node:path");
 const { after, afterEach, before, test } = require("node:test");
@@ -257,4 +258,25 @@ test("another web page reaches nothing", async (t) => {
     return (await Promise.allSettled(tries)).map(({ status }) => status);
   }, address);
   assert.deepEqual(reached, ["rejected", "rejected", "rejected"]);
+});
+
+test("`holdfast page` shows a fault that it was not told of, and changes nothing", async (t) => {
+  const { nodes } = JSON.parse(holdfast("-w", "json", "playground", "status"));
+  const { name, endpoint } = nodes.find(({ leader }) => !leader);
+  const page = await watch(t, browser); // it is closed before the server
+  const server = spawn(HOLDFAST, ["--endpoints", endpoint, "page"]);
+  t.after(() => server.kill());
+  const url = String(await once(server.stdout, "data")).trim();
+  await page.goto(url);
+  await says(page, /All is well. n\d leads/);
+  assert.ok(await page.locator("#faults").isHidden());
+  const order = { method: "POST", headers: { "Holdfast-Order": "kill all" } };
+  assert.equal((await fetch(`${url}order`, order)).status, 405);
+  holdfast("--endpoints", endpoint, "fault", "hang-log-sync");
+  await says(page, `Writes go on without ${name}, which stores nothing any more.`);
+  await page.locator("#status").filter({ hasText: "tolerates 0 more failures" }).waitFor();
+  await tells(page, `${name} stores nothing any more`);
+  await picture(page, "any-cluster");
+  holdfast("playground", "kill", name);
+  await says(page, `Writes go on without ${name}, which does not answer.`);
 });

@@ -124,8 +124,12 @@ function members(names, leader, others = {}) {
     ...others[name],
   }));
 }
+const found = (condition, member, more) => ({
+  ...{ condition, member, other: "", reason: "", hinders_writes: true, ...more },
+});
 /// A frame in which a write was answered.
-const frame = (at, now) => ({
+const frame = (at, now, stops_to_outage = Math.ceil(now.length / 2), ...conditions) => ({
+  verdict: { healthy: !conditions.length, stops_to_outage, conditions },
   ...{ at, members: now, events: [], writes: [[at, 2000]], wrong: "", hash: "" },
 });
 const sentence = (model) =>
@@ -140,9 +144,8 @@ test("who is out of reach is told, and how many may still fail", () => {
   model.frame(frame(1e6, members(FIVE, "n1")));
   assert.equal(sentence(model), "All is well. n1 leads, and every write is copied.");
   model.did("partition n1,n2/n3,n4,n5", 1e6);
-  assert.deepEqual(plain(model.out()), ["n1", "n2"]);
-  assert.equal(sentence(model), "The leader is n1, which is out of reach. Who notices?");
-  model.frame(frame(2e6, members(FIVE, "n3")));
+  assert.deepEqual(plain(model.out()), [], "nobody has noticed yet");
+  model.frame(frame(2e6, members(FIVE, "n3"), 1, found("dead", "n1"), found("dead", "n2")));
   assert.equal(sentence(model), "Writes go on. n3 took over from n1, which is out of reach.");
   assert.match(
     page.margin_of(model),
@@ -151,13 +154,26 @@ test("who is out of reach is told, and how many may still fail", () => {
   const earlier = model.copy();
   model.did("heal", 2e6);
   assert.ok(model.is_well() && !earlier.is_well());
+  assert.doesNotMatch(sentence(model), /All is well/, "the cluster has not recovered yet");
+  model.frame(frame(9e6, members(FIVE, "n3")));
   assert.match(sentence(model), /^All is well again/);
+});
+
+test("what the cluster finds counts, although the page was not told of it", () => {
+  const model = new page.Model({ members: 3, clients: 16 });
+  const three = members(FIVE.slice(0, 3), "n1");
+  model.frame(frame(1e6, three, 1, found("stalled", "n2")));
+  assert.equal(sentence(model), "Writes go on without n2, which stores nothing any more.");
+  assert.match(page.margin_of(model), /no more may fail/);
+  model.frame(frame(2e6, three, 1, found("partial", "n2", { other: "n3", hinders_writes: false })));
+  assert.equal(sentence(model), "Writes go on, although links are bad: n2–n3.");
+  assert.match(page.margin_of(model), /none may fail/);
 });
 
 test("a member that has ended by itself does not count as working", () => {
   const model = new page.Model({ members: 3, clients: 16 });
   const three = FIVE.slice(0, 3);
-  model.frame(frame(1e6, members(three, "n1", { n2: { runs: false } })));
+  model.frame(frame(1e6, members(three, "n1", { n2: { runs: false } }), 1));
   assert.equal(sentence(model), "Writes go on without n2, which does not run.");
   assert.match(page.margin_of(model), /^Two of three members work. Two are needed, so no more/);
   // Time may stand still after it was healed.
@@ -171,14 +187,14 @@ test("only members with a vote count", () => {
   const learner = { role: "learner", membership: "learner" };
   const model = new page.Model({ members: 10, clients: 16 });
   const learners = Object.fromEntries(ten.slice(3).map((name) => [name, learner]));
-  model.frame(frame(1e6, members(ten, "n1", learners)));
+  model.frame(frame(1e6, members(ten, "n1", learners), 2));
   const three = /^Three members have a vote. Two are enough, so any one may fail.$/;
   assert.match(page.margin_of(model), three);
   assert.match(page.about_of(model).join(" "), /^10 members .* once two have stored it/);
   model.did("kill n4", 1e6);
   assert.match(page.margin_of(model), three, "n4 has no vote");
   const removed = { n3: { membership: "removed" } };
-  model.frame(frame(1.1e6, members(ten, "n1", { ...learners, ...removed })));
+  model.frame(frame(1.1e6, members(ten, "n1", { ...learners, ...removed }), 1));
   assert.match(page.margin_of(model), /^Two members have a vote. All of them are needed/);
 
   const all = new page.Model({ members: 10, clients: 16 });

@@ -7,13 +7,16 @@ foreach(cell watch-kill+lag-3 txn-halves+slow-disk-3 register-hang-disk-3 append
 endforeach()
 declare(runs.ci all ALONE RUN holdfast-jepsen suite ci --jobs 2 --out build/jepsen/ci)
 
+# sim_test has the seeds below these, all of them only with --all.
+declare(diagnoses ci COMPUTES COST 100 RUN holdfast-sim --diagnoses --seeds 201..400)
+
 declare(released.upgrade gate COST 90 RUN tests/released/upgrade)
 declare(released.upgrade-from-1 ci COST 90 RUN tests/released/upgrade --from 1)
 declare(released.archives ci COST 90 RUN tests/released/check)
 declare(released.format-1 ci COST 90 RUN tests/released/format-1/check)
 declare(released.surface ci COST 90 RUN tests/released/surface --check)
 
-foreach(part OldStates Streams Settings)
+foreach(part OldStates Outages Streams Settings)
   declare(operations.${part} ci COST 60 RUN python3 tests/operations/answers_test.py ${part})
 endforeach()
 declare(operations.certificates all ALONE RUN python3 tests/certificates/certificates_test.py)

@@ -1,0 +1,43 @@
+#include "cli/playground/page_verdict.h"
+
+#include <algorithm>
+
+namespace client::ctl::playground {
+
+using nlohmann::ordered_json;
+
+ordered_json verdict_json(const ClusterStatus& cluster) {
+  ordered_json conditions = ordered_json::array();
+  for (const MemberRow& row : cluster.members) {
+    if (row.belongs && !row.reachable && !row.name.empty())
+      conditions.push_back(
+          ctl::json_of(FoundCondition{{"unreachable", row.name, "", row.error, 0, true}, {}}));
+  }
+  for (const FoundCondition& each : cluster.conditions) conditions.push_back(ctl::json_of(each));
+  ordered_json json = {{"summary", summary_of(cluster)},
+                       {"healthy", cluster.healthy()},
+                       {"stops_to_outage", nullptr},
+                       {"conditions", std::move(conditions)}};
+  if (cluster.stops_to_outage) json["stops_to_outage"] = *cluster.stops_to_outage;
+  return json;
+}
+
+std::uint64_t at_ms_of(const ordered_json& event) {
+  return event.value("at_ms", std::uint64_t{0});
+}
+
+std::vector<ordered_json> NewEvents::take(const ordered_json& events, std::uint64_t from_ms) {
+  auto first = events.begin();
+  const auto last = std::find(events.rbegin(), events.rend(), last_);
+  if (last != events.rend()) {
+    first = last.base();
+  } else {
+    // After a kill, the newest events may be missing in the journal.
+    const std::uint64_t after_ms = last_.is_null() ? from_ms : at_ms_of(last_) + 1;
+    while (first != events.end() && at_ms_of(*first) < after_ms) ++first;
+  }
+  if (!events.empty()) last_ = events.back();
+  return std::vector<ordered_json>(first, events.end());
+}
+
+}  // namespace client::ctl::playground

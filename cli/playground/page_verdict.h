@@ -1,0 +1,31 @@
+// The parts of a frame (page_feed.h) that any cluster has: its verdict, and the events of its
+// journals. Pure.
+#pragma once
+
+#include <cstdint>
+#include <nlohmann/json.hpp>
+#include <vector>
+
+#include "cli/cluster_status.h"
+
+namespace client::ctl::playground {
+
+/// What `holdfast status` says: summary, healthy, stops_to_outage (null: not known), and
+/// conditions. A member that does not answer has the condition "unreachable".
+nlohmann::ordered_json verdict_json(const ClusterStatus& cluster);
+
+std::uint64_t at_ms_of(const nlohmann::ordered_json& event);
+
+/// Finds the events of one journal that were not there the last time.
+class NewEvents {
+ public:
+  /// `events`: the whole journal, oldest first. The first time, only events from `from_ms` on are
+  /// new.
+  std::vector<nlohmann::ordered_json> take(const nlohmann::ordered_json& events,
+                                           std::uint64_t from_ms);
+
+ private:
+  nlohmann::ordered_json last_;
+};
+
+}  // namespace client::ctl::playground
