@@ -162,7 +162,7 @@ class Judgement {
       const std::uint32_t append_age_ms = view(from, id)->append_age_ms;
       // Its term, a probe and the entries may each take a round trip and an fsync.
       const double step_ms = std::max(row.sync_ms.value_or(0), fresh.row->sync_ms.value_or(0)) +
-                             view(from, id)->round_trip_ms.value_or(0);
+                             view(from, id)->trip.peak_ms;
       if (append_age_ms <= options_.append_ms + 3 * step_ms) continue;
       report(ConditionKind::kGray, id, MemberId(),
              "it answers " + name_of_(from) +

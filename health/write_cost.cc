@@ -12,7 +12,7 @@ using base::MemberId;
 /// Over a slow link rows come late. They count for so many times MatrixOptions::fresh_ms.
 constexpr std::uint32_t kRowLives = 3;
 constexpr double kAsFastTimes = 2, kAsFastMs = 1;
-constexpr double kBacklogMs = 50;
+constexpr double kBacklogMs = 50, kFewMessagesMs = 15;
 
 /// Members of 0.1.0 tell medians and no peaks. This leaves room for their noise.
 Delay from_median(std::optional<double> median_ms) {
@@ -171,7 +171,8 @@ WriteCost WriteCosts::own_share(bool has_load) const {
     if (theirs == leader_) {
       fed_ms = fed->append.now_ms - still_ms - distance_ms;
     } else if (is_fed_alike(*theirs)) {
-      const double ms = std::max({fed->append.now_ms, fed->append.peak_ms, fed->trip.peak_ms}) -
+      const double ms = std::max({fed->append.now_ms, fed->append.peak_ms, fed->trip.peak_ms,
+                                  fed->append_age_ms - kBacklogMs}) -
                         matrix_.shortest_trip_ms(leader_->observer, link.peer).value_or(0);
       others_fed_ms = std::min(others_fed_ms.value_or(ms), ms);
     }
@@ -184,7 +185,9 @@ WriteCost WriteCosts::own_share(bool has_load) const {
   const double of_most_ms =
       trips_ms.size() < 2 ? 0 : trips_ms[(trips_ms.size() - 1) / (leads_all ? 1 : 2)];
   const bool fed_worse = others_fed_ms && fed_ms > kAsFastTimes * *others_fed_ms;
-  const double shown_ms = std::max({0.0, of_most_ms, fed_worse ? fed_ms : 0});
+  double shown_ms = std::max(of_most_ms, fed_worse ? fed_ms : 0);
+  // Where all links are narrow, a few messages in a row take a few times the shortest trip.
+  if (shown_ms < std::min(4 * cost.distance_ms, kFewMessagesMs)) shown_ms = 0;
   cost[Stage::kNetwork] = std::min(cost[Stage::kNetwork], cost.distance_ms + shown_ms);
   return cost;
 }

@@ -177,7 +177,10 @@ health::Row Observer::own_row(std::uint64_t now_us, const raft::CoreStatus& core
 health::Delay Observer::appends_to(MemberId peer) const {
   const auto known = matrix_.rows().find(peer);
   if (known == matrix_.rows().end()) return {};
-  const double theirs_ms = health::delays_of(known->second.row).cpu.peak_ms;
+  const health::OwnDelays theirs = health::delays_of(known->second.row);
+  // A long fsync may also explain a silence, during which appends count as missing.
+  const bool may_hush = theirs.disk.now_ms > static_cast<double>(scaled_ms(kStallMs));
+  const double theirs_ms = theirs.cpu.peak_ms + (may_hush ? 2 * theirs.disk.peak_ms : 0);
   const health::Delay all = meter_.appends_to(peer);
   const auto net = [&](double ms) { return std::max(0.0, ms - theirs_ms); };
   // A link that loses packets is fast, except that it stands still again and again. Clients' calls

@@ -8,6 +8,7 @@ namespace server {
 namespace {
 
 constexpr std::size_t kMaxArrivals = 4096;
+constexpr std::uint32_t kOverdueTicks = 7;  // longer than the default heartbeat interval
 
 std::uint64_t bytes_of(const std::vector<raft::EntryPtr>& entries) {
   std::uint64_t bytes = 0;
@@ -93,6 +94,12 @@ WriteMeter::Round WriteMeter::end_round(const ThreadTimes& times, const raft::Co
                     !peer.snapshot;
            });
   });
+  // A link that stalls holds up the answers to heartbeats, too.
+  for (const raft::PeerStatus& peer : core.peers) {
+    const auto meter = appends_.find(peer.id);
+    if (meter != appends_.end() && peer.match && peer.silent_ticks >= kOverdueTicks)
+      meter->second.missing_above(peer.progress.last.value, now_us_);
+  }
   for (auto& [peer, meter] : appends_) meter.end_round(now_us_);
   const Round round{{disk_.delay(), apply_.delay(), cpu_.delay()},
                     disk_.median_ms(),

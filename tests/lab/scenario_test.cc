@@ -78,7 +78,8 @@ TEST(Scenario, NamesTheLineThatMakesNoSense) {
   EXPECT_EQ(why_not("1s end\n2s heal\n"), "line 2: nothing happens after `end`");
   EXPECT_EQ(why_not("nodes 4\n1s heal"), "line 1: nodes: 3 or 5, not 4");
   EXPECT_EQ(why_not("expect peace\n1s heal"),
-            "line 1: expect: write `leader moves within TIME` or `leader stays`");
+            "line 1: expect: write `leader moves within TIME` or `leader stays`, `CONDITION within "
+            "TIME`, `healthy within TIME`, `writes pause at most TIME`, or `no write is lost`");
 }
 
 TEST(Scenario, DropsNoExpectation) {

@@ -227,6 +227,9 @@ TEST(Replica, SerializableReadsNeedNobody) {
   Members members(3);
   Member& leader = members.elect();
   Member& follower = follower_of(members, leader);
+  // A new data directory serves nothing before it learns of the cluster's first commit.
+  for (int i = 0; i < 20; ++i) members.tick();
+  members.settle();
   members.isolate(follower, true);
   follower.replica().read_serializable(1, get("k"));
   members.settle();
