@@ -148,7 +148,7 @@ WriteCost WriteCosts::own_share(bool has_load) const {
   WriteCost cost = own();
   std::vector<double> trips_ms;
   double fed_ms = 0;
-  std::optional<double> others_fed_ms;  // on the leader's best other link
+  std::vector<double> others_fed_ms;  // on the leader's other links
   const auto works = [&](const LinkView* link) {
     return link != nullptr && link->silent_ms <= options_.silent_ms &&
            link->heard_for_ms >= options_.settled_ms;
@@ -174,7 +174,7 @@ WriteCost WriteCosts::own_share(bool has_load) const {
       const double ms = std::max({fed->append.now_ms, fed->append.peak_ms, fed->trip.peak_ms,
                                   fed->append_age_ms - kBacklogMs}) -
                         matrix_.shortest_trip_ms(leader_->observer, link.peer).value_or(0);
-      others_fed_ms = std::min(others_fed_ms.value_or(ms), ms);
+      others_fed_ms.push_back(ms);
     }
   }
   std::ranges::sort(trips_ms);
@@ -184,7 +184,9 @@ WriteCost WriteCosts::own_share(bool has_load) const {
       std::ranges::all_of(own_.links, [&](const LinkView& link) { return works(&link); });
   const double of_most_ms =
       trips_ms.size() < 2 ? 0 : trips_ms[(trips_ms.size() - 1) / (leads_all ? 1 : 2)];
-  const bool fed_worse = others_fed_ms && fed_ms > kAsFastTimes * *others_fed_ms;
+  std::ranges::sort(others_fed_ms);
+  const bool fed_worse =
+      !others_fed_ms.empty() && fed_ms > kAsFastTimes * others_fed_ms[others_fed_ms.size() / 2];
   double shown_ms = std::max(of_most_ms, fed_worse ? fed_ms : 0);
   // Where all links are narrow, a few messages in a row take a few times the shortest trip.
   if (shown_ms < std::min(4 * cost.distance_ms, kFewMessagesMs)) shown_ms = 0;

@@ -141,12 +141,8 @@ function draw_chart(svg, model) {
           rx: run.kind === "follows" ? 3 : 4,
         }),
       );
-      const label =
-        run.kind === "leads"
-          ? "leads"
-          : run.kind === "trouble"
-            ? FAULTS[band?.verb ?? "cut"].is
-            : "";
+      const trouble = band ? FAULTS[band.verb].is : "in trouble";
+      const label = { leads: "leads", trouble }[run.kind] ?? "";
       if (label && to - from > 12 + 7 * label.length)
         parts.push(shape("text", { class: `in ${run.kind}`, x: from + 7, y: y + 13 }, label));
     }

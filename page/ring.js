@@ -107,7 +107,7 @@ class Ring {
     const out = model.out(),
       waiting = model.waiting() || model.has_collapsed();
     this.clients.classList.toggle("wait", waiting);
-    write(this.clients.firstChild, String(model.clients ?? ""));
+    write(this.clients.firstChild, String(model.clients ?? "your"));
     write(this.clients.lastChild, waiting ? "clients wait" : "clients");
     for (const [name, { button, state }] of this.buttons) {
       const { kind, is, leads } = model.state(name);

@@ -49,6 +49,14 @@ int usage(const char* option, const char* expected, const std::string& found) {
   return 2;
 }
 
+int diagnose(const CLI::App& app, const sim::CampaignOptions& options) {
+  for (const char* flag : {"--scenario", "--short", "--worlds", "--resume", "--only-faults",
+                           "--shrink", "--each", "--print-coverage"}) {
+    if (app.count(flag) > 0) return usage("--diagnoses", "seeds, --nodes, --jobs or --trace", flag);
+  }
+  return sim::run_diagnoses(options);
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -90,9 +98,7 @@ int main(int argc, char** argv) {
   app.add_flag("--each", options.each, "Prints a line for each seed, with the hash of its trace");
   app.add_flag("--print-coverage", options.coverage,
                "Prints at the end how often each thing happened");
-  app.add_flag("--diagnoses", diagnoses, "Checks each diagnosis against the injected faults")
-      ->excludes("--scenario", "--short", "--worlds", "--resume", "--only-faults", "--shrink",
-                 "--each", "--print-coverage");
+  app.add_flag("--diagnoses", diagnoses, "Checks each diagnosis against the injected faults");
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
@@ -110,7 +116,7 @@ int main(int argc, char** argv) {
   if (!faults.empty() && !parse_faults(faults, options)) {
     return usage("--only-faults", "numbers with commas between them, or none", faults);
   }
-  if (diagnoses) return sim::run_diagnoses(options);
+  if (diagnoses) return diagnose(app, options);
   if (shrinks) return sim::shrink_seed(options, seed);
   std::signal(SIGABRT, print_last_words);
   if (!scenarios.empty()) return sim::run_scenarios(scenarios, options);

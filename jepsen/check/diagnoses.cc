@@ -105,6 +105,16 @@ std::optional<std::uint64_t> unheard_until_ms(const DiagnosedRun& run, const Dia
   return deaf.size() + 1 == run.members ? std::optional(until_ms) : std::nullopt;
 }
 
+/// Whether this fault and one like it at the other end cut both directions of the link.
+bool is_half_of_cut(const DiagnosedRun& run, const InjectedFault& fault, const Diagnosis& said) {
+  return said.cause == "partial" && fault.kind.starts_with("one-way") &&
+         fault.member == said.member &&
+         std::ranges::any_of(run.faults, [&](const InjectedFault& other) {
+           return other.kind == fault.kind && other.member == said.other &&
+                  std::max(fault.from_ms, other.from_ms) <= said.from_ms;
+         });
+}
+
 std::string place_text(const std::string& member, const std::string& other) {
   return other.empty() ? member : member + "-" + other;
 }
@@ -113,7 +123,8 @@ std::string why_untrue(const DiagnosedRun& run, const Diagnosis& said) {
   if (run.background.contains(said.cause)) return "";
   auto healed_ms = said.cause == "dead" ? unheard_until_ms(run, said) : std::nullopt;
   for (const InjectedFault& fault : run.faults) {
-    if (explains(fault, said) || (run.has_narrow_links && is_backlog(fault, said)))
+    if (explains(fault, said) || is_half_of_cut(run, fault, said) ||
+        (run.has_narrow_links && is_backlog(fault, said)))
       healed_ms = std::max(healed_ms.value_or(0), fault.until_ms);
   }
   if (healed_ms && said.until_ms <= *healed_ms + run.clear_within_ms) return "";
