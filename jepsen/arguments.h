@@ -44,6 +44,7 @@ struct CheckArguments {
   std::uint32_t seconds_max = 60;
   std::size_t states_max = 32'000'000;
   bool expect = false;  // a file in a folder "good" or "bad" must get that verdict
+  std::string html;     // the page to write; empty: none
 };
 
 struct SuiteArguments {

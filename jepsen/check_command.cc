@@ -1,11 +1,15 @@
 #include "jepsen/check_command.h"
 
 #include <cstdio>
+#include <filesystem>
+#include <fstream>
 #include <iostream>
 
 #include "base/clock.h"
 #include "base/text.h"
 #include "jepsen/history/files.h"
+#include "jepsen/report/page.h"
+#include "jepsen/report/report.h"
 
 namespace jepsen {
 namespace {
@@ -46,6 +50,14 @@ bool check_file(const std::string& path, const CheckArguments& how) {
               base::printable(path).c_str(), name_of(judgement.verdict), history->size(), read_s,
               seconds_since(read_us), words_of(judgement).c_str());
   std::fflush(stdout);
+  if (!how.html.empty()) {
+    const base::Status written = write_page(how.html, page_of(path, history.value(), judgement));
+    if (!written.is_ok()) {
+      std::fprintf(stderr, "holdfast-jepsen: %s\n", written.detail().c_str());
+      return false;
+    }
+    std::printf("read %s\n", how.html.c_str());
+  }
   const auto wanted = how.expect ? expected(path) : std::nullopt;
   if (!wanted) return judgement.verdict == Verdict::kValid;
   // A good history may hold nothing that can be checked.
@@ -53,6 +65,14 @@ bool check_file(const std::string& path, const CheckArguments& how) {
                            (*wanted == Verdict::kValid && judgement.verdict == Verdict::kEmpty);
   if (!as_expected) std::printf("  NOT AS EXPECTED: it is known to be %s\n", name_of(*wanted));
   return as_expected;
+}
+
+/// `--html a.edn b.edn` must not destroy a history.
+bool may_become_page(const std::string& path) {
+  std::error_code error;
+  char first = '<';
+  if (std::filesystem::is_regular_file(path, error)) std::ifstream(path) >> first;
+  return first == '<';
 }
 
 }  // namespace
@@ -81,6 +101,13 @@ std::string words_of(const Judgement& judgement) {
 }
 
 int run_check(const CheckArguments& arguments) {
+  if (!arguments.html.empty() && (arguments.files.size() > 1 || !may_become_page(arguments.html))) {
+    std::fputs(
+        "holdfast-jepsen: --html draws one history, and replaces only a page: check --html "
+        "PAGE.html HISTORY\n",
+        stderr);
+    return 2;
+  }
   std::size_t right = 0;
   for (const std::string& file : arguments.files) right += check_file(file, arguments) ? 1 : 0;
   if (arguments.files.size() > 1)

@@ -85,10 +85,10 @@ Finding check_availability(const History& history, const std::vector<Episode>& e
   Finding finding;
   finding.checker = "availability";
   finding.checked = episodes.size();
-  const auto fail = [&](const Episode& episode, const std::string& why) {
+  const auto fail = [&](const char* name, const Episode& episode, const std::string& why) {
     finding.verdict = Verdict::kInvalid;
-    finding.why =
-        episode.fault + " of " + episode.targets + " at " + seconds(episode.begin_ns) + ": " + why;
+    finding.why = name + episode.fault + " of " + episode.targets + " at " +
+                  seconds(episode.begin_ns) + ": " + why;
     return finding;
   };
   std::uint64_t longest_ms = 0, bounded = 0;
@@ -99,14 +99,15 @@ Finding check_availability(const History& history, const std::vector<Episode>& e
       continue;
     }
     if (episode.proofs.empty() && !episode.skipped)
-      return fail(episode, "nothing at its victim shows that it took effect");
+      return fail("ineffective fault: ", episode,
+                  "nothing at its victim shows that it took effect");
     if (episode.bound_ms == 0) continue;
     ++bounded;
     longest_ms = std::max(longest_ms, episode.longest_ms);
     if (episode.longest_ms > episode.bound_ms * scale)
-      return fail(episode, "no write went through for " + std::to_string(episode.longest_ms) +
-                               " ms, and " + std::to_string(episode.bound_ms * scale) +
-                               " ms is the bound");
+      return fail("late failover: ", episode,
+                  "no write went through for " + std::to_string(episode.longest_ms) + " ms, and " +
+                      std::to_string(episode.bound_ms * scale) + " ms is the bound");
   }
   for (const Event& note : history.notes) {
     if (note.f != "skipped") continue;

@@ -48,8 +48,9 @@ void compare(const Value& told, Finding& finding) {
   // What is wrong counts more than what cannot be compared.
   if (same && finding.verdict == Verdict::kInvalid) return;
   finding.verdict = same ? Verdict::kUnknown : Verdict::kInvalid;
-  finding.why = same ? "members had not applied the same when they were compared"
-                     : "members that have applied the same do not hold the same at the end";
+  finding.why =
+      same ? "members had not applied the same when they were compared"
+           : "divergence: members that have applied the same do not hold the same at the end";
   finding.words = std::move(words);
 }
 
@@ -98,6 +99,10 @@ Finding doubt_about_file(std::string why) {
   return finding;
 }
 
+bool is_about_safety(const Finding& finding) {
+  return finding.checker != "availability" && finding.checker != "coverage";
+}
+
 class Judge {
  public:
   Judge(History& history, const CheckOptions& options) : history_(history), options_(options) {}
@@ -116,7 +121,7 @@ class Judge {
     }
     const Shape shape = shape_of(history_);
     const bool ours = !history_.about.empty();
-    take(check_revisions(history_, feed.value()));
+    take(check_revisions(history_, feed.value(), options_.initial));
     take(check_linearizable(history_, options_));
     if (shape.lists) take(check_appends(history_));
     if (shape.sets) take(check_sets(history_));
@@ -149,10 +154,11 @@ class Judge {
   void conclude() {
     const Finding* worst = nullptr;
     for (const Finding& finding : judgement_.findings) {
-      // Among equal verdicts coverage is named last, because a suite repeats a run that lacks it.
+      // Among equal verdicts safety is named first. Coverage is named last, because a suite repeats
+      // a run that lacks it.
       const bool is_worse =
           worst == nullptr || (finding.verdict == worst->verdict
-                                   ? worst->checker == "coverage"
+                                   ? !is_about_safety(*worst) && finding.checker != "coverage"
                                    : worse(finding.verdict, worst->verdict) == finding.verdict);
       if (is_worse) worst = &finding;
     }
@@ -162,6 +168,11 @@ class Judge {
         });
     judgement_.verdict = worst == nullptr || !any ? Verdict::kEmpty : worst->verdict;
     if (worst != nullptr) judgement_.why = worst->checker + ": " + worst->why;
+    const bool is_safe = std::ranges::all_of(judgement_.findings, [](const Finding& finding) {
+      return !is_about_safety(finding) || finding.verdict == Verdict::kValid;
+    });
+    if (judgement_.verdict == Verdict::kInvalid && is_safe)
+      judgement_.why += ". No breach of safety was found";
     if (judgement_.verdict == Verdict::kValid)
       judgement_.why =
           "nothing contradicts it, in " + std::to_string(judgement_.findings.size()) + " checks";

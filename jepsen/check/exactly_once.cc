@@ -49,31 +49,37 @@ Finding check_exactly_once(const History& history, const Feed& feed) {
     const auto found = fates.find({change.key, change.value});
     if (found == fates.end())
       return wrong(history,
-                   "nobody asked for the write of " + history.values.name(change.value) + " " +
-                       at(change.revision),
+                   "unexpected write: nobody asked for the write of " +
+                       history.values.name(change.value) + " " + at(change.revision),
                    {});
     Fate& fate = found->second;
     if (fate.revision != 0)
       return wrong(history,
-                   "a write happened twice, " + at(fate.revision) + " and " + at(change.revision),
+                   "duplicate write: a write happened twice, " + at(fate.revision) + " and " +
+                       at(change.revision),
                    {fate.operation});
     fate.revision = change.revision;
     if (history.operations[fate.operation].end == End::kFail)
-      return wrong(history, "a write that surely did not happen did, " + at(change.revision),
-                   {fate.operation});
+      return wrong(
+          history,
+          "unexpected write: a write that surely did not happen did, " + at(change.revision),
+          {fate.operation});
   }
   for (const auto& [written, fate] : fates) {
     const Operation& operation = history.operations[fate.operation];
     if (operation.end != End::kOk) continue;
     ++finding.checked;
-    if (fate.revision == 0 && operation.revision <= feed.end)
-      return wrong(history, "an acknowledged write is lost: no revision tells of it",
+    // If the run came to no end, a write without a revision may lie beyond the feed.
+    const bool is_covered = operation.revision != 0 ? operation.revision <= feed.end
+                                                    : history.ended || history.about.empty();
+    if (fate.revision == 0 && is_covered)
+      return wrong(history, "lost write: it was acknowledged, and no revision tells of it",
                    {fate.operation});
     if (fate.revision != 0 && operation.revision != 0 && operation.revision != fate.revision)
-      return wrong(
-          history,
-          "a write was acknowledged with another revision than it has, " + at(fate.revision),
-          {fate.operation});
+      return wrong(history,
+                   "wrong revision: a write was acknowledged with another revision than it has, " +
+                       at(fate.revision),
+                   {fate.operation});
   }
   finding.verdict = finding.checked == 0 ? Verdict::kEmpty : Verdict::kValid;
   finding.why = finding.checked == 0 ? "nothing was written"

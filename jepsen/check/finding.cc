@@ -77,10 +77,10 @@ std::string seconds(std::uint64_t ns) {
   return text;
 }
 
-std::string describe(const History& history, const Operation& operation) {
-  std::string text = "process " + history.process_name(operation.process);
+std::string describe_call(const History& history, const Operation& operation) {
+  std::string text;
   const bool ended = operation.end == End::kOk;
-  std::string between = " ";
+  std::string between;
   for (const Micro& micro : history.micros_of(operation)) {
     text += between + describe(history, micro, ended);
     between = ", ";
@@ -89,7 +89,12 @@ std::string describe(const History& history, const Operation& operation) {
   if (operation.node != 0) where = history.nodes[operation.node];
   if (operation.revision != 0)
     where += (where.empty() ? "revision " : ", revision ") + std::to_string(operation.revision);
-  if (!where.empty()) text += " (" + where + ")";
+  return where.empty() ? text : text + " (" + where + ")";
+}
+
+std::string describe(const History& history, const Operation& operation) {
+  std::string text = "process " + history.process_name(operation.process) + " " +
+                     describe_call(history, operation);
   if (operation.invoked_ns == 0 && operation.returned_ns == 0)
     return text + ", events " + std::to_string(operation.invoked) + " to " +
            (operation.returned == kOpen ? "…" : std::to_string(operation.returned));

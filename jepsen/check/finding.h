@@ -19,7 +19,7 @@ Verdict worse(Verdict a, Verdict b);
 struct Finding {
   std::string checker;
   Verdict verdict = Verdict::kValid;
-  std::string why;                     // one sentence; if valid: what that rests on
+  std::string why;                     // "ANOMALY: a sentence"; if valid: what that rests on
   std::vector<std::string> words;      // if invalid: the contradiction, step by step
   std::vector<std::uint32_t> witness;  // if invalid: the few operations that contradict each other
   std::uint64_t checked = 0;           // how many operations
@@ -27,6 +27,8 @@ struct Finding {
 
 /// "2.5031 s".
 std::string seconds(std::uint64_t ns);
+/// "read 7 = 101 (n2, revision 17)".
+std::string describe_call(const History& history, const Operation& operation);
 /// "process 3 read 7 = 101 (n2, revision 17), from 2.5030 s to 2.6110 s".
 std::string describe(const History& history, const Operation& operation);
 

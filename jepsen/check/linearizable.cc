@@ -1,7 +1,9 @@
 #include <algorithm>
 
+#include "jepsen/check/anomaly.h"
 #include "jepsen/check/check.h"
 #include "jepsen/check/registers.h"
+#include "jepsen/check/revisions.h"
 #include "jepsen/check/search.h"
 #include "jepsen/check/store_model.h"
 
@@ -111,9 +113,18 @@ bool revisions_cover(const History& history, const Part& part, bool fed) {
     const auto micros = history.micros_of(operation);
     if (micros[0].kind == Micro::Kind::kAcquire || micros[0].kind == Micro::Kind::kRelease)
       return false;
-    if (operation.end == End::kOk && operation.revision != 0) return true;
+    if (has_place(history, operation, fed)) return true;
     return fed && std::ranges::none_of(micros, &Micro::reads);
   });
+}
+
+/// Whether the first operation only writes what is there anyway, as in an exported key. Without it
+/// the values may be unique.
+bool begins_with_initial(const History& history, const Part& part, std::int64_t initial) {
+  const Operation& first = history.operations[part[0]];
+  const Micro& micro = history.micros_of(first)[0];
+  return part.size() > 1 && first.returned < history.operations[part[1]].invoked &&
+         first.count == 1 && micro.kind == Micro::Kind::kWrite && micro.value == initial;
 }
 
 }  // namespace
@@ -130,8 +141,11 @@ Finding check_linearizable(const History& history, const CheckOptions& options) 
   std::string undecided;
   for (const Part& part : independent_parts(history)) {
     all.checked += part.size();
-    if (auto finding = check_registers(history, part, options.initial)) {
-      if (finding->verdict == Verdict::kInvalid) return *finding;
+    const Part rest(part.begin() + (begins_with_initial(history, part, options.initial) ? 1 : 0),
+                    part.end());
+    if (auto finding = check_registers(history, rest, options.initial)) {
+      if (finding->verdict == Verdict::kInvalid)
+        return name_anomaly(history, options.initial, *finding);
       ++by_order;
       continue;
     }
@@ -147,7 +161,7 @@ Finding check_linearizable(const History& history, const CheckOptions& options) 
     if (result.answer == Answer::kNo) {
       Finding finding = blame(history, part, beginning);
       finding.checked = part.size();
-      return finding;
+      return name_anomaly(history, options.initial, std::move(finding));
     }
     if (result.answer == Answer::kUndecided)
       undecided = "after " + std::to_string(result.states) +

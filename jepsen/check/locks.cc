@@ -50,7 +50,7 @@ class Locks final : private Notes {
     // If the run died, nobody may have had the time to take the lock.
     for (const auto& [name, lock] : locks_) {
       if (!lock.last_turn || !history_.ended) continue;
-      (void)fail("nobody could take the lock any more, although all faults had ended",
+      (void)fail("deadlock: nobody could take the lock any more, although all faults had ended",
                  {*lock.last_turn});
       return finding_;
     }
@@ -94,14 +94,18 @@ class Locks final : private Notes {
   bool acquire(Lock& lock, std::size_t i) {
     ++acquired_;
     const std::uint64_t token = number(history_.notes[i], "token");
-    if (lock.holder) return fail("two hold one lock at once", {*lock.holder, i});
+    if (lock.holder)
+      return fail("mutual exclusion violated: two hold one lock at once", {*lock.holder, i});
     if (!lock.tokens.empty() && lock.tokens.rbegin()->first >= token)
-      return fail("a later acquisition has no higher token", {lock.tokens.rbegin()->second, i});
+      return fail("fencing violated: a later acquisition has no higher token",
+                  {lock.tokens.rbegin()->second, i});
     const auto after = lock.written.lower_bound(token);
     if (after != lock.written.end())
-      return fail("somebody wrote under an older token after this acquisition, at revision " +
-                      std::to_string(after->first),
-                  {i, after->second});
+      return fail(
+          "fencing violated: somebody wrote under an older token after this acquisition, at "
+          "revision " +
+              std::to_string(after->first),
+          {i, after->second});
     lock.tokens[token] = i;
     lock.holder = i;
     lock.last_turn.reset();
@@ -116,7 +120,7 @@ class Locks final : private Notes {
       return true;
     }
     if (lock.visitor && number(history_.notes[*lock.visitor], "token") > token)
-      return fail("somebody was let in after a higher token", {*lock.visitor, i});
+      return fail("fencing violated: somebody was let in after a higher token", {*lock.visitor, i});
     lock.visitor = i;
     return true;
   }
@@ -127,8 +131,8 @@ class Locks final : private Notes {
     if (number(note, "applied") == 0) return true;
     const auto next = lock.tokens.upper_bound(number(note, "token"));
     if (next != lock.tokens.end() && next->first <= note.revision)
-      return fail("a write under a token took place at revision " + std::to_string(note.revision) +
-                      ", after the lock had gone to another",
+      return fail("fencing violated: a write under a token took place at revision " +
+                      std::to_string(note.revision) + ", after the lock had gone to another",
                   {next->second, i});
     lock.written[note.revision] = i;
     return true;
@@ -147,7 +151,8 @@ class Leases final : private Notes {
       if (!take(i)) return finding_;
     for (const auto& [id, lease] : leases_) {
       if (!lease.dropped || !lease.there || lease.looked_ns < lease.gone_by_ns) continue;
-      (void)fail("the lease " + id + " was kept by nobody any more, and its key is still there",
+      (void)fail("missed expiry: the lease " + id +
+                     " was kept by nobody any more, and its key is still there",
                  {*lease.dropped});
       return finding_;
     }
@@ -195,7 +200,7 @@ class Leases final : private Notes {
     if (lease.there) return true;
     ++gone_;
     if (note.time_ns < lease.until_ns)
-      return fail("the lease " + name(note, "lease") + " ended " +
+      return fail("early expiry: the lease " + name(note, "lease") + " ended " +
                       seconds(lease.until_ns - note.time_ns) + " too early",
                   {i});
     return true;

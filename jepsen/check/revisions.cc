@@ -29,11 +29,11 @@ std::uint64_t mixed(std::int64_t element) {
 
 class Replay {
  public:
-  Replay(const History& history, const Feed& feed)
-      : history_(history), feed_(feed), cells_(history.keys.size()) {
+  Replay(const History& history, const Feed& feed, std::int64_t initial)
+      : history_(history), feed_(feed), cells_(history.keys.size(), Cell{initial, 0, 0, {}}) {
     const auto nemesis = history.about.find("nemesis");
     compacts_ =
-        nemesis != history.about.end() && nemesis->second.find("compact") != std::string::npos;
+        nemesis == history.about.end() || nemesis->second.find("compact") != std::string::npos;
     for (const Operation& operation : history.operations) {
       for (const Micro& micro : history.micros_of(operation)) {
         if (micro.kind == Kind::kAppend || micro.kind == Kind::kAdd || micro.has_list())
@@ -88,9 +88,9 @@ class Replay {
 void Replay::sort() {
   for (Number i = 0; i < history_.size(); ++i) {
     const Operation& operation = at(i);
-    const bool placed = operation.end == End::kOk && operation.revision != 0;
+    const bool placed = has_place(history_, operation, feed_.known);
     if (operation.end != End::kFail && !placed && wrote(operation)) ++unknown_;
-    if (operation.end == End::kOk && operation.revision != 0)
+    if (placed)
       order_.push_back(i);
     else if (operation.end != End::kFail)
       for (const Micro& micro : history_.micros_of(operation))
@@ -121,11 +121,18 @@ bool Replay::catch_up(std::uint64_t revision) {
   for (; fed_ < feed_.changes.size() && feed_.changes[fed_].revision <= revision; ++fed_) {
     const Change& change = feed_.changes[fed_];
     const auto asked = unplaced_.find({change.key, change.value});
-    if (asked == unplaced_.end() || asked->second == 0)
-      return fail("nobody asked for the change at revision " + std::to_string(change.revision) +
-                      ", where " + history_.key_name(change.key) + " became " +
+    if (asked == unplaced_.end() || asked->second == 0) {
+      const bool repeats =
+          change.value != kAbsent && std::ranges::count_if(feed_.changes, [&](const Change& each) {
+                                       return each.key == change.key && each.value == change.value;
+                                     }) > 1;
+      return fail(std::string(repeats ? "duplicate" : "unexpected") +
+                      " write: nobody asked for the change at revision " +
+                      std::to_string(change.revision) + ", where " + history_.key_name(change.key) +
+                      " became " +
                       (change.value == kAbsent ? "nothing" : std::to_string(change.value)),
                   {});
+    }
     --asked->second;
     write(change.key, change.value, change.revision);
     writers_.erase(change.key);
@@ -138,11 +145,13 @@ bool Replay::gaps(std::uint64_t from, std::uint64_t to) {
     if (to > from) unexplained_ += to - from;
     return true;
   }
+  // In a store that others use, the feed has only the keys of the run.
+  if (history_.about.contains("endpoints")) return catch_up(to - 1);
   // Nothing is ever written at revision 1, with which a store begins.
   for (std::uint64_t revision = std::max(from, std::uint64_t{2});
        revision < to && revision <= feed_.end; ++revision)
     if (!feed_.explains(revision))
-      return fail("nobody wrote revision " + std::to_string(revision) +
+      return fail("revision gap: nobody wrote revision " + std::to_string(revision) +
                       ": the feed does not tell of it either",
                   {});
   return catch_up(to - 1);
@@ -165,8 +174,14 @@ bool Replay::told(Number number) {
     words.push_back("the feed: revision " + std::to_string(at(number).revision) + " wrote " +
                     history_.key_name(key) + " = " + std::to_string(value));
   if (found.empty()) words.push_back("the feed tells of no write at that revision");
-  return fail("an acknowledged write is not what the store says it did at its revision", {number},
-              std::move(words));
+  const bool is_lost = std::ranges::any_of(asked, [&](const auto& write) {
+    return std::ranges::none_of(feed_.changes, [&](const Change& each) {
+      return std::pair(each.key, each.value) == write;
+    });
+  });
+  return fail(std::string(is_lost ? "lost write" : "wrong revision") +
+                  ": an acknowledged write is not what the store says it did at its revision",
+              {number}, std::move(words));
 }
 
 bool Replay::read_holds(const Operation& operation, const Micro& micro, const Cell& cell) {
@@ -174,7 +189,8 @@ bool Replay::read_holds(const Operation& operation, const Micro& micro, const Ce
     case Kind::kRead:
     case Kind::kMiss:
       if (micro.kind == Kind::kMiss && micro.value == micro.expected) return false;
-      return micro.value == cell.value && (micro.modified == 0 || micro.modified == cell.modified);
+      return micro.value == cell.value && (micro.modified == 0 || micro.modified == cell.modified ||
+                                           (cell.modified == 0 && cell.value != kAbsent));
     case Kind::kCas:
       return micro.expected == cell.value;
     case Kind::kVersions: {
@@ -210,9 +226,10 @@ bool Replay::reads_hold(Number number) {
       std::string what = history_.values.name(cell.value);
       if (collections_.contains(micro.key))
         what = std::to_string(cell.elements.size()) + " elements, the last of them " + what;
-      return fail("at revision " + std::to_string(operation.revision) + " the key " +
-                      history_.key_name(micro.key) + " held " + what + ", written at revision " +
-                      std::to_string(cell.modified) + ", and something else was read",
+      return fail("inconsistent read: at revision " + std::to_string(operation.revision) +
+                      " the key " + history_.key_name(micro.key) + " held " + what +
+                      ", written at revision " + std::to_string(cell.modified) +
+                      ", and something else was read",
                   std::move(witness));
     }
     if (micro.writes() && operation.count > 1) {
@@ -230,9 +247,11 @@ bool Replay::reads_hold(Number number) {
 bool Replay::real_time(Number number) {
   if (at(number).stale) return true;
   if (latest_ && at(number).returned < at(*latest_).invoked) {
-    return fail("what ended at revision " + std::to_string(at(number).revision) +
-                    " had ended before that began which has revision " +
-                    std::to_string(at(*latest_).revision),
+    return fail((wrote(at(*latest_)) ? "real-time violation: a write got revision "
+                                     : "stale read: a read saw revision ") +
+                    std::to_string(at(*latest_).revision) +
+                    ", although a call had ended at revision " +
+                    std::to_string(at(number).revision) + " before it began",
                 {number, *latest_});
   }
   if (!latest_ || at(number).invoked > at(*latest_).invoked) latest_ = number;
@@ -243,7 +262,7 @@ bool Replay::step(Number number) {
   const Operation& operation = at(number);
   const bool writes = wrote(operation);
   if (writes && operation.revision == revision_ && writer_)
-    return fail("two writes have one revision", {*writer_, number});
+    return fail("duplicate revision: two writes have one revision", {*writer_, number});
   const std::uint64_t next = operation.revision + (writes ? 0 : 1);
   if (next > revision_ + 1 && !gaps(revision_ + 1, next)) return false;
   if (operation.revision > revision_) {
@@ -276,9 +295,10 @@ Finding Replay::run() {
   for (const Number number : order_)
     if (!step(number)) return finding_;
   if (feed_.known && !gaps(revision_ + 1, std::max(revision_, feed_.end) + 1)) return finding_;
-  if (unexplained_ > unknown_) {
-    (void)fail("nobody wrote " + std::to_string(unexplained_) + " of the revisions, and only " +
-                   std::to_string(unknown_) + " writes have an unknown end",
+  if (history_.has_all_writes() && unexplained_ > unknown_) {
+    (void)fail("revision gap: nobody wrote " + std::to_string(unexplained_) +
+                   " of the revisions, and only " + std::to_string(unknown_) +
+                   " writes have an unknown end",
                {});
     return finding_;
   }
@@ -289,8 +309,17 @@ Finding Replay::run() {
 
 }  // namespace
 
-Finding check_revisions(const History& history, const Feed& feed) {
-  return Replay(history, feed).run();
+Finding check_revisions(const History& history, const Feed& feed, std::int64_t initial) {
+  return Replay(history, feed, initial).run();
+}
+
+bool has_place(const History& history, const Operation& operation, bool has_feed) {
+  const auto deletes = [](const Micro& micro) {
+    return micro.value == kAbsent &&
+           (micro.kind == Kind::kWrite || (micro.kind == Kind::kCas && micro.expected == kAbsent));
+  };
+  return operation.end == End::kOk && operation.revision != 0 &&
+         (has_feed || std::ranges::none_of(history.micros_of(operation), deletes));
 }
 
 }  // namespace jepsen

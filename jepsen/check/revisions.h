@@ -17,8 +17,13 @@ namespace jepsen {
 ///   no higher place. This is not required of reads that ask for any state that a member has. They
 ///   must only match the state at their revision;
 /// - with a feed: it tells of each write, and of nothing else except unknown writes and other keys;
-/// - without a feed, and above its end: there are not more unexplained revisions than unknown
-///   writes. Reads of keys that unknown writes may have changed are not judged.
-Finding check_revisions(const History& history, const Feed& feed);
+/// - without a feed, if the history has all writes: there are not more unexplained revisions than
+///   unknown writes.
+/// Where no feed tells, reads of keys that unknown writes may have changed are not judged.
+Finding check_revisions(const History& history, const Feed& feed, std::int64_t initial = kAbsent);
+
+/// Whether its revision gives an operation its place in that order. The delete of an absent key
+/// makes no revision, and only a feed can tell it from one that does.
+bool has_place(const History& history, const Operation& operation, bool has_feed);
 
 }  // namespace jepsen

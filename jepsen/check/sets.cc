@@ -68,16 +68,18 @@ bool Sets::reads_what_was_added() {
     for (std::size_t i = 0; i < elements.size(); ++i) {
       const auto name = [&] { return "the element " + history_.values.name(elements[i]); };
       if (i > 0 && elements[i] == elements[i - 1])
-        return fail(name() + " was read twice in one set", {read});
+        return fail("duplicate element: " + name() + " was read twice in one set", {read});
       const auto found = elements_.find(elements[i]);
-      if (found == elements_.end()) return fail(name() + " was read and added by nobody", {read});
+      if (found == elements_.end())
+        return fail("garbage read: " + name() + " was read and added by nobody", {read});
       Element& element = found->second;
       const Operation& adder = history_.operations[element.adder];
       if (adder.end == End::kFail)
-        return fail(name() + " was read, though adding it surely did not happen",
+        return fail("aborted read: " + name() + " was read, though adding it surely did not happen",
                     {element.adder, read});
       if (operation.returned < adder.invoked)
-        return fail(name() + " was read before anybody added it", {read, element.adder});
+        return fail("future read: " + name() + " was read before anybody added it",
+                    {read, element.adder});
       if (operation.returned < element.known) element.known = operation.returned, element.by = read;
     }
   }
@@ -95,8 +97,10 @@ bool Sets::reads_all() {
       std::vector<Number> witness = {element.adder};
       if (seen) witness.push_back(element.by);
       witness.push_back(read);
-      return fail("the element " + history_.values.name(value) + " was " +
-                      (seen ? "seen" : "acknowledged") + ", and then not there",
+      const bool returns = std::ranges::binary_search(sorted(reads_.back()), value);
+      return fail(std::string(returns ? "stale read" : "lost write") + ": the element " +
+                      history_.values.name(value) + " was " + (seen ? "seen" : "acknowledged") +
+                      ", and then not there",
                   std::move(witness));
     }
   }
@@ -112,7 +116,7 @@ bool Sets::reads_are_nested() {
     const auto& [smaller, one] = all[i];
     const auto& [larger, other] = all[i + 1];
     if (!std::includes(larger.begin(), larger.end(), smaller.begin(), smaller.end()))
-      return fail("two reads saw different elements first", {one, other});
+      return fail("long fork: two reads saw different elements first", {one, other});
   }
   return true;
 }

@@ -41,7 +41,7 @@ class Watches {
   bool take_event(Watch& watch, const Told& told, std::size_t place);
   bool nothing_left_out(Watch& watch, std::uint64_t to, std::size_t place);
   bool reaches_the_end();
-  bool fail(const std::string& what, std::size_t place);
+  bool fail(const std::string& what, std::size_t place, const char* anomaly = "wrong event");
 
   const History& history_;
   const Feed& feed_;
@@ -49,10 +49,10 @@ class Watches {
   Finding finding_;
 };
 
-bool Watches::fail(const std::string& what, std::size_t place) {
+bool Watches::fail(const std::string& what, std::size_t place, const char* anomaly) {
   const Event& note = history_.notes[place];
   finding_.verdict = Verdict::kInvalid;
-  finding_.why = note.actor + ": " + what;
+  finding_.why = anomaly + (": " + note.actor) + ": " + what;
   finding_.words.push_back(note.actor + (note.node.empty() ? "" : ", at " + note.node) +
                            ", was told at " + seconds(note.time_ns) + ": " + what);
   return false;
@@ -107,7 +107,7 @@ bool Watches::nothing_left_out(Watch& watch, std::uint64_t to, std::size_t place
     return fail("it was told of all up to revision " + std::to_string(to) + ", and not of " +
                     history_.key_name(feed_.changes[watch.fed].key) + " at revision " +
                     std::to_string(feed_.changes[watch.fed].revision),
-                place);
+                place, "lost event");
   return true;
 }
 
@@ -136,7 +136,8 @@ bool Watches::take(Watch& watch, std::size_t place) {
     const bool in_order = last == nullptr || last->revision < told.revision ||
                           (last->revision == told.revision && last->sub < told.sub);
     if (!in_order || told.revision <= watch.told || told.revision > revision)
-      return fail("out of order: revision " + std::to_string(told.revision), place);
+      return fail("out of order: revision " + std::to_string(told.revision), place,
+                  "reordered event");
     if (!take_event(watch, told, place)) return false;
     last = &told;
   }
@@ -152,7 +153,7 @@ bool Watches::reaches_the_end() {
       if (history_.notes[i].actor == name) last = i;
     return fail("it was never told of " + std::to_string(feed_.changes.size() - watch.fed) +
                     " changes after revision " + std::to_string(watch.told),
-                last);
+                last, "lost event");
   }
   return true;
 }

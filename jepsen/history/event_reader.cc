@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "jepsen/history/call_lines.h"
 #include "jepsen/history/edn.h"
 #include "jepsen/history/json_lines.h"
 
@@ -12,6 +13,8 @@ namespace {
 using base::Code;
 using base::Result;
 using base::Status;
+
+using TakeMap = std::function<Status(Value map, std::size_t line)>;
 
 constexpr std::size_t kPieceBytes = 1 << 18;
 constexpr char kZeroByte[] =
@@ -29,11 +32,9 @@ void append_rest(std::string& text, std::istream& file) {
 }
 
 Status hand_over(const std::string& path, std::size_t line, Result<Value> value,
-                 const TakeEvent& take) {
+                 const TakeMap& take) {
   if (!value.is_ok()) return at_line(path, line, value.status());
-  auto event = to_event(std::move(value).value());
-  if (!event.is_ok()) return at_line(path, line, event.status());
-  return take(std::move(event).value(), line);
+  return take(std::move(value).value(), line);
 }
 
 /// In JSON a string and a colon follow the first brace. In EDN a keyword may follow a string, too.
@@ -55,7 +56,7 @@ bool begins_as_json(std::string_view text) {
 /// Finds where each object begins and ends, however lines are broken, and has it parsed.
 class JsonObjects {
  public:
-  JsonObjects(const std::string& path, const TakeEvent& take) : path_(path), take_(take) {}
+  JsonObjects(const std::string& path, const TakeMap& take) : path_(path), take_(take) {}
 
   Status add(std::string_view piece) {
     std::size_t begin = 0;
@@ -113,14 +114,14 @@ class JsonObjects {
   }
 
   const std::string& path_;
-  const TakeEvent& take_;
+  const TakeMap& take_;
   std::string object_;  // its part in the pieces before
   std::size_t line_ = 1, first_line_ = 1, depth_ = 0;
   bool in_array_ = false, in_string_ = false, escaped_ = false;
 };
 
 Result<std::string> read_json(const std::string& path, std::string piece, std::istream& file,
-                              const TakeEvent& take) {
+                              const TakeMap& take) {
   JsonObjects objects(path, take);
   for (; !piece.empty(); piece = next_piece(file))
     if (Status status = objects.add(piece); !status.is_ok()) return status;
@@ -128,7 +129,7 @@ Result<std::string> read_json(const std::string& path, std::string piece, std::i
 }
 
 Result<std::string> read_edn(const std::string& path, const std::string& text,
-                             const TakeEvent& take) {
+                             const TakeMap& take) {
   if (const auto zero = std::ranges::find(text, '\0'); zero != text.end()) {
     const auto lines = static_cast<std::size_t>(std::count(text.begin(), zero, '\n'));
     return at_line(path, lines + 1, {Code::kCorrupt, kZeroByte});
@@ -149,8 +150,7 @@ Result<std::string> read_edn(const std::string& path, const std::string& text,
   return std::string();
 }
 
-Result<std::string> read_either(const std::string& path, std::istream& file,
-                                const TakeEvent& take) {
+Result<std::string> read_either(const std::string& path, std::istream& file, const TakeMap& take) {
   std::string text = next_piece(file);
   const bool utf16 = text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff");
   if (text.starts_with("\xef\xbb\xbf")) text.erase(0, 3);
@@ -171,8 +171,21 @@ Status at_line(const std::string& path, std::size_t line, const Status& status) 
 Result<std::string> read_events(const std::string& path, std::istream& file,
                                 const TakeEvent& take) {
   if (!file) return Status(Code::kIo, path + " cannot be read");
-  auto cut = read_either(path, file, take);
+  CallLines calls;
+  std::optional<bool> has_calls;  // the first map tells
+  auto cut = read_either(path, file, [&](Value map, std::size_t line) {
+    if (!has_calls) has_calls = CallLines::is_call(map);
+    if (*has_calls) {
+      const Status added = calls.add(map, line);
+      return added.is_ok() ? added : at_line(path, line, added);
+    }
+    auto event = to_event(std::move(map));
+    return event.is_ok() ? take(std::move(event).value(), line)
+                         : at_line(path, line, event.status());
+  });
   if (file.bad()) return Status(Code::kIo, path + " cannot be read to its end; is it a file?");
+  if (!cut.is_ok()) return cut;
+  if (Status replayed = calls.replay(take); !replayed.is_ok()) return replayed;
   return cut;
 }
 

@@ -152,6 +152,10 @@ class Calls {
     line.set("output", end != nullptr ? end->value : Value::nil());
     line.set("return",
              end != nullptr ? Value::of(static_cast<std::int64_t>(end->time_ns)) : Value::nil());
+    if (end != nullptr && end->revision != 0)
+      line.set("revision", Value::of(static_cast<std::int64_t>(end->revision)));
+    if (end != nullptr && end->more.find("first") != nullptr)
+      line.set("first", *end->more.find("first"));
     file_ << to_json(line) << "\n";
   }
   std::ofstream file_;

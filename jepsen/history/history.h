@@ -113,6 +113,10 @@ class History {
   const std::string& key_name(std::uint32_t key) const { return keys[key]; }
   std::string process_name(std::uint32_t process) const;
   std::size_t size() const { return operations.size(); }
+  /// Whether this is a run whose own clients were the only writers of the store.
+  bool has_all_writes() const {
+    return !about.empty() && !about.contains("endpoints") && !about.contains("command");
+  }
 
   std::vector<Operation> operations;  // in the order of invocation
   std::vector<Micro> micros;

@@ -28,7 +28,8 @@ td.number, th.number { text-align: right; font-variant-numeric: tabular-nums; }
 .unknown, .empty { color: var(--fail); }
 code, pre { font: 13px/1.45 ui-monospace, monospace; } pre { white-space: pre-wrap; overflow-wrap: anywhere;
   background: var(--panel); border: 1px solid var(--line); padding: 10px 12px; margin: 8px 0; }
-svg { display: block; width: 100%; min-width: 640px; height: auto; background: var(--panel); border: 1px solid var(--line);
+div > svg:not(.timeline) { width: 100%; min-width: 640px; height: auto; }
+div > svg { display: block; background: var(--panel); border: 1px solid var(--line);
   margin: 6px 0 12px; } svg text { fill: var(--faint); font: 11px system-ui, sans-serif; }
 svg .ink { fill: var(--ink); }
 details summary { cursor: pointer; color: var(--faint); } details .wide { max-height: 420px; overflow: auto; }

@@ -4,9 +4,7 @@
 #include <array>
 #include <cmath>
 #include <cstdio>
-#include <map>
 
-#include "jepsen/check/finding.h"
 #include "jepsen/report/page.h"
 
 namespace jepsen {
@@ -32,8 +30,11 @@ double in_seconds(std::uint64_t ns) {
 class Drawing {
  public:
   Drawing(const History& history, double height)
-      : end_s_(std::max(in_seconds(history.end_ns), 0.001)), height_(height) {}
+      : begin_ns_(begin_ns_of(history)),
+        end_s_(std::max(since_begin_s(history.end_ns), 0.001)),
+        height_(height) {}
 
+  double since_begin_s(std::uint64_t ns) const { return in_seconds(ns - std::min(ns, begin_ns_)); }
   double x(double s) const { return kLeft + s / end_s_ * (kWidth - kLeft - kRight); }
   double end_s() const { return end_s_; }
   double height() const { return height_; }
@@ -54,15 +55,16 @@ class Drawing {
   }
   void bands(const std::vector<Episode>& episodes, double bottom) {
     for (const Episode& episode : episodes) {
-      const double from = x(in_seconds(episode.begin_ns)), to = x(in_seconds(episode.end_ns));
+      const double from = x(since_begin_s(episode.begin_ns)), to = x(since_begin_s(episode.end_ns));
       rect(from, 0, to - from, bottom, "var(--band)",
-           episode.fault + " of " + episode.targets + ", " + n(in_seconds(episode.begin_ns)) +
-               " to " + n(in_seconds(episode.end_ns)) + " s");
+           episode.fault + " of " + episode.targets + ", " + n(since_begin_s(episode.begin_ns)) +
+               " to " + n(since_begin_s(episode.end_ns)) + " s");
       text(from + 2, 11, episode.fault);
     }
   }
   void time_axis(double bottom) {
-    const double step = end_s_ > 100 ? 20 : end_s_ > 40 ? 10 : end_s_ > 15 ? 5 : 1;
+    double step = end_s_ > 100 ? 20 : end_s_ > 40 ? 10 : end_s_ > 15 ? 5 : 1;
+    while (end_s_ > 20 * step) step *= 5;
     for (double s = 0; s <= end_s_; s += step) {
       line(x(s), bottom, x(s), bottom + 4);
       text(x(s), bottom + 15, whole(s) + " s", "text-anchor=middle");
@@ -74,6 +76,7 @@ class Drawing {
   }
 
  private:
+  const std::uint64_t begin_ns_;
   const double end_s_, height_;
   std::string svg_;
 };
@@ -95,16 +98,22 @@ void legend(Drawing& drawing, double y) {
 
 }  // namespace
 
+std::uint64_t begin_ns_of(const History& history) {
+  return history.about.empty() && history.size() > 0 ? history.operations[0].invoked_ns : 0;
+}
+
 std::string draw_rate(const History& history, const std::vector<Episode>& episodes) {
-  constexpr double kBucketS = 0.25, kHeight = 190, kBottom = 165, kTop = 22;
+  constexpr double kMostBuckets = 2000, kHeight = 190, kBottom = 165, kTop = 22;
   Drawing drawing(history, kHeight);
-  const auto buckets = static_cast<std::size_t>(drawing.end_s() / kBucketS) + 1;
+  const double bucket_s = std::max(0.25, drawing.end_s() / kMostBuckets);
+  const auto buckets = static_cast<std::size_t>(drawing.end_s() / bucket_s) + 1;
   std::array<std::vector<double>, 3> counts;
   for (auto& each : counts) each.resize(buckets);
   for (const Operation& operation : history.operations) {
     if (operation.returned_ns == 0) continue;
-    const auto bucket = static_cast<std::size_t>(in_seconds(operation.returned_ns) / kBucketS);
-    counts[static_cast<std::size_t>(operation.end)][std::min(bucket, buckets - 1)] += 1 / kBucketS;
+    const auto bucket =
+        static_cast<std::size_t>(drawing.since_begin_s(operation.returned_ns) / bucket_s);
+    counts[static_cast<std::size_t>(operation.end)][std::min(bucket, buckets - 1)] += 1 / bucket_s;
   }
   double most = 1;
   for (const auto& each : counts)
@@ -118,7 +127,7 @@ std::string draw_rate(const History& history, const std::vector<Episode>& episod
   for (std::size_t kind = 0; kind < counts.size(); ++kind) {
     std::string points;
     for (std::size_t i = 0; i < buckets; ++i)
-      points += n(drawing.x(static_cast<double>(i) * kBucketS)) + "," + n(y(counts[kind][i])) + " ";
+      points += n(drawing.x(static_cast<double>(i) * bucket_s)) + "," + n(y(counts[kind][i])) + " ";
     drawing.add("<polyline fill=none stroke-width=1.6 stroke=\"" +
                 std::string(colour_of(static_cast<End>(kind))) + "\" points=\"" + points +
                 "\"/>\n");
@@ -151,9 +160,10 @@ std::string draw_latency(const History& history, const std::vector<Episode>& epi
     const Operation& operation = history.operations[i];
     // Calls that did not succeed are all shown.
     if (operation.returned_ns == 0 || (operation.end == End::kOk && i % every != 0)) continue;
+    if (operation.returned_ns < operation.invoked_ns) continue;
     const double ms = static_cast<double>(operation.returned_ns - operation.invoked_ns) / 1e6;
-    drawing.add("<circle cx=\"" + n(drawing.x(in_seconds(operation.invoked_ns))) + "\" cy=\"" +
-                n(y(ms)) + "\" r=1.4 fill=\"" + colour_of(operation.end) + "\"/>\n");
+    drawing.add("<circle cx=\"" + n(drawing.x(drawing.since_begin_s(operation.invoked_ns))) +
+                "\" cy=\"" + n(y(ms)) + "\" r=1.4 fill=\"" + colour_of(operation.end) + "\"/>\n");
   }
   drawing.time_axis(kBottom);
   legend(drawing, 20);
@@ -177,53 +187,6 @@ std::string draw_leaders(const History& history, const std::vector<Episode>& epi
   }
   drawing.time_axis(kBottom);
   return drawing.svg("who led");
-}
-
-std::string draw_witness(const History& history, const std::vector<std::uint32_t>& witness) {
-  if (witness.empty()) return "";
-  // Each beginning and each end takes the same room, however much time lies between them.
-  std::map<std::uint32_t, std::size_t> places;
-  std::map<std::uint32_t, std::size_t> rows;
-  for (const std::uint32_t number : witness) {
-    const Operation& operation = history.operations[number];
-    places[operation.invoked];
-    if (operation.returned != kOpen) places[operation.returned];
-    rows.emplace(operation.process, rows.size());
-  }
-  std::size_t next = 0;
-  for (auto& [place, column] : places) column = next++;
-  constexpr double kRow = 34, kLeftRoom = 90;
-  const double step =
-      (kWidth - kLeftRoom - 30) / static_cast<double>(std::max<std::size_t>(next, 1));
-  std::string svg =
-      "<defs><linearGradient id=open><stop offset=0 stop-color=\"var(--info)\"/><stop offset=1 "
-      "stop-color=\"var(--info)\" stop-opacity=0 /></linearGradient></defs>\n";
-  const double height = kRow * static_cast<double>(rows.size()) + 16;
-  for (const auto& [process, row] : rows)
-    svg += "<text x=4 y=\"" + n(kRow * static_cast<double>(row) + 26) + "\">process " +
-           std::to_string(process) + "</text>\n";
-  for (const std::uint32_t number : witness) {
-    const Operation& operation = history.operations[number];
-    const bool open = operation.returned == kOpen || operation.end == End::kUnknown;
-    const double from = kLeftRoom + step * static_cast<double>(places[operation.invoked]);
-    const double to =
-        open ? kWidth - 10 : kLeftRoom + step * static_cast<double>(places[operation.returned]);
-    const double y = kRow * static_cast<double>(rows[operation.process]) + 10;
-    const bool last = number == witness.back();
-    const std::string text = describe(history, operation);
-    svg += "<rect x=\"" + n(from) + "\" y=\"" + n(y) + "\" width=\"" + n(std::max(to - from, 6.0)) +
-           "\" height=22 rx=3 fill=\"" +
-           (open   ? "url(#open)"
-            : last ? "var(--bad)"
-                   : "var(--ok)") +
-           "\" fill-opacity=.35><title>" + escaped(text) + "</title></rect>\n";
-    const std::size_t begin = text.find(' ', 8);
-    const std::string said = text.substr(begin == std::string::npos ? 0 : begin + 1);
-    svg += "<text class=ink x=\"" + n(from + 4) + "\" y=\"" + n(y + 15) + "\">" +
-           escaped(said.substr(0, said.find(", from"))) + "</text>\n";
-  }
-  return "<svg viewBox=\"0 0 " + n(kWidth) + " " + n(height) +
-         "\" role=img aria-label=\"the contradiction\">\n" + svg + "</svg>\n";
 }
 
 }  // namespace jepsen

@@ -11,6 +11,8 @@
 
 namespace jepsen {
 
+/// Where the axis begins. The clock of another program need not begin at 0.
+std::uint64_t begin_ns_of(const History& history);
 /// How many calls ended in each quarter of a second, by the way they ended.
 std::string draw_rate(const History& history, const std::vector<Episode>& episodes);
 /// How long each call took, on a logarithmic scale. Of the successful calls it shows at most some
@@ -19,8 +21,5 @@ std::string draw_latency(const History& history, const std::vector<Episode>& epi
 /// Who led in which term.
 std::string draw_leaders(const History& history, const std::vector<Episode>& episodes,
                          const std::vector<Reign>& reigns);
-/// The operations of a contradiction, in one row for each process. The horizontal axis shows places
-/// instead of time, so that idle time takes no room. An operation with an unknown end fades away.
-std::string draw_witness(const History& history, const std::vector<std::uint32_t>& witness);
 
 }  // namespace jepsen

@@ -8,6 +8,7 @@
 #include "jepsen/report/page.h"
 #include "jepsen/report/plots.h"
 #include "jepsen/report/reigns.h"
+#include "jepsen/report/timeline.h"
 
 namespace jepsen {
 namespace {
@@ -105,9 +106,7 @@ std::string calls(const History& history, const Outcomes& outcomes) {
          std::to_string(outcomes.resolved) + " the store said what became of them, and " +
          std::to_string(outcomes.open) +
          " stay open; those that are no longer unknown count as what they were. A compare-and-swap "
-         "that found another value counts as ok: it is an observation. One client of four sticks "
-         "to "
-         "one member, and is refused what only a leader does.</p>\n";
+         "that found another value counts as ok: it is an observation.</p>\n";
 }
 
 /// On a narrow screen, people can scroll this sideways. Otherwise it would be too small to read.
@@ -120,10 +119,15 @@ std::string findings(const History& history, const Judgement& judgement) {
   for (const Finding& finding : judgement.findings)
     rows.push_back({finding.checker, Html{badge(name_of(finding.verdict))}, finding.why});
   std::string html = "<h2>Checks</h2>\n" + html_table(rows);
+  for (const std::string& remark : judgement.remarks)
+    html += "<p class=faint>Note: " + escaped(remark) + "</p>\n";
   for (const Finding& finding : judgement.findings) {
     if (finding.words.empty()) continue;
+    const std::vector last(finding.witness.end() - (finding.witness.empty() ? 0 : 1),
+                           finding.witness.end());
     html += "<h2>The contradiction: " + finding.checker + "</h2>\n<p>" + escaped(finding.why) +
-            "</p>\n" + wide(draw_witness(history, finding.witness)) + "<pre>";
+            "</p>\n" + wide(draw_timeline(history, finding.witness, last, "the contradiction")) +
+            "<pre>";
     for (const std::string& words : finding.words) html += escaped(words) + "\n";
     html += "</pre>\n";
   }
@@ -146,23 +150,74 @@ std::string faults(const Judgement& judgement) {
   return "<h2>Faults</h2>\n" + html_table(rows);
 }
 
+/// The operations around the first contradiction, or else the first ones.
+std::string timeline(const History& history, const Judgement& judgement) {
+  constexpr std::uint32_t kShown = 200, kBefore = 20;
+  if (history.size() == 0) return "";
+  std::vector<std::uint32_t> witness, shown;
+  for (const Finding& finding : judgement.findings)
+    if (witness.empty()) witness = finding.witness;
+  const std::uint32_t first =
+      witness.empty() || history.size() <= kShown ? 0 : std::max(witness.back(), kBefore) - kBefore;
+  for (std::uint32_t i = first; i < history.size() && shown.size() < kShown; ++i)
+    shown.push_back(i);
+  return "<h2>Timeline</h2>\n<p class=faint>Operations " + std::to_string(first + 1) + " to " +
+         std::to_string(first + shown.size()) + " of " + std::to_string(history.size()) +
+         ", in the order of their events.</p>\n" +
+         wide(draw_timeline(history, shown, witness, "timeline"));
+}
+
+/// The faults of a history of Jepsen itself, whose nemesis says `start…` and `stop…`.
+std::vector<Episode> foreign_episodes(const History& history) {
+  std::vector<Episode> episodes;
+  for (const Event& note : history.notes) {
+    if (note.actor != "nemesis") continue;
+    const bool is_on = !episodes.empty() && !episodes.back().ended;
+    if (!is_on && note.f.starts_with("start")) {
+      Episode& episode = episodes.emplace_back();
+      episode.fault = note.f;
+      episode.targets = "the nemesis";
+      episode.begin_ns = note.time_ns;
+      episode.end_ns = history.end_ns;
+    } else if (is_on && note.f.starts_with("stop")) {
+      episodes.back().end_ns = note.time_ns;
+      episodes.back().ended = true;
+    }
+  }
+  return episodes;
+}
+
+std::string body_of(const std::string& title, const History& history, const Judgement& judgement,
+                    const std::vector<Reign>& reigns) {
+  const std::uint64_t took_ns = history.end_ns - begin_ns_of(history);
+  std::string body =
+      "<h1>" + escaped(title) + ": " + badge(name_of(judgement.verdict)) + "</h1>\n<p>" +
+      escaped(judgement.why) + "</p>\n<p class=faint>" + std::to_string(history.size()) +
+      " operations" +
+      (took_ns == 0 ? "" : " in " + short_number(static_cast<double>(took_ns) / 1e9) + " s") +
+      (history.about.empty() ? "" : ", seed " + escaped(about(history, "seed"))) + "</p>\n";
+  body += findings(history, judgement);
+  const auto episodes = judgement.episodes.empty() ? foreign_episodes(history) : judgement.episodes;
+  if (took_ns > 0) {
+    body += "<h2>Calls a second</h2>\n" + wide(draw_rate(history, episodes));
+    body += "<h2>How long they took</h2>\n" + wide(draw_latency(history, episodes));
+  }
+  if (!reigns.empty()) body += "<h2>Who led</h2>\n" + wide(draw_leaders(history, episodes, reigns));
+  return body + faults(judgement) + timeline(history, judgement) +
+         calls(history, judgement.outcomes);
+}
+
 }  // namespace
+
+std::string page_of(const std::string& title, const History& history, const Judgement& judgement) {
+  return page(title, body_of(title, history, judgement, {}));
+}
 
 base::Status write_report(const std::string& folder, const History& history,
                           const Judgement& judgement) {
   const std::string title = title_of(history);
-  std::string body =
-      "<h1>" + escaped(title) + ": " + badge(name_of(judgement.verdict)) + "</h1>\n<p>" +
-      escaped(judgement.why) + "</p>\n<p class=faint>" + std::to_string(history.size()) +
-      " operations in " + short_number(static_cast<double>(history.end_ns) / 1e9) + " s" +
-      (history.about.empty() ? "" : ", seed " + escaped(about(history, "seed"))) + "</p>\n";
-  body += findings(history, judgement);
-  body += "<h2>Calls a second</h2>\n" + wide(draw_rate(history, judgement.episodes));
-  body += "<h2>How long they took</h2>\n" + wide(draw_latency(history, judgement.episodes));
   const std::vector<LogLine> logs = read_logs(folder, history);
-  body += "<h2>Who led</h2>\n" +
-          wide(draw_leaders(history, judgement.episodes, reigns_of(logs, history)));
-  body += faults(judgement) + calls(history, judgement.outcomes) + rerun(history);
+  std::string body = body_of(title, history, judgement, reigns_of(logs, history)) + rerun(history);
   body +=
       "<h2>Files</h2>\n<p><a href=\"history.jsonl\">history.jsonl</a>: all that was recorded; "
       "<a href=\"history.edn\">history.edn</a> for Knossos and Elle, <a href=\"keys/\">keys/</a> "

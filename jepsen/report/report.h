@@ -9,6 +9,8 @@
 
 namespace jepsen {
 
+/// The page of any history. It links to no file.
+std::string page_of(const std::string& title, const History& history, const Judgement& judgement);
 /// Writes FOLDER/index.html. Errors: kIo.
 base::Status write_report(const std::string& folder, const History& history,
                           const Judgement& judgement);

@@ -105,7 +105,7 @@ TEST_F(HistoryFiles, AreExportedForOthers) {
   EXPECT_NE(
       read("calls.jsonl")
           .find(
-              R"({"client":1,"input":{"f":"read","value":[7,null]},"consistency":"linearizable","call":40,"output":[7,101],"return":50})"),
+              R"({"client":1,"input":{"f":"read","value":[7,null]},"consistency":"linearizable","call":40,"output":[7,101],"return":50,"revision":6})"),
       std::string::npos);
   EXPECT_NE(read("calls.jsonl").find(R"("call":10,"output":null,"return":null})"),
             std::string::npos);

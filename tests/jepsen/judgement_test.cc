@@ -138,8 +138,9 @@ TEST(Judgement, AWriteWithoutAnAnswerEndsNoOutage) {
   const std::string applied = "{:process :resolver, :type :info, :f :resolve, :value {:invoke " +
                               std::to_string(1 + 200 + 2) + ", :applied 1}, :revision 0}";
   EXPECT_EQ(judged(run + applied + kEnd),
-            "invalid: availability: kill of n1 at 0.5100 s: no write went through for 6491 ms, and "
-            "5000 ms is the bound");
+            "invalid: availability: late failover: kill of n1 at 0.5100 s: no write went through "
+            "for 6491 ms, and "
+            "5000 ms is the bound. No breach of safety was found");
 }
 
 TEST(Judgement, WhatIsRequiredMustHaveHadSomethingToCheck) {

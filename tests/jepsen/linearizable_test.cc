@@ -114,7 +114,9 @@ TEST(Linearizable, AStaleReadIsToldInFewOperations) {
     {:process 1, :type :invoke, :f :read, :value [1 nil]}
     {:process 1, :type :ok, :f :read, :value [1 5]})");
   EXPECT_EQ(finding.verdict, Verdict::kInvalid);
-  EXPECT_EQ(finding.why, "neither of the values 6 and 5 can have been there first");
+  EXPECT_EQ(
+      finding.why,
+      "stale read: process 1 found 5 in the key 1, which was overwritten before the call began");
   EXPECT_EQ(finding.witness, (std::vector<std::uint32_t>{0, 1, 2}));
 }
 

@@ -31,21 +31,22 @@ TEST(Sets, WhatIsRightPasses) {
 TEST(Sets, WhatIsWrongIsTold) {
   const auto why = [](const std::string& edn) { return told(check_sets(history_of(edn))); };
   EXPECT_EQ(why(call(0, "add", "1") + call(0, "members", "[]")),
-            "the element 1 was acknowledged, and then not there");
+            "lost write: the element 1 was acknowledged, and then not there");
   EXPECT_EQ(why(call(0, "add", "1", "info") + call(1, "members", "[1]") + call(1, "members", "[]")),
-            "the element 1 was seen, and then not there");
-  EXPECT_EQ(why(call(0, "members", "[1]")), "the element 1 was read and added by nobody");
+            "lost write: the element 1 was seen, and then not there");
+  EXPECT_EQ(why(call(0, "members", "[1]")),
+            "garbage read: the element 1 was read and added by nobody");
   EXPECT_EQ(why(call(0, "members", "[1]") + call(0, "add", "1")),
-            "the element 1 was read before anybody added it");
+            "future read: the element 1 was read before anybody added it");
   EXPECT_EQ(why(call(0, "add", "1", "fail") + call(0, "members", "[1]")),
-            "the element 1 was read, though adding it surely did not happen");
+            "aborted read: the element 1 was read, though adding it surely did not happen");
   const std::string both =
       "{:process 0, :type :invoke, :f :members}"
       "{:process 1, :type :invoke, :f :members}"
       "{:process 0, :type :ok, :f :members, :value [1]}"
       "{:process 1, :type :ok, :f :members, :value [2]}";
   EXPECT_EQ(why(call(2, "add", "1", "info") + call(3, "add", "2", "info") + both),
-            "two reads saw different elements first");
+            "long fork: two reads saw different elements first");
 }
 
 std::string batch(int previous, int revision, const std::string& events) {
@@ -75,17 +76,19 @@ TEST(Watches, WhatIsRightPasses) {
 
 TEST(Watches, WhatIsWrongIsTold) {
   const std::string first = batch(0, 1, "[1 0 7 5 -1]");
-  EXPECT_EQ(watch(first + batch(1, 3, "[3 0 8 -1 1]")), "watch-1: revision 3");
+  EXPECT_EQ(watch(first + batch(1, 3, "[3 0 8 -1 1]")), "wrong event: watch-1: revision 3");
   EXPECT_EQ(watch(first + batch(1, 3, "[2 0 7 6 5] [2 1 8 1 -1]")),
-            "watch-1: it was told of all up to revision 3");
+            "lost event: watch-1: it was told of all up to revision 3");
   EXPECT_EQ(watch(first + batch(1, 2, "[2 0 7 6 5]")),
-            "watch-1: it was told of all up to revision 2");  // half of a revision
-  EXPECT_EQ(watch(first + batch(1, 2, "[2 0 7 6 4] [2 1 8 1 -1]")), "watch-1: revision 2");
+            "lost event: watch-1: it was told of all up to revision 2");  // half of a revision
+  EXPECT_EQ(watch(first + batch(1, 2, "[2 0 7 6 4] [2 1 8 1 -1]")),
+            "wrong event: watch-1: revision 2");
   EXPECT_EQ(watch(first + batch(0, 3, "[2 0 7 6 5] [2 1 8 1 -1] [3 0 8 -1 1]")),
-            "watch-1: a batch follows revision 0");
-  EXPECT_EQ(watch(first + first), "watch-1: a batch follows revision 0");
-  EXPECT_EQ(watch(first + batch(1, 2, "[2 1 8 1 -1] [2 0 7 6 5]")), "watch-1: revision 2");
-  EXPECT_EQ(watch(first), "watch-1: it was never told of 3 changes after revision 1");
+            "wrong event: watch-1: a batch follows revision 0");
+  EXPECT_EQ(watch(first + first), "wrong event: watch-1: a batch follows revision 0");
+  EXPECT_EQ(watch(first + batch(1, 2, "[2 1 8 1 -1] [2 0 7 6 5]")),
+            "wrong event: watch-1: revision 2");
+  EXPECT_EQ(watch(first), "lost event: watch-1: it was never told of 3 changes after revision 1");
 }
 
 std::string holder(int number, const std::string& f, const std::string& more,
@@ -102,9 +105,10 @@ TEST(Locks, OneAtATimeByTheirOwnAccount) {
   const std::string one = holder(1, "acquired", ":token 3");
   EXPECT_EQ(locks(one + holder(1, "lost", ":token 3") + holder(2, "acquired", ":token 9")),
             "valid");
-  EXPECT_EQ(locks(one + holder(2, "acquired", ":token 9")), "two hold one lock at once");
+  EXPECT_EQ(locks(one + holder(2, "acquired", ":token 9")),
+            "mutual exclusion violated: two hold one lock at once");
   EXPECT_EQ(locks(one + holder(1, "released", ":token 3") + holder(2, "acquired", ":token 2")),
-            "a later acquisition has no higher token");
+            "fencing violated: a later acquisition has no higher token");
   EXPECT_EQ(locks(""), "empty");
 }
 
@@ -114,7 +118,7 @@ TEST(Locks, SomebodyTakesTheLockOnceAllFaultsHaveEnded) {
   const std::string end = "{:process :harness, :type :info, :f :end}";
   EXPECT_EQ(locks(first + holder(2, "acquired", ":token 9") + end), "valid");
   EXPECT_EQ(locks(first + end),
-            "nobody could take the lock any more, although all faults had ended");
+            "deadlock: nobody could take the lock any more, although all faults had ended");
   EXPECT_EQ(locks(first), "valid") << "a run that died has not waited for it";
 }
 
@@ -124,10 +128,11 @@ TEST(Locks, TokensAreCheckedWhereTheyCount) {
                           holder(2, "resource", ":token 9, :admitted 1");
   EXPECT_EQ(locks(two + holder(1, "resource", ":token 3, :admitted 0")), "valid");
   EXPECT_EQ(locks(two + holder(1, "resource", ":token 3, :admitted 1")),
-            "somebody was let in after a higher token");
+            "fencing violated: somebody was let in after a higher token");
   EXPECT_EQ(locks(two + holder(1, "fenced", ":token 3, :applied 1", "7")), "valid");
   EXPECT_EQ(locks(two + holder(1, "fenced", ":token 3, :applied 1", "10")),
-            "a write under a token took place at revision 10, after the lock had gone to another");
+            "fencing violated: a write under a token took place at revision 10, after the lock had "
+            "gone to another");
   EXPECT_EQ(
       locks(holder(1, "acquired", ":token 3") + holder(1, "fenced", ":token 3, :applied 1", "10") +
             holder(1, "lost", ":token 3") + holder(2, "acquired", ":token 9")),
@@ -148,11 +153,11 @@ TEST(Leases, NeitherTooEarlyNorForEver) {
   EXPECT_EQ(leases(kept + lease(1800, "looked", ":there 1, :begun_ns 1790000000")), "valid");
   EXPECT_EQ(leases(kept + lease(1950, "looked", ":there 0, :begun_ns 1700000000")), "valid");
   EXPECT_EQ(leases(kept + lease(1500, "looked", ":there 0, :begun_ns 1490000000")),
-            "the lease 4 ended 0.3900 s too early");
+            "early expiry: the lease 4 ended 0.3900 s too early");
   const std::string dropped = kept + lease(1000, "dropped", ":gone_within_ms 3000");
   EXPECT_EQ(leases(dropped + lease(3000, "looked", ":there 1, :begun_ns 2990000000")), "valid");
   EXPECT_EQ(leases(dropped + lease(4500, "looked", ":there 1, :begun_ns 4490000000")),
-            "the lease 4 was kept by nobody any more, and its key is still there");
+            "missed expiry: the lease 4 was kept by nobody any more, and its key is still there");
   EXPECT_EQ(leases(kept), "empty");
 }
 
@@ -192,8 +197,9 @@ TEST(Availability, HowLongWritesStayAway) {
   const std::string proof = nemesis(520, "proof", ":text \"its process is gone\"");
   const std::string rest = often + nemesis(4000, "end", "") + write_at(4010, 4);
   EXPECT_EQ(availability(begin + proof + rest).verdict, Verdict::kValid);
-  EXPECT_EQ(availability(begin + rest).why,
-            "kill of n1 at 0.5100 s: nothing at its victim shows that it took effect");
+  EXPECT_EQ(
+      availability(begin + rest).why,
+      "ineffective fault: kill of n1 at 0.5100 s: nothing at its victim shows that it took effect");
   EXPECT_EQ(availability(begin + proof + rest +
                          nemesis(4100, "skipped", ":fault \"hang-disk\", :text \"no answer\""))
                 .verdict,
@@ -218,7 +224,8 @@ TEST(Availability, IsJudgedUntilTheNextFaultBegins) {
   };
   EXPECT_EQ(availability(run(300)).verdict, Verdict::kValid);
   EXPECT_EQ(availability(run(2000)).why,
-            "kill of n1 at 0.1100 s: no write went through for 1790 ms, and 1500 ms is the bound");
+            "late failover: kill of n1 at 0.1100 s: no write went through for 1790 ms, and 1500 ms "
+            "is the bound");
 }
 
 }  // namespace

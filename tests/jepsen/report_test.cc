@@ -58,7 +58,7 @@ TEST_F(Report, HasVerdictFaultsContradictionAndLogs) {
   ASSERT_TRUE(written.is_ok()) << written.to_string();
   const std::string html = page();
   for (const char* const part :
-       {"register × kill, 3 nodes", "class=\"badge invalid\"", "a value was read that nobody wrote",
+       {"register × kill, 3 nodes", "class=\"badge invalid\"", "garbage read: ",
         "The contradiction: register", "aria-label=\"the contradiction\"", "&lt;script&gt;gone",
         "holdfast-jepsen run --workload register --nemesis kill --nodes 3 --seed 7", "--no-retries",
         "&lt;b&gt;listening", "</html>"})
@@ -101,6 +101,23 @@ TEST_F(Report, ASuiteGoesOnWhereItWasLeft) {
         R"({"name":"set-membership+transfer+kill-3","verdict":"unknown","why":"too little"})");
   EXPECT_EQ(run_suite(how), 1) << "a cell that was not valid should still count as not valid";
   EXPECT_NE(page().find("too little"), std::string::npos);
+}
+
+TEST_F(Report, AForeignHistoryStaysTextWhateverItsClock) {
+  for (const std::string time : {"", ":time 1796059024647000000", ":time 1"}) {
+    History history = history_of(R"(
+      {:process "<i>", :type :invoke, :f :read, :key "<i>", :value nil, "<i>" 1 )" +
+                                 time + R"(}
+      {:process :nemesis, :type :info, :f "start<i>"}
+      {:process "<i>", :type :ok, :f :read, :value "<i>", :node "<i>" )" +
+                                 (time.empty() ? "" : ":time 1796059025647000000") + "}");
+    const Judgement judgement = check(history);
+    const std::string html = page_of("<i>", history, judgement);
+    EXPECT_EQ(html.find("<i>"), std::string::npos);
+    EXPECT_NE(html.find(">process &lt;i&gt;</text>"), std::string::npos);
+    EXPECT_EQ(html.find(">start&lt;i&gt;</text>") == std::string::npos, time.empty());
+    EXPECT_LT(html.size(), 200'000U);
+  }
 }
 
 }  // namespace

@@ -53,8 +53,9 @@ TEST(Revisions, AReadOfAnOlderRevisionThanOneThatHadEnded) {
     {:process 1, :type :invoke, :f :read, :value [1 nil]}
     {:process 1, :type :ok, :f :read, :value [1 5], :revision 1, :at [1]})");
   EXPECT_EQ(finding.verdict, Verdict::kInvalid);
-  EXPECT_EQ(finding.why,
-            "what ended at revision 2 had ended before that began which has revision 1");
+  EXPECT_EQ(
+      finding.why,
+      "stale read: a read saw revision 1, although a call had ended at revision 2 before it began");
 }
 
 TEST(Revisions, TwoWritesWithOne) {
@@ -64,7 +65,7 @@ TEST(Revisions, TwoWritesWithOne) {
     {:process 0, :type :ok, :f :write, :value [1 5], :revision 1}
     {:process 1, :type :ok, :f :write, :value [1 6], :revision 1})")
                 .why,
-            "two writes have one revision");
+            "duplicate revision: two writes have one revision");
 }
 
 TEST(Revisions, ARevisionThatNobodyWrote) {
@@ -73,11 +74,13 @@ TEST(Revisions, ARevisionThatNobodyWrote) {
     {:process 0, :type :ok, :f :write, :value [1 5], :revision 1}
     {:process 0, :type :invoke, :f :write, :value [1 6]}
     {:process 0, :type :ok, :f :write, :value [1 6], :revision 3})";
-  EXPECT_EQ(revisions_of(history).verdict, Verdict::kInvalid);
+  const std::string run = "{:process :harness, :type :info, :f :run, :value {:seed 1}}";
+  EXPECT_EQ(revisions_of(run + history).verdict, Verdict::kInvalid);
+  EXPECT_EQ(revisions_of(history).verdict, Verdict::kValid) << "others may write to that store";
   const std::string unknown = R"(
     {:process 1, :type :invoke, :f :write, :value [1 9]}
     {:process 1, :type :info, :f :write, :value [1 9]})";
-  EXPECT_EQ(revisions_of(unknown + history).verdict, Verdict::kValid);
+  EXPECT_EQ(revisions_of(run + unknown + history).verdict, Verdict::kValid);
   const auto feed = [](const std::string& changes, const std::string& others) {
     return "{:process :feed, :type :info, :f :feed, :value {:end 3, :changes [" + changes +
            "], :others [" + others + "]}}";
@@ -103,13 +106,14 @@ TEST(Revisions, AChangeThatNobodyAskedFor) {
   const std::string open_delete = R"(
     {:process 1, :type :invoke, :f :write, :value [1 -1]}
     {:process 1, :type :info, :f :write, :value [1 -1]})";
-  const std::string deleted = "nobody asked for the change at revision 2, where 1 became nothing";
+  const std::string deleted =
+      "unexpected write: nobody asked for the change at revision 2, where 1 became nothing";
   EXPECT_EQ(why(first + last, "[1 1 5] [2 1 -1] [3 1 6]"), deleted);
   EXPECT_EQ(why(first + open_delete + last, "[1 1 5] [2 1 -1] [3 1 6]"), "valid");
   EXPECT_EQ(why(first, "[1 1 5] [2 1 -1] [3 1 -1]"), deleted)
       << "changes after the last call count, too";
   EXPECT_EQ(why(first + open_delete, "[1 1 5] [2 1 -1] [3 1 -1]"),
-            "nobody asked for the change at revision 3, where 1 became nothing")
+            "unexpected write: nobody asked for the change at revision 3, where 1 became nothing")
       << "one delete explains one change";
 }
 
@@ -148,15 +152,15 @@ TEST(ExactlyOnce, TwiceNeverAndLost) {
   };
   EXPECT_EQ(exactly_once(history("ok", "[1 1 5]")).verdict, Verdict::kValid);
   EXPECT_EQ(exactly_once(history("ok", "")).why,
-            "an acknowledged write is lost: no revision tells of it");
+            "lost write: it was acknowledged, and no revision tells of it");
   EXPECT_EQ(exactly_once(history("ok", "[1 1 5] [4 1 5]")).why,
-            "a write happened twice, at revision 1 and at revision 4");
+            "duplicate write: a write happened twice, at revision 1 and at revision 4");
   EXPECT_EQ(exactly_once(history("fail", "[1 1 5]")).why,
-            "a write that surely did not happen did, at revision 1");
+            "unexpected write: a write that surely did not happen did, at revision 1");
   EXPECT_EQ(exactly_once(history("info", "[1 1 5]")).verdict, Verdict::kEmpty);
   EXPECT_EQ(exactly_once(history("info", "[1 1 5] [4 1 5]")).verdict, Verdict::kInvalid);
   EXPECT_EQ(exactly_once(history("ok", "[1 1 5] [4 1 6]")).why,
-            "nobody asked for the write of 6 at revision 4");
+            "unexpected write: nobody asked for the write of 6 at revision 4");
 }
 
 TEST(Outcomes, WhatBecameOfUnknownWrites) {
@@ -213,6 +217,21 @@ TEST(Revisions, CompactionMayTakeOldVersionsAndNothingElse) {
       << "the newest version is missing";
   EXPECT_EQ(verdict("compact", "[7]", ", :first 2"), Verdict::kInvalid)
       << "version 6 is missing, although it was not compacted";
+}
+
+TEST(Revisions, AnInitialValueAndADeleteOfNothingAreNoAnomalies) {
+  History history = history_of(R"(
+    {:process 0, :type :invoke, :f :read, :value [1 nil]}
+    {:process 0, :type :ok, :f :read, :value [1 7], :revision 9, :at [4]}
+    {:process 0, :type :invoke, :f :write, :value [2 nil]}
+    {:process 0, :type :ok, :f :write, :value [2 nil], :revision 10}
+    {:process 0, :type :invoke, :f :write, :value [2 nil]}
+    {:process 0, :type :ok, :f :write, :value [2 nil], :revision 10})");
+  CheckOptions options;
+  options.initial = 7;
+  EXPECT_EQ(check(history, options).verdict, Verdict::kValid);
+  options.initial = 8;
+  EXPECT_EQ(check(history, options).verdict, Verdict::kInvalid);
 }
 
 }  // namespace

@@ -1,0 +1,113 @@
+#include "jepsen/check/anomaly.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+namespace jepsen {
+namespace {
+
+using Kind = Micro::Kind;
+
+/// The value that a register held for this part of an operation.
+std::optional<std::int64_t> value_found(const Micro& micro) {
+  if (micro.kind == Kind::kCas) return micro.expected;
+  if (micro.kind == Kind::kRead || micro.kind == Kind::kMiss) return micro.value;
+  return std::nullopt;
+}
+
+/// One operation has found one value in a register. Can that be?
+class Observation {
+ public:
+  Observation(const History& history, std::uint32_t reader, const Micro& micro, std::int64_t value)
+      : history_(history), reader_(reader), micro_(micro), value_(value) {
+    for (std::uint32_t i = 0; i < history.size(); ++i) {
+      for (const Micro& each : history.micros_of(at(i))) {
+        if (each.key == micro.key) note(i, each);
+      }
+    }
+  }
+
+  /// Returns false, with the contradiction in `finding`, if it cannot.
+  bool is_possible(std::int64_t initial, Finding& finding) const {
+    const std::string& key = history_.key_name(micro_.key);
+    const std::string found = "process " + history_.process_name(at(reader_).process) + " found " +
+                              history_.values.name(value_) +
+                              (key.empty() ? "" : " in the key " + key);
+    const auto refute = [&](const std::string& name, const std::string& why, Numbers witness) {
+      witness.push_back(reader_);
+      return contradict(history_, finding, name + ": " + found + why, std::move(witness));
+    };
+    const std::size_t times_there = writers_.size() + (value_ == initial ? 1 : 0);
+    if (times_there == 0) {
+      if (!failed_.empty()) return refute("aborted read", ", whose write had failed", {failed_[0]});
+      if (!later_.empty()) return refute("future read", " before its write began", {later_[0]});
+      return refute("garbage read", ", which nobody wrote", {});
+    }
+    const bool swaps = micro_.kind == Kind::kCas;
+    Numbers witness;
+    if (!writers_.empty())
+      witness = {std::ranges::max(writers_, {}, [this](auto i) { return at(i).returned; })};
+    if (swaps && micro_.value != value_ && swappers_.size() >= times_there) {
+      witness.push_back(swappers_.back());
+      return refute("lost update", " and replaced it, and so did another call", witness);
+    }
+    const auto newer = std::ranges::find_if(others_, [&](std::uint32_t i) {
+      return witness.empty() || at(i).invoked > at(witness[0]).returned;
+    });
+    if (newer == others_.end()) return true;
+    witness.push_back(*newer);
+    return refute(swaps ? "lost update" : "stale read",
+                  ", which was overwritten before the call began", witness);
+  }
+
+ private:
+  using Numbers = std::vector<std::uint32_t>;
+
+  const Operation& at(std::uint32_t number) const { return history_.operations[number]; }
+
+  void note(std::uint32_t number, const Micro& micro) {
+    if (number == reader_) return;
+    const Operation &other = at(number), &reader = at(reader_);
+    if (micro.writes() && micro.value == value_) {
+      Numbers& possible = other.invoked < reader.returned ? writers_ : later_;
+      (other.end == End::kFail ? failed_ : possible).push_back(number);
+    }
+    if (other.end != End::kOk || other.stale || micro.value == value_) return;
+    if (micro.kind == Kind::kCas && micro.expected == value_ && other.returned < reader.returned)
+      swappers_.push_back(number);
+    if ((micro.writes() || value_found(micro)) && other.returned < reader.invoked)
+      others_.push_back(number);
+  }
+
+  const History& history_;
+  const std::uint32_t reader_;
+  const Micro& micro_;
+  const std::int64_t value_;
+  Numbers writers_, failed_, later_;  // of the value: in time, in vain, too late
+  Numbers swappers_;                  // replaced the value, and ended before the reader did
+  Numbers others_;                    // left another value, and ended before the reader began
+};
+
+}  // namespace
+
+Finding name_anomaly(const History& history, std::int64_t initial, Finding finding) {
+  Finding named;
+  named.checker = finding.checker;
+  named.checked = finding.checked;
+  for (const std::uint32_t number : finding.witness) {
+    const Operation& operation = history.operations[number];
+    if (operation.end != End::kOk) continue;
+    std::set<std::uint32_t> touched;  // a transaction may read its own write
+    for (const Micro& micro : history.micros_of(operation)) {
+      const auto value = value_found(micro);
+      if (touched.insert(micro.key).second && value &&
+          !Observation(history, number, micro, *value).is_possible(initial, named))
+        return named;
+    }
+  }
+  finding.why = "not linearizable: " + finding.why;
+  return finding;
+}
+
+}  // namespace jepsen

@@ -1,0 +1,96 @@
+// An explanation begins with the name of its anomaly, and that name must be true.
+#include "jepsen/check/anomaly.h"
+
+#include <gtest/gtest.h>
+
+#include <numeric>
+#include <sstream>
+
+#include "jepsen/history/files.h"
+#include "tests/jepsen/histories.h"
+
+namespace jepsen {
+namespace {
+
+std::string whole_call(const std::string& f, const std::string& value,
+                       const std::string& end = "ok") {
+  const std::string head = "{:process 0, :f :" + f + ", :value ";
+  return head + (f == "read" ? "nil" : value) + ", :type :invoke}" + head + value +
+         ", :type :" + end + "}";
+}
+
+std::string anomaly_in(const std::string& edn) {
+  History history = history_of(edn);
+  const Finding finding = check(history).findings.back();
+  return finding.why.substr(0, finding.why.find(':'));
+}
+
+TEST(Anomalies, OfRegisters) {
+  const std::string one = whole_call("write", "1"), two = whole_call("write", "2");
+  const std::string read = whole_call("read", "1"), swap = whole_call("cas", "[1 2]");
+  EXPECT_EQ(anomaly_in(one + two + read), "stale read");
+  EXPECT_EQ(anomaly_in(one + two + one + two + read), "stale read");
+  EXPECT_EQ(anomaly_in(two + read), "garbage read");
+  EXPECT_EQ(anomaly_in(read + one), "future read");
+  EXPECT_EQ(anomaly_in(whole_call("write", "1", "fail") + read), "aborted read");
+  EXPECT_EQ(anomaly_in(one + swap + swap), "lost update");
+  EXPECT_EQ(anomaly_in(whole_call("release", "nil")), "not linearizable");
+}
+
+TEST(Anomalies, AnElementIsLostOnlyIfItNeverComesBack) {
+  const std::string missed = whole_call("add", "1") + whole_call("members", "[]");
+  EXPECT_EQ(anomaly_in(missed), "lost write");
+  EXPECT_EQ(anomaly_in(missed + whole_call("members", "[1]")), "stale read");
+}
+
+TEST(Anomalies, NoneIsFoundInALinearizableHistory) {
+  base::Random random(5);
+  for (int i = 0; i < 2000; ++i) {
+    const History history = random_history(
+        random, {.operations = 30, .values = i % 4, .unknown_percent = 10, .cas_percent = 40});
+    Finding all;
+    all.witness.resize(history.size());
+    std::iota(all.witness.begin(), all.witness.end(), 0U);
+    ASSERT_EQ(name_anomaly(history, kAbsent, all).why, "not linearizable: ") << i;
+  }
+}
+
+TEST(Anomalies, ALateFailoverIsNoBreachOfSafetyAndHidesNone) {
+  const std::string late = whole_call("write", "1") + R"(
+    {:process :nemesis, :type :info, :f :begin, :time 1, :value {:number 1, :bound_ms 1500}}
+    {:process :nemesis, :type :info, :f :proof, :value {:number 1, :text "gone"}}
+    {:process :nemesis, :type :info, :f :end, :time 2000000000, :value {:number 1}})";
+  History history = history_of(late);
+  std::string why = check(history).why;
+  EXPECT_TRUE(why.starts_with("availability: late failover: ")) << why;
+  EXPECT_TRUE(why.ends_with("No breach of safety was found")) << why;
+  history = history_of(late +
+                       R"({:process :harness, :type :info, :f :digests, :value {:a "1", :b "2"}})");
+  why = check(history).why;
+  EXPECT_TRUE(why.starts_with("digests: divergence: ") && !why.ends_with("found")) << why;
+}
+
+TEST(Anomalies, ShowInALineForEachCall) {
+  const auto verdict = [](const std::string& rest) -> std::string {
+    std::istringstream file(R"({"client":0,"input":{"f":"read","value":null},"output":-1,)" + rest +
+                            R"(}
+      {"client":0,"input":{"f":"write","value":1},"output":1,"call":1,"return":5})");
+    auto history = read_history("calls", file);
+    return history ? name_of(check(history.value()).verdict) : history.status().detail();
+  };
+  EXPECT_EQ(verdict(R"("call":6,"return":7)"), "invalid");
+  EXPECT_EQ(verdict(R"("call":5,"return":7)"), "valid");
+  EXPECT_EQ(verdict(R"("call":6,"return":null)"), "valid");
+  EXPECT_EQ(verdict(R"("call":6,"return":7,"consistency":"serializable")"), "valid");
+  EXPECT_EQ(verdict(R"("call":6)"), "calls:1: a call has no field `return`");
+  EXPECT_TRUE(verdict(R"("call":6,"return":2)").starts_with("calls:1: `call` and `return`"));
+}
+
+TEST(Anomalies, ALongKeyThatBeginsWithADeleteIsStillChecked) {
+  std::string edn = whole_call("write", "nil");
+  for (int i = 1; i <= 1100; ++i) edn += whole_call("write", "1, :revision " + std::to_string(i));
+  EXPECT_EQ(anomaly_in(edn + whole_call("read", "2, :revision 1100")), "garbage read");
+}
+
+}  // namespace
+}  // namespace jepsen
