@@ -3,10 +3,11 @@
 find_package(CLI11 REQUIRED)
 add_subdirectory(history)
 add_subdirectory(check)
-holdfast_library(jepsen DEPENDS holdfast_jepsen_check holdfast_lab holdfast_guard CLI11::CLI11)
+holdfast_library(jepsen DEPENDS holdfast_jepsen_check holdfast_lab holdfast_guard holdfast_etcd_source CLI11::CLI11
+                 APART arguments.cc apis/etcd_messages.cc)
+target_link_libraries(holdfast_jepsen PRIVATE etcd_messages)
 # Its parts, each in a folder.
-file(GLOB parts CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/actors/*.cc
-     ${CMAKE_CURRENT_SOURCE_DIR}/report/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/workloads/*.cc)
+file(GLOB parts CONFIGURE_DEPENDS actors/*.cc apis/*.cc drivers/*.cc report/*.cc systems/*.cc workloads/*.cc)
 target_sources(holdfast_jepsen PRIVATE ${parts})
 add_executable(holdfast-jepsen main.cc)
 target_link_libraries(holdfast-jepsen PRIVATE holdfast_jepsen)

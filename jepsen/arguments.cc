@@ -1,13 +1,17 @@
 #include "jepsen/arguments.h"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <cstdio>
 #include <string_view>
 
 #include "base/duration.h"
 #include "base/size.h"
+#include "base/text.h"
 #include "jepsen/history/edn.h"
 #include "jepsen/history/json_lines.h"
+#include "lab/process.h"
+#include "net/address.h"
 
 namespace jepsen {
 namespace {
@@ -53,6 +57,108 @@ void add_run(CLI::App& app, Arguments& to, std::string& duration, std::string& p
                    "the holdfastd of a release, for the nemeses upgrade and swap (default: "
                    "--server with --max-cluster-version 1)")
       ->check(CLI::ExistingFile);
+}
+
+/// What was typed for an external cluster.
+struct TypedEndpoints {
+  std::string list;
+  etcd::source::Endpoint files;
+};
+
+void add_run_subjects(CLI::App& verb, RunArguments& run, TypedEndpoints& typed) {
+  verb.add_option("--api", run.api, "what the clients speak: holdfast (default) or etcd")
+      ->check(CLI::IsMember({"holdfast", "etcd"}));
+  verb.add_flag("--serializable-reads", run.serializable_reads,
+                "read with serializable consistency, so that the checkers find a stale read");
+  verb.add_option("--endpoints", typed.list,
+                  "test this running cluster by etcd's API: HOST:PORT or URLs, with commas");
+  verb.add_option("--cacert", typed.files.ca_file, "the authority of that cluster's certificates")
+      ->check(CLI::ExistingFile);
+  verb.add_option("--cert", typed.files.cert_file, "the certificate to show to that cluster")
+      ->check(CLI::ExistingFile);
+  verb.add_option("--key", typed.files.key_file, "the key of that certificate")
+      ->check(CLI::ExistingFile);
+  verb.add_option("--prefix", run.external.prefix,
+                  "write below this and a random name in that cluster (default holdfast-jepsen/)");
+  verb.add_option("--fault", run.external.faults,
+                  "a shell command that begins a fault at $JEPSEN_ENDPOINT; may be repeated")
+      ->allow_extra_args(false);
+  verb.add_option("--heal", run.external.heals,
+                  "the shell command that ends it; one for each fault")
+      ->allow_extra_args(false);
+  verb.footer(
+      "With `-- COMMAND…` at the end, your program takes the place of the workload. It calls\n"
+      "$ETCDCTL_ENDPOINTS or $HOLDFAST_ENDPOINTS for $JEPSEN_SECONDS, and appends its history\n"
+      "to the file $JEPSEN_HISTORY as JSON lines. docs/jepsen.md has examples.");
+}
+
+/// The first of these flags that was given, with `why` behind it. Empty: none was.
+std::string misplaced(const CLI::App& verb, std::initializer_list<const char*> flags,
+                      const std::string& why) {
+  for (const char* flag : flags)
+    if (verb.count(flag) > 0) return flag + why;
+  return "";
+}
+
+/// Returns what is wrong, if anything.
+std::string read_external(const CLI::App& verb, const TypedEndpoints& typed, RunArguments& run) {
+  ExternalArguments& to = run.external;
+  if (verb.count("--endpoints") == 0)
+    return misplaced(verb, {"--cacert", "--cert", "--key", "--prefix", "--fault", "--heal"},
+                     " needs --endpoints");
+  if (verb.count("--api") > 0 && run.api != "etcd") return "--endpoints works only with --api etcd";
+  if (run.target == "all")
+    return "--target all does not go with --endpoints; let your --fault hit all";
+  if (to.faults.size() != to.heals.size()) return "each --fault needs one --heal";
+  if (typed.files.cert_file.empty() != typed.files.key_file.empty())
+    return "--cert and --key need each other";
+  // Each connection would ask for the passphrase.
+  if (const auto key = lab::read_file(typed.files.key_file);
+      key && key->find("ENCRYPTED") != std::string::npos)
+    return "--key has a passphrase; `openssl pkey` writes a copy without one";
+  for (const std::string& word : base::split_list(typed.list)) {
+    const auto address = net::parse_typed_address(word, true);
+    if (!address) return "--endpoints: " + address.status().detail();
+    etcd::source::Endpoint endpoint = typed.files;
+    endpoint.host = address->host;
+    endpoint.port = address->port;
+    endpoint.tls = base::lower_case(word).starts_with("https://") || !endpoint.ca_file.empty() ||
+                   !endpoint.cert_file.empty();
+    if (std::ranges::count(to.endpoints, endpoint.address(), &etcd::source::Endpoint::address) > 0)
+      return "--endpoints names " + endpoint.address() + " twice";
+    to.endpoints.push_back(std::move(endpoint));
+  }
+  if (to.endpoints.empty()) return "--endpoints is empty";
+  run.api = "etcd";
+  run.nodes = static_cast<std::uint32_t>(to.endpoints.size());
+  for (std::size_t i = 0; i < to.faults.size(); ++i)
+    run.nemesis = (i == 0 ? "" : run.nemesis + "+") + name_of_fault(i);
+  return misplaced(
+      verb, {"--nodes", "--nemesis", "--secure", "--ports", "--server", "--old-server"},
+      " is for a cluster that the run starts; with --endpoints, see --fault and --cacert");
+}
+
+/// Takes `-- COMMAND…` off the words of `run`. Returns how many are left.
+int take_command(int argc, char** argv, RunArguments& run) {
+  if (argc < 2 || std::string_view(argv[1]) != "run") return argc;
+  const auto own = static_cast<int>(std::find(argv, argv + argc, std::string_view("--")) - argv);
+  if (own < argc) run.command.assign(argv + own + 1, argv + argc);
+  for (int i = 1; i < argc; ++i) {
+    const std::string_view word = argv[i];
+    const bool is_out =
+        word == "--out" || word.starts_with("--out=") || argv[i - 1] == std::string_view("--out");
+    if (!is_out || i > own) run.typed += " " + base::shell_word(word);
+  }
+  return own;
+}
+
+std::string read_command(const CLI::App& verb, RunArguments& run) {
+  if (run.command.empty()) return "a command must follow --";
+  run.workload = "command";
+  return misplaced(verb,
+                   {"--workload", "--rate", "--clients", "--watchers", "--keys",
+                    "--operations-a-key", "--no-retries", "--serializable-reads"},
+                   " does not go with a command, which makes its own calls");
 }
 
 /// A value as JSON or EDN writes it. Anything else is a string, whose quotes the shell has taken.
@@ -177,6 +283,10 @@ Parsed parse_arguments(int argc, char** argv) {
   app.footer("Exit codes: 0 valid; 1 not valid, or nothing was tested; 2 usage.");
   std::string duration, ports;
   add_run(app, arguments, duration, ports);
+  CLI::App& run = *app.get_subcommand("run");
+  TypedEndpoints endpoints;
+  add_run_subjects(run, arguments.run, endpoints);
+  const int own_words = take_command(argc, argv, arguments.run);
   add_check(app, arguments);
   add_suite(app, arguments);
   auto* report = app.add_subcommand("report", "checks a run again and writes its page anew");
@@ -191,7 +301,7 @@ Parsed parse_arguments(int argc, char** argv) {
     parsed.exit_code = kExitUsage;
   };
   try {
-    app.parse(argc, argv);
+    app.parse(own_words, argv);
   } catch (const CLI::CallForHelp&) {
     for (auto* sub : app.get_subcommands()) parsed.text = sub->help();
     if (parsed.text.empty()) parsed.text = app.help();
@@ -210,6 +320,12 @@ Parsed parse_arguments(int argc, char** argv) {
   }
   if (!ports.empty() && !read_range(ports, arguments.run.ports)) {
     refuse("--ports: two numbers are wanted, as in 12000-12999, and not \"" + ports + "\"");
+    return parsed;
+  }
+  std::string wrong = read_external(run, endpoints, arguments.run);
+  if (wrong.empty() && own_words < argc) wrong = read_command(run, arguments.run);
+  if (!wrong.empty()) {
+    refuse(wrong);
     return parsed;
   }
   parsed.arguments = std::move(arguments);

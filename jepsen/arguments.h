@@ -8,11 +8,22 @@
 
 #include "lab/ports.h"
 
+#include "etcd/source/channel.h"
 #include "jepsen/history/value.h"
 
 namespace jepsen {
 
 enum class Verb : std::uint8_t { kRun, kCheck, kSuite, kReport, kList, kGenerate };
+
+/// A cluster that the run does not start.
+struct ExternalArguments {
+  std::vector<etcd::source::Endpoint> endpoints;  // empty: the run starts its own
+  std::string prefix = "holdfast-jepsen/";        // a random name follows
+  std::vector<std::string> faults, heals;         // lines for the shell, in pairs
+};
+inline std::string name_of_fault(std::size_t index) {
+  return "fault" + std::to_string(index + 1);
+}
 
 struct RunArguments {
   std::uint32_t nodes = 3;
@@ -34,6 +45,11 @@ struct RunArguments {
   lab::PortRange ports;
   std::string server;      // the path of holdfastd; empty: the one in the folder of this program
   std::string old_server;  // see lab::ClusterOptions
+  std::string api = "holdfast";     // or "etcd"
+  bool serializable_reads = false;  // all reads are, and the checkers demand linearizability
+  ExternalArguments external;
+  std::vector<std::string> command;  // the user's program, in place of a workload
+  std::string typed;                 // the command line, without --out
 };
 
 struct CheckArguments {

@@ -5,15 +5,33 @@
 namespace jepsen {
 namespace {
 
-constexpr std::uint32_t kCallMs = 2000;
+/// Reads with serializable consistency, whatever it is asked for.
+class SerializableReader final : public Store {
+ public:
+  explicit SerializableReader(std::unique_ptr<Store> store) : store_(std::move(store)) {}
+  kj::Promise<client::Outcome> read(kv::Transaction transaction,
+                                    client::Consistency /*consistency*/) override {
+    return store_->read(std::move(transaction), client::Consistency::kSerializable);
+  }
+  kj::Promise<client::Outcome> write(kv::Transaction transaction) override {
+    return store_->write(std::move(transaction));
+  }
+  kj::Promise<client::Outcome> resolve(base::SessionId session, std::uint64_t sequence) override {
+    return store_->resolve(session, sequence);
+  }
+
+ private:
+  std::unique_ptr<Store> store_;
+};
 
 }  // namespace
 
-Load::Load(lab::Cluster& cluster, Recorder& recorder, Workload& workload, LoadOptions options)
-    : cluster_(cluster),
-      recorder_(recorder),
+Load::Load(Harness& harness, Api& api, Workload& workload)
+    : harness_(harness),
+      api_(api),
+      recorder_(harness.recorder),
       workload_(workload),
-      options_(options),
+      options_(harness.how),
       tasks_(*this) {
   base::Random random(options_.seed);
   for (std::uint32_t i = 0; i < options_.clients; ++i) {
@@ -21,29 +39,14 @@ Load::Load(lab::Cluster& cluster, Recorder& recorder, Workload& workload, LoadOp
     worker->process = i;
     worker->role = i % 4 == 3 ? Role::kSticks : i % 4 == 2 ? Role::kReads : Role::kAll;
     worker->random = base::Random(random.next());
-    worker->client = client::Client::make(cluster.loop(), options_of(i, worker->role)).value();
+    worker->client = api.connect(i, worker->role == Role::kSticks);
+    if (options_.serializable_reads)
+      worker->client = std::make_unique<SerializableReader>(std::move(worker->client));
     workers_.push_back(std::move(worker));
   }
 }
 
 Load::~Load() = default;
-
-client::Options Load::options_of(std::size_t number, Role role) const {
-  const std::uint32_t scale = cluster_.time_scale();
-  client::Options options;
-  options.endpoints = cluster_.endpoints();
-  options.timeout_ms = kCallMs * scale;
-  options.silence_ms *= scale;
-  options.leaderless_ms *= scale;
-  options.retries = options_.retries;
-  options.seed = options_.seed * 1000 + number + 1;
-  if (role != Role::kSticks) return options;
-  options.endpoints = {cluster_.node(number / 4 % cluster_.size()).endpoint()};
-  options.pinned = true;
-  options.retries = false;
-  options.leaderless_ms /= 3;  // mostly its member does not lead, so waiting is in vain
-  return options;
-}
 
 void Load::taskFailed(kj::Exception&& exception) {
   recorder_.note(
@@ -68,7 +71,7 @@ kj::Promise<void> Load::go_on(Worker& worker) {
   if (stopping_) return kj::READY_NOW;
   const std::uint64_t now_ns = recorder_.now_ns();
   const std::uint64_t wait_ns = worker.due_ns > now_ns ? worker.due_ns - now_ns : 0;
-  return cluster_.loop().timer().afterDelay(wait_ns * kj::NANOSECONDS).then([this, &worker] {
+  return harness_.loop.timer().afterDelay(wait_ns * kj::NANOSECONDS).then([this, &worker] {
     if (stopping_) return;
     // All clients call in waves, so that their calls overlap. A client that is late skips waves.
     const std::uint64_t wave_ns = 1'000'000'000ull * options_.clients / options_.rate;
@@ -83,6 +86,7 @@ kj::Promise<void> Load::go_on(Worker& worker) {
 }
 
 kj::Promise<bool> Load::perform(Worker& worker, Action action) {
+  if (options_.serializable_reads) action.stale = false;  // the checkers demand linearizability
   Event event;
   event.process = worker.process;
   event.type = Type::kInvoke;
@@ -113,12 +117,12 @@ bool Load::ended(Worker& worker, const Action& action, std::uint64_t place,
   if (ok) {
     end.revision = outcome.result.revision.value;
     end.term = outcome.header.term.value;
-    const auto name = names_.find(outcome.header.member.value);
-    end.node = name == names_.end() ? base::to_hex(outcome.header.member.value) : name->second;
+    end.node = api_.name_of(outcome.header.member);
     action.tell(outcome, end);
     if (outcome.repeated) end.more.set("repeated", Value::of(1));
   } else {
     end.error = std::string(base::traits(status.code()).name);
+    if (options_.api == "etcd") end.error = status.detail();
   }
   const Type type = end.type;
   recorder_.record(std::move(end));
@@ -131,21 +135,16 @@ bool Load::ended(Worker& worker, const Action& action, std::uint64_t place,
   return false;
 }
 
-void Load::learn_names(const lab::Statuses& statuses) {
-  for (const auto& status : statuses)
-    if (status) names_[status->header.member.value] = status->name;
-}
-
 std::size_t Load::resolve_unknown() {
   std::size_t open = 0;
   for (const Unknown& one : unknown_) {
     client::Outcome outcome;
     outcome.status = base::Status(base::Code::kTimeout, "");
     if (one.session)
-      (void)cluster_.loop().wait(workers_.front()
-                                     ->client->resolve(one.session, one.sequence)
-                                     .then([&](client::Outcome&& told) { outcome = told; }),
-                                 2 * kCallMs * cluster_.time_scale());
+      (void)harness_.loop.wait(workers_.front()
+                                   ->client->resolve(one.session, one.sequence)
+                                   .then([&](client::Outcome&& told) { outcome = told; }),
+                               3ULL * Api::kCallMs * options_.time_scale);
     const bool never = outcome.status.code() == base::Code::kSealed;
     if (!outcome.status.is_ok() && !never) {
       ++open;
@@ -166,17 +165,22 @@ std::size_t Load::resolve_unknown() {
 }
 
 bool Load::last_reads(std::uint64_t timeout_ms) {
-  const std::uint64_t end_ns = recorder_.now_ns() + timeout_ms * cluster_.time_scale() * kNsPerMs;
-  bool all = true;
-  for (const Action& action : workload_.last_reads()) {
-    bool answered = false;
-    while (!answered && recorder_.now_ns() < end_ns)
-      (void)cluster_.loop().wait(
-          perform(*workers_.front(), action).then([&](bool ok) { answered = ok; }),
-          2 * kCallMs * cluster_.time_scale());
-    all = all && answered;
-  }
-  return all;
+  const std::vector<Action> reads = workload_.last_reads();
+  std::size_t done = 0, failed = 0;
+  const auto read_on = [&] {
+    while (done < reads.size() && harness_.goes_on()) {
+      bool answered = false;
+      (void)harness_.loop.wait(
+          perform(*workers_[failed % workers_.size()], reads[done]).then([&](bool ok) {
+            answered = ok;
+          }),
+          kPatienceMs * options_.time_scale);
+      ++(answered ? done : failed);
+      if (!answered) return false;
+    }
+    return true;
+  };
+  return harness_.wait_until(read_on, timeout_ms);
 }
 
 }  // namespace jepsen

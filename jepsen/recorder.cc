@@ -7,7 +7,6 @@
 #include <cstring>
 #include <utility>
 
-#include "base/check.h"
 #include "base/clock.h"
 #include "jepsen/history/json_lines.h"
 
@@ -38,13 +37,14 @@ std::uint64_t Recorder::now_ns() const {
 }
 
 std::uint64_t Recorder::record(Event event) {
-  event.time_ns = now_ns();
+  if (event.time_ns == 0) event.time_ns = now_ns();
   const std::uint64_t place = index_++;
   const std::string line = to_json(to_value(event, place)) + "\n";
-  for (std::size_t done = 0; done < line.size();) {
+  for (std::size_t done = 0; done < line.size() && status_.is_ok();) {
     const ssize_t wrote = ::write(fd_, line.data() + done, line.size() - done);
-    CHECK(wrote > 0 || errno == EINTR,
-          std::string("the history cannot be written: ") + std::strerror(errno));
+    if (wrote <= 0 && errno != EINTR)
+      status_ = {base::Code::kIo,
+                 std::string("the history cannot be written: ") + std::strerror(errno)};
     if (wrote > 0) done += static_cast<std::size_t>(wrote);
   }
   return place;

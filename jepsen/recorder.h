@@ -18,19 +18,21 @@ class Recorder {
   Recorder& operator=(Recorder&&) = delete;
   ~Recorder();
 
-  /// Adds the time to the event and writes it. Returns its place in the history. If the file cannot
-  /// be written, the process ends, because a history with a gap proves nothing.
+  /// Writes the event, with the time if it has none. Returns its place in the history. After a
+  /// failure nothing more is written, because a history with a gap proves nothing.
   std::uint64_t record(Event event);
   /// Writes an event that is not of a client.
   std::uint64_t note(std::string actor, std::string f, Value value, std::string node = "");
   /// The time since the file was opened, by the monotonic clock.
   std::uint64_t now_ns() const;
+  const base::Status& status() const { return status_; }
 
  private:
   explicit Recorder(int fd);
   int fd_;
   std::uint64_t start_ns_;
   std::uint64_t index_ = 0;
+  base::Status status_;
 };
 
 }  // namespace jepsen

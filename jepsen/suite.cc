@@ -103,6 +103,7 @@ class Suite {
     };
     add("--workload", cell.workload);
     add("--nemesis", cell.nemesis);
+    add("--api", cell.api);
     add("--nodes", std::to_string(cell.nodes));
     add("--duration", std::to_string(cell.duration_ms) + "ms");
     add("--target", cell.target);
@@ -213,23 +214,26 @@ Result<CellResult> judge_again(const std::string& folder) {
 
 std::vector<Cell> cells_of(const std::string& suite) {
   if (suite == "ci") {
+    const auto by_etcd = [](const char* workload, const char* nemesis) {
+      return Cell{.workload = workload, .nemesis = nemesis, .api = "etcd"};
+    };
     return {{"register", "none", 3, 8'000},
             {"register", "kill"},
-            {"register", "pause"},
+            by_etcd("register", "pause"),
             {"register", "isolate+ring+bridge+one-way-out"},
             {"register", "hang-disk", 3, 20'000, "leader"},
-            {"register", "power-loss+torn-write"},
+            by_etcd("register", "power-loss+torn-write"),
             {"register", "bit-flip+old-copy"},
             {"txn", "reset-link+slow-link"},
-            {"txn", "halves+slow-disk"},
-            {"append", "kill+isolate"},
+            by_etcd("txn", "halves+slow-disk"),
+            by_etcd("append", "kill+isolate"),
             {"append", "power-loss-all"},
             {"counter", "reset-link+kill"},
-            {"watch", "isolate+compact"},
+            by_etcd("watch", "isolate+compact"),
             {"watch", "kill+lag"},
             {"lock", "pause+skew-clock"},
             {"lease", "kill+skew-clock"},
-            {"set", "membership+transfer+kill"},
+            by_etcd("set", "membership+transfer+kill"),
             {"mixed", "kill+isolate+hang-disk", 5}};
   }
   std::vector<Cell> cells;
@@ -257,6 +261,10 @@ std::vector<Cell> cells_of(const std::string& suite) {
     // The number of troubles is even. Without this each of them would always meet the same size.
     nodes = 8 - nodes;
   }
+  // 32 of the 60 cells that etcd's API can serve. Each workload and each trouble meets both APIs.
+  std::size_t served = 0;
+  for (Cell& cell : cells)
+    if (find_workload(cell.workload)->needs == nullptr && served++ % 15 < 8) cell.api = "etcd";
   return cells;
 }
 
@@ -314,7 +322,8 @@ int run_report(const std::string& folder) {
 int run_list() {
   std::printf("Workloads\n");
   for (const WorkloadText& text : workload_texts())
-    std::printf("  %-16s %s\n", text.name, text.what);
+    std::printf("  %-16s %s%s\n", text.name, text.what,
+                text.needs == nullptr ? "" : " (not with --api etcd)");
   std::printf(
       "\nNemeses (several, mixed: with +). What is marked * must not keep writes away for\n"
       "longer than --bound-ms when it hits one member\n  %-16s   nothing\n",

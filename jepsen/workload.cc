@@ -19,19 +19,31 @@ const std::vector<WorkloadText>& workload_texts() {
       {"set", "a set that grows, read whole", {"revisions", "set", "exactly-once"}},
       {"counter",
        "keys that are only written, whose versions are counted and read again",
-       {"revisions", "exactly-once"}},
+       {"revisions", "exactly-once"},
+       "the history of a key"},
       {"watch",
        "registers that come and go, and watches of them on each member",
        {"revisions", "watch", "exactly-once"}},
       {"lock",
        "registers, and holders of locks, some of whom sleep, with an outside resource",
-       {"revisions", "lock"}},
-      {"lease", "registers, and leases that are kept, and dropped", {"revisions", "lease"}},
+       {"revisions", "lock"},
+       "fenced writes"},
+      {"lease",
+       "registers, and leases that are kept, and dropped",
+       {"revisions", "lease"},
+       "leases in milliseconds"},
       {"mixed",
        "all of them at once",
-       {"revisions", "append", "set", "watch", "lock", "lease", "exactly-once"}},
+       {"revisions", "append", "set", "watch", "lock", "lease", "exactly-once"},
+       "the workloads counter, lock and lease"},
   };
   return kTexts;
+}
+
+const WorkloadText* find_workload(const std::string& name) {
+  for (const WorkloadText& text : workload_texts())
+    if (name == text.name) return &text;
+  return nullptr;
 }
 
 std::unique_ptr<Workload> make_workload(const std::string& name, Values& values,

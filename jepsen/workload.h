@@ -12,7 +12,7 @@
 #include <kj/async.h>
 
 #include "base/random.h"
-#include "client/client.h"
+#include "jepsen/api.h"
 #include "jepsen/history/event.h"
 #include "kv/types.h"
 
@@ -24,7 +24,7 @@ struct Action {
   Value value;         // of the event at the invocation
   bool stale = false;  // reads whatever a single member has
   /// Makes the calls. Returns the outcome of the one that decides.
-  std::function<kj::Promise<client::Outcome>(client::Client& client)> call;
+  std::function<kj::Promise<client::Outcome>(Store& store)> call;
   /// Fills in what the answer said. It may turn the end into a `fail` that has observed a value.
   /// Only called if the outcome is ok.
   std::function<void(const client::Outcome& outcome, Event& end)> tell;
@@ -66,7 +66,11 @@ struct WorkloadText {
   const char* what;
   /// The checkers that must have found something to check.
   std::vector<std::string> checkers;
+  /// What it needs that etcd's API lacks; null: nothing.
+  const char* needs = nullptr;
 };
 const std::vector<WorkloadText>& workload_texts();
+/// Null if there is no workload of that name.
+const WorkloadText* find_workload(const std::string& name);
 
 }  // namespace jepsen

@@ -170,6 +170,11 @@ base::Result<std::string> Channel::receive(std::uint64_t deadline_ms) {
   return bytes;
 }
 
+bool Channel::await_input(std::uint64_t deadline_ms) {
+  return BIO_pending(bio_.get()) > 0 ||
+         await_socket(static_cast<int>(BIO_get_fd(bio_.get(), nullptr)), POLLIN, deadline_ms);
+}
+
 base::Status Channel::await_retry(std::uint64_t deadline_ms) {
   if (!BIO_should_retry(bio_.get())) {
     const std::string reason = openssl_reason();

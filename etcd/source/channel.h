@@ -33,6 +33,8 @@ class Channel {
   base::Status send(std::string_view bytes, std::uint64_t deadline_ms);
   /// Returns at least one byte.
   base::Result<std::string> receive(std::uint64_t deadline_ms);
+  /// Waits until something has arrived, be it the end of the connection. False: nothing has.
+  bool await_input(std::uint64_t deadline_ms);
 
  private:
   using Bio = std::unique_ptr<bio_st, void (*)(bio_st*)>;

@@ -25,7 +25,7 @@ std::string with_prefix(const std::string& message) {
 struct Call {
   std::string unsent;
   GrpcReply reply;
-  bool ended = false, too_large = false;
+  bool stays_open = false, ended = false, too_large = false;
 };
 
 Call& call_of(void* user_data) {
@@ -42,6 +42,7 @@ ssize_t give_request(nghttp2_session*, std::int32_t, std::uint8_t* to, std::size
   const std::size_t given = unsent.copy(reinterpret_cast<char*>(to), room);
   unsent.erase(0, given);
   if (unsent.empty()) *flags |= NGHTTP2_DATA_FLAG_EOF;
+  if (call_of(user_data).stays_open) *flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
   return static_cast<ssize_t>(given);
 }
 
@@ -81,16 +82,26 @@ base::Status no_grpc() {
   return {base::Code::kUnavailable, "it does not answer in gRPC"};
 }
 
+/// Takes the first message off what has arrived. Nothing if it is not whole, or compressed.
+std::optional<std::string> next_message(std::string& bytes) {
+  if (bytes.size() < kPrefixBytes || bytes[0] != '\0') return std::nullopt;
+  std::size_t length = 0;
+  for (std::size_t i = 1; i < kPrefixBytes; ++i)
+    length = length << 8 | static_cast<std::uint8_t>(bytes[i]);
+  if (length > bytes.size() - kPrefixBytes) return std::nullopt;
+  std::string message = std::exchange(bytes, bytes.substr(kPrefixBytes + length));
+  message.resize(kPrefixBytes + length);
+  message.erase(0, kPrefixBytes);
+  return message;
+}
+
 /// Takes the prefix off the message of a reply that has ended.
 base::Result<GrpcReply> finish(GrpcReply reply) {
   if (reply.code < 0) return no_grpc();
   if (reply.code != 0) return reply;
-  if (reply.message.size() < kPrefixBytes) return no_grpc();
-  std::size_t length = 0;
-  for (std::size_t i = 1; i < kPrefixBytes; ++i)
-    length = length << 8 | static_cast<std::uint8_t>(reply.message[i]);
-  if (reply.message[0] != '\0' || length != reply.message.size() - kPrefixBytes) return no_grpc();
-  reply.message.erase(0, kPrefixBytes);
+  auto message = next_message(reply.message);
+  if (!message || !reply.message.empty()) return no_grpc();
+  reply.message = std::move(*message);
   return reply;
 }
 
@@ -114,24 +125,15 @@ struct GrpcClient::Connection {
   }
   ~Connection() { nghttp2_session_del(session); }
 
-  base::Result<GrpcReply> exchange(const std::vector<nghttp2_nv>& headers,
-                                   const std::string& request, std::uint64_t deadline_ms) {
-    call = {with_prefix(request), {}};
-    const nghttp2_data_provider body{{}, give_request};
-    if (nghttp2_submit_request(session, nullptr, headers.data(), headers.size(), &body, nullptr) <
-        0)
-      return no_grpc();
-    for (;;) {
-      if (base::Status sent = flush(deadline_ms); !sent.is_ok()) return sent;
-      if (call.ended) return finish(std::move(call.reply));
-      if (nghttp2_session_want_read(session) == 0) return no_grpc();
-      const base::Result<std::string> received = channel.receive(deadline_ms);
-      if (!received) return received.status();
-      const auto* bytes = reinterpret_cast<const std::uint8_t*>(received->data());
-      if (nghttp2_session_mem_recv(session, bytes, received->size()) >= 0) continue;
-      if (!call.too_large) return no_grpc();
-      return base::Status(base::Code::kTooLarge, "its answer has more than 64 MiB");
-    }
+  /// Takes what arrives next, and sends what is due then.
+  base::Status advance(std::uint64_t deadline_ms) {
+    if (nghttp2_session_want_read(session) == 0) return no_grpc();
+    const base::Result<std::string> received = channel.receive(deadline_ms);
+    if (!received) return received.status();
+    const auto* bytes = reinterpret_cast<const std::uint8_t*>(received->data());
+    if (nghttp2_session_mem_recv(session, bytes, received->size()) >= 0) return flush(deadline_ms);
+    if (!call.too_large) return no_grpc();
+    return {base::Code::kTooLarge, "its answer has more than 64 MiB"};
   }
 
   base::Status flush(std::uint64_t deadline_ms) {
@@ -153,14 +155,18 @@ GrpcClient::GrpcClient(Endpoint endpoint, std::uint32_t timeout_ms)
 
 GrpcClient::~GrpcClient() = default;
 
-base::Result<GrpcReply> GrpcClient::call(const std::string& path, const std::string& request,
-                                         const std::string& token) {
+base::Status GrpcClient::connect() {
+  if (connection_ != nullptr) return {};
+  base::Result<Channel> channel = Channel::open(endpoint_, base::boot_ms() + timeout_ms_);
+  if (!channel) return channel.status();
+  connection_ = std::make_unique<Connection>(std::move(channel).value());
+  return {};
+}
+
+base::Status GrpcClient::submit(const std::string& path, const std::string& request,
+                                const std::string& token, bool stays_open) {
   const std::uint64_t deadline_ms = base::boot_ms() + timeout_ms_;
-  if (connection_ == nullptr) {
-    base::Result<Channel> channel = Channel::open(endpoint_, deadline_ms);
-    if (!channel) return channel.status();
-    connection_ = std::make_unique<Connection>(std::move(channel).value());
-  }
+  if (base::Status connected = connect(); !connected.is_ok()) return connected;
   const std::string authority = endpoint_.address();
   std::vector<nghttp2_nv> headers = {header(":method", "POST"),
                                      header(":scheme", endpoint_.tls ? "https" : "http"),
@@ -169,9 +175,43 @@ base::Result<GrpcReply> GrpcClient::call(const std::string& path, const std::str
                                      header("content-type", "application/grpc"),
                                      header("te", "trailers")};
   if (!token.empty()) headers.push_back(header("token", token));
-  base::Result<GrpcReply> reply = connection_->exchange(headers, request, deadline_ms);
+  connection_->call = {with_prefix(request), {}, stays_open};
+  const nghttp2_data_provider body{{}, give_request};
+  if (nghttp2_submit_request(connection_->session, nullptr, headers.data(), headers.size(), &body,
+                             nullptr) < 0)
+    return no_grpc();
+  return connection_->flush(deadline_ms);
+}
+
+base::Result<GrpcReply> GrpcClient::call(const std::string& path, const std::string& request,
+                                         const std::string& token) {
+  const std::uint64_t deadline_ms = base::boot_ms() + timeout_ms_;
+  base::Status status = submit(path, request, token, /*stays_open=*/false);
+  while (status.is_ok() && !connection_->call.ended) status = connection_->advance(deadline_ms);
+  base::Result<GrpcReply> reply =
+      status.is_ok() ? finish(std::move(connection_->call.reply)) : status;
   if (!reply) connection_ = nullptr;
   return reply;
+}
+
+base::Status GrpcClient::stream(const std::string& path, const std::string& request,
+                                const std::stop_token& stop, const TakeResponse& take) {
+  constexpr std::uint64_t kLookMs = 50;
+  base::Status status = submit(path, request, "", /*stays_open=*/true);
+  const std::unique_ptr<Connection> connection = std::move(connection_);
+  std::uint64_t deadline_ms = base::boot_ms() + timeout_ms_;
+  while (status.is_ok() && !stop.stop_requested()) {
+    Call& open = connection->call;
+    while (const auto message = next_message(open.reply.message)) {
+      if (!take(*message)) return {};
+    }
+    if (open.ended || open.reply.code >= 0) break;
+    const std::uint64_t now_ms = base::boot_ms();
+    if (now_ms < deadline_ms && !connection->channel.await_input(now_ms + kLookMs)) continue;
+    status = connection->advance(deadline_ms);
+    deadline_ms = base::boot_ms() + timeout_ms_;
+  }
+  return status;
 }
 
 }  // namespace etcd::source

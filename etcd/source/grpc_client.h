@@ -1,9 +1,11 @@
-// Makes calls of gRPC that have one request and one response, one call at a time. One thread.
+// Makes calls of gRPC that have one request, one call at a time. One thread.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <stop_token>
 #include <string>
 
 #include "base/status.h"
@@ -31,8 +33,22 @@ class GrpcClient {
   base::Result<GrpcReply> call(const std::string& path, const std::string& request,
                                const std::string& token);
 
+  /// Does nothing if there is a connection. Errors: those of Channel.
+  base::Status connect();
+
+  /// Returns whether more responses are wanted.
+  using TakeResponse = std::function<bool(const std::string& message)>;
+  /// Sends the request on a stream that stays open, and hands over the responses. Returns when
+  /// either side has ended it, or on `stop`. Closes the connection. Errors: as call(); the timeout
+  /// bounds each silence.
+  base::Status stream(const std::string& path, const std::string& request,
+                      const std::stop_token& stop, const TakeResponse& take);
+
  private:
   struct Connection;
+  base::Status submit(const std::string& path, const std::string& request, const std::string& token,
+                      bool stays_open);
+
   const Endpoint endpoint_;
   const std::uint32_t timeout_ms_;
   std::unique_ptr<Connection> connection_;  // null: there is none

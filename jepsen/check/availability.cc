@@ -122,7 +122,9 @@ Finding check_availability(const History& history, const std::vector<Episode>& e
     finding.why = "there was no fault";
     return finding;
   }
-  finding.why = std::to_string(episodes.size()) + " faults, each seen at its victim; ";
+  finding.why = std::to_string(episodes.size()) + (history.about.contains("endpoints")
+                                                       ? " faults by the given commands; "
+                                                       : " faults, each seen at its victim; ");
   finding.why += bounded == 0 ? "none of them has a bound"
                               : "the longest time without a write in " + std::to_string(bounded) +
                                     " that have a bound was " + std::to_string(longest_ms) + " ms";

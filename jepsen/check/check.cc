@@ -88,6 +88,12 @@ Finding check_run(const History& history) {
   finding.verdict = history.ended ? Verdict::kValid : Verdict::kUnknown;
   finding.why = history.ended ? "it came to its end, healed, and no member complained"
                               : "it did not come to its end";
+  if (history.ended && history.about.contains("endpoints"))
+    finding.why = "it came to its end, healed, and removed its keys";
+  std::string reasons;
+  for (const Event& note : history.notes)
+    if (note.f == "abandoned") reasons += (reasons.empty() ? "" : "; ") + note.value.text;
+  if (!reasons.empty()) finding.why = reasons;
   return finding;
 }
 
@@ -97,6 +103,25 @@ Finding doubt_about_file(std::string why) {
   finding.verdict = Verdict::kUnknown;
   finding.why = std::move(why);
   return finding;
+}
+
+/// What a run of another store, or of the user's program, cannot check.
+void note_limits(const History& history, Judgement& judgement) {
+  auto& remarks = judgement.remarks;
+  if (history.about.contains("serializable_reads"))
+    remarks.emplace_back(
+        "--serializable-reads: the store may answer with old data, and the checkers do not allow "
+        "for that");
+  if (history.about.empty() || history.has_all_writes()) return;
+  if (history.about.contains("command"))
+    remarks.emplace_back(
+        "not checked: exactly-once, watch, lock and lease, which need a built-in workload");
+  if (history.about.contains("endpoints"))
+    remarks.emplace_back(
+        "not checked in an external cluster: digests, the members' logs, gaps in revisions, and "
+        "whether a fault took effect");
+  if (!judgement.episodes.empty() && judgement.episodes.front().bound_ms == 0)
+    remarks.emplace_back("not checked: how long writes failed; --bound-ms sets a bound");
 }
 
 bool is_about_safety(const Finding& finding) {
@@ -139,6 +164,7 @@ class Judge {
     for (const std::string& doubt : history_.doubts) take(doubt_about_file(doubt));
     conclude();
     judgement_.remarks = history_.remarks;
+    note_limits(history_, judgement_);
     return std::move(judgement_);
   }
 
@@ -223,7 +249,10 @@ void doubt_unless_valid(History other, const CheckOptions& options, const std::s
 
 Judgement check(History& history, const CheckOptions& options) {
   using NilReads = CheckOptions::NilReads;
-  if (options.nil_reads == NilReads::kNoValue) take_nil_as_absent(history);
+  // A command begins with an empty store.
+  if (options.nil_reads == NilReads::kNoValue ||
+      (options.nil_reads == NilReads::kEither && history.about.contains("command")))
+    take_nil_as_absent(history);
   const bool nil_is_open = !history.nil_reads.empty() && options.nil_reads == NilReads::kEither;
   const bool two_clocks = history.times_go_back && history.resolutions.empty();
   History as_read = nil_is_open || two_clocks ? history : History();

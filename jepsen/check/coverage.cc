@@ -63,6 +63,37 @@ std::string percent(std::uint64_t permille) {
   return std::to_string(permille / 10) + "." + std::to_string(permille % 10) + "%";
 }
 
+/// The user's program chooses its own rate, keys and members. But it must have met the faults.
+Finding coverage_of_command(const History& history, const std::vector<Episode>& episodes,
+                            Finding finding) {
+  const auto answered = std::ranges::count_if(history.operations, [](const Operation& each) {
+    return each.end == End::kOk && each.count > 0 && !each.stale;
+  });
+  const auto faulted = std::ranges::count_if(history.operations, [&](const Operation& each) {
+    return std::ranges::any_of(episodes, [&](const Episode& episode) {
+      return each.invoked_ns <= episode.end_ns &&
+             std::max(each.invoked_ns, each.returned_ns) >= episode.begin_ns;
+    });
+  });
+  finding.verdict = Verdict::kUnknown;
+  if (answered == 0) {
+    finding.why =
+        "the command recorded no call that ended ok; it must append them to the file "
+        "$JEPSEN_HISTORY";
+  } else if (const std::string missing = missing_fault(history, episodes); !missing.empty()) {
+    finding.why = "the command ended before " + missing + " began; let it call for $JEPSEN_SECONDS";
+  } else if (faulted == 0 && !episodes.empty()) {
+    finding.why =
+        "no call was recorded during a fault; flush each line, or give each event a `time` in "
+        "nanoseconds";
+  } else {
+    finding.verdict = Verdict::kValid;
+    finding.why = std::to_string(answered) + " calls ended ok, and " + std::to_string(faulted) +
+                  " calls met a fault";
+  }
+  return finding;
+}
+
 }  // namespace
 
 Finding check_coverage(const History& history, const std::vector<Episode>& episodes,
@@ -70,6 +101,7 @@ Finding check_coverage(const History& history, const std::vector<Episode>& episo
   Finding finding;
   finding.checker = "coverage";
   finding.checked = history.size();
+  if (history.about.contains("command")) return coverage_of_command(history, episodes, finding);
   const double rate = number(history, "rate");
   if (rate == 0 || history.size() == 0) {
     finding.verdict = Verdict::kEmpty;
@@ -101,7 +133,8 @@ Finding check_coverage(const History& history, const std::vector<Episode>& episo
   if (calm_rate * std::max(1.0, number(history, "time_scale")) < rate * kCalmPart)
     return weak("only " + std::to_string(static_cast<int>(calm_rate)) +
                 " calls a second went well before the first fault, of " +
-                std::to_string(static_cast<int>(rate)));
+                std::to_string(static_cast<int>(rate)) +
+                "; a slow or distant store needs a lower --rate");
   if (unknown_permille >= kUnknownPermille)
     return weak(percent(unknown_permille) + " of the calls had an unknown end");
   if (static_cast<double>(answered.size()) < number(history, "nodes"))

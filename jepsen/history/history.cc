@@ -20,11 +20,6 @@ bool is_one_of(std::string_view word, std::initializer_list<std::string_view> wo
   return std::ranges::find(words, word) != words.end();
 }
 
-bool is_operation(const std::string& f) {
-  return is_one_of(
-      f, {"read", "write", "cas", "txn", "add", "members", "versions", "acquire", "release"});
-}
-
 /// Whether the end of a call tells of what its beginning asked for. The store may choose the value
 /// of a write that began without one.
 bool answers(const Micro& asked, const Micro& told) {
@@ -75,6 +70,11 @@ std::string with_commas(const std::set<std::string>& names) {
 }
 
 }  // namespace
+
+bool is_operation(const std::string& f) {
+  return is_one_of(
+      f, {"read", "write", "cas", "txn", "add", "members", "versions", "acquire", "release"});
+}
 
 std::int64_t ValueNumbers::number_of(const Value& value) {
   return value.is_nil() ? kAbsent : number_of_element(value);
@@ -419,7 +419,8 @@ Status HistoryBuilder::read_one(const Event& event) {
   const std::uint32_t k = key(keyed ? event.value.items[0] : name);
   const Value& of = keyed ? event.value.items[1] : event.value;
   ValueNumbers& values = history_.values;
-  if (of.is_int() && of.number == kAbsent && history_.about.empty() && history_.remarks.empty())
+  if (of.is_int() && of.number == kAbsent &&
+      (history_.about.empty() || history_.about.contains("command")) && history_.remarks.empty())
     history_.remarks.emplace_back("the value -1 is taken as no value, like nil");
   if (f == "versions") {
     const Value* const first = event.more.find("first");

@@ -40,6 +40,9 @@ class ValueNumbers {
   std::unordered_map<std::string, std::int64_t> numbers_;
 };
 
+/// Whether `f` names a call that the checkers know (event.h).
+bool is_operation(const std::string& f);
+
 /// One thing that an operation did to one key.
 struct Micro {
   enum class Kind : std::uint8_t {

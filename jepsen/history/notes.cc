@@ -15,6 +15,7 @@ const std::map<std::string, std::vector<std::string>>& note_forms() {
       {"process-ended", {}},
       {"end", {}},
       {"wrong", {}},
+      {"abandoned", {}},
       {"digests", {}},
       {"contents", {}},
       {"resolve", {"invoke", "applied"}},

@@ -21,7 +21,9 @@ std::string about(const History& history, const std::string& key) {
 std::string title_of(const History& history) {
   const std::string workload = about(history, "workload");
   if (workload.empty()) return "A recorded history";
-  return workload + " × " + about(history, "nemesis") + ", " + about(history, "nodes") + " nodes";
+  return workload + " × " + about(history, "nemesis") + ", " + about(history, "nodes") + " nodes" +
+         (about(history, "api") == "etcd" ? ", etcd's API" : "") +
+         (history.about.contains("serializable_reads") ? ", serializable reads" : "");
 }
 
 std::string rerun(const History& history) {
@@ -40,6 +42,7 @@ std::string rerun(const History& history) {
     command += std::string(" --") + flag + " " + about(history, key);
   if (about(history, "retries") == "0") command += " --no-retries";
   command += " --duration " + about(history, "duration_ms") + "ms";
+  if (!about(history, "typed").empty()) command = "holdfast-jepsen" + about(history, "typed");
   return "<h2>Run it again</h2><pre>" + escaped(command) +
          "</pre><p class=faint>The seed gives the same plan of faults and calls; what becomes of "
          "them is decided anew each time.</p>\n";
@@ -218,10 +221,14 @@ base::Status write_report(const std::string& folder, const History& history,
   const std::string title = title_of(history);
   const std::vector<LogLine> logs = read_logs(folder, history);
   std::string body = body_of(title, history, judgement, reigns_of(logs, history)) + rerun(history);
+  body += "<h2>Files</h2>\n<p><a href=\"history.jsonl\">history.jsonl</a>: all that was recorded; ";
   body +=
-      "<h2>Files</h2>\n<p><a href=\"history.jsonl\">history.jsonl</a>: all that was recorded; "
-      "<a href=\"history.edn\">history.edn</a> for Knossos and Elle, <a href=\"keys/\">keys/</a> "
-      "one file a register; <a href=\"calls.jsonl\">calls.jsonl</a>: a line a call.</p>\n";
+      history.about.contains("command")
+          ? "<a href=\"command.jsonl\">command.jsonl</a> and <a "
+            "href=\"command.log\">command.log</a>: what the command wrote.</p>\n"
+          : "<a href=\"history.edn\">history.edn</a> for Knossos and Elle, <a "
+            "href=\"keys/\">keys/</a> "
+            "one file a register; <a href=\"calls.jsonl\">calls.jsonl</a>: a line a call.</p>\n";
   body += html_of(logs);
   return write_page(folder + "/index.html", page(title, body));
 }

@@ -60,16 +60,16 @@ kv::Transaction AppendLists::transaction_of(const std::vector<Part>& parts) cons
 
 /// If a list has changed, surely nothing was written. So this tries again with what the answer says
 /// the lists hold.
-kj::Promise<client::Outcome> AppendLists::attempt(client::Client& client,
-                                                  const std::vector<Part>& parts, int tries_left) {
+kj::Promise<client::Outcome> AppendLists::attempt(Store& store, const std::vector<Part>& parts,
+                                                  int tries_left) {
   kv::Transaction transaction = transaction_of(parts);
   std::vector<std::string> written;
   for (const auto& operation : transaction.then) {
     const auto* put = std::get_if<kv::PutOperation>(&operation);
     written.push_back(put == nullptr ? "" : put->value);
   }
-  return client.write(std::move(transaction))
-      .then([this, &client, parts, tries_left,
+  return store.write(std::move(transaction))
+      .then([this, &store, parts, tries_left,
              written](client::Outcome&& outcome) -> kj::Promise<client::Outcome> {
         if (!outcome.status.is_ok()) return kj::mv(outcome);
         for (std::size_t i = 0; i < parts.size(); ++i) {
@@ -84,7 +84,7 @@ kj::Promise<client::Outcome> AppendLists::attempt(client::Client& client,
           if (known.modified < found.modified) known = found;
         }
         if (outcome.result.succeeded || tries_left == 0) return kj::mv(outcome);
-        return attempt(client, parts, tries_left - 1);
+        return attempt(store, parts, tries_left - 1);
       });
 }
 
@@ -100,12 +100,11 @@ Action AppendLists::action_of(std::vector<Part> parts, bool stale) {
         Value::list({Value::word(part.appends ? "append" : "r"), Value::of(part.key),
                      part.appends ? Value::of(part.value) : Value::nil()}));
   }
-  action.call = [this, parts, appends, stale](client::Client& client) {
-    if (appends) return attempt(client, parts, kTries);
+  action.call = [this, parts, appends, stale](Store& store) {
+    if (appends) return attempt(store, parts, kTries);
     kv::Transaction read;
     for (const Part& part : parts) read.then.push_back(range_of(keys_.name(part.key)));
-    return client.read(std::move(read), stale ? client::Consistency::kSerializable
-                                              : client::Consistency::kLinearizable);
+    return store.read(std::move(read), consistency_of(stale));
   };
   action.tell = [parts, appends](const client::Outcome& outcome, Event& end) {
     if (appends && !outcome.result.succeeded) {

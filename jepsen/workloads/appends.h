@@ -31,7 +31,7 @@ class AppendLists final : public Workload {
   // append writes the whole list again, so the amount of data grows with the square of the length.
   static constexpr std::uint32_t kLonger = 5;
   Action action_of(std::vector<Part> parts, bool stale);
-  kj::Promise<client::Outcome> attempt(client::Client& client, const std::vector<Part>& parts,
+  kj::Promise<client::Outcome> attempt(Store& store, const std::vector<Part>& parts,
                                        int tries_left);
   kv::Transaction transaction_of(const std::vector<Part>& parts) const;
 

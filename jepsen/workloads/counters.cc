@@ -21,11 +21,11 @@ Action Counters::versions(std::int64_t key) const {
   Action action;
   action.f = "versions";
   action.value = Value::list({Value::of(key), Value::list()});
-  action.call = [name = keys_.name(key)](client::Client& client) {
+  action.call = [name = keys_.name(key)](Store& store) {
     kv::Transaction transaction;
     transaction.then.push_back(range_of(name));
     transaction.then.push_back(kv::HistoryOperation{name});
-    return client.read(std::move(transaction));
+    return store.read(std::move(transaction), client::Consistency::kLinearizable);
   };
   action.tell = [key](const client::Outcome& outcome, Event& end) {
     const auto& history = std::get<kv::HistoryResult>(outcome.result.results[1]);

@@ -105,6 +105,14 @@ inline Value at_of(const std::vector<const kv::KeyValue*>& items) {
   return at;
 }
 
+inline kv::RangeOperation range_of(std::string key) {
+  return kv::RangeOperation{{std::move(key), ""}};
+}
+
+inline client::Consistency consistency_of(bool stale) {
+  return stale ? client::Consistency::kSerializable : client::Consistency::kLinearizable;
+}
+
 /// A read of one register. `seen` is called with the value that it held, unless it is null.
 inline Action read_of(const Keys& keys, std::int64_t key, bool stale,
                       std::function<void(std::int64_t value)> seen = nullptr) {
@@ -112,9 +120,8 @@ inline Action read_of(const Keys& keys, std::int64_t key, bool stale,
   action.f = "read";
   action.stale = stale;
   action.value = Value::list({Value::of(key), Value::nil()});
-  action.call = [name = keys.name(key), stale](client::Client& client) {
-    return client.get(
-        name, stale ? client::Consistency::kSerializable : client::Consistency::kLinearizable);
+  action.call = [name = keys.name(key), stale](Store& store) {
+    return store.read({.then = {range_of(name)}}, consistency_of(stale));
   };
   action.tell = [key, seen](const client::Outcome& outcome, Event& end) {
     const kv::KeyValue* item = item_of(outcome, 0);
@@ -130,15 +137,11 @@ inline Action write_of(const Keys& keys, std::int64_t key, std::int64_t value) {
   Action action;
   action.f = "write";
   action.value = Value::list({Value::of(key), Value::of(value)});
-  action.call = [name = keys.name(key), value](client::Client& client) {
-    return client.put(name, std::to_string(value));
+  action.call = [name = keys.name(key), value](Store& store) {
+    return store.write({.then = {kv::PutOperation{name, std::to_string(value)}}});
   };
   action.tell = [](const client::Outcome&, Event&) {};
   return action;
-}
-
-inline kv::RangeOperation range_of(std::string key) {
-  return kv::RangeOperation{{std::move(key), ""}};
 }
 
 }  // namespace jepsen

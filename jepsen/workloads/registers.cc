@@ -25,7 +25,7 @@ Action Registers::cas(std::int64_t key, std::int64_t expected, std::int64_t valu
   action.f = "cas";
   action.value =
       Value::list({Value::of(key), Value::list({Value::of(expected), Value::of(value)})});
-  action.call = [name = keys_.name(key), expected, value](client::Client& client) {
+  action.call = [name = keys_.name(key), expected, value](Store& store) {
     kv::Transaction transaction;
     kv::Compare compare;
     compare.key = name;
@@ -41,7 +41,7 @@ Action Registers::cas(std::int64_t key, std::int64_t expected, std::int64_t valu
     else
       transaction.then.push_back(kv::PutOperation{name, std::to_string(value), false});
     transaction.otherwise.push_back(range_of(name));
-    return client.write(std::move(transaction));
+    return store.write(std::move(transaction));
   };
   action.tell = [this, key, value](const client::Outcome& outcome, Event& end) {
     if (outcome.result.succeeded) {

@@ -20,8 +20,8 @@ Action GrowingSet::next(base::Random& random, Role role) {
   action.f = "add";
   const std::int64_t element = values_.next();
   action.value = Value::of(element);
-  action.call = [name = keys_.name(element)](client::Client& client) {
-    return client.put(name, "");
+  action.call = [name = keys_.name(element)](Store& store) {
+    return store.write({.then = {kv::PutOperation{name, ""}}});
   };
   action.tell = [](const client::Outcome&, Event&) {};
   return action;
@@ -33,11 +33,10 @@ Action GrowingSet::read(bool stale) const {
   action.stale = stale;
   kv::RangeOperation range{{"set/", "set0"}};
   range.keys_only = true;
-  action.call = [range, stale](client::Client& client) {
+  action.call = [range, stale](Store& store) {
     kv::Transaction transaction;
     transaction.then.push_back(range);
-    return client.read(std::move(transaction), stale ? client::Consistency::kSerializable
-                                                     : client::Consistency::kLinearizable);
+    return store.read(std::move(transaction), consistency_of(stale));
   };
   action.tell = [this](const client::Outcome& outcome, Event& end) {
     end.value = Value::list();

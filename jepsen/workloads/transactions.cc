@@ -38,10 +38,9 @@ Action Transactions::action_of(std::vector<Part> parts, bool stale) const {
     else
       transaction.then.push_back(range_of(keys_.name(part.key)));
   }
-  action.call = [transaction, stale](client::Client& client) {
-    if (kv::writes(transaction)) return client.write(transaction);
-    return client.read(transaction, stale ? client::Consistency::kSerializable
-                                          : client::Consistency::kLinearizable);
+  action.call = [transaction, stale](Store& store) {
+    if (kv::writes(transaction)) return store.write(transaction);
+    return store.read(transaction, consistency_of(stale));
   };
   action.tell = [parts](const client::Outcome& outcome, Event& end) {
     std::vector<const kv::KeyValue*> found;

@@ -6,6 +6,10 @@ foreach(cell watch-kill+lag-3 txn-halves+slow-disk-3 register-hang-disk-3 append
   declare(runs.${cell} gate COST 90 RUN holdfast-jepsen suite ci --only ${cell} --time-scale 2 --out build/jepsen/${cell})
 endforeach()
 declare(runs.ci all ALONE RUN holdfast-jepsen suite ci --jobs 2 --out build/jepsen/ci)
+declare(runs.Example ci COST 60 RUN python3 tests/jepsen/runs_test.py Example)
+foreach(part Commands Files External)
+  declare(runs.${part} all ALONE RUN python3 tests/jepsen/runs_test.py ${part})
+endforeach()
 
 # sim_test has the seeds below these, all of them only with --all.
 declare(diagnoses ci COMPUTES COST 100 RUN holdfast-sim --diagnoses --seeds 201..400)

@@ -108,7 +108,7 @@ const std::vector<Layer> kLayers = {
     {"jepsen",
      "holdfast_jepsen",
      {"base", "schema", "net", "client", "client/guard", "lab", "kv/types.h", "jepsen/history",
-      "jepsen/check"},
+      "jepsen/check", "etcd/source", "etcd/grpc_status.h", "etcd/rpc.pb.h"},
      {"*"}},
     {"sim",
      "holdfast_sim",

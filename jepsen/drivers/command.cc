@@ -1,0 +1,113 @@
+// Drives a run with the user's own program, which writes its history into a file.
+#include <algorithm>
+#include <fstream>
+#include <iterator>
+#include <utility>
+
+#include "jepsen/driver.h"
+#include "jepsen/history/event_reader.h"
+#include "jepsen/history/files.h"
+#include "jepsen/user_command.h"
+
+namespace jepsen {
+namespace {
+
+class CommandDriver final : public Driver {
+ public:
+  CommandDriver(Harness& harness, System& system, std::uint64_t duration_ms)
+      : harness_(harness), system_(system), path_(harness.how.out + "/command.jsonl") {
+    std::ofstream(path_).close();
+    file_.open(path_, std::ios::binary);
+    std::vector<std::string> variables = system.variables();
+    variables.push_back("JEPSEN_HISTORY=" + path_);
+    variables.push_back("JEPSEN_SECONDS=" + std::to_string((duration_ms + 999) / 1000));
+    command_ = std::make_unique<UserCommand>(harness.how.command, variables,
+                                             harness.how.out + "/command.log", true);
+    harness.progress = [this] { return std::to_string(arrived_ns_.size()) + " events"; };
+    following_ = follow().eagerlyEvaluate(nullptr);
+  }
+  ~CommandDriver() noexcept override = default;
+
+  void end() override {
+    if (harness_.goes_on())
+      harness_.say("healed, " + harness_.progress() + "; waiting for the command to exit");
+    const bool is_overdue = harness_.let_run(kPatienceMs);
+    const std::string failure = is_overdue || command_->has_exited() ? command_->failure() : "";
+    following_ = nullptr;
+    command_ = nullptr;
+    note_arrivals();
+    if (!failure.empty()) harness_.abandon("the command " + failure);
+    if (const base::Status taken = take_history(); !taken.is_ok())
+      harness_.abandon("the command's history cannot be judged: " + taken.detail());
+    (void)system_.settle();
+  }
+
+ private:
+  kj::Promise<void> follow() {
+    note_arrivals();
+    if (!command_->has_exited())
+      return harness_.loop.timer().afterDelay(kj::MILLISECONDS).then([this] { return follow(); });
+    harness_.has_load_ended = true;
+    harness_.recorder.note("harness", "load-ended", Value::nil());
+    return kj::READY_NOW;
+  }
+
+  void note_arrivals() {
+    const auto lines = std::count(std::istreambuf_iterator<char>(file_), {}, '\n');
+    arrived_ns_.insert(arrived_ns_.end(), static_cast<std::size_t>(lines),
+                       harness_.recorder.now_ns());
+  }
+
+  std::uint64_t arrival_ns(std::size_t line) const {
+    return line <= arrived_ns_.size() ? arrived_ns_[line - 1] : harness_.recorder.now_ns();
+  }
+
+  /// Only calls count. The notes of a run are the harness's own.
+  base::Status each_call(const std::function<void(Event, std::uint64_t arrived_ns)>& take) const {
+    std::ifstream file(path_, std::ios::binary);
+    return read_events(path_, file,
+                       [&](Event event, std::size_t line) {
+                         if (event.of_client() || is_operation(event.f))
+                           take(std::move(event), arrival_ns(line));
+                         return base::Status();
+                       })
+        .status();
+  }
+
+  /// Appends the command's events to the history, by the clock of the run.
+  base::Status take_history() {
+    const auto history = read_history(path_);
+    if (!history) return history.status();
+    if (!history->doubts.empty()) return {base::Code::kCorrupt, path_ + ": " + history->doubts[0]};
+    // The line that arrived soonest shows best how far the command's clock is ahead.
+    std::int64_t ahead_ns = INT64_MIN;
+    std::uint64_t first_ns = UINT64_MAX;
+    base::Status status = each_call([&](const Event& event, std::uint64_t arrived_ns) {
+      first_ns = std::min(first_ns, event.time_ns);
+      ahead_ns = std::max(ahead_ns, static_cast<std::int64_t>(event.time_ns - arrived_ns));
+    });
+    if (!status.is_ok()) return status;
+    ahead_ns = std::min(ahead_ns, static_cast<std::int64_t>(first_ns) - 1);
+    return each_call([&](Event event, std::uint64_t arrived_ns) {
+      event.time_ns =
+          first_ns == 0 ? arrived_ns : event.time_ns - static_cast<std::uint64_t>(ahead_ns);
+      harness_.recorder.record(std::move(event));
+    });
+  }
+
+  Harness& harness_;
+  System& system_;
+  const std::string path_;
+  std::ifstream file_;
+  std::vector<std::uint64_t> arrived_ns_;  // for each line
+  std::unique_ptr<UserCommand> command_;
+  kj::Promise<void> following_ = nullptr;
+};
+
+}  // namespace
+
+std::unique_ptr<Driver> drive_command(Harness& harness, System& system, std::uint64_t duration_ms) {
+  return std::make_unique<CommandDriver>(harness, system, duration_ms);
+}
+
+}  // namespace jepsen

@@ -1,0 +1,65 @@
+// Drives a run with one of the workloads.
+#include "jepsen/actors/watches.h"
+#include "jepsen/driver.h"
+#include "jepsen/load.h"
+
+namespace jepsen {
+namespace {
+
+class WorkloadDriver final : public Driver {
+ public:
+  WorkloadDriver(Harness& harness, System& system)
+      : harness_(harness),
+        system_(system),
+        workload_(
+            make_workload(harness.how.workload, values_,
+                          {harness.how.keys, harness.how.operations_a_key, harness.how.seed})),
+        load_(harness, system.api(), *workload_),
+        watches_(harness, system.api(), *workload_, system.first_revision()),
+        actors_(system.actors()) {
+    harness.progress = [this] {
+      const LoadCounters& counters = load_.counters();
+      return std::to_string(counters.ok) + " ok, " + std::to_string(counters.failed) + " failed, " +
+             std::to_string(counters.unknown) + " unknown";
+    };
+    // The checkers need every change. So nothing is compacted before the feed was told of it.
+    harness.compactable = [this] { return watches_.fed(); };
+    for (auto& actor : actors_) actor->begin();
+    load_.begin();
+  }
+  ~WorkloadDriver() noexcept override = default;
+
+  void end() override {
+    (void)harness_.let_run(kAfterFaultsMs);
+    load_.stop();
+    harness_.recorder.note("harness", "load-ended", Value::nil());
+    if (!harness_.loop.wait(load_.on_idle(), kPatienceMs * harness_.how.time_scale))
+      return harness_.wrong("clients", "a call did not end");
+    if (!harness_.goes_on()) return;
+    harness_.say("healed, " + harness_.progress() + "; last reads");
+    // Actors end now, because they may still have to see something, and that needs members that
+    // answer.
+    for (auto& actor : actors_) actor->end();
+    const std::size_t open = load_.resolve_unknown();
+    if (open > 0) harness_.say(std::to_string(open) + " outcomes stay unknown");
+    if (!load_.last_reads(kPatienceMs)) harness_.wrong("clients", "a last read was not answered");
+    if (const auto revision = system_.settle()) watches_.reach(*revision);
+  }
+
+ private:
+  Harness& harness_;
+  System& system_;
+  Values values_;
+  std::unique_ptr<Workload> workload_;
+  Load load_;
+  Watches watches_;
+  std::vector<std::unique_ptr<Actor>> actors_;
+};
+
+}  // namespace
+
+std::unique_ptr<Driver> drive_workload(Harness& harness, System& system) {
+  return std::make_unique<WorkloadDriver>(harness, system);
+}
+
+}  // namespace jepsen

@@ -1,0 +1,56 @@
+// What all parts of a run share: its arguments, its loop and its history. Main thread.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "jepsen/arguments.h"
+#include "jepsen/recorder.h"
+#include "net/loop.h"
+
+namespace jepsen {
+
+/// How long a cluster may take to recover, and a command to exit. Only a failing run waits so long.
+inline constexpr std::uint64_t kPatienceMs = 60'000;
+
+/// From now on SIGINT, SIGTERM and SIGHUP let the run end in order.
+void catch_interruptions();
+bool is_interrupted();
+
+/// All times that it takes are multiplied by the time scale. Waiting runs the loop.
+class Harness {
+ public:
+  Harness(const RunArguments& arguments, Recorder opened);
+
+  /// Tells the people who wait.
+  void say(const std::string& text) const;
+  /// The store has broken a promise: the run is invalid.
+  void wrong(const std::string& who, const std::string& what);
+  /// The test itself has failed: the run is unknown, unless a checker finds it invalid.
+  void abandon(const std::string& why);
+  bool is_abandoned() const { return is_abandoned_; }
+  /// Writes the last note.
+  void end();
+
+  /// Whether more faults are wanted.
+  bool goes_on() const {
+    return !is_abandoned_ && !has_load_ended && !is_interrupted() && recorder.status().is_ok();
+  }
+  bool wait_until(const std::function<bool()>& is_done, std::uint64_t timeout_ms);
+  /// Returns goes_on(), early if that is false.
+  bool let_run(std::uint64_t ms);
+
+  const RunArguments& how;
+  net::Loop loop;
+  Recorder recorder;
+
+  // What the Driver tells.
+  bool has_load_ended = false;
+  std::function<std::string()> progress = [] { return ""; };
+  std::function<std::uint64_t()> compactable;  // as in lab::Scene
+
+ private:
+  bool is_abandoned_ = false;
+};
+
+}  // namespace jepsen

@@ -1,0 +1,180 @@
+// A cluster that somebody else runs. The run touches only keys below a new prefix, and the user's
+// own commands are its nemesis.
+#include <utility>
+
+#include "base/system_random.h"
+#include "base/text.h"
+#include "jepsen/apis/etcd.h"
+#include "jepsen/apis/etcd_messages.h"
+#include "jepsen/system.h"
+#include "jepsen/user_command.h"
+
+namespace jepsen {
+namespace {
+
+/// The run writes this key first and last. Its revisions bound the feed.
+constexpr char kMarkKey[] = "mark";
+/// After Ctrl-C nobody wants to wait for long.
+constexpr std::uint64_t kHurriedMs = 10'000;
+
+class ExternalSystem final : public System {
+ public:
+  explicit ExternalSystem(Harness& harness)
+      : harness_(harness), how_(harness.how.external), random_(harness.how.seed) {}
+
+  base::Status start() override {
+    const auto id = base::system_random();
+    if (!id) return id.status();
+    prefix_ = how_.prefix + base::to_hex(id.value()) + "/";
+    for (const auto& endpoint : how_.endpoints) names_.push_back(endpoint.address());
+    api_ = std::make_unique<EtcdApi>(
+        harness_.loop,
+        EtcdMembers{how_.endpoints, names_, prefix_, Api::kCallMs * harness_.how.time_scale});
+    if (const std::string why = why_unready(); !why.empty())
+      return {base::Code::kUnavailable,
+              why + "; check --endpoints and --prefix, and with TLS --cacert, --cert and --key"};
+    harness_.say("writing below " + prefix_);
+    const client::Outcome marked = api_->call(0, kv::PutOperation{kMarkKey, "begin"});
+    first_revision_ = marked.result.revision.value;
+    if (marked.status.is_ok()) return {};
+    if (marked.status.applied() != base::Applied::kNo) close();
+    return {base::Code::kUnavailable,
+            names_[0] + " takes no write below " + prefix_ + ": " + marked.status.detail()};
+  }
+
+  Api& api() override { return *api_; }
+  std::uint64_t first_revision() const override { return first_revision_; }
+
+  std::vector<std::string> variables() const override {
+    std::vector<std::string> all = etcdctl_variables(how_.endpoints);
+    all.push_back("JEPSEN_PREFIX=" + prefix_ + "command/");
+    return all;
+  }
+
+  bool strike(const Strike& strike, std::uint64_t number) override {
+    recover();
+    if (!harness_.goes_on()) return false;
+    // Every second strike hits the leader, and each fault should get its turn at that.
+    const std::size_t count = how_.faults.size(), turn = number - 1;
+    const std::size_t fault = (turn + (count % 2 == 0 ? turn / count : 0)) % count;
+    const std::size_t victim = victim_of(strike.target);
+    const std::string name = name_of_fault(fault);
+    harness_.say(name + " of " + names_[victim] + ", " + harness_.progress());
+    Value about = Value::map();
+    about.set("number", Value::of(static_cast<std::int64_t>(number)));
+    const auto note = [&](const char* f, const Value& value) {
+      harness_.recorder.note("nemesis", f, value);
+    };
+    note("begin", Value(about)
+                      .set("fault", Value::text_of(name))
+                      .set("targets", Value::text_of(names_[victim]))
+                      .set("bound_ms", Value::of(harness_.how.bound_ms)));
+    const std::string failure = run(how_.faults[fault], victim, /*yields=*/true);
+    if (failure.empty()) {
+      note("proof", Value(about).set("text", Value::text_of("its command exited with 0")));
+      (void)harness_.let_run(strike.for_ms);
+    } else if (!is_interrupted()) {
+      harness_.abandon("the command of " + name + " " + failure);
+    }
+    // A command that has failed may have done a part of its work.
+    if (is_interrupted()) harness_.say("interrupted; healing " + names_[victim]);
+    const std::string unhealed = run(how_.heals[fault], victim, /*yields=*/false);
+    if (!unhealed.empty())
+      harness_.abandon(names_[victim] + " may still have " + name +
+                       ", so heal it by hand: --heal " + unhealed);
+    if (failure.empty() && unhealed.empty()) note("end", about);
+    return true;
+  }
+
+  void recover() override {
+    std::string why;
+    if (!persist([&] { return (why = why_unready()).empty(); }))
+      harness_.abandon("the cluster does not recover: " + why);
+  }
+
+  std::optional<std::uint64_t> settle() override {
+    const client::Outcome marked = write_anywhere(kv::PutOperation{kMarkKey, "end"});
+    if (marked.status.is_ok()) return marked.result.revision.value;
+    harness_.abandon("the last write has failed: " + marked.status.detail());
+    return std::nullopt;
+  }
+
+  void close() override {
+    const client::Outcome removed = write_anywhere(kv::DeleteOperation{all_keys()});
+    if (removed.status.is_ok()) return harness_.say("removed the keys below " + prefix_);
+    harness_.abandon("the keys of the run may remain: " + removed.status.detail() +
+                     "; remove them with `etcdctl del --prefix " + base::shell_word(prefix_) + "`");
+  }
+
+ private:
+  bool persist(const std::function<bool()>& succeeds) {
+    for (std::uint64_t ms = 0; ms < kPatienceMs; ms += kHurriedMs) {
+      if (harness_.wait_until(succeeds, kHurriedMs)) return true;
+      if (is_interrupted() || harness_.is_abandoned()) break;
+    }
+    return false;
+  }
+
+  client::Outcome write_anywhere(const kv::Operation& operation) {
+    client::Outcome outcome;
+    std::size_t turn = 0;
+    (void)persist([&] {
+      outcome = api_->call(turn++ % names_.size(), operation);
+      return outcome.status.is_ok();
+    });
+    return outcome;
+  }
+
+  /// Empty if all endpoints serve linearizable reads of one cluster.
+  std::string why_unready() {
+    base::ClusterId cluster;
+    for (std::size_t i = 0; i < names_.size(); ++i) {
+      const client::Outcome read = api_->call(i, kv::RangeOperation{{kMarkKey, ""}});
+      if (!read.status.is_ok()) return names_[i] + " serves no read: " + read.status.detail();
+      if (i > 0 && read.header.cluster != cluster)
+        return names_[0] + " and " + names_[i] + " belong to different clusters";
+      cluster = read.header.cluster;
+    }
+    return "";
+  }
+
+  /// Any member, if none has the wanted role.
+  std::size_t victim_of(Target target) {
+    const std::size_t first = random_.below(names_.size());
+    for (std::size_t i = 0; i < names_.size() && target != Target::kRandom; ++i) {
+      const std::size_t member = (first + i) % names_.size();
+      if (api_->leads(member) == (target == Target::kLeader)) return member;
+    }
+    return first;
+  }
+
+  /// Returns UserCommand::failure(). `yields`: Ctrl-C ends the command.
+  std::string run(const std::string& line, std::size_t victim, bool yields) {
+    UserCommand command(
+        {"sh", "-c", line},
+        {"JEPSEN_MEMBER=" + std::to_string(victim + 1),
+         "JEPSEN_HOST=" + how_.endpoints[victim].host, "JEPSEN_ENDPOINT=" + names_[victim]},
+        harness_.how.out + "/nemesis.log", /*is_bound=*/false);
+    // A command that is cut short could take effect after the healing, so it gets some time.
+    (void)harness_.wait_until([&] { return command.has_exited() || (yields && is_interrupted()); },
+                              kPatienceMs);
+    (void)harness_.wait_until([&] { return command.has_exited(); }, Api::kCallMs);
+    return command.failure();
+  }
+
+  Harness& harness_;
+  const ExternalArguments& how_;
+  base::Random random_;
+  std::string prefix_;
+  std::vector<std::string> names_;
+  std::uint64_t first_revision_ = 0;
+  std::unique_ptr<EtcdApi> api_;
+};
+
+}  // namespace
+
+std::unique_ptr<System> make_external_system(Harness& harness) {
+  return std::make_unique<ExternalSystem>(harness);
+}
+
+}  // namespace jepsen

@@ -1,0 +1,149 @@
+"""holdfast-jepsen with serializable reads, with a program of the user, and against etcd. It is the one in PATH."""
+import base64
+import json
+import shlex
+import signal
+import sys
+import unittest
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+sys.path[:0] = [str(Path(__file__).resolve().parent.parent / each) for each in ("operations", "tools", "released")]
+from members import isolate
+from operated import PATIENCE_S, ROOT, Operated
+from stores import Etcd
+
+RUN = ("holdfast-jepsen", "run", "--duration", "1s")
+
+
+class Runs(Operated):
+    runs = 0
+
+    def expect(self, verdict, pattern, *words):
+        """Returns the folder of the run."""
+        self.runs += 1
+        out = self.folder / f"run{self.runs}"
+        done = self.run_program(*RUN, "--out", out, *words)
+        said = done.stderr + done.stdout
+        self.assertRegex(said, rf"(?m)^{verdict}: ")
+        self.assertRegex(said, pattern)
+        self.assertEqual(done.returncode, int(verdict != "valid"), said)
+        self.assertIn(f"history.jsonl: {verdict},", self.check(out / "history.jsonl"))
+        return out
+
+    def check(self, *words):
+        return self.run_program("holdfast-jepsen", "check", *words).stdout
+
+
+class Example(Runs):
+    def test_the_race_is_caught_and_the_swap_passes(self):
+        words = ("--nemesis", "kill", "--", sys.executable, ROOT / "examples/jepsen/counter.py")
+        out = self.expect("invalid", "lost update: ", *words, "racy")
+        self.assertIn("<title>kill of n", (out / "index.html").read_text())
+        self.expect("valid", "calls met a fault", *words, "safe")
+
+    def test_flags_that_would_be_ignored_are_refused(self):
+        for words, why in (("--api etcd --workload lock", '"lock"'), ("--fault true --heal true", "needs --endpoints"),
+                           ("--endpoints 127.0.0.1:1 --fault true", "one --heal"), ("--", "must follow"),
+                           ("--endpoints 127.0.0.1:1 --nemesis kill", "--nemesis"), ("--rate 5 -- true", "--rate")):
+            done = self.run_program(*RUN, *words.split())
+            self.assertEqual(done.returncode, 2, words)
+            self.assertIn(why, done.stderr)
+
+
+class Commands(Runs):
+    def test_one_that_fails_or_records_nothing_is_not_valid(self):
+        def writes(end):
+            lines = [json.dumps({"process": 0, "type": each, "f": "write", "value": 1}) for each in ("invoke", end)]
+            return f"printf '%s\\n' {shlex.join(lines)} >$JEPSEN_HISTORY"
+
+        self.expect("valid", "1 calls ended ok", "--", "sh", "-ec", "holdfast put k v; " + writes("ok"))
+        self.expect("unknown", "before kill began", "--nemesis", "kill", "--", "sh", "-c", writes("ok"))
+        for script, why in (("true", "recorded no call"), (writes("info"), "recorded no call"),
+                            (writes("ok") + "; echo oh; exit 3", "exited with code 3: oh"),
+                            (writes("ok") + "; printf '{' >>$JEPSEN_HISTORY", "cut off"),
+                            (writes("fine"), r"command\.jsonl:2: ")):
+            self.expect("unknown", why, "--", "sh", "-c", script)
+
+
+class Files(Runs):
+    def test_each_export_can_be_checked_again(self):
+        for words in (("--workload", "mixed"), ("--api", "etcd", "--secure")):
+            out = self.expect("valid", "", "--nemesis", "kill", "--bound-ms", "2500", *words)
+            self.do("holdfast-jepsen", "check", out / "history.edn", out / "calls.jsonl", *out.glob("keys/*"))
+
+    def test_a_stale_read_shows_in_each_export_and_is_drawn(self):
+        out = self.expect("invalid", "register: invalid: stale read: ", "--nemesis", "isolate", "--serializable-reads")
+        for name in ("history.edn", "calls.jsonl"):
+            self.assertIn("stale read: ", self.check("--html", "page.html", out / name))
+            self.assertIn("stale read: ", (self.folder / "page.html").read_text())
+        self.assertEqual(self.check("--html", out / "history.edn", out / "calls.jsonl"), "")
+        self.assertIn("stale read: ", self.check(out / "history.edn"))
+
+
+class External(Runs):
+    def setUp(self):
+        super().setUp()
+        self.etcd = Etcd(self.folder, secure=True, program=ROOT / "build/tools/etcd-server/usr/bin/etcd")
+        self.addCleanup(self.etcd.stop)
+        self.theirs = base64.b64encode(b"holdfast-jepsen/theirs").decode()
+        self.put()
+        certs = self.etcd.certs
+        self.flags = ("--endpoints", ",".join(self.etcd.endpoints), "--rate", "100", "--cacert", f"{certs}/ca.crt",
+                      "--cert", f"{certs}/tls.crt", "--key", f"{certs}/tls.key")
+        self.note_pids()
+
+    def put(self):
+        self.etcd.call(0, "kv/put", {"key": self.theirs})
+
+    def note_pids(self):
+        for number, pid in enumerate(self.etcd.pids(), 1):
+            (self.folder / f"pid{number}").write_text(str(pid))
+
+    def tearDown(self):
+        """All members serve, the keys are as they were, and nothing was compacted."""
+        for member in range(3):
+            for revision in (0, 2):
+                found = self.etcd.call(member, "kv/range", {"key": "AA==", "range_end": "AA==", "revision": revision})
+                self.assertEqual([each["key"] for each in found["kvs"]], [self.theirs])
+
+    PAUSE = ("--fault", "kill -STOP $(cat pid$JEPSEN_MEMBER); touch paused",
+             "--heal", "kill -CONT $(cat pid$JEPSEN_MEMBER)")
+    KILL = ("--fault", "kill -KILL $(cat pid$JEPSEN_MEMBER)",
+            "--heal", "touch restart; while [ -e restart ]; do sleep 0.1; done")
+
+    def beside(self, *words):
+        """Runs with pauses and kills beside another writer. Returns what the run has said."""
+        def has_exited():
+            if (self.folder / "restart").exists():
+                self.etcd.heal()
+                self.note_pids()
+                (self.folder / "restart").unlink()
+            self.put()
+            return run.poll() is not None
+
+        run = self.spawn("run", *RUN, *self.flags, *self.PAUSE, *self.KILL, *words)
+        self.until(has_exited, lambda: self.log("run"))
+        return self.log("run")
+
+    def test_etcd_is_valid(self):
+        self.assertRegex(self.beside("--workload", "watch"), r"(?s)2 faults.*not checked[^\n]*digests.*\nvalid: ")
+
+    def test_its_serializable_reads_are_stale(self):
+        self.assertRegex(self.beside("--serializable-reads"), r"\ninvalid: \w+: stale read: ")
+
+    def test_ctrl_c_heals(self):
+        run = self.spawn("run", *RUN, *self.flags, *self.PAUSE)
+        self.until((self.folder / "paused").exists, lambda: self.log("run"))
+        run.send_signal(signal.SIGINT)
+        self.assertEqual(run.wait(PATIENCE_S), 1)
+        self.assertRegex(self.log("run"), r"\nunknown: .*interrupted")
+
+    def test_a_fault_that_fails_is_healed_and_proves_nothing(self):
+        self.expect("unknown", "exited with code 7", *self.flags, "--fault", "exit 7", "--heal", "touch healed")
+        self.assertTrue((self.folder / "healed").exists())
+
+
+if __name__ == "__main__":
+    isolate()
+    unittest.main()
