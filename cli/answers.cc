@@ -15,8 +15,6 @@ namespace {
 
 using nlohmann::ordered_json;
 
-constexpr std::uint32_t kStatusCallMs = 1000;
-
 /// Whether `only` stands for this member. `only` is a name, or the number in a name such as n2.
 /// Empty: it stands for every member.
 bool is_meant(const std::string& name, const std::string& only) {
@@ -58,7 +56,8 @@ void add_joint_findings(std::vector<HealthAnswer>& answers, const ClusterStatus&
 template <class Question>
 std::vector<HealthAnswer> ask_each(net::Loop& loop, const Global& global, const Answers& told,
                                    Question question) {
-  const std::uint32_t timeout_ms = std::min(kStatusCallMs, global.client.timeout_ms);
+  const std::uint32_t timeout_ms =
+      global.client.waits_for_leader ? global.client.timeout_ms : member_timeout_ms(global.client);
   const ClusterStatus cluster = combine(told);
   auto answers = std::make_shared<std::vector<HealthAnswer>>();
   for (const MemberRow& row : cluster.members) {
@@ -92,8 +91,7 @@ std::vector<HealthAnswer> ask_each(net::Loop& loop, const Global& global, const 
 template <class Question>
 std::vector<HealthAnswer> ask_each(const Global& global, Question question) {
   net::Loop loop;
-  const std::uint32_t timeout_ms = std::min(kStatusCallMs, global.client.timeout_ms);
-  return ask_each(loop, global, ask_members(loop, global.client.endpoints, timeout_ms), question);
+  return ask_each(loop, global, ask_members(loop, global.client), question);
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "base/clock.h"
 #include "base/duration.h"
 #include "base/natural_order.h"
 #include "base/text.h"
@@ -14,6 +15,7 @@
 #include "cli/print.h"
 #include "cli/upgrade_status.h"
 #include "client/client.h"
+#include "client/endpoints.h"
 
 namespace client::ctl {
 namespace {
@@ -80,6 +82,15 @@ const MemberRow* witness_of(const std::vector<MemberRow>& rows, const MemberRow*
     if (row.reachable && newer) best = &row;
   }
   return best;
+}
+
+/// The leader that this follower hears, if this client cannot reach it. Otherwise empty.
+std::string unreached_leader(const std::vector<MemberRow>& rows, const MemberStatus& follower) {
+  const PeerStatus* heard = heard_leader(follower);
+  const auto answers = [&](const MemberRow& row) {
+    return row.reachable && row.name == heard->name;
+  };
+  return heard == nullptr || std::ranges::any_of(rows, answers) ? "" : heard->name;
 }
 
 /// Marks the members that are not in the witness's configuration. If an endpoint does not answer
@@ -242,6 +253,16 @@ std::string silence_of(const ClusterStatus& cluster, const std::string& name) {
   return "";
 }
 
+/// Whether only followers answer this client, and one of them has a link to this member.
+bool is_out_of_reach(const ClusterStatus& cluster, const std::string& name) {
+  if (cluster.leader.empty() || std::ranges::any_of(cluster.members, &MemberRow::leader))
+    return false;
+  return std::ranges::any_of(cluster.members, [&](const MemberRow& row) {
+    const auto peer = std::ranges::find(row.status.peers, name, &PeerStatus::name);
+    return peer != row.status.peers.end() && peer->link_up;
+  });
+}
+
 /// One text for each thing that is wrong: first what concerns the leader, then the other members,
 /// and then the links between members that answer.
 std::vector<std::string> wrong_of(const ClusterStatus& cluster) {
@@ -258,7 +279,9 @@ std::vector<std::string> wrong_of(const ClusterStatus& cluster) {
       if (!row.belongs || row.leader != leads) continue;
       const Condition* worst = worst_of(unexplained, row.name);
       if (row.reachable) answering.insert(row.name);
-      if (!row.reachable) {
+      if (!row.reachable && worst == nullptr && is_out_of_reach(cluster, row.name)) {
+        wrong.push_back(row.name + " unreachable from this client, but connected to the cluster");
+      } else if (!row.reachable) {
         wrong.push_back((row.name.empty() ? row.endpoint : row.name) + " unreachable" +
                         silence_of(cluster, row.name) +
                         (worst == nullptr ? "" : ", " + worst->kind));
@@ -426,6 +449,11 @@ ClusterStatus combine(const Answers& answers) {
   }
   const MemberRow* witness = witness_of(cluster.members, leader);
   if (witness == nullptr) return cluster;
+  for (const MemberRow& row : cluster.members) {
+    if (cluster.leader.empty() && row.reachable &&
+        row.status.header.term == witness->status.header.term)
+      cluster.leader = unreached_leader(cluster.members, row.status);
+  }
   cluster.size = witness->status.peers.size() + 1;
   cluster.stops_to_outage = witness->status.stops_to_outage;
   if (leader != nullptr && refuses_writes(leader->status)) cluster.stops_to_outage = 0;
@@ -451,24 +479,47 @@ Answers ask_members(net::Loop& loop, const std::vector<std::string>& endpoints,
   auto answers = std::make_shared<Answers>();
   std::set<std::string> asked;
   std::vector<std::string> next = endpoints;
-  // Two rounds: first the given endpoints, then the members that their answers name.
-  for (int round = 0; round < 2 && !next.empty(); ++round) {
+  const auto ask_next = [&] {
     auto promises = kj::heapArrayBuilder<kj::Promise<void>>(next.size());
     for (const auto& endpoint : next) {
       asked.insert(endpoint);
       promises.add(status(loop, endpoint, timeout_ms)
                        .then([answers, endpoint](base::Result<MemberStatus>&& answer) {
-                         answers->emplace(endpoint, std::move(answer));
+                         answers->insert_or_assign(endpoint, std::move(answer));
                        }));
     }
     (void)loop.wait(kj::joinPromises(promises.finish()), max_question_ms(timeout_ms));
     for (const auto& endpoint : next)
       answers->emplace(endpoint, base::Status(base::Code::kUnavailable, endpoint + ": no answer"));
     next.clear();
-    for (const auto& [address, name] : names_of(*answers))
-      if (!asked.contains(address)) next.push_back(address);
-  }
+  };
+  ask_next();
+  for (const auto& [address, name] : names_of(*answers))
+    if (!asked.contains(address)) next.push_back(address);
+  if (!next.empty()) ask_next();
+  // A follower's word for a silent leader counts only if it is newer than that silence.
+  const ClusterStatus cluster = combine(*answers);
+  if (cluster.leader.empty() || std::ranges::any_of(cluster.members, &MemberRow::leader))
+    return *answers;
+  for (const MemberRow& row : cluster.members)
+    if (row.reachable) next.push_back(row.endpoint);
+  ask_next();
   return *answers;
+}
+
+std::uint32_t member_timeout_ms(const Options& options) {
+  constexpr std::uint32_t kMemberMs = 1000;
+  return std::min(options.timeout_ms, std::max(kMemberMs, options.dial_timeout_ms));
+}
+
+Answers ask_members(net::Loop& loop, const Options& options) {
+  const std::uint64_t end_ms = base::boot_ms() + options.timeout_ms;
+  Answers answers = ask_members(loop, options.endpoints, member_timeout_ms(options));
+  const std::uint64_t now_ms = base::boot_ms();
+  if (!options.waits_for_leader || now_ms >= end_ms ||
+      std::ranges::any_of(answers, [](const auto& each) { return each.second.is_ok(); }))
+    return answers;
+  return ask_members(loop, options.endpoints, static_cast<std::uint32_t>(end_ms - now_ms));
 }
 
 std::string summary_of(const ClusterStatus& cluster) {

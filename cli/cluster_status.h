@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "cli/conditions.h"
+#include "client/options.h"
 #include "client/outcome.h"
 #include "net/loop.h"
 
@@ -41,7 +42,7 @@ std::string lines_of(const std::vector<Unreached>& all);
 
 struct ClusterStatus {
   std::vector<MemberRow> members;  // in the order of their names
-  std::string leader;              // its name; empty if nobody leads
+  std::string leader;              // by its own word or a follower's; empty if nobody leads
   std::size_t size = 0;            // how many members the cluster has, as far as that is known
   /// The smallest number of members that must stop until nobody can write. This comes from the
   /// leader, or else from the reachable member with the highest term. Nothing if it is not known.
@@ -79,6 +80,10 @@ std::string why_silent(const std::string& endpoint, const base::Status& status);
 /// `timeout_ms` to answer.
 Answers ask_members(net::Loop& loop, const std::vector<std::string>& endpoints,
                     std::uint32_t timeout_ms);
+/// The same by the user's flags. One silent member must not hold up the answer, so it gets only
+/// member_timeout_ms(). If all are silent, they get the rest of a --timeout that was given.
+Answers ask_members(net::Loop& loop, const Options& options);
+std::uint32_t member_timeout_ms(const Options& options);
 
 std::string json_of(const ClusterStatus& cluster);
 /// "healthy, tolerates 1 more failure, led by n2", or what is wrong, with which member and for how

@@ -48,6 +48,7 @@ base::Result<Global> GlobalFlags::convert() const {
   if (!dial.is_ok()) return bad("--dial-timeout: " + dial.status().detail());
   global.client.timeout_ms = timeout.value();
   global.client.session_extends_timeout = app_.count("--timeout") == 0;
+  global.client.waits_for_leader = app_.count("--timeout") > 0;
   global.client.dial_timeout_ms = dial.value();
   global.client.silence_ms *= time_scale_;
   global.client.leaderless_ms *= time_scale_;

@@ -22,10 +22,8 @@ class StatusVerb final : public Verb {
   /// The exit code is 0 if somebody leads, 1 for a split brain, and 4 otherwise. Whoever is refused
   /// hears that, and not that the cluster is down.
   int run(const Global& global) override {
-    constexpr std::uint32_t kMemberMs = 1000;
     net::Loop loop;
-    const Answers answers =
-        ask_members(loop, global.client.endpoints, std::min(kMemberMs, global.client.timeout_ms));
+    const Answers answers = ask_members(loop, global.client);
     if (const base::Status refusal = refusal_of(answers); !refusal.is_ok())
       return fail("status", refusal, global.format);
     ClusterStatus cluster = combine(answers);

@@ -26,7 +26,7 @@ class UpgradeVerb final : public Verb {
     // One member that does not answer stops a finalize, so a slow one gets all of --timeout.
     const Answers answers =
         step_ == "finalize" ? ask_members(loop, global.client.endpoints, global.client.timeout_ms)
-                            : ask(loop, global);
+                            : ask_members(loop, global.client);
     if (const base::Status refusal = refusal_of(answers); !refusal.is_ok())
       return fail("upgrade", refusal, global.format);
     if (step_ != "finalize") return show(global, upgrade_of(combine(answers)));
@@ -36,12 +36,6 @@ class UpgradeVerb final : public Verb {
  private:
   using Stage = UpgradeStatus::Stage;
   static constexpr std::uint32_t kAgainMs = 50;
-
-  static Answers ask(net::Loop& loop, const Global& global) {
-    constexpr std::uint32_t kMemberMs = 1000;
-    return ask_members(loop, global.client.endpoints,
-                       std::min(kMemberMs, global.client.timeout_ms));
-  }
 
   /// A finalize can be repeated, so it aims no higher than the members do.
   static UpgradeStatus to_finalize(const Answers& answers) {
@@ -58,7 +52,7 @@ class UpgradeVerb final : public Verb {
       return barrier.status;
     const std::uint64_t end_ms = base::boot_ms() + global.client.timeout_ms;
     for (; barrier.status.is_ok() && base::boot_ms() < end_ms; client.sleep_ms(kAgainMs)) {
-      upgrade = to_finalize(ask(loop, global));
+      upgrade = to_finalize(ask_members(loop, global.client));
       const auto shows_it = [&](const auto& row) {
         return row.member.status.header.applied >= barrier.header.applied;
       };
@@ -99,7 +93,8 @@ class UpgradeVerb final : public Verb {
              ? "finalized: the way back to the old program is now a snapshot from before"
              : "the upgrade was finalized already");
     for (const std::uint64_t end_ms = base::boot_ms() + global.client.timeout_ms;;) {
-      const UpgradeStatus now = upgrade_of(combine(ask(loop, global)), before.target);
+      const UpgradeStatus now =
+          upgrade_of(combine(ask_members(loop, global.client)), before.target);
       const bool all_know = std::all_of(now.rows.begin(), now.rows.end(), [&](const auto& row) {
         return !row.member.reachable || row.member.status.cluster_version >= before.target;
       });

@@ -14,10 +14,8 @@ class WhyVerb final : public Verb {
   bool needs_user() const override { return false; }
 
   int run(const Global& global) override {
-    constexpr std::uint32_t kMemberMs = 1000;
     net::Loop loop;
-    const Answers told =
-        ask_members(loop, global.client.endpoints, std::min(kMemberMs, global.client.timeout_ms));
+    const Answers told = ask_members(loop, global.client);
     const auto answers = ask_health(loop, global, told);
     if (nobody_answered(answers)) return report_silence("why", answers, global.format);
     const auto story = story_of(answers);

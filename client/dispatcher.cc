@@ -96,8 +96,10 @@ void Dispatcher::schedule_flush() {
 void Dispatcher::flush() {
   const std::uint64_t now = now_ms();
   const auto any = endpoints_.any(now);
-  if (!for_leader_.empty() && endpoints_.leader().has_value())
-    send_queue(for_leader_, *endpoints_.leader());
+  if (!for_leader_.empty()) {
+    if (const auto to = endpoints_.leader() ? endpoints_.leader() : endpoints_.relay())
+      send_queue(for_leader_, *to);
+  }
   if (!for_any_.empty() && any.has_value()) send_queue(for_any_, *any);
   if (!for_leader_.empty() || !for_any_.empty())
     if (!endpoints_.confirmed()) search(now);
@@ -277,6 +279,7 @@ void Dispatcher::send(Channel& channel, std::vector<CallPtr> calls) {
   attempt->address = channel.address();
   attempt->sent_ms = now;
   attempt->calls = std::move(calls);
+  attempt->relayed = !endpoints_.leader() && !attempt->calls.front()->anywhere();
   attempts_.emplace(attempt->id, attempt);
   window_.sent(attempt->calls.size());
   endpoints_.sent(attempt->address, attempt->calls.size());
@@ -291,6 +294,7 @@ void Dispatcher::send(Channel& channel, std::vector<CallPtr> calls) {
   // About how many words the message will have. If it has more, it only costs another allocation.
   auto request = channel.submit(bytes / 8 + attempt->calls.size() * 32 + 24, now);
   request.setDeadlineMs(static_cast<std::uint32_t>(deadline_ms - now));
+  request.setForward(attempt->relayed);
   schema::write(seen_, request.initSeen());
   auto list = request.initCalls(static_cast<unsigned>(attempt->calls.size()));
   for (unsigned i = 0; i < list.size(); ++i) {

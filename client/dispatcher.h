@@ -57,6 +57,7 @@ class Dispatcher final : private kj::TaskSet::ErrorHandler {
     std::string address;
     std::uint64_t sent_ms = 0;
     std::vector<CallPtr> calls;
+    bool relayed = false;  // the member is a follower that forwards them
   };
   using AttemptPtr = std::shared_ptr<Attempt>;
   using Queue = std::deque<CallPtr>;
@@ -121,6 +122,8 @@ class Dispatcher final : private kj::TaskSet::ErrorHandler {
   void end_calls(std::uint64_t now);
   void end_hopeless_calls(std::uint64_t now);
   bool ends_early(const Call& call, std::uint64_t now) const;
+  bool is_hopeless(const Call& call, std::uint64_t now) const;
+  void end_unanswered(const CallPtr& call, std::uint64_t now);
   std::uint64_t leaderless_ms() const;
   base::Code why_hopeless(std::uint64_t now) const;
   void watch_channels(std::uint64_t now);

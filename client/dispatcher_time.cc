@@ -52,7 +52,7 @@ void Dispatcher::end_calls(std::uint64_t now) {
   // below.
   while (!calls_.empty() && now >= calls_.begin()->second->deadline_ms) {
     const CallPtr oldest = calls_.begin()->second;
-    finish(oldest, at_deadline(*oldest, options_.timeout_ms));
+    end_unanswered(oldest, now);
   }
   while (!pauses_.empty() && now >= pauses_.begin()->first) {
     const CallPtr call = pauses_.begin()->second;
@@ -75,15 +75,23 @@ void Dispatcher::end_hopeless_calls(std::uint64_t now) {
   };
   for (const auto& [id, call] : calls_)
     if (is_over(*call) || ends_early(*call, now)) hopeless.push_back(call);
-  for (const auto& call : hopeless) {
-    if (is_over(*call)) {
-      finish(call, at_deadline(*call, options_.timeout_ms));
-      continue;
-    }
+  for (const auto& call : hopeless) end_unanswered(call, now);
+}
+
+void Dispatcher::end_unanswered(const CallPtr& call, std::uint64_t now) {
+  base::Status status = at_deadline(*call, options_.timeout_ms);
+  if (is_hopeless(*call, now)) {
     if (call->attempt != 0)
       call->unknown = base::Status(base::Code::kTimeout, "an attempt got no answer");
-    finish(call, conclusion(*call, base::Status(why_hopeless(now), endpoints_.describe())));
+    status = conclusion(*call, base::Status(why_hopeless(now), endpoints_.describe()));
+  } else if (!endpoints_.confirmed()) {
+    status = {status.code(), status.detail() + "; " + endpoints_.describe()};
   }
+  finish(call, status);
+}
+
+bool Dispatcher::ends_early(const Call& call, std::uint64_t now) const {
+  return options_.waits_for_leader ? endpoints_.refused_by_all() : is_hopeless(call, now);
 }
 
 /// The code for a call that ends before its deadline. A member uses this library, too, to serve
@@ -105,11 +113,11 @@ std::uint64_t Dispatcher::leaderless_ms() const {
   return options_.leaderless_ms + 6 * round_trip_ms;
 }
 
-/// Whether a call ends before its deadline. It does if it has waited for leaderless_ms(),
+/// A call is hopeless if it has waited for leaderless_ms(),
 /// and nobody has led in that time. For a read that any member can answer, it takes that nobody has
 /// answered at all. More waiting is then unlikely to help. Nor does it help if all endpoints refuse
 /// this client's certificate, or its lack of one.
-bool Dispatcher::ends_early(const Call& call, std::uint64_t now) const {
+bool Dispatcher::is_hopeless(const Call& call, std::uint64_t now) const {
   if (endpoints_.refused_by_all()) return true;
   if (now <= call.started_ms + options_.leaderless_ms) return false;
   const std::uint64_t since = now - std::min(now, leaderless_ms());
@@ -217,6 +225,8 @@ void Dispatcher::told(Channel& channel, schema::Holdfast::StatusResults::Reader 
   } else {
     endpoints_.denies(
         address, status.reason.empty() ? status.role : status.role + ", " + status.reason, now);
+    if (const PeerStatus* leader = heard_leader(status); leader != nullptr && !options_.pinned)
+      endpoints_.follows(address, leader->client_address);
   }
   schedule_flush();
 }

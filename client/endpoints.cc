@@ -7,6 +7,16 @@
 
 namespace client {
 
+const PeerStatus* heard_leader(const MemberStatus& follower) {
+  const auto leader = std::ranges::find(follower.peers, follower.leader, &PeerStatus::member);
+  if (leader == follower.peers.end() || !leader->link_up || follower.role == "stuck")
+    return nullptr;
+  const auto is_dead = [&](const Condition& each) {
+    return each.member == leader->name && each.kind == "dead";
+  };
+  return std::ranges::any_of(follower.conditions, is_dead) ? nullptr : &*leader;
+}
+
 Endpoints::Endpoints(const std::vector<std::string>& seeds, std::uint64_t random)
     : random_(random) {
   for (const auto& seed : seeds) learn(seed);
@@ -56,6 +66,7 @@ std::uint32_t Endpoints::patience(const std::string& address) const {
 }
 
 void Endpoints::forget_leader(const std::string& address) {
+  find(address).follows.reset();
   if (leader_ != address) return;
   leader_.reset();
   confirmed_ = false;
@@ -94,7 +105,10 @@ void Endpoints::claims(const std::string& address, base::Term term, std::uint64_
   leader_term_ = term;
   confirmed_ = true;
   leader_seen_ms_ = now_ms;
-  for (Endpoint& each : endpoints_) each.questions = 0;
+  for (Endpoint& each : endpoints_) {
+    each.questions = 0;
+    each.follows.reset();
+  }
 }
 
 void Endpoints::denies(const std::string& address, const std::string& why, std::uint64_t now_ms) {
@@ -106,10 +120,20 @@ void Endpoints::denies(const std::string& address, const std::string& why, std::
 bool Endpoints::hint(const std::string& address) {
   if (address.empty()) return false;
   if (leader_.has_value()) return leader_ == address;
-  if (find(address).failures > 0) return false;
+  if (find(address).failures > 0 || find(address).follows == address) return false;
   leader_ = address;
   confirmed_ = false;
   return true;
+}
+
+std::optional<std::string> Endpoints::relay() const {
+  for (const Endpoint& each : endpoints_) {
+    if (!each.follows) continue;
+    const auto leader = std::ranges::find(endpoints_, *each.follows, &Endpoint::address);
+    if (leader == endpoints_.end() || leader->failures > 0 || leader->follows == each.follows)
+      return each.address;
+  }
+  return std::nullopt;
 }
 
 bool Endpoints::leader_seen_since(std::uint64_t since_ms) const {

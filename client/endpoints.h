@@ -17,6 +17,9 @@
 
 namespace client {
 
+/// What a follower knows of its leader, if it hears that leader now. Otherwise null.
+const PeerStatus* heard_leader(const MemberStatus& follower);
+
 /// Invariants:
 /// - An address that is set aside is not believed to lead.
 /// - An address is set aside for at most kAsideMaxMs at a time, and then asked again. So a member
@@ -63,11 +66,21 @@ class Endpoints {
   /// leader for a while.) Returns whether `address` is believed to lead now.
   bool hint(const std::string& address);
 
+  /// After denies(): the endpoint hears a leader, whose address is `leader`, or unknown if empty.
+  void follows(const std::string& address, const std::string& leader) {
+    find(address).follows = leader;
+    leader_seen_ms_ = heard_ms_;
+  }
+  /// A follower that can forward to a leader which this client cannot reach: its address has
+  /// failed, or leads to another follower, as with a port-forward.
+  std::optional<std::string> relay() const;
+
   /// Where to send the calls that only a leader takes.
   const std::optional<std::string>& leader() const { return leader_; }
   /// Whether the leader itself has said that it leads.
   bool confirmed() const { return leader_.has_value() && confirmed_; }
-  /// Whether any endpoint has said at `since_ms` or later that it leads, or has answered anything.
+  /// Whether any endpoint has said at `since_ms` or later that it leads or hears a leader, or has
+  /// answered anything.
   bool leader_seen_since(std::uint64_t since_ms) const;
   bool heard_since(std::uint64_t since_ms) const;
 
@@ -112,6 +125,7 @@ class Endpoints {
     std::string note = "not asked yet";
     std::uint64_t sent = 0, answered = 0, refused = 0;  // calls
     RetryBudget budget;
+    std::optional<std::string> follows;  // see follows()
   };
   Endpoint& find(const std::string& address);
   bool aside(const Endpoint& endpoint, std::uint64_t now_ms) const;

@@ -104,6 +104,7 @@ kj::Promise<LeaseCaller::Answer> LeaseCaller::send(std::shared_ptr<Question> que
   auto ids = request.initIds(static_cast<unsigned>(question->leases.size()));
   for (unsigned i = 0; i < ids.size(); ++i) ids.set(i, question->leases[i].value);
   request.setRenew(question->renew);
+  request.setForward(redirected_by_.contains(connection->address()));
   const std::uint64_t now_ms = base::boot_ms();
   const std::uint64_t left_ms = question->until_ms > now_ms ? question->until_ms - now_ms : 0;
   request.setDeadlineMs(std::max(static_cast<std::uint32_t>(left_ms), kAttemptMs));
@@ -146,6 +147,12 @@ kj::Promise<LeaseCaller::Answer> LeaseCaller::settle(std::shared_ptr<Question> q
                                                      const MemberConnectionPtr& connection,
                                                      Told&& told) {
   question->sent = false;
+  const bool was_relayed = redirected_by_.contains(connection->address());
+  // As in Dispatcher::refused().
+  const bool needs_login = was_relayed && told.status.code() == Code::kUnauthenticated;
+  if (needs_login || (told.status.is_ok() && !was_relayed)) redirected_by_.clear();
+  if (told.status.code() == Code::kNotLeader && !connector_->is_pinned())
+    redirected_by_.insert(connection->address());
   if (told.status.is_ok() && told.leases.size() == question->leases.size())
     return Answer(std::move(told.leases));
   if (told.status.is_ok()) told.status = Status(Code::kProtocol, "the answer names other leases");
@@ -156,7 +163,7 @@ kj::Promise<LeaseCaller::Answer> LeaseCaller::settle(std::shared_ptr<Question> q
   // been renewed since.
   if (why.applied() != base::Applied::kNo || why.code() == Code::kTimeoutBeforeSend)
     question->unknown = true;
-  if (!why.retryable()) return Answer(why);
+  if (!why.retryable() && !needs_login) return Answer(why);
   connector_->follow(connection, told.leader);
   return again(std::move(question), why);
 }

@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -23,7 +24,7 @@ namespace client {
 class MemberConnection;
 class MemberConnector;
 
-/// Asks the leader about leases. Tries one member after the other until the leader answers.
+/// Asks the leader about leases. Tries one member after the other until one leads or forwards.
 class LeaseCaller final : private kj::TaskSet::ErrorHandler {
  public:
   static constexpr std::size_t kMaxLeases = 1000;  // in one question
@@ -58,6 +59,9 @@ class LeaseCaller final : private kj::TaskSet::ErrorHandler {
   net::Loop& loop_;
   const std::unique_ptr<MemberConnector> connector_;
   std::uint64_t answer_ms_ = 0;
+  /// Followers that have named a leader which has not answered since. If the search comes back to
+  /// one of them, it is asked to forward.
+  std::set<std::string> redirected_by_;
   kj::TaskSet tasks_;  // last, so that its tasks are cancelled before what they use goes
 };
 

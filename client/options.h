@@ -31,6 +31,8 @@ struct Options {
   bool session_extends_timeout = false;
   std::shared_ptr<Identity> identity = nullptr;  // null: a certificate says enough, or nothing does
   std::uint64_t seed = 0;  // for the random part of pauses; 0: from the system
+  /// leaderless_ms ends no call before timeout_ms. For callers whose user has chosen that time.
+  bool waits_for_leader = false;
 };
 
 }  // namespace client

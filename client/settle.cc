@@ -62,7 +62,7 @@ void Dispatcher::answered(const AttemptPtr& attempt,
   for (std::size_t i = 0; i < answers.size(); ++i)
     settle(*attempt, attempt->calls[i], std::move(answers[i]));
   const auto channel = channels_.find(attempt->address);
-  if (endpoints_.leader() == attempt->address && channel != channels_.end()) {
+  if ((attempt->relayed || endpoints_.leader() == attempt->address) && channel != channels_.end()) {
     window_.told(let_in * channel->second->connections());  // the number is for one connection
   }
   schedule_flush();
@@ -72,7 +72,7 @@ void Dispatcher::settle(const Attempt& attempt, const CallPtr& call, Answer&& an
   Outcome& outcome = answer.outcome;
   // Only a leader carries out these calls. That counts even if nobody waits for the answer any
   // more.
-  if (outcome.status.is_ok() && !call->anywhere())
+  if (outcome.status.is_ok() && !call->anywhere() && !attempt.relayed)
     endpoints_.claims(attempt.address, outcome.header.term, now_ms());
   if (call->done) return answered_late(*call, answer);
   if (outcome.status.is_ok()) {
@@ -141,6 +141,13 @@ void Dispatcher::refused(const Attempt& attempt, const CallPtr& call, const base
   if (status.code() == base::Code::kSequenceReused && call->kind == Call::Kind::kWrite) {
     session_shared(call, status);
     return;
+  }
+  // The leader may no longer know the token of this connection. A new connection logs in again.
+  if (status.code() == base::Code::kUnauthenticated && attempt.relayed &&
+      options_.identity != nullptr && call->refusal.code() != status.code()) {
+    call->refusal = status;
+    eject(attempt.address, status.to_string());
+    return retry(call, 0);
   }
   // Perhaps only this member was left behind. So as many are asked as there are, before the call
   // fails. This one is set aside meanwhile, since it may still believe that it leads.

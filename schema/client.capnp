@@ -16,7 +16,8 @@
 #
 # Finding the leader: reads and watches work at every member. Everything else that concerns the
 # cluster (sessions, writes, `members`, `moveLeader`, `leases`) must go to the leader. Other members
-# answer `not-leader`, and name the leader's address if they know it.
+# answer `not-leader`, and name the leader's address if they know it. A client that cannot reach
+# that address sets `forward`.
 #
 # Users: a cluster may check who its clients are. The name in a client's certificate is that of a
 # user. Without one, send `Call.logIn` once, and `identify` first on each new connection.
@@ -62,7 +63,8 @@ $Cxx.namespace("schema");
 interface Holdfast {
   # The bootstrap capability of the client port.
 
-  submit @0 (deadlineMs :UInt32, calls :List(Call), seen :Seen) -> (outcomes :List(Outcome), callsLetIn :UInt32);
+  submit @0 (deadlineMs :UInt32, calls :List(Call), seen :Seen, forward :Bool)
+      -> (outcomes :List(Outcome), callsLetIn :UInt32);
   # Runs up to 1,024 calls and returns one outcome for each, in the order of the calls. The calls
   # run concurrently: to have one after the other, wait for the first one's outcome. A connection
   # may have 4,096 calls under way; more are answered `overloaded`.
@@ -71,6 +73,8 @@ interface Holdfast {
   # or `timeout`, which does not.
   # `seen`: optional. With it the member answers `other-history` instead of serving a history that
   # contradicts what the client saw before, such as one that was restored from an old backup.
+  # `forward`: a follower passes each call that needs the leader on to it, once and in the caller's
+  # name. The client still repeats calls itself. Members before 0.4.0 ignore this.
   # `callsLetIn`: the member has more work than it gets done, and lets this connection have so many
   # calls under way at once. A client should keep the others until there is room. 0: no such limit.
 
@@ -99,11 +103,11 @@ interface Holdfast {
   # The newest calls that were slow or failed at this member, and where each of them waited, as
   # JSON (server/pipeline/request_traces.h).
 
-  leases @6 (ids :List(UInt64), renew :Bool, deadlineMs :UInt32)
+  leases @6 (ids :List(UInt64), renew :Bool, deadlineMs :UInt32, forward :Bool)
       -> (code :UInt16, detail :Text, header :Header, leader :UInt64, leaderAddress :Text, leases :List(LeaseTime));
   # Tells how long up to 1,000 leases have left, in the order of `ids`. With `renew` each of them
   # first gets its whole time again. Only the leader answers; others name it in `leader` and
-  # `leaderAddress`, if they know it. `deadlineMs`: at most 60,000; 0 means 1,000.
+  # `leaderAddress`, if they know it. `deadlineMs`: at most 60,000; 0 means 1,000. `forward`: as in `submit`.
   # Where rights are checked, a lease can be renewed by the user who has granted it, and by `root`.
   # For others who try that there is no such lease.
   # These calls do not queue behind those of `submit`, so a busy member still renews leases. After a

@@ -76,6 +76,7 @@ std::vector<CallPtr> decode_calls(schema::Holdfast::SubmitParams::Reader params,
                                       : client,
              .caller = caller,
              .timeout_ms = timeout_of(params.getDeadlineMs(), kSubmitTimeoutMs),
+             .relayed = params.getForward(),
              .seen = seen,
              .trace = each.getTrace()}));
   }
@@ -184,6 +185,7 @@ kj::Promise<void> ask_for_leases(const ClientDoor::Parts& parts, LeasesCall::Con
         Call{.body = params.getIds().size() > kMaxLeases ? too_many : decode_question(params),
              .caller = caller,
              .timeout_ms = timeout_of(params.getDeadlineMs(), kLeasesTimeoutMs),
+             .relayed = params.getForward(),
              .allowed = true});  // ClientDoor has checked that
   };
   return LeasesCall::begin(context, decode, [&](LeasesCall open, CallPtr call) {

@@ -44,6 +44,9 @@ struct Call {
   /// For a client that neither follows the leader nor repeats its calls, as those of etcd. The
   /// call then waits for admission, gets a session, is forwarded to the leader, and is retried.
   bool managed = false;
+  /// For a client that cannot reach the leader, but has its own session and repeats its calls. A
+  /// follower forwards the call once. It serves reads itself.
+  bool relayed = false;
   bool local = false;  // never forward it
   bool own = false;    // the pipeline has made it, so it is not counted
   Seen seen{};

@@ -1,4 +1,4 @@
-// Passes managed calls to the leader that Raft knows. Each identity has a connection of its own, so
+// Passes calls to the leader that Raft knows. Each identity has a connection of its own, so
 // the leader decides what it may do. Door thread.
 #pragma once
 

@@ -30,7 +30,7 @@ constexpr std::uint64_t kMaxTickMs = 200;
 
 bool travels_alone(const Call& call) {
   const auto* write = std::get_if<kv::Write>(&call.body);
-  if (write == nullptr || call.work_us > 0) return true;
+  if (write == nullptr || call.work_us > 0 || call.relayed) return true;
   return kv::any_operation(write->transaction, [](const kv::Operation& each) {
     const auto* put = std::get_if<kv::PutOperation>(&each);
     const auto* erase = std::get_if<kv::DeleteOperation>(&each);
@@ -169,6 +169,7 @@ kj::Promise<std::vector<Answer>> LeaderConnection::submit(const std::vector<Call
                                                           std::size_t bytes) {
   auto request =
       leader_->calls.submitRequest(capnp::MessageSize{bytes / 8 + calls.size() * 32 + 24, 0});
+  if (calls.front()->relayed) schema::write(calls.front()->seen, request.initSeen());
   auto list = request.initCalls(static_cast<unsigned>(calls.size()));
   for (unsigned i = 0; i < list.size(); ++i) {
     request.setDeadlineMs(std::max(request.getDeadlineMs(), left_ms(*calls[i])));

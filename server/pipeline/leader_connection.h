@@ -28,7 +28,7 @@ namespace server {
 ///   that was sent, and kUnavailable for the others.
 /// - Nothing is sent before the other side has shown that it is the right member.
 /// - A call that may return values has a message to itself, since the results of one message share
-///   a limit.
+///   a limit. So has a relayed call, since a message has one `seen`.
 /// - It closes if the leader answers no ping, and no bytes move. Slow answers do not close it.
 class LeaderConnection final : private kj::TaskSet::ErrorHandler {
  public:

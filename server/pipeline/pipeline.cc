@@ -150,7 +150,8 @@ void Pipeline::dispatch(const CallPtr& call) {
 }
 
 bool Pipeline::goes_to_leader(const Call& call, base::MemberId leader) const {
-  if (!call.managed || call.local || !leader || leader == shared_.config.self) return false;
+  if (call.local || !leader || leader == shared_.config.self) return false;
+  if (!call.managed) return call.relayed && !call.is<ReadRequest>();
   if (!call.is<ReadRequest>() || call.prefers_leader) return true;
   return lag_.lags(max_wait_ms(call), base::boot_ms()) && !forwarder_.has_failed();
 }

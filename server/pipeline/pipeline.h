@@ -6,7 +6,7 @@
 //   gRPC, JSON ---+                            ^                +-> forwarder -> the leader
 //                                              +------- retry -------+
 //
-// Sessions, forwarding and retries are for managed calls only (call.h). A call meets these limits:
+// Sessions and retries are for managed calls only (call.h). A call meets these limits:
 //
 // | Limit | What it bounds |
 // |---|---|

@@ -296,5 +296,22 @@ TEST(ClusterStatus, IsNotHealthyIfAProcessOutsideHasMoreWrites) {
   EXPECT_FALSE(with_outsider_at(8).healthy());
 }
 
+TEST(OneFollower, VouchesOnlyForALeaderThatItHears) {
+  const auto summary = [](bool link_up, bool is_dead) {
+    MemberStatus follower = member(1, "follower", 2);
+    follower.leader = base::MemberId(2);
+    follower.peers[0].link_up = link_up;
+    if (is_dead)
+      follower.conditions.push_back({.kind = "dead", .member = "n2", .other = "", .reason = ""});
+    return summary_of(combine({{"h:1", follower}, {"h:2", refused()}, {"h:3", refused()}}));
+  };
+  EXPECT_TRUE(summary(true, false)
+                  .ends_with("led by n2: n2 unreachable from this client, but connected to the "
+                             "cluster; n3 unreachable"))
+      << summary(true, false);
+  EXPECT_TRUE(summary(false, false).starts_with("unavailable, nobody leads"));
+  EXPECT_TRUE(summary(true, true).starts_with("unavailable, nobody leads"));
+}
+
 }  // namespace
 }  // namespace client::ctl

@@ -221,5 +221,21 @@ TEST(Endpoints, DescribesEachWithItsLastWord) {
   EXPECT_EQ(endpoints.describe(), "a:1: connection refused; b:1: candidate");
 }
 
+TEST(Endpoints, RelaysOnlyWhileTheLeaderIsOutOfReach) {
+  Endpoints endpoints({"a:1", "b:1"});
+  endpoints.follows("a:1", "b:1");
+  EXPECT_EQ(endpoints.relay(), std::nullopt) << "the leader may still answer";
+  endpoints.failed("b:1", "refused", 10);
+  EXPECT_EQ(endpoints.relay(), "a:1");
+  endpoints.denies("a:1", "candidate", 11);
+  EXPECT_EQ(endpoints.relay(), std::nullopt);
+  for (const char* leader : {"", "a:1"}) {
+    endpoints.follows("a:1", leader);
+    EXPECT_EQ(endpoints.relay(), "a:1") << leader;
+  }
+  endpoints.claims("b:1", base::Term(2), 12);
+  EXPECT_EQ(endpoints.relay(), std::nullopt);
+}
+
 }  // namespace
 }  // namespace client

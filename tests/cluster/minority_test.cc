@@ -1,6 +1,7 @@
 // Two of three nodes are down: what the third one and the client report.
 #include <gtest/gtest.h>
 
+#include "tests/cluster/lateness.h"
 #include "tests/cluster/nodes.h"
 
 namespace cluster {
@@ -21,18 +22,16 @@ class Minority : public testing::Test {
     for (std::size_t i = 0; i < nodes_.size(); ++i)
       if (i != alone) nodes_.kill(i);
   }
-  /// Runs `holdfast` with a deadline that is far away.
   Ended in_vain(std::vector<std::string> arguments) {
-    arguments.insert(arguments.end(), {"--timeout", "60s"});
     return nodes_.holdfast_in_vain(std::move(arguments));
   }
   Nodes nodes_{3};
   std::size_t leader_ = 0;
 };
 
-/// The call must end long before its deadline of 60 s.
+/// Without --timeout, the call must end before its deadline of 5 s.
 void expect_early(const Ended& ended) {
-  EXPECT_LT(ended.took_ms, 30'000u) << "the call should not wait for its deadline";
+  EXPECT_LT(ended.took_ms, 5000U) << kLate << "the call should not wait for its deadline";
 }
 
 TEST_F(Minority, WithoutALeaderReadsAndWritesAreRefusedEarly) {
