@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <map>
 #include <optional>
 #include <string_view>
 
@@ -33,7 +34,13 @@ std::string missing_command(const CLI::App& top) {
   std::vector<std::string> names;
   for (const CLI::App* each : app->get_subcommands([](const CLI::App*) { return true; }))
     names.push_back(each->get_name());
-  const std::string meant = base::closest(words.front(), names);
+  static const std::map<std::string, std::string> synonyms = {{"set", "put"}, {"delete", "del"},
+                                                              {"rm", "del"},  {"list", "ls"},
+                                                              {"keys", "ls"}, {"ls", "list"}};
+  const auto synonym = synonyms.find(words.front());
+  const bool is_synonym =
+      synonym != synonyms.end() && std::ranges::count(names, synonym->second) > 0;
+  const std::string meant = is_synonym ? synonym->second : base::closest(words.front(), names);
   return "\"" + words.front() + "\" is no command" + of +
          (meant.empty() ? "" : "; did you mean `" + meant + "`?");
 }
@@ -117,7 +124,13 @@ class CommandLine {
       return say("{\"version\":\"" HOLDFAST_VERSION "\",\"commit\":\"" + commit + "\"}\n");
     } catch (const CLI::ParseError& error) {
       const std::string missing = missing_command(app_);
-      return refuse(missing.empty() ? error.what() : missing);
+      if (!missing.empty()) return refuse(missing);
+      const std::vector<std::string> extras = app_.remaining(true);
+      if (dynamic_cast<const CLI::ExtrasError*>(&error) == nullptr) return refuse(error.what());
+      // CLI11 lists them backwards.
+      return refuse(extras.size() < 2 ? error.what()
+                                      : "The following arguments were not expected: " +
+                                            CLI::detail::join(extras, " "));
     }
     return std::nullopt;
   }

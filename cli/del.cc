@@ -5,6 +5,7 @@
 #include "cli/bad_argument.h"
 #include "cli/blocking_client.h"
 #include "cli/flags.h"
+#include "cli/precondition.h"
 #include "cli/print.h"
 #include "cli/report.h"
 #include "cli/verb.h"
@@ -19,10 +20,15 @@ class DelVerb final : public Verb {
     app.add_flag("--in-parts", in_parts_,
                  "delete a long range in several steps; other clients may see a half of it");
     add_fences(app, fences_);
+    app.add_option_function<std::uint64_t>(
+        "--if-rev", [this](std::uint64_t revision) { if_revision_ = revision; },
+        "only if the key was last changed at this revision, as `ls -l` shows it");
+    app.footer("holdfast del --prefix cache/\nholdfast del app/config --if-rev 42");
   }
 
   base::Status prepare(const Global& global) override {
     if (in_parts_ && previous_) return bad("--in-parts and --prev-kv exclude each other");
+    if (if_revision_ && (keys_.is_range() || in_parts_)) return bad("--if-rev takes a single key");
     return keys_.prepare(global);
   }
 
@@ -32,6 +38,7 @@ class DelVerb final : public Verb {
     const Outcome outcome =
         in_parts_ ? remove_in_parts(*client.value()) : remove(*client.value(), keys_.range());
     if (!outcome.status.is_ok()) return failed(outcome, global.format);
+    if (!outcome.result.succeeded) return report_unmet("del", outcome, global.format);
     const auto* deleted = only<kv::DeleteResult>(outcome);
     if (deleted == nullptr) {
       return fail("del", {base::Code::kProtocol, "the answer has another form than the request"},
@@ -48,6 +55,7 @@ class DelVerb final : public Verb {
  private:
   Outcome remove(BlockingClient& client, kv::KeyRange range) const {
     kv::Transaction transaction;
+    require_revision(transaction, range.begin, if_revision_);
     transaction.then.push_back(kv::DeleteOperation{std::move(range), previous_});
     transaction.fences = fences_;
     return client.write(std::move(transaction));
@@ -93,6 +101,7 @@ class DelVerb final : public Verb {
   }
 
   KeyFlags keys_;
+  std::optional<std::uint64_t> if_revision_;
   bool previous_ = false, in_parts_ = false;
   std::vector<kv::Fence> fences_;
 };

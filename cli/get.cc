@@ -20,6 +20,7 @@ class GetVerb final : public Verb {
     app.add_option("--limit", limit_, "print no more keys than this");
     app.add_flag("--keys-only", keys_only_, "print only the keys");
     app.add_flag("--print-value-only", values_only_, "print only the values, also of a range");
+    app.add_flag("--raw", is_raw_, "print the value of one key as it was put, without a line end");
     app.add_flag("--count-only", count_only_, "only how many keys there are");
     app.add_option("--rev", revision_, "show the state as it was after this revision");
     app.add_option(
@@ -30,9 +31,14 @@ class GetVerb final : public Verb {
     add_duration(
         app, "--max-staleness", max_staleness_ms_,
         "with --consistency s: if the member's state is older, such as 1s, ask the leader");
+    app.footer(
+        "holdfast get app/config --raw > config.toml\nholdfast get --prefix app/ --at-time -5m");
   }
 
   base::Status prepare(const Global& global) override {
+    if (is_raw_ && (keys_.is_range() || keys_only_ || count_only_ || global.json_is_typed))
+      return bad(
+          "--raw prints one value: it excludes ranges, --keys-only, --count-only and -w json");
     if (values_only_ && (keys_only_ || count_only_))
       return bad("--print-value-only excludes --keys-only and --count-only");
     if (max_staleness_ms_ != 0 && consistency_ != Consistency::kSerializable)
@@ -58,6 +64,7 @@ class GetVerb final : public Verb {
     const auto& range = std::get<kv::RangeResult>(outcome.result.results.front());
     const bool missing = !keys_.is_range() && !count_only_ && range.items.empty();
     const int exit_code = missing ? kExitNotFound : kExitOk;
+    if (is_raw_) return print(stdout, missing ? "" : range.items.front().value, exit_code);
     if (global.format == Format::kJson) return print(stdout, json_of_get(outcome), exit_code);
     const bool pairs = keys_.is_range() && !values_only_;
     const Shown shown = count_only_  ? Shown::kCount
@@ -69,7 +76,7 @@ class GetVerb final : public Verb {
 
  private:
   KeyFlags keys_;
-  bool keys_only_ = false, values_only_ = false, count_only_ = false;
+  bool keys_only_ = false, values_only_ = false, count_only_ = false, is_raw_ = false;
   std::uint64_t limit_ = 0;
   std::uint64_t revision_ = 0;  // 0: now
   std::string at_time_;

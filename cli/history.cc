@@ -2,6 +2,7 @@
 #include "cli/blocking_client.h"
 #include "cli/flags.h"
 #include "cli/listing.h"
+#include "cli/prefix_history.h"
 #include "cli/print.h"
 #include "cli/report.h"
 #include "cli/verb.h"
@@ -15,24 +16,31 @@ class HistoryVerb final : public Verb {
     app.add_option("KEY", key_, "the key")->required();
     app.add_option("--limit", limit_, "print no more versions than this");
     app.add_option("--before", before_, "only versions that are older than this revision");
+    app.add_flag("--prefix", is_prefix_, "of all keys that begin with KEY, also of deleted ones");
+    app.footer("holdfast history --prefix app/ --limit 20");
   }
 
-  base::Status prepare(const Global& global) override { return prepare_key(global, key_); }
+  base::Status prepare(const Global& global) override {
+    return is_prefix_ && key_.empty() ? base::Status() : prepare_key(global, key_);
+  }
 
   int run(const Global& global) override {
     auto client = BlockingClient::open(global);
     if (!client.is_ok()) return fail("history", client.status(), global.format);
-    const Outcome outcome = read_history(client.value()->reader(Consistency::kLinearizable),
-                                         {key_, base::Revision(before_), limit_});
+    const kv::HistoryOperation asked{key_, base::Revision(before_), limit_};
+    const Outcome outcome =
+        is_prefix_ ? read_prefix_history(*client.value(), global.client, asked)
+                   : read_history(client.value()->reader(Consistency::kLinearizable), asked);
     if (!outcome.status.is_ok()) return fail("history", outcome, global.format);
     const auto& history = std::get<kv::HistoryResult>(outcome.result.results.front());
     const bool json = global.format == Format::kJson;
-    return print(stdout, json ? json_of_history(outcome) : simple_history(history),
+    return print(stdout, json ? json_of_history(outcome) : simple_history(history, is_prefix_),
                  history.events.empty() ? kExitNotFound : kExitOk);
   }
 
  private:
   std::string key_;
+  bool is_prefix_ = false;
   std::uint64_t limit_ = 0;
   std::uint64_t before_ = 0;  // 0: the newest, too
 };

@@ -103,12 +103,14 @@ class Holder {
     lock_ = std::move(made).value();
     auto acquired = lock_->acquire().then([this](base::Result<base::Revision>&& token) {
       if (over_) return;  // a signal came first, and release() below ends the wait
+      has_turn_ = true;
       if (!token.is_ok()) return end(fail(how_.verb, token.status(), global_.format));
       if (fencing_ == nullptr) return hold();
       next_ = token.value();  // use() runs the loop, so it cannot be called in here
       loop_.stop();
     });
     auto running = acquired.eagerlyEvaluate(nullptr);
+    if (how_.wait_ms != UINT64_MAX) loop_.every(kLookEveryMs, [this] { limit_wait(); });
     for (loop_.run(); !over_; loop_.run()) {
       if (next_) use();
     }
@@ -210,6 +212,20 @@ class Holder {
     if (!at_terminal_ || signal == SIGTERM) child_.signal(signal);
   }
 
+  /// A free lock is taken however short --wait is, so that has the time of a call.
+  void limit_wait() {
+    const std::uint64_t waited_ms = base::boot_ms() - began_ms_;
+    if (over_ || has_turn_ || waited_ms < how_.wait_ms) return;
+    if (noticed_ms_ != 0) {
+      note(how_.verb + ": '" + how_.name + "' is still held by another, and --wait is over");
+      end(kExitNotFound);
+    } else if (waited_ms > global_.client.timeout_ms) {
+      end(fail(how_.verb,
+               {base::Code::kUnavailable, "'" + how_.name + "' was not acquired within --wait"},
+               global_.format));
+    }
+  }
+
   void waits(const std::string& whom) {
     const std::uint64_t now_ms = base::boot_ms();
     if (now_ms < noticed_ms_ + kWaitNoticeMs) return;
@@ -233,6 +249,8 @@ class Holder {
   base::Revision next_;  // the token, from the moment when it is our turn until use() has ended
   bool holds_ = false;   // the program may run
   bool over_ = false;
+  bool has_turn_ = false;  // acquire() has ended
+  const std::uint64_t began_ms_ = base::boot_ms();
   bool lost_ = false;
   bool at_terminal_ = false;  // the program shares our process group
   bool told_ = false;         // the program was to end before it had done its work
@@ -247,6 +265,8 @@ class Holder {
 void add_holding_flags(CLI::App& app, Holding& holding) {
   add_age(app, "--ttl", holding.ttl_ms,
           "how long others must wait if the holder dies (default 10s)");
+  add_age(app, "--wait", holding.wait_ms,
+          "exit with 3 if another still holds it after this time; 0: try once (default: no limit)");
   app.add_option("--check", holding.check,
                  "a shell command run before each renewal: if it fails or hangs, the lock is lost");
 }

@@ -22,6 +22,7 @@ class LockVerb final : public Verb {
         "holdfast lock NAME [-- CMD ARG…]; without CMD it holds the lock until ctrl-C.\n"
         "holdfast lock backup -- sh -c 'holdfast put done yes --fence "
         "backup:$HOLDFAST_LOCK_TOKEN'\n"
+        "holdfast lock backup --wait 30s -- ./backup.sh\n"
         "CMD does not get HOLDFAST_PASSWORD; let it log in with HOLDFAST_PASSWORD_FILE.\n"
         "CMD finds HOLDFAST_LOCK_NAME, HOLDFAST_LOCK_TOKEN and HOLDFAST_LOCK_LEASE; its exit code "
         "is\n"

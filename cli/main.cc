@@ -56,6 +56,10 @@ void warn_of_slips() {
 int main(int argc, char** argv) {
   using namespace client::ctl;
   std::signal(SIGPIPE, SIG_IGN);
+  // The first process of a container gets only the signals that it handles.
+  if (getpid() == 1)
+    for (const int each : {SIGINT, SIGTERM})
+      std::signal(each, [](int number) { _exit(128 + number); });
   // Holdfast itself starts this program with these two verbs. No user types them, so the parser
   // does not know them.
   const std::string_view verb = argc > 1 ? argv[1] : "";

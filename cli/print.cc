@@ -125,10 +125,11 @@ std::string json_of_get(const Outcome& outcome) {
   return json_line(json);
 }
 
-std::string json_of_put(const Outcome& outcome) {
+std::string json_of_put(const Outcome& outcome, base::LeaseId granted) {
   ordered_json json = {{"header", header_json(outcome.header)},
                        {"revision", outcome.result.revision.value}};
   if (outcome.repeated) json["repeated"] = true;
+  if (granted) json["lease"] = base::to_hex(granted.value);
   const auto put = only_result<kv::PutResult>(outcome);
   if (put.previous) json["prev_kv"] = key_value_json(*put.previous);
   return json_line(json);
@@ -225,12 +226,13 @@ std::string simple_watch(const WatchEvent& event, bool hex) {
   return text;
 }
 
-std::string simple_history(const kv::HistoryResult& history) {
+std::string simple_history(const kv::HistoryResult& history, bool with_keys) {
   std::vector<std::vector<std::string>> rows;
   for (const kv::Event& event : history.events) {
     rows.push_back({std::to_string(event.item.modify_revision.value),
                     base::format_moment(event.item.time.milliseconds()),
                     event.deleted ? "delete" : "put", escape(event.item.value)});
+    if (with_keys) rows.back().insert(rows.back().end() - 1, escape(event.item.key));
   }
   return rows.empty() ? "" : table(rows);
 }

@@ -26,7 +26,7 @@ const T* only(const Outcome& outcome) {
 std::string json_line(const nlohmann::ordered_json& json);
 
 std::string json_of_get(const Outcome& outcome);
-std::string json_of_put(const Outcome& outcome);
+std::string json_of_put(const Outcome& outcome, base::LeaseId granted = {});
 std::string json_of_del(const Outcome& outcome);
 std::string json_of_txn(const Outcome& outcome);
 
@@ -48,7 +48,7 @@ std::string json_of_watch(const WatchBatch& batch);
 std::string simple_watch(const WatchEvent& event, bool hex);
 /// One line for each version, newest first: revision, time, put or delete, and the value with
 /// escapes.
-std::string simple_history(const kv::HistoryResult& history);
+std::string simple_history(const kv::HistoryResult& history, bool with_keys = false);
 /// For people: "the last 1000 revisions, of these what is younger than 3600 s".
 std::string describe(const kv::Retention& retention);
 

@@ -1,9 +1,12 @@
 // `holdfast put`: stores a value.
 #include <utility>
 
+#include "base/system_random.h"
+#include "cli/bad_argument.h"
 #include "cli/blocking_client.h"
 #include "cli/escape.h"
 #include "cli/flags.h"
+#include "cli/precondition.h"
 #include "cli/print.h"
 #include "cli/report.h"
 #include "cli/standard_input.h"
@@ -26,9 +29,24 @@ class PutVerb final : public Verb {
     app.add_flag("--prev-kv", previous_, "also print what was there before");
     add_lease_id(app, "--lease", lease_, "attach the key to this lease, whose end deletes it");
     add_fences(app, fences_);
+    app.add_option_function<std::uint64_t>(
+        "--if-rev", [this](std::uint64_t revision) { if_revision_ = revision; },
+        "only if the key was last changed at this revision, as `ls -l` shows it");
+    app.add_flag("--if-absent", if_absent_, "only if there is no such key");
+    ttl_flag_ = add_age(app, "--ttl", ttl_ms_,
+                        "attach the key to a new lease that expires after this time");
+    app.footer(
+        "holdfast put app/config < config.toml\nholdfast put jobs/nightly running --if-absent "
+        "--ttl 10m\n"
+        "If a condition does not hold, nothing changes and the exit code is 3.");
   }
 
   base::Status prepare(const Global& global) override {
+    if (if_absent_ && if_revision_) return bad("--if-absent and --if-rev exclude each other");
+    if (if_absent_) if_revision_ = 0;
+    if (ttl_flag_->count() > 0 && lease_) return bad("--ttl and --lease exclude each other");
+    if (ttl_flag_->count() > 0 && ttl_ms_ < kv::Limits{}.lease_ttl_min_ms)
+      return bad("--ttl is at least " + std::to_string(kv::Limits{}.lease_ttl_min_ms) + "ms");
     const base::Status status = prepare_key(global, key_);
     if (!status.is_ok() || !global.hex || from_stdin_) return status;
     auto bytes = unescape(value_);
@@ -61,11 +79,23 @@ class PutVerb final : public Verb {
     auto client = BlockingClient::open(global);
     if (!client.is_ok()) return fail("put", client.status(), global.format);
     kv::Transaction transaction;
+    require_revision(transaction, key_, if_revision_);
+    // One transaction grants and puts, so no lease is left without its key.
+    base::LeaseId granted;
+    if (ttl_ms_ != 0) {
+      const auto drawn = base::system_random();
+      if (!drawn) return fail("put", drawn.status(), global.format);
+      lease_ = granted = base::LeaseId(drawn.value() >> 1 | 1);  // etcd's ids have a sign
+      transaction.then.emplace_back(kv::GrantOperation{granted, ttl_ms_});
+    }
     transaction.then.push_back(kv::PutOperation{key_, std::move(value_), previous_, lease_});
     transaction.fences = std::move(fences_);
-    const Outcome outcome = client.value()->write(std::move(transaction));
+    Outcome outcome = client.value()->write(std::move(transaction));
     if (!outcome.status.is_ok()) return fail("put", outcome, global.format);
-    if (global.format == Format::kJson) return print(stdout, json_of_put(outcome), kExitOk);
+    if (!outcome.result.succeeded) return report_unmet("put", outcome, global.format);
+    if (auto& results = outcome.result.results; results.size() > 1) results.erase(results.begin());
+    if (global.format == Format::kJson)
+      return print(stdout, json_of_put(outcome, granted), kExitOk);
     const auto* result = only<kv::PutResult>(outcome);
     const bool has_previous = result != nullptr && result->previous.has_value();
     const std::string before = has_previous ? simple_pairs({*result->previous}, global.hex) : "";
@@ -77,6 +107,10 @@ class PutVerb final : public Verb {
   bool from_stdin_ = true;
   bool previous_ = false;
   base::LeaseId lease_;
+  const CLI::Option* ttl_flag_ = nullptr;  // gone after prepare()
+  std::uint64_t ttl_ms_ = 0;
+  bool if_absent_ = false;
+  std::optional<std::uint64_t> if_revision_;
   std::vector<kv::Fence> fences_;
 };
 

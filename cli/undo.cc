@@ -69,6 +69,7 @@ class UndoVerb final : public Verb {
     app.add_flag("--list", list_, "print each key that differs before the plan");
     app.add_flag("-y,--yes", yes_, "do not ask");
     app.footer(
+        "holdfast undo --prefix app/ --to -10m --dry-run\n"
         "Shows a plan, asks, and writes the old values back as new revisions. It is not atomic.\n"
         "It leaves out keys with leases, and keys that are written after the plan. --timeout\n"
         "bounds each call. docs/data-model.md has the details.");
@@ -234,11 +235,19 @@ class UndoVerb final : public Verb {
   }
 
   std::string words_of_plan() const {
+    if (time_ms_ && plan_.to == plan_.from) {
+      return "Nothing to undo: these keys are now as they were at " +
+             base::format_moment(*time_ms_) +
+             ".\nKeys that were created and deleted since then need a later --to. `holdfast "
+             "history --prefix` shows the revisions.\n";
+    }
     std::string text =
         "Plan: take " + (prefix_.empty() ? "ALL keys" : "the prefix " + escape(prefix_)) +
         " from revision " + std::to_string(plan_.from.value) + " back to revision " +
         std::to_string(plan_.to.value) +
-        (time_ms_ ? ", as it was at " + base::format_moment(*time_ms_) : "") + ".\n\n";
+        (time_ms_ ? ", which has the same keys there as at " + base::format_moment(*time_ms_)
+                  : "") +
+        ".\n\n";
     const std::string table = planned_.table();
     if (table.empty()) return text + "Nothing to undo: neither revision has such a key.\n";
     if (planned_.writes() == 0) return text + table + "\nNothing to undo.\n";

@@ -5,6 +5,8 @@
   add(put);                 \
   add(get);                 \
   add(del);                 \
+  add(ls);                  \
+  add(du);                  \
   add(txn);                 \
   add(history);             \
   add(undo);                \

@@ -243,9 +243,13 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
       if (other.create_revision >= own->create_revision) continue;
       if (before == nullptr || before->create_revision < other.create_revision) before = &other;
     }
-    if (waits_ && line.holder)
+    if (waits_ && line.holder && !line.holder->lease) {
+      waits_(
+          "an ordinary key without a lease, which never expires: delete it, or take another name");
+    } else if (waits_ && line.holder) {
       waits_("token " + std::to_string(line.holder->create_revision.value) + ", lease " +
              base::to_hex(line.holder->lease.value));
+    }
     if (waiting_ == nullptr) return;  // `waits` has released the lock
     if (before != nullptr) return wait_for(before->key, line.revision);
     if (line.holder) return wait_for(lock_.name, line.revision);

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <filesystem>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <utility>
@@ -209,7 +210,11 @@ class RunVerb final : public PlaygroundVerb {
       (void)report("playground run", status, global.format);
       return exit_code;
     };
-    auto scenario = lab::read_scenario(path_);
+    const std::string file = find_file();
+    if (file.empty())
+      return failed(bad(path_ + " cannot be read: it is no file, and no shipped scenario"),
+                    kExitUsage);
+    auto scenario = lab::read_scenario(file);
     if (!scenario.is_ok()) return failed(scenario.status(), kExitUsage);
     auto state = ask_state(tag(), directory);
     if (!state.is_ok()) return failed(state.status(), kExitFailure);
@@ -219,6 +224,18 @@ class RunVerb final : public PlaygroundVerb {
                     kExitUsage);
     return ScenarioRun(global, clients_, std::move(state).value(), std::move(scenario).value())
         .run();
+  }
+
+  /// A name may also be that of a scenario in the installation, or in the checkout of this build.
+  std::string find_file() const {
+    std::error_code error;
+    if (std::filesystem::exists(path_, error) || error) return path_;
+    const auto programs = std::filesystem::path(lab::self_path()).parent_path();
+    for (const char* folder : {"../share/holdfast/scenarios", "../../../tests/scenarios"}) {
+      const auto shipped = (programs / folder / path_).replace_extension(".scenario");
+      if (std::filesystem::exists(shipped, error)) return shipped;
+    }
+    return "";
   }
 
   std::string path_;

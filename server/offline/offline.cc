@@ -15,7 +15,9 @@
 #include "server/offline/audit.h"
 #include "server/offline/recovery.h"
 #include "server/offline/restore.h"
+#include "server/process/config_file.h"
 #include "server/process/log_sink.h"
+#include "server/process/option_table.h"
 #include "storage/format1/conversion.h"
 #include "storage/format1/original.h"
 #include "storage/scratch_copy.h"
@@ -48,7 +50,9 @@ int print(const std::string& raw) {
 }
 
 int fail(const char* what, const Status& status) {
-  std::fprintf(stderr, "holdfast: %s: %s\n", what, base::printable(status.to_string()).c_str());
+  // A missing file is no failure of a disk.
+  const std::string why = status.code() == base::Code::kIo ? status.detail() : status.to_string();
+  std::fprintf(stderr, "holdfast: %s: %s\n", what, base::printable(why).c_str());
   return 1;  // a definite failure, since no command here leaves anything half done
 }
 
@@ -145,9 +149,9 @@ int snapshot_status(int argc, const char* const* argv) {
   std::string file;
   OfflineCommandLine line("holdfast snapshot status",
                           "Checks a snapshot file and says what it holds.");
-  line.app().add_option("FILE", file, "the file")->required();
+  line.app().add_option("FILE", file, "the file; -: standard input")->required();
   if (const auto ended = line.parse(argc, argv)) return *ended;
-  auto summary = storage::summarize_snapshot_file(file);
+  auto summary = storage::summarize_snapshot_file(file == "-" ? "/dev/stdin" : file);
   if (!summary) return fail("snapshot status", summary.status());
   return print(line.json() ? text_of(json_of(summary.value())) : simple_of(summary.value()));
 }
@@ -180,12 +184,21 @@ int snapshot_restore(int argc, const char* const* argv, const Getenv& getenv) {
       {"initial-cluster", {&initial_cluster, "NAME=HOST:PEERPORT[@HOST:CLIENTPORT],… of all"}}};
   for (const auto& [name, to] : texts)
     app.add_option(std::string("--") + name, *to.first, to.second);
+  const char* variable = getenv(environment_name(kConfigFile).c_str());
+  std::string config_file = variable == nullptr ? "" : variable;
+  app.add_option(std::string("--") + kConfigFile, config_file,
+                 "the member's config file, for those of these four that are not given");
   app.add_option("--generation", options.generation, kGenerationHelp)
       ->transform(CLI::Validator(base::tidy_unsigned, ""));
   if (const auto ended = line.parse(argc, argv)) return *ended;
   for (const auto& [name, to] : texts) {
     const char* value = getenv(environment_name(name).c_str());
     if (to.first->empty() && value != nullptr) *to.first = value;
+    if (to.first->empty() && !config_file.empty()) {
+      auto settings = settings_of_file(config_file);
+      if (!settings) return line.refuse(settings.status().detail());
+      *to.first = settings.value()[name];
+    }
     if (to.first->empty()) return line.refuse(std::string("--") + name + " is required");
   }
   auto members = parse_members(initial_cluster, options.cluster_token, options.name);

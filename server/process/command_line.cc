@@ -177,6 +177,15 @@ std::string environment_name(std::string flag) {
   return "HOLDFAST_" + flag;
 }
 
+Result<std::map<std::string, std::string>> settings_of_file(const std::string& path) {
+  Settings settings;
+  if (Status status = take_file(path, &settings); !status.is_ok()) return status;
+  std::map<std::string, std::string> values;
+  for (const OptionRow& row : all_rows())
+    if (settings.origins.contains(row.name)) values[row.name] = settings.texts.*row.text;
+  return values;
+}
+
 std::vector<std::string> environment_names() {
   std::vector<std::string> names = {environment_name(kConfigFile)};
   for (const OptionRow& row : all_rows()) names.push_back(environment_name(row.name));

@@ -2,6 +2,7 @@
 // option_table.h. Any thread.
 #pragma once
 
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,6 +21,9 @@ struct ConfigEntry {
 /// the file and the line.
 base::Result<std::vector<ConfigEntry>> read_config_file(const std::string& path,
                                                         const std::vector<std::string>& keys);
+
+/// The settings that the file has, by key, as a member takes them. Errors: as above.
+base::Result<std::map<std::string, std::string>> settings_of_file(const std::string& path);
 
 /// A value as it must stand in the file: in quotes only if it needs them.
 std::string config_value(std::string_view value);

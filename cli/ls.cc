@@ -1,0 +1,80 @@
+// `holdfast ls`: lists one level of keys.
+#include <nlohmann/json.hpp>
+
+#include "cli/blocking_client.h"
+#include "cli/escape.h"
+#include "cli/flags.h"
+#include "cli/folders.h"
+#include "cli/print.h"
+#include "cli/report.h"
+#include "cli/verb.h"
+
+namespace client::ctl {
+namespace {
+
+class LsVerb final : public Verb {
+ public:
+  explicit LsVerb(CLI::App& app) {
+    app.add_option("PREFIX", prefix_, "the folder, with its last slash (default: the top)");
+    app.add_flag("-l,--long", is_long_, "also the size, revision and lease of each key");
+    app.footer("holdfast ls -l app/\nA name that ends with a slash stands for all keys below it.");
+  }
+
+  base::Status prepare(const Global& global) override {
+    return prefix_.empty() ? base::Status() : prepare_key(global, prefix_);
+  }
+
+  int run(const Global& global) override {
+    auto client = BlockingClient::open(global);
+    if (!client) return fail("ls", client.status(), global.format);
+    const auto revision =
+        walk_prefix(client.value()->reader(Consistency::kLinearizable),
+                    {.prefix = prefix_, .keys_only = !is_long_, .skips_folders = true},
+                    [&](const kv::KeyValue& item) { add(item, global); });
+    if (!revision) return fail("ls", revision.status(), global.format);
+    if (global.format == Format::kJson)
+      return print(stdout,
+                   json_line({{"revision", revision->value}, {"entries", std::move(entries_)}}),
+                   kExitOk);
+    return print(stdout, rows_.size() > 1 ? table(std::move(rows_)) : names_, kExitOk);
+  }
+
+ private:
+  void add(const kv::KeyValue& item, const Global& global) {
+    const std::string folder(folder_of(item.key, prefix_.size()));
+    const bool is_folder = folder != prefix_;
+    const std::string& name = is_folder ? folder : item.key;
+    const std::string shown = global.hex ? escape(name) : name,
+                      lease = base::to_hex(item.lease.value);
+    if (global.format == Format::kJson) {
+      entries_.push_back({{"key", base64(name)}, {"folder", is_folder}});
+      if (is_long_ && !is_folder)
+        entries_.back().update({{"bytes", item.value.size()},
+                                {"mod_revision", item.modify_revision.value},
+                                {"lease", lease}});
+    } else if (!is_long_) {
+      names_ += shown + "\n";
+    } else if (is_folder) {
+      rows_.push_back({"-", "-", "-", shown});
+    } else {
+      rows_.push_back({std::to_string(item.value.size()),
+                       std::to_string(item.modify_revision.value), item.lease ? lease : "-",
+                       shown});
+    }
+  }
+
+  std::string prefix_;
+  bool is_long_ = false;
+  // The output, in one of three forms.
+  std::string names_;
+  std::vector<std::vector<std::string>> rows_ = {{"BYTES", "REVISION", "LEASE", "KEY"}};
+  nlohmann::ordered_json entries_ = nlohmann::ordered_json::array();
+};
+
+}  // namespace
+
+void add_ls(Verbs& to) {
+  to.add<LsVerb>("ls", "list the keys and folders one level below a prefix");
+}
+
+}  // namespace client::ctl

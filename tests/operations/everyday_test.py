@@ -1,0 +1,77 @@
+"""Each common job takes one line. The programs are those in PATH."""
+import json
+import shlex
+import sys
+import unittest
+
+sys.dont_write_bytecode = True
+from operated import ROOT, Operated
+
+
+class Everyday(Operated):
+    def setUp(self):
+        super().setUp()
+        self.addresses = {"n1": self.addresses["n1"]}
+        self.start_all()
+
+    def hf(self, line, code=0):
+        done = self.run_holdfast(*shlex.split(line))
+        self.assertEqual(done.returncode, code, f"{line}: {done.stdout}{done.stderr}")
+        return done.stderr if code else done.stdout
+
+    def rows(self, line):
+        return [row.split() for row in self.hf(line).splitlines()]
+
+    def test_conditions_and_expiry(self):
+        leases = self.hf("lease list")
+        self.assertIn("revision 2", self.hf("put started no --if-absent --ttl 1h", 3))
+        self.assertIn("does not exist", self.hf("put other no --if-rev 2 --ttl 1h", 3))
+        self.assertEqual(self.hf("lease list"), leases)
+        self.assertEqual(self.hf("put started again --if-rev 2 --ttl 1h --prev-kv"), "OK\nstarted\nyes\n")
+        self.hf("del started --if-rev 2", 3)
+        self.assertEqual(self.hf("del started --if-rev 3"), "1\n")
+        self.assertIn("lease", json.loads(self.hf("put brief v --if-absent --ttl 500ms -w json")))
+        self.until(lambda: self.run_holdfast("get", "brief").returncode == 3)
+        for line in ("put k v --ttl 0", "put k v --ttl 1h --lease 1", "put k v --if-absent --if-rev 2",
+                     "put k v --if-rev ''", "del --prefix k --if-rev 2", "get --prefix k --raw"):
+            self.hf(line, 2)
+
+    def test_listings(self):
+        for key in ("a/x/1", "a/x/2", "a/y", "a/gone"):
+            self.hf(f"put {key} value")
+        self.hf("del a/gone")
+        self.assertEqual(self.hf("ls"), "a/\nstarted\n")
+        self.assertEqual(self.rows("ls -l a/")[1:], [["-", "-", "-", "a/x/"], ["5", "5", "-", "a/y"]])
+        self.assertEqual(self.rows("du a/")[1:], [["20", "2", "a/x/"], ["8", "1", "a/"], ["28", "3", "(total)"]])
+        self.assertIn("are now as they were", self.hf("undo --prefix a/gone --to -10m --dry-run"))
+        self.hf("put elsewhere v")
+        for revision in (4, 5):
+            self.assertEqual([row[0] for row in self.rows("history --prefix a/")], list("76543"))
+            self.assertEqual([row[3] for row in self.rows("history --prefix a/ --before 6 --limit 2")], ["a/y", "a/x/2"])
+            self.hf(f"compact {revision}")
+        self.hf("history --prefix nothing/", 3)
+
+    def test_files(self):
+        (self.folder / "in").write_bytes(bytes(range(256)) + b"\n")
+        (self.folder / "conf").write_text("name = m\ndata-dir = m\ncluster-token = new\ninitial-cluster = m=127.0.0.1:1\n")
+        self.do("sh", "-ec", """holdfast put file <in; holdfast get file --raw | cmp - in
+            holdfast snapshot save - | tee saved | holdfast snapshot status -
+            holdfast snapshot restore saved --config-file conf; test -d m""")
+        for line, code in (("snapshot status missing", 1), ("playground run missing", 2)):
+            self.assertNotIn("disk or socket", self.hf(line, code))
+        self.assertIn("`put`", self.hf("set k v", 2))
+        self.assertIn(": c d", self.hf("put a b c d", 2))
+
+    def test_the_wait_for_a_lock_is_bounded(self):
+        leases = self.hf("lease list")
+        self.assertIn("--wait is over", self.hf("lock job --wait 0 -- holdfast lock job --wait 200ms -- touch ran", 3))
+        self.assertIn("ordinary key", self.hf("lock started --wait 0 -- touch ran", 3))
+        self.assertFalse((self.folder / "ran").exists())
+        self.assertEqual(self.hf("lease list"), leases)
+
+
+if __name__ == "__main__":
+    sys.path.insert(0, str(ROOT / "tests/released"))
+    from members import isolate
+    isolate()
+    unittest.main()
