@@ -218,7 +218,8 @@ class Holder {
     if (over_ || has_turn_ || waited_ms < how_.wait_ms) return;
     if (noticed_ms_ != 0) {
       note(how_.verb + ": '" + how_.name + "' is still held by another, and --wait is over");
-      end(kExitNotFound);
+      const std::string json = json_line({{"name", how_.name}, {"acquired", false}});
+      end(print(stdout, global_.format == Format::kJson ? json : "", kExitNotFound));
     } else if (waited_ms > global_.client.timeout_ms) {
       end(fail(how_.verb,
                {base::Code::kUnavailable, "'" + how_.name + "' was not acquired within --wait"},

@@ -36,7 +36,7 @@ class LsVerb final : public Verb {
       return print(stdout,
                    json_line({{"revision", revision->value}, {"entries", std::move(entries_)}}),
                    kExitOk);
-    return print(stdout, rows_.size() > 1 ? table(std::move(rows_)) : names_, kExitOk);
+    return print(stdout, rows_.size() > 1 ? table(rows_) : names_, kExitOk);
   }
 
  private:

@@ -6,6 +6,7 @@
 
 #include "cli/flags.h"
 #include "cli/print.h"
+#include "cli/report.h"
 #include "client/watch.h"
 
 namespace client::ctl {
@@ -60,11 +61,13 @@ class PrefixHistory {
     events_.clear();
     for (kv::KeyValue& item : items) keep({0, false, std::move(item)});
     told_ = compacted;
+    note("history: what was replaced or deleted up to revision " + std::to_string(compacted.value) +
+         " is compacted");
     return {};
   }
 
   base::Status replay() {
-    constexpr std::uint32_t kAskEveryMs = 20;
+    constexpr std::uint32_t kLookAgainMs = 20;
     base::Status status;
     Watcher watcher(client_.loop(), options_);
     (void)watcher.watch(
@@ -82,7 +85,7 @@ class PrefixHistory {
       if (!status.is_ok()) return status;
       if (watcher.silent_ms() > options_.timeout_ms)
         return {base::Code::kUnavailable, "no member tells the changes"};
-      client_.sleep_ms(kAskEveryMs);
+      client_.sleep_ms(kLookAgainMs);
       watcher.request_progress();
     }
     return {};
