@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/text.h"
 #include "schema/codec.h"
 #include "schema/members_codec.h"
 
@@ -68,7 +69,7 @@ void write_answer(const Answer& answer, const Shared& shared, schema::Outcome::B
   if (!answer.members.empty())
     schema::write(answer.members, to.initMembers(static_cast<unsigned>(answer.members.size())));
   to.setCode(static_cast<std::uint16_t>(answer.status.code()));
-  to.setDetail(answer.status.detail());
+  to.setDetail(base::printable(answer.status.detail()));  // a key may have a zero byte
   to.setRepeated(answer.repeated);
   if (!answer.status.is_ok()) return;
   if (answer.lacks_results) to.setDetail("applied, but its results are too large to return");
