@@ -161,6 +161,11 @@ WriteCost WriteCosts::own_share(bool has_load) const {
   for (const LinkView& link : own_.links) {
     const Row* theirs = row_of(link.peer);
     if (theirs == nullptr || std::ranges::count(voters_, link.peer) == 0) continue;
+    // What a follower has missed fills its link, and leaves the other ones no slack.
+    const LinkView* back = theirs->find(own_.observer);
+    if (own_.leads && back != nullptr &&
+        (back->silent_ms > options_.fresh_ms || back->heard_for_ms < options_.settled_ms))
+      continue;
     const double still_ms =
         kStandstills * std::max(0.0, delays_of(*theirs).cpu.peak_ms - delays_of(own_).cpu.peak_ms);
     const double distance_ms = matrix_.shortest_trip_ms(own_.observer, link.peer).value_or(0);
@@ -190,6 +195,8 @@ WriteCost WriteCosts::own_share(bool has_load) const {
   double shown_ms = std::max(of_most_ms, fed_worse ? fed_ms : 0);
   // Where all links are narrow, a few messages in a row take a few times the shortest trip.
   if (shown_ms < std::min(4 * cost.distance_ms, kFewMessagesMs)) shown_ms = 0;
+  // A full follower takes entries slowly on purpose.
+  if (!own_.leads && own_.has(ConditionKind::kFull)) shown_ms = 0;
   cost[Stage::kNetwork] = std::min(cost[Stage::kNetwork], cost.distance_ms + shown_ms);
   return cost;
 }
@@ -228,11 +235,18 @@ std::optional<Estimate> WriteCosts::of(MemberId id) const {
 std::optional<Estimate> WriteCosts::best_other() const {
   const double distance_ms = cost_of(own_, &Delay::now_ms).value_or(WriteCost()).distance_ms;
   std::optional<Estimate> best;
+  std::pair<bool, double> best_rank;
   for (const MemberId id : voters_) {
     const auto cost = id == own_.observer ? std::nullopt : of(id);
     if (!cost) continue;
     const Estimate here = cost->at_distance(distance_ms);
-    if (!best || here.peak.total_ms() < best->peak.total_ms()) best = here;
+    // A member that is just back has timed little but its catch-up, which seems fast.
+    const LinkView* link = own_.find(id);
+    const std::pair rank(link == nullptr || link->heard_for_ms < 2 * options_.settled_ms,
+                         here.peak.total_ms());
+    if (best && rank >= best_rank) continue;
+    best = here;
+    best_rank = rank;
   }
   return best;
 }

@@ -126,7 +126,7 @@ class DiagnosisRun {
   void note_background() {
     constexpr Time kShare = 25 * kMillisecond;
     const Speeds& speeds = options_.slowest;
-    result_.run.has_narrow_links = speeds.transmission(500'000) >= kSecond;  // 4 Mbit/s
+    result_.run.has_narrow_links = speeds.transmission(1'000'000) >= kSecond;  // 8 Mbit/s
     // Each leader finds its own links narrowest, and a transfer is the trial of that.
     if (speeds.transmission(options_.max_value_bytes) >= kMillisecond)
       result_.run.background.insert("no-leader");
@@ -150,6 +150,11 @@ class DiagnosisRun {
     const Time write =
         options_.write_time() + 2 * options_.sync_delay.high + 2 * options_.link_delay.high;
     const Time delay = strength * kMillisecond;
+    // A successor whose links are as bad as its predecessor's cannot tell a fault from the load.
+    const auto is_of_links = [](const jepsen::InjectedFault& each) {
+      return each.other.empty() && (each.kind == "lossy" || each.kind.ends_with("-link"));
+    };
+    if (fault.kind == "lossy" && std::ranges::any_of(result_.run.faults, is_of_links)) return false;
     if (fault.kind == "slow-link" && !fault.other.empty())
       return 2 * delay > 20 * kMillisecond + 8 * options_.slowest.round_trip;
     if (fault.kind.starts_with("slow-")) return delay > write;

@@ -6,6 +6,7 @@
 #include "kv/state_machine.h"
 #include "sim/node.h"
 #include "sim/node_process.h"
+#include "storage/codec.h"
 #include "storage/state_verdict.h"
 
 namespace sim {
@@ -264,7 +265,9 @@ void Node::write(std::string payload, Answer answer, base::SessionId session,
   post([this, payload = std::move(payload), answer = std::move(answer), session, seen]() mutable {
     if (!let_in(answer)) return;
     turn([&] {
-      process_->replica->write(take_in(std::move(answer)), std::move(payload), false, session,
+      // As in the server, a full leader still takes its own probes.
+      const bool is_probe = payload == storage::encode(kv::Tick{});
+      process_->replica->write(take_in(std::move(answer)), std::move(payload), is_probe, session,
                                seen);
     });
   });
