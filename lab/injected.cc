@@ -48,6 +48,10 @@ class Injected final : public Effect {
   std::vector<std::string> prove(Scene& scene) override {
     std::vector<std::string> proofs;
     for (const std::size_t i : members_) {
+      // Connections last, so by chance no handshake may have failed yet. Each question makes one.
+      constexpr int kHandshakes = 20;
+      for (int made = 0; made < kHandshakes && set_.contains({i, "fail-handshakes"}); ++made)
+        if (!scene.cluster.status(i)) break;
       const auto now = scene.cluster.fault(i, {});
       if (!now.is_ok()) continue;
       for (std::string& line : caught_.proofs(scene.cluster.name(i), now.value()))

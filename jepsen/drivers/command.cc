@@ -91,6 +91,9 @@ class CommandDriver final : public Driver {
     return each_call([&](Event event, std::uint64_t arrived_ns) {
       event.time_ns =
           first_ns == 0 ? arrived_ns : event.time_ns - static_cast<std::uint64_t>(ahead_ns);
+      // A time that is no integer stays a further field, which needs another name now.
+      for (std::size_t i = 0; i < event.more.items.size(); i += 2)
+        if (event.more.items[i].text == "time") event.more.items[i].text = "own_time";
       harness_.recorder.record(std::move(event));
     });
   }

@@ -136,7 +136,8 @@ TEST(Locks, TokensAreCheckedWhereTheyCount) {
   EXPECT_EQ(
       locks(holder(1, "acquired", ":token 3") + holder(1, "fenced", ":token 3, :applied 1", "10") +
             holder(1, "lost", ":token 3") + holder(2, "acquired", ":token 9")),
-      "somebody wrote under an older token after this acquisition, at revision 10");
+      "fencing violated: somebody wrote under an older token after this acquisition, at revision "
+      "10");
 }
 
 std::string lease(std::uint64_t time_ms, const std::string& f, const std::string& more) {

@@ -54,7 +54,8 @@ class Example(Runs):
 class Commands(Runs):
     def test_one_that_fails_or_records_nothing_is_not_valid(self):
         def writes(end):
-            lines = [json.dumps({"process": 0, "type": each, "f": "write", "value": 1}) for each in ("invoke", end)]
+            lines = [json.dumps({"process": 0, "type": each, "f": "write", "value": 1, "time": 0.5})
+                     for each in ("invoke", end)]
             return f"printf '%s\\n' {shlex.join(lines)} >$JEPSEN_HISTORY"
 
         self.expect("valid", "1 calls ended ok", "--", "sh", "-ec", "holdfast put k v; " + writes("ok"))
@@ -69,7 +70,7 @@ class Commands(Runs):
 class Files(Runs):
     def test_each_export_can_be_checked_again(self):
         for words in (("--workload", "mixed"), ("--api", "etcd", "--secure")):
-            out = self.expect("valid", "", "--nemesis", "kill", "--bound-ms", "2500", *words)
+            out = self.expect("valid", "digests: valid", "--nemesis", "kill", "--bound-ms", "2500", *words)
             self.do("holdfast-jepsen", "check", out / "history.edn", out / "calls.jsonl", *out.glob("keys/*"))
 
     def test_a_stale_read_shows_in_each_export_and_is_drawn(self):
