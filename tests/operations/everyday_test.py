@@ -47,13 +47,15 @@ class Everyday(Operated):
         self.hf("put elsewhere v")
         for revision in (4, 5):
             self.assertEqual([row[0] for row in self.rows("history --prefix a/")], list("76543"))
-            self.assertEqual([row[3] for row in self.rows("history --prefix a/ --before 6 --limit 2")], ["a/y", "a/x/2"])
+            self.assertEqual([row[3] for row in self.rows("history --prefix a/ --before 6 --limit 2")],
+                             ["a/y", "a/x/2"])
             self.hf(f"compact {revision}")
         self.hf("history --prefix nothing/", 3)
 
     def test_files(self):
         (self.folder / "in").write_bytes(bytes(range(256)) + b"\n")
-        (self.folder / "conf").write_text("name = m\ndata-dir = m\ncluster-token = new\ninitial-cluster = m=127.0.0.1:1\n")
+        (self.folder / "conf").write_text(
+            "name = m\ndata-dir = m\ncluster-token = new\ninitial-cluster = m=127.0.0.1:1\n")
         self.do("sh", "-ec", """holdfast put file <in; holdfast get file --raw | cmp - in
             holdfast snapshot save - | tee saved | holdfast snapshot status -
             holdfast snapshot restore saved --config-file conf; test -d m""")
