@@ -1,6 +1,8 @@
 #include "client/watch.h"
 
+#include <algorithm>
 #include <deque>
+#include <iterator>
 #include <map>
 #include <utility>
 
@@ -36,6 +38,7 @@ struct Told {
   Status status;    // not ok: the member ends the watch
   Revision resume;  // where the watch can go on then
   std::size_t bytes = 0;
+  bool fragment = false;  // its events are a part of a later revision
 };
 
 /// Throws if the message is damaged.
@@ -50,9 +53,27 @@ Told read_batch(schema::WatchBatch::Reader from, const Header& header) {
   }
   told.status = Status(static_cast<Code>(from.getCode()), from.getDetail().cStr());
   told.resume = Revision(from.getResume());
+  told.fragment = from.getFragment();
   told.bytes = from.totalSize().wordCount * sizeof(capnp::word);
   return told;
 }
+
+/// The fragments of a revision that has not arrived whole yet.
+struct Fragments {
+  std::vector<WatchEvent> events;
+  std::size_t bytes = 0;
+
+  /// Keeps the events of a fragment. Gives all of them to the batch that reaches their revision.
+  void join(Told& told) {
+    const bool completes =
+        !events.empty() && told.batch.revision >= events.front().event.item.modify_revision;
+    if (!told.fragment && !completes) return;
+    std::ranges::move(std::exchange(told.batch.events, {}), std::back_inserter(events));
+    told.bytes = bytes += told.bytes;
+    if (told.fragment) return;
+    told.batch.events = std::exchange(*this, {}).events;
+  }
+};
 
 }  // namespace
 
@@ -134,6 +155,7 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
     bool busy = false;            // the callback is at work on a batch
     std::deque<Waiting> waiting{};
     std::size_t waiting_bytes = 0;  // of all in `waiting`
+    Fragments fragments{};          // that came for `wire`
   };
   /// What belongs to one connection. Whatever comes over an older connection is ignored.
   struct Stream {
@@ -259,6 +281,7 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
   void cancel_at_member(Watch& watch) {
     if (watch.wire == 0) return;
     wires_.erase(watch.wire);
+    watch.fragments = {};
     auto request = stream_->stream.cancelRequest();
     request.setWatch(std::exchange(watch.wire, 0));
     tasks_.add(request.send().ignoreResult());
@@ -293,6 +316,7 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
       return end(id);
     }
     watch.wire = ++last_wire_;
+    watch.fragments = {};
     wires_[watch.wire] = id;
     ++stream_->adding;
     auto request = stream_->stream.addRequest();
@@ -303,6 +327,7 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
     to.setPrevious(watch.options.previous);
     to.setNoPuts(watch.options.no_puts);
     to.setNoDeletes(watch.options.no_deletes);
+    to.setFragments(watch.options.any_size);
     to.setGeneration(watch.generation.value_or(0));
     using Reply = capnp::Response<schema::WatchStream::AddResults>;
     tasks_.add(request.send()
@@ -406,10 +431,13 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
                                                " the member goes on after " +
                                                std::to_string(previous.value)));
     }
-    if (watch.busy && !batch.events.empty() && waiting_bytes_ + told.bytes > kAllWaitingBytes) {
+    watch.fragments.join(told);
+    const bool has_events = told.fragment || !batch.events.empty();
+    if (watch.busy && has_events && waiting_bytes_ + told.bytes > kAllWaitingBytes) {
       ++pauses_;
       return cancel_at_member(watch);  // it gets this batch again once it is resumed
     }
+    if (told.fragment) return;
     watch.told = batch.revision;
     watch.generation = stream_->connection->generation();
     const std::uint64_t number = number_;

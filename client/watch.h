@@ -26,6 +26,9 @@ struct WatchOptions {
   bool previous = false;  // with the value before each change, unless that is compacted
   bool no_puts = false;
   bool no_deletes = false;
+  /// Whether it takes a revision of any size. That is put together in memory, and comes as one
+  /// batch.
+  bool any_size = true;
 };
 
 struct WatchEvent {
@@ -62,8 +65,9 @@ class Watcher {
   /// The next batch comes once the returned promise is done. If the callback fails, the watch ends.
   using OnBatch = std::function<kj::Promise<void>(WatchBatch&& batch)>;
   /// Called when a watch has ended by itself.
-  /// - kCompacted, kTooLarge: the next changes are no longer kept, or do not fit into a message. A
-  ///   new watch can go on from `resume`.
+  /// - kCompacted: the next changes are no longer kept. A new watch can go on from `resume`.
+  /// - kTooLarge: the same if they do not fit into a message, without `any_size` or at a member of
+  ///   0.3.0 or older.
   /// - kOverloaded: there is no room for this watch, at the member or in its user's share.
   /// - kRolledBack: the cluster was restored or recovered, so it may lack what this watch has seen.
   /// - kInvalidArgument: the watch itself is not valid, or its callback has failed. In the second

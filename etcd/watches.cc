@@ -64,8 +64,11 @@ kj::Promise<void> Watches::tell(const std::vector<Changed>& batches) {
 }
 
 void Watches::send_away(std::uint64_t id) {
+  // Thousands of watches may be away, and each would put a large revision together for itself.
+  client::WatchOptions options = watches_.at(id);
+  options.any_size = false;
   away_[id] = backend_.watcher().watch(
-      watches_.at(id),
+      std::move(options),
       [this, id](client::WatchBatch&& batch) { return told_by_another(id, std::move(batch)); },
       [this, id](const base::Status& why, base::Revision resume) {
         ended_by_another(id, why, resume);

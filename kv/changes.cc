@@ -81,12 +81,14 @@ std::size_t Change::size_bytes() const {
 }
 
 Result<Changes> changes(Revision after, bool previous, const std::vector<KeyRange>& ranges,
-                        std::size_t slice_bytes, const Past& past, RowReader& rows) {
+                        std::size_t slice_bytes, const Past& past, RowReader& rows,
+                        std::optional<std::uint32_t> fragment_from) {
   if (lacks_changes(after, past.compacted))
     return Status(Code::kCompacted, "the oldest revision that can be watched is " +
                                         std::to_string(past.compacted.next().value));
   Changes read{.after = after, .through = std::max(after, past.revision)};
   if (after >= past.revision) return read;
+  if (fragment_from) read.through = after.next();
   PreviousReader previous_values(ranges, rows);
   std::size_t read_bytes = 0;
   Status added;
@@ -96,7 +98,8 @@ Result<Changes> changes(Revision after, bool previous, const std::vector<KeyRang
     added = event.status();
     if (!event.is_ok()) return false;
     const Revision revision = event->item.modify_revision;
-    if (read_bytes >= slice_bytes && read.changes.back().event.item.modify_revision != revision) {
+    if (read_bytes >= slice_bytes &&
+        (fragment_from || read.changes.back().event.item.modify_revision != revision)) {
       read.through = Revision(revision.value - 1);
       return false;
     }
@@ -112,8 +115,9 @@ Result<Changes> changes(Revision after, bool previous, const std::vector<KeyRang
     read.changes.push_back(std::move(change));
     return true;
   };
-  const Status scanned = rows.scan(Space::kHistory, history_key(after.next(), 0),
-                                   history_key(past.revision.next(), 0), add);
+  const Status scanned =
+      rows.scan(Space::kHistory, history_key(after.next(), fragment_from.value_or(0)),
+                history_key(read.through.next(), 0), add);
   if (!scanned.is_ok()) return scanned;
   if (!added.is_ok()) return added;
   return read;

@@ -37,7 +37,11 @@ inline constexpr std::size_t kPreviousBytes = 1 << 20;
 /// read also what the keys held before; if there are `ranges`, only for the keys in them. If
 /// `after` is not below past.revision, the result is empty and its `through` is `after`. Errors:
 /// kCompacted, with the oldest revision that can be watched; kIo, kCorrupt, kNewerFormat.
+///
+/// With `fragment_from`, it reads only the next revision, from that sub-index on, and may stop
+/// within it. Then `through` is `after`.
 base::Result<Changes> changes(Revision after, bool previous, const std::vector<KeyRange>& ranges,
-                              std::size_t slice_bytes, const Past& past, RowReader& rows);
+                              std::size_t slice_bytes, const Past& past, RowReader& rows,
+                              std::optional<std::uint32_t> fragment_from = {});
 
 }  // namespace kv

@@ -57,7 +57,8 @@ class Machine final : public StateMachine {
   Result<std::unique_ptr<Reading>> begin_read(const Transaction& transaction,
                                               std::size_t slice_bytes) override;
   Result<Changes> changes(Revision after, bool previous, std::size_t slice_bytes,
-                          const std::vector<KeyRange>& ranges) override;
+                          const std::vector<KeyRange>& ranges,
+                          std::optional<std::uint32_t> fragment_from) override;
   const Position& position() const override { return position_; }
   std::shared_ptr<const Rights> rights() const override { return rights_; }
   std::optional<Position> durable_position() const override;
@@ -524,7 +525,8 @@ Result<std::unique_ptr<Reading>> Machine::begin_read(const Transaction& transact
 }
 
 Result<Changes> Machine::changes(Revision after, bool previous, std::size_t slice_bytes,
-                                 const std::vector<KeyRange>& ranges) {
+                                 const std::vector<KeyRange>& ranges,
+                                 std::optional<std::uint32_t> fragment_from) {
   if (!failure_.is_ok()) return failure_;
   Past readable = past();
   if (lacks_changes(after, readable.compacted)) {
@@ -532,7 +534,7 @@ Result<Changes> Machine::changes(Revision after, bool previous, std::size_t slic
     if (!is_whole.is_ok()) return is_whole.status();
     if (is_whole.value()) readable.compacted = after;
   }
-  return kv::changes(after, previous, ranges, slice_bytes, readable, overlay_);
+  return kv::changes(after, previous, ranges, slice_bytes, readable, overlay_, fragment_from);
 }
 
 Result<Swept> Machine::sweep(std::size_t slice_bytes, Revision through) {

@@ -101,7 +101,8 @@ class StateMachine {
   /// The changes after a revision, as kv::changes() reads them from the latest state. Compacted
   /// ones can still be read until sweep() removes them.
   virtual base::Result<Changes> changes(Revision after, bool previous, std::size_t slice_bytes,
-                                        const std::vector<KeyRange>& ranges = {}) = 0;
+                                        const std::vector<KeyRange>& ranges = {},
+                                        std::optional<std::uint32_t> fragment_from = {}) = 0;
   virtual const Position& position() const = 0;
   /// Users and roles as they are now. The object does not change any more: after a change this
   /// returns another one.

@@ -147,6 +147,9 @@ struct WatchRequest {
   # The `Header.generation` of the answer from which the client knows the revision `from`. A member
   # of another generation answers `rolled-back`, since its revisions mean something else. 0: do not
   # check.
+  fragments @6 :Bool;
+  # Send a revision that is too large for one message in fragments. Without this, and at `events`,
+  # such a revision ends the watch with `too-large`.
 }
 struct WatchEvent {
   event @0 :Model.Event;
@@ -155,7 +158,7 @@ struct WatchEvent {
 }
 struct WatchBatch {
   # All changes of one watch in the revisions above `previous`, up to and including `revision`. A
-  # revision is never split over two batches. `previous` is always the `revision` of the batch
+  # revision is never split, but see `fragment`. `previous` is always the `revision` of the batch
   # before; if it is not, a batch was lost, and the client should begin the watch anew. A batch
   # without events says that nothing changed in between.
   watch @0 :UInt64;  # the id that the client chose in WatchStream.add; 0 from `events`
@@ -168,6 +171,10 @@ struct WatchBatch {
   # Of a watch that has ended: the revision to begin a new watch `from`, at this member or another;
   # 0: the watch did not begin, so ask again for the same. After `compacted` and `too-large`, the
   # changes between `revision` and `resume` cannot be had as events; read the keys instead.
+  fragment @7 :Bool;
+  # Only if the watch has asked for `fragments`: these events are a part of a revision above
+  # `revision`. Keep them until a batch has reached that revision; it has the rest. Drop them if the
+  # watch ends before.
 }
 interface WatchStream {
   # The watches end when the client releases this capability.

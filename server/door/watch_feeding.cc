@@ -107,8 +107,9 @@ void WatchHub::wake(Stream& stream, std::uint64_t id, Revision through) {
 }
 
 /// Collects what one watch is told next, from its group in the ring or in a part of the history. It
-/// takes whole revisions, at least one, until `room_bytes` are used up.
-WatchHub::Batch WatchHub::collect(const Stream& stream, std::uint64_t id, Watch& watch,
+/// takes whole revisions, at least one, until `room_bytes` are used up. It stops before a revision
+/// that is too large for one message.
+WatchHub::Batch WatchHub::collect(Stream& stream, std::uint64_t id, Watch& watch,
                                   const WatchRing& ring, WatchRing::Group& group,
                                   std::size_t& room_bytes) {
   Batch batch{.watch = id, .previous = watch.told};
@@ -116,6 +117,7 @@ WatchHub::Batch WatchHub::collect(const Stream& stream, std::uint64_t id, Watch&
   Revision through = ring.through();
   std::size_t bytes = 0;
   std::size_t revision_bytes = 0;
+  Revision too_large;
   const auto take = [&](const kv::Change& change) {
     if (!watch.wants(change)) return true;
     const Revision revision = change.event.item.modify_revision;
@@ -130,20 +132,24 @@ WatchHub::Batch WatchHub::collect(const Stream& stream, std::uint64_t id, Watch&
     revision_bytes = (begins ? 0 : revision_bytes) + size;
     bytes += size;
     if (revision_bytes > kRevisionBytes && !stream.takes_any_size()) {
-      batch.end = Status(Code::kTooLarge, "revision " + std::to_string(revision.value) +
-                                              " changes more than one message can hold");
-      batch.resume = revision.next();
+      too_large = revision;
       return false;
     }
     batch.changes.push_back(&change);
     return true;
   };
   const std::size_t looks = ring.visit(group, watch.through, take);
-  if (!batch.end.is_ok()) {
-    const Revision bad(batch.resume.value - 1);
-    while (!batch.changes.empty() && batch.changes.back()->event.item.modify_revision == bad)
+  if (too_large) {
+    while (!batch.changes.empty() && batch.changes.back()->event.item.modify_revision == too_large)
       batch.changes.pop_back();
-    through = Revision(bad.value - 1);
+    through = Revision(too_large.value - 1);
+    if (watch.fragments && !stream.polls()) {
+      stream.fragmented.try_emplace(id);
+    } else {
+      batch.end = Status(Code::kTooLarge, "revision " + std::to_string(too_large.value) +
+                                              " changes more than one message can hold");
+      batch.resume = too_large.next();
+    }
   }
   watch.through = batch.revision = through;
   room_bytes -= std::min(room_bytes, bytes + looks * kLookBytes);
@@ -160,6 +166,7 @@ void WatchHub::feed(const StreamPtr& stream) {
     return wants_tick_();
   }
   if (!stream->polls() && stream->wants_mark(base::boot_ms())) return mark(stream);
+  if (!stream->fragmented.empty()) return pull_fragment(stream);
   if (stream->floor < ring_.after()) {
     stream->floor = ring_.through();
     for (const std::uint64_t id : stream->awake)
@@ -189,6 +196,7 @@ void WatchHub::feed(const StreamPtr& stream) {
   const bool sends = !batches.empty() || (room_bytes == 0 && !stream->polls());
   stream->owes_history = oldest.has_value() && sends;
   if (sends) return send(stream, batches);
+  if (!stream->fragmented.empty()) return pull_fragment(stream);
   if (oldest) catch_up(stream, *oldest);
 }
 
@@ -239,7 +247,7 @@ void WatchHub::caught_up(const StreamPtr& stream, Revision after, PulledChanges 
 void WatchHub::feed_from(WatchRing& part, const StreamPtr& stream, const Status& status) {
   stream->catching = false;
   if (!streams_.contains(stream->number) || end_forbidden(stream)) return;
-  if (must_wait(*stream)) return feed(stream);
+  if (must_wait(*stream) || !stream->fragmented.empty()) return feed(stream);
   const Revision after = part.after();
   std::vector<Batch> batches;
   std::size_t room_bytes = kBatchBytes;
@@ -261,6 +269,55 @@ void WatchHub::feed_from(WatchRing& part, const StreamPtr& stream, const Status&
   // A long search without a result must still show that this member lives.
   if (stream->wants_mark(base::boot_ms())) return mark(stream);
   feed(stream);
+}
+
+/// Reads the next fragment of a large revision. It takes turns with the other reads of the history.
+void WatchHub::pull_fragment(const StreamPtr& stream) {
+  stream->catching = true;
+  if (catch_ups_ >= kMaxCatchUps) return behind_.push_back(stream);
+  ++catch_ups_;
+  const auto& [id, reached] = *stream->fragmented.begin();
+  const Watch& watch = stream->watches.at(id);
+  ask({.after = watch.through,
+       .previous = watch.previous && reached.previous_bytes < kv::kPreviousBytes,
+       .bytes = kBatchBytes,
+       .ranges = {watch.range},
+       .fragment_from = reached.next_sub_index},
+      [this, stream, watch_id = id](PulledChanges pulled) {
+        --catch_ups_;
+        for (const StreamPtr& each : std::exchange(behind_, {})) {
+          each->catching = false;
+          if (streams_.contains(each->number)) feed(each);
+        }
+        fragment_pulled(stream, watch_id, std::move(pulled));
+      });
+}
+
+void WatchHub::fragment_pulled(const StreamPtr& stream, std::uint64_t id, PulledChanges pulled) {
+  stream->catching = false;
+  if (!streams_.contains(stream->number) || end_forbidden(stream)) return;
+  const auto at = stream->fragmented.find(id);
+  if (at == stream->fragmented.end()) return feed(stream);  // the watch was cancelled
+  Watch& watch = stream->watches.at(id);
+  Batch batch{.watch = id, .previous = watch.told, .revision = watch.told};
+  if (!pulled.changes.is_ok()) {
+    batch.end = pulled.changes.status();
+    batch.resume = compacted_.next();
+    return send(stream, {batch});
+  }
+  if (watch.previous) batch.with_previous_above = watch.compacted;
+  for (const kv::Change& change : pulled.changes->changes) {
+    at->second.next_sub_index = change.event.sub_index + 1;
+    if (!watch.wants(change) || !kv::contains(watch.range, change.event.item.key)) continue;
+    if (change.previous) at->second.previous_bytes += kv::size_bytes(*change.previous);
+    batch.changes.push_back(&change);
+  }
+  batch.fragment = pulled.changes->through == watch.through;
+  if (!batch.fragment) {
+    batch.revision = watch.through = pulled.changes->through;
+    stream->fragmented.erase(at);
+  }
+  send(stream, {batch});
 }
 
 /// Tells each watch up to where nothing is missing.

@@ -164,6 +164,7 @@ Result<WatchHub::Watch> WatchHub::understand(schema::WatchRequest::Reader reques
   watch.previous = request.getPrevious();
   watch.no_puts = request.getNoPuts();
   watch.no_deletes = request.getNoDeletes();
+  watch.fragments = request.getFragments();
   watch.from = Revision(request.getFrom());
   const std::uint64_t generation = shared_.board.read()->replica.position.generation;
   if (watch.from && request.getGeneration() != 0 && request.getGeneration() != generation)
@@ -334,6 +335,7 @@ bool WatchHub::remove(Stream& stream, std::uint64_t id) {
   if (!watch) return false;
   watch.mapped().group->watches.erase({stream.number, id});
   stream.awake.erase(id);
+  stream.fragmented.erase(id);
   --watches_;
   return true;
 }

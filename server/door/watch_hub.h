@@ -30,6 +30,9 @@ namespace server {
 /// - A watch is told of each revision that touches its range once, as a whole and in order. Each
 ///   batch names the revision up to which the watch was told before, so that the client can see
 ///   that nothing is missing.
+/// - Each fragment is read from the history when it is due, so a slow client pins no large
+/// revision.
+///   The other watches of its stream wait for the last fragment.
 /// - A watch tells nothing that was written after its user has lost the right to read the range.
 /// - At most one batch of a stream is under way, of about kBatchBytes. Only the message that ends a
 ///   stream does not wait.
@@ -42,8 +45,8 @@ namespace server {
 class WatchHub : private kj::TaskSet::ErrorHandler {
  public:
   static constexpr std::size_t kBatchBytes = 512 << 10;
-  /// A revision with more changes than this does not fit into a message of the client port. It ends
-  /// a watch there. The etcd port takes it.
+  /// A revision with more changes than this does not fit into a message of the client port. It goes
+  /// in fragments, or ends a watch that has not asked for them. The etcd port takes it whole.
   static constexpr std::size_t kRevisionBytes = 3 << 20;
   static constexpr std::size_t kWatches = 250'000;
   static constexpr std::size_t kStreams = 8'000;  // of the client port, with calls of events()
@@ -133,7 +136,9 @@ class WatchHub : private kj::TaskSet::ErrorHandler {
   void catch_up(const StreamPtr& stream, kv::Revision after);
   void caught_up(const StreamPtr& stream, kv::Revision after, PulledChanges pulled);
   void feed_from(WatchRing& part, const StreamPtr& stream, const base::Status& status);
-  static Batch collect(const Stream& stream, std::uint64_t id, Watch& watch, const WatchRing& ring,
+  void pull_fragment(const StreamPtr& stream);
+  void fragment_pulled(const StreamPtr& stream, std::uint64_t id, PulledChanges pulled);
+  static Batch collect(Stream& stream, std::uint64_t id, Watch& watch, const WatchRing& ring,
                        WatchRing::Group& group, std::size_t& room_bytes);
   kv::Revision through(const Stream& stream, std::uint64_t id) const;
   void wake(Stream& stream, std::uint64_t id, kv::Revision through);

@@ -58,6 +58,7 @@ void WatchHub::write(const Batch& batch, schema::WatchBatch::Builder to) {
   to.setCode(static_cast<std::uint16_t>(batch.end.code()));
   to.setDetail(batch.end.detail());
   to.setResume(batch.resume.value);
+  to.setFragment(batch.fragment);
   auto events = to.initEvents(static_cast<unsigned>(batch.changes.size()));
   for (unsigned i = 0; i < events.size(); ++i) {
     const kv::Change& change = *batch.changes[i];

@@ -20,8 +20,9 @@ struct WatchHub::Watch {
   bool previous = false;
   bool no_puts = false;
   bool no_deletes = false;
-  kv::Revision from;  // the first revision that was asked for; 0: from now on
-  kv::Revision told;  // the revision that its last batch named
+  bool fragments = false;  // its client takes a large revision in fragments
+  kv::Revision from;       // the first revision that was asked for; 0: from now on
+  kv::Revision told;       // the revision that its last batch named
   /// All changes up to here were told, or do not concern it. See WatchHub::through().
   kv::Revision through;
   /// What was compacted when the watch began. It gets no values from before that revision, even if
@@ -47,6 +48,7 @@ struct WatchHub::Batch {
   std::optional<kv::Revision> with_previous_above{};
   base::Status end{};     // an error ends the watch
   kv::Revision resume{};  // where a watch that has ended can go on; 0: nowhere
+  bool fragment = false;  // the changes are a part of a revision above `revision`
 };
 
 /// Watches that share one flow: each batch waits until the one before was taken.
@@ -81,6 +83,12 @@ class WatchHub::Stream {
   std::map<std::uint64_t, Watch> watches;
   /// The watches that may have news. All others have reached the end of the ring.
   std::set<std::uint64_t> awake;
+  /// How far a watch has come within the revision after its `through`.
+  struct Fragmented {
+    std::uint32_t next_sub_index = 0;
+    std::size_t previous_bytes = 0;  // of the previous values that it was sent
+  };
+  std::map<std::uint64_t, Fragmented> fragmented;  // by watch; all of them are awake
   std::uint64_t next_fed = 0, next_marked = 0;  // the watches that the last batch had no room for
   kv::Revision floor;                           // no watch that is awake has a lower `through`
   bool busy = false;                            // the client has a batch to take

@@ -198,7 +198,9 @@ Status ApplyThread::serve_pull(PullWork& work) {
     return Status::ok();
   }
   base::Result<kv::Changes> read = kv::Changes{.after = now, .through = now};
-  if (pull.after) read = machine_->changes(*pull.after, pull.previous, pull.bytes, pull.ranges);
+  if (pull.after)
+    read =
+        machine_->changes(*pull.after, pull.previous, pull.bytes, pull.ranges, pull.fragment_from);
   if (!read.is_ok() && !is_answer(read.status().code())) return read.status();
   work.done({pull.id, std::move(read), machine_->position()});
   return Status::ok();

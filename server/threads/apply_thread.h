@@ -32,6 +32,7 @@ struct ChangesPull {
   bool previous = false;                // with each change, also what was there before
   std::size_t bytes = 0;                // about how much to return at once
   std::vector<kv::KeyRange> ranges{};   // previous values only for these keys; none: for all
+  std::optional<std::uint32_t> fragment_from{};  // see kv::changes()
 };
 struct PulledChanges {
   std::uint64_t id = 0;

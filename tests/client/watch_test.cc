@@ -26,6 +26,8 @@ struct Told {
   std::uint64_t resume = 0;
   std::size_t value_bytes = 0;  // the size of the value in its only event
   bool damaged = false;         // arrives damaged
+  bool fragment = false;        // its event is of the revision after `revision`
+  bool is_mark = false;         // it has no event
 };
 /// The batches that a member sends to one watch, in order. After them the member is silent.
 using Script = std::vector<Told>;
@@ -40,11 +42,12 @@ kj::Promise<void> tell(schema::WatchReceiver::Client receiver, std::uint64_t wat
   batch.setRevision(told.revision);
   batch.setCode(static_cast<std::uint16_t>(told.code));
   batch.setResume(told.resume);
-  if (told.code == base::Code::kOk) {
+  batch.setFragment(told.fragment);
+  if (told.code == base::Code::kOk && !told.is_mark) {
     kv::Event event;
     event.item.key = "k";
     event.item.value = std::string(told.value_bytes, 'v');
-    event.item.modify_revision = Revision(told.revision);
+    event.item.modify_revision = Revision(told.revision + (told.fragment ? 1 : 0));
     schema::write(event, batch.initEvents(1)[0].initEvent());
   }
   // Damages the pointer to the list of events, as a flipped bit on the wire may do.
@@ -183,6 +186,7 @@ class Setting {
         what,
         [this, on_batch](WatchBatch&& batch) {
           revisions.push_back(batch.revision.value);
+          event_counts.push_back(batch.events.size());
           return on_batch();
         },
         [this](const base::Status& why, Revision at) {
@@ -216,7 +220,7 @@ class Setting {
   net::Loop loop;
   Options options;
   std::vector<std::unique_ptr<WatchedMember>> members;
-  std::vector<std::uint64_t> revisions;
+  std::vector<std::uint64_t> revisions, event_counts;       // of each batch
   std::deque<kj::Own<kj::PromiseFulfiller<void>>> batches;  // that the callback works on
   base::Code ended = base::Code::kOk;
   std::uint64_t resume = 0;
@@ -444,6 +448,40 @@ TEST(Watcher, ManySlowCallbacksShareOneBound) {
   const Froms& asked = setting.members[0]->asked_from;
   ASSERT_TRUE(setting.run_until([&] { return asked.size() == kWatches + 2; }));
   EXPECT_EQ(asked.back(), 7U) << "the batch that had no room must come again";
+}
+
+constexpr Told kFragmentOf5{.previous = 4, .revision = 4, .fragment = true};
+
+TEST(Watcher, FragmentsComeAsOneBatchAlsoAcrossAMark) {
+  const Told mark{.previous = 4, .revision = 4, .is_mark = true};
+  Setting setting({Script{kFragmentOf5, mark, kFragmentOf5, {4, 5}, {5, 6}}});
+  setting.watch();
+  setting.run_until_told(3);
+  EXPECT_EQ(setting.revisions, (Froms{4, 5, 6}));
+  EXPECT_EQ(setting.event_counts, (Froms{0, 3, 1}));
+}
+
+TEST(Watcher, TheLastBatchOfFragmentsMayHaveNoEvent) {
+  Setting setting({Script{kFragmentOf5, {.previous = 4, .revision = 5, .is_mark = true}}});
+  setting.watch();
+  setting.run_until_told(1);
+  EXPECT_EQ(setting.event_counts, Froms{1});
+}
+
+TEST(Watcher, FragmentsOfAMemberThatWasLeftAreDropped) {
+  Setting setting({Script{kFragmentOf5, kFragmentOf5, {4, 4, base::Code::kUnavailable, 5}}},
+                  {Script{kFragmentOf5, {4, 5}}});
+  setting.watch();
+  setting.run_until_told(1);
+  EXPECT_EQ(setting.members[1]->asked_from, Froms{5});
+  EXPECT_EQ(setting.event_counts, Froms{2});
+}
+
+TEST(Watcher, NoPartOfARevisionIsReportedIfTheWatchEndsWithinIt) {
+  Setting setting({Script{kFragmentOf5, {4, 4, base::Code::kCompacted, 9}}});
+  setting.watch();
+  ASSERT_TRUE(setting.run_until([&] { return setting.ended == base::Code::kCompacted; }));
+  EXPECT_EQ(setting.revisions, Froms{});
 }
 
 TEST(Watcher, AHugeKeyEndsOnlyItsOwnWatch) {

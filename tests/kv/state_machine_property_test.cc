@@ -184,6 +184,21 @@ class Trial {
     }
     ASSERT_EQ(changes.changes, expected);
     read_changes_ += changes.changes.size();
+    if (after < model_.revision) read_fragments(after, std::move(expected));
+  }
+  /// Fragments of the least size hold one change each, and only those of the next revision.
+  void read_fragments(Revision after, std::vector<Change> expected) {
+    std::erase_if(expected, [&](const Change& each) {
+      return each.event.item.modify_revision != after.next();
+    });
+    std::uint32_t from = 0;
+    for (const Change& change : expected) {
+      const auto fragment = machine_->changes(after, true, 1, {}, from);
+      ASSERT_TRUE(fragment.is_ok()) << fragment.status().to_string();
+      ASSERT_EQ(fragment->changes, std::vector<Change>{change});
+      ASSERT_EQ(fragment->through, &change == &expected.back() ? after.next() : after);
+      from = change.event.sub_index + 1;
+    }
   }
   /// Compacted changes can be read until they are removed, and then all of them: each revision has
   /// changed at least one key.

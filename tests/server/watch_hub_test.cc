@@ -26,6 +26,7 @@ struct Told {
   Revision revision;
   bool has_previous = false;
   Code code = Code::kOk;
+  bool is_fragment = false;
   bool operator==(const Told&) const = default;
 };
 
@@ -36,7 +37,8 @@ class Receiver final : public schema::WatchReceiver::Server {
     for (auto batch : context.getParams().getBatches()) {
       for (auto event : batch.getEvents()) {
         const Revision at = schema::read(event.getEvent()).item.modify_revision;
-        told_.push_back({batch.getWatch(), at, event.getHasPrevious()});
+        told_.push_back(
+            {batch.getWatch(), at, event.getHasPrevious(), Code::kOk, batch.getFragment()});
       }
       const Code code{batch.getCode()};
       if (code != Code::kOk)
@@ -98,6 +100,7 @@ class WatchHubTest : public ::testing::Test {
     schema::write(kv::KeyRange{key, ""}, what.initRange());
     what.setFrom(from.value);
     what.setPrevious(previous);
+    what.setFragments(takes_fragments_);
     EXPECT_TRUE(loop_.wait(request.send().ignoreResult(), 5000));
   }
   /// Somebody puts this key, in a revision of its own.
@@ -107,6 +110,20 @@ class WatchHubTest : public ::testing::Test {
     kv::Event event;
     event.item = {.key = key, .value = "new", .modify_revision = position_.revision};
     history_.push_back(event);
+  }
+  /// One revision with four values of 1 MiB for `a`, and then a small one for `b`.
+  void put_much() {
+    put("b");
+    kv::Event large = history_.back();
+    history_.back().sub_index = 4;
+    large.item.key = "a";
+    large.item.value.assign(1 << 20, 'v');
+    for (; large.sub_index < 4; ++large.sub_index) history_.insert(history_.end() - 1, large);
+  }
+  /// Answers the question about a fragment with one change.
+  void answer_fragment(base::Status status = {}) {
+    answer([](const ChangesPull& each) { return each.fragment_from.has_value(); }, kNow.next(),
+           std::move(status));
   }
   /// Answers the question about the newest changes.
   void answer_newest() {
@@ -132,6 +149,10 @@ class WatchHubTest : public ::testing::Test {
     for (const kv::Event& event : history_) {
       const Revision at = event.item.modify_revision;
       if (at <= changes.after || at > through) continue;
+      if (asked->fragment_from && event.sub_index != asked->fragment_from) {
+        if (event.sub_index > asked->fragment_from) changes.through = changes.after;
+        continue;
+      }
       changes.changes.push_back({event, std::nullopt});
       if (asked->previous) changes.changes.back().previous = kv::KeyValue{.value = "old"};
     }
@@ -159,6 +180,7 @@ class WatchHubTest : public ::testing::Test {
   /// Classes with promises have destructors that may throw. A unique_ptr hides that.
   bool rights_may_be_lost_ = false;
   bool caught_up_ = true;
+  bool takes_fragments_ = true;
   base::Status fresh_rights_;
   std::unique_ptr<WatchHub> hub_ = std::make_unique<WatchHub>(
       shared_, [this](const ChangesPull& pull) { take(pull); },
@@ -224,6 +246,37 @@ TEST_F(WatchHubTest, ACompactionEndsOnlyTheWatchThatNeedsWhatIsGone) {
   answer_newest();
   ASSERT_EQ(told_.size(), 2u);
   EXPECT_EQ(told_.back(), (Told{1, Revision(101)}));
+}
+
+TEST_F(WatchHubTest, ALargeRevisionComesInFragmentsAndTheWatchGoesOn) {
+  watch(1, "a", Revision());
+  put_much();
+  put("a");
+  answer_newest();
+  for (int i = 0; i < 5; ++i) answer_fragment();
+  std::vector<Told> expected(4, {.watch = 1, .revision = Revision(101), .is_fragment = true});
+  expected.push_back({1, Revision(102)});
+  EXPECT_EQ(told_, expected);
+}
+
+TEST_F(WatchHubTest, AReleasedClientGetsNoFragments) {
+  takes_fragments_ = false;
+  watch(1, "a", Revision());
+  watch(2, "b", Revision());
+  put_much();
+  answer_newest();
+  EXPECT_EQ(told_, (std::vector<Told>{{1, kNow, false, Code::kTooLarge}, {2, Revision(101)}}));
+}
+
+TEST_F(WatchHubTest, ACompactionBetweenFragmentsEndsOnlyThatWatch) {
+  watch(1, "a", Revision());
+  watch(2, "b", Revision());
+  put_much();
+  answer_newest();
+  answer_fragment();
+  told_.clear();
+  answer_fragment({Code::kCompacted, "gone"});
+  EXPECT_EQ(told_, (std::vector<Told>{{1, kNow, false, Code::kCompacted}, {2, Revision(101)}}));
 }
 
 TEST_F(WatchHubTest, NobodyTakesAllStreams) {
