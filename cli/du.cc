@@ -3,7 +3,6 @@
 #include <map>
 #include <nlohmann/json.hpp>
 
-#include "base/clock.h"
 #include "cli/blocking_client.h"
 #include "cli/escape.h"
 #include "cli/flags.h"
@@ -11,6 +10,7 @@
 #include "cli/print.h"
 #include "cli/report.h"
 #include "cli/verb.h"
+#include "schema/dump/progress_lines.h"
 
 namespace client::ctl {
 namespace {
@@ -31,11 +31,10 @@ class DuVerb final : public Verb {
   }
 
   int run(const Global& global) override {
-    constexpr std::uint64_t kProgressEveryMs = 2000;
     auto client = BlockingClient::open(global);
     if (!client) return fail("du", client.status(), global.format);
     std::map<std::string, Usage> folders;
-    std::uint64_t shown_ms = base::boot_ms();
+    schema::ProgressLines progress(global.format == Format::kJson ? nullptr : stderr);
     const auto revision = walk_prefix(
         client.value()->reader(Consistency::kLinearizable), {prefix_},
         [&](const kv::KeyValue& item) {
@@ -44,10 +43,8 @@ class DuVerb final : public Verb {
             ++usage->keys;
             usage->bytes += item.key.size() + item.value.size();
           }
-          if (global.format == Format::kJson || base::boot_ms() < shown_ms + kProgressEveryMs)
-            return;
-          shown_ms = base::boot_ms();
-          note("du: " + std::to_string(total_.keys) + " keys so far");
+          progress.show("reading", total_.keys, "keys");
+          return base::Status();
         });
     if (!revision) return fail("du", revision.status(), global.format);
     sorted_.assign(folders.begin(), folders.end());

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -14,7 +15,7 @@ namespace {
 
 using base::Code;
 
-/// A key of etcd that Holdfast lacks, or has with another value or lease.
+/// A key of the source that Holdfast lacks, or has with another value or lease.
 struct Difference {
   kv::KeyValue wanted;
   base::Revision modified;  // when Holdfast's key was last written; 0: it is missing
@@ -24,7 +25,7 @@ using Differences = std::vector<Difference>;
 
 /// What one walk has met, in keys.
 struct Tally {
-  std::uint64_t in_etcd = 0, same = 0, left_out = 0, only_in_holdfast = 0;
+  std::uint64_t in_source = 0, same = 0, left_out = 0, only_in_holdfast = 0;
 };
 
 /// Counts keys of one kind, and remembers the first of them for the error.
@@ -44,8 +45,7 @@ struct Offenders {
 
 class Import {
  public:
-  Import(etcd::source::Reader& from, BlockingClient& to, const ImportOptions& options,
-         ImportCounts& counts)
+  Import(ImportSource& from, BlockingClient& to, const ImportOptions& options, ImportCounts& counts)
       : from_(from), to_(to), options_(options), counts_(counts) {}
 
   base::Status compare() {
@@ -68,17 +68,17 @@ class Import {
                   too_large.to_string() + "; choose a --prefix without such keys"};
     }
     if (has_kubernetes_ && !options_.revisions_go_back &&
-        std::cmp_less(counts_.holdfast_revision, from_.newest_revision())) {
+        counts_.holdfast_revision < from_.newest_revision()) {
       return {Code::kInvalidArgument,
               "the keys below /registry/ are those of Kubernetes, which stops working if the "
-              "revision goes back: etcd is at " +
-                  std::to_string(from_.newest_revision()) + ", and Holdfast at " +
-                  std::to_string(counts_.holdfast_revision) + ". First " + kHowToRaiseRevisions +
-                  ", or add --revisions-go-back"};
+              "revision goes back: " +
+                  from_.name() + " is at " + std::to_string(from_.newest_revision()) +
+                  ", and Holdfast at " + std::to_string(counts_.holdfast_revision) + ". First " +
+                  kHowToRaiseRevisions + ", or add --revisions-go-back"};
     }
     if (different.count == 0 || options_.overwrite) return {};
-    return {Code::kInvalidArgument, "Holdfast has another value or lease than etcd for " +
-                                        different.to_string() +
+    return {Code::kInvalidArgument, "Holdfast has another value or lease than " + from_.name() +
+                                        " for " + different.to_string() +
                                         "; add --overwrite to replace what Holdfast has"};
   }
 
@@ -101,7 +101,7 @@ class Import {
     // This comes before the verdict, because a lease that has ended would explain missing keys.
     if (status.is_ok()) status = leases_.renew_all();
     if (!status.is_ok() || wrong.count == 0) return status;
-    return changed_meanwhile("the check found that Holdfast differs from etcd in " +
+    return changed_meanwhile("the check found that Holdfast differs from " + from_.name() + " in " +
                              wrong.to_string());
   }
 
@@ -116,34 +116,27 @@ class Import {
   base::Status walk(std::string_view step,
                     const std::function<base::Status(const Differences&)>& visit) {
     tally_ = {};
-    for (kv::KeyRange rest = options_.range;;) {
-      base::Result<etcd::source::Page> page = from_.read(rest);
+    for (bool is_first = true;; is_first = false) {
+      base::Result<ImportSource::Page> page = from_.read(is_first);
       if (!page) return page.status();
-      kv::KeyRange covered = rest;
-      if (page->more) covered.end = rest.begin = page->items.back().key + '\0';
-      tally_.in_etcd += page->items.size();
-      if (!all_) all_ = page->count;
-      if (tally_.in_etcd > *all_ || (tally_.in_etcd < *all_) != page->more)
-        return {Code::kCorrupt,
-                "etcd has counted " + std::to_string(*all_) +
-                    " keys, but lists another number; see whether `etcdctl get` does the same"};
-      base::Result<Differences> differences = differences_in(covered, std::move(page->items));
+      tally_.in_source += page->items.size();
+      base::Result<Differences> differences = differences_in(page->covered, std::move(page->items));
       if (!differences) return differences.status();
       base::Status status = visit(differences.value());
       if (status.is_ok()) status = leases_.renew_due();
       if (!status.is_ok()) return status;
-      options_.progress(step, tally_.in_etcd, *all_);
+      options_.progress(step, tally_.in_source, page->all);
       if (!page->more) return {};
     }
   }
 
-  /// `items`: all that etcd has in the range.
-  base::Result<Differences> differences_in(const kv::KeyRange& range,
+  /// `items`: all that the source has in the range, if there is one.
+  base::Result<Differences> differences_in(const std::optional<kv::KeyRange>& range,
                                            std::vector<kv::KeyValue> items) {
     std::vector<base::Revision> modified(items.size());
     std::vector<base::LeaseId> held_by(items.size());
     std::vector<bool> same(items.size());
-    const base::Status status = read_holdfast(range, [&](const kv::KeyValue& ours) {
+    const auto note_ours = [&](const kv::KeyValue& ours) {
       const auto theirs = std::ranges::lower_bound(items, ours.key, {}, &kv::KeyValue::key);
       if (theirs == items.end() || theirs->key != ours.key) {
         ++tally_.only_in_holdfast;
@@ -153,7 +146,9 @@ class Import {
       modified[i] = ours.modify_revision;
       held_by[i] = ours.lease;
       same[i] = ours.value == theirs->value && ours.lease == theirs->lease;
-    });
+    };
+    const base::Status status =
+        range ? read_holdfast(*range, note_ours) : look_up(items, note_ours);
     if (!status.is_ok()) return status;
     Differences differences;
     for (std::size_t i = 0; i < items.size(); ++i) {
@@ -187,6 +182,30 @@ class Import {
       for (const kv::KeyValue& item : part.items) visit(item);
       if (!part.more || part.items.empty()) break;
       range.begin = part.items.back().key + '\0';
+    }
+    return {};
+  }
+
+  /// Reads only these keys. Between them may lie gigabytes, or keys that the user must not read.
+  base::Status look_up(std::span<const kv::KeyValue> items,
+                       const std::function<void(const kv::KeyValue&)>& visit) {
+    while (!items.empty()) {
+      kv::Transaction reads;
+      for (const kv::KeyValue& item : items.first(std::min(items.size(), kLimits.operations)))
+        reads.then.emplace_back(kv::RangeOperation{.range = {item.key, ""}});
+      const Outcome outcome = to_.read(std::move(reads), Consistency::kLinearizable);
+      if (!outcome.status.is_ok()) return outcome.status;
+      counts_.holdfast_revision = outcome.result.revision.value;
+      std::size_t answered = 0;
+      for (const kv::OperationResult& each : outcome.result.results) {
+        const auto* found = std::get_if<kv::RangeResult>(&each);
+        if (found == nullptr || (found->more && found->items.empty())) break;  // the reply is full
+        if (!found->items.empty()) visit(found->items.front());
+        ++answered;
+      }
+      if (answered == 0 || answered > items.size())
+        return {Code::kProtocol, "the answer has another form than the request"};
+      items = items.subspan(answered);
     }
     return {};
   }
@@ -236,20 +255,19 @@ class Import {
     return leases_.renew_due();
   }
 
-  etcd::source::Reader& from_;
+  ImportSource& from_;
   BlockingClient& to_;
   const ImportOptions& options_;
   ImportCounts& counts_;
-  Tally tally_;                       // of the walk that is under way, or of the last one
-  std::optional<std::uint64_t> all_;  // keys in the range, as etcd counted them at first
+  Tally tally_;  // of the walk that is under way, or of the last one
   bool has_kubernetes_ = false;
   ImportedLeases leases_{from_, to_};
 };
 
 }  // namespace
 
-base::Status import_keys(etcd::source::Reader& from, BlockingClient& to,
-                         const ImportOptions& options, ImportCounts& counts) {
+base::Status import_keys(ImportSource& from, BlockingClient& to, const ImportOptions& options,
+                         ImportCounts& counts) {
   Import import(from, to, options, counts);
   base::Status status = import.compare();
   if (status.is_ok()) status = import.copy();

@@ -1,7 +1,7 @@
-// Copies keys from a running etcd into Holdfast, for `holdfast import etcd`.
+// Copies keys into Holdfast, for `holdfast import`.
 //
-// It walks over the keys three times. Each time it reads a page from etcd, always at the same
-// revision, and holds it against the same range in Holdfast:
+// It walks over the keys three times. Each time it reads a page from the source, and holds it
+// against the same keys in Holdfast:
 //
 //   compare   Is there a key that must not or cannot be written? Then nothing is written at all.
 //   copy      Write each key that is missing or different.
@@ -15,12 +15,11 @@
 #include <string_view>
 
 #include "cli/blocking_client.h"
-#include "etcd/source/reader.h"
+#include "cli/import_source.h"
 
 namespace client::ctl {
 
 struct ImportOptions {
-  kv::KeyRange range;
   bool overwrite = false;          // replace keys that are different in Holdfast
   bool with_leases = false;        // also copy keys that have a lease, and their leases
   bool revisions_go_back = false;  // copy the keys of Kubernetes even then
@@ -42,9 +41,9 @@ struct ImportCounts {
 inline constexpr char kHowToRaiseRevisions[] =
     "save a snapshot of Holdfast and restore it, which raises its revision (docs/from-etcd.md)";
 
-/// If this succeeds, Holdfast had each key of etcd with the same value and lease during the check,
-/// except for those that are left out. After an error `counts` says what was written before.
-base::Status import_keys(etcd::source::Reader& from, BlockingClient& to,
-                         const ImportOptions& options, ImportCounts& counts);
+/// If this succeeds, Holdfast had each key of the source with the same value and lease during the
+/// check, except for those that are left out. After an error `counts` says what was written before.
+base::Status import_keys(ImportSource& from, BlockingClient& to, const ImportOptions& options,
+                         ImportCounts& counts);
 
 }  // namespace client::ctl

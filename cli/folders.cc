@@ -14,12 +14,15 @@ std::string_view folder_of(std::string_view key, std::size_t prefix_bytes, std::
   return key.substr(0, size);
 }
 
-base::Result<base::Revision> walk_prefix(const Reader& read, const PrefixWalk& walk,
-                                         const std::function<void(const kv::KeyValue&)>& visit) {
+base::Result<base::Revision> walk_prefix(
+    const Reader& read, const PrefixWalk& walk,
+    const std::function<base::Status(const kv::KeyValue&)>& visit) {
   // A page may lie within one folder. So its size follows how much of the last one was of use.
   constexpr std::uint64_t kKeysAVisit = 32;
-  kv::RangeOperation rest{
-      .range = range_of_prefix(walk.prefix), .keys_only = walk.keys_only, .uncounted = true};
+  kv::RangeOperation rest{.range = range_of_prefix(walk.prefix),
+                          .keys_only = walk.keys_only,
+                          .revision = walk.revision,
+                          .uncounted = true};
   for (std::uint64_t visits = 1;;) {
     if (walk.skips_folders) rest.limit = kKeysAVisit * visits;
     const Outcome outcome = read({.then = {rest}});
@@ -31,7 +34,7 @@ base::Result<base::Revision> walk_prefix(const Reader& read, const PrefixWalk& w
     visits = 0;
     for (const kv::KeyValue& item : page->items) {
       if (item.key < rest.range.begin) continue;
-      visit(item);
+      if (base::Status status = visit(item); !status.is_ok()) return status;
       ++visits;
       const std::string folder(folder_of(item.key, walk.prefix.size()));
       rest.range.begin = walk.skips_folders && folder != walk.prefix ? range_of_prefix(folder).end

@@ -1,4 +1,4 @@
-// Keys as paths, whose slashes make folders. `ls` and `du` are made of this.
+// Keys as paths, whose slashes make folders. `ls`, `du` and `export` are made of this.
 #pragma once
 
 #include <functional>
@@ -16,12 +16,14 @@ std::string_view folder_of(std::string_view key, std::size_t prefix_bytes, std::
 struct PrefixWalk {
   std::string prefix;
   bool keys_only = false;
-  bool skips_folders =
-      false;  // only the first key of each folder is visited, and few others are read
+  /// Only the first key of each folder is visited, and few others are read.
+  bool skips_folders = false;
+  base::Revision revision{};  // 0: the newest
 };
 /// Visits the keys of one revision in order, with one reply in memory. Returns that revision.
-/// Errors: those of `read`; kProtocol.
-base::Result<base::Revision> walk_prefix(const Reader& read, const PrefixWalk& walk,
-                                         const std::function<void(const kv::KeyValue&)>& visit);
+/// Errors: those of `read` and `visit`; kProtocol.
+base::Result<base::Revision> walk_prefix(
+    const Reader& read, const PrefixWalk& walk,
+    const std::function<base::Status(const kv::KeyValue&)>& visit);
 
 }  // namespace client::ctl

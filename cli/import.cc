@@ -1,6 +1,8 @@
-// `holdfast import etcd`: copies the keys of a running etcd. This file has the flags and the words;
-// etcd_import.h does the work.
+// `holdfast import`: copies the keys of a running etcd, or of a file. This file has the flags and
+// the words; etcd_import.h does the work.
+#include <cerrno>
 #include <cstdio>
+#include <cstring>
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -14,7 +16,9 @@
 #include "cli/print.h"
 #include "cli/report.h"
 #include "cli/verb.h"
+#include "etcd/source/reader.h"
 #include "net/address.h"
+#include "schema/dump/dump.h"
 
 namespace client::ctl {
 namespace {
@@ -23,17 +27,131 @@ std::string so_many(std::uint64_t count, const std::string& thing) {
   return std::to_string(count) + " " + thing + (count == 1 ? "" : "s");
 }
 
-class ImportEtcdVerb final : public Verb {
+/// What both commands have in common.
+class ImportVerb : public Verb {
  public:
-  explicit ImportEtcdVerb(CLI::App& app) {
-    app.add_option("ETCD", address_, "one member of etcd, as HOST:PORT or https://HOST:PORT")
-        ->required();
+  base::Status prepare(const Global& global) override {
+    return prefix_.empty() ? base::Status() : prepare_key(global, prefix_);
+  }
+
+ protected:
+  /// What only one kind of source says in the report.
+  struct Origin {
+    std::string place;  // "etcd at revision 7"
+    std::uint64_t revision = 0;
+    bool covers_range = false;  // so the keys that only Holdfast has were counted
+    std::string remarks{};
+  };
+
+  explicit ImportVerb(CLI::App& app) {
     app.add_option("--prefix", prefix_, "copy only keys that begin with this (default: all keys)");
     app.add_flag("--overwrite", options_.overwrite, "replace keys that are different in Holdfast");
     app.add_flag("--with-leases", options_.with_leases,
                  "also copy keys that have a lease; the lease keeps its id and time to live");
     app.add_flag("--revisions-go-back", options_.revisions_go_back,
-                 "copy the keys of Kubernetes although Holdfast's revision is below etcd's");
+                 "copy the keys of Kubernetes although Holdfast's revision is below theirs");
+  }
+
+  base::Status copy(ImportSource& from, BlockingClient& to, Format format) {
+    options_.progress = [this, format](std::string_view step, auto done, auto all) {
+      if (format == Format::kSimple) show_progress(step, done, all);
+    };
+    return import_keys(from, to, options_, counts_);
+  }
+
+  int succeeded(const ImportSource& from, const Origin& origin, Format format) const {
+    if (counts_.holdfast_revision != 0 && counts_.holdfast_revision < from.newest_revision()) {
+      note("import: warning: the revision goes back from " +
+           std::to_string(from.newest_revision()) + " to " +
+           std::to_string(counts_.holdfast_revision) +
+           ", so a watch that resumes misses changes. Restart each client, or " +
+           kHowToRaiseRevisions);
+    }
+    return print(stdout, format == Format::kJson ? json(from, origin) : words(from.name(), origin),
+                 kExitOk);
+  }
+
+  /// The usual words for an error are about one call. These also say what earlier calls have done.
+  int failed(const base::Status& status, Format format) const {
+    Outcome outcome;
+    outcome.status = status;
+    std::string text = failure("import", outcome, format);
+    if (format == Format::kJson) {
+      auto json = nlohmann::ordered_json::parse(text);
+      if (counts_.written > 0) json["error"]["applied"] = "in part";
+      json["error"]["written"] = counts_.written;
+      text = json_line(json);
+    } else if (counts_.written == 0 && status.applied() == base::Applied::kNo) {
+      text += "No key was written.\n";
+    } else {
+      text += "The import is incomplete. It has written at least " +
+              so_many(counts_.written, "key") +
+              "; the next import skips what is already the same.\n";
+    }
+    return print(stderr, text, base::traits(status.code()).exit_code);
+  }
+
+  const std::string& prefix() const { return prefix_; }
+
+ private:
+  /// A line when a step begins, and then one a second.
+  void show_progress(std::string_view step, std::uint64_t done, std::uint64_t all) {
+    const std::uint64_t now_ms = base::boot_ms();
+    if (step == shown_step_ && now_ms < shown_ms_ + 1000) return;
+    shown_step_ = step;
+    shown_ms_ = now_ms;
+    print(stderr, shown_step_ + ": " + std::to_string(done) + " of " + so_many(all, "key") + "\n",
+          kExitOk);
+  }
+
+  std::string words(const std::string& source, const Origin& origin) const {
+    const std::uint64_t checked = counts_.written + counts_.unchanged;
+    std::string text = "wrote " + so_many(counts_.written, "key") + " (" +
+                       so_many(counts_.written_bytes, "byte") + ")";
+    if (counts_.leases > 0) text += " and granted " + so_many(counts_.leases, "lease");
+    if (counts_.unchanged > 0)
+      text += "; Holdfast already had " + so_many(counts_.unchanged, "key");
+    text += "\nchecked " + so_many(checked, "key") + ": the same as in " + origin.place + "\n";
+    if (checked + counts_.left_out == 0) {
+      text += source + " has no key" +
+              (prefix_.empty() ? "" : " that begins with " + escape(prefix_)) + "\n";
+    }
+    if (counts_.left_out > 0) {
+      text += "left out " + so_many(counts_.left_out, "key") +
+              (options_.with_leases ? " whose lease has ended in " + source + "\n"
+                                    : " with a lease; --with-leases copies such keys\n");
+    }
+    if (counts_.only_in_holdfast > 0)
+      text += "kept " + so_many(counts_.only_in_holdfast, "key") + " that only Holdfast has\n";
+    return text + origin.remarks;
+  }
+
+  std::string json(const ImportSource& from, const Origin& origin) const {
+    nlohmann::ordered_json all = {{"revision", origin.revision},
+                                  {"newest_revision", from.newest_revision()},
+                                  {"written", counts_.written},
+                                  {"written_bytes", counts_.written_bytes},
+                                  {"unchanged", counts_.unchanged},
+                                  {"left_out", counts_.left_out},
+                                  {"only_in_holdfast", counts_.only_in_holdfast},
+                                  {"leases", counts_.leases},
+                                  {"holdfast_revision", counts_.holdfast_revision}};
+    if (!origin.covers_range) all.erase("only_in_holdfast");
+    return json_line(all);
+  }
+
+  std::string prefix_;
+  ImportOptions options_;
+  ImportCounts counts_;
+  std::string shown_step_;
+  std::uint64_t shown_ms_ = 0;
+};
+
+class ImportEtcdVerb final : public ImportVerb {
+ public:
+  explicit ImportEtcdVerb(CLI::App& app) : ImportVerb(app) {
+    app.add_option("ETCD", address_, "one member of etcd, as HOST:PORT or https://HOST:PORT")
+        ->required();
     app.add_option("--etcd-cacert", endpoint_.ca_file, "the authority of etcd's certificate");
     CLI::Option* cert =
         app.add_option("--etcd-cert", endpoint_.cert_file, "the certificate to show to etcd");
@@ -66,9 +184,7 @@ class ImportEtcdVerb final : public Verb {
           "--etcd-user takes only a name, since everybody on this machine can read "
           "arguments: pass the password in --etcd-password-file or HOLDFAST_ETCD_PASSWORD");
     }
-    const base::Status escapes = prefix_.empty() ? base::Status() : prepare_key(global, prefix_);
-    options_.range = range_of_prefix(prefix_);
-    return escapes;
+    return ImportVerb::prepare(global);
   }
 
   int run(const Global& global) override {
@@ -81,115 +197,90 @@ class ImportEtcdVerb final : public Verb {
     }
     auto client = BlockingClient::open(global);
     if (!client) return fail("import", client.status(), global.format);
-    options_.progress = [this, &global](std::string_view step, auto done, auto all) {
-      if (global.format == Format::kSimple) show_progress(step, done, all);
-    };
-    ImportCounts counts;
     base::Status status;
     for (const std::string& password : passwords) {
       etcd::source::Reader etcd(endpoint_, {user_, password}, global.client.timeout_ms);
-      status = import_keys(etcd, *client.value(), options_, counts);
-      if (status.is_ok()) {
-        if (std::cmp_less(counts.holdfast_revision, etcd.newest_revision())) {
-          note("import: warning: the revision goes back from " +
-               std::to_string(etcd.newest_revision()) + " to " +
-               std::to_string(counts.holdfast_revision) +
-               ", so a watch that resumes misses changes. Restart each client, or " +
-               kHowToRaiseRevisions);
-        }
-        return print(stdout,
-                     global.format == Format::kJson ? json(etcd, counts) : words(etcd, counts),
-                     kExitOk);
-      }
+      const auto source = etcd_source(etcd, range_of_prefix(prefix()));
+      status = copy(*source, *client.value(), global.format);
+      if (status.is_ok()) return succeeded(*source, origin_of(etcd), global.format);
       if (status.code() != base::Code::kPermissionDenied || etcd.revision() != 0) break;
     }
-    return failed(status, counts, global.format);
+    return failed(status, global.format);
   }
 
  private:
-  /// A line when a step begins, and then one a second.
-  void show_progress(std::string_view step, std::uint64_t done, std::uint64_t all) {
-    const std::uint64_t now_ms = base::boot_ms();
-    if (step == shown_step_ && now_ms < shown_ms_ + 1000) return;
-    shown_step_ = step;
-    shown_ms_ = now_ms;
-    print(stderr, shown_step_ + ": " + std::to_string(done) + " of " + so_many(all, "key") + "\n",
-          kExitOk);
-  }
-
-  /// The usual words for an error are about one call. These also say what earlier calls have done.
-  static int failed(const base::Status& status, const ImportCounts& counts, Format format) {
-    Outcome outcome;
-    outcome.status = status;
-    std::string text = failure("import", outcome, format);
-    if (format == Format::kJson) {
-      auto json = nlohmann::ordered_json::parse(text);
-      if (counts.written > 0) json["error"]["applied"] = "in part";
-      json["error"]["written"] = counts.written;
-      text = json_line(json);
-    } else if (counts.written == 0 && status.applied() == base::Applied::kNo) {
-      text += "No key was written.\n";
-    } else {
-      text += "The import is incomplete. It has written at least " +
-              so_many(counts.written, "key") +
-              "; the next import skips what is already the same.\n";
-    }
-    return print(stderr, text, base::traits(status.code()).exit_code);
-  }
-
-  std::string words(const etcd::source::Reader& etcd, const ImportCounts& counts) const {
+  Origin origin_of(const etcd::source::Reader& etcd) const {
     const std::string revision = std::to_string(etcd.revision());
-    const std::uint64_t checked = counts.written + counts.unchanged;
-    std::string text = "wrote " + so_many(counts.written, "key") + " (" +
-                       so_many(counts.written_bytes, "byte") + ")";
-    if (counts.leases > 0) text += " and granted " + so_many(counts.leases, "lease");
-    if (counts.unchanged > 0) text += "; Holdfast already had " + so_many(counts.unchanged, "key");
-    text += "\nchecked " + so_many(checked, "key") + ": the same as in etcd at revision " +
-            revision + "\n";
-    if (checked + counts.left_out == 0) {
-      text += "etcd has no key" + (prefix_.empty() ? "" : " that begins with " + escape(prefix_)) +
-              "\n";
-    }
-    if (counts.left_out > 0) {
-      text += "left out " + so_many(counts.left_out, "key") +
-              (options_.with_leases ? " whose lease has ended in etcd\n"
-                                    : " with a lease; --with-leases copies such keys\n");
-    }
-    if (counts.only_in_holdfast > 0)
-      text += "kept " + so_many(counts.only_in_holdfast, "key") + " that only Holdfast has\n";
+    Origin origin{"etcd at revision " + revision, static_cast<std::uint64_t>(etcd.revision()),
+                  true};
     if (!user_.empty())
-      text += "the users and roles of etcd are not copied; see docs/security.md to make them\n";
+      origin.remarks +=
+          "the users and roles of etcd are not copied; see docs/security.md to make them\n";
     if (etcd.newest_revision() > etcd.revision()) {
-      text += "etcd has gone on to revision " + std::to_string(etcd.newest_revision()) +
-              " meanwhile; what its clients wrote after revision " + revision + " is not copied\n";
+      origin.remarks += "etcd has gone on to revision " + std::to_string(etcd.newest_revision()) +
+                        " meanwhile; what its clients wrote after revision " + revision +
+                        " is not copied\n";
     }
-    return text;
+    return origin;
   }
 
-  static std::string json(const etcd::source::Reader& etcd, const ImportCounts& counts) {
-    return json_line({{"revision", etcd.revision()},
-                      {"newest_revision", etcd.newest_revision()},
-                      {"written", counts.written},
-                      {"written_bytes", counts.written_bytes},
-                      {"unchanged", counts.unchanged},
-                      {"left_out", counts.left_out},
-                      {"only_in_holdfast", counts.only_in_holdfast},
-                      {"leases", counts.leases},
-                      {"holdfast_revision", counts.holdfast_revision}});
-  }
-
-  std::string address_, prefix_, user_, password_file_;
+  std::string address_, user_, password_file_;
   etcd::source::Endpoint endpoint_;
-  ImportOptions options_;
-  std::string shown_step_;
-  std::uint64_t shown_ms_ = 0;
+};
+
+class ImportFileVerb final : public ImportVerb {
+ public:
+  explicit ImportFileVerb(CLI::App& app) : ImportVerb(app) {
+    app.add_option("FILE", path_, "the file; -: standard input")->required();
+    app.footer(
+        "holdfast import file app.jsonl\n"
+        "consul kv export app/ | holdfast import file -\n"
+        "Reads the output of `holdfast export`, `etcdctl get -w json` or `consul kv export`, or "
+        "lines\n"
+        "such as {\"key\":\"a\",\"value\":\"b\"}. It checks the whole file before it writes, and "
+        "deletes\n"
+        "nothing. If it is interrupted, run it again. A large file is sorted in $TMPDIR.");
+  }
+
+  int run(const Global& global) override {
+    schema::Dump dump;
+    if (const base::Status status = load(dump, global.format); !status.is_ok()) {
+      const std::string name = path_ == "-" ? "standard input" : path_;
+      return failed({status.code(), name + ": " + status.detail()}, global.format);
+    }
+    const schema::DumpSummary& summary = dump.summary();
+    if (summary.keys_with_flags > 0)
+      note("import: warning: the flags of " + so_many(summary.keys_with_flags, "key") +
+           " are not copied");
+    if (summary.may_be_keys_only)
+      note("import: warning: all values of the listing are empty; was it made with --keys-only?");
+    auto client = BlockingClient::open(global);
+    if (!client) return fail("import", client.status(), global.format);
+    const auto source = file_source(dump);
+    const base::Status status = copy(*source, *client.value(), global.format);
+    if (!status.is_ok()) return failed(status, global.format);
+    return succeeded(*source, {source->name(), summary.revision}, global.format);
+  }
+
+ private:
+  base::Status load(schema::Dump& dump, Format format) const {
+    std::FILE* file = path_ == "-" ? stdin : std::fopen(path_.c_str(), "rb");
+    if (file == nullptr) return bad(std::string("it cannot be opened: ") + std::strerror(errno));
+    base::Status status = dump.load(file, prefix(), format == Format::kJson ? nullptr : stderr);
+    if (file != stdin) (void)std::fclose(file);
+    return status;
+  }
+
+  std::string path_;
 };
 
 }  // namespace
 
 void add_import(Verbs& to) {
-  to.add_group("import", "copy keys from another store")
-      .add<ImportEtcdVerb>("etcd", "copy the keys of a running etcd, and check the copy");
+  Verbs import = to.add_group("import", "copy keys from another store, or from a file");
+  import.add<ImportEtcdVerb>("etcd", "copy the keys of a running etcd, and check the copy");
+  import.add<ImportFileVerb>(
+      "file", "copy the keys of an export of Holdfast, etcd or Consul, and check the copy");
 }
 
 }  // namespace client::ctl

@@ -39,8 +39,9 @@ base::Result<ImportedLeases::Lease> ImportedLeases::look_up(base::LeaseId id) {
   if (ours == nullptr || ours->leases.empty()) return lease;
   if (ours->leases.front().ttl_ms != lease.ttl_ms) {
     return base::Status(base::Code::kLeaseExists,
-                        the_lease(id) + " has another time to live in Holdfast than in etcd; " +
-                            "revoke the one in Holdfast, or leave out --with-leases");
+                        the_lease(id) + " has another time to live in Holdfast than in " +
+                            from_.name() +
+                            "; revoke the one in Holdfast, or leave out --with-leases");
   }
   lease.keys = ours->leases.front().attached;
   // An earlier import has granted this lease, which may be about to end.

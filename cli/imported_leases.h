@@ -1,4 +1,4 @@
-// The leases of `holdfast import etcd --with-leases`. Each lease keeps its id and its time to live,
+// The leases of `holdfast import --with-leases`. Each lease keeps its id and its time to live,
 // so that its holder can go on renewing it in Holdfast. During the import the holders still renew
 // their leases in etcd. So this class renews them in Holdfast, or their keys would be gone before
 // the import ends.
@@ -10,16 +10,16 @@
 #include <string>
 
 #include "cli/blocking_client.h"
-#include "etcd/source/reader.h"
+#include "cli/import_source.h"
 
 namespace client::ctl {
 
 class ImportedLeases {
  public:
-  ImportedLeases(etcd::source::Reader& from, BlockingClient& to) : from_(from), to_(to) {}
+  ImportedLeases(ImportSource& from, BlockingClient& to) : from_(from), to_(to) {}
 
-  /// Whether the lease still exists in etcd. Etcd is asked once for each lease, so the answer stays
-  /// the same during the import. Errors: also if Holdfast has another lease with this id.
+  /// Whether the lease still exists in the source. That is asked once for each lease, so the answer
+  /// stays the same during the import. Errors: also if Holdfast has another lease with this id.
   base::Result<bool> is_alive(base::LeaseId id);
   /// Notes that the import will take `key` from one lease, and give it to another; 0 is no
   /// lease. Call it in the order of the writes. Requires: `to` is 0, or is_alive(to) was true.
@@ -37,7 +37,7 @@ class ImportedLeases {
 
  private:
   struct Lease {
-    std::uint64_t ttl_ms = 0;  // 0: it has ended in etcd
+    std::uint64_t ttl_ms = 0;  // 0: it has ended in the source
     std::uint64_t keys = 0;    // in Holdfast, before the import
     /// When to renew it, by base::boot_ms(). Nothing: Holdfast does not have it.
     std::optional<std::uint64_t> due_ms;
@@ -45,7 +45,7 @@ class ImportedLeases {
   base::Result<Lease> look_up(base::LeaseId id);
   base::Status renew_those_due_by(std::uint64_t time_ms);
 
-  etcd::source::Reader& from_;
+  ImportSource& from_;
   BlockingClient& to_;
   std::map<base::LeaseId, Lease> leases_;
   /// What a lease gains by the moves that are planned so far.

@@ -30,7 +30,10 @@ class LsVerb final : public Verb {
     const auto revision =
         walk_prefix(client.value()->reader(Consistency::kLinearizable),
                     {.prefix = prefix_, .keys_only = !is_long_, .skips_folders = true},
-                    [&](const kv::KeyValue& item) { add(item, global); });
+                    [&](const kv::KeyValue& item) {
+                      add(item, global);
+                      return base::Status();
+                    });
     if (!revision) return fail("ls", revision.status(), global.format);
     if (global.format == Format::kJson)
       return print(stdout,

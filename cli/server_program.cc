@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <utility>
@@ -25,11 +26,14 @@ base::Status ServerProgramVerb::prepare(const Global& /*global*/) {
 }
 
 int ServerProgramVerb::run(const Global& global) {
+  return become_server_program(words_, global);
+}
+
+int become_server_program(std::vector<std::string> words, const Global& global) {
   auto program = lab::find_server_program();
   if (!program.is_ok()) return fail("holdfastd", program.status(), global.format);
-  std::vector<std::string> words = {program.value()};
-  words.insert(words.end(), words_.begin(), words_.end());
-  if (global.format == Format::kJson) words.insert(words.end(), {"-w", "json"});
+  words.insert(words.begin(), program.value());
+  if (global.format == Format::kJson) words.insert(std::ranges::find(words, "--"), {"-w", "json"});
   std::vector<char*> argv;
   for (auto& word : words) argv.push_back(word.data());
   argv.push_back(nullptr);

@@ -10,7 +10,10 @@
 namespace client::ctl {
 
 /// Replaces this process by `holdfastd WORDS…`, so that its output and exit code are those of this
-/// command. All words that follow the verb are handed on, flags too.
+/// command. Returns an exit code only if holdfastd cannot be run.
+int become_server_program(std::vector<std::string> words, const Global& global);
+
+/// Such a command. All words that follow the verb are handed on, flags too.
 class ServerProgramVerb final : public Verb {
  public:
   /// `words` are the first words for holdfastd.

@@ -30,6 +30,7 @@
   add(upgrade);             \
   add(snapshot);            \
   add(recover);             \
+  add(export);              \
   add(import);              \
   add(cert);                \
   add(user);                \

@@ -53,7 +53,7 @@ std::uint64_t number(std::string_view bytes) {
 /// Counts the rows instead of keeping them. Only the position is kept.
 class RowCount final : public kv::IncomingEngine {
  public:
-  explicit RowCount(SnapshotFileSummary& to) : to_(to) {}
+  RowCount(SnapshotFileSummary& to, const RowVisit& visit) : to_(to), visit_(visit) {}
   Status add(const std::vector<kv::EngineRow>& rows) override {
     for (const kv::EngineRow& row : rows) {
       if (row.space == kv::Space::kLatest) ++to_.keys;
@@ -61,6 +61,7 @@ class RowCount final : public kv::IncomingEngine {
       const bool session = row.space == kv::Space::kSessions;
       if (session && row.key.size() == kv::session_key({}).size()) ++to_.sessions;
       if (row.space == kv::Space::kMeta && row.key == kv::kPositionKey) position_ = row.value;
+      if (Status status = visit_ ? visit_(row) : Status::ok(); !status.is_ok()) return status;
     }
     return Status::ok();
   }
@@ -72,6 +73,7 @@ class RowCount final : public kv::IncomingEngine {
 
  private:
   SnapshotFileSummary& to_;
+  const RowVisit& visit_;
   std::optional<std::string> position_;
 };
 
@@ -276,12 +278,13 @@ Result<std::unique_ptr<kv::IncomingEngine>> load_snapshot_file(
   return load_rows(file, std::move(incoming), true);
 }
 
-Result<SnapshotFileSummary> summarize_snapshot_file(const std::string& path) {
+Result<SnapshotFileSummary> summarize_snapshot_file(const std::string& path,
+                                                    const RowVisit& visit) {
   auto file = SnapshotFile::open(path);
   if (!file) return file.status();
   SnapshotFileSummary summary;
   summary.header = file->header();
-  auto loaded = load_rows(file.value(), std::make_unique<RowCount>(summary), false);
+  auto loaded = load_rows(file.value(), std::make_unique<RowCount>(summary, visit), false);
   if (!loaded) return loaded.status();
   auto row = loaded.value()->get(kv::Space::kMeta, kv::kPositionKey);
   if (!row) return row.status();

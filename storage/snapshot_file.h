@@ -113,9 +113,12 @@ struct SnapshotFileSummary {
   std::uint64_t chunks = 0;
   std::uint64_t bytes = 0;  // of the file
 };
-/// Reads the whole file. Errors: as SnapshotFile; kCorrupt also if the state in it is not the one
-/// that the header names.
-base::Result<SnapshotFileSummary> summarize_snapshot_file(const std::string& path);
+using RowVisit = std::function<base::Status(const kv::EngineRow& row)>;
+/// Reads the whole file. `visit` gets the rows in order, before the end of the file is checked.
+/// Errors: as SnapshotFile and `visit`; kCorrupt also if the state in it is not the one that the
+/// header names.
+base::Result<SnapshotFileSummary> summarize_snapshot_file(const std::string& path,
+                                                          const RowVisit& visit = nullptr);
 
 /// Puts the rows of the file into `incoming` and finishes it, as SnapshotWriter does.
 base::Result<std::unique_ptr<kv::IncomingEngine>> load_snapshot_file(

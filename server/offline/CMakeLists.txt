@@ -1,2 +1,2 @@
-holdfast_library(server_offline DEPENDS holdfast_server_process holdfast_server_replica CLI11::CLI11
-                 nlohmann_json::nlohmann_json)
+holdfast_library(server_offline DEPENDS holdfast_server_process holdfast_server_replica holdfast_dump
+                 CLI11::CLI11 nlohmann_json::nlohmann_json)

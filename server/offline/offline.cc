@@ -1,5 +1,6 @@
 #include "server/offline/offline.h"
 
+#include <kj/encoding.h>
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
@@ -15,6 +16,7 @@
 #include "server/offline/audit.h"
 #include "server/offline/recovery.h"
 #include "server/offline/restore.h"
+#include "server/offline/snapshot_export.h"
 #include "server/process/config_file.h"
 #include "server/process/log_sink.h"
 #include "server/process/option_table.h"
@@ -154,6 +156,24 @@ int snapshot_status(int argc, const char* const* argv) {
   auto summary = storage::summarize_snapshot_file(file == "-" ? "/dev/stdin" : file);
   if (!summary) return fail("snapshot status", summary.status());
   return print(line.json() ? text_of(json_of(summary.value())) : simple_of(summary.value()));
+}
+
+// ---- export --snapshot ----
+
+int snapshot_export(int argc, const char* const* argv) {
+  std::string file, encoded;
+  OfflineCommandLine line("holdfastd snapshot export",
+                          "Carries out `holdfast export --snapshot FILE`.");
+  line.app().add_option("FILE", file, "the file; -: standard input")->required();
+  // An argument cannot hold a zero byte, and a key can.
+  line.app().add_option("--prefix-base64", encoded, "only keys that begin with this");
+  if (const auto ended = line.parse(argc, argv)) return *ended;
+  const auto prefix = kj::decodeBase64(kj::arrayPtr(encoded.data(), encoded.size()));
+  if (prefix.hadErrors) return line.refuse("--prefix-base64: this is no base64");
+  const Status status =
+      export_snapshot(file == "-" ? "/dev/stdin" : file, std::string(prefix.begin(), prefix.end()),
+                      stdout, line.json() ? nullptr : stderr);
+  return status.is_ok() ? 0 : fail("export", status);
 }
 
 // ---- snapshot restore ----
@@ -339,10 +359,12 @@ std::optional<int> run_offline(int argc, const char* const* argv, const Getenv& 
   if (word(1) == "recover") return recover(argc - 1, argv + 1);
   if (word(1) != "snapshot") return std::nullopt;
   if (word(2) == "status") return snapshot_status(argc - 2, argv + 2);
+  if (word(2) == "export") return snapshot_export(argc - 2, argv + 2);
   if (word(2) == "restore") return snapshot_restore(argc - 2, argv + 2, getenv);
-  std::fprintf(stderr,
-               "holdfastd: there are only `snapshot status` and `snapshot restore` here; `holdfast "
-               "snapshot save` makes a snapshot\n");
+  std::fprintf(
+      stderr,
+      "holdfastd: there are only `snapshot status`, `export` and `restore` here; `holdfast "
+      "snapshot save` makes a snapshot\n");
   return kExitUsage;
 }
 

@@ -29,6 +29,7 @@ TEST(Folders, AListingSkipsWhatIsInThemAndStaysAtOneRevision) {
   ASSERT_TRUE(
       walk_prefix(read, {.prefix = "p/", .skips_folders = true}, [&](const kv::KeyValue& item) {
         visited += item.key + " ";
+        return base::Status();
       }).is_ok());
   EXPECT_EQ(visited, "p/ p/a p/a/0 p/a0 p/b/0 p/z ");
   EXPECT_LT(items, 200U);

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cli/etcd_import.h"
+#include "etcd/source/reader.h"
 #include "tests/cluster/etcd.h"
 #include "tests/cluster/nodes.h"
 
@@ -64,7 +65,8 @@ class EtcdImport : public testing::Test {
     };
     const std::string lowest(1, '\0');
     client::ctl::ImportCounts counts;
-    return import_keys(from, *to.value(), {{lowest, lowest}, false, true, false, progress}, counts);
+    return import_keys(*client::ctl::etcd_source(from, {lowest, lowest}), *to.value(),
+                       {false, true, false, progress}, counts);
   }
   /// Grants a lease in etcd, and returns its id.
   std::string lease_of(const std::string& seconds) {

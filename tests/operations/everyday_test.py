@@ -1,4 +1,5 @@
 """Each common job takes one line. The programs are those in PATH."""
+import base64
 import json
 import shlex
 import sys
@@ -63,6 +64,20 @@ class Everyday(Operated):
             self.assertNotIn("disk or socket", self.hf(line, code))
         self.assertIn("`put`", self.hf("set k v", 2))
         self.assertIn(": c d", self.hf("put a b c d", 2))
+
+    def test_a_watch_outlives_a_large_delete(self):
+        keys = [f"many/{i:05}/{'x' * 200}" for i in range(15_000)]
+        (self.folder / "in").write_text("".join(json.dumps({"key": key, "value": "v"}) + "\n" for key in keys))
+        start = json.loads(self.hf("import file in -w json"))["holdfast_revision"] + 1
+        self.spawn("watch", "holdfast", "--endpoints", self.addresses["n1"]["client"], "watch", "many/", "--prefix",
+                   "--prev-kv", "--rev", str(start), "-w", "json")
+        self.hf("del many/ --prefix")
+        self.hf("put many/last v")
+        self.until(lambda: '"PUT"' in self.log("watch") and self.log("watch").endswith("\n"))
+        batches = [json.loads(line)["events"] for line in self.log("watch").splitlines()]
+        self.assertEqual([base64.b64decode(event["kv"]["key"]).decode() for event in batches[0]], keys)
+        self.assertIn("prev_kv", batches[0][0])
+        self.assertEqual([event["type"] for event in batches[1]], ["PUT"])
 
     def test_the_wait_for_a_lock_is_bounded(self):
         leases = self.hf("lease list")

@@ -1,1 +1,1 @@
-holdfast_test(schema DEPENDS holdfast_schema holdfast_kv holdfast_base)
+holdfast_test(schema DEPENDS holdfast_schema holdfast_dump holdfast_kv holdfast_base)
