@@ -86,7 +86,8 @@ std::string describe_off(std::int64_t off_us) {
 
 void AgreedTime::sample(MemberId peer, std::uint64_t boot_us, std::uint64_t peer_wall_us,
                         std::uint64_t delay_us) {
-  const auto delay = static_cast<std::int64_t>(std::min(delay_us, window_us_));
+  if (delay_us > window_us_) return;  // it has waited through a pause, and says nothing of now
+  const auto delay = static_cast<std::int64_t>(delay_us);
   const Sample fresh{boot_us, {ahead_us(peer_wall_us, boot_us) + delay / 2, delay}};
   std::deque<Sample>& known = samples_[peer];
   std::erase_if(known, [&](const Sample& each) {

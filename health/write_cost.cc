@@ -190,8 +190,7 @@ WriteCost WriteCosts::own_share(bool has_load) const {
   const double of_most_ms =
       trips_ms.size() < 2 ? 0 : trips_ms[(trips_ms.size() - 1) / (leads_all ? 1 : 2)];
   std::ranges::sort(others_fed_ms);
-  const bool fed_worse =
-      !others_fed_ms.empty() && fed_ms > kAsFastTimes * others_fed_ms[others_fed_ms.size() / 2];
+  const bool fed_worse = !others_fed_ms.empty() && fed_ms > kAsFastTimes * others_fed_ms.back();
   double shown_ms = std::max(of_most_ms, fed_worse ? fed_ms : 0);
   // Where all links are narrow, a few messages in a row take a few times the shortest trip.
   if (shown_ms < std::min(4 * cost.distance_ms, kFewMessagesMs)) shown_ms = 0;

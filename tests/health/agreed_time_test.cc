@@ -142,6 +142,13 @@ TEST_F(AgreedTimeTest, ALongDelayIsNoAlarm) {
   EXPECT_EQ(judge().state, ClockState::kAgreed);
 }
 
+/// The answers have waited for a member that was paused.
+TEST_F(AgreedTimeTest, ADelayBeyondTheWindowIsNoAlarm) {
+  hear(kB, 0, 3 * AgreedTime::kWindowUs);
+  hear(kC, 0, 3 * AgreedTime::kWindowUs);
+  EXPECT_NE(judge().state, ClockState::kFar);
+}
+
 TEST_F(AgreedTimeTest, WhoIsNoVoterDoesNotCount) {
   hear(kB, kHour);
   hear(kC, kHour);
