@@ -23,7 +23,7 @@ class ExportVerb final : public Verb {
         "--rev", revision_.value, "the keys as they were after this revision (default: now)");
     app.add_option_function<std::string>(
            "--snapshot", [this](const std::string& path) { snapshot_ = path; },
-           "read this snapshot file, and no cluster; -: standard input")
+           "read this snapshot file, by holdfastd and without a cluster; -: standard input")
         ->excludes(revision);
     app.footer(
         "holdfast export app/ > app.jsonl\n"

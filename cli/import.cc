@@ -64,7 +64,8 @@ class ImportVerb : public Verb {
       note("import: warning: the revision goes back from " +
            std::to_string(from.newest_revision()) + " to " +
            std::to_string(counts_.holdfast_revision) +
-           ", so a watch that resumes misses changes. Restart each client, or " +
+           ", so a watch that moves here misses changes. If clients move with their keys, restart "
+           "each, or " +
            kHowToRaiseRevisions);
     }
     return print(stdout, format == Format::kJson ? json(from, origin) : words(from.name(), origin),
@@ -92,6 +93,7 @@ class ImportVerb : public Verb {
   }
 
   const std::string& prefix() const { return prefix_; }
+  bool overwrites() const { return options_.overwrite; }
 
  private:
   /// A line when a step begins, and then one a second.
@@ -252,8 +254,20 @@ class ImportFileVerb final : public ImportVerb {
     if (summary.keys_with_flags > 0)
       note("import: warning: the flags of " + so_many(summary.keys_with_flags, "key") +
            " are not copied");
-    if (summary.may_be_keys_only)
-      note("import: warning: all values of the listing are empty; was it made with --keys-only?");
+    if (summary.may_be_encoded)
+      note(
+          "import: warning: all keys and values look like base64, and are taken as text; if they "
+          "are encoded, name the fields key_base64 and value_base64");
+    if (summary.may_be_keys_only) {
+      const std::string doubt =
+          "all values of the listing are empty; was it made with --keys-only?";
+      if (overwrites())
+        return failed(
+            bad(doubt +
+                " If not, delete the keys that it is to replace, and leave out --overwrite"),
+            global.format);
+      note("import: warning: " + doubt);
+    }
     auto client = BlockingClient::open(global);
     if (!client) return fail("import", client.status(), global.format);
     const auto source = file_source(dump);

@@ -204,17 +204,22 @@ std::string json_of_history(const Outcome& outcome) {
 }
 
 std::string json_of_watch(const WatchBatch& batch) {
-  ordered_json events = ordered_json::array();
+  std::string text = json_line({{"header", header_json(batch.header)},
+                                {"previous_revision", batch.previous.value},
+                                {"revision", batch.revision.value},
+                                {"events", ordered_json::array()}});
+  // One event at a time: as a tree, those of a large delete would take gigabytes.
+  constexpr std::string_view kEnd = "]}\n";
+  text.resize(text.size() - kEnd.size());
   for (const WatchEvent& each : batch.events) {
     ordered_json kv = key_value_json(each.event.item);
     kv["time_ms"] = each.event.item.time.milliseconds();
-    events.push_back({{"type", each.event.deleted ? "DELETE" : "PUT"}, {"kv", kv}});
-    if (each.previous) events.back()["prev_kv"] = key_value_json(*each.previous);
+    ordered_json event = {{"type", each.event.deleted ? "DELETE" : "PUT"}, {"kv", kv}};
+    if (each.previous) event["prev_kv"] = key_value_json(*each.previous);
+    text += (text.back() == '[' ? "" : ",") + event.dump();
   }
-  return json_line({{"header", header_json(batch.header)},
-                    {"previous_revision", batch.previous.value},
-                    {"revision", batch.revision.value},
-                    {"events", events}});
+  text += kEnd;
+  return text;
 }
 
 std::string simple_watch(const WatchEvent& event, bool hex) {

@@ -1,4 +1,5 @@
 // `holdfast watch`: prints the changes of keys as they happen, or runs a program for each.
+#include <algorithm>
 #include <cstdio>
 #include <memory>
 #include <utility>
@@ -67,6 +68,7 @@ class WatchVerb final : public Verb {
             });
       }
       if (!show(batch, global)) end(kExitFailure);
+      if (previous_ && global.format == Format::kSimple) note_missing_previous(batch);
       return kj::READY_NOW;
     };
     const auto on_end = [&](const base::Status& why, base::Revision resume) {
@@ -98,6 +100,17 @@ class WatchVerb final : public Verb {
     for (const WatchEvent& event : batch.events)
       if (print(stdout, simple_watch(event, global.hex), kExitOk) != kExitOk) return false;
     return true;
+  }
+
+  static void note_missing_previous(const WatchBatch& batch) {
+    const auto missing = std::ranges::count_if(batch.events, [](const WatchEvent& each) {
+      return !each.previous && (each.event.deleted || each.event.item.version > 1);
+    });
+    if (missing == 0) return;
+    note("watch: " + std::to_string(missing) + " changes up to revision " +
+         std::to_string(batch.revision.value) +
+         " lack their previous values, which were compacted, or are above 1 MiB a revision; "
+         "`holdfast get --rev` reads what is kept");
   }
 
   /// Runs the program for each change of the batch from number `next` on. Returns whether it could

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/excerpt.h"
+#include "base/text.h"
 #include "kv/types.h"
 #include "schema/dump/json_objects.h"
 #include "schema/dump/progress_lines.h"
@@ -63,11 +64,24 @@ Status read_text(json& object, const std::string& name, std::string& to) {
   return {};
 }
 
+/// Only the canonical form. Much plain text would pass a lenient decoder.
+std::optional<std::string> from_base64(const std::string& text) {
+  const auto bytes = kj::decodeBase64(kj::arrayPtr(text.data(), text.size()));
+  if (text != kj::encodeBase64(bytes).cStr()) return std::nullopt;
+  return std::string(bytes.begin(), bytes.end());
+}
+
+/// As a key and value of etcd are, if the fields that tell so were left out.
+bool seems_encoded(const DumpedKey& item) {
+  const std::optional<std::string> key = from_base64(item.key);
+  return key && base::printable(*key) == *key && from_base64(item.value);
+}
+
 Status read_base64(json& object, const std::string& name, std::string& to) {
   if (Status status = read_text(object, name, to); !status.is_ok()) return status;
-  const auto bytes = kj::decodeBase64(kj::arrayPtr(to.data(), to.size()));
-  if (bytes.hadErrors) return malformed("the field " + in_quotes(name) + " is no base64");
-  to.assign(bytes.begin(), bytes.end());
+  std::optional<std::string> bytes = from_base64(to);
+  if (!bytes) return malformed("the field " + in_quotes(name) + " is no base64");
+  to = std::move(*bytes);
   return {};
 }
 
@@ -146,7 +160,7 @@ class DumpLoader {
       return status;
     const json list = object.value("kvs", json());
     if (!list.is_null() && !list.is_array()) return malformed("the field \"kvs\" is no array");
-    if (is_set(object, "more") || (list.is_null() && is_set(object, "count")))
+    if (is_set(object, "more") || (listed_ == 0 && is_set(object, "count")))
       return malformed("this listing lacks keys: make it without --limit and --count-only");
     summary_.revision = std::max(summary_.revision, revision_in(object.value("header", json())));
     summary_.may_be_keys_only |= listed_ > 0 && listed_values_ == 0;
@@ -182,7 +196,11 @@ class DumpLoader {
         check_fields(object, {"key", "key_base64", "value", "value_base64", "lease", "ttl_ms"});
     if (status.is_ok()) status = read_text_or_base64(object, "key", item.key);
     if (status.is_ok()) status = read_text_or_base64(object, "value", item.value);
+    if (kept_ == 0 || summary_.may_be_encoded)
+      summary_.may_be_encoded = export_line_ == 0 && object.contains("key") && seems_encoded(item);
     if (!status.is_ok() || !(object.contains("lease") || object.contains("ttl_ms"))) return status;
+    if (!object.contains("lease"))
+      return malformed("\"ttl_ms\" needs \"lease\", an id in hex digits");
     const json lease = object["lease"], ttl = object["ttl_ms"];
     if (!lease.is_string() || !base::from_hex(lease.get<std::string>(), &item.lease.value) ||
         !item.lease)

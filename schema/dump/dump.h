@@ -23,6 +23,7 @@ struct DumpSummary {
   std::uint64_t line_without_ttl = 0;               // the first with a lease but no TTL; 0: none
   std::uint64_t keys_with_flags = 0;                // of Consul, which Holdfast cannot keep
   bool may_be_keys_only = false;                    // a listing of etcd has no value at all
+  bool may_be_encoded = false;  // all keys and values were given as text, and look like base64
 };
 
 class Dump {

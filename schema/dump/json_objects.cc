@@ -75,6 +75,9 @@ class TextInput {
   }
   void fill() {
     std::string bytes = read(64 << 10);
+    if (is_first_ && bytes.starts_with("HOLDFAST\r\n"))
+      fail("it is a snapshot file: `holdfast export --snapshot FILE` prints its keys");
+    if (is_first_ && bytes.starts_with("\x1f\x8b")) fail("it is compressed: pipe it through zcat");
     if (std::exchange(is_first_, false) &&
         (bytes.starts_with("\xff\xfe") || bytes.starts_with("\xfe\xff")))
       high_byte_ = bytes[0] == '\xfe' ? 0 : 1;

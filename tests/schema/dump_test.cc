@@ -149,6 +149,8 @@ TEST(Dump, WhatIsWrongIsRefusedWithItsLine) {
       {R"([{"key":"b","value":"test"}])", "text or base64"},
       {R"({"header":{},"kvs":[{"key":"Yg=="}],"more":true,"count":2})", "--limit"},
       {R"({"header":{},"count":2})", "--count-only"},
+      {R"({"header":{},"kvs":[],"count":2})", "--count-only"},
+      {R"([{"key":"b","flags":0,"value":"hello world"}])", "no base64"},
       {R"({"holdfast_export":2})", "newer format"},
       {R"({"exported_keys":2})", "had 2 keys, and the file has 1"},
       {R"({"key":")" + std::string(4097, 'k') + R"(","value":""})", "4 KiB"},
@@ -160,6 +162,13 @@ TEST(Dump, WhatIsWrongIsRefusedWithItsLine) {
     EXPECT_THAT(error, ::testing::StartsWith("line 3: ")) << why;
     EXPECT_THAT(error, HasSubstr(why));
   }
+}
+
+TEST(Dump, TextThatLooksEncodedIsNoted) {
+  const std::string encoded = R"({"key":"YXBwL3g=","value":"MQ=="})";
+  EXPECT_TRUE(load_text(encoded).summary.may_be_encoded);
+  EXPECT_FALSE(load_text(R"({"key":"name","value":"test"})" + encoded).summary.may_be_encoded);
+  EXPECT_FALSE(load_text(exported({{"YXBwL3g=", "MQ=="}})).summary.may_be_encoded);
 }
 
 TEST(Dump, TheSummaryIsOfThePrefixAlone) {
