@@ -20,6 +20,8 @@ constexpr std::size_t kLookBytes = 2;
 constexpr std::size_t kMaxMarks = 4096;
 /// Reads of the history run on the apply thread, and each may hold a large revision.
 constexpr std::size_t kMaxCatchUps = 2;
+/// So much is read again for previous values that a recent part lacks. A quiet watch needs few.
+constexpr std::size_t kRereadBytes = 32 << 10;
 /// The etcd port encodes each batch as it gets it. One large value for hundreds of streams takes
 /// seconds, above all as JSON. So it gets this much time in a tick, and other calls go in between.
 constexpr std::uint64_t kSendUs = 20'000;
@@ -107,17 +109,19 @@ void WatchHub::wake(Stream& stream, std::uint64_t id, Revision through) {
 }
 
 /// Collects what one watch is told next, from its group in the ring or in a part of the history. It
-/// takes whole revisions, at least one, until `room_bytes` are used up. It stops before a revision
-/// that is too large for one message.
+/// takes whole revisions until `room_bytes` are used up. It stops before one that is too large for
+/// a message. Without `has_previous`, `ring` was read for others, and it also stops where that has
+/// left out a previous value.
 WatchHub::Batch WatchHub::collect(Stream& stream, std::uint64_t id, Watch& watch,
-                                  const WatchRing& ring, WatchRing::Group& group,
+                                  const WatchRing& ring, WatchRing::Group& group, bool has_previous,
                                   std::size_t& room_bytes) {
   Batch batch{.watch = id, .previous = watch.told};
   if (watch.previous) batch.with_previous_above = watch.compacted;
   Revision through = ring.through();
   std::size_t bytes = 0;
   std::size_t revision_bytes = 0;
-  Revision too_large;
+  Revision stop;
+  bool is_too_large = false;
   const auto take = [&](const kv::Change& change) {
     if (!watch.wants(change)) return true;
     const Revision revision = change.event.item.modify_revision;
@@ -131,24 +135,28 @@ WatchHub::Batch WatchHub::collect(Stream& stream, std::uint64_t id, Watch& watch
         watch.previous ? change.size_bytes() : kv::size_bytes(change.event.item);
     revision_bytes = (begins ? 0 : revision_bytes) + size;
     bytes += size;
-    if (revision_bytes > kRevisionBytes && !stream.takes_any_size()) {
-      too_large = revision;
+    is_too_large = revision_bytes > kRevisionBytes && !stream.takes_any_size();
+    const bool replaces = change.event.deleted || change.event.item.version != 1;
+    if (is_too_large || (watch.previous && !has_previous && replaces && !change.previous)) {
+      stop = revision;
       return false;
     }
     batch.changes.push_back(&change);
     return true;
   };
   const std::size_t looks = ring.visit(group, watch.through, take);
-  if (too_large) {
-    while (!batch.changes.empty() && batch.changes.back()->event.item.modify_revision == too_large)
+  if (stop) {
+    while (!batch.changes.empty() && batch.changes.back()->event.item.modify_revision == stop)
       batch.changes.pop_back();
-    through = Revision(too_large.value - 1);
-    if (watch.fragments && !stream.polls()) {
+    through = Revision(stop.value - 1);
+    if (!is_too_large) {
+      stream.lacks_previous = true;
+    } else if (watch.fragments && !stream.polls()) {
       stream.fragmented.try_emplace(id);
     } else {
-      batch.end = Status(Code::kTooLarge, "revision " + std::to_string(too_large.value) +
+      batch.end = Status(Code::kTooLarge, "revision " + std::to_string(stop.value) +
                                               " changes more than one message can hold");
-      batch.resume = too_large.next();
+      batch.resume = stop.next();
     }
   }
   watch.through = batch.revision = through;
@@ -186,7 +194,7 @@ void WatchHub::feed(const StreamPtr& stream) {
     Watch& watch = stream->watches.at(id);
     if (watch.through < ring_.after()) continue;
     if (ring_.has_news(*watch.group, watch.through)) {
-      Batch batch = collect(*stream, id, watch, ring_, *watch.group, room_bytes);
+      Batch batch = collect(*stream, id, watch, ring_, *watch.group, true, room_bytes);
       if (!batch.changes.empty() || !batch.end.is_ok()) batches.push_back(std::move(batch));
       if (watch.through < ring_.through()) continue;
     }
@@ -217,15 +225,22 @@ void WatchHub::feed_deferred() {
 /// the ring has.
 void WatchHub::catch_up(const StreamPtr& stream, Revision after) {
   stream->catching = true;
-  const bool has_turn = catch_ups_ < kMaxCatchUps;
-  ChangesPull asked{.after = after, .bytes = kBatchBytes};
+  const std::shared_ptr<WatchRing> recent = recent_.find(after, base::boot_ms());
+  const bool reads = recent == nullptr || stream->lacks_previous;
+  const bool has_turn = reads && catch_ups_ < kMaxCatchUps;
+  ChangesPull asked{.after = after, .bytes = recent == nullptr ? kBatchBytes : kRereadBytes};
   for (const std::uint64_t id : stream->awake) {
     Watch& watch = stream->watches.at(id);
     watch.pulls_previous = has_turn && watch.previous && watch.through < ring_.after();
     if (watch.pulls_previous) asked.ranges.push_back(watch.range);
   }
+  // By way of the apply thread, so that the door serves its sockets between two parts.
+  if (!reads)
+    return ask({},
+               [this, stream, recent](const PulledChanges&) { feed_from(*recent, stream, {}); });
   if (!has_turn) return behind_.push_back(stream);
   ++catch_ups_;
+  stream->lacks_previous = false;
   asked.previous = !asked.ranges.empty();
   ask(std::move(asked),
       [this, stream, after](PulledChanges pulled) { caught_up(stream, after, std::move(pulled)); });
@@ -235,11 +250,12 @@ void WatchHub::catch_up(const StreamPtr& stream, Revision after) {
 void WatchHub::caught_up(const StreamPtr& stream, Revision after, PulledChanges pulled) {
   --catch_ups_;
   const Status status = pulled.changes.status();
-  WatchRing part(SIZE_MAX);
-  part.restart(after);
-  if (status.is_ok()) part.add(std::move(pulled.changes).value());
-  for (const StreamPtr& each : std::exchange(behind_, {})) feed_from(part, each, Status::ok());
-  feed_from(part, stream, status);
+  const auto part = std::make_shared<WatchRing>(SIZE_MAX);
+  part->restart(after);
+  if (status.is_ok()) part->add(std::move(pulled.changes).value());
+  recent_.keep(part, base::boot_ms());
+  for (const StreamPtr& each : std::exchange(behind_, {})) feed_from(*part, each, Status::ok());
+  feed_from(*part, stream, status);
 }
 
 /// Sends the watches what they need from a part of the history. If it was compacted, those that
@@ -259,9 +275,9 @@ void WatchHub::feed_from(WatchRing& part, const StreamPtr& stream, const Status&
       batch.end = status;
       batch.resume = compacted_.next();
       batches.push_back(std::move(batch));
-    } else if ((watch.pulls_previous || !watch.previous) && watch.through >= after &&
-               watch.through < part.through() && room_bytes > 0) {
-      Batch batch = collect(*stream, id, watch, part, *part.group(watch.range), room_bytes);
+    } else if (watch.through >= after && watch.through < part.through() && room_bytes > 0) {
+      Batch batch = collect(*stream, id, watch, part, *part.group(watch.range),
+                            watch.pulls_previous, room_bytes);
       if (!batch.changes.empty() || !batch.end.is_ok()) batches.push_back(std::move(batch));
     }
   }
@@ -274,6 +290,7 @@ void WatchHub::feed_from(WatchRing& part, const StreamPtr& stream, const Status&
 /// Reads the next fragment of a large revision. It takes turns with the other reads of the history.
 void WatchHub::pull_fragment(const StreamPtr& stream) {
   stream->catching = true;
+  for (const std::uint64_t id : stream->awake) stream->watches.at(id).pulls_previous = false;
   if (catch_ups_ >= kMaxCatchUps) return behind_.push_back(stream);
   ++catch_ups_;
   const auto& [id, reached] = *stream->fragmented.begin();

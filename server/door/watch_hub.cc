@@ -357,6 +357,7 @@ void WatchHub::drop(std::uint64_t number) {
 
 void WatchHub::tick(std::uint64_t now_ms) {
   sent_us_ = 0;
+  recent_.expire(now_ms);
   if (streams_.empty() && deferred_.empty()) return shares_.clear();
   pull_tail(now_ms);
   const Status admitted = admit();

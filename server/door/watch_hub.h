@@ -20,6 +20,7 @@
 #include "etcd/watch_feed.h"
 #include "schema/client.capnp.h"
 #include "server/door/open_call.h"
+#include "server/door/recent_history.h"
 #include "server/door/watch_ring.h"
 #include "server/status/shared.h"
 #include "server/threads/apply_thread.h"
@@ -36,7 +37,8 @@ namespace server {
 /// - A watch tells nothing that was written after its user has lost the right to read the range.
 /// - At most one batch of a stream is under way, of about kBatchBytes. Only the message that ends a
 ///   stream does not wait.
-/// - Few reads of the history are under way. The streams that wait get each part, too.
+/// - Few reads of the history are under way. The streams that wait get each part, too, and so do
+/// watches that resume soon after.
 /// - The search for one batch is bounded, too. If it has found nothing by then, the batch is empty.
 /// - Where rights are checked, one user cannot take all streams, or all watches.
 /// - A member ends its watches, and says where each can be resumed, while clients must not read its
@@ -139,7 +141,7 @@ class WatchHub : private kj::TaskSet::ErrorHandler {
   void pull_fragment(const StreamPtr& stream);
   void fragment_pulled(const StreamPtr& stream, std::uint64_t id, PulledChanges pulled);
   static Batch collect(Stream& stream, std::uint64_t id, Watch& watch, const WatchRing& ring,
-                       WatchRing::Group& group, std::size_t& room_bytes);
+                       WatchRing::Group& group, bool has_previous, std::size_t& room_bytes);
   kv::Revision through(const Stream& stream, std::uint64_t id) const;
   void wake(Stream& stream, std::uint64_t id, kv::Revision through);
   void restart_ring(kv::Revision at);
@@ -159,6 +161,7 @@ class WatchHub : private kj::TaskSet::ErrorHandler {
   const Doubts doubts_;
   const std::function<void()> wants_tick_;
   WatchRing ring_;
+  RecentHistory recent_;
   bool ring_runs_ = false;         // ring_ is being fed, since somebody watches
   bool ring_previous_ = false;     // ring_ holds previous values, too
   std::uint64_t ring_begins_ = 0;  // how often start() has restarted ring_

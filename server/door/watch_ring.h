@@ -44,6 +44,7 @@ class WatchRing {
 
   kv::Revision after() const { return after_; }
   kv::Revision through() const { return through_; }
+  std::size_t bytes() const { return bytes_; }
   /// Drops all changes. The next ones must be those after revision `at`.
   void restart(kv::Revision at);
   /// Adds the changes that follow, and returns the groups that have some of them. Requires:

@@ -95,6 +95,7 @@ class WatchHub::Stream {
   bool catching = false;                        // a part of the history is being read for it
   bool deferred = false;                        // it is in WatchHub::deferred_
   bool feed_planned = false;                    // for a later turn of the loop
+  bool lacks_previous = false;  // a watch needs previous values that a part of the history lacked
   bool owes_history = false;    // the next turn is that of the watches that need older changes
   std::uint64_t told_ms = 0;    // when it was last sent anything
   std::uint64_t marked_ms = 0;  // when it was last sent a mark

@@ -2,6 +2,7 @@
 // apply thread, and answers each question of the hub when it wants to.
 #include "server/door/watch_hub.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <deque>
@@ -154,7 +155,11 @@ class WatchHubTest : public ::testing::Test {
         continue;
       }
       changes.changes.push_back({event, std::nullopt});
-      if (asked->previous) changes.changes.back().previous = kv::KeyValue{.value = "old"};
+      const auto covers = [&](const kv::KeyRange& each) {
+        return kv::contains(each, event.item.key);
+      };
+      if (asked->previous && (asked->ranges.empty() || std::ranges::any_of(asked->ranges, covers)))
+        changes.changes.back().previous = kv::KeyValue{.value = "old"};
     }
     if (status.is_ok()) {
       hub_->pulled({asked->id, std::move(changes), position_});
@@ -246,6 +251,30 @@ TEST_F(WatchHubTest, ACompactionEndsOnlyTheWatchThatNeedsWhatIsGone) {
   answer_newest();
   ASSERT_EQ(told_.size(), 2u);
   EXPECT_EQ(told_.back(), (Told{1, Revision(101)}));
+}
+
+TEST_F(WatchHubTest, WatchesThatResumeOneAfterTheOtherShareOneRead) {
+  history_.push_back({.item = {.key = "a", .modify_revision = Revision(70), .version = 2}});
+  watch(1, "a", Revision(50), true);
+  answer_history(kNow);
+  ASSERT_EQ(open(), Code::kOk);
+  watch(2, "a", Revision(60));
+  watch(3, "quiet", Revision(50), true);
+  put("quiet");
+  answer_newest();
+  EXPECT_THAT(told_,
+              ::testing::UnorderedElementsAre(Told{1, Revision(70), true}, Told{2, Revision(70)},
+                                              Told{3, Revision(101), true}));
+  for (const ChangesPull& pull : asked_) EXPECT_GE(*pull.after, kNow);
+}
+
+TEST_F(WatchHubTest, APreviousValueThatASharedReadLacksIsReadByItself) {
+  history_.push_back({.item = {.key = "a", .modify_revision = Revision(70), .version = 2}});
+  watch(1, "a", Revision(50));
+  answer_history(kNow);
+  watch(2, "a", Revision(50), true);
+  answer([](const ChangesPull& each) { return each.after == Revision(69); }, Revision(70), {});
+  EXPECT_EQ(told_, (std::vector<Told>{{1, Revision(70)}, {2, Revision(70), true}}));
 }
 
 TEST_F(WatchHubTest, ALargeRevisionComesInFragmentsAndTheWatchGoesOn) {
