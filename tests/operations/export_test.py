@@ -74,8 +74,8 @@ class Export(Operated):
         self.assertIn("--overwrite", self.hf("import file export", 1))
         self.assertIn("cannot be opened", self.hf("import file missing", 1))
         self.assertIn("cannot be read", self.hf("import file .", 1))
-        self.assertIn("--keys-only", self.hf("get app/ --prefix --keys-only -w json | holdfast import file - --overwrite",
-                                             1))
+        self.hf("get app/ --prefix --keys-only -w json >keys")
+        self.assertIn("--keys-only", self.hf("import file keys --overwrite", 1))
         self.assertIn("export --snapshot", self.hf("snapshot save saved; holdfast import file saved", 1))
         self.assertEqual(self.stored(), {b"app/small/999": b"other"})
         self.hf("import file export --overwrite")
