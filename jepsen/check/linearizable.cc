@@ -132,9 +132,9 @@ bool begins_with_initial(const History& history, const Part& part, std::int64_t 
 Finding check_linearizable(const History& history, const CheckOptions& options) {
   Finding all;
   all.checker = "linearizable";
-  std::size_t by_order = 0, by_search = 0, states = 0, left = 0;
+  std::size_t by_order = 0, by_search = 0, states = 0;
   // A search over thousands of operations may never end. If replies carry revisions,
-  // check_revisions() judges such a part instead.
+  // check_revisions() judges such a part instead, and a smaller one whose search gives up.
   constexpr std::size_t kSearchedOperations = 1000;
   const bool fed =
       std::ranges::any_of(history.notes, [](const Event& note) { return note.f == "feed"; });
@@ -151,7 +151,6 @@ Finding check_linearizable(const History& history, const CheckOptions& options) 
     }
     if (part.size() > kSearchedOperations && revisions_cover(history, part, fed)) {
       all.checked -= part.size();
-      left += part.size();
       continue;
     }
     const Beginning beginning(history, options);
@@ -163,10 +162,15 @@ Finding check_linearizable(const History& history, const CheckOptions& options) 
       finding.checked = part.size();
       return name_anomaly(history, options.initial, std::move(finding));
     }
-    if (result.answer == Answer::kUndecided)
+    if (result.answer != Answer::kUndecided) continue;
+    if (revisions_cover(history, part, fed)) {
+      all.checked -= part.size();
+      --by_search;
+    } else {
       undecided = "after " + std::to_string(result.states) +
                   " states nothing is decided about the key " +
                   history.key_name(history.micros_of(history.operations[part[0]])[0].key);
+    }
   }
   if (!undecided.empty()) {
     all.verdict = Verdict::kUnknown;

@@ -187,6 +187,22 @@ TEST(Linearizable, ABoundThatIsMetIsNoPass) {
   EXPECT_EQ(check_linearizable(history, bounds).verdict, Verdict::kValid);
 }
 
+TEST(Linearizable, WhatASearchGivesUpIsLeftToTheRevisions) {
+  CheckOptions bounds;
+  bounds.states_max = 3;
+  for (const bool has_revisions : {false, true}) {
+    std::string edn;
+    for (int revision = 2; revision < 20; ++revision) {
+      edn +=
+          "{:process 0, :type :invoke, :f :write, :value 1} {:process 0, :type :ok, :f :write, "
+          ":value 1";
+      edn += has_revisions ? ", :revision " + std::to_string(revision) + "}" : "}";
+    }
+    EXPECT_EQ(check_linearizable(history_of(edn), bounds).verdict,
+              has_revisions ? Verdict::kEmpty : Verdict::kUnknown);
+  }
+}
+
 TEST(Linearizable, NothingIsNoPass) {
   History history = history_of("{:process :nemesis, :type :info, :f :start}");
   EXPECT_EQ(check(history).verdict, Verdict::kEmpty);
