@@ -136,6 +136,7 @@ test("a line across links cuts them", async (t) => {
   await says(page, /Writes go on/);
   await picture(page, "links-cut");
   assert.deepEqual(await done(page), ["partition n3,n4/n1,n2,n5"]);
+  await page.locator(".member.trouble").nth(1).waitFor(); // once the cluster has found out
   assert.equal(await page.locator(".member.trouble").count(), 2);
   await page.getByRole("button", { name: "Heal everything" }).click();
   await says(page, "All is well again.");
