@@ -28,7 +28,8 @@ namespace kv {
 class Overlay final : public RowReader {
  public:
   /// `engine` must outlive this. If anybody else changes its rows, call clear().
-  explicit Overlay(Engine& engine) : engine_(engine) {}
+  explicit Overlay(Engine& engine, std::size_t cache_bytes = MetadataCache::kMostBytes)
+      : engine_(engine), cache_(cache_bytes) {}
   Overlay(const Overlay&) = delete;
   Overlay& operator=(const Overlay&) = delete;
 

@@ -40,11 +40,12 @@ enum Effect : std::uint64_t {
 
 class Machine final : public StateMachine {
  public:
-  Machine(std::unique_ptr<Engine> engine, const Limits& limits, std::size_t pending_bytes)
+  Machine(std::unique_ptr<Engine> engine, const Limits& limits, std::size_t pending_bytes,
+          std::size_t cache_bytes)
       : limits_(limits),
         pending_bytes_(pending_bytes),
         engine_(std::move(engine)),
-        overlay_(*engine_),
+        overlay_(*engine_, cache_bytes),
         sessions_(limits) {}
 
   Status load();
@@ -606,8 +607,9 @@ Status write_position(Engine& engine, const Position& position) {
 }
 
 Result<std::unique_ptr<StateMachine>> StateMachine::open(std::unique_ptr<Engine> engine,
-                                                         Limits limits, std::size_t pending_bytes) {
-  auto machine = std::make_unique<Machine>(std::move(engine), limits, pending_bytes);
+                                                         Limits limits, std::size_t pending_bytes,
+                                                         std::size_t cache_bytes) {
+  auto machine = std::make_unique<Machine>(std::move(engine), limits, pending_bytes, cache_bytes);
   const Status status = machine->load();
   if (!status.is_ok()) return status;
   return std::unique_ptr<StateMachine>(std::move(machine));

@@ -14,6 +14,7 @@
 #include "base/ids.h"
 #include "kv/changes.h"
 #include "kv/engine.h"
+#include "kv/metadata_cache.h"
 #include "kv/position.h"
 #include "kv/reading.h"
 #include "kv/rights.h"
@@ -75,10 +76,12 @@ base::Status write_position(Engine& engine, const Position& position);
 ///   ends and had keys. It never changes otherwise.
 class StateMachine {
  public:
-  /// Reads the position and the sessions. Errors: kIo, kCorrupt, kNewerFormat.
-  static base::Result<std::unique_ptr<StateMachine>> open(std::unique_ptr<Engine> engine,
-                                                          Limits limits = {},
-                                                          std::size_t pending_bytes = 256 << 10);
+  static constexpr std::size_t kPendingBytes = 256 << 10;
+  /// Reads the position and the sessions. `cache_bytes`: of the MetadataCache. Errors: kIo,
+  /// kCorrupt, kNewerFormat.
+  static base::Result<std::unique_ptr<StateMachine>> open(
+      std::unique_ptr<Engine> engine, Limits limits = {}, std::size_t pending_bytes = kPendingBytes,
+      std::size_t cache_bytes = MetadataCache::kMostBytes);
   virtual ~StateMachine() = default;
 
   /// `gate` is called before the state rises to a cluster version, by an entry or by a snapshot. It

@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "server/door/door_thread.h"
 #include "server/process/certificates.h"
+#include "server/process/machine_limits.h"
 #include "server/status/journal_file.h"
 #include "server/status/shared.h"
 #include "server/threads/apply_thread.h"
@@ -376,9 +377,11 @@ Result<std::unique_ptr<Node>> Node::open(const Config& config, LogSink& lines, F
   if (!directory) return directory.status();
   const storage::LogContents& log = directory.value()->log().contents();
   const bool replaceable = holds_everything(log.first(), log.quarantine.has_value());
+  storage::MemoryBudget memory = memory_budget(config.memory_bytes, memory_limit());
+  if (config.quota_bytes != 0) memory.quota_bytes = config.quota_bytes;
   auto state = storage::open_state(directory.value()->member_directory(),
                                    replaceable ? base::MemberId() : config.self,
-                                   config.allow_faults ? &faults.storage().state : nullptr);
+                                   config.allow_faults ? &faults.storage().state : nullptr, memory);
   if (!state) return state.status();
   if (!state->set_aside_reason.empty()) {
     lines.write(LogLevel::kError, "the state cannot be used: it was set aside, and comes anew",
@@ -406,6 +409,7 @@ Result<std::unique_ptr<Node>> Node::open(const Config& config, LogSink& lines, F
                {"applied", recovered->applied.value},
                {"cluster_version", std::uint64_t{directory.value()->log().cluster_version()}},
                {"generation", machine->position().generation},
+               {"memory_bytes", memory.bytes},
                {"entries", std::uint64_t{recovered->metas.size()}},
                {"quarantined", recovered->quarantined},
                {"reason", recovered->quarantine_reason}});

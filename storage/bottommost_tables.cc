@@ -69,8 +69,8 @@ void keep_bottommost_tables(
   constexpr std::uint32_t kTenYears = 10 * 365 * 86'400;
   for (auto& each : families) each.options.bottommost_file_compaction_delay = kTenYears;
 #else
-  // Nothing is ingested. These versions have no other switch. In RocksDB 10, this one would also
-  // keep all tombstones.
+  // Nothing is ingested behind. These versions have no other switch. In RocksDB 10, this one would
+  // also keep all tombstones.
   database.allow_ingest_behind = true;
 #endif
 }

@@ -64,14 +64,17 @@ Status blame_state_or_disk(const std::string& member_directory, VolumeFaults* fa
 
 /// `reads_all`: every block of the state must be readable, also those that opening does not need.
 Result<std::unique_ptr<kv::StateMachine>> open_machine(const std::string& member_directory,
-                                                       VolumeFaults* faults, bool reads_all) {
+                                                       VolumeFaults* faults, bool reads_all,
+                                                       const MemoryBudget& memory = {}) {
   const std::string path = member_directory + "/state";
-  auto engine = RocksEngine::open(path, faults);
+  auto engine = RocksEngine::open(path, faults, memory);
   if (!engine) return engine.status();
   if (reads_all) {
     if (Status status = engine.value()->read_all_blocks(); !status.is_ok()) return status;
   }
-  auto machine = kv::StateMachine::open(std::move(engine).value());
+  auto machine =
+      kv::StateMachine::open(std::move(engine).value(), {}, kv::StateMachine::kPendingBytes,
+                             memory.metadata_cache_bytes());
   if (!machine) return Status(machine.status().code(), path + ": " + machine.status().detail());
   if (const auto why = why_impossible(machine.value()->position())) {
     return Status(Code::kCorrupt, path + " is damaged, because it claims the impossible: " + *why);
@@ -82,8 +85,9 @@ Result<std::unique_ptr<kv::StateMachine>> open_machine(const std::string& member
 /// Opens a state that cannot be read whole, if `member` is the only voter. Null if it is not, or if
 /// the state cannot even be opened.
 std::unique_ptr<kv::StateMachine> open_only_copy(const std::string& member_directory,
-                                                 base::MemberId member, VolumeFaults* faults) {
-  auto machine = open_machine(member_directory, faults, false);
+                                                 base::MemberId member, VolumeFaults* faults,
+                                                 const MemoryBudget& memory) {
+  auto machine = open_machine(member_directory, faults, false, memory);
   if (!machine) return nullptr;
   const auto configuration = raft::decode_configuration(machine.value()->position().configuration);
   if (!configuration || !holds_only_copy(*configuration, member)) return nullptr;
@@ -162,7 +166,7 @@ Result<std::unique_ptr<kv::StateMachine>> open_state_as_it_is(const std::string&
 }
 
 Result<OpenedState> open_state(const std::string& member_directory, base::MemberId member,
-                               VolumeFaults* faults) {
+                               VolumeFaults* faults, const MemoryBudget& memory) {
   if (Status status = discard_marked_state(member_directory); !status.is_ok()) return status;
   const std::string suspect = member_directory + kSuspectMark;
   std::error_code ignored;
@@ -170,11 +174,11 @@ Result<OpenedState> open_state(const std::string& member_directory, base::Member
   // The mark goes first. Otherwise a supervisor that ends a slow start would never let the member
   // come back, since each start would read the whole state again.
   if (reads_all) (void)::remove(suspect.c_str());
-  auto machine = open_machine(member_directory, faults, reads_all);
+  auto machine = open_machine(member_directory, faults, reads_all, memory);
   // An I/O error may pass, so the state gets a second chance if the disk works.
   if (machine.status().code() == Code::kIo && try_disk(member_directory, faults).is_ok()) {
     const std::string first = machine.status().detail();
-    machine = open_machine(member_directory, faults, reads_all);
+    machine = open_machine(member_directory, faults, reads_all, memory);
     // A bad sector fails again at the same place. If other places fail, the disk is to blame, and
     // setting the state aside would cost a good copy.
     if (machine.status().code() == Code::kIo && machine.status().detail() != first) {
@@ -189,7 +193,7 @@ Result<OpenedState> open_state(const std::string& member_directory, base::Member
   const Status failure = machine.status();
   if (!may_be_the_states_fault(failure)) return failure;
   if (reads_all) {
-    if (auto only = open_only_copy(member_directory, member, faults)) {
+    if (auto only = open_only_copy(member_directory, member, faults, memory)) {
       return OpenedState{std::move(only), "", failure.detail()};
     }
   }
@@ -197,7 +201,7 @@ Result<OpenedState> open_state(const std::string& member_directory, base::Member
   // The state was marked only if the verdict is kCorrupt.
   if (verdict.code() != Code::kCorrupt) return verdict;
   if (Status status = discard_marked_state(member_directory); !status.is_ok()) return status;
-  machine = open_machine(member_directory, faults, false);
+  machine = open_machine(member_directory, faults, false, memory);
   if (!machine) return machine.status();
   return OpenedState{std::move(machine).value(), failure.detail(), ""};
 }

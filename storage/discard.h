@@ -18,6 +18,7 @@
 #include "base/status.h"
 #include "kv/state_machine.h"
 #include "storage/faults.h"
+#include "storage/memory_budget.h"
 #include "storage/state_verdict.h"
 
 namespace storage {
@@ -98,7 +99,7 @@ struct OpenedState {
 /// belongs to; zero: the log can bring the state back, even if there is no other voter. Errors:
 /// kIo: the disk fails, and the state stays; kDiskFull; kNewerFormat.
 base::Result<OpenedState> open_state(const std::string& member_directory, base::MemberId member,
-                                     VolumeFaults* faults);
+                                     VolumeFaults* faults, const MemoryBudget& memory = {});
 
 /// Opens DIR/member/state and sets nothing aside: a state that cannot be used is an error.
 base::Result<std::unique_ptr<kv::StateMachine>> open_state_as_it_is(

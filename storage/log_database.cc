@@ -127,7 +127,11 @@ rocksdb::Status LogDatabase::verify() const {
 
 rocksdb::Status LogDatabase::write(const std::vector<RowChange>& changes,
                                    std::optional<Claim> claim) {
-  rocksdb::WriteBatch batch;
+  constexpr std::size_t kHeadBytes = 64;  // of the batch with its claim, and at most of each change
+  std::size_t bytes = kHeadBytes;
+  for (const RowChange& change : changes)
+    bytes += kHeadBytes + (change.value ? change.value->size() : 0);
+  rocksdb::WriteBatch batch(bytes);
   // This only adds to a batch in memory, which cannot fail. The write can.
   const auto added = [](const rocksdb::Status& status) { CHECK(status.ok(), status.ToString()); };
   if (claim) added(batch.PutLogData(encode_claim(*claim)));

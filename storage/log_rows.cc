@@ -122,7 +122,8 @@ std::optional<std::vector<raft::EarlierOpening>> decode_openings(std::string_vie
 }
 
 std::string encode_row(const raft::Entry& entry, base::Ordinal ordinal) {
-  LittleEndianWriter body;
+  constexpr std::size_t kFieldBytes = 64;  // at most
+  LittleEndianWriter body(kFieldBytes + entry.payload.size());
   body.u8(kRowVersion).u8(static_cast<std::uint8_t>(entry.kind)).ordinal(ordinal);
   body.u64(entry.term.value).u64(entry.time.value).u64(entry.hash.value).raw(entry.payload);
   return with_checksum(entry_key(entry.index), body);

@@ -1,25 +1,18 @@
 #include "storage/rocks_engine.h"
 
-#include <rocksdb/cache.h>
-#include <rocksdb/convenience.h>
 #include <rocksdb/experimental.h>
-#include <rocksdb/filter_policy.h>
 #include <rocksdb/perf_level.h>
-#include <rocksdb/slice_transform.h>
-#include <rocksdb/table.h>
 #include <rocksdb/write_batch.h>
-#include <rocksdb/write_buffer_manager.h>
 
 #include <algorithm>
 #include <utility>
 
 #include "base/check.h"
-#include "base/open_files.h"
-#include "storage/compaction_threads.h"
 #include "storage/fault_file_system.h"
 #include "storage/files.h"
-#include "storage/rocks_files.h"
 #include "storage/rocks_status.h"
+#include "storage/sorted_tables.h"
+#include "storage/state_options.h"
 #include "storage/volume.h"
 #include "storage/volume_owner.h"
 
@@ -28,12 +21,6 @@ namespace {
 
 using base::Status;
 
-/// The cache of blocks can be small, because puts ask kv::MetadataCache first, and the kernel
-/// keeps the files in memory, too.
-constexpr std::size_t kCacheBytes = 8 << 20;
-// RocksDB divides a cache into shards. By default a small cache gets so many of them that a large
-// block fits into none.
-constexpr int kCacheShardBits = 1;
 /// Half a block. A long read needs the block of such a row only once, so it passes the cache by.
 constexpr std::size_t kLargeRowBytes = 2048;
 
@@ -60,83 +47,22 @@ constexpr int kUrgentCalls = 60;
 /// which RocksDB then merges with many others.
 constexpr int kQuietCalls = 10;
 
-/// The names of the column families, in the order of kv::Space. RocksDB demands one called
-/// "default".
-constexpr std::array<const char*, kv::kSpaces> kFamilyNames = {"default",  "history", "sessions",
-                                                               "versions", "leases",  "meta"};
-
-rocksdb::DBOptions database_options(std::uint64_t memtable_bytes) {
-  rocksdb::DBOptions options;
-  options.create_if_missing = true;
-  options.create_missing_column_families = true;
-  // All column families are flushed together, so that a crash leaves the state of one moment.
-  options.atomic_flush = true;
-  options.allow_concurrent_memtable_write = false;  // one thread writes to each database
-  // Memtables have a limit of their own. If they were counted as part of the block cache, they
-  // alone would fill it.
-  options.write_buffer_manager = std::make_shared<rocksdb::WriteBufferManager>(4 * memtable_bytes);
-  options.max_open_files = static_cast<int>(base::open_files().each_database);
-  // After an error RocksDB must not try again by itself, as in log_database.cc.
-  options.max_bgerror_resume_count = 0;
-  options.stats_dump_period_sec = 0;
-  options.max_manifest_file_size = kMaxManifestBytes;
-  options.info_log_level = rocksdb::WARN_LEVEL;
-  // Files are synced in small steps. A flush that syncs hundreds of MiB at its end would delay the
-  // syncs of the log.
-  options.bytes_per_sync = 1 << 20;
-  set_up_compaction_threads(options);
-  return options;
+std::unique_ptr<rocksdb::Env> make_env(const std::string& path, VolumeFaults* faults) {
+  auto system = rocksdb::Env::Default()->GetFileSystem();
+  // A snapshot that does not fit is given up, which frees its room.
+  if (!path.ends_with(RocksEngine::kIncoming)) system = make_waiting_file_system(system);
+  return rocksdb::NewCompositeEnv(faults == nullptr ? system
+                                                    : make_fault_file_system(system, faults));
 }
 
-/// LZ4 takes less CPU time than RocksDB's default, Snappy. Not every build of RocksDB has it.
-void prefer_lz4(rocksdb::ColumnFamilyOptions& options) {
-  if (std::ranges::count(rocksdb::GetSupportedCompressions(), rocksdb::kLZ4Compression) > 0)
-    options.compression = rocksdb::kLZ4Compression;
-}
-
-/// After how many new files RocksDB merges them with the older ones. Where keys lie anywhere, each
-/// merge rewrites nearly all old rows, so it should be rare. But a read looks into each new file.
-int files_before_merge(kv::Space space) {
-  if (space == kv::Space::kVersions) return 12;  // only reads of the past need these rows
-  return space == kv::Space::kLatest ? 8 : 4;
-}
-
-rocksdb::ColumnFamilyOptions family_options(
-    kv::Space space, std::shared_ptr<rocksdb::Cache> cache, std::uint64_t memtable_bytes,
-    std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> collector) {
-  rocksdb::ColumnFamilyOptions options;
-  options.write_buffer_size = memtable_bytes;
-  options.max_write_buffer_number = 4;
-  options.target_file_size_base = 2 * memtable_bytes;
-  // A compaction needs room for its result while its input is still there. It may merge the whole
-  // first level at once. So that level is small enough for the reserve (Shares).
-  options.max_bytes_for_level_base = 4 * memtable_bytes;
-  options.level_compaction_dynamic_level_bytes = false;  // from RocksDB 8.4 on, true is the default
-  options.max_compaction_bytes = 8 * memtable_bytes;
-  options.table_properties_collector_factories = {std::move(collector)};
-  // A commit brings its rows in order. So the place of a new row is near that of the one before it,
-  // and RocksDB need not search for it from the top.
-  options.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewCappedPrefixTransform(0));
-  options.level0_file_num_compaction_trigger = files_before_merge(space);
-  prefer_lz4(options);
-  rocksdb::BlockBasedTableOptions table;
-  table.format_version = kTableFormatVersion;
-  table.block_cache = std::move(cache);
-  // A filter tells that a key is missing from a file or a memtable. Versions are only scanned,
-  // which no filter helps.
-  if (space != kv::Space::kVersions) {
-    table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
-    options.memtable_prefix_bloom_size_ratio = 0.05;
-    options.memtable_whole_key_filtering = true;
-  }
-  options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
-  return options;
+/// RocksDB counts each comparison of keys, and nobody reads those counts. The setting belongs to
+/// the calling thread, so it is not made where the database is opened.
+void count_nothing() {
+  rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);
 }
 
 Status write(RocksInstance& instance, rocksdb::WriteBatch& batch) {
-  // RocksDB counts each comparison of keys, and nobody reads those counts. The setting belongs to
-  // the calling thread, so it is made here and not where the database is opened.
-  rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);
+  count_nothing();
   rocksdb::WriteOptions options;
   options.disableWAL = true;  // the Raft log can repeat what a crash loses
   return to_status(instance.db->Write(options, &batch), "write to the state");
@@ -146,6 +72,7 @@ Status write(RocksInstance& instance, rocksdb::WriteBatch& batch) {
 /// look for such removals, and must not: while it does, it loses the error of a file that cannot be
 /// read, and the scan ends early as if there were no more rows.
 rocksdb::ReadOptions scan_options(const rocksdb::Snapshot* snapshot) {
+  count_nothing();
   rocksdb::ReadOptions options;
   options.snapshot = snapshot;
   options.ignore_range_deletions = true;
@@ -245,27 +172,20 @@ Status scan_rows(const ScannedSpace& scanned, std::string_view begin,
 }  // namespace
 
 base::Result<std::shared_ptr<RocksInstance>> RocksInstance::open(const std::string& path,
-                                                                 VolumeFaults* faults) {
-  const auto cache = rocksdb::NewLRUCache(kCacheBytes, kCacheShardBits);
-  const std::uint64_t memtable_bytes = shares_at(path).memtable_bytes;
+                                                                 VolumeFaults* faults,
+                                                                 const MemoryBudget& memory) {
+  const Volume volume = volume_at(path);
   auto instance = std::make_shared<RocksInstance>();
+  instance->memtable_bytes = storage::memtable_bytes(volume, memory);
   instance->marks_removals =
       rocksdb::NewCompactOnDeletionCollectorFactory(1 << 20, SIZE_MAX, kMostlyRemovals);
-  std::vector<rocksdb::ColumnFamilyDescriptor> descriptors;
-  for (std::size_t i = 0; i < kv::kSpaces; ++i) {
-    descriptors.emplace_back(
-        kFamilyNames[i],
-        family_options(static_cast<kv::Space>(i), cache, memtable_bytes, instance->marks_removals));
-  }
+  auto [options, descriptors] = state_options(volume, memory);
+  for (auto& each : descriptors)
+    each.options.table_properties_collector_factories = {instance->marks_removals};
   rocksdb::DB* opened = nullptr;
-  rocksdb::DBOptions options = database_options(memtable_bytes);
   keep_bottommost_tables(options, descriptors);
   options.info_log = make_info_log(path);
-  auto system = rocksdb::Env::Default()->GetFileSystem();
-  // A snapshot that does not fit is given up, which frees its room.
-  if (!path.ends_with(RocksEngine::kIncoming)) system = make_waiting_file_system(system);
-  instance->env =
-      rocksdb::NewCompositeEnv(faults == nullptr ? system : make_fault_file_system(system, faults));
+  instance->env = make_env(path, faults);
   options.env = instance->env.get();
   const rocksdb::Status status =
       rocksdb::DB::Open(options, path, descriptors, &instance->families, &opened);
@@ -289,10 +209,11 @@ void RocksInstance::close() {
 }
 
 base::Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& path,
-                                                             VolumeFaults* faults) {
-  std::unique_ptr<RocksEngine> engine(new RocksEngine(path, faults));
+                                                             VolumeFaults* faults,
+                                                             const MemoryBudget& memory) {
+  std::unique_ptr<RocksEngine> engine(new RocksEngine(path, faults, memory));
   if (Status status = remove_directory(engine->incoming_path()); !status.is_ok()) return status;
-  auto instance = RocksInstance::open(path, faults);
+  auto instance = RocksInstance::open(path, faults, memory);
   if (!instance) return instance.status();
   engine->instance_ = std::move(instance).value();
   return engine;
@@ -337,9 +258,18 @@ bool RocksEngine::is_flush_due(std::uint64_t changes, std::uint64_t removals,
   return worthwhile || removed_keys >= kMostRemovedKeys;
 }
 
+void RocksEngine::follow_free_room() {
+  const Volume volume = volume_at(path_);
+  const std::uint64_t bytes = memtable_bytes(volume, memory_, instance_->memtable_bytes);
+  if (bytes != instance_->memtable_bytes &&
+      resize_memtables(*instance_->db, instance_->families, volume, memory_, bytes))
+    instance_->memtable_bytes = bytes;
+}
+
 /// Removals in memory free nothing. So they are flushed first, and RocksDB merges their files with
 /// those below. It does all of this on threads of its own.
 std::uint64_t RocksEngine::reclaim(bool urgent) {
+  follow_free_room();
   rocksdb::DB& db = *instance_->db;
   std::uint64_t changes = 0, removals = 0;
   for (const kv::Space space : {kv::Space::kLatest, kv::Space::kHistory}) {  // those with values
@@ -485,41 +415,76 @@ class RocksSnapshot final : public kv::EngineSnapshot {
   bool scans_ = false;  // so the lock is held, and a `visit` that reads must not take it again
 };
 
-/// The store that is to replace the state. Its destructor deletes its files, unless hand_over() was
-/// called.
+/// The store that is to replace the state. Rows go into sorted tables until one is out of order, or
+/// is read. From then on it is an ordinary database. Its destructor deletes its files, unless
+/// hand_over() was called.
 class RocksIncoming final : public kv::IncomingEngine {
  public:
-  RocksIncoming(std::shared_ptr<RocksInstance> instance, std::string path)
-      : instance_(std::move(instance)), path_(std::move(path)) {}
+  RocksIncoming(std::string path, VolumeFaults* faults, const MemoryBudget& memory)
+      : path_(std::move(path)), faults_(faults), memory_(memory), env_(make_env(path_, faults)) {
+    StateOptions options = state_options(volume_at(path_), memory);
+    options.database.env = env_.get();
+    options.database.info_log = make_info_log(path_);
+    tables_.emplace(path_, std::move(options));
+  }
   ~RocksIncoming() override {
-    if (instance_ == nullptr) return;
+    tables_.reset();
     instance_.reset();
     // If this fails, the next snapshot or the next start deletes them.
-    (void)remove_directory(path_);
+    if (!handed_over_) (void)remove_directory(path_);
   }
 
   /// Closes the database and leaves its files where they are, for install().
-  void hand_over() { instance_.reset(); }
+  void hand_over() {
+    instance_.reset();
+    handed_over_ = true;
+  }
 
   Status add(const std::vector<kv::EngineRow>& rows) override {
+    auto row = rows.begin();
+    for (; row != rows.end() && tables_ && tables_->takes(*row); ++row) {
+      if (Status status = tables_->add(*row); !status.is_ok()) return status;
+    }
+    if (row == rows.end()) return Status::ok();
+    if (Status status = open(); !status.is_ok()) return status;
     rocksdb::WriteBatch writes;
-    for (const kv::EngineRow& row : rows) {
-      const rocksdb::Status added = writes.Put(instance_->family(row.space), row.key, row.value);
+    for (; row != rows.end(); ++row) {
+      const rocksdb::Status added = writes.Put(instance_->family(row->space), row->key, row->value);
       CHECK(added.ok(), added.ToString());
     }
     return write(*instance_, writes);
   }
   base::Result<std::optional<std::string>> get(kv::Space space, std::string_view key) override {
+    if (Status status = open(); !status.is_ok()) return status;
     return read(*instance_, space, key);
   }
   Status finish() override {
+    if (Status status = open(); !status.is_ok()) return status;
     return to_status(instance_->db->Flush(rocksdb::FlushOptions(), instance_->families),
                      "flush a snapshot");
   }
 
  private:
-  std::shared_ptr<RocksInstance> instance_;  // null after hand_over()
+  /// Returns the same at each call.
+  Status open() {
+    if (!tables_) return opened_;
+    opened_ = tables_->ingest();
+    tables_.reset();
+    if (!opened_.is_ok()) return opened_;
+    auto instance = RocksInstance::open(path_, faults_, memory_);
+    if (!instance) return opened_ = instance.status();
+    instance_ = std::move(instance).value();
+    return Status::ok();
+  }
+
   const std::string path_;
+  VolumeFaults* const faults_;
+  const MemoryBudget memory_;
+  const std::unique_ptr<rocksdb::Env> env_;
+  std::optional<SortedTables> tables_;  // until open()
+  Status opened_;
+  std::shared_ptr<RocksInstance> instance_;  // from open() until hand_over()
+  bool handed_over_ = false;
 };
 
 }  // namespace
@@ -530,10 +495,9 @@ base::Result<std::unique_ptr<kv::EngineSnapshot>> RocksEngine::snapshot() {
 
 base::Result<std::unique_ptr<kv::IncomingEngine>> RocksEngine::begin_install() {
   if (Status status = remove_directory(incoming_path()); !status.is_ok()) return status;
-  auto instance = RocksInstance::open(incoming_path(), faults_);
-  if (!instance) return instance.status();
+  if (Status status = make_directory(incoming_path()); !status.is_ok()) return status;
   return std::unique_ptr<kv::IncomingEngine>(
-      std::make_unique<RocksIncoming>(std::move(instance).value(), incoming_path()));
+      std::make_unique<RocksIncoming>(incoming_path(), faults_, memory_));
 }
 
 Status RocksEngine::install(std::unique_ptr<kv::IncomingEngine> incoming) {
@@ -545,7 +509,7 @@ Status RocksEngine::install(std::unique_ptr<kv::IncomingEngine> incoming) {
     instance_->close();
   }
   if (Status status = exchange_directories(path_, incoming_path()); !status.is_ok()) return status;
-  auto instance = RocksInstance::open(path_, faults_);
+  auto instance = RocksInstance::open(path_, faults_, memory_);
   if (!instance) return instance.status();
   instance_ = std::move(instance).value();
   for (EmptyStretches& each : empty_) each.clear();

@@ -24,6 +24,7 @@
 #include "storage/bottommost_tables.h"
 #include "storage/empty_stretches.h"
 #include "storage/faults.h"
+#include "storage/memory_budget.h"
 
 namespace storage {
 
@@ -33,7 +34,8 @@ namespace storage {
 /// closed meanwhile.
 struct RocksInstance {
   static base::Result<std::shared_ptr<RocksInstance>> open(const std::string& path,
-                                                           VolumeFaults* faults);
+                                                           VolumeFaults* faults,
+                                                           const MemoryBudget& memory);
   ~RocksInstance() { close(); }
   void close();
   rocksdb::ColumnFamilyHandle* family(kv::Space space) const {
@@ -46,6 +48,7 @@ struct RocksInstance {
   std::unique_ptr<rocksdb::DB> db;
   std::vector<rocksdb::ColumnFamilyHandle*> families;  // by space; owned, closed before db
   std::optional<BottommostCompactor> bottommost;
+  std::uint64_t memtable_bytes = 0;
   std::shared_mutex in_use;                      // keeps close() away from readers on other threads
   std::mutex mutex;                              // never held while the disk is used
   std::set<const rocksdb::Snapshot*> snapshots;  // not released yet; guarded by mutex
@@ -60,7 +63,8 @@ class RocksEngine final : public kv::Engine {
   /// beside it. `faults`: injected ones; outlives the engine; null: none. Errors: kIo, kDiskFull,
   /// kCorrupt.
   static base::Result<std::unique_ptr<RocksEngine>> open(const std::string& path,
-                                                         VolumeFaults* faults = nullptr);
+                                                         VolumeFaults* faults = nullptr,
+                                                         const MemoryBudget& memory = {});
   /// Flushes. After a crash instead, the state is that of the last flush.
   ~RocksEngine() override = default;
 
@@ -81,12 +85,15 @@ class RocksEngine final : public kv::Engine {
   base::Status install(std::unique_ptr<kv::IncomingEngine> incoming) override;
 
  private:
-  RocksEngine(std::string path, VolumeFaults* faults) : path_(std::move(path)), faults_(faults) {}
+  RocksEngine(std::string path, VolumeFaults* faults, const MemoryBudget& memory)
+      : path_(std::move(path)), faults_(faults), memory_(memory) {}
   std::string incoming_path() const { return path_ + kIncoming; }
+  void follow_free_room();
   bool is_flush_due(std::uint64_t changes, std::uint64_t removals, std::uint64_t removed_keys);
 
   const std::string path_;
   VolumeFaults* const faults_;
+  const MemoryBudget memory_;
   std::shared_ptr<RocksInstance> instance_;
   int urgent_calls_ = 0;  // so many further calls of reclaim() count as urgent
   std::array<EmptyStretches, kv::kSpaces> empty_;  // where no latest row is

@@ -21,7 +21,10 @@ constexpr std::size_t kChunkChecksumBytes = 8;
 std::pair<std::string, std::uint64_t> encode_chunk(kv::ClusterVersion version, std::uint64_t number,
                                                    std::uint64_t checksum_before,
                                                    const std::vector<kv::EngineRow>& rows) {
-  LittleEndianWriter out;
+  constexpr std::size_t kFrameBytes = 32, kRowHeadBytes = 9;
+  std::size_t bytes = kFrameBytes;
+  for (const kv::EngineRow& row : rows) bytes += kRowHeadBytes + row.key.size() + row.value.size();
+  LittleEndianWriter out(bytes);
   out.u8(static_cast<std::uint8_t>(version));
   out.u64(number).u64(checksum_before).u32(static_cast<std::uint32_t>(rows.size()));
   for (const kv::EngineRow& row : rows) {
@@ -35,7 +38,8 @@ Status corrupt(std::uint64_t number, const std::string& why) {
   return {Code::kCorrupt, "chunk " + std::to_string(number) + " of a snapshot " + why};
 }
 
-bool before(const kv::EngineCursor& last, const kv::EngineRow& row) {
+template <class Row>
+bool before(const Row& last, const kv::EngineRow& row) {
   return last.space != row.space ? last.space < row.space : last.key < row.key;
 }
 
@@ -76,7 +80,6 @@ Status SnapshotWriter::add(const std::string& chunk) {
   const bool follows = reader.u64() == next_ && reader.u64() == checksum_before_;
   if (!follows) return corrupt(next_, "is another one");
   std::vector<kv::EngineRow> rows;
-  auto last = last_;
   for (std::uint32_t left = reader.u32(); reader.ok() && left > 0; --left) {
     const std::uint8_t space = reader.u8();
     kv::EngineRow row;
@@ -84,13 +87,13 @@ Status SnapshotWriter::add(const std::string& chunk) {
     row.value = reader.sized();
     if (!reader.ok() || space >= kv::kSpaces) return corrupt(next_, "cannot be decoded");
     row.space = static_cast<kv::Space>(space);
-    if (last && !before(*last, row)) return corrupt(next_, "is not sorted");
-    last = kv::EngineCursor{row.space, row.key};
+    const bool is_sorted = rows.empty() ? !last_ || before(*last_, row) : before(rows.back(), row);
+    if (!is_sorted) return corrupt(next_, "is not sorted");
     rows.push_back(std::move(row));
   }
   if (!reader.at_end()) return corrupt(next_, "cannot be decoded");
   if (Status status = incoming_->add(rows); !status.is_ok()) return status;
-  last_ = std::move(last);
+  if (!rows.empty()) last_ = kv::EngineCursor{rows.back().space, rows.back().key};
   checksum_before_ = checksum;
   ++next_;
   return Status::ok();

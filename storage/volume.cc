@@ -10,7 +10,7 @@
 namespace storage {
 
 /// The reserve is 32 memtables. One compaction merges up to 20 new files, each of which was a
-/// memtable, with the first level, which has 4 (rocks_engine.cc). At the same time a flush of the
+/// memtable, with the first level, which has 4 (state_options.cc). At the same time a flush of the
 /// state writes up to 4, and one of the log 1. On a machine that is short of CPU time, more than 20
 /// files may wait (docs/rationale.md).
 Shares shares_of(std::uint64_t total_bytes) {
@@ -28,10 +28,14 @@ std::optional<Volume> measure_volume(const std::string& path) {
   return Volume{volume.f_blocks * volume.f_frsize, volume.f_bavail * volume.f_frsize};
 }
 
-Shares shares_at(const std::string& path) {
+Volume volume_at(const std::string& path) {
   auto volume = measure_volume(path);
   if (!volume) volume = measure_volume(std::filesystem::path(path).parent_path().string());
-  return shares_of(volume ? volume->total_bytes : UINT64_MAX);
+  return volume.value_or(Volume{UINT64_MAX, 0});
+}
+
+Shares shares_at(const std::string& path) {
+  return shares_of(volume_at(path).total_bytes);
 }
 
 void Reserve::take(std::uint64_t bytes) {

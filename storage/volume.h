@@ -16,12 +16,15 @@ struct Volume {
 };
 /// Asks the file system that holds `path`. Nothing if it does not say.
 std::optional<Volume> measure_volume(const std::string& path);
+/// The volume on which `path` is, or will be made. A large one without room if the file system does
+/// not say.
+Volume volume_at(const std::string& path);
 
 /// What a member makes of a volume. On a small one everything is smaller: otherwise a single flush
 /// or compaction could need more room than there is.
 struct Shares {
   /// RocksDB keeps the newest rows of each table in memory, and writes them to the disk when they
-  /// take this much.
+  /// take this much. Those of the state grow while there is much room (state_options.h).
   std::uint64_t memtable_bytes = 0;
   /// Writes that store something are refused when less is free. The rest is for deletes, flushes
   /// and compactions.

@@ -11,6 +11,7 @@
 #include "base/size.h"
 #include "base/text.h"
 #include "server/process/option_table.h"
+#include "storage/memory_budget.h"
 
 namespace server {
 namespace {
@@ -159,6 +160,14 @@ Status read_numbers(const Texts& texts, Config* config) {
   if (!status.is_ok()) return status;
   if (config->quota_bytes != 0 && config->quota_bytes < kLeastQuotaBytes) {
     return wrong("quota-bytes", "at least " + std::to_string(kLeastQuotaBytes) + ", or 0 for none");
+  }
+  status = read_number("memory-bytes", texts.memory_bytes, std::uint64_t{0}, std::uint64_t{1} << 40,
+                       &config->memory_bytes);
+  if (!status.is_ok()) return status;
+  constexpr std::uint64_t kLeastMemoryBytes = storage::MemoryBudget::kLeastBytes;
+  if (config->memory_bytes != 0 && config->memory_bytes < kLeastMemoryBytes) {
+    return wrong("memory-bytes",
+                 "at least " + std::to_string(kLeastMemoryBytes) + ", or 0 for the default");
   }
   status = read_number("probe-ms", texts.probe_ms, 0u, 3'600'000u, &config->probe_ms);
   if (!status.is_ok()) return status;

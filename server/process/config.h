@@ -64,6 +64,8 @@ struct Config {
   std::uint64_t log_bytes_max = 64 << 20;
   /// What the state may take on the disk; 0: as much as there is.
   std::uint64_t quota_bytes = 0;
+  /// For the memtables and caches of the state; 0: memory_budget() chooses.
+  std::uint64_t memory_bytes = 0;
   /// How often members compare their states: 1,000 … 2,000,000,000; 0: never.
   std::uint32_t scrub_ms = 3'600'000;
   /// How often a member tries its own client port: 100 … 3,600,000; 0: never.

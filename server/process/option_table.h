@@ -28,6 +28,7 @@ struct Texts {
   std::string time_scale = "1";
   std::string log_bytes_max = std::to_string(64 << 20);
   std::string quota_bytes = "0";
+  std::string memory_bytes = "0";
   std::string probe_ms = "1000";
   std::string scrub_ms = "3600000";
   std::string heartbeat_ms = "50";
@@ -78,6 +79,9 @@ inline constexpr OptionRow kOptions[] = {
     {"quota-bytes", &Texts::quota_bytes,
      "what the state may take on the disk (at least 16777216; 0: no quota); above\n"
      "it, only deletes are accepted"},
+    {"memory-bytes", &Texts::memory_bytes,
+     "for the state's memtables and caches (at least 33554432; 0: 128 MiB, or an\n"
+     "eighth of the machine's or the cgroup's memory if that is less)"},
     {"scrub-ms", &Texts::scrub_ms,
      "between comparisons of all members' states (at least 1000; 0: none)"},
     {"probe-ms", &Texts::probe_ms, "between probes of itself as a client; 0: none"},

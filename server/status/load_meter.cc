@@ -8,6 +8,7 @@
 #include <string>
 
 #include "base/clock.h"
+#include "server/process/machine_limits.h"
 
 namespace server {
 namespace {
@@ -22,30 +23,6 @@ std::optional<std::uint64_t> idle_time() {
 }
 
 }  // namespace
-
-std::optional<double> cpu_quota(const std::string& root, std::istream& groups) {
-  std::optional<double> lowest;
-  for (std::string line; std::getline(groups, line);) {
-    const bool is_v2 = line.starts_with("0::");
-    if (!is_v2 && line.find(":cpu,") == std::string::npos &&
-        line.find(":cpu:") == std::string::npos)
-      continue;
-    for (std::string path = line.substr(line.find(':', line.find(':') + 1) + 1) + "/";
-         path.starts_with('/');) {
-      path.resize(path.rfind('/'));
-      double quota_us = 0, period_us = 0;
-      if (is_v2) {
-        std::ifstream(root + path + "/cpu.max") >> quota_us >> period_us;
-      } else {
-        std::ifstream(root + "/cpu" + path + "/cpu.cfs_quota_us") >> quota_us;
-        std::ifstream(root + "/cpu" + path + "/cpu.cfs_period_us") >> period_us;
-      }
-      if (quota_us <= 0 || period_us <= 0) continue;
-      lowest = std::min(lowest.value_or(quota_us / period_us), quota_us / period_us);
-    }
-  }
-  return lowest;
-}
 
 std::optional<ProcessorTimes> read_processor_times(const Activities& activities) {
   const auto loop = processor_us(activities.loop), log = processor_us(activities.log);

@@ -5,9 +5,7 @@
 #include <atomic>
 #include <cstdint>
 #include <deque>
-#include <iosfwd>
 #include <optional>
-#include <string>
 
 #include "health/headroom.h"
 #include "server/status/activity.h"
@@ -22,9 +20,6 @@ struct ProcessorTimes {
   std::uint32_t processors = 1;      // of the machine
   std::optional<double> quota = {};  // of the cgroup, in processors
 };
-/// The lowest CPU quota of a cgroup and those above it. `root`: where cgroups are mounted.
-/// `groups`: as in /proc/self/cgroup.
-std::optional<double> cpu_quota(const std::string& root, std::istream& groups);
 /// Nothing while a thread has not started, or if the system does not tell.
 std::optional<ProcessorTimes> read_processor_times(const Activities& activities);
 

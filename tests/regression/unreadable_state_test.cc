@@ -296,7 +296,7 @@ TEST_F(UnreadableState, EndsNoScanWithoutAnError) {
   base::Random random(7);
   std::vector<fs::path> large;  // in the order of their keys
   {
-    const auto instance = RocksInstance::open(state(), nullptr).value();
+    const auto instance = RocksInstance::open(state(), nullptr, {}).value();
     const auto family = instance->family(kv::Space::kLatest);
     // Left to itself, RocksDB would spread the files over two levels, sooner or later.
     CHECK(instance->db->SetOptions(family, {{"disable_auto_compactions", "true"}}).ok());

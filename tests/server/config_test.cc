@@ -246,12 +246,14 @@ TEST(Config, TicksFollowFromMilliseconds) {
 
 TEST(Config, TakesValuesAsPeopleTypeThem) {
   const CommandLine line = parse(
-      with({"--quota-bytes", "8GiB", "--log-bytes-max", "64MB", "--scrub-ms", "1h30m",
-            "--election-ms", "400", "--log-level", "WARNING", "--listen-etcd", "http://h:2379/"}),
+      with({"--quota-bytes", "8GiB", "--memory-bytes", "1GiB", "--log-bytes-max", "64MB",
+            "--scrub-ms", "1h30m", "--election-ms", "400", "--log-level", "WARNING",
+            "--listen-etcd", "http://h:2379/"}),
       {{"HOLDFAST_LOG_FORMAT", "JSON\r"}, {"HOLDFAST_JOIN", "True"}, {"HOLDFAST_PROBE_MS", ""}});
   ASSERT_TRUE(line.config) << line.text;
   const Config config = line.config.value_or(Config());
   EXPECT_EQ(config.quota_bytes, std::uint64_t{8} << 30);
+  EXPECT_EQ(config.memory_bytes, std::uint64_t{1} << 30);
   EXPECT_EQ(config.log_bytes_max, 64'000'000U);
   EXPECT_EQ(config.scrub_ms, 5'400'000U);
   EXPECT_EQ(config.election_ms, 400U);

@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "base/clock.h"
+#include "server/process/machine_limits.h"
 
 namespace server {
 namespace {
