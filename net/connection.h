@@ -28,6 +28,7 @@ struct ConnectionLimits {
   /// Whether no caller waits for an answer before it goes on. Answers may then leave a little
   /// later, many in one write.
   bool answers_are_receipts = false;
+  bool reads_packed = false;  // see net/packed_frame.h
 };
 
 class Socket;  // see net/socket.h
@@ -86,6 +87,9 @@ class RpcClient {
                                          const ConnectionLimits& limits);
   virtual ~RpcClient() noexcept(false) = default;
   virtual capnp::Capability::Client bootstrap() = 0;
+  /// From now on both sides pack small messages. Requires: both have
+  /// ConnectionLimits::reads_packed.
+  virtual void pack() = 0;
   /// Resolves when the connection is gone.
   virtual kj::Promise<void> on_disconnect() = 0;
   /// Why the other side will never talk to this one: Socket::refusal().

@@ -10,6 +10,7 @@
 
 #include "base/bytes.h"
 #include "base/clock.h"
+#include "net/packed_frame.h"
 
 namespace net {
 namespace {
@@ -76,6 +77,7 @@ std::size_t MessageStream::size_bytes() const {
         "this port speaks HTTP, as those for etcd and for metrics do: use the member's client "
         "port (--listen-client, 7400 by default)"));
   }
+  if (const auto packed = packed_bytes()) return *packed;
   base::LittleEndianReader numbers({socket_->data(), socket_->available()});
   const std::uint64_t segments = std::uint64_t{numbers.u32()} + 1;
   KJ_REQUIRE(segments <= kMaxSegments, "a message with too many segments", segments);
@@ -85,6 +87,11 @@ std::size_t MessageStream::size_bytes() const {
   for (std::uint64_t i = 0; i < segments; ++i) words += numbers.u32();
   KJ_REQUIRE(words <= limits_.message_bytes / 8, "a message above the limit", words);
   return table + words * 8;
+}
+
+std::optional<std::size_t> MessageStream::packed_bytes() const {
+  if (!limits_.reads_packed) return std::nullopt;
+  return packed_frame_bytes({socket_->data(), socket_->available()});
 }
 
 bool MessageStream::complete() const {
@@ -124,8 +131,14 @@ kj::Promise<MessageStream::Message> MessageStream::read_rest(capnp::ReaderOption
 }
 
 MessageStream::Message MessageStream::take(capnp::ReaderOptions options, std::size_t bytes) {
-  auto words = kj::heapArray<capnp::word>(bytes / sizeof(capnp::word));
-  std::memcpy(words.begin(), socket_->data(), bytes);
+  kj::Array<capnp::word> words;
+  if (packed_bytes()) {
+    words = unpack_frame({socket_->data(), bytes});
+    packs_ = true;
+  } else {
+    words = kj::heapArray<capnp::word>(bytes / sizeof(capnp::word));
+    std::memcpy(words.begin(), socket_->data(), bytes);
+  }
   socket_->consume(bytes);
   options.traversalLimitInWords *= kReadings;
   if (gate_) {
@@ -169,16 +182,23 @@ kj::Promise<void> MessageStream::writeMessages(
   return kj::READY_NOW;
 }
 
+template <class Put>
+void MessageStream::encode(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments, Put put) {
+  if (const auto packed = packs_ ? pack_frame(segments) : std::nullopt) return put(*packed);
+  base::LittleEndianWriter table(table_bytes(segments.size()));
+  table.u32(static_cast<std::uint32_t>(segments.size() - 1));
+  for (const auto& segment : segments) table.u32(static_cast<std::uint32_t>(segment.size()));
+  if (segments.size() % 2 == 0) table.u32(0);  // the padding
+  put(table.view());
+  for (const auto& segment : segments) put({segment.asChars().begin(), segment.asChars().size()});
+}
+
 void MessageStream::write(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments) {
   KJ_REQUIRE(segments.size() > 0 && segments.size() <= kMaxSegments);
   // A write resolves before its bytes are sent, so it cannot report a failure. The next write does.
   if (!socket_->open()) {
     kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "the connection is closed"));
   }
-  base::LittleEndianWriter table(table_bytes(segments.size()));
-  table.u32(static_cast<std::uint32_t>(segments.size() - 1));
-  for (const auto& segment : segments) table.u32(static_cast<std::uint32_t>(segment.size()));
-  if (segments.size() % 2 == 0) table.u32(0);  // the padding
   // Each call is three messages: Call, Return and Finish. Nobody waits for a Finish. It lets the
   // server forget the call, or cancel it if it was not answered yet.
   capnp::SegmentArrayMessageReader reader(segments);
@@ -186,17 +206,12 @@ void MessageStream::write(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> se
   const bool is_receipt =
       message.isFinish() || (limits_.answers_are_receipts && message.isReturn());
   if (is_receipt && limits_.answers_are_receipts && holds_receipt(message.isReturn())) {
-    held_ += table.view();
-    for (const auto& segment : segments)
-      held_.append(segment.asChars().begin(), segment.asChars().size());
-    return;
+    return encode(segments, [this](std::string_view bytes) { held_ += bytes; });
   }
   const auto leave = is_receipt ? Socket::Leave::kLater : Socket::Leave::kThisTurn;
   release_receipts(leave);
-  socket_->write(table.view().data(), table.view().size(), leave);
-  for (const auto& segment : segments) {
-    socket_->write(segment.begin(), segment.size() * sizeof(capnp::word), leave);
-  }
+  encode(segments,
+         [&](std::string_view bytes) { socket_->write(bytes.data(), bytes.size(), leave); });
 }
 
 /// Receipts that left one by one would wake both members more often than their calls do. So on an

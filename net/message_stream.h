@@ -1,9 +1,10 @@
-// Cap'n Proto messages over a net::Socket, in Cap'n Proto's standard format. RPC runs over this
-// (net/rpc.cc).
+// Cap'n Proto messages over a net::Socket, in Cap'n Proto's standard format, or packed
+// (net/packed_frame.h). RPC runs over this (net/rpc.cc).
 #pragma once
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <unordered_set>
 
@@ -39,6 +40,9 @@ class MessageStream final : public capnp::MessageStream {
   ~MessageStream() noexcept(false);
   KJ_DISALLOW_COPY(MessageStream);
 
+  /// Small messages leave packed from now on. They do so, too, once a packed one has come.
+  void pack() { packs_ = true; }
+
   using capnp::MessageStream::tryReadMessage;
   using capnp::MessageStream::writeMessage;
   using capnp::MessageStream::writeMessages;
@@ -62,6 +66,9 @@ class MessageStream final : public capnp::MessageStream {
   void count_unfinished(capnp::MessageReader& message);
   bool complete() const;
   std::size_t size_bytes() const;
+  std::optional<std::size_t> packed_bytes() const;
+  template <class Put>
+  void encode(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments, Put put);
   void write(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments);
   bool holds_receipt(bool is_return);
   void release_receipts(Socket::Leave leave);
@@ -70,6 +77,7 @@ class MessageStream final : public capnp::MessageStream {
   const std::shared_ptr<Socket> socket_;
   const ConnectionLimits limits_;
   const bool gate_;
+  bool packs_ = false;
   std::unordered_set<std::uint32_t> unfinished_;  // the question ids of the other side; with `gate`
 
   // Receipts that an idle link between members holds back.

@@ -52,6 +52,7 @@ class TwoPartyClient final : public RpcClient {
     vat.setSide(Side::SERVER);
     return system_.bootstrap(vat);
   }
+  void pack() override { stream_.pack(); }
   kj::Promise<void> on_disconnect() override {
     return network_.onDisconnect().exclusiveJoin(socket_->on_close());
   }

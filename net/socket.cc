@@ -300,6 +300,7 @@ void Socket::flush() {
 /// Gives what is in writing_ to the kernel.
 void Socket::send() {
   ++flushes_;
+  sent_bytes_ += writing_.size();
   // The kernel nearly always takes a small write whole. The rest is left to Asio.
   if (writing_.size() < kFlushBytes && !faults_) {
     const ssize_t sent =

@@ -87,6 +87,8 @@ class Socket : public std::enable_shared_from_this<Socket> {
   std::uint64_t last_active_us() const { return last_active_us_; }
   /// How many bytes have come in, as they were on the wire.
   std::uint64_t received_bytes() const { return received_bytes_; }
+  /// The same for those that go out.
+  std::uint64_t sent_bytes() const { return sent_bytes_; }
   /// How many bytes the kernel has taken that the other side has not acknowledged. A system call.
   std::size_t unacknowledged_bytes();
   /// How many writes were given to the kernel.
@@ -169,7 +171,7 @@ class Socket : public std::enable_shared_from_this<Socket> {
   std::vector<Drain> drains_;
   kj::Promise<void> flush_task_ = nullptr;
   std::uint64_t flushes_ = 0;
-  std::uint64_t received_bytes_ = 0;
+  std::uint64_t received_bytes_ = 0, sent_bytes_ = 0;
   std::uint64_t last_active_us_;
 
   kj::Own<kj::PromiseFulfiller<void>> closed_fulfiller_;

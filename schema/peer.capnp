@@ -29,9 +29,10 @@ interface Peer {
   # The caller has got so many more bytes of a large message from the callee, which therefore waits
   # on. Sent ten times a second at most. With 0 bytes it only says whose connection this is.
 
-  identify @4 () -> (cluster :UInt64, member :UInt64);
+  identify @4 () -> (cluster :UInt64, member :UInt64, readsPacked :Bool);
   # The first call on a connection. The caller hangs up if it has not reached the member that it
   # wants, and can say why. A member that does not know this call is taken to be the right one.
+  # With `readsPacked`, the caller may send packed frames (net/packed_frame.h), and then gets them, too.
 }
 
 struct Opening {
@@ -223,6 +224,7 @@ struct InstallSnapshotReply {
   transfer @4 :UInt64;   # as received
   installed @2 :Bool;    # the snapshot is in use: everything up to `index` is durable
   progress @3 :ProgressReport;
+  keepsEarly @5 :UInt32;  # the receiver keeps so many chunks that come after `nextChunk`
 }
 struct Pull {
   # Asks a member with a longer log for the entries after this one. A member that is behind sends it

@@ -160,6 +160,7 @@ void Link::identify() {
           identified("another member answers there (id " + base::to_hex(answer.getMember()) +
                      "): compare --name and --initial-cluster");
         } else {
+          if (answer.getReadsPacked() && options_.limits.reads_packed) rpc_->pack();
           identified("");
         }
       },
@@ -219,6 +220,8 @@ void Link::lost() {
   calls_.add(
       kj::evalLater([this, mine = connection_] {
         if (mine != connection_) return;
+        sent_bytes_ = sent_bytes();
+        socket_.reset();
         client_ = nullptr;
         rpc_.reset();
         under_way_bytes_ = 0;
@@ -284,7 +287,6 @@ void Link::tell_receiving(std::uint64_t bytes) {
 
 void Link::await(kj::Promise<void> answer, std::size_t bytes, bool chunk) {
   under_way_bytes_ += bytes;
-  sent_bytes_ += bytes - kCallBytes;
   chunks_ += chunk;
   const auto mine = connection_;
   calls_.add(answer.then(
@@ -315,6 +317,11 @@ bool Link::reset_by_fault() {
     return true;
   }
   return false;
+}
+
+std::uint64_t Link::sent_bytes() const {
+  const std::shared_ptr<Socket> socket = socket_.lock();
+  return sent_bytes_ + (socket == nullptr ? 0 : socket->sent_bytes());
 }
 
 Segments Link::segments() const {

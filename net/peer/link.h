@@ -57,7 +57,7 @@ class Link : private kj::TaskSet::ErrorHandler {
   bool chunk_in_flight() const { return in_flight() && chunks_ > 0; }
   /// Of the present connection.
   Segments segments() const;
-  std::uint64_t sent_bytes() const { return sent_bytes_; }
+  std::uint64_t sent_bytes() const;
   Reach reach() const;
   /// The peer or a flag says that it is reached there. This member's configuration may be old, and
   /// name another address. So while nobody answers at the one, the other is tried.
@@ -108,7 +108,7 @@ class Link : private kj::TaskSet::ErrorHandler {
   Address dialled_;                      // of the present attempt
   std::string why_;                      // it has failed; empty: that is not known
   DialFailure failure_, other_failure_;  // of the two addresses; without a reason: none
-  std::uint64_t sent_bytes_ = 0;
+  std::uint64_t sent_bytes_ = 0;         // on earlier connections
   std::uint64_t connection_ = 0;  // number of the connection, to recognise late answers of old ones
   std::size_t under_way_bytes_ = 0;
   std::size_t chunks_ = 0;               // of snapshots, among these bytes

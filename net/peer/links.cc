@@ -252,6 +252,7 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
       auto results = context.getResults();
       results.setCluster(links_.options_.cluster.value);
       results.setMember(links_.options_.self.value);
+      results.setReadsPacked(links_.options_.limits.reads_packed);
       return kj::READY_NOW;
     }
 

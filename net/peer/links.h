@@ -44,7 +44,8 @@ struct LinksOptions {
   std::uint32_t backoff_max_ms = 500;
   std::uint64_t seed = 1;
   LinkFaults* faults = nullptr;  // must outlive the links; null: none
-  ConnectionLimits limits = {.message_bytes = 16 << 20, .answers_are_receipts = true};
+  ConnectionLimits limits = {
+      .message_bytes = 16 << 20, .answers_are_receipts = true, .reads_packed = true};
 };
 
 /// Counts messages, for metrics.

@@ -80,7 +80,7 @@ void store_metrics(base::MetricsText& text, const Shared& shared, const NodeStat
 
 void traffic_metrics(base::MetricsText& text, const Shared& shared, const NodeStatus& status) {
   text.family("holdfast_network_peer_sent_bytes_total",
-              "Of the messages to this peer, without their framing.", "counter");
+              "Of the messages to this peer, as they were on the wire.", "counter");
   for (const auto& [id, counters] : status.links) {
     text.sample("holdfast_network_peer_sent_bytes_total", {{"peer", known_member(shared, id).name}},
                 number(counters.sent_bytes));
