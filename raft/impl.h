@@ -24,6 +24,7 @@
 // decides one question, and its header says which.
 #pragma once
 
+#include <array>
 #include <deque>
 #include <functional>
 #include <map>
@@ -92,22 +93,29 @@ struct ForwardedRead {
   std::uint32_t ticks = 0;  // since it asked
   bool failed = false;      // it took too long; the answer only tells how long answers take
 };
+/// So many chunks may be under way behind the one that the follower waits for.
+inline constexpr std::uint32_t kEarlyChunks = 7;
 /// A snapshot that this leader sends to a follower.
 struct SentSnapshot {
-  std::uint64_t id = 0;                // unique within this opening
-  Index index;                         // of the snapshot; zero until it is opened
-  SnapshotMeta meta;                   // likewise
-  Index floor;                         // the snapshot will not be older than this
-  std::uint64_t chunk = 0;             // the one that the follower waits for
-  bool reading = false;                // `chunk` is being read from the disk
-  std::uint64_t sent_chunks = 0;       // an honest follower cannot have more than these
-  std::uint64_t all_chunks = 0;        // in the whole snapshot; zero until the last one was sent
-  std::uint32_t begun_anew = 0;        // how often the follower has thrown its chunks away
-  bool stored = false;                 // the follower has all chunks, and installs them
-  std::uint32_t unanswered_ticks = 0;  // since `chunk` has arrived or was lost
-  std::uint32_t chunk_ticks = 0;       // the same, with all copies of `chunk`
-  std::uint32_t resend_ticks = 0;      // after so long `chunk` is sent again; T at least
-  std::uint32_t silent_ticks = 0;      // since the follower's last answer
+  std::uint64_t id = 0;                  // unique within this opening
+  Index index;                           // of the snapshot; zero until it is opened
+  SnapshotMeta meta;                     // likewise
+  Index floor;                           // the snapshot will not be older than this
+  std::uint64_t chunk = 0;               // the one that the follower waits for
+  std::uint64_t next = 0;                // the one to be sent next; `chunk` at least
+  std::uint32_t window = 1;              // so many from `chunk` on may be under way
+  std::optional<std::uint64_t> reading;  // the one that is being read from the disk
+  std::uint64_t sent_chunks = 0;         // an honest follower cannot have more than these
+  std::uint64_t all_chunks = 0;          // in the whole snapshot; zero until the last one was sent
+  std::uint32_t begun_anew = 0;          // how often the follower has thrown its chunks away
+  bool stored = false;                   // the follower has all chunks, and installs them
+  std::uint32_t unanswered_ticks = 0;    // since `chunk` has arrived or was lost
+  std::uint32_t chunk_ticks = 0;         // the same, with all copies of `chunk`
+  std::uint32_t ticks = 0;               // since it began
+  std::array<std::uint32_t, kEarlyChunks + 1>
+      sent_at{};                   // `ticks` when each chunk of the window left
+  std::uint32_t resend_ticks = 0;  // after so long `chunk` is sent again; T at least
+  std::uint32_t silent_ticks = 0;  // since the follower's last answer
 };
 struct Leader {
   /// The first entry of this leader's term. Until it is committed, the leader does not know how far
@@ -151,12 +159,13 @@ struct IncomingSnapshot {
   SnapshotMeta meta;
   std::uint64_t id = 0;  // of the SnapshotStoreRequest that is outstanding
   std::uint64_t next_chunk = 0;
-  bool storing = false;             // a chunk is being stored
-  bool last = false;                // that chunk is the last one
-  bool complete = false;            // every chunk is stored
-  bool installing = false;          // the owner is replacing the state with it
-  std::uint32_t silent_ticks = 0;   // since the last chunk came
-  std::uint32_t storing_ticks = 0;  // since the present chunk is being stored
+  bool storing = false;                              // a chunk is being stored
+  bool last = false;                                 // that chunk is the last one
+  bool complete = false;                             // every chunk is stored
+  bool installing = false;                           // the owner is replacing the state with it
+  std::uint32_t silent_ticks = 0;                    // since the last chunk came
+  std::uint32_t storing_ticks = 0;                   // since the present chunk is being stored
+  std::map<std::uint64_t, InstallSnapshot> early{};  // the chunks that wait for their turn
 };
 
 /// This member reads its own log from the disk again and recomputes the chain of hashes, because
@@ -379,9 +388,11 @@ class Core::Impl {
   void offer_snapshot(MemberId peer, Index applied);
   void end_snapshot(MemberId peer, const std::string& why);
   void read_chunk(MemberId peer, SentSnapshot& transfer);
+  void move_window(SentSnapshot& transfer, const InstallSnapshotReply& body) const;
   bool is_catching_up(MemberId id) const;
   void tick_snapshots();
   void take_chunk(const Message& message, const InstallSnapshot& body);
+  void store_chunk(const InstallSnapshot& body);
   void answer_installed(const Message& message, const InstallSnapshot& body);
   void answer_incoming();
   void hand_to_install();

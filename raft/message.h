@@ -152,6 +152,8 @@ struct InstallSnapshotReply {
   std::uint64_t next_chunk = 0;  // the one that the follower waits for
   bool installed = false;        // the follower has everything up to `index` durably
   ProgressReport progress;
+  /// It keeps so many chunks that come after `next_chunk`. 0.3.0 and older keep none.
+  std::uint32_t keeps_early = 0;
 };
 
 /// Asks a member whose log is ahead for the entries after the given one. A member does this before

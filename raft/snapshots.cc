@@ -43,7 +43,7 @@ void Core::Impl::begin_snapshot(MemberId peer) {
   const auto [at, added] = lead.snapshots.try_emplace(peer);
   if (!added) return;
   at->second.id = ++transfer_counter_;
-  at->second.reading = true;
+  at->second.reading = 0;
   at->second.floor = applied_;
   output_.snapshot_reads.push_back({peer, Index(), 0, at->second.id});
 }
@@ -74,9 +74,12 @@ void Core::Impl::end_snapshot(MemberId peer, const std::string& why) {
   if (progress.state() == Progress::State::kSnapshot) progress.probe_from(log_.last().next());
 }
 
+/// Reads the next chunk, if the window has room for it. One is read at a time.
 void Core::Impl::read_chunk(MemberId peer, SentSnapshot& transfer) {
-  transfer.reading = true;
-  output_.snapshot_reads.push_back({peer, transfer.index, transfer.chunk, transfer.id});
+  if (transfer.reading || transfer.next >= transfer.chunk + transfer.window) return;
+  if (transfer.all_chunks != 0 && transfer.next >= transfer.all_chunks) return;
+  transfer.reading = transfer.next;
+  output_.snapshot_reads.push_back({peer, transfer.index, transfer.next, transfer.id});
 }
 
 void Core::Impl::on(const SnapshotRead& read) {
@@ -92,18 +95,23 @@ void Core::Impl::on(const SnapshotRead& read) {
   if (transfer.id != read.transfer || !transfer.reading) return;
   // Only one chunk is asked for at a time. So this is a second answer to an earlier request, and
   // the awaited chunk will still come.
-  if (read.data != nullptr && read.chunk != transfer.chunk) return;
-  transfer.reading = false;
+  if (read.data != nullptr && read.chunk != transfer.reading) return;
+  transfer.reading.reset();
   if (read.data == nullptr) return end_snapshot(read.peer, "it cannot be read");
   if (!transfer.index) {
     transfer.index = read.snapshot.index;
     trace(TraceKind::kSnapshotSending, transfer.index, read.peer);
   }
-  transfer.unanswered_ticks = 0;
-  transfer.meta = read.snapshot;
-  transfer.sent_chunks = std::max(transfer.sent_chunks, read.chunk + 1);
-  if (read.done) transfer.all_chunks = read.chunk + 1;
-  send(read.peer, InstallSnapshot{transfer.id, read.snapshot, read.chunk, read.data, read.done});
+  // An answer of the follower may have made it needless meanwhile.
+  if (read.chunk == transfer.next) {
+    transfer.sent_at[transfer.next++ % transfer.sent_at.size()] = transfer.ticks;
+    transfer.unanswered_ticks = 0;
+    transfer.meta = read.snapshot;
+    transfer.sent_chunks = std::max(transfer.sent_chunks, read.chunk + 1);
+    if (read.done) transfer.all_chunks = read.chunk + 1;
+    send(read.peer, InstallSnapshot{transfer.id, read.snapshot, read.chunk, read.data, read.done});
+  }
+  if (transfer.next != 0) read_chunk(read.peer, transfer);
 }
 
 void Core::Impl::on_message(const Message& message, const InstallSnapshotReply& body) {
@@ -131,7 +139,7 @@ void Core::Impl::on_message(const Message& message, const InstallSnapshotReply& 
   // if the follower has all chunks and is installing them. tick_snapshots() repeats what was lost.
   const bool all = transfer.all_chunks != 0 && body.next_chunk == transfer.all_chunks;
   transfer.stored = all;
-  if (transfer.reading || body.next_chunk == transfer.chunk || all) return;
+  if (body.next_chunk == transfer.chunk || all) return;
   if (body.next_chunk > transfer.sent_chunks) return;  // no honest follower has more
   // This may also go back: the follower may have lost its chunks, or this answer may be an old one.
   // If it begins anew a second time, it probably has no room. The log is kept from this snapshot
@@ -139,18 +147,32 @@ void Core::Impl::on_message(const Message& message, const InstallSnapshotReply& 
   if (body.next_chunk == 0 && ++transfer.begun_anew == kMostBeginnings) {
     return end_snapshot(message.from, "its chunks were thrown away again");
   }
+  move_window(transfer, body);
+  // A follower without room must not fill its disk again at once. tick_snapshots() begins anew.
+  if (transfer.chunk != 0) read_chunk(message.from, transfer);
+}
+
+/// The window grows while chunks are stored within T of their departure. So a long link is filled,
+/// but other messages do not queue for long on a narrow one.
+void Core::Impl::move_window(SentSnapshot& transfer, const InstallSnapshotReply& body) const {
+  const bool further = body.next_chunk > transfer.chunk;
+  const std::uint32_t sent_at = transfer.sent_at[(body.next_chunk - 1) % transfer.sent_at.size()];
+  const bool is_quick = further && transfer.ticks - sent_at < options_.election_ticks;
+  const std::uint32_t early = is_quick ? transfer.window : further ? (transfer.window - 1) / 2 : 0;
+  transfer.window = 1 + std::min({early, body.keeps_early, kEarlyChunks});
   transfer.chunk = body.next_chunk;
+  transfer.next = further ? std::max(transfer.next, transfer.chunk) : transfer.chunk;
   // A prompt answer to a copy shows a link that has lost the chunk, not a slow disk.
   const bool prompt = transfer.unanswered_ticks < options_.heartbeat_ticks;
   transfer.resend_ticks = prompt ? 0 : 3 * transfer.chunk_ticks;
-  transfer.chunk_ticks = 0;
-  read_chunk(message.from, transfer);
+  transfer.chunk_ticks = transfer.unanswered_ticks = 0;
 }
 
 void Core::Impl::tick_snapshots() {
   Leader& lead = *leader();
   std::vector<MemberId> ended;
   for (auto& [id, transfer] : lead.snapshots) {
+    ++transfer.ticks;
     if (lane(id).chunk_in_flight) continue;
     // The own disk may be slow, too. The follower must not give up meanwhile, so it gets an empty
     // chunk that it does not wait for.
@@ -182,6 +204,8 @@ void Core::Impl::tick_snapshots() {
         continue;
       }
       if (!last) transfer.resend_ticks = 2 * patience;
+      transfer.next = transfer.chunk;
+      transfer.window = 1;
       read_chunk(id, transfer);
     }
   }
@@ -231,7 +255,8 @@ void Core::Impl::answer_installed(const Message& message, const InstallSnapshot&
   reply(message, InstallSnapshotReply{body.transfer, index, 0, true, report()}, index);
 }
 
-/// Stores the chunk if it is the next one. Chunks of another snapshot replace what came so far.
+/// Stores the chunk if it is the next one, and keeps one that is early. Chunks of another snapshot
+/// replace what came so far.
 void Core::Impl::take_chunk(const Message& message, const InstallSnapshot& body) {
   const bool same = incoming_ && incoming_->from == message.from &&
                     incoming_->opening == message.opening && incoming_->transfer == body.transfer &&
@@ -245,6 +270,11 @@ void Core::Impl::take_chunk(const Message& message, const InstallSnapshot& body)
     trace(TraceKind::kSnapshotReceiving, body.snapshot.index, message.from);
   }
   incoming_->silent_ticks = 0;
+  const bool is_early =
+      body.chunk > incoming_->next_chunk && body.chunk - incoming_->next_chunk <= kEarlyChunks;
+  // An empty one only asks for an answer.
+  if (is_early && body.data != nullptr && !body.data->empty())
+    incoming_->early.try_emplace(body.chunk, body);
   if (incoming_->storing) {
     // The leader gives up a transfer that is not answered. A disk that is only slow needs more
     // time.
@@ -252,6 +282,10 @@ void Core::Impl::take_chunk(const Message& message, const InstallSnapshot& body)
     return;
   }
   if (incoming_->complete || body.chunk != incoming_->next_chunk) return answer_incoming();
+  store_chunk(body);
+}
+
+void Core::Impl::store_chunk(const InstallSnapshot& body) {
   incoming_->storing = true;
   incoming_->storing_ticks = 0;
   incoming_->last = body.done;
@@ -262,8 +296,9 @@ void Core::Impl::take_chunk(const Message& message, const InstallSnapshot& body)
 
 /// Tells the leader which chunk this member waits for.
 void Core::Impl::answer_incoming() {
-  const InstallSnapshotReply answer{incoming_->transfer, incoming_->meta.index,
-                                    incoming_->next_chunk, false, report()};
+  const InstallSnapshotReply answer{
+      incoming_->transfer, incoming_->meta.index, incoming_->next_chunk, false, report(),
+      kEarlyChunks};
   send(incoming_->from, answer).message.to_opening = incoming_->opening;
 }
 
@@ -271,15 +306,18 @@ void Core::Impl::on(const SnapshotStored& stored) {
   if (failed_ || !incoming_ || !incoming_->storing || incoming_->id != stored.id) return;
   incoming_->storing = false;
   if (!stored.ok) {
-    // The leader will send this chunk again after T, and will then be asked for the first one.
+    // The next chunk that comes is answered with a request for the first one.
     trace(TraceKind::kSnapshotDropped, incoming_->meta.index, incoming_->from,
           "it cannot be stored");
     incoming_.reset();
     return;
   }
+  incoming_->silent_ticks = 0;
   ++incoming_->next_chunk;
   incoming_->complete = incoming_->last;
   answer_incoming();
+  const auto early = incoming_->early.extract(incoming_->next_chunk);
+  if (!early.empty() && !incoming_->complete) store_chunk(early.mapped());
 }
 
 /// Asks to replace the state by the complete snapshot. That waits until the present term is durable

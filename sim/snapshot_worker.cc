@@ -7,8 +7,6 @@ namespace sim {
 namespace {
 
 constexpr Range kWork{50, 3 * kMillisecond};
-/// Shorter than the server's pause, because the chunks are small and there are many.
-constexpr std::uint64_t kChunkEveryMs = 5;
 
 }  // namespace
 
@@ -18,8 +16,7 @@ SnapshotWorker::SnapshotWorker(EventQueue& queue, base::Random& random, ApplyWor
       random_(random),
       apply_(apply),
       completions_(std::move(completions)),
-      transfers_([this] { return apply_.machine().begin_install(); }, chunk_bytes),
-      chunks_(kChunkEveryMs) {}
+      transfers_([this] { return apply_.machine().begin_install(); }, chunk_bytes) {}
 
 void SnapshotWorker::later(std::function<void()> work) {
   free_at_ = std::max(free_at_, queue_.now()) + kWork.draw(random_);
@@ -29,10 +26,7 @@ void SnapshotWorker::later(std::function<void()> work) {
 }
 
 void SnapshotWorker::read(raft::SnapshotReadRequest request) {
-  if (request.index) {
-    chunks_.add(request);
-    return read_chunks();
-  }
+  if (request.index) return later([this, request] { completions_.read(transfers_.read(request)); });
   apply_.freeze([this, request](kv::StateSnapshot frozen) {
     // A std::function must be copyable, and a frozen state is not.
     auto held = std::make_shared<kv::StateSnapshot>(std::move(frozen));
@@ -40,20 +34,7 @@ void SnapshotWorker::read(raft::SnapshotReadRequest request) {
   });
 }
 
-void SnapshotWorker::read_chunks() {
-  if (const auto request = chunks_.take(queue_.now() / kMillisecond)) {
-    later([this, request = *request] { completions_.read(transfers_.read(request)); });
-  }
-  if (chunks_.empty() || std::exchange(waits_for_chunks_, true)) return;
-  queue_.after(kMillisecond, [this, alive = alive_] {
-    if (!*alive) return;
-    waits_for_chunks_ = false;
-    read_chunks();
-  });
-}
-
 void SnapshotWorker::drop(base::MemberId peer) {
-  chunks_.drop(peer);
   later([this, peer] { transfers_.drop(peer); });
 }
 

@@ -8,7 +8,6 @@
 
 #include "base/random.h"
 #include "server/replica/ports.h"
-#include "server/threads/chunk_requests.h"
 #include "server/threads/snapshot_transfers.h"
 #include "sim/apply_worker.h"
 #include "sim/event_queue.h"
@@ -37,16 +36,12 @@ class SnapshotWorker : public server::SnapshotPort {
  private:
   /// Runs `work` after everything that was asked for before, if this process still runs then.
   void later(std::function<void()> work);
-  /// Hands on the next request for a chunk as soon as it is time, like the server's loop thread.
-  void read_chunks();
 
   EventQueue& queue_;
   base::Random& random_;
   ApplyWorker& apply_;
   const SnapshotCompletions completions_;
   server::SnapshotTransfers transfers_;
-  server::ChunkRequests chunks_;
-  bool waits_for_chunks_ = false;  // read_chunks() will be called again
   Time free_at_ = 0;
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

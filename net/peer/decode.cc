@@ -168,9 +168,9 @@ std::optional<raft::MessageBody> read(schema::Body::Reader from) {
     }
     case schema::Body::INSTALL_SNAPSHOT_REPLY: {
       const auto in = from.getInstallSnapshotReply();
-      return raft::InstallSnapshotReply{in.getTransfer(), base::Index(in.getIndex()),
-                                        in.getNextChunk(), in.getInstalled(),
-                                        get(in.getProgress())};
+      return raft::InstallSnapshotReply{in.getTransfer(),      base::Index(in.getIndex()),
+                                        in.getNextChunk(),     in.getInstalled(),
+                                        get(in.getProgress()), in.getKeepsEarly()};
     }
     case schema::Body::PULL: {
       const auto in = from.getPull();

@@ -145,6 +145,7 @@ struct Writer {
     to.setIndex(from.index.value);
     to.setNextChunk(from.next_chunk);
     to.setInstalled(from.installed);
+    to.setKeepsEarly(from.keeps_early);
     put(from.progress, to.initProgress());
   }
   void operator()(const raft::Pull& from) {

@@ -16,7 +16,6 @@
 #include "server/replica/generation_fence.h"
 #include "server/status/event_record.h"
 #include "server/status/intake.h"
-#include "server/threads/chunk_requests.h"
 #include "server/threads/contacts.h"
 #include "server/threads/cpu_wait.h"
 #include "server/threads/long_work.h"
@@ -27,8 +26,6 @@ namespace server {
 namespace {
 
 constexpr std::uint64_t kPublishEveryMs = 100;
-/// A chunk of a snapshot is 1 MiB, so snapshots leave with at most 50 MiB a second.
-constexpr std::uint64_t kChunkEveryMs = 20;
 /// How often a member tells the others where it can be reached.
 constexpr std::uint64_t kIntroduceEveryMs = 3000;
 /// After a certificate was revoked, or a member removed, their connections stay for a moment. So a
@@ -157,7 +154,6 @@ class LoopThread::Host : private LogPort,
     }
     work();
     replica_.pump();
-    if (auto chunk = chunks_.take(now)) ports_.disk.read_snapshot(std::move(*chunk));
     note_timelines();
     if (due || changed_ || now >= next_publish_ms_) {
       next_publish_ms_ = now + kPublishEveryMs;
@@ -432,15 +428,12 @@ class LoopThread::Host : private LogPort,
   // SnapshotPort
   void read(raft::SnapshotReadRequest request) override {
     // Without an index, the request is for a new snapshot.
-    if (request.index) return chunks_.add(std::move(request));
+    if (request.index) return ports_.disk.read_snapshot(std::move(request));
     ports_.apply.freeze([&disk = ports_.disk, request](kv::StateSnapshot frozen) {
       disk.send_snapshot(request, std::move(frozen));
     });
   }
-  void drop(base::MemberId peer) override {
-    chunks_.drop(peer);
-    ports_.disk.drop_snapshot(peer);
-  }
+  void drop(base::MemberId peer) override { ports_.disk.drop_snapshot(peer); }
   void store(raft::SnapshotStoreRequest request) override {
     ports_.disk.store_snapshot(std::move(request));
   }
@@ -549,7 +542,6 @@ class LoopThread::Host : private LogPort,
   LongWork long_work_;
   CpuWait cpu_wait_;
   std::uint64_t applied_ms_ = 0;  // when the apply thread last reported applied entries
-  ChunkRequests chunks_{kChunkEveryMs};
   Intake intake_;
   std::optional<std::string> revoked_;  // the list that was last given to refuse_certificates()
   std::uint64_t revoked_since_ms_ = 0;  // when a list that differs from it was committed

@@ -116,8 +116,9 @@ class Liar {
         return body;
       }
       case 9:
-        return InstallSnapshotReply{random_.below(4), at, random_.below(4), random_.chance(2),
-                                    report(s)};
+        return InstallSnapshotReply{random_.below(4), at,
+                                    random_.below(4), random_.chance(2),
+                                    report(s),        random_.chance(2) ? UINT32_MAX : 0};
       case 10:
         return Pull{at, term(s), hash};
       case 11:

@@ -182,7 +182,8 @@ TEST(Codec, SnapshotsGoAround) {
   EXPECT_TRUE(got.done);
   ASSERT_NE(got.data, nullptr);
   EXPECT_EQ(*got.data, *sent.data);
-  const auto reply = around(raft::InstallSnapshotReply{8, base::Index(1), 6, true, progress()});
+  const auto reply = around(raft::InstallSnapshotReply{8, base::Index(1), 6, true, progress(), 7});
+  EXPECT_EQ(reply.keeps_early, 7u);
   EXPECT_EQ(reply.transfer, 8u);
   EXPECT_EQ(reply.index, base::Index(1));
   EXPECT_EQ(reply.next_chunk, 6u);

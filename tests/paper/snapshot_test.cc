@@ -51,10 +51,13 @@ TEST(Snapshot, ChunksAreTakenInOrder) {
   output = member.hear(2, 5, chunk_of(log, 4, 0, false));
   ASSERT_EQ(output.snapshot_stores.size(), 1u);
   output = member.step(SnapshotStored{output.snapshot_stores[0].id, true});
+  ASSERT_EQ(output.snapshot_stores.size(), 1u) << "the early chunk has waited for its turn";
+  EXPECT_EQ(output.snapshot_stores[0].chunk, 1u);
+  output = member.step(SnapshotStored{output.snapshot_stores[0].id, true});
   EXPECT_FALSE(output.install_snapshot.has_value()) << "there is more to come";
-  output = member.hear(2, 5, chunk_of(log, 4, 0, false));
+  output = member.hear(2, 5, chunk_of(log, 4, 1, false));
   EXPECT_TRUE(output.snapshot_stores.empty()) << "a repeated chunk must not be stored again";
-  output = member.hear(2, 5, chunk_of(log, 4, 1, true));
+  output = member.hear(2, 5, chunk_of(log, 4, 2, true));
   member.persist();
   ASSERT_EQ(output.snapshot_stores.size(), 1u);
   output = member.step(SnapshotStored{output.snapshot_stores[0].id, true});

@@ -37,7 +37,7 @@ class NarrowLinks : public ::testing::Test {
   std::size_t tick_bytes_ = 12'500;  // 10 Mbit/s
   std::uint32_t one_way_ticks_ = 1;
   bool tells_lanes_ = true;
-  std::function<bool(const Message&)> loses_ = [](const Message&) { return false; };
+  std::function<bool(Message&)> loses_ = [](const Message&) { return false; };
   std::size_t large_messages_ = 0, filled_chunks_ = 0;  // that were sent to follower_
   std::size_t chunk_bytes_ = 0;                         // what each chunk counts as
 
@@ -150,6 +150,79 @@ TEST_F(NarrowLinks, CarryEachChunkOfASnapshotOnce) {
   EXPECT_TRUE(cluster_.has_traced(leader_, TraceKind::kSnapshotSent));
   EXPECT_FALSE(cluster_.has_traced(leader_, TraceKind::kSnapshotDropped));
   EXPECT_EQ(filled_chunks_, chunks.size());
+}
+
+/// A round trip takes 10 ticks.
+class LongLink : public NarrowLinks {
+ protected:
+  static constexpr std::uint32_t kChunks = 100, kRoundTrip = 10;
+
+  LongLink() {
+    loses_ = [this](const Message& each) {
+      return each.to.value == follower_ && lane_of(each) == Lane::kBulk;
+    };
+    for (std::uint32_t i = 0; i + 1 < 3 * kChunks; ++i) cluster_.propose(leader_, "value");
+    run(20);
+    cluster_.cut_log(leader_, cluster_.status(leader_).applied);
+    tick_bytes_ = SIZE_MAX;
+    one_way_ticks_ = kRoundTrip / 2;
+    loses_ = [](const Message&) { return false; };
+  }
+  std::uint32_t ticks_of_the_snapshot() {
+    for (int i = 0; i < 2000 && !cluster_.has_traced(follower_, TraceKind::kSnapshotReceiving); ++i)
+      run(1);
+    std::uint32_t ticks = 0;
+    for (; ticks < 100'000 && !cluster_.has_traced(leader_, TraceKind::kSnapshotSent); ++ticks)
+      run(1);
+    EXPECT_FALSE(cluster_.has_traced(leader_, TraceKind::kSnapshotDropped));
+    return ticks;
+  }
+};
+
+TEST_F(LongLink, CarriesSeveralChunksAtOnce) {
+  EXPECT_LT(ticks_of_the_snapshot(), kChunks * kRoundTrip / 4);
+  EXPECT_LE(filled_chunks_, kChunks + 1);
+}
+
+TEST_F(LongLink, SoonGoesOnAfterALostChunk) {
+  bool lost = false;
+  loses_ = [&](const Message& each) {
+    const auto* chunk = std::get_if<InstallSnapshot>(&each.body);
+    return chunk != nullptr && chunk->chunk == kChunks / 2 && !std::exchange(lost, true);
+  };
+  EXPECT_LT(ticks_of_the_snapshot(), kChunks * kRoundTrip / 3);
+  EXPECT_TRUE(lost);
+  EXPECT_LE(filled_chunks_, kChunks + 10);
+}
+
+/// It would drop an early chunk, and the leader would send that again only after T.
+TEST_F(LongLink, ToAnOlderFollowerCarriesOneChunkAtATime) {
+  std::uint64_t awaited = 0;
+  loses_ = [&](Message& each) {
+    if (auto* answer = std::get_if<InstallSnapshotReply>(&each.body)) {
+      answer->keeps_early = 0;
+      awaited = answer->next_chunk;
+    } else if (const auto* chunk = std::get_if<InstallSnapshot>(&each.body)) {
+      EXPECT_LE(chunk->chunk, awaited);
+    }
+    return false;
+  };
+  EXPECT_LT(ticks_of_the_snapshot(), 2 * kChunks * kRoundTrip);
+}
+
+TEST_F(LongLink, ThatIsNarrowCarriesOneChunkAtATime) {
+  tick_bytes_ = 25'000;
+  chunk_bytes_ = 1'000'000;
+  std::uint64_t awaited = 0;
+  loses_ = [&](const Message& each) {
+    if (const auto* answer = std::get_if<InstallSnapshotReply>(&each.body))
+      awaited = answer->next_chunk;
+    if (const auto* chunk = std::get_if<InstallSnapshot>(&each.body)) {
+      EXPECT_LE(chunk->chunk, awaited);
+    }
+    return false;
+  };
+  EXPECT_LT(ticks_of_the_snapshot(), 60 * kChunks);
 }
 
 }  // namespace

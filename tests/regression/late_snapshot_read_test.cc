@@ -4,7 +4,6 @@
 // with data could even pass for the beginning of the new snapshot.
 #include <gtest/gtest.h>
 
-#include "server/threads/chunk_requests.h"
 #include "tests/raft/cluster.h"
 
 namespace raft::testing {
@@ -94,32 +93,6 @@ TEST_F(LateSnapshotRead, OfASnapshotThatWasOpenedTooLateClosesIt) {
                     false,     late.transfer};
   read.snapshot.index = cluster_.status(leader_).applied;
   EXPECT_EQ(cluster_.step(leader_, read).snapshot_drops, std::vector<MemberId>{late.peer});
-}
-
-TEST(ChunkRequests, AreHandedOnOneByOneWithAPauseInBetween) {
-  server::ChunkRequests requests(20);
-  EXPECT_FALSE(requests.take(100).has_value());
-  for (std::uint64_t chunk = 1; chunk <= 2; ++chunk) {
-    requests.add({MemberId(2), Index(5), chunk, 1});
-  }
-  const auto first = requests.take(100);
-  ASSERT_TRUE(first.has_value());
-  EXPECT_EQ(first->chunk, 1u);
-  EXPECT_FALSE(requests.take(119).has_value());
-  const auto second = requests.take(120);
-  ASSERT_TRUE(second.has_value());
-  EXPECT_EQ(second->chunk, 2u);
-  EXPECT_TRUE(requests.empty());
-}
-
-TEST(ChunkRequests, GoWithTheirSnapshot) {
-  server::ChunkRequests requests(20);
-  for (const std::uint64_t peer : {2, 3, 2}) requests.add({MemberId(peer), Index(5), 1, peer});
-  requests.drop(MemberId(2));
-  const auto left = requests.take(100);
-  ASSERT_TRUE(left.has_value());
-  EXPECT_EQ(left->peer, MemberId(3));
-  EXPECT_TRUE(requests.empty());
 }
 
 }  // namespace
