@@ -14,6 +14,10 @@ namespace client {
 
 using base::Status;
 
+/// The file goes to the disk in such steps. A member on the same disk would otherwise wait, with
+/// the sync of its log, behind gigabytes, and lose its leadership.
+constexpr std::size_t kSyncBytes = 4 << 20;
+
 PartialFile::~PartialFile() {
   if (descriptor_ < 0) return;
   ::close(descriptor_);
@@ -43,8 +47,16 @@ Status PartialFile::write(std::string_view bytes) {
     if (n < 0 && errno == EINTR) continue;
     if (n < 0) return failed("write");
     bytes.remove_prefix(static_cast<std::size_t>(n));
+    unsynced_bytes_ += static_cast<std::size_t>(n);
   }
-  return Status::ok();
+  if (unsynced_bytes_ < kSyncBytes) return Status::ok();
+  unsynced_bytes_ = 0;
+  // Waits for the step before, and begins this one.
+  const int begun =
+      ::sync_file_range(descriptor_, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE);
+  // It reports a lost write once, and fsync() would not do so again. Some systems lack the call.
+  return begun != 0 && (errno == EIO || errno == ENOSPC || errno == EDQUOT) ? failed("sync")
+                                                                            : Status::ok();
 }
 
 Status PartialFile::commit() {

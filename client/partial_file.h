@@ -33,6 +33,7 @@ class PartialFile {
 
   const std::string path_;
   int descriptor_ = -1;
+  std::size_t unsynced_bytes_ = 0;
 };
 
 }  // namespace client
