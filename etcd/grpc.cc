@@ -22,6 +22,7 @@ constexpr std::size_t kQueuedBytes = 256 << 10;  // in the socket, before nghttp
 constexpr std::uint64_t kLookMs = 10'000;     // how often answers are looked at that nobody takes
 constexpr std::uint64_t kLastWordsMs = 1000;  // for what is still to be sent when a connection ends
 constexpr std::uint64_t kThrottleMs = 20;     // until streams go on that wait for Peer::inflation
+constexpr ssize_t kPingBytes = 17;            // of the frame, whose fourth byte is its type
 /// A stream that is reset before its answer has begun may leave work behind, and frees its place
 /// for the next one: "rapid reset". A client may cancel all its kStreams calls at once, and then so
 /// many a second. A call counts once more for each kResetBytes of its request.
@@ -325,7 +326,11 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
       const ssize_t size = nghttp2_session_mem_send(session_, &bytes);
       if (size < 0) return socket_->close("nghttp2 has failed");
       if (size == 0) break;
-      socket_->write(bytes, static_cast<std::size_t>(size));
+      // grpc-go pings after each answer, to size its window. The ack can leave with the next
+      // answer.
+      const bool is_ping = size == kPingBytes && bytes[3] == NGHTTP2_PING;
+      socket_->write(bytes, static_cast<std::size_t>(size),
+                     is_ping ? net::Socket::Leave::kLater : net::Socket::Leave::kThisTurn);
     }
     closed_.clear();
     if (socket_->queued_bytes() >= kQueuedBytes && !std::exchange(send_planned_, true)) {
