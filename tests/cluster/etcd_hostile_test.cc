@@ -409,8 +409,10 @@ TEST_F(EtcdCutOff, SaysSoAndStillTellsItsStatus) {
   EXPECT_EQ(http_get(port, "/readyz?exclude=linearizable_read").code, 200);
 
   nodes_.start(1);
-  ASSERT_EQ(nodes_.holdfast({"put", "key", "after the outage"}).exit_code, 0);
+  // A member that has not caught up since its start creates the watch only now, perhaps after a
+  // put.
   EXPECT_TRUE(wait_until([&] {
+    EXPECT_EQ(nodes_.holdfast({"put", "key", "after the outage"}).exit_code, 0);
     got += waiting.receive_until_closed(10);
     return has(got, "after the outage");
   }));
