@@ -86,7 +86,14 @@ class FullDisk : public testing::Test {
             ++accepted;
             last_ms = now_ms();
           } else {
-            EXPECT_EQ(outcome.status.code(), base::Code::kDiskFull) << outcome.status.to_string();
+            // A leader may take a batch just before it hears that both followers are full. They
+            // take it in so slowly that it steps down. The outcome is unknown then, and the retry
+            // is refused.
+            const bool is_retry =
+                outcome.status.code() == base::Code::kLeadershipLost &&
+                outcome.status.detail().find("the last one: the disk is full") != std::string::npos;
+            EXPECT_TRUE(is_retry || outcome.status.code() == base::Code::kDiskFull)
+                << outcome.status.to_string();
           }
         }));
       }
