@@ -1,5 +1,6 @@
 """The loads of Kubernetes and of service discovery. driver/ makes them; this starts it, and makes a table of its
 figures."""
+import itertools
 import json
 import statistics
 import subprocess
@@ -11,9 +12,11 @@ from figures import spread
 from members import Members
 
 # The loads of one group share their clusters. Each group gets new ones, so that no load pays for an earlier one.
-GROUPS = (("idle",), ("writes", "lists", "compaction"), ("hot",), ("watchers",), ("fanout",), ("leases",))
+GROUPS = (("idle",), ("writes", "lists", "compaction"), ("hot",), ("watchers",), ("fanout",), ("leases",),
+          ("large",))
 LOADS = [load for group in GROUPS for load in group]
-SIZES = {"pods": 20_000, "updates": 3000, "versions": 100_000, "watchers": 10_000, "subscribers": 1000, "leases": 5000}
+SIZES = {"pods": 20_000, "updates": 3000, "versions": 100_000, "watchers": 10_000, "subscribers": 1000, "leases": 5000,
+         "records": 187_500}
 GROWING = ["writes", "lists", "hot", "watchers"]  # the loads that are compared at two sizes
 GROWTH = 10
 
@@ -59,6 +62,13 @@ def run_loads(sized: list[tuple[Members, dict[str, int]]], loads: list[str], rou
                 raise RuntimeError(f"the driver of {', '.join(loads)} ended with {program.returncode}")
         finally:
             program.kill()
+
+
+def time_restarts(everybody: list[Members], rounds: int) -> Iterator[Figure]:
+    for turn, members in itertools.product(range(1, rounds + 1), everybody):
+        seconds = members.restart()
+        members.wait_until_quiet()
+        yield Figure("large state: kill all members", "s until a write", members.name, turn, seconds, "")
 
 
 def number(value: float) -> str:

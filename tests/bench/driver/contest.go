@@ -15,7 +15,7 @@ const turnLength = 500 * time.Millisecond
 
 var loads = map[string]func(*contest){
 	"idle": idle, "leases": leases, "watchers": ownKeys, "fanout": fanOut,
-	"writes": podWrites, "lists": podReads, "compaction": compaction, "hot": hotKey,
+	"writes": podWrites, "lists": podReads, "compaction": compaction, "hot": hotKey, "large": largeState,
 }
 
 type contest struct {

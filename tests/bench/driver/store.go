@@ -25,7 +25,7 @@ type store struct {
 	Name, Certs string
 	Endpoints   []string
 	Pids        []int
-	Size        struct{ Pods, Updates, Versions, Watchers, Subscribers, Leases int }
+	Size        struct{ Pods, Updates, Versions, Watchers, Subscribers, Leases, Records int }
 
 	client    *clientv3.Client // calls all members in turns, as kube-apiserver does
 	idleCores float64
@@ -49,16 +49,20 @@ func (s *store) cpuSeconds() float64 {
 // proc adds up a field of /proc/PID/FILE over the members.
 func (s *store) proc(file, field string) (total float64) {
 	for _, pid := range s.Pids {
-		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, file))
-		_, rest, found := strings.Cut(string(text), "\n"+field+":")
-		if err != nil || !found {
-			log.Fatalf("cannot read %s of a member of %s (process %d); has it ended?", field, s.Name, pid)
-		}
-		value, err := strconv.ParseFloat(strings.Fields(rest)[0], 64)
-		check("read "+field, err)
-		total += value
+		total += s.procOf(pid, file, field)
 	}
 	return total
+}
+
+func (s *store) procOf(pid int, file, field string) float64 {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, file))
+	_, rest, found := strings.Cut(string(text), "\n"+field+":")
+	if err != nil || !found {
+		log.Fatalf("cannot read %s of a member of %s (process %d); has it ended?", field, s.Name, pid)
+	}
+	value, err := strconv.ParseFloat(strings.Fields(rest)[0], 64)
+	check("read "+field, err)
+	return value
 }
 
 // cores returns how many of them the members keep busy during the next moments.
