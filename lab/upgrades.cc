@@ -37,6 +37,9 @@ class Restarts final : public Effect {
 
   Status begin(Scene& scene) override {
     Cluster& cluster = scene.cluster;
+    for (const auto& each : cluster.statuses()) {
+      if (each) version_before_ = std::max<std::uint64_t>(version_before_, each->cluster_version);
+    }
     const Status status =
         restart(cluster, kind_ == Kind::kSwap && !cluster.node(victims_[0]).is_old);
     if (!status.is_ok() || kind_ != Kind::kFinalize) return status;
@@ -50,10 +53,13 @@ class Restarts final : public Effect {
     for (const std::size_t i : victims_) {
       const auto status = scene.cluster.status(i);
       if (!status) continue;
-      const bool is_old = status->max_cluster_version < kv::kMaxClusterVersion;
-      const bool is_finalized = status->cluster_version == kv::kMaxClusterVersion;
-      if (is_old != scene.cluster.node(i).is_old || is_finalized != (kind_ == Kind::kFinalize))
-        return {};
+      // A release may know the newest cluster version, too.
+      const bool is_old = status->max_cluster_version < kv::kMaxClusterVersion ||
+                          status->version != HOLDFAST_VERSION;
+      const bool has_its_version = kind_ == Kind::kFinalize
+                                       ? status->cluster_version == kv::kMaxClusterVersion
+                                       : status->cluster_version <= version_before_;
+      if (is_old != scene.cluster.node(i).is_old || !has_its_version) return {};
       proofs.push_back(status->name + " runs " + status->version + " at cluster version " +
                        std::to_string(status->cluster_version) + " of " +
                        std::to_string(status->max_cluster_version));
@@ -81,6 +87,7 @@ class Restarts final : public Effect {
 
   const Kind kind_;
   const std::vector<std::size_t> victims_;
+  std::uint64_t version_before_ = 0;  // of the cluster
 };
 
 template <Restarts::Kind kKind>
