@@ -2,22 +2,6 @@
 
 namespace client {
 
-bool is_recorded_outcome(base::Code code) {
-  switch (code) {
-    case base::Code::kSealed:
-    case base::Code::kSequenceReused:
-    case base::Code::kFenced:
-    case base::Code::kLeaseNotFound:
-    case base::Code::kLeaseExists:
-    case base::Code::kKeyNotFound:
-    case base::Code::kCompacted:
-    case base::Code::kFutureRevision:
-      return true;
-    default:
-      return false;
-  }
-}
-
 base::Status conclusion(const Call& call, const base::Status& last) {
   if (last.is_ok()) return last;
   if (!call.has_effect()) {

@@ -10,6 +10,7 @@
 
 #include <kj/async.h>
 
+#include "client/attempts.h"
 #include "client/outcome.h"
 
 namespace client {
@@ -64,10 +65,6 @@ struct Call {
 };
 using CallPtr = std::shared_ptr<Call>;
 
-/// Refusals that come only from applying the write's log entry. The session records such a refusal
-/// as the outcome of the sequence. So no other attempt of this write has ended differently, or ever
-/// will.
-bool is_recorded_outcome(base::Code code);
 /// What the caller is told if `last` is the newest that is known about the call. This is never
 /// "surely not applied" if an earlier attempt may have been applied, unless `last` itself rules
 /// that out. It is never "unknown" for a read.

@@ -133,7 +133,7 @@ constexpr std::uint64_t max_question_ms(std::uint64_t timeout_ms) {
 kj::Promise<base::Result<std::string>> health(net::Loop& loop, std::string endpoint,
                                               std::uint32_t timeout_ms);
 /// The newest calls that were slow or failed at one member, and where each of them waited, as a
-/// JSON document (server/pipeline/request_traces.h). Errors: as status(); kPermissionDenied.
+/// JSON document (server/status/request_traces.h). Errors: as status(); kPermissionDenied.
 kj::Promise<base::Result<std::string>> traces(net::Loop& loop, std::string endpoint,
                                               std::uint32_t timeout_ms,
                                               std::shared_ptr<Identity> identity = nullptr);

@@ -101,7 +101,7 @@ interface Holdfast {
 
   traces @5 () -> (json :Text, code :UInt16, detail :Text);
   # The newest calls that were slow or failed at this member, and where each of them waited, as
-  # JSON (server/pipeline/request_traces.h).
+  # JSON (server/status/request_traces.h).
 
   leases @6 (ids :List(UInt64), renew :Bool, deadlineMs :UInt32, forward :Bool)
       -> (code :UInt16, detail :Text, header :Header, leader :UInt64, leaderAddress :Text, leases :List(LeaseTime));

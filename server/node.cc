@@ -72,8 +72,14 @@ LoopOptions loop_options(const Config& config, const storage::LogStore& log,
   return options;
 }
 
-DoorOptions door_options(const Protections& protections, const ReplayPoint& rights) {
+DoorOptions door_options(const Config& config, const ReplayPoint& rights) {
+  const Protections& protections = config.protections;
   DoorOptions options;
+  options.pipeline.self = config.self;
+  options.pipeline.cluster_token = config.cluster_token;
+  options.pipeline.election_ms = config.election_ms;
+  options.pipeline.time_scale = config.time_scale;
+  options.pipeline.managed_timeout_ms = config.etcd_timeout_ms();
   options.pipeline.recovered_rights = rights;
   options.pipeline.admission.sheds = protections.shedding;
   if (!protections.ceiling) options.buffer_bytes = SIZE_MAX;
@@ -249,7 +255,7 @@ Node::Impl::Impl(const Config& config, LogSink& lines, End end, FaultPlane& faul
             {log_, disk_, apply_,
              [this](std::vector<ClientAnswer> answers) { door_.answer(std::move(answers)); },
              [this](base::MemberId from, auto socket) { door_.take(from, std::move(socket)); }}),
-      door_(door_options(config.protections, recovered_rights_), shared_,
+      door_(door_options(config, recovered_rights_), shared_,
             {{apply_, disk_},
              [this](std::vector<ClientRequest>&& requests, std::size_t size_bytes) {
                return loop_.try_request(std::move(requests), size_bytes);

@@ -1,1 +1,1 @@
-holdfast_library(server_door DEPENDS holdfast_server_pipeline holdfast_etcd CapnProto::kj-http)
+holdfast_library(server_door DEPENDS holdfast_server_pipeline holdfast_server_threads holdfast_etcd CapnProto::kj-http)

@@ -149,7 +149,7 @@ class ClientDoor::Capability final : public Cancellable<schema::Holdfast> {
       return kj::READY_NOW;
     }
     if (user.empty()) {
-      return door().pipeline.identities().find(token).then(
+      return door().host.identities().find(token).then(
           [this, context, token](Result<kv::Author>&& found) mutable {
             if (found.is_ok()) call_it(found.value(), token);
             answer(found.status(), context.getResults());
@@ -185,7 +185,7 @@ class ClientDoor::Capability final : public Cancellable<schema::Holdfast> {
     return kj::READY_NOW;
   }
   kj::Promise<void> traces(TracesContext context) override {
-    context.getResults().setJson(door().pipeline.traces().json());
+    context.getResults().setJson(door().host.traces().json());
     return kj::READY_NOW;
   }
   kj::Promise<void> snapshot(SnapshotContext context) override {

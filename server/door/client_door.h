@@ -11,9 +11,9 @@
 #include <string>
 
 #include "schema/client.capnp.h"
+#include "server/door/pipeline_host.h"
 #include "server/door/snapshot_exports.h"
 #include "server/door/watch_hub.h"
-#include "server/pipeline/pipeline.h"
 
 namespace server {
 
@@ -22,7 +22,8 @@ class ClientDoor {
   /// What the methods work with. All of it outlives the door.
   struct Parts {
     Shared& shared;
-    Pipeline& pipeline;
+    PipelineHost& host;
+    Pipeline& pipeline;  // that of the host
     WatchHub& watches;
     SnapshotExports& exports;
     DoorCounters& counters;

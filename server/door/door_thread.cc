@@ -46,14 +46,14 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
         shared_(thread.shared_),
         max_clients_(most_clients(options_)),
         ticker_(loop, [this] { turn(); }),
-        pipeline_(loop, options_.pipeline, shared_,
-                  {.send = thread.ports_.send,
-                   .send_leases = thread.ports_.send_leases,
-                   .apply = thread.ports_.state.apply,
-                   .passwords = thread.on(thread.ports_.passwords),
-                   .reader = thread.on(thread.ports_.reader),
-                   .wants_tick = [this] { stir(); }},
-                  counters_),
+        host_(loop, options_.pipeline, shared_,
+              {.send = thread.ports_.send,
+               .send_leases = thread.ports_.send_leases,
+               .apply = thread.ports_.state.apply,
+               .passwords = thread.on(thread.ports_.passwords),
+               .reader = thread.on(thread.ports_.reader),
+               .tick_soon = [this] { stir(); }},
+              counters_),
         exports_(shared_, thread.ports_.state,
                  [this, &thread](SnapshotExportDone done) {
                    thread.tasks_.push([this, done = std::move(done)]() mutable {
@@ -89,8 +89,8 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
     if (!http) return http.status();
     http_listener_ = std::move(http).value();
     const net::Address http_address{shared_.config.listen_http.host, http_listener_->port()};
-    client_ = std::make_unique<ClientDoor>(ClientDoor::Parts{shared_, pipeline_, watches_, exports_,
-                                                             counters_, http_address.to_string()});
+    client_ = std::make_unique<ClientDoor>(ClientDoor::Parts{
+        shared_, host_, pipeline_, watches_, exports_, counters_, http_address.to_string()});
     auto clients = net::Listener::listen(loop_, shared_.config.listen_client,
                                          max_clients_ + options_.max_operators,
                                          [this](std::shared_ptr<net::Socket> socket) {
@@ -169,7 +169,7 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
     shared_.activities.door.at_ms.store(now, std::memory_order_relaxed);
     if (!shared_.config.client_cert_auth && loop_.credentials() != nullptr)
       loop_.credentials()->require_client_certificates(!shared_.rights.read()->enabled);
-    pipeline_.tick(now);
+    host_.tick(now);
     exports_.expire(now);
     watches_.tick(now);
     counters_.polls = watches_.polls();
@@ -180,7 +180,7 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
       next_bounding_ms_ = now + kBuffersMs;
       bound_buffers();
     }
-    ticker_.wake_within(pipeline_.is_idle() && watches_.is_idle() ? kBuffersMs : kTickMs);
+    ticker_.wake_within(host_.is_idle() && watches_.is_idle() ? kBuffersMs : kTickMs);
   }
   /// Refuses the client if file descriptors are scarce. The databases and the links between members
   /// need them more: without them the member would end.
@@ -287,7 +287,8 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
   std::vector<std::weak_ptr<net::Socket>> sockets_, http_sockets_;
   net::ListenerCounters told_of_client_port_, told_of_etcd_port_;
   std::uint64_t scarce_ = 0;  // clients refused because file descriptors were scarce
-  Pipeline pipeline_;
+  PipelineHost host_;
+  Pipeline& pipeline_ = host_.pipeline();
   SnapshotExports exports_;
   WatchHub watches_;
   std::unique_ptr<ClientDoor> client_;

@@ -11,8 +11,8 @@
 #include "base/mailbox.h"
 #include "net/connection.h"
 #include "net/doorbell.h"
+#include "server/door/pipeline_host.h"
 #include "server/door/state_threads.h"
-#include "server/pipeline/pipeline.h"
 #include "server/status/shared.h"
 #include "server/threads/background_thread.h"
 #include "server/threads/events.h"
@@ -35,7 +35,7 @@ struct DoorOptions {
 /// The threads that the door gives work to. They outlive it.
 struct DoorPorts {
   StateThreads state;
-  PipelinePorts::Send send, send_leases;
+  PipelineHost::Send send, send_leases;
   BackgroundThread& passwords;
   BackgroundThread& reader;
 };

@@ -90,7 +90,7 @@ std::string EtcdDoor::removed_member_at(const client::Member& member) const {
 
 etcd::Page EtcdDoor::page(const std::string& url) const {
   Page page = http_.page(url);
-  if (url == "/metrics") page.body += client::metrics_of(parts_.pipeline.report());
+  if (url == "/metrics") page.body += client::metrics_of(parts_.host.report());
   return {page.status, std::move(page.body), page.type};
 }
 

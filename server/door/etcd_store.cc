@@ -144,13 +144,15 @@ class PipelineStore final : public etcd::Store {
   /// With a token that is not valid the caller stays nobody, and the next call looks again. Errors:
   /// kUnavailable.
   kj::Promise<base::Status> identify() {
-    if (const kv::Author* author = pipeline_.identities().find_in_use(token_)) become(*author);
+    if (const kv::Author* author = clients_.parts().host.identities().find_in_use(token_))
+      become(*author);
     if (is_identified()) return base::Status::ok();
-    return pipeline_.identities().find(token_).then([this](base::Result<kv::Author>&& found) {
-      if (found) become(found.value());
-      return found.status().code() == base::Code::kUnavailable ? found.status()
-                                                               : base::Status::ok();
-    });
+    return clients_.parts().host.identities().find(token_).then(
+        [this](base::Result<kv::Author>&& found) {
+          if (found) become(found.value());
+          return found.status().code() == base::Code::kUnavailable ? found.status()
+                                                                   : base::Status::ok();
+        });
   }
   void become(const kv::Author& author) {
     if (is_identified()) return;
@@ -161,7 +163,7 @@ class PipelineStore final : public etcd::Store {
     renewals_ = renew().eagerlyEvaluate(nullptr);
   }
   kj::Promise<void> renew() {
-    pipeline_.identities().note_use(*caller_);
+    clients_.parts().host.identities().note_use(*caller_);
     pipeline_.renew_token(caller_);
     return timer_.afterDelay(kRenewEvery).then([this] { return renew(); });
   }

@@ -8,9 +8,9 @@
 #include "base/hash.h"
 #include "kv/rights.h"
 #include "schema/members_codec.h"
+#include "server/door/audit_log.h"
 #include "server/door/snapshot_expiry.h"
 #include "server/door/wire.h"
-#include "server/pipeline/audit.h"
 #include "server/threads/apply_thread.h"
 #include "server/threads/disk_thread.h"
 

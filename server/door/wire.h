@@ -4,7 +4,7 @@
 #include <string>
 
 #include "schema/client.capnp.h"
-#include "server/pipeline/answer.h"
+#include "server/door/published_status.h"
 #include "server/status/shared.h"
 
 namespace server {

@@ -1,1 +1,1 @@
-holdfast_library(server_pipeline DEPENDS holdfast_server_threads holdfast_client APART leader_connection.cc)
+holdfast_library(server_pipeline DEPENDS holdfast_server_replica holdfast_client)

@@ -6,8 +6,7 @@
 #include <vector>
 
 #include "client/outcome.h"
-#include "server/replica/ports.h"
-#include "server/status/shared.h"
+#include "server/pipeline/ports.h"
 
 namespace server {
 
@@ -23,16 +22,8 @@ struct Answer : client::Outcome {
   std::shared_ptr<kv::StateSnapshot> state;
 };
 
-Answer answer_of(RequestOutcome&& outcome, const Shared& shared);
+Answer answer_of(RequestOutcome&& outcome, const StatusPort& member);
 /// An answer that is given without asking the loop.
-Answer answer_of(base::Status status, const Shared& shared);
-
-/// The header for answers that are given without asking the loop.
-Header header_of(const Shared& shared);
-/// The same, for a state that stands at `position`.
-Header header_of(const Shared& shared, const kv::Position& position);
-/// With the addresses of the flags where the configuration has none.
-std::vector<schema::Member> members_of(const raft::Configuration& configuration,
-                                       const Shared& shared);
+Answer answer_of(base::Status status, const StatusPort& member);
 
 }  // namespace server

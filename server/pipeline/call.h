@@ -16,7 +16,7 @@
 #include "server/pipeline/answer.h"
 #include "server/pipeline/caller.h"
 #include "server/pipeline/read_floor.h"
-#include "server/threads/events.h"
+#include "server/replica/requests.h"
 
 namespace server {
 

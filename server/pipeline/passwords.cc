@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "base/clock.h"
-#include "net/password.h"
 #include "server/pipeline/tokens.h"
 
 namespace server {
@@ -21,16 +19,15 @@ constexpr int kMaxMisses = 20;
 
 }  // namespace
 
-Passwords::Passwords(Shared& shared, Background thread, Fresh fresh, Done done)
-    : shared_(shared),
-      thread_(std::move(thread)),
+Passwords::Passwords(const PipelinePorts& ports, Fresh fresh, Done done)
+    : ports_(ports),
+      salt_(ports.secrets.draw_token()),
       fresh_(std::move(fresh)),
-      done_(std::move(done)),
-      failed_logins_(shared.lines) {}
+      done_(std::move(done)) {}
 
-/// Without the own token, which never leaves this process, nobody can compute it.
+/// Without the salt, which never leaves this process, nobody can compute it.
 std::string Passwords::quick_hash(const LogInRequest& login) const {
-  return net::hash_token(shared_.own_token + login.user + '\0' + login.password);
+  return ports_.secrets.hash_token(salt_ + login.user + '\0' + login.password);
 }
 
 std::optional<std::string> Passwords::known_token(const LogInRequest& login) {
@@ -40,15 +37,15 @@ std::optional<std::string> Passwords::known_token(const LogInRequest& login) {
     if (++known->second.misses == kMaxMisses) proofs_.erase(known);
     return std::nullopt;
   }
-  const auto found = find_login(shared_, known->second.token);
-  if (found && found->is_ok() && base::boot_ms() < known->second.until_ms)
+  const auto found = find_login(ports_, known->second.token);
+  if (found && found->is_ok() && ports_.scheduler.now_ms() < known->second.until_ms)
     return known->second.token;
   proofs_.erase(known);
   return std::nullopt;
 }
 
 void Passwords::remember(const LogInRequest& login, std::string token) {
-  proofs_[login.user] = {quick_hash(login), std::move(token), base::boot_ms() + kProofMs};
+  proofs_[login.user] = {quick_hash(login), std::move(token), ports_.scheduler.now_ms() + kProofMs};
 }
 
 void Passwords::add(const CallPtr& call) {
@@ -56,7 +53,7 @@ void Passwords::add(const CallPtr& call) {
   const auto* login = std::get_if<LogInRequest>(&call->body);
   const std::string& name = login != nullptr ? login->user : caller.author.user;
   // All names that belong to nobody share a queue. Otherwise invented names would get most turns.
-  const bool is_user = shared_.rights.read()->users.contains(name);
+  const bool is_user = ports_.status.rights()->users.contains(name);
   const std::string who = host_of(caller) + '\n' + (is_user ? name : "");
   calls_.emplace(++last_id_, call);
   if (const auto crowded_out = turns_.add(who, caller.connection->passwords++, last_id_)) {
@@ -78,7 +75,7 @@ void Passwords::begin_next() {
       if (!told.is_ok()) return end(id, {told});
       const Call& call = *calls_.at(id);
       if (call.is<LogInRequest>()) return check(id, std::get<LogInRequest>(call.body));
-      const Status may = kv::check(*shared_.rights.read(), call.caller->author);
+      const Status may = kv::check(*ports_.status.rights(), call.caller->author);
       may.is_ok() ? hash(id, std::get<HashRequest>(call.body).password) : end(id, {may});
     });
   }
@@ -86,27 +83,29 @@ void Passwords::begin_next() {
 
 void Passwords::hash(std::uint64_t id, const std::string& password) {
   const auto made = std::make_shared<base::Result<std::string>>(std::string());
-  thread_([made, password] { *made = net::hash_password(password); },
-          [this, id, made] {
-            end(id, {made->status(), made->is_ok() ? made->value() : ""});
-          });
+  ports_.passwords(
+      [&secrets = ports_.secrets, made, password] { *made = secrets.hash_password(password); },
+      [this, id, made] {
+        end(id, {made->status(), made->is_ok() ? made->value() : ""});
+      });
 }
 
 void Passwords::check(std::uint64_t id, const LogInRequest& login) {
-  const RightsBoard::Copy rights = shared_.rights.read();
+  const auto rights = ports_.status.rights();
   const auto user = rights->users.find(login.user);
   const bool known = user != rights->users.end();
   const base::Index password_set = known ? user->second.password_set : base::Index();
   const std::string hash = known ? user->second.password : kNoPassword;
   const auto fits = std::make_shared<base::Result<bool>>(false);
-  thread_([fits, hash, password = login.password] { *fits = net::is_password(password, hash); },
-          [this, id, fits, password_set, name = login.user] {
-            if (!fits->is_ok()) return end(id, {fits->status()});
-            if (fits->value())
-              return end(id, {.status = Status::ok(), .password_set = password_set});
-            failed_logins_.add(*calls_.at(id)->caller, name, base::boot_ms());
-            end(id, {{Code::kUnauthenticated, "the name or the password is wrong"}});
-          });
+  ports_.passwords([&secrets = ports_.secrets, fits, hash,
+                    password = login.password] { *fits = secrets.is_password(password, hash); },
+                   [this, id, fits, password_set, name = login.user] {
+                     if (!fits->is_ok()) return end(id, {fits->status()});
+                     if (fits->value())
+                       return end(id, {.status = Status::ok(), .password_set = password_set});
+                     ports_.record.login_failed(*calls_.at(id)->caller, name);
+                     end(id, {{Code::kUnauthenticated, "the name or the password is wrong"}});
+                   });
 }
 
 void Passwords::end(std::uint64_t id, Worked worked) {

@@ -9,7 +9,6 @@
 #include <string>
 #include <unordered_map>
 
-#include "server/pipeline/audit.h"
 #include "server/pipeline/call.h"
 #include "server/pipeline/password_turns.h"
 #include "server/pipeline/ports.h"
@@ -28,7 +27,7 @@ class Passwords {
   };
   using Done = std::function<void(const CallPtr& call, Worked worked)>;
 
-  Passwords(Shared& shared, Background thread, Fresh fresh, Done done);
+  Passwords(const PipelinePorts& ports, Fresh fresh, Done done);
 
   /// Hashes or checks the password of the call, unless the call ends before its turn.
   void add(const CallPtr& call);
@@ -36,7 +35,6 @@ class Passwords {
   /// and again needs no turn and no entry in the log.
   std::optional<std::string> known_token(const LogInRequest& login);
   void remember(const LogInRequest& login, std::string token);
-  void tick(std::uint64_t now_ms) { failed_logins_.tick(now_ms); }
 
  private:
   /// What is remembered of a password that was right.
@@ -52,15 +50,14 @@ class Passwords {
   void check(std::uint64_t id, const LogInRequest& login);
   void end(std::uint64_t id, Worked worked);
 
-  Shared& shared_;
-  const Background thread_;
+  const PipelinePorts& ports_;
+  const std::string salt_;  // of quick_hash()
   const Fresh fresh_;
   const Done done_;
   PasswordTurns turns_;
   std::unordered_map<std::uint64_t, CallPtr> calls_;  // by the numbers that turns_ has
   std::uint64_t last_id_ = 0;
   std::map<std::string, Proof> proofs_;  // by user
-  FailedLogins failed_logins_;
 };
 
 }  // namespace server

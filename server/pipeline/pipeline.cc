@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/clock.h"
 #include "server/pipeline/requests.h"
 
 namespace server {
@@ -18,12 +17,6 @@ constexpr std::size_t kMaxBatchBytes = 4 << 20;
 /// While fewer reads of ranges are under way, each connection may have one without a turn.
 constexpr std::size_t kMaxRangeReads = 128;
 
-class Abort final : public kj::TaskSet::ErrorHandler {
-  void taskFailed(kj::Exception&& exception) override {
-    CHECK(false, exception.getDescription().cStr());
-  }
-} abort_on_failure;
-
 /// Most of its work is on the reader thread, where connections take turns by the slice.
 bool is_plain_range(const Call& call) {
   const auto* read = std::get_if<ReadRequest>(&call.body);
@@ -34,20 +27,16 @@ bool is_plain_range(const Call& call) {
 
 }  // namespace
 
-Pipeline::Pipeline(net::Loop& loop, PipelineOptions options, Shared& shared, PipelinePorts ports,
-                   DoorCounters& counters)
+Pipeline::Pipeline(PipelineOptions options, PipelinePorts ports, DoorCounters& counters)
     : options_(std::move(options)),
-      shared_(shared),
       ports_(std::move(ports)),
       counters_(counters),
       admission_(options_.admission),
-      traces_(shared_.config.name, shared_.timelines,
-              [this](base::MemberId id) { return known_member(shared_, id).name; }),
-      identities_(shared_),
       passwords_(
-          shared_, ports_.passwords, [this](auto then) { with_fresh_rights(std::move(then)); },
+          ports_, [this](auto then) { with_fresh_rights(std::move(then)); },
           [this](const CallPtr& call, auto worked) { password_worked(call, std::move(worked)); }),
-      sessions_({.call =
+      sessions_(options_.limits.session_window, ports_.scheduler,
+                {.call =
                      [this](Call::Body body, CallerPtr caller, auto done) {
                        begin_own(std::move(body), std::move(caller), true, std::move(done));
                      },
@@ -55,17 +44,13 @@ Pipeline::Pipeline(net::Loop& loop, PipelineOptions options, Shared& shared, Pip
                      [this](const CallPtr& call, const Status& status) {
                        status.is_ok() ? dispatch(call) : fail(call, status);
                      }}),
-      reader_(ports_.reader, [this](const Status& status) { ports_.apply.read_failed(status); }),
-      forwarder_(
-          loop, shared_, shared_.config.listen_etcd.has_value(),
-          [this](std::uint64_t attempt, Answer&& answer) { answered(attempt, std::move(answer)); }),
-      led_ms_(base::boot_ms()),
-      tasks_(abort_on_failure) {}
+      reader_(ports_.reader, [this](const Status& status) { ports_.replica.read_failed(status); }),
+      led_ms_(clock_ms()) {}
 
 void Pipeline::begin(const CallPtr& call) {
-  if (calls_.empty()) ports_.wants_tick();
+  if (calls_.empty()) ports_.scheduler.tick_soon();
   call->id = ++last_id_;
-  call->began_us = base::boot_us();
+  call->began_us = ports_.scheduler.now_us();
   call->deadline_ms = call->began_us / 1000 + call->timeout_ms;
   call->floor = floor_;
   if (auto* read = std::get_if<ReadRequest>(&call->body)) {
@@ -96,9 +81,9 @@ void Pipeline::begin_own(Call::Body body, CallerPtr caller, bool managed,
 }
 
 void Pipeline::admit(const CallPtr& call) {
-  Status status = prepare(*call, options_.limits, shared_.config);
+  Status status = prepare(*call, options_, ports_.secrets);
   if (status.is_ok() && call->caller->uncertified && !call->own)
-    status = check_uncertified(*shared_.rights.read(), *call->caller, call->is<LogInRequest>());
+    status = check_uncertified(*ports_.status.rights(), *call->caller, call->is<LogInRequest>());
   call->admitted = !call->own;
   if (call->is<LeasesRequest>()) {
     if (++lease_calls_ > kMaxLeaseCalls)
@@ -113,7 +98,7 @@ void Pipeline::admit(const CallPtr& call) {
     const bool is_first = call->caller->connection->range_reads++ == 0;
     if (++range_reads_ <= kMaxRangeReads && is_first && is_plain_range(*call)) call->work_us = 0;
   }
-  status.is_ok() ? dispatch(call) : end(call, answer_of(std::move(status), shared_));
+  status.is_ok() ? dispatch(call) : end(call, answer_of(std::move(status), ports_.status));
 }
 
 void Pipeline::admit_waiting(Connection& connection) {
@@ -122,7 +107,7 @@ void Pipeline::admit_waiting(Connection& connection) {
     const CallPtr call = connection.unadmitted.front().lock();
     connection.unadmitted.pop_front();
     if (call == nullptr || call->has_ended()) continue;
-    call->deadline_ms = base::boot_ms() + call->timeout_ms;
+    call->deadline_ms = clock_ms() + call->timeout_ms;
     admit(call);
   }
 }
@@ -131,7 +116,7 @@ void Pipeline::admit_waiting(Connection& connection) {
 void Pipeline::dispatch(const CallPtr& call) {
   plan_flush();
   call->wake_ms = UINT64_MAX;
-  const base::MemberId leader = shared_.board.read()->replica.core.leader;
+  const base::MemberId leader = ports_.status.leader();
   const bool forwards = goes_to_leader(*call, leader);
   if (!forwards && (call->is<LogInRequest>() || call->is<HashRequest>()))
     return use_password(call, leader);
@@ -140,25 +125,25 @@ void Pipeline::dispatch(const CallPtr& call) {
     call->stage = Stage::kSession;
   } else if (forwards) {
     note_sent(call, Stage::kLeader);
-    forwarder_.send(call, leader);
+    ports_.leader.send(call, leader);
   } else {
-    send(call, request_of(*call, *shared_.rights.read()));
+    send(call, request_of(*call, *ports_.status.rights()));
     const bool may_lag = call->managed && !call->local && call->is<ReadRequest>() && leader &&
-                         leader != shared_.config.self && call->stage == Stage::kLoop;
-    if (may_lag) wake_at(*call, base::boot_ms() + max_wait_ms(*call));
+                         leader != options_.self && call->stage == Stage::kLoop;
+    if (may_lag) wake_at(*call, clock_ms() + max_wait_ms(*call));
   }
 }
 
 bool Pipeline::goes_to_leader(const Call& call, base::MemberId leader) const {
-  if (call.local || !leader || leader == shared_.config.self) return false;
+  if (call.local || !leader || leader == options_.self) return false;
   if (!call.managed) return call.relayed && !call.is<ReadRequest>();
   if (!call.is<ReadRequest>() || call.prefers_leader) return true;
-  return lag_.lags(max_wait_ms(call), base::boot_ms()) && !forwarder_.has_failed();
+  return lag_.lags(max_wait_ms(call), clock_ms()) && !ports_.leader.has_failed();
 }
 
 std::uint64_t Pipeline::max_wait_ms(const Call& call) const {
-  return ReadLag::max_wait_ms(call.reads_range, forwarder_.round_trip_ms()) *
-         shared_.config.time_scale;
+  return ReadLag::max_wait_ms(call.reads_range, ports_.leader.round_trip_ms()) *
+         options_.time_scale;
 }
 
 Turns& Pipeline::turns_of(const Call& call) {
@@ -181,7 +166,7 @@ void Pipeline::give_turns(Turns& turns) {
   for (const std::uint64_t id : turns.take([this](auto each) { return calls_.contains(each); }))
     due.emplace_back(calls_.at(id))->has_turn = true;
   for (const CallPtr& call : due) {
-    if (call->managed) call->deadline_ms = base::boot_ms() + call->timeout_ms;
+    if (call->managed) call->deadline_ms = clock_ms() + call->timeout_ms;
     if (!call->has_ended()) dispatch(call);
   }
 }
@@ -189,7 +174,7 @@ void Pipeline::give_turns(Turns& turns) {
 void Pipeline::note_sent(const CallPtr& call, Stage stage) {
   call->stage = stage;
   call->attempt = ++last_id_;
-  sent_.emplace(call->attempt, Sent{call, base::boot_ms()});
+  sent_.emplace(call->attempt, Sent{call, clock_ms()});
 }
 
 void Pipeline::send(const CallPtr& call, ClientRequest request) {
@@ -199,24 +184,25 @@ void Pipeline::send(const CallPtr& call, ClientRequest request) {
   Batch& batch = call->is<LeasesRequest>() ? lease_batch_ : batch_;
   batch.requests.push_back(std::move(request));
   batch.size_bytes += call->size_bytes;
-  if (batch_.size_bytes >= kMaxBatchBytes) send_batch(batch_, ports_.send);
+  if (batch_.size_bytes >= kMaxBatchBytes) send_batch(batch_);
   plan_flush();
 }
 
-void Pipeline::send_batch(Batch& batch, const PipelinePorts::Send& port) {
+void Pipeline::send_batch(Batch& batch) {
   if (batch.requests.empty()) return;
   Batch leaving = std::exchange(batch, {});
-  if (port(std::move(leaving.requests), leaving.size_bytes)) return;
+  const auto send = &batch == &lease_batch_ ? &ReplicaPort::send_leases : &ReplicaPort::send;
+  if ((ports_.replica.*send)(std::move(leaving.requests), leaving.size_bytes)) return;
   // A mailbox takes nothing of what it refuses.
   for (const ClientRequest& each : leaving.requests) {
     ++counters_.refused_calls;
-    answered(each.id, answer_of({Code::kOverloaded, "too much is queued at this member"}, shared_));
+    answered(each.id,
+             answer_of({Code::kOverloaded, "too much is queued at this member"}, ports_.status));
   }
 }
 
 void Pipeline::plan_flush() {
-  if (std::exchange(flush_planned_, true)) return;
-  tasks_.add(kj::evalLast([this] { flush(); }));
+  if (!std::exchange(flush_planned_, true)) ports_.scheduler.flush_soon();
 }
 
 void Pipeline::flush() {
@@ -227,21 +213,19 @@ void Pipeline::flush() {
   ask_for_fresh_rights();
   flush_planned_ = false;
   if (!roomy_.empty() || !awaiting_rights_.empty()) plan_flush();
-  send_batch(lease_batch_, ports_.send_leases);
-  send_batch(batch_, ports_.send);
-  forwarder_.flush();
+  send_batch(lease_batch_);
+  send_batch(batch_);
+  ports_.leader.flush();
 }
 
 void Pipeline::tick(std::uint64_t now_ms) {
-  if (shared_.board.read()->replica.core.leader) led_ms_ = now_ms;
-  const std::uint64_t waited_us = shared_.apply_backlog.waits_us();
+  if (ports_.status.leader()) led_ms_ = now_ms;
+  const std::uint64_t waited_us = ports_.status.apply_waits_us();
   admission_.tick(now_ms, waited_us);
   read_turns_.tick(now_ms, waited_us);
   write_turns_.tick(now_ms, waited_us);
-  identities_.tick(now_ms);
-  passwords_.tick(now_ms);
   sessions_.tick(now_ms);
-  forwarder_.tick(now_ms);
+  ports_.leader.tick(now_ms);
   counters_.calls_let_in = admission_.limit();
   counters_.lease_questions = lease_calls_;
   if (now_ms >= next_look_ms_) {
@@ -256,12 +240,6 @@ void Pipeline::tick(std::uint64_t now_ms) {
     for (const CallPtr& call : due) look_at(call, now_ms);
   }
   if (!calls_.empty()) plan_flush();
-}
-
-std::vector<client::EndpointReport> Pipeline::report() const {
-  std::vector<client::EndpointReport> all = forwarder_.report();
-  all.insert(all.begin(), own_report_)->address = shared_.config.listen_client.to_string();
-  return all;
 }
 
 }  // namespace server

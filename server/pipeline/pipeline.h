@@ -1,5 +1,6 @@
 // The one way of all calls, whichever protocol has brought them. A door decodes a call, and gets
-// its answer back. Door thread.
+// its answer back. The pipeline has no clock, socket, thread or log of its own (ports.h), so the
+// simulator runs it, too. Door thread.
 //
 //   Cap'n Proto --+                                             +-> loop -> apply -> reader
 //                 +-> admission -> rights -> turn -> session ---+
@@ -24,35 +25,24 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <unordered_map>
 #include <unordered_set>
 #include <vector>
 
-#include <kj/async.h>
-
 #include "server/pipeline/admission.h"
 #include "server/pipeline/call.h"
-#include "server/pipeline/forwarder.h"
-#include "server/pipeline/identities.h"
+#include "server/pipeline/options.h"
 #include "server/pipeline/passwords.h"
 #include "server/pipeline/ports.h"
 #include "server/pipeline/read_lag.h"
 #include "server/pipeline/reader.h"
-#include "server/pipeline/request_traces.h"
 #include "server/pipeline/sessions.h"
 #include "server/pipeline/turns.h"
-#include "server/replica/replay_point.h"
-#include "server/status/node_metrics.h"
+#include "server/status/door_counters.h"
 
 namespace server {
-
-struct PipelineOptions {
-  kv::Limits limits;
-  AdmissionLimits admission;
-  bool turns = true;  // false: calls that may take long do not take turns
-  ReplayPoint recovered_rights;
-};
 
 /// Invariants:
 /// - Each call gets one answer, at its deadline at the latest. That of a managed call moves while
@@ -66,39 +56,42 @@ class Pipeline {
   /// Questions about leases need no admission, so that a flood of writes delays no renewal.
   static constexpr std::size_t kMaxLeaseCalls = 4096;
 
-  Pipeline(net::Loop& loop, PipelineOptions options, Shared& shared, PipelinePorts ports,
-           DoorCounters& counters);
+  Pipeline(PipelineOptions options, PipelinePorts ports, DoorCounters& counters);
 
   /// The answer may come at once. A call that is not managed is admitted: its door asks
   /// admission() first, before it decodes the call.
   void begin(const CallPtr& call);
   /// Nobody waits for the answer. A call that was sent counts for its connection until it ends.
   void cancel(const CallPtr& call);
+  /// The answers of the ReplicaPort.
   void answer(std::vector<ClientAnswer> answers);
+  /// An answer of the LeaderPort.
+  void forwarded(std::uint64_t attempt, Answer&& answer) { answered(attempt, std::move(answer)); }
+  /// Call this when SchedulerPort::flush_soon() has asked for it.
+  void flush();
   /// Call this every 10 ms. While is_idle(), it may be rarer.
   void tick(std::uint64_t now_ms);
-  bool is_idle() const { return calls_.empty() && identities_.is_idle(); }
+  bool is_idle() const { return calls_.empty(); }
 
   /// Calls `then` later: once this member has applied all that anybody was told by now, or with why
   /// it cannot.
   void with_fresh_rights(std::function<void(const base::Status&)> then);
   /// Whether a restart may have taken a change of this user's rights back (replay_point.h).
   bool rights_may_be_lost(const kv::Author& author) const;
+  /// As in tokens.h.
+  std::optional<base::Result<kv::Author>> find_login(const std::string& token) const;
   /// To be called now and then while a token is in use. Some clients of etcd log in only once.
   void renew_token(const CallerPtr& caller);
 
-  std::uint32_t managed_timeout_ms() const { return shared_.config.etcd_timeout_ms(); }
+  std::uint32_t managed_timeout_ms() const { return options_.managed_timeout_ms; }
   /// Whether this member has had no leader for longer than a failover takes.
   bool is_leaderless() const;
   /// Whether the state has been current at some time since this process started.
   bool has_caught_up() const { return floor_.has_caught_up(); }
   Admission& admission() { return admission_; }
-  Identities& identities() { return identities_; }
   Reader& reader() { return reader_; }
-  const Forwarder& forwarder() const { return forwarder_; }
-  const RequestTraces& traces() const { return traces_; }
-  /// The managed calls of this member, and those that it has forwarded to each leader.
-  std::vector<client::EndpointReport> report() const;
+  /// The managed calls that went to the replica of this member.
+  const client::EndpointReport& report() const { return own_report_; }
 
  private:
   using Stage = Call::Stage;
@@ -111,6 +104,7 @@ class Pipeline {
     std::uint64_t at_ms = 0;
   };
 
+  std::uint64_t clock_ms() const { return ports_.scheduler.now_ms(); }
   // pipeline.cc
   void begin_own(Call::Body body, CallerPtr caller, bool managed,
                  std::function<void(Answer&&)> done);
@@ -124,9 +118,8 @@ class Pipeline {
   std::uint64_t max_wait_ms(const Call& call) const;
   void note_sent(const CallPtr& call, Stage stage);
   void send(const CallPtr& call, ClientRequest request);
-  void send_batch(Batch& batch, const PipelinePorts::Send& port);
+  void send_batch(Batch& batch);
   void plan_flush();
-  void flush();
   // pipeline_rights.cc
   bool is_allowed(const CallPtr& call);
   void ask_for_fresh_rights();
@@ -139,6 +132,8 @@ class Pipeline {
   void settle(const CallPtr& call, Answer&& answer);
   void fail(const CallPtr& call, base::Status status);
   bool shows_old_state(const CallPtr& call, const Answer& answer);
+  std::uint64_t failover_ms(std::uint64_t round_trip_ms) const;
+  bool is_applying_long() const;
   bool retries(const CallPtr& call, const Answer& answer);
   void wake_at(Call& call, std::uint64_t at_ms);
   void look_at(const CallPtr& call, std::uint64_t now_ms);
@@ -148,19 +143,15 @@ class Pipeline {
   void record(const Call& call, const Answer& answer);
 
   const PipelineOptions options_;
-  Shared& shared_;
   const PipelinePorts ports_;
   DoorCounters& counters_;
   Admission admission_;
   /// Long reads let entries pass. So there may be more of them than of writes.
   Turns read_turns_{{.least_us = 100'000, .most_us = 1'600'000}};
   Turns write_turns_{{.least_us = 50'000, .most_us = 300'000}};
-  RequestTraces traces_;
-  Identities identities_;
   Passwords passwords_;
   Sessions sessions_;
   Reader reader_;
-  Forwarder forwarder_;
   ReadLag lag_;
 
   std::uint64_t last_id_ = 0;                         // of calls and of their attempts
@@ -179,7 +170,6 @@ class Pipeline {
   std::vector<std::function<void(const base::Status&)>> awaiting_rights_;
   Batch batch_, lease_batch_;
   bool flush_planned_ = false;
-  kj::TaskSet tasks_;  // last, so that its tasks go before what they use
 };
 
 }  // namespace server

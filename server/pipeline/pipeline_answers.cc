@@ -2,8 +2,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/clock.h"
-#include "client/call.h"
+#include "client/attempts.h"
 #include "kv/size.h"
 #include "server/pipeline/pipeline.h"
 
@@ -17,27 +16,12 @@ using base::Status;
 constexpr std::uint64_t kFirstPauseMs = 5, kMaxPauseMs = 20, kMaxOverloadPauseMs = 200;
 constexpr std::size_t kMaxLongReads = 192;
 
-/// The time of two failed elections and a third.
-std::uint64_t failover_ms(const Config& config, std::uint64_t round_trip_ms) {
-  constexpr std::uint64_t kMinMs = 1500;
-  return std::max(kMinMs, 5 * std::uint64_t{config.election_ms}) * config.time_scale +
-         8 * round_trip_ms;
-}
-
-/// Whether entries wait behind one that takes long, such as a large delete, and apply goes on.
-bool is_applying_long(const Shared& shared) {
-  constexpr std::uint64_t kLongUs = 1'000'000;
-  if (shared.apply_backlog.waits_us() < kLongUs) return false;
-  const auto status = shared.board.read();
-  return status->replica.core.leader && !status->replica.core.stalled;
-}
-
 }  // namespace
 
 void Pipeline::answer(std::vector<ClientAnswer> answers) {
   for (ClientAnswer& each : answers) {
     auto unfinished = std::move(each.outcome.unfinished);
-    answered(each.id, answer_of(std::move(each.outcome), shared_), std::move(unfinished));
+    answered(each.id, answer_of(std::move(each.outcome), ports_.status), std::move(unfinished));
   }
 }
 
@@ -47,7 +31,7 @@ void Pipeline::answered(std::uint64_t attempt, Answer&& answer,
   CHECK(!found.empty(), "each request is answered once");
   const CallPtr& call = found.mapped().call;
   if (call->attempt != attempt) {  // a read that has gone to the leader meanwhile
-    const std::uint64_t now_ms = base::boot_ms();
+    const std::uint64_t now_ms = clock_ms();
     return lag_.waited(now_ms - found.mapped().at_ms, now_ms);
   }
   call->attempt = 0;
@@ -77,12 +61,12 @@ bool Pipeline::shows_old_state(const CallPtr& call, const Answer& answer) {
   if ((code != Code::kOk && code != Code::kFutureRevision) ||
       call->floor.is_reached_by(answer.header))
     return false;
-  if (shared_.board.read()->replica.core.leader && call->done != nullptr) {
+  if (ports_.status.leader() && call->done != nullptr) {
     std::get<ReadRequest>(call->body).serializable = false;
     dispatch(call);
     return true;
   }
-  const bool is_starting = base::boot_ms() < started_ms_ + failover_ms(shared_.config, 0);
+  const bool is_starting = clock_ms() < started_ms_ + failover_ms(0);
   Status status = call->floor.check_without_leader(answer.header, is_starting);
   if (status.is_ok()) return false;
   fail(call, std::move(status));
@@ -97,11 +81,10 @@ void Pipeline::finish_read(const CallPtr& call, Answer&& answer, UnfinishedRead&
     return fail(call, {Code::kOverloaded, "too many long reads are in progress"});
   if (call->managed) {
     answer.state = std::move(unfinished.state);
-    call->deadline_ms = base::boot_ms() + std::max(kMaxTimeoutMs, call->timeout_ms);
+    call->deadline_ms = clock_ms() + std::max(kMaxTimeoutMs, call->timeout_ms);
   }
-  const auto is_wanted = [call] {
-    if (call->managed)
-      call->deadline_ms = base::boot_ms() + std::max(kMaxTimeoutMs, call->timeout_ms);
+  const auto is_wanted = [this, call] {
+    if (call->managed) call->deadline_ms = clock_ms() + std::max(kMaxTimeoutMs, call->timeout_ms);
     return !call->has_ended();
   };
   reader_.finish(std::move(unfinished.reading),
@@ -110,13 +93,13 @@ void Pipeline::finish_read(const CallPtr& call, Answer&& answer, UnfinishedRead&
                     if (call->has_ended()) return;
                     if (!result) return fail(call, result.status());
                     answer.result = std::move(result).value();
-                    answer.counted = ports_.apply.count(kv::size_bytes(answer.result));
+                    answer.counted = ports_.replica.count(kv::size_bytes(answer.result));
                     settle(call, std::move(answer));
                   }});
 }
 
 void Pipeline::fail(const CallPtr& call, Status status) {
-  settle(call, answer_of(std::move(status), shared_));
+  settle(call, answer_of(std::move(status), ports_.status));
 }
 
 /// An attempt has ended.
@@ -154,9 +137,9 @@ bool Pipeline::retries(const CallPtr& call, const Answer& answer) {
   } else {
     call->refusal = answer.status;
   }
-  const std::uint64_t now_ms = base::boot_ms();
+  const std::uint64_t now_ms = clock_ms();
   const bool outwaited = now_ms >= std::max(led_ms_, call->began_us / 1000) +
-                                       failover_ms(shared_.config, forwarder_.round_trip_ms());
+                                       failover_ms(ports_.leader.round_trip_ms());
   if (call->done == nullptr || call->local || (outwaited && call->unknown.is_ok())) return false;
   call->stage = Stage::kRetry;
   wake_at(*call, now_ms + std::min(kFirstPauseMs << std::min(call->retries++, 8U),
@@ -164,19 +147,25 @@ bool Pipeline::retries(const CallPtr& call, const Answer& answer) {
   return true;
 }
 
+/// The time of two failed elections and a third.
+std::uint64_t Pipeline::failover_ms(std::uint64_t round_trip_ms) const {
+  constexpr std::uint64_t kMinMs = 1500;
+  return std::max(kMinMs, 5 * std::uint64_t{options_.election_ms}) * options_.time_scale +
+         8 * round_trip_ms;
+}
+
 /// While a majority is heard, an election is under way. On slow disks it takes many timeouts.
 bool Pipeline::is_leaderless() const {
-  using Kind = health::ConditionKind;
-  const auto status = shared_.board.read();
-  if (status->replica.core.leader) return false;
-  const bool is_cut_off =
-      std::ranges::any_of(status->observer.conditions, [this](const auto& each) {
-        return each.subject == shared_.config.self &&
-               (each.kind == Kind::kNoQuorum || each.kind == Kind::kIsolated ||
-                each.kind == Kind::kNoMember);
-      });
-  return base::boot_ms() >=
-         led_ms_ + (is_cut_off ? 2 : 10) * failover_ms(shared_.config, forwarder_.round_trip_ms());
+  if (ports_.status.leader()) return false;
+  const std::uint64_t failovers = ports_.status.is_cut_off() ? 2 : 10;
+  return clock_ms() >= led_ms_ + failovers * failover_ms(ports_.leader.round_trip_ms());
+}
+
+/// Whether entries wait behind one that takes long, such as a large delete, and apply goes on.
+bool Pipeline::is_applying_long() const {
+  constexpr std::uint64_t kLongUs = 1'000'000;
+  return ports_.status.apply_waits_us() >= kLongUs && ports_.status.leader() &&
+         !ports_.status.is_stalled();
 }
 
 void Pipeline::wake_at(Call& call, std::uint64_t at_ms) {
@@ -193,7 +182,7 @@ void Pipeline::look_at(const CallPtr& call, std::uint64_t now_ms) {
     call->deadline_ms =
         std::max(call->deadline_ms, call->caller->connection->answered_ms + call->timeout_ms);
   }
-  if (call->managed && call->done != nullptr && is_applying_long(shared_) &&
+  if (call->managed && call->done != nullptr && is_applying_long() &&
       now_ms + call->timeout_ms <= call->began_us / 1000 + kMaxTimeoutMs) {
     call->deadline_ms = std::max(call->deadline_ms, now_ms + call->timeout_ms);
   }
@@ -202,8 +191,7 @@ void Pipeline::look_at(const CallPtr& call, std::uint64_t now_ms) {
   call->wake_ms = UINT64_MAX;
   if (call->stage == Stage::kLoop) {
     lag_.waited(now_ms - sent_.at(call->attempt).at_ms, now_ms);
-    if (call->done == nullptr || !goes_to_leader(*call, shared_.board.read()->replica.core.leader))
-      return;
+    if (call->done == nullptr || !goes_to_leader(*call, ports_.status.leader())) return;
   }
   dispatch(call);
 }
@@ -220,7 +208,7 @@ void Pipeline::time_out(const CallPtr& call) {
   } else if (!call->refusal.is_ok()) {
     status = call->refusal;
   }
-  end(call, answer_of(std::move(status), shared_));
+  end(call, answer_of(std::move(status), ports_.status));
 }
 
 void Pipeline::cancel(const CallPtr& call) {
@@ -230,15 +218,14 @@ void Pipeline::cancel(const CallPtr& call) {
   if (call->stage == Stage::kRights) return;
   call->trace = 0;
   const Status cancelled(Code::kTimeoutBeforeSend, "the client has cancelled it");
-  end(call, answer_of(call->unknown.is_ok() ? cancelled : call->unknown, shared_));
+  end(call, answer_of(call->unknown.is_ok() ? cancelled : call->unknown, ports_.status));
 }
 
 void Pipeline::end(const CallPtr& call, Answer&& answer) {
   CHECK(!call->has_ended(), "a call ends once");
   const CallPtr kept = calls_.extract(call->id).mapped();
   // The leader audits what was forwarded to it.
-  if (call->stage != Stage::kLeader)
-    audit(shared_.lines, *call->caller, call->audit, answer.status);
+  if (call->stage != Stage::kLeader) ports_.record.audit(*call->caller, call->audit, answer.status);
   static_assert(kCallKinds.size() == std::variant_size_v<Call::Body>);
   const Code code = answer.status.code() > base::kLastCode ? Code::kInternal : answer.status.code();
   counters_.answers[call->body.index()][static_cast<std::size_t>(code)] += !call->own;
@@ -271,20 +258,17 @@ void Pipeline::end_turn(Call& call) {
 }
 
 void Pipeline::record(const Call& call, const Answer& answer) {
-  const std::uint64_t now_us = base::boot_us();
+  const std::uint64_t now_us = ports_.scheduler.now_us();
   const bool writes = call.has_effect() || call.is<MemberChange>();
   const bool is_served = answer.status.is_ok() || answer.is_reply;
-  if (is_served) {
-    call.caller->connection->answered_ms = now_us / 1000;
-    (writes ? shared_.write_times : shared_.read_times).record_us(now_us - call.began_us);
-  }
-  traces_.ended({.trace = call.trace,
-                 .kind = writes ? "write" : "read",
-                 .began_us = call.began_us,
-                 .ended_us = now_us,
-                 .status = is_served ? Status::ok() : answer.status,
-                 .term = answer.header.term,
-                 .index = answer.index});
+  if (is_served) call.caller->connection->answered_ms = now_us / 1000;
+  ports_.record.ended({.trace = call.trace,
+                       .kind = writes ? "write" : "read",
+                       .began_us = call.began_us,
+                       .ended_us = now_us,
+                       .status = is_served ? Status::ok() : answer.status,
+                       .term = answer.header.term,
+                       .index = answer.index});
 }
 
 }  // namespace server

@@ -8,7 +8,6 @@
 // alone either.
 #include <utility>
 
-#include "net/password.h"
 #include "server/pipeline/pipeline.h"
 #include "server/pipeline/requests.h"
 #include "server/pipeline/tokens.h"
@@ -23,7 +22,7 @@ bool Pipeline::rights_may_be_lost(const kv::Author& author) const {
   const ReplayPoint& recovered = options_.recovered_rights;
   // The first question is for the empty state, and spares most members the lock of the board.
   return !author.own && recovered.is_missing_at({}) &&
-         recovered.is_missing_at(shared_.board.read()->replica.position);
+         recovered.is_missing_at(ports_.status.position());
 }
 
 /// If not, the call has failed, or waits for fresh rights.
@@ -32,7 +31,7 @@ bool Pipeline::is_allowed(const CallPtr& call) {
   const bool may_be_lost = rights_may_be_lost(call->caller->author);
   if (auto* read = std::get_if<ReadRequest>(&call->body)) {
     if (!read->serializable || !may_be_lost) return true;
-    if (shared_.board.read()->replica.core.leader) {
+    if (ports_.status.leader()) {
       read->serializable = false;
       return true;
     }
@@ -45,11 +44,11 @@ bool Pipeline::is_allowed(const CallPtr& call) {
   // new leader may not even know yet that rights are checked.
   const Needs needs = needs_of(*call);
   const bool doubts = needs == Needs::kAdministration || (needs == Needs::kUser && may_be_lost);
-  if (!doubts && check(*shared_.rights.read(), *call).is_ok()) return true;
+  if (!doubts && check(*ports_.status.rights(), *call).is_ok()) return true;
   call->stage = Stage::kRights;
   with_fresh_rights([this, call](const Status& told) {
     if (call->has_ended()) return;
-    Status status = told.is_ok() ? check(*shared_.rights.read(), *call) : told;
+    Status status = told.is_ok() ? check(*ports_.status.rights(), *call) : told;
     call->allowed = status.is_ok();
     call->allowed ? dispatch(call) : fail(call, std::move(status));
   });
@@ -72,7 +71,7 @@ void Pipeline::ask_for_fresh_rights() {
   };
   asked_for_rights_ += count;
   if (asked_for_rights_ > kMaxWaiting)
-    return tell(answer_of({Code::kOverloaded, "too much is queued at this member"}, shared_));
+    return tell(answer_of({Code::kOverloaded, "too much is queued at this member"}, ports_.status));
   begin_own(ReadRequest{}, std::make_shared<Caller>(kv::Author{.own = true}), false,
             std::move(tell));
 }
@@ -82,10 +81,10 @@ void Pipeline::ask_for_fresh_rights() {
 void Pipeline::use_password(const CallPtr& call, base::MemberId leader) {
   call->stage = Stage::kPassword;
   if (const auto* login = std::get_if<LogInRequest>(&call->body)) {
-    if (leader != shared_.config.self)
+    if (leader != options_.self)
       return fail(call, {leader ? Code::kNotLeader : Code::kNoLeader, ""});
     if (auto token = passwords_.known_token(*login)) {
-      Answer answer = answer_of(Status::ok(), shared_);
+      Answer answer = answer_of(Status::ok(), ports_.status);
       answer.secret = *std::move(token);
       return end(call, std::move(answer));
     }
@@ -98,22 +97,27 @@ void Pipeline::password_worked(const CallPtr& call, Passwords::Worked worked) {
   if (call->has_ended()) return;
   const auto* login = std::get_if<LogInRequest>(&call->body);
   if (login == nullptr || !worked.status.is_ok()) {
-    Answer answer = answer_of(std::move(worked.status), shared_);
+    Answer answer = answer_of(std::move(worked.status), ports_.status);
     answer.secret = std::move(worked.hash);
     return settle(call, std::move(answer));
   }
-  call->token = net::draw_token();
-  const kv::LogIn command{login->user, worked.password_set, net::hash_token(call->token)};
+  call->token = ports_.secrets.draw_token();
+  const kv::LogIn command{login->user, worked.password_set, ports_.secrets.hash_token(call->token)};
   send(call, {.body = WriteRequest{storage::encode(command), true}});
+}
+
+std::optional<base::Result<kv::Author>> Pipeline::find_login(const std::string& token) const {
+  return server::find_login(ports_, token);
 }
 
 /// A follower shows the token to the leader, which then renews it.
 void Pipeline::renew_token(const CallerPtr& caller) {
   if (caller->token.empty() || renewals_.contains(caller->token)) return;
-  const auto renewal = login_renewal(shared_, caller->author, token_hash(caller->token));
+  const auto renewal =
+      login_renewal(ports_, caller->author, token_hash(ports_.secrets, caller->token));
   if (!renewal) return;
   renewals_.insert(caller->token);
-  const bool leads = shared_.board.read()->replica.core.role == raft::Role::kLeader;
+  const bool leads = ports_.status.leader() == options_.self;
   begin_own(leads ? Call::Body(*renewal) : Call::Body(MemberChange()), caller, !leads,
             [this, caller](Answer&&) { renewals_.erase(caller->token); });
 }

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "base/system_random.h"
+#include "base/identity.h"
 #include "kv/size.h"
 #include "server/pipeline/audit.h"
 #include "storage/codec.h"
@@ -39,13 +39,13 @@ std::uint64_t work_of_write(const kv::Transaction& transaction, std::uint64_t si
 struct Preparation {
   Call& call;
   const kv::Limits& limits;
-  const Config& config;
+  const std::string& cluster_token;
+  SecretsPort& secrets;
 
   /// The id of the session is drawn here and not when the entry is applied, so that all members
-  /// store the same one. It comes from the operating system's random source, so that no client can
-  /// guess the ids of other sessions.
+  /// store the same one. It is random, so that no client can guess the ids of other sessions.
   Status operator()(kv::OpenSession& open) const {
-    const auto drawn = base::system_random();
+    const auto drawn = secrets.draw_number();
     if (drawn) open = {kv::SessionId(drawn.value()), call.caller->author};
     return drawn.status();
   }
@@ -75,7 +75,7 @@ struct Preparation {
     return Status::ok();
   }
   Status operator()(MemberChange& change) const {
-    change.id = member_id_of(config.cluster_token, change.name);
+    change.id = base::member_id_of(cluster_token, change.name);
     call.size_bytes +=
         change.name.size() + change.peer_address.size() + change.client_address.size();
     call.audit = {audited(change)};
@@ -104,9 +104,9 @@ struct Preparation {
 
 }  // namespace
 
-Status prepare(Call& call, const kv::Limits& limits, const Config& config) {
+Status prepare(Call& call, const PipelineOptions& options, SecretsPort& secrets) {
   call.size_bytes = kCallBytes;
-  return std::visit(Preparation{call, limits, config}, call.body);
+  return std::visit(Preparation{call, options.limits, options.cluster_token, secrets}, call.body);
 }
 
 Needs needs_of(const Call& call) {

@@ -6,11 +6,12 @@
 #include "kv/rights.h"
 #include "server/pipeline/call.h"
 #include "server/pipeline/call_rights.h"
+#include "server/pipeline/options.h"
 
 namespace server {
 
 /// Says what is wrong with a call. Otherwise sets its author, size, work and audit.
-base::Status prepare(Call& call, const kv::Limits& limits, const Config& config);
+base::Status prepare(Call& call, const PipelineOptions& options, SecretsPort& secrets);
 Needs needs_of(const Call& call);
 /// Whether these rights allow the call, as far as that can be told without the state.
 base::Status check(const kv::Rights& rights, const Call& call);

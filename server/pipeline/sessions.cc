@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/clock.h"
-
 namespace server {
 
 Sessions::Key Sessions::key_of(const Call& call) {
@@ -63,10 +61,10 @@ void Sessions::opened(Session& session, const Caller& opener, const Answer& answ
   session.opens = false;
   if (answer.status.is_ok()) {
     session.id = answer.session;
-    session.sequences = client::Sequences(kv::Limits().session_window);
+    session.sequences = client::Sequences(window_);
     // The first write waits for two commits. On slow disks one deadline is not enough for both.
     for (const CallPtr& call : session.waiting)
-      call->deadline_ms = base::boot_ms() + call->timeout_ms;
+      call->deadline_ms = scheduler_.now_ms() + call->timeout_ms;
     return;
   }
   const bool is_unknown = answer.status.applied() == base::Applied::kUnknown;

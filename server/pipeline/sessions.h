@@ -26,7 +26,9 @@ class Sessions {
     std::function<void(const CallPtr&, const base::Status&)> numbered;
   };
 
-  explicit Sessions(Callbacks callbacks) : callbacks_(std::move(callbacks)) {}
+  /// `window`: kv::Limits::session_window.
+  Sessions(std::uint64_t window, const SchedulerPort& scheduler, Callbacks callbacks)
+      : window_(window), scheduler_(scheduler), callbacks_(std::move(callbacks)) {}
 
   /// Gives a write its session and sequence, unless it has them. Returns false if it has to wait
   /// for Callbacks::numbered.
@@ -40,8 +42,8 @@ class Sessions {
 
  private:
   struct Session {
-    base::SessionId id;  // zero: not open
-    client::Sequences sequences{kv::Limits().session_window};
+    base::SessionId id;              // zero: not open
+    client::Sequences sequences{1};  // made anew when it opens
     bool opens = false;
     std::deque<CallPtr> waiting;
     CallerPtr user;  // who has used it last
@@ -54,6 +56,8 @@ class Sessions {
   static bool take_number(Session& session, Call& call);
   void opened(Session& session, const Caller& opener, const Answer& answer);
 
+  const std::uint64_t window_;
+  const SchedulerPort& scheduler_;
   const Callbacks callbacks_;
   std::map<Key, Session> sessions_;
   bool any_waits_ = false;

@@ -4,7 +4,6 @@
 #include <cstdlib>
 
 #include "kv/rights.h"
-#include "net/password.h"
 
 namespace server {
 namespace {
@@ -28,12 +27,13 @@ std::optional<std::uint64_t> age_ms(const kv::Rights& rights, const kv::Author& 
 
 }  // namespace
 
-std::optional<base::Result<kv::Author>> find_login(const Shared& shared, const std::string& token) {
+std::optional<base::Result<kv::Author>> find_login(const PipelinePorts& ports,
+                                                   const std::string& token) {
   const base::Status invalid(base::Code::kUnauthenticated, "the token is not valid any more");
   if (token.size() > kMostBytes) return base::Result<kv::Author>(invalid);
   const std::size_t dot = token.find('.');
   // Read first: rights are published before the position that they belong to.
-  const kv::Position position = shared.board.read()->replica.position;
+  const kv::Position position = ports.status.position();
   const std::uint64_t index =
       dot == std::string::npos ? 0 : std::strtoull(token.c_str() + dot + 1, nullptr, 10);
   const std::uint64_t applied = position.applied.value;
@@ -41,8 +41,8 @@ std::optional<base::Result<kv::Author>> find_login(const Shared& shared, const s
     if (index - applied > kFarAhead) return base::Result<kv::Author>(invalid);
     return std::nullopt;
   }
-  const std::string hash = token_hash(token);
-  const RightsBoard::Copy rights = shared.rights.read();
+  const std::string hash = token_hash(ports.secrets, token);
+  const auto rights = ports.status.rights();
   // At the time 0, because kv would judge a renewed token by its first login.
   const auto found = kv::find_login(*rights, hash, {});
   if (found && age_ms(*rights, *found, hash, position) <= kv::kLoginLastsMs)
@@ -50,14 +50,14 @@ std::optional<base::Result<kv::Author>> find_login(const Shared& shared, const s
   return base::Result<kv::Author>(invalid);
 }
 
-std::string token_hash(const std::string& token) {
-  return net::hash_token(token.substr(0, token.find('.')));
+std::string token_hash(const SecretsPort& secrets, const std::string& token) {
+  return secrets.hash_token(token.substr(0, token.find('.')));
 }
 
-std::optional<kv::LogIn> login_renewal(const Shared& shared, const kv::Author& author,
+std::optional<kv::LogIn> login_renewal(const PipelinePorts& ports, const kv::Author& author,
                                        const std::string& hash) {
-  const kv::Position position = shared.board.read()->replica.position;
-  const std::uint64_t age = age_ms(*shared.rights.read(), author, hash, position).value_or(0);
+  const kv::Position position = ports.status.position();
+  const std::uint64_t age = age_ms(*ports.status.rights(), author, hash, position).value_or(0);
   if (age <= kv::kLoginLastsMs / 2 || age > kv::kLoginLastsMs) return std::nullopt;
   return kv::LogIn{author.user, author.password_set, hash};
 }

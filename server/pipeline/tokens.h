@@ -1,4 +1,4 @@
-// Tokens: what a client gets for its password, and shows from then on. Any thread.
+// Tokens: what a client gets for its password, and shows from then on. Door thread.
 #pragma once
 
 #include <optional>
@@ -6,18 +6,19 @@
 
 #include "base/status.h"
 #include "kv/types.h"
-#include "server/status/shared.h"
+#include "server/pipeline/ports.h"
 
 namespace server {
 
 /// Whose login the token stands for. Errors: kUnauthenticated. nullopt: the token says that it was
 /// given out by an entry which this member will apply soon.
-std::optional<base::Result<kv::Author>> find_login(const Shared& shared, const std::string& token);
+std::optional<base::Result<kv::Author>> find_login(const PipelinePorts& ports,
+                                                   const std::string& token);
 /// What the state knows of a token.
-std::string token_hash(const std::string& token);
+std::string token_hash(const SecretsPort& secrets, const std::string& token);
 /// The entry that gives a token in use another day: the same login once more. nullopt: it has more
 /// than half a day left, has expired, or has made room for newer ones.
-std::optional<kv::LogIn> login_renewal(const Shared& shared, const kv::Author& author,
+std::optional<kv::LogIn> login_renewal(const PipelinePorts& ports, const kv::Author& author,
                                        const std::string& hash);
 
 }  // namespace server

@@ -1,6 +1,7 @@
 // The messages between the threads of a member: what the log, apply and disk thread report to the
-// loop, and what loop and door tell each other. They are plain values, and travel in mailboxes.
-// Work for the log, apply and disk thread is queued through their own methods.
+// loop, and what loop and door tell each other (server/replica/requests.h). They are plain values,
+// and travel in mailboxes. Work for the log, apply and disk thread is queued through their own
+// methods.
 #pragma once
 
 #include <cstdint>
@@ -19,6 +20,7 @@
 #include "server/replica/membership.h"
 #include "server/replica/ports.h"
 #include "server/replica/replica.h"
+#include "server/replica/requests.h"
 
 namespace server {
 
@@ -39,36 +41,5 @@ using PostToLoop = std::function<void(std::vector<LoopEvent>)>;
 /// Reports that the member cannot go on, and why. The watchdog then ends the process within a
 /// moment. Any thread.
 using Fatal = std::function<void(const base::Status&)>;
-
-// ---- Between door and loop ----
-
-struct WriteRequest {
-  std::string payload;           // a valid command, encoded by storage::encode
-  bool stores_nothing = false;   // so it is accepted even when the disk is nearly full
-  base::SessionId session = {};  // the session that sent it; zero: none
-};
-struct ReadRequest {
-  kv::Transaction transaction;
-  bool serializable = false;
-  /// How old the state may be for a serializable read; 0: any age.
-  std::uint32_t max_staleness_ms = 0;
-  raft::KnownCommit known_commit{};  // never the word of a client
-};
-struct LeasesRequest {
-  LeaseQuestion question;
-};
-struct MoveLeaderRequest {
-  std::string to;  // name, or id in hex digits
-};
-struct ClientRequest {
-  std::uint64_t id = 0;
-  std::variant<WriteRequest, ReadRequest, MemberChange, MoveLeaderRequest, LeasesRequest> body;
-  Seen seen = {};
-  std::uint64_t deadline_ms = 0;  // nobody waits any longer (base::boot_ms()); 0: no deadline
-};
-struct ClientAnswer {
-  std::uint64_t id = 0;
-  RequestOutcome outcome;
-};
 
 }  // namespace server

@@ -375,35 +375,10 @@ class LoopThread::Host : private LogPort,
   }
 
   void handle(ClientRequest request) {
-    if (request.deadline_ms != 0 && now_us_ / 1000 >= request.deadline_ms) {
-      // The door has told the client that the time is over. Nothing should be done for nobody.
-      RequestOutcome outcome;
-      outcome.status = {base::Code::kTimeoutBeforeSend, "its time was over before it was begun"};
-      return finish(request.id, std::move(outcome));
-    }
-    if (auto* write = std::get_if<WriteRequest>(&request.body)) {
-      return replica_.write(request.id, std::move(write->payload), write->stores_nothing,
-                            write->session, request.seen);
-    }
-    if (const auto* change = std::get_if<MemberChange>(&request.body)) {
-      return replica_.change_members(request.id, *change);
-    }
-    if (const auto* move = std::get_if<MoveLeaderRequest>(&request.body)) {
-      const raft::CoreStatus core = replica_.status().core;
-      if (find_member(core.configuration, move->to) != nullptr) observer_.operator_chose(core);
-      return replica_.move_leader(request.id, move->to, observer_.patience_ms());
-    }
-    if (auto* leases = std::get_if<LeasesRequest>(&request.body)) {
-      return replica_.leases(request.id, std::move(leases->question));
-    }
-    auto& read = std::get<ReadRequest>(request.body);
-    if (read.serializable) {
-      if (read.known_commit.index > replica_.summary().commit) replica_.learn(read.known_commit);
-      replica_.read_serializable(request.id, std::move(read.transaction), read.max_staleness_ms,
-                                 request.seen);
-    } else {
-      replica_.read(request.id, std::move(read.transaction), request.seen);
-    }
+    submit(std::move(request), replica_, *this, now_us_ / 1000, [this](bool is_member) {
+      if (is_member) observer_.operator_chose(replica_.summary());
+      return observer_.patience_ms();
+    });
   }
 
   // LogPort

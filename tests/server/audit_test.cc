@@ -1,4 +1,4 @@
-#include "server/pipeline/audit.h"
+#include "server/door/audit_log.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // The traces that a member keeps of requests that were slow or failed.
-#include "server/pipeline/request_traces.h"
+#include "server/status/request_traces.h"
 
 #include <gtest/gtest.h>
 

@@ -45,14 +45,22 @@ TEST(Tree, IncludesFollowTheLayers) {
 
 // One more source that needs such a header makes a unity build compile its whole library with it.
 TEST(Tree, CostlyHeadersReachFewSources) {
-  expect_none(
-      check_reach(tree(), "schema/client.capnp.h",
-                  {"schema/members_codec.", "client/", "server/door/", "etcd/snapshot_call.cc",
-                   "server/pipeline/leader_connection.cc", "tests/"}));
-  expect_none(check_reach(tree(), "asio",
-                          {"net/", "cli/", "etcd/", "server/door/door_thread.cc",
-                           "server/pipeline/leader_connection.cc", "server/threads/contacts.cc",
-                           "server/threads/loop_thread.cc", "tests/"}));
+  expect_none(check_reach(
+      tree(), "schema/client.capnp.h",
+      {"schema/members_codec.", "client/", "server/door/", "etcd/snapshot_call.cc", "tests/"}));
+  expect_none(check_reach(
+      tree(), "asio",
+      {"net/", "cli/", "etcd/", "server/door/door_thread.cc", "server/door/leader_connection.cc",
+       "server/threads/contacts.cc", "server/threads/loop_thread.cc", "tests/"}));
+}
+
+/// Its layer may include net/, since the replica links it. BannedCalls holds the rest.
+TEST(Tree, ThePipelineReachesNoSocketAndNoClock) {
+  std::vector<std::string> others;
+  for (const Source& each : tree())
+    if (!each.path.starts_with("server/pipeline/")) others.push_back(each.path);
+  for (const char* header : {"net/loop.h", "net/socket.h", "net/password.h", "base/clock.h", "kj/"})
+    expect_none(check_reach(tree(), header, others));
 }
 
 TEST(Tree, LinkListsFollowTheLayers) {

@@ -1,4 +1,4 @@
-#include "server/pipeline/request_traces.h"
+#include "server/status/request_traces.h"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>

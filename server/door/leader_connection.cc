@@ -1,4 +1,4 @@
-#include "server/pipeline/leader_connection.h"
+#include "server/door/leader_connection.h"
 
 #include <algorithm>
 #include <utility>

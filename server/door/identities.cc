@@ -1,9 +1,8 @@
-#include "server/pipeline/identities.h"
+#include "server/door/identities.h"
 
 #include <utility>
 
 #include "base/clock.h"
-#include "server/pipeline/tokens.h"
 
 namespace server {
 namespace {
@@ -20,7 +19,7 @@ constexpr std::uint64_t kLookEveryMs = 10;
 kj::Promise<base::Result<kv::Author>> Identities::find(std::string token, std::uint64_t until_ms) {
   using Found = base::Result<kv::Author>;
   if (until_ms == 0) until_ms = base::boot_ms() + kLoginMs;
-  if (const auto found = find_login(shared_, token)) return Found(*found);
+  if (const auto found = pipeline_.find_login(token)) return Found(*found);
   const bool late = base::boot_ms() >= until_ms;
   if (late && hindering(shared_, health::Purpose::kRead).empty())
     return Found(base::Status(base::Code::kUnauthenticated, "the token is not valid any more"));

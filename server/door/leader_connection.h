@@ -15,6 +15,7 @@
 
 #include "client/identity.h"
 #include "net/connection.h"
+#include "server/door/published_status.h"
 #include "server/pipeline/call.h"
 
 namespace client {

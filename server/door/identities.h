@@ -9,14 +9,15 @@
 
 #include <kj/async.h>
 
-#include "server/pipeline/caller.h"
+#include "server/pipeline/pipeline.h"
 #include "server/status/shared.h"
 
 namespace server {
 
 class Identities {
  public:
-  explicit Identities(const Shared& shared) : shared_(shared) {}
+  Identities(const Shared& shared, const Pipeline& pipeline)
+      : shared_(shared), pipeline_(pipeline) {}
 
   /// The end of a token says which entry has made it. A member that has not applied this entry yet
   /// waits for it. Errors: kUnauthenticated; kUnavailable: this member cannot tell.
@@ -30,6 +31,7 @@ class Identities {
 
  private:
   const Shared& shared_;
+  const Pipeline& pipeline_;
   std::vector<kj::Own<kj::PromiseFulfiller<void>>> waiting_;
   std::uint64_t next_look_ms_ = 0;
   /// By token, with the time until which each counts as in use.

@@ -1,4 +1,4 @@
-#include "server/pipeline/forwarder.h"
+#include "server/door/forwarder.h"
 
 #include <algorithm>
 #include <utility>

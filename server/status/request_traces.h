@@ -7,24 +7,12 @@
 #include <deque>
 #include <functional>
 #include <string>
-#include <string_view>
 #include <vector>
 
-#include "base/ids.h"
-#include "base/status.h"
+#include "server/status/ended_request.h"
 #include "server/status/timelines.h"
 
 namespace server {
-
-/// A request that has its outcome. Times are in microseconds on the boot-time clock.
-struct EndedRequest {
-  std::uint64_t trace = 0;  // the id that the client gave it; 0: none
-  std::string_view kind;    // "write" for all that can change something, or "read"
-  std::uint64_t began_us = 0, ended_us = 0;
-  base::Status status;
-  base::Term term;
-  base::Index index;  // of its log entry; zero: it has none
-};
 
 /// One step of a request. A step that is named after a member lasts until that member has
 /// acknowledged the entry.

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "server/pipeline/leader_connection.h"
+#include "server/door/leader_connection.h"
 
 namespace server {
 
@@ -17,7 +17,7 @@ namespace server {
 ///
 /// Questions about leases have connections of their own, so that they wait behind no large write.
 /// So have the logins of each machine: the leader takes connections in turns (password_turns.h).
-class Forwarder {
+class Forwarder final : public LeaderPort {
  public:
   static constexpr std::size_t kMaxConnections = 1000;
   static constexpr std::uint64_t kIdleMs = 60'000;
@@ -25,15 +25,14 @@ class Forwarder {
   /// With `checks`, one connection stays open and is pinged, so that error() knows without a call.
   Forwarder(net::Loop& loop, Shared& shared, bool checks, LeaderConnection::Answered answered);
 
-  /// The answer may come at once. The call leaves with the next flush().
-  void send(const CallPtr& call, base::MemberId leader);
-  void flush();
-  void tick(std::uint64_t now_ms);
+  void send(const CallPtr& call, base::MemberId leader) override;
+  void flush() override;
+  void tick(std::uint64_t now_ms) override;
 
   /// Why the leader has not been reached for a while. Empty: it is, or there is none.
   std::string error() const;
-  bool has_failed() const { return failed_since_ms_ != 0; }
-  std::uint64_t round_trip_ms() const { return round_trip_ms_; }
+  bool has_failed() const override { return failed_since_ms_ != 0; }
+  std::uint64_t round_trip_ms() const override { return round_trip_ms_; }
   /// For each member that has led, by its address.
   std::vector<client::EndpointReport> report() const;
 

@@ -1,0 +1,100 @@
+#include "server/door/pipeline_host.h"
+
+#include <utility>
+
+#include "base/clock.h"
+#include "base/system_random.h"
+#include "net/password.h"
+#include "server/threads/apply_thread.h"
+
+namespace server {
+namespace {
+
+/// It has no state, and outlives all threads.
+class SystemSecrets final : public SecretsPort {
+  base::Result<std::uint64_t> draw_number() override { return base::system_random(); }
+  std::string draw_token() override { return net::draw_token(); }
+  std::string hash_token(const std::string& token) const override { return net::hash_token(token); }
+  base::Result<std::string> hash_password(const std::string& password) const override {
+    return net::hash_password(password);
+  }
+  base::Result<bool> is_password(const std::string& password,
+                                 const std::string& hash) const override {
+    return net::is_password(password, hash);
+  }
+} system_secrets;
+
+}  // namespace
+
+PipelineHost::PipelineHost(net::Loop& loop, const PipelineOptions& options, Shared& shared,
+                           Threads threads, DoorCounters& counters)
+    : shared_(shared),
+      threads_(std::move(threads)),
+      traces_(shared.config.name, shared.timelines,
+              [this](base::MemberId id) { return known_member(shared_, id).name; }),
+      forwarder_(loop, shared, shared.config.listen_etcd.has_value(),
+                 [this](std::uint64_t attempt, Answer&& answer) {
+                   pipeline_.forwarded(attempt, std::move(answer));
+                 }),
+      pipeline_(options,
+                {.scheduler = *this,
+                 .status = status_,
+                 .replica = *this,
+                 .leader = forwarder_,
+                 .secrets = system_secrets,
+                 .record = *this,
+                 .passwords = threads_.passwords,
+                 .reader = threads_.reader},
+                counters),
+      tasks_(*this) {}
+
+void PipelineHost::tick(std::uint64_t now_ms) {
+  identities_.tick(now_ms);
+  failed_logins_.tick(now_ms);
+  pipeline_.tick(now_ms);
+}
+
+std::vector<client::EndpointReport> PipelineHost::report() const {
+  std::vector<client::EndpointReport> all = forwarder_.report();
+  all.insert(all.begin(), pipeline_.report())->address = shared_.config.listen_client.to_string();
+  return all;
+}
+
+std::uint64_t PipelineHost::now_us() const {
+  return base::boot_us();
+}
+
+void PipelineHost::flush_soon() {
+  tasks_.add(kj::evalLast([this] { pipeline_.flush(); }));
+}
+
+std::shared_ptr<void> PipelineHost::count(std::size_t bytes) {
+  return threads_.apply.count(bytes);
+}
+
+void PipelineHost::read_failed(const base::Status& status) {
+  threads_.apply.read_failed(status);
+}
+
+void PipelineHost::audit(const Caller& caller, const std::vector<std::string>& changes,
+                         const base::Status& outcome) {
+  server::audit(shared_.lines, caller, changes, outcome);
+}
+
+void PipelineHost::login_failed(const Caller& caller, const std::string& user) {
+  failed_logins_.add(caller, user, now_ms());
+}
+
+void PipelineHost::ended(const EndedRequest& request) {
+  if (request.status.is_ok()) {
+    (request.kind == "write" ? shared_.write_times : shared_.read_times)
+        .record_us(request.ended_us - request.began_us);
+  }
+  traces_.ended(request);
+}
+
+void PipelineHost::taskFailed(kj::Exception&& exception) {
+  CHECK(false, exception.getDescription().cStr());
+}
+
+}  // namespace server

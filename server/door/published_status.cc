@@ -1,0 +1,63 @@
+#include "server/door/published_status.h"
+
+#include <algorithm>
+
+namespace server {
+namespace {
+
+schema::Member member_of(const raft::Member& member, const raft::Configuration& configuration,
+                         const Shared& shared) {
+  const auto among = [&](const std::vector<raft::Member>& list) {
+    return std::any_of(list.begin(), list.end(),
+                       [&](const raft::Member& each) { return each.id == member.id; });
+  };
+  const MemberConfig* flags = shared.config.find(member.id);
+  const bool told = !member.peer_address.empty() || flags == nullptr;
+  return {.id = member.id,
+          .incarnation = member.incarnation,
+          .name = member.name.empty() ? known_member(shared, member.id).name : member.name,
+          .peer_address = told ? member.peer_address : flags->peer.to_string(),
+          .client_address = told ? member.client_address : flags->client_address,
+          .voter = among(configuration.voters),
+          .outgoing = among(configuration.outgoing),
+          .promote = member.promote};
+}
+
+}  // namespace
+
+Header header_of(const Shared& shared) {
+  return header_of(shared, shared.board.read()->replica.position);
+}
+
+Header header_of(const Shared& shared, const kv::Position& position) {
+  const auto status = shared.board.read();
+  return {.cluster = shared.config.cluster,
+          .generation = position.generation,
+          .member = shared.config.self,
+          .revision = position.revision,
+          .term = status->replica.core.term,
+          .time = position.time,
+          .applied = position.applied,
+          .hash = position.hash,
+          .lacks_writes = status->replica.last_write.is_missing_at(position)};
+}
+
+std::vector<schema::Member> members_of(const raft::Configuration& configuration,
+                                       const Shared& shared) {
+  std::vector<schema::Member> members;
+  for (const base::MemberId id : configuration.ids())
+    members.push_back(member_of(*configuration.find(id), configuration, shared));
+  return members;
+}
+
+bool PublishedStatus::is_cut_off() const {
+  using Kind = health::ConditionKind;
+  const auto status = shared_.board.read();
+  return std::ranges::any_of(status->observer.conditions, [this](const auto& each) {
+    return each.subject == shared_.config.self &&
+           (each.kind == Kind::kNoQuorum || each.kind == Kind::kIsolated ||
+            each.kind == Kind::kNoMember);
+  });
+}
+
+}  // namespace server

@@ -1,0 +1,43 @@
+// What clients and the pipeline are told of this member without asking the loop thread. Any thread.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "server/pipeline/answer.h"
+#include "server/status/shared.h"
+
+namespace server {
+
+/// The header for answers that are given without asking the loop.
+Header header_of(const Shared& shared);
+/// The same, for a state that stands at `position`.
+Header header_of(const Shared& shared, const kv::Position& position);
+/// With the addresses of the flags where the configuration has none.
+std::vector<schema::Member> members_of(const raft::Configuration& configuration,
+                                       const Shared& shared);
+
+class PublishedStatus final : public StatusPort {
+ public:
+  explicit PublishedStatus(const Shared& shared) : shared_(shared) {}
+
+  base::MemberId leader() const override { return shared_.board.read()->replica.core.leader; }
+  Header header() const override { return header_of(shared_); }
+  kv::Position position() const override { return shared_.board.read()->replica.position; }
+  std::shared_ptr<const kv::Rights> rights() const override { return shared_.rights.read(); }
+  bool is_stalled() const override { return shared_.board.read()->replica.core.stalled; }
+  bool is_cut_off() const override;
+  std::uint64_t apply_waits_us() const override { return shared_.apply_backlog.waits_us(); }
+  std::vector<schema::Member> members_of(const raft::Configuration& all) const override {
+    return server::members_of(all, shared_);
+  }
+
+ private:
+  const Shared& shared_;
+};
+
+inline Answer answer_of(base::Status status, const Shared& shared) {
+  return answer_of(std::move(status), PublishedStatus(shared));
+}
+
+}  // namespace server
