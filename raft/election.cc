@@ -23,6 +23,8 @@ constexpr std::uint32_t kStandBackTimeouts = 2;
 /// So many terms may pass without a leader, as with split votes, before elections back off. The
 /// time for an election then doubles with each term, this many times at most.
 constexpr std::uint32_t kTermsBeforeBackoff = 2, kMaxDoublings = 5;
+/// The same for a leader that a higher term has deposed before it could commit.
+constexpr std::uint32_t kMaxDeposedDoublings = 3;
 
 }  // namespace
 
@@ -73,6 +75,8 @@ void Core::Impl::shorten_election_timer() {
 /// could keep others from campaigning by raising the term again and again.
 void Core::Impl::become_follower(Term new_term, MemberId new_leader, const std::string& why) {
   const bool was_follower = follower() != nullptr;
+  const bool led_in_vain =
+      leader() != nullptr && new_term > term() && commit_ < leader()->first_index;
   if (Leader* lead = leader()) abandon(*lead, why);
   if (new_term > term()) set_hard_state({new_term, MemberId(), Opening()});
   role_ = Follower{new_leader};
@@ -80,6 +84,10 @@ void Core::Impl::become_follower(Term new_term, MemberId new_leader, const std::
   if (new_leader) leaderless_terms_ = 0;
   if (!was_follower) trace(TraceKind::kBecameFollower, Index(), new_leader);
   if (!was_follower || new_leader) reset_election_timer();
+  // It refuses the candidate, whose log is shorter, so no vote delays its next campaign. That one
+  // would depose the winner in turn.
+  if (led_in_vain && !new_leader)
+    election_timeout_ <<= std::min(++terms_led_in_vain_, kMaxDeposedDoublings);
 }
 
 /// Asks whether this member would win, without raising any term. A member that was cut off and

@@ -477,7 +477,8 @@ class Core::Impl {
   /// timestamps, or held other entries. It then waits 2T longer before it campaigns, so that others
   /// can win. Cleared when anybody leads.
   bool stands_back_ = false;
-  std::uint32_t leaderless_terms_ = 0;  // how often the term has risen since a leader was known
+  std::uint32_t leaderless_terms_ = 0;   // how often the term has risen since a leader was known
+  std::uint32_t terms_led_in_vain_ = 0;  // since the commit index last rose
   std::map<std::uint64_t, ForwardedRead> forwarded_;  // by the id of the read
   std::uint32_t forwarded_ticks_ = 0;                 // how long the last one waited for its answer
   std::uint64_t remote_read_counter_ = 0;             // never reset within this opening

@@ -75,6 +75,7 @@ void Core::Impl::commit_to(Index index) {
     if (lead != nullptr) lead->uncommitted_bytes -= log_.size_at(i);
   }
   commit_ = index;
+  terms_led_in_vain_ = 0;
   // A pre-candidate that fetches entries will replace all that follows `agreed`. It must stop if
   // some of that is committed now.
   auto* pre = std::get_if<PreCandidate>(&role_);

@@ -352,6 +352,45 @@ TEST(Election, AnOrderlyStepDownWithoutASuccessorDoesNotWaitForEver) {
   EXPECT_EQ(cluster.node(1).outcomes.back().code, base::Code::kLeadershipLost);
 }
 
+/// Where an election takes several timeouts, two members would otherwise depose each other for
+/// ever: each is in the next term already when the other wins.
+TEST(Election, ALeaderThatIsDeposedBeforeItCommitsWaitsLongerEachTime) {
+  Cluster cluster(3);
+  const std::uint64_t id = cluster.elect(), other = id % 3 + 1;
+  const std::uint32_t timeout = cluster.node(id).options.election_ticks;
+  const auto answer = [&](Term term, RequestVoteReply body) {
+    Message message = envelope(other, id, term, body);
+    message.durable = cluster.node(other).disk.ordinal;
+    message.to_opening = cluster.node(id).options.opening;
+    cluster.inject(message);
+    cluster.persist(id);
+  };
+  const auto ticks_after_deposal = [&] {
+    cluster.network().clear();
+    answer(cluster.status(id).term.next(), {});
+    EXPECT_EQ(cluster.status(id).role, Role::kFollower);
+    std::uint32_t ticks = 0;
+    for (; cluster.status(id).role == Role::kFollower; ++ticks) cluster.tick(id);
+    return ticks;
+  };
+  const auto win = [&] {
+    answer(cluster.status(id).term.next(), {true, true, {}, {}});
+    answer(cluster.status(id).term, {false, true, {}, {}});
+    ASSERT_EQ(cluster.status(id).role, Role::kLeader);
+  };
+  EXPECT_LT(ticks_after_deposal(), 2 * timeout);
+  for (const std::uint32_t factor : {2, 4, 8, 8}) {
+    win();
+    const std::uint32_t ticks = ticks_after_deposal();
+    EXPECT_GE(ticks, factor * timeout);
+    EXPECT_LT(ticks, 2 * factor * timeout);
+  }
+  win();
+  cluster.run(timeout);
+  ASSERT_EQ(cluster.status(id).commit, cluster.status(id).last);
+  EXPECT_LT(ticks_after_deposal(), 2 * timeout);
+}
+
 TEST(Election, ACandidateAsksAgainThoseWhoDidNotAnswer) {
   Cluster cluster(3);
   while (cluster.network().empty()) cluster.tick(1);
