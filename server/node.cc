@@ -13,6 +13,7 @@
 #include "server/door/door_thread.h"
 #include "server/process/certificates.h"
 #include "server/process/machine_limits.h"
+#include "server/status/ack_flag_file.h"
 #include "server/status/journal_file.h"
 #include "server/status/shared.h"
 #include "server/threads/apply_thread.h"
@@ -80,6 +81,7 @@ DoorOptions door_options(const Config& config, const ReplayPoint& rights) {
   options.pipeline.election_ms = config.election_ms;
   options.pipeline.time_scale = config.time_scale;
   options.pipeline.managed_timeout_ms = config.etcd_timeout_ms();
+  options.pipeline.has_ack_flag = has_ack_flag(config.data_dir + "/member");
   options.pipeline.recovered_rights = rights;
   options.pipeline.admission.sheds = protections.shedding;
   if (!protections.ceiling) options.buffer_bytes = SIZE_MAX;

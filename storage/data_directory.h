@@ -14,6 +14,7 @@
 //   AUDIT        restores and recoveries that a person has done here (new_directory.h)
 //   QUARANTINE   exists while the member is in quarantine (evidence.h)
 //   DIVERGED     a new program has failed a scrub (server/status/divergence.h)
+//   ACKS-AHEAD   the log may lack writes that were acknowledged (server/pipeline/ack_flag.h)
 //   reserve      takes up room on a volume that fills up (volume.h)
 //   journal      what happened in the last day, for people (server/status/journal_file.h)
 //

@@ -20,6 +20,8 @@
 namespace server {
 namespace {
 constexpr std::uint32_t kTickMs = 10;
+/// The time for the log to get the last acknowledged writes, and for the status to show that.
+constexpr std::uint32_t kDrainMs = 300;
 constexpr std::uint32_t kLookMs = 1000;  // how often open and refused connections are counted
 /// A connection that holds less is never closed for its memory. One that is in use holds about half
 /// of this: 64 KiB to read into, and its answers.
@@ -74,7 +76,7 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
                      (from_now && !pipeline_.has_caught_up());
             },
             [this] { stir(); }),
-        http_(loop.timer(), shared_, counters_),
+        http_(loop.timer(), shared_, counters_, pipeline_),
         connections_(*this) {}
 
   /// The HTTP port opens first, since the ClientDoor tells clients which one it is.
@@ -118,7 +120,12 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
   /// There is work, which may need a tick.
   void stir() { ticker_.wake_within(kTickMs); }
   void drain_etcd(std::function<void()> then) {
-    connections_.add((etcd_ == nullptr ? kj::READY_NOW : etcd_->port().drain()).then(kj::mv(then)));
+    connections_.add((etcd_ == nullptr ? kj::READY_NOW : etcd_->port().drain())
+                         .then([this] {
+                           return drain_pipeline(base::boot_ms() +
+                                                 kDrainMs * shared_.config.time_scale);
+                         })
+                         .then(kj::mv(then)));
   }
   /// Members need no place among the clients. They have as many of their own.
   void serve_member(base::MemberId from, net::DetachedSocket& detached) {
@@ -133,6 +140,12 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
   }
 
  private:
+  kj::Promise<void> drain_pipeline(std::uint64_t until_ms) {
+    if (pipeline_.drain() || base::boot_ms() >= until_ms) return kj::READY_NOW;
+    return loop_.timer().afterDelay(2 * kj::MILLISECONDS).then([this, until_ms] {
+      return drain_pipeline(until_ms);
+    });
+  }
   /// Where the probe reaches this member. If it listens on all addresses, that includes loopback.
   net::Address own_address() const {
     const std::string& host = shared_.config.listen_client.host;

@@ -49,7 +49,8 @@ class DoorThread {
   void answer(std::vector<ClientAnswer> answers) { answers_.push(std::move(answers)); }
   /// Serves the calls that the member `from` forwards on this connection.
   void take(base::MemberId from, std::shared_ptr<net::DetachedSocket> socket);
-  /// The etcd port takes no more connections, and lets its calls end. That takes a second at most.
+  /// The etcd port takes no more connections, and lets its calls end. That takes about a second at
+  /// most.
   void drain_etcd();
   bool is_etcd_drained() const { return etcd_drained_; }
   void stop() { doorbell_.stop(); }

@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/text.h"
 #include "net/http_guard.h"
+#include "server/pipeline/pipeline.h"
 #include "server/process/certificates.h"
 #include "server/status/health_page.h"
 #include "server/status/node_metrics.h"
@@ -41,9 +42,10 @@ std::pair<std::string, std::string> split_url(kj::StringPtr url) {
 
 class HttpDoor::Impl final : public kj::HttpService {
  public:
-  Impl(kj::Timer& timer, const Shared& shared, DoorCounters& counters)
+  Impl(kj::Timer& timer, const Shared& shared, DoorCounters& counters, const Pipeline& pipeline)
       : shared_(shared),
         counters_(counters),
+        pipeline_(pipeline),
         headers_(kj::HttpHeaderTable::Builder().build()),
         server_(timer, *headers_, *this) {}
 
@@ -98,7 +100,7 @@ class HttpDoor::Impl final : public kj::HttpService {
   Page serializable_read() const {
     const auto status = shared_.board.read();
     const bool lacks_writes = status->replica.last_write.is_missing_at(status->replica.position);
-    return readyz(lacks_writes ? "for=read" : "for=stale");
+    return readyz(lacks_writes || pipeline_.may_lack_earlier_writes() ? "for=read" : "for=stale");
   }
 
   /// Fails only if a restart would help. That needs no other member and no disk, so a lost quorum
@@ -151,12 +153,14 @@ class HttpDoor::Impl final : public kj::HttpService {
 
   const Shared& shared_;
   DoorCounters& counters_;
+  const Pipeline& pipeline_;
   kj::Own<kj::HttpHeaderTable> headers_;
   kj::HttpServer server_;
 };
 
-HttpDoor::HttpDoor(kj::Timer& timer, const Shared& shared, DoorCounters& counters)
-    : impl_(std::make_unique<Impl>(timer, shared, counters)) {}
+HttpDoor::HttpDoor(kj::Timer& timer, const Shared& shared, DoorCounters& counters,
+                   const Pipeline& pipeline)
+    : impl_(std::make_unique<Impl>(timer, shared, counters, pipeline)) {}
 HttpDoor::~HttpDoor() = default;
 
 Page HttpDoor::page(const std::string& url) const {

@@ -13,6 +13,8 @@
 
 namespace server {
 
+class Pipeline;
+
 struct Page {
   unsigned status = 200;
   const char* status_text = "OK";
@@ -24,7 +26,8 @@ struct Page {
 /// disk hangs.
 class HttpDoor {
  public:
-  HttpDoor(kj::Timer& timer, const Shared& shared, DoorCounters& counters);
+  HttpDoor(kj::Timer& timer, const Shared& shared, DoorCounters& counters,
+           const Pipeline& pipeline);
   ~HttpDoor();
 
   /// Serves one connection. The promise resolves when the connection has ended. This object must

@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/system_random.h"
 #include "net/password.h"
+#include "server/status/ack_flag_file.h"
 #include "server/threads/apply_thread.h"
 
 namespace server {
@@ -74,6 +75,20 @@ std::shared_ptr<void> PipelineHost::count(std::size_t bytes) {
 
 void PipelineHost::read_failed(const base::Status& status) {
   threads_.apply.read_failed(status);
+}
+
+/// Writes go on without the flag, since a delete must get through when the disk is full.
+void PipelineHost::store_ack_flag(bool raised, std::function<void()> then) {
+  threads_.reader(
+      [&shared = shared_, raised] {
+        const auto status = server::store_ack_flag(shared.config.data_dir + "/member", raised);
+        if (status.is_ok() || !raised) return;
+        shared.lines.write(
+            LogLevel::kWarn, "cannot record that acknowledgements may be ahead of the log",
+            {{"effect", "after a crash, serializable reads here may lack the newest writes"},
+             {"reason", status.to_string()}});
+      },
+      std::move(then));
 }
 
 void PipelineHost::audit(const Caller& caller, const std::vector<std::string>& changes,

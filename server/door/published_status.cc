@@ -50,6 +50,11 @@ std::vector<schema::Member> members_of(const raft::Configuration& configuration,
   return members;
 }
 
+base::Index PublishedStatus::logged() const {
+  const auto status = shared_.board.read();
+  return std::min(status->replica.core.commit, status->replica.core.durable);
+}
+
 bool PublishedStatus::is_cut_off() const {
   using Kind = health::ConditionKind;
   const auto status = shared_.board.read();

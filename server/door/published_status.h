@@ -25,6 +25,7 @@ class PublishedStatus final : public StatusPort {
   Header header() const override { return header_of(shared_); }
   kv::Position position() const override { return shared_.board.read()->replica.position; }
   std::shared_ptr<const kv::Rights> rights() const override { return shared_.rights.read(); }
+  base::Index logged() const override;
   bool is_stalled() const override { return shared_.board.read()->replica.core.stalled; }
   bool is_cut_off() const override;
   std::uint64_t apply_waits_us() const override { return shared_.apply_backlog.waits_us(); }

@@ -82,7 +82,7 @@ struct Call {
   bool prefers_leader = false;  // a read that this member has refused
   std::uint32_t retries = 0;
   bool serializable = false;  // as the client has asked; an attempt may be linearizable
-  ReadFloor floor{};
+  ReadFloor floor = ReadFloor();
   base::Status unknown{};            // of the last attempt that may have been applied
   base::Status refusal{};            // of the last attempt that was surely not applied
   std::vector<std::string> audit{};  // what it changes, a line each

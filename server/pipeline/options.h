@@ -22,6 +22,9 @@ struct PipelineOptions {
   AdmissionLimits admission;
   bool turns = true;  // false: calls that may take long do not take turns
   ReplayPoint recovered_rights;
+  bool has_ack_flag = false;  // at the start (ack_flag.h)
+  /// For so long after the last write the flag stays.
+  std::uint64_t ack_flag_ms = 10'000;
 };
 
 }  // namespace server

@@ -45,7 +45,11 @@ Pipeline::Pipeline(PipelineOptions options, PipelinePorts ports, DoorCounters& c
                        status.is_ok() ? dispatch(call) : fail(call, status);
                      }}),
       reader_(ports_.reader, [this](const Status& status) { ports_.replica.read_failed(status); }),
-      led_ms_(clock_ms()) {}
+      led_ms_(clock_ms()),
+      ack_flag_(ports_.replica, options_.has_ack_flag, options_.ack_flag_ms, [this] {
+        for (auto& [attempt, answer] : std::exchange(unflagged_, {}))
+          answered(attempt, std::move(answer));
+      }) {}
 
 void Pipeline::begin(const CallPtr& call) {
   if (calls_.empty()) ports_.scheduler.tick_soon();
@@ -121,7 +125,10 @@ void Pipeline::dispatch(const CallPtr& call) {
   if (!forwards && (call->is<LogInRequest>() || call->is<HashRequest>()))
     return use_password(call, leader);
   if ((!forwards && !is_allowed(call)) || !has_turn(call)) return;
-  if (call->managed && call->is<kv::Write>() && !sessions_.number(call)) {
+  const bool has_session = call->managed && call->is<kv::Write>();
+  // Now, so that the flag is synced while the write is.
+  if (has_session) ack_flag_.raise(clock_ms());
+  if (has_session && !sessions_.number(call)) {
     call->stage = Stage::kSession;
   } else if (forwards) {
     note_sent(call, Stage::kLeader);
@@ -225,6 +232,7 @@ void Pipeline::tick(std::uint64_t now_ms) {
   read_turns_.tick(now_ms, waited_us);
   write_turns_.tick(now_ms, waited_us);
   sessions_.tick(now_ms);
+  ack_flag_.tick(now_ms, ports_.status.logged());
   ports_.leader.tick(now_ms);
   counters_.calls_let_in = admission_.limit();
   counters_.lease_questions = lease_calls_;
@@ -240,6 +248,12 @@ void Pipeline::tick(std::uint64_t now_ms) {
     for (const CallPtr& call : due) look_at(call, now_ms);
   }
   if (!calls_.empty()) plan_flush();
+}
+
+bool Pipeline::drain() {
+  ack_flag_.hurry();
+  ack_flag_.tick(clock_ms(), ports_.status.logged());
+  return ack_flag_.is_lowered();
 }
 
 }  // namespace server

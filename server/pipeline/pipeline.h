@@ -31,6 +31,7 @@
 #include <unordered_set>
 #include <vector>
 
+#include "server/pipeline/ack_flag.h"
 #include "server/pipeline/admission.h"
 #include "server/pipeline/call.h"
 #include "server/pipeline/options.h"
@@ -48,6 +49,8 @@ namespace server {
 /// - Each call gets one answer, at its deadline at the latest. That of a managed call moves while
 ///   the call waits behind others that succeed, or is being read.
 /// - No answer says "not applied" after an attempt that may have been applied.
+/// - A serializable read of a managed call shows all writes that this member has acknowledged to
+///   such calls, also before a restart, or fails.
 /// - The calls of one turn of the event loop reach the loop thread together.
 /// - The loop only gets requests that kv::validate has accepted.
 class Pipeline {
@@ -73,6 +76,10 @@ class Pipeline {
   void tick(std::uint64_t now_ms);
   bool is_idle() const { return calls_.empty(); }
 
+  /// The process will end. Call this until it returns true, for a while at most. Then the next
+  /// process knows that the log has all acknowledged writes.
+  bool drain();
+
   /// Calls `then` later: once this member has applied all that anybody was told by now, or with why
   /// it cannot.
   void with_fresh_rights(std::function<void(const base::Status&)> then);
@@ -88,6 +95,8 @@ class Pipeline {
   bool is_leaderless() const;
   /// Whether the state has been current at some time since this process started.
   bool has_caught_up() const { return floor_.has_caught_up(); }
+  /// Whether an earlier process may have acknowledged writes that the state lacks.
+  bool may_lack_earlier_writes() const { return floor_.may_lack_earlier_writes(); }
   Admission& admission() { return admission_; }
   Reader& reader() { return reader_; }
   /// The managed calls that went to the replica of this member.
@@ -128,6 +137,7 @@ class Pipeline {
   // pipeline_answers.cc
   void answered(std::uint64_t attempt, Answer&& answer,
                 std::shared_ptr<UnfinishedRead> unfinished = nullptr);
+  bool awaits_ack_flag(const Call& call, const Answer& answer);
   void finish_read(const CallPtr& call, Answer&& answer, UnfinishedRead& unfinished);
   void settle(const CallPtr& call, Answer&& answer);
   void fail(const CallPtr& call, base::Status status);
@@ -161,7 +171,9 @@ class Pipeline {
   std::uint64_t next_look_ms_ = UINT64_MAX;  // no call needs tick() before
   std::uint64_t led_ms_ = 0;                 // when a leader was last known
   const std::uint64_t started_ms_ = led_ms_;
-  ReadFloor floor_;
+  ReadFloor floor_{options_.has_ack_flag};
+  AckFlag ack_flag_;
+  std::vector<std::pair<std::uint64_t, Answer>> unflagged_;  // answers to attempts that wait for it
   client::EndpointReport own_report_;
   std::unordered_set<std::string> renewals_;  // tokens whose renewal is under way
 

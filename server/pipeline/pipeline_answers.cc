@@ -27,8 +27,12 @@ void Pipeline::answer(std::vector<ClientAnswer> answers) {
 
 void Pipeline::answered(std::uint64_t attempt, Answer&& answer,
                         std::shared_ptr<UnfinishedRead> unfinished) {
-  const auto found = sent_.extract(attempt);
-  CHECK(!found.empty(), "each request is answered once");
+  const auto sent = sent_.find(attempt);
+  CHECK(sent != sent_.end(), "each request is answered once");
+  // The attempt stays under way meanwhile, so that its outcome is unknown at the deadline.
+  if (awaits_ack_flag(*sent->second.call, answer))
+    return unflagged_.push_back({attempt, std::move(answer)});
+  const auto found = sent_.extract(sent);
   const CallPtr& call = found.mapped().call;
   if (call->attempt != attempt) {  // a read that has gone to the leader meanwhile
     const std::uint64_t now_ms = clock_ms();
@@ -43,8 +47,10 @@ void Pipeline::answered(std::uint64_t attempt, Answer&& answer,
   }
   if (const auto* read = std::get_if<ReadRequest>(&call->body)) {
     if (read->serializable && call->managed && shows_old_state(call, answer)) return;
-    if (!read->serializable && call->stage == Stage::kLoop && answer.status.is_ok())
+    if (!read->serializable && call->stage == Stage::kLoop && answer.status.is_ok()) {
       floor_.note_caught_up();
+      ack_flag_.caught_up(answer.header.applied);
+    }
   }
   if (unfinished != nullptr) return finish_read(call, std::move(answer), *unfinished);
   if (const auto* login = std::get_if<LogInRequest>(&call->body);
@@ -53,6 +59,14 @@ void Pipeline::answered(std::uint64_t attempt, Answer&& answer,
     passwords_.remember(*login, answer.secret);
   }
   settle(call, std::move(answer));
+}
+
+bool Pipeline::awaits_ack_flag(const Call& call, const Answer& answer) {
+  if (!call.managed || !call.is<kv::Write>() || call.has_ended() || !answer.status.is_ok())
+    return false;
+  ack_flag_.raise(clock_ms());
+  if (ack_flag_.is_raised()) ack_flag_.acknowledged(answer.header.applied);
+  return !ack_flag_.is_raised();
 }
 
 /// If the state of a serializable read is too old (read_floor.h), this repeats or fails the call.

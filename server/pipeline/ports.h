@@ -43,6 +43,8 @@ class StatusPort {
   virtual kv::Position position() const = 0;
   /// At least as new as position(), if that was asked first.
   virtual std::shared_ptr<const kv::Rights> rights() const = 0;
+  /// Up to here the log of this member is both committed and durable.
+  virtual base::Index logged() const = 0;
   /// Whether work waits for the log or the state, and none completes.
   virtual bool is_stalled() const = 0;
   /// Whether this member hears no majority, or belongs to none.
@@ -56,7 +58,7 @@ class StatusPort {
   ~StatusPort() = default;
 };
 
-/// The replica and the state of this member. Each request that was taken gets one
+/// The replica and the disk of this member. Each request that was taken gets one
 /// Pipeline::answer().
 class ReplicaPort {
  public:
@@ -68,6 +70,8 @@ class ReplicaPort {
   virtual std::shared_ptr<void> count(std::size_t bytes) = 0;
   /// A long read has failed, perhaps because of the disk.
   virtual void read_failed(const base::Status& status) = 0;
+  /// Stores the flag of ack_flag.h, in the order of the calls, and later calls `then`.
+  virtual void store_ack_flag(bool raised, std::function<void()> then) = 0;
 
  protected:
   ~ReplicaPort() = default;

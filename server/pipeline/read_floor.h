@@ -13,6 +13,9 @@ namespace server {
 /// Each call keeps a copy from its beginning.
 class ReadFloor {
  public:
+  /// `has_ack_flag`: an earlier process may have acknowledged writes that the log lacks.
+  explicit ReadFloor(bool has_ack_flag = false) : has_ack_flag_(has_ack_flag) {}
+
   /// A client has got an answer from this state, which shows it `revision`.
   void note_answer(const schema::Header& state, base::Revision revision) {
     if (state.applied > commit_.index) commit_ = {state.applied, state.hash};
@@ -21,6 +24,7 @@ class ReadFloor {
   /// This member has served a linearizable read from its own state.
   void note_caught_up() { caught_up_ = true; }
   bool has_caught_up() const { return caught_up_; }
+  bool may_lack_earlier_writes() const { return has_ack_flag_ && !caught_up_; }
   raft::KnownCommit commit() const { return commit_; }
 
   /// If not, and there is a leader, the read must be linearizable.
@@ -33,6 +37,10 @@ class ReadFloor {
     if (state.lacks_writes)
       return {base::Code::kLagging,
               "this member has restarted, and needs a leader to apply the writes in its log"};
+    if (may_lack_earlier_writes())
+      return {base::Code::kLagging,
+              "this member has restarted, and needs a leader to get the writes that it has "
+              "acknowledged"};
     if (state.revision < revision_)
       return {base::Code::kLagging,
               "this member has not received a write that it has acknowledged"};
@@ -44,6 +52,7 @@ class ReadFloor {
  private:
   raft::KnownCommit commit_;
   base::Revision revision_;
+  bool has_ack_flag_;
   bool caught_up_ = false;
 };
 

@@ -51,6 +51,14 @@ class EtcdPipeline : public testing::Test {
     const Ended ended = nodes_.holdfast(words);
     ASSERT_EQ(ended.exit_code, 0) << ended.err;
   }
+  /// Starts the follower again, and asks it for a serializable read.
+  Json read_alone() {
+    nodes_.start(follower_);
+    nodes_.await_status(follower_);
+    net::Loop loop;
+    return JsonClient(loop, port(follower_))
+        .post("/v3/kv/range", {{"key", b64("k")}, {"serializable", true}});
+  }
   double calls_at(std::size_t i) {
     return metric(nodes_.http_port(i), "holdfast_door_calls_total").value();
   }
@@ -83,6 +91,23 @@ TEST_F(EtcdPipeline, ASerializableReadSeesTheWritesOfItsPort) {
     EXPECT_EQ(post("range", {{"key", b64("k")}, {"serializable", true}})["kvs"][0]["value"],
               b64(std::to_string(i)));
   }
+}
+
+TEST_F(EtcdPipeline, AfterACrashASerializableReadFailsIfTheLogLacksAWriteOfItsPort) {
+  fault(leader_, {"drop-large", "peer=" + nodes_.name(follower_), "direction=out"});
+  post("put", pair("k", std::string(5000, 'v')));
+  for (std::size_t i = 0; i < nodes_.size(); ++i) nodes_.kill(i);
+  EXPECT_TRUE(read_alone().contains("error"));
+  EXPECT_EQ(http_get(port(follower_), "/readyz/serializable_read").code, 503);
+}
+
+TEST_F(EtcdPipeline, AfterAShutdownASerializableReadNeedsNoLeader) {
+  post("put", pair("k", "v"));
+  post("range", {{"key", b64("k")}});
+  EXPECT_EQ(nodes_.terminate(follower_, 60'000), 0);
+  for (std::size_t i = 0; i < nodes_.size(); ++i)
+    if (i != follower_) nodes_.kill(i);
+  EXPECT_EQ(read_alone()["kvs"][0]["value"], b64("v"));
 }
 
 TEST_F(EtcdPipeline, AWriteIsAppliedOnceOverAFailover) {

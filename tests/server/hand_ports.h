@@ -35,6 +35,8 @@ class HandPorts : public SchedulerPort,
   /// Starts the process of the member, or a next one.
   void start() {
     options.self = kSelf;
+    options.has_ack_flag = flag_on_disk;
+    stores_.clear();
     attempts.clear();
     work.clear();
     const Background later = [this](auto job, auto then) {
@@ -45,7 +47,10 @@ class HandPorts : public SchedulerPort,
   }
   /// Ends the turn of the event loop.
   void settle() {
-    while (std::exchange(flushes_, false)) pipeline->flush();
+    while (flushes_ || (!disk_hangs && !stores_.empty())) {
+      for (; !disk_hangs && !stores_.empty(); stores_.pop_front()) stores_.front()();
+      if (std::exchange(flushes_, false)) pipeline->flush();
+    }
   }
   void pass(std::uint64_t ms) {
     for (std::uint64_t passed = 0; passed < ms; passed += 10) {
@@ -82,6 +87,9 @@ class HandPorts : public SchedulerPort,
   PipelineOptions options;
   base::MemberId leads = kOther;
   kv::Position state;
+  base::Index log_has;
+  bool flag_on_disk = false;
+  bool disk_hangs = false;
   std::shared_ptr<kv::Rights> users = std::make_shared<kv::Rights>();
   bool mailbox_is_full = false;
   std::uint64_t waits_us = 0;
@@ -100,6 +108,7 @@ class HandPorts : public SchedulerPort,
   Header header() const override { return {}; }
   kv::Position position() const override { return state; }
   std::shared_ptr<const kv::Rights> rights() const override { return users; }
+  base::Index logged() const override { return log_has; }
   bool is_stalled() const override { return false; }
   bool is_cut_off() const override { return false; }
   std::uint64_t apply_waits_us() const override { return waits_us; }
@@ -120,6 +129,9 @@ class HandPorts : public SchedulerPort,
     return send(std::move(requests), bytes);
   }
   std::shared_ptr<void> count(std::size_t) override { return nullptr; }
+  void store_ack_flag(bool raised, std::function<void()> then) override {
+    stores_.emplace_back([this, raised, then] { flag_on_disk = raised, then(); });
+  }
   void read_failed(const base::Status& status) override { ADD_FAILURE() << status.to_string(); }
 
   void send(const CallPtr& call, base::MemberId to) override {
@@ -154,6 +166,7 @@ class HandPorts : public SchedulerPort,
 
   std::uint64_t now_us_ = 1'000'000;
   bool flushes_ = false;
+  std::deque<std::function<void()>> stores_;
   std::uint64_t drawn_ = 0;
 };
 

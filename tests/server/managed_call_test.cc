@@ -353,6 +353,76 @@ TEST_F(ManagedCall, WithoutALeaderASerializableReadHasAllAcknowledgedWritesOrFai
   EXPECT_EQ(later.code(), Code::kOk);
 }
 
+// ---- Serializable reads after a restart ----
+
+class ManagedRestart : public ManagedCall {
+ protected:
+  void acknowledge(std::uint64_t index) {
+    const Asked asked = first_put();
+    reply(member_.take(), Code::kOk, index);
+    ASSERT_EQ(asked.code(), Code::kOk);
+  }
+  /// What a serializable read gets from the next process, which finds no leader.
+  Code read_after_a_restart() {
+    member_.leads = {};
+    member_.start();
+    const Asked asked = get(true);
+    for (; asked.waits(); member_.pass(kPauseMs)) serve(member_.take(), member_.log_has.value);
+    member_.leads = kOther;
+    return asked.code();
+  }
+  const std::uint64_t pause_ms_ = member_.options.ack_flag_ms;
+};
+
+TEST_F(ManagedRestart, AReadFailsWhileTheLogMayLackAnAcknowledgedWrite) {
+  acknowledge(9);
+  member_.log_has = base::Index(8);
+  member_.pass(2 * pause_ms_);
+  EXPECT_FALSE(member_.pipeline->drain());
+  EXPECT_EQ(read_after_a_restart(), Code::kLagging);
+  member_.pass(2 * pause_ms_);
+  EXPECT_EQ(read_after_a_restart(), Code::kLagging);
+  // It has caught up, but the log has not synced that yet.
+  get();
+  serve(member_.take(), 12);
+  member_.pass(2 * pause_ms_);
+  EXPECT_TRUE(member_.flag_on_disk);
+  member_.log_has = base::Index(12);
+  member_.pass(kPauseMs);
+  EXPECT_EQ(read_after_a_restart(), Code::kOk);
+}
+
+TEST_F(ManagedRestart, AReadIsServedAfterAPauseInTheWrites) {
+  acknowledge(9);
+  member_.log_has = base::Index(9);
+  member_.pass(pause_ms_ - 10);
+  EXPECT_TRUE(member_.flag_on_disk);
+  member_.pass(10);
+  EXPECT_EQ(read_after_a_restart(), Code::kOk);
+}
+
+TEST_F(ManagedRestart, AReadIsServedAfterAnOrderlyShutdown) {
+  acknowledge(9);
+  member_.log_has = base::Index(9);
+  while (!member_.pipeline->drain()) member_.settle();
+  EXPECT_EQ(read_after_a_restart(), Code::kOk);
+}
+
+TEST_F(ManagedRestart, AWriteIsAcknowledgedOnlyOnceTheFlagIsDurable) {
+  member_.disk_hangs = true;
+  const Asked late = first_put();
+  reply(member_.take());
+  member_.pass(kTimeoutMs);
+  EXPECT_EQ(late.status().applied(), Applied::kUnknown);
+  const Asked asked = put();
+  reply(member_.take());
+  EXPECT_TRUE(asked.waits());
+  member_.disk_hangs = false;
+  member_.settle();
+  EXPECT_EQ(asked.code(), Code::kOk);
+  EXPECT_TRUE(member_.pipeline->is_idle());
+}
+
 // ---- A deadline and a cancel in each stage ----
 
 class ManagedStage : public ManagedCall, public ::testing::WithParamInterface<Call::Stage> {

@@ -1,0 +1,35 @@
+#include "server/status/ack_flag_file.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <cerrno>
+
+#include "storage/files.h"
+
+namespace server {
+namespace {
+
+constexpr const char* kAckFlagFile = "/ACKS-AHEAD";
+
+}  // namespace
+
+bool has_ack_flag(const std::string& member_directory) {
+  const std::string path = member_directory + kAckFlagFile;
+  if (::access(path.c_str(), F_OK) != 0) return errno != ENOENT;
+  // The process that has made it may have ended before its sync.
+  (void)storage::sync_directory(member_directory);
+  return true;
+}
+
+base::Status store_ack_flag(const std::string& member_directory, bool raised) {
+  const std::string path = member_directory + kAckFlagFile;
+  if (!raised) {
+    const bool is_gone = ::unlink(path.c_str()) == 0 || errno == ENOENT;
+    return is_gone ? base::Status::ok() : storage::file_error("remove", path, errno);
+  }
+  const auto file = storage::File::open(path, O_WRONLY | O_CREAT);
+  return file ? storage::sync_directory(member_directory) : file.status();
+}
+
+}  // namespace server
