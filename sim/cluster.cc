@@ -39,6 +39,11 @@ std::unique_ptr<Node> Cluster::make_node(std::size_t number,
   surroundings.queue = &queue_;
   surroundings.journal = &journal_;
   surroundings.checks = &checks_;
+  surroundings.network = &network_;
+  surroundings.pipeline_of = [this](base::MemberId id) {
+    Node& there = node(number_of(id));
+    return there.id() == id ? there.pipeline() : nullptr;
+  };
   surroundings.send = [this](raft::Message message) { network_.send(std::move(message)); };
   surroundings.send_rows = [this, number](base::MemberId to, const std::string& rows) {
     network_.send_rows(number, number_of(to), rows);

@@ -160,6 +160,7 @@ void Ledger::run(const raft::Entry& entry) {
   if (const auto* write = std::get_if<kv::Write>(&*applied->command)) {
     judgements_[{write->session, write->sequence}].push_back(
         {write->transaction, write->seal, std::move(reply), model_.revision > before, last()});
+    if (wrote_) wrote_(*write);
   } else if (expires && lease_ended_) {
     for (const auto& [id, lease] : leases) {
       if (!model_.leases.contains(id)) lease_ended_(lease.id);

@@ -87,6 +87,8 @@ class Ledger {
   bool has_forgotten(const kv::Transaction& read, base::Index applied) const;
   /// `told` is called for each lease that expires, when its end is committed.
   void on_lease_ended(std::function<void(base::LeaseId)> told) { lease_ended_ = std::move(told); }
+  /// `told` is called for each write, once judgements() has it.
+  void on_write(std::function<void(const kv::Write&)> told) { wrote_ = std::move(told); }
 
  private:
   struct Digest {
@@ -111,6 +113,7 @@ class Ledger {
   kv::Model model_;
   kv::Model model_before_;  // as it was where the log begins
   std::function<void(base::LeaseId)> lease_ended_;
+  std::function<void(const kv::Write&)> wrote_;
   /// For each written value the index at which it took effect.
   std::map<std::string, base::Index> written_;
   /// For each key the places of its events in the model's history.

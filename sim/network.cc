@@ -60,6 +60,27 @@ void Network::send_rows(std::size_t from, std::size_t to, std::string rows) {
       });
 }
 
+bool Network::carry(std::size_t from, std::size_t to, std::size_t bytes, Delivery arrived,
+                    Delivery lost) {
+  if (!pair(from, to).up) return false;
+  const Link& on = link(from, to);
+  if ((loss_one_in_ > 0 && random_.chance(loss_one_in_)) || on.corrupts ||
+      (on.drops_large && bytes > kPacketBytes)) {
+    arrived = lost;
+  }
+  const Time delay = on.speeds.round_trip / 2 + on.speeds.transmission(bytes) + on.more_delay +
+                     delay_[static_cast<std::size_t>(raft::Lane::kBulk)].draw(random_);
+  queue_.after(delay, [=, this] { land({from, to}, arrived, lost); });
+  return true;
+}
+
+void Network::land(Ends ends, Delivery arrived, Delivery lost) {
+  const Link& on = link(ends.from, ends.to);
+  if (!on.cut) return arrived();
+  if (!on.holds) return lost();
+  queue_.after(kReconnect.draw(random_), [=, this] { land(ends, arrived, lost); });
+}
+
 /// Delivers after the delay of the link. If a lost packet holds up the lane, this waits behind it.
 void Network::put_on_the_wire(Ends ends, raft::Lane lane, std::size_t bytes, Delivery delivery) {
   Link& on = link(ends.from, ends.to);

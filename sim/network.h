@@ -42,6 +42,14 @@ class Network {
   /// are lost, and none arrives after its connection broke.
   void send_rows(std::size_t from, std::size_t to, std::string rows);
 
+  /// Carries a forwarded call or its answer, beside the lanes. Later either `arrived` or `lost` is
+  /// called. Returns false, and calls neither, if the two nodes are not connected.
+  bool carry(std::size_t from, std::size_t to, std::size_t bytes, EventQueue::Event arrived,
+             EventQueue::Event lost);
+  bool is_up(std::size_t a, std::size_t b) { return pair(a, b).up; }
+  /// Without faults.
+  Time round_trip(std::size_t a, std::size_t b) { return link(a, b).speeds.round_trip; }
+
   /// What the links of `node` know of the bulk lanes to and from `peer`, without its id.
   raft::BulkLane bulk_lane(std::size_t node, std::size_t peer);
 
@@ -130,6 +138,7 @@ class Network {
     return pairs_[a < b ? a * nodes_ + b : b * nodes_ + a];
   }
   Link& link(std::size_t from, std::size_t to) { return links_[from * nodes_ + to]; }
+  void land(Ends ends, Delivery arrived, Delivery lost);
   bool swallowed(Ends ends, raft::Lane lane, std::size_t bytes);
   Time arrival(Ends ends, raft::Lane lane, std::size_t bytes);
   void put_on_the_wire(Ends ends, raft::Lane lane, std::size_t bytes, Delivery delivery);

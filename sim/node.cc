@@ -159,6 +159,7 @@ void Node::make_process(std::unique_ptr<storage::MemoryLog> log,
                            process_->snapshots.get(), this, this, this});
   process_->summary = process_->replica->summary();
   process_->apply->report_leases();
+  if (options_.managed_clients > 0) make_pipeline();
   if (!options_.observers) return;
   server::ObserverOptions observer;
   observer.self = core.self;
@@ -170,6 +171,23 @@ void Node::make_process(std::unique_ptr<storage::MemoryLog> log,
                                    condition_changed(condition, stands);
                                  }});
   process_->fenced_log->measure(process_->observation->meter());
+}
+
+void Node::make_pipeline() {
+  server::PipelineOptions options;
+  options.self = id();
+  options.managed_timeout_ms = static_cast<std::uint32_t>(options_.managed_timeout / kMillisecond);
+  options.has_ack_flag = told_.ack_flag;
+  options.ack_flag_ms = random_.between(0, 200);
+  options.limits = options_.limits;
+  options.admission = admission_limits(options_.shedding);
+  options.admission.calls_per_connection = options_.calls_per_connection;
+  process_->pipeline =
+      std::make_unique<PipelineHost>(*this, process_->alive, options, random_.next());
+}
+
+PipelineHost* Node::pipeline() {
+  return running() && !left_behind_ ? process_->pipeline.get() : nullptr;
 }
 
 void Node::crash(Crash how) {
@@ -205,6 +223,7 @@ void Node::end_process() {
   last_configuration_index_ = summary().configuration_index;
   // Clients that wait for an answer are not told. They have time-outs.
   process_.reset();
+  told_.shown = told_.written;
   paused_ = false;
   disk_behaviour_.fails = false;
   surroundings_.checks->ended(place_);
@@ -238,6 +257,7 @@ bool Node::lose_data(Loss how) {
     return false;
   };
   if (!lose()) return false;
+  told_ = {};
   surroundings_.checks->data_lost(place_, noticed_if(how));
   surroundings_.journal->count("loss of synced data");
   surroundings_.journal->line("n" + std::to_string(number_) + " lost synced data, way " +
@@ -260,6 +280,7 @@ bool Node::lose_flushes(base::Ordinal known) {
   }
   if (possible.empty()) return false;
   log_disk_ = possible[random_.below(possible.size())];
+  told_ = {};
   surroundings_.checks->data_lost(place_, Notice::kPerhaps);
   surroundings_.journal->count("loss that only peers can tell");
   if (state.value()->position().applied > log_disk_->last()) {
@@ -294,6 +315,7 @@ bool Node::roll_back() {
   // The copy was made while a process ran, so it is what a crash would have left at that moment.
   log_disk_->kill(random_);
   state_disk_->crash(random_);
+  told_ = {};
   surroundings_.checks->data_lost(place_, Notice::kPerhaps);
   surroundings_.journal->count("roll-back of a directory");
   surroundings_.journal->line("n" + std::to_string(number_) + " is back at an old copy");
@@ -309,6 +331,7 @@ void Node::replace_disks(base::Incarnation incarnation, base::MemberId id) {
   configuration_ = raft::Configuration();
   last_configuration_index_ = base::Index();
   lost_state_ = false;
+  told_ = {};
   surroundings_.checks->replaced(place_, id, incarnation);
   surroundings_.journal->count("directory replaced");
   surroundings_.journal->line("n" + std::to_string(number_) + " has a new directory");

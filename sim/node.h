@@ -14,6 +14,7 @@
 
 #include "base/random.h"
 #include "server/replica/replica.h"
+#include "server/replica/requests.h"
 #include "sim/apply_worker.h"
 #include "sim/checks.h"
 #include "sim/event_queue.h"
@@ -27,6 +28,9 @@
 #include "storage/memory_log.h"
 
 namespace sim {
+
+class Network;
+class PipelineHost;
 
 enum class Crash : std::uint8_t { kKill, kPowerCut };
 /// How synced data is lost. If the process was killed (and power was not cut), it notices the first
@@ -53,6 +57,9 @@ struct NodeSurroundings {
   EventQueue* queue = nullptr;
   Journal* journal = nullptr;
   Checks* checks = nullptr;
+  // For forwarded calls. Null: no process serves as this member.
+  Network* network = nullptr;
+  std::function<PipelineHost*(base::MemberId)> pipeline_of;
   std::function<void(raft::Message)> send;
   std::function<void(base::MemberId to, const std::string& rows)> send_rows;
   std::function<std::vector<raft::BulkLane>()> lanes = [] { return std::vector<raft::BulkLane>(); };
@@ -162,6 +169,23 @@ class Node : private server::Transport, private server::ClientPort, private serv
   /// The same, with an answer.
   void finalize(Answer answer);
 
+  /// Null: the run has no managed clients, or they cannot reach a process here.
+  PipelineHost* pipeline();
+  /// The highest revisions that its pipelines have told clients, since it last lost synced data.
+  struct Told {
+    base::Revision written;  // in answers to writes
+    base::Revision shown;    // the same, or in any answer of the present process
+    bool ack_flag = false;   // on its disk
+  };
+  Told& told() { return told_; }
+  // The pipeline calls these.
+  void submit(server::ClientRequest request, Answer answer);
+  /// Runs `work` at once, or when a pause has ended.
+  void post(std::function<void()> work);
+  std::uint64_t boot_us() const { return kBootUs + local_now(); }
+  std::uint64_t apply_waits_us() const;
+  const NodeSurroundings& surroundings() const { return surroundings_; }
+
   /// The newest cluster version that the installed program can apply. Processes keep the program
   /// with which they began. One that is too old ends, and an operator then installs the new one.
   kv::ClusterVersion program() const { return program_; }
@@ -199,13 +223,12 @@ class Node : private server::Transport, private server::ClientPort, private serv
   raft::Options core_options(base::Opening opening);
   void make_process(std::unique_ptr<storage::MemoryLog> log,
                     std::unique_ptr<kv::StateMachine> machine, raft::Recovered recovered);
+  void make_pipeline();
   LogCompletions log_completions();
   ApplyCompletions apply_completions();
   SnapshotCompletions snapshot_completions();
   template <class Work>
   void turn(Work work);
-  /// Runs `work` at once, or when a pause has ended.
-  void post(std::function<void()> work);
   /// Passes the result of a port to the replica, in a turn of its own.
   void complete(server::Completion completion);
   void condition_changed(const health::Condition& condition, bool stands);
@@ -224,7 +247,6 @@ class Node : private server::Transport, private server::ClientPort, private serv
   void count_crash(const raft::CoreStatus& core);
   /// The time on the node's own clock, which may run fast or slow. It never goes back.
   Time local_now() const;
-  std::uint64_t boot_us() const { return kBootUs + local_now(); }
   std::uint64_t wall_ms() const;
   bool let_in(Answer& answer);
   std::uint64_t take_in(Answer answer);
@@ -265,6 +287,7 @@ class Node : private server::Transport, private server::ClientPort, private serv
   bool lost_state_ = false;
   bool left_behind_ = false;
   bool state_is_marked_ = false;  // the next start sets the state aside
+  Told told_;
   std::unique_ptr<Process> process_;
 };
 

@@ -14,6 +14,7 @@
 #include "server/status/apply_backlog.h"
 #include "sim/fenced_log.h"
 #include "sim/node.h"
+#include "sim/pipeline_host.h"
 
 namespace sim {
 
@@ -31,6 +32,8 @@ struct Node::Process {
   std::unique_ptr<SnapshotWorker> snapshots;
   std::unique_ptr<server::Replica> replica;
   std::unique_ptr<Observation> observation;  // null: this run has no observers
+  std::unique_ptr<PipelineHost> pipeline;    // null: this run has no managed clients
+  bool status_changed = false;               // in this turn
   std::vector<std::function<void()>> inbox;  // what has arrived during a pause
   server::Admission admission;
   std::size_t calls = 0;  // that were let in; all clients count as one connection

@@ -48,6 +48,8 @@ void Node::turn(Work work) {
     lost_state_ = lost_state_ && process_->summary.needs_snapshot;
     surroundings_.checks->installed(place_, *index, replica.status().core);
   }
+  if (process_->pipeline != nullptr)
+    process_->pipeline->publish(std::exchange(process_->status_changed, false));
   auto finished = std::exchange(process_->finished, {});
   for (auto& [request, outcome] : finished) {
     const auto at = process_->answers.find(request);
@@ -71,6 +73,7 @@ void Node::tick() {
   surroundings_.queue->after(kTickMs * kMillisecond, [this, alive = process_->alive] {
     if (!*alive) return;
     if (!paused_) turn([] {});
+    if (!paused_ && process_->pipeline != nullptr) process_->pipeline->tick();
     tick();
   });
   if (!paused_) turn([] {});
@@ -120,7 +123,10 @@ void Node::link_up(base::MemberId peer) {
   post([this, peer] { turn([&] { process_->replica->link_up(peer); }); });
 }
 void Node::link_down(base::MemberId peer) {
-  post([this, peer] { turn([&] { process_->replica->link_down(peer); }); });
+  post([this, peer] {
+    turn([&] { process_->replica->link_down(peer); });
+    if (process_->pipeline != nullptr) process_->pipeline->link_down(peer);
+  });
 }
 
 void Node::complete(server::Completion completion) {
@@ -272,6 +278,16 @@ void Node::write(std::string payload, Answer answer, base::SessionId session,
     });
   });
 }
+void Node::submit(server::ClientRequest request, Answer answer) {
+  turn([&] {
+    request.id = take_in(std::move(answer));
+    server::submit(std::move(request), *process_->replica, *this, boot_us() / 1000,
+                   [](bool) { return 0; });
+  });
+}
+std::uint64_t Node::apply_waits_us() const {
+  return process_->backlog.waits_us();
+}
 std::optional<base::Result<kv::Changes>> Node::changes(kv::Revision after, bool previous,
                                                        std::size_t slice_bytes) {
   if (!running() || paused_ || left_behind_) return std::nullopt;
@@ -419,6 +435,8 @@ void Node::trace(const raft::TraceEvent& event) {
   journal.mix({5, number_, static_cast<std::uint64_t>(event.kind), event.term.value,
                event.index.value, event.peer.value});
   journal.count(raft::name_of(event.kind));
+  process_->status_changed |=
+      event.kind != raft::TraceKind::kCommitted && event.kind != raft::TraceKind::kMessageRefused;
   surroundings_.noted(number_, raft::name_of(event.kind));
   if (event.kind == raft::TraceKind::kSnapshotInstalled) process_->installed = event.index;
   if (journal.wants_lines()) {

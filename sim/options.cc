@@ -59,6 +59,7 @@ void enter_worlds(base::Random& random, Options& options) {
   options.client_timeout.low += 2 * write;
   options.client_timeout.high += 4 * write;
   options.back_off.high += write / 4;
+  options.managed_timeout += 4 * write;
   const Speeds first = slowest(options.worlds.front());
   options.calm += 4 * first.round_trip + 6 * first.fsync;
   // Faults come further apart, or no election would end between them.
@@ -89,6 +90,14 @@ static void draw_sessions(base::Random random, Options& options) {
   const std::size_t writing = options.clients + options.holders + options.writers;
   if (random.chance(2)) options.limits.sessions = random.between(writing - 1, writing + 6);
   if (random.chance(2)) options.limits.session_window = random.between(3, 8);
+}
+
+/// Half of the seeds have them. Most deadlines are so short that they pass during a fault.
+static void draw_managed_clients(base::Random random, Options& options) {
+  if (random.chance(2)) return;
+  options.managed_clients = random.between(3, 7);
+  if (!random.chance(3)) options.managed_timeout = random.between(300, 3000) * kMillisecond;
+  if (random.chance(4)) options.calls_per_connection = random.between(1, 3);
 }
 
 Options draw_options(std::uint64_t seed, std::size_t nodes, Length length, Worlds worlds) {
@@ -153,6 +162,7 @@ Options draw_options(std::uint64_t seed, std::size_t nodes, Length length, World
   options.old_program = static_cast<kv::ClusterVersion>(
       programs.between(kv::kFirstClusterVersion, kv::kMaxClusterVersion - 1));
   draw_sessions(base::Random(seed ^ 0x73657373696f6e73u), options);
+  draw_managed_clients(base::Random(seed ^ 0x6d616e61676564u), options);
   options.request_cost = base::Random(seed ^ 0x636f7374u).between(1, 500);
   // The leader then does not step down when it stalls, and its followers must notice.
   if (random.chance(4)) options.raft.step_down_on_stall = false;

@@ -114,6 +114,10 @@ struct Options {
   std::size_t writers = 1;    // clients with several writes under way at once
   std::size_t strangers = 0;  // clients that write in the sessions of others
   std::size_t readers = 1;    // clients that read at a past time, and from followers
+  /// Clients that call any member once, through its pipeline; none, or at least two.
+  std::size_t managed_clients = 0;
+  Time managed_timeout = 7 * kSecond;
+  std::size_t calls_per_connection = 4096;  // at a pipeline
   kv::Limits limits{};
   Time rest = 0;               // for so long all clients pause, every two seconds
   std::size_t keys = 4;        // in use at a time

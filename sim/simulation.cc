@@ -42,8 +42,10 @@ Simulation::Simulation(std::uint64_t seed, Options options, Time begin, const In
       writers_(workload_, options_.writers),
       strangers_(workload_, options_.strangers),
       readers_(workload_, options_.readers),
+      managed_(workload_, options_.managed_clients),
       succession_(cluster_, checks_, journal_, options_.limits, ~seed) {
   checks_.ledger().on_lease_ended([this](base::LeaseId lease) { holders_.lease_ended(lease); });
+  checks_.ledger().on_write([this](const kv::Write& write) { managed_.committed(write); });
   for (std::size_t i = 0; i < options_.clients; ++i) {
     clients_.push_back(std::make_unique<Client>(workload_, i + 1));
   }
@@ -62,6 +64,7 @@ void Simulation::start() {
   writers_.begin();
   strangers_.begin();
   readers_.begin();
+  managed_.begin();
 }
 
 void Simulation::run_until(Time time) {
@@ -77,7 +80,7 @@ void Simulation::set_clients(std::size_t count) {
 }
 
 std::size_t Simulation::forget_the_past(std::size_t kept) {
-  CHECK(options_.watchers == 0 && !workload_.stopping);
+  CHECK(options_.watchers == 0 && options_.managed_clients == 0 && !workload_.stopping);
   checks_.ledger().forget_all_but(kept);
   std::size_t first = workload_.next_operation();
   for (const auto& client : clients_) first = std::min(first, client->current().value_or(first));
@@ -215,9 +218,32 @@ void Simulation::finish() {
   if (!journal_.violation() && !why.empty()) {
     journal_.violation("liveness: the members do not converge within the bound: " + why);
   }
+  if (options_.managed_clients > 0) put_at_each_member();
   if (!journal_.violation()) let_leases_end();
   if (!journal_.violation()) read_everything();
   if (!journal_.violation()) check_history();
+}
+
+/// Whatever the faults have left in a pipeline, it must answer all calls, and serve again.
+void Simulation::put_at_each_member() {
+  constexpr int kTries = 5;
+  const auto await_answers = [this] {
+    const Time end = now() + 2 * options_.managed_timeout + options_.write_bound;
+    while (!journal_.violation() && !managed_.idle() && now() < end)
+      run_until(std::max(now() + kStep, queue_.next_at()));
+    if (!managed_.idle()) journal_.violation("liveness: a managed call gets no answer");
+  };
+  await_answers();
+  for (std::size_t node = 0; node < cluster_.size(); ++node) {
+    for (int tries = 0; !journal_.violation() && (tries == 0 || !managed_.has_put()); ++tries) {
+      if (tries == kTries)
+        return journal_.violation("liveness: node " + std::to_string(node) + " serves no put");
+      // A process may still end because of a fault that is healed.
+      if (tries > 0) run_until(now() + kSecond / 2);
+      managed_.put_at(node);
+      await_answers();
+    }
+  }
 }
 
 /// No client renews its leases any more, so all of them must expire.

@@ -8,6 +8,7 @@
 //    |   Node n1                      Node n2                      Node n3                      |
 //    |     server::Replica (real)       the same                     the same                   |
 //    |     server::Observer (real)                                                              |
+//    |     server::Pipeline (real), for ManagedClients                                          |
 //    |     LogDisk, ApplyWorker,                                                                |
 //    |     SnapshotWorker (simulated)                                                           |
 //    |        ^                            ^                            ^                       |
@@ -34,6 +35,7 @@
 #include "sim/event_queue.h"
 #include "sim/holders.h"
 #include "sim/journal.h"
+#include "sim/managed_clients.h"
 #include "sim/nemesis.h"
 #include "sim/options.h"
 #include "sim/readers.h"
@@ -70,7 +72,7 @@ class Simulation {
   /// Drops all but the newest `kept` entries of the log, and every operation that has ended, so
   /// that the run may go on for hours. Returns how many operations history() has lost at its
   /// beginning. The run is the same with and without this, but less of it is checked. Requires:
-  /// there are no watchers, and neither run() nor finish() is called.
+  /// there are no watchers and no managed clients, and neither run() nor finish() is called.
   std::size_t forget_the_past(std::size_t kept);
 
   /// When a write that began after `time` first returned; kOpen: none has.
@@ -109,6 +111,7 @@ class Simulation {
   std::string unsettled();
   void read_everything();
   void read_part(const std::vector<std::string>& keys);
+  void put_at_each_member();
   void let_leases_end();
   void check_history();
   void check_each_key(const std::vector<bool>& happened);
@@ -129,6 +132,7 @@ class Simulation {
   Writers writers_;
   Strangers strangers_;
   Readers readers_;
+  ManagedClients managed_;
   Succession succession_;
   std::optional<Inheritance> inheritance_;  // what the next generation begins with
   std::unique_ptr<Simulation> next_;

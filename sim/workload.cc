@@ -9,7 +9,6 @@ namespace {
 
 constexpr Range kClientDelay{100, 2 * kMillisecond};
 constexpr std::uint64_t kMaxAttempts = 60;
-constexpr std::size_t kSeenRevisions = 40;
 /// A client gives up after one in so many tries with an unknown outcome.
 constexpr std::uint64_t kGiveUpOneIn = 25;
 constexpr std::size_t kInUse = 12;
@@ -67,114 +66,22 @@ void Client::next() {
 }
 
 void Client::choose() {
-  current_ = workload_.next_operation();
-  Operation operation;
-  operation.client = id_;
-  operation.invoked = workload_.queue.now();
-  operation.key = workload_.key(random_.below(workload_.options.keys));
-  const std::uint64_t die = random_.below(100);
-  if (die < 55) {
-    choose_write(operation, die);
-  } else if (die < 85) {
-    operation.verb = Verb::kGet;
-    keys_ = {operation.key};
-  } else if (die < 93) {
-    operation.verb = Verb::kStaleGet;
-    keys_ = {operation.key};
-  } else {
-    const bool past = die >= 97 && !seen_revisions_.empty();
-    operation.verb = past ? Verb::kPastRange : Verb::kRange;
-    if (past) operation.at = seen_revisions_[random_.below(seen_revisions_.size())];
-    operation.key = workload_.key_prefix();
-    operation.end = operation.key + "~";
-    keys_.clear();
-    for (std::size_t i = 0; i < workload_.options.keys; ++i) keys_.push_back(workload_.key(i));
+  operations_.choose();
+  if (operation().writes()) {
+    workload_.use(session_, ++sequence_);
+  } else if (random_.chance(3)) {
+    // Some reads go to any member, so that a deposed leader is asked, too.
+    target_ = random_.below(workload_.nodes.size());
   }
-  // Some reads go to any member, so that a deposed leader is asked, too.
-  if (!operation.writes() && random_.chance(3)) target_ = random_.below(workload_.nodes.size());
-  transaction_ = transaction_of(operation);
-  workload_.history.push_back(std::move(operation));
-  workload_.writes.push_back({session_, sequence_, sequence_, transaction_, false});
-}
-
-void Client::choose_write(Operation& operation, std::uint64_t die) {
-  workload_.use(session_, ++sequence_);
-  keys_ = {operation.key};
-  if (die == 0 && !seen_revisions_.empty()) {
-    operation.verb = Verb::kCompact;
-    operation.key.clear();
-    keys_.clear();
-    operation.at = seen_revisions_.front();
-    workload_.compacted = std::max(workload_.compacted, operation.at);
-  } else if (die < 30) {
-    operation.verb = Verb::kPut;
-    operation.value = workload_.new_value();
-    operation.asked_previous = random_.chance(2);
-  } else if (die < 48) {
-    operation.verb = Verb::kCas;
-    operation.value = workload_.new_value();
-    const auto known = known_.find(operation.key);
-    if (known != known_.end()) operation.expected = known->second;
-  } else {
-    operation.verb = Verb::kDelete;
-    operation.asked_previous = true;
-  }
+  workload_.writes.back() = {session_, sequence_, sequence_, operations_.transaction(), false};
 }
 
 void Client::read_everything(const std::vector<std::string>& keys, std::function<void()> done) {
   done_ = std::move(done);
   busy_ = true;
   first_attempt_ = attempt_ + 1;
-  Operation operation;
-  operation.client = id_;
-  operation.invoked = workload_.queue.now();
-  operation.verb = Verb::kRange;
-  operation.key = keys.front();
-  operation.end = keys.back() + '\0';
-  keys_ = keys;
-  transaction_ = transaction_of(operation);
-  current_ = workload_.next_operation();
-  workload_.history.push_back(std::move(operation));
-  workload_.writes.emplace_back();
+  operations_.read_everything(keys);
   attempt();
-}
-
-kv::Transaction Client::transaction_of(const Operation& operation) const {
-  kv::Transaction transaction;
-  kv::RangeOperation get{{operation.key, operation.end}};
-  switch (operation.verb) {
-    case Verb::kPut:
-      transaction.then = {
-          kv::PutOperation{operation.key, operation.value, operation.asked_previous}};
-      break;
-    case Verb::kDelete:
-      transaction.then = {kv::DeleteOperation{{operation.key, ""}, true}};
-      break;
-    case Verb::kCas: {
-      kv::Compare compare{operation.key};
-      if (operation.expected) {
-        compare.target = kv::CompareTarget::kValue;
-        compare.value = *operation.expected;
-      }
-      transaction.compares = {compare};
-      transaction.then = {kv::PutOperation{operation.key, operation.value, false}};
-      transaction.otherwise = {get};
-      break;
-    }
-    case Verb::kCompact:
-      transaction.then = {kv::CompactOperation{operation.at}};
-      break;
-    case Verb::kPastRange:
-      get.revision = operation.at;
-      transaction.then = {get};
-      break;
-    case Verb::kGet:
-    case Verb::kStaleGet:
-    case Verb::kRange:
-      transaction.then = {get};
-      break;
-  }
-  return transaction;
 }
 
 // ---- Tries ----
@@ -201,9 +108,11 @@ void Client::send(Attempt attempt) {
   if (opening_) return judge.open_session(node, answer);
   if (resolving_) return judge.write(node, {session_, sequence_, 0, {}, true}, answer, seen_);
   const Verb verb = operation().verb;
-  if (verb == Verb::kStaleGet) return judge.read_here(node, transaction_, 0, answer, seen_);
-  if (!operation().writes()) return judge.read(node, transaction_, answer, seen_);
-  judge.write(node, {session_, sequence_, sequence_, transaction_, false}, answer, seen_);
+  if (verb == Verb::kStaleGet)
+    return judge.read_here(node, operations_.transaction(), 0, answer, seen_);
+  if (!operation().writes()) return judge.read(node, operations_.transaction(), answer, seen_);
+  judge.write(node, {session_, sequence_, sequence_, operations_.transaction(), false}, answer,
+              seen_);
 }
 
 void Client::try_again(Time delay) {
@@ -265,7 +174,7 @@ void Client::on_answer(Attempt attempt, const server::RequestOutcome& outcome) {
   if (resolving_ && outcome.status.is_ok()) return resolved(outcome.reply);
   if (outcome.status.is_ok()) {
     if (outcome.is_read || outcome.reply.code == base::Code::kOk) return complete(outcome);
-    if (is_compacted(outcome.reply.code)) return complete(outcome);
+    if (!opening_ && operations_.is_compacted(outcome.reply.code)) return complete(outcome);
     if (ends_session(outcome.reply.code)) {
       workload_.journal.count("answer " + std::string(base::traits(outcome.reply.code).name));
       return leave_session();
@@ -274,7 +183,7 @@ void Client::on_answer(Attempt attempt, const server::RequestOutcome& outcome) {
                                        std::string(base::traits(outcome.reply.code).name) + ": " +
                                        outcome.reply.detail);
   }
-  if (is_compacted(outcome.status.code())) return complete(outcome);
+  if (!opening_ && operations_.is_compacted(outcome.status.code())) return complete(outcome);
   if (attempt != attempt_) return;
   workload_.journal.count("answer " + std::string(base::traits(outcome.status.code()).name));
   if (!outcome.status.retryable() && outcome.status.applied() != base::Applied::kUnknown &&
@@ -290,19 +199,6 @@ void Client::on_answer(Attempt attempt, const server::RequestOutcome& outcome) {
   try_again(hint ? 0 : workload_.options.back_off.draw(random_));
 }
 
-/// Whether the answer says that the revision was compacted. It is a violation if no client has
-/// asked for that compaction.
-bool Client::is_compacted(base::Code code) {
-  if (code != base::Code::kCompacted || opening_) return false;
-  const bool asked = operation().at && operation().at <= workload_.compacted;
-  if (!asked)
-    workload_.journal.violation("refused as compacted, though no client asked to compact it: " +
-                                to_string(operation()));
-  operation().refused = true;
-  workload_.journal.count("answer compacted");
-  return true;
-}
-
 // ---- Ends ----
 
 void Client::complete(const server::RequestOutcome& outcome) {
@@ -312,78 +208,10 @@ void Client::complete(const server::RequestOutcome& outcome) {
     sequence_ = 0;
     return begin();
   }
-  Operation& done = operation();
-  done.returned = workload_.queue.now();
-  done.shown = outcome.header.revision;
-  done.time = outcome.header.time;
-  const kv::TransactionResult& result = outcome.is_read ? outcome.result : outcome.reply.result;
-  done.revision = result.revision;
-  // At the first revision there is nothing to read, and a client may hear it from a member that is
-  // still empty.
-  if (done.shown > kv::kFirstRevision &&
-      (seen_revisions_.empty() || seen_revisions_.back() < done.shown)) {
-    seen_revisions_.push_back(done.shown);
-    if (seen_revisions_.size() > kSeenRevisions) seen_revisions_.pop_front();
-  }
-  if (done.verb != Verb::kCompact && !done.refused) {
-    if (done.writes()) {
-      // A retry gets no results if they were too large to keep. Checks has judged the rest.
-      const Judgement* run =
-          result.results.empty() && outcome.reply.repeated
-              ? workload_.checks.ledger().run_of(workload_.writes[current_ - workload_.forgotten])
-              : nullptr;
-      complete_write(done, run == nullptr ? result : run->reply.result);
-    } else {
-      note_seen(done, result);
-    }
-  }
-  workload_.journal.count("operation done");
-  if (workload_.journal.wants_lines()) workload_.journal.line(to_string(done));
+  operations_.complete(outcome.header, outcome.is_read ? outcome.result : outcome.reply.result,
+                       outcome.reply.repeated);
   if (done_) return done_();
   begin();
-}
-
-void Client::complete_write(Operation& done, const kv::TransactionResult& result) {
-  if (done.verb == Verb::kDelete) {
-    done.wrote = std::get<kv::DeleteResult>(result.results.at(0)).deleted > 0;
-  } else {
-    done.wrote = result.succeeded;
-  }
-  if (done.verb != Verb::kCas || !done.wrote) {
-    note_seen(done, result);
-  }
-  if (done.wrote) {
-    known_[done.key] = done.verb == Verb::kDelete ? std::nullopt : std::optional(done.value);
-  }
-}
-
-/// Records what a reply says of each key that the operation asked for.
-void Client::note_seen(Operation& done, const kv::TransactionResult& result) {
-  if (done.verb == Verb::kPut && !done.asked_previous) return;
-  std::map<std::string, const kv::KeyValue*> found;
-  const kv::OperationResult& first = result.results.at(0);
-  if (const auto* range = std::get_if<kv::RangeResult>(&first)) {
-    for (const auto& item : range->items) found[item.key] = &item;
-    if (range->more) return workload_.journal.violation("a range was cut short");
-  } else if (const auto* put = std::get_if<kv::PutResult>(&first)) {
-    if (put->previous) found[put->previous->key] = &*put->previous;
-  } else {
-    for (const auto& item : std::get<kv::DeleteResult>(first).previous) found[item.key] = &item;
-  }
-  for (const auto& [key, item] : found) {
-    if (keys_.size() == 1 && key != keys_[0]) {
-      workload_.journal.violation("a reply holds " + key + ", which was not asked for");
-    }
-  }
-  for (const std::string& key : keys_) {
-    const auto at = found.find(key);
-    if (at == found.end()) {
-      done.seen.push_back({key, std::nullopt, base::Revision()});
-    } else {
-      done.seen.push_back({key, at->second->value, at->second->modify_revision});
-    }
-    if (done.is_current()) known_[key] = done.seen.back().value;
-  }
 }
 
 }  // namespace sim

@@ -1,12 +1,12 @@
 // The clients of a run. Client reads and writes single keys and records the history that is checked
 // at the end. What all clients share is in Workload. Clients with a special task are in holders.h,
-// writers.h, watchers.h, readers.h and strangers.h. Runs on the thread of the simulation.
+// writers.h, watchers.h, readers.h, strangers.h and managed_clients.h. Runs on the thread of the
+// simulation.
 #pragma once
 
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -19,6 +19,7 @@
 #include "sim/history.h"
 #include "sim/judge.h"
 #include "sim/node.h"
+#include "sim/operations.h"
 
 namespace sim {
 
@@ -72,7 +73,7 @@ class Client {
   void read_everything(const std::vector<std::string>& keys, std::function<void()> done);
   /// The number of the operation that it is doing; nullopt: it does none.
   std::optional<std::size_t> current() const {
-    return busy_ && !opening_ ? std::optional(current_) : std::nullopt;
+    return busy_ && !opening_ ? std::optional(operations_.number()) : std::nullopt;
   }
 
  private:
@@ -81,7 +82,6 @@ class Client {
   void next();
   void open_session();
   void choose();
-  void choose_write(Operation& operation, std::uint64_t die);
   void attempt();
   void send(Attempt attempt);
   void deliver(std::size_t target, const Node::Answer& answer);
@@ -92,29 +92,21 @@ class Client {
   void complete(const server::RequestOutcome& outcome);
   void resolved(const kv::Reply& reply);
   void leave_session();
-  bool is_compacted(base::Code code);
-  void complete_write(Operation& operation, const kv::TransactionResult& result);
-  void note_seen(Operation& operation, const kv::TransactionResult& result);
-  kv::Transaction transaction_of(const Operation& operation) const;
-  Operation& operation() { return workload_.history[current_ - workload_.forgotten]; }
+  Operation& operation() { return operations_.current(); }
 
   Workload& workload_;
   const std::uint64_t id_;
   base::Random random_;
+  Operations operations_{workload_, id_, random_};
   std::size_t target_ = 0;
   server::Seen seen_;  // the newest position that any answer has shown
   base::SessionId session_;
   std::uint64_t sequence_ = 0;
-  bool opening_ = false;           // the present attempt opens a session
-  std::size_t current_ = 0;        // number of the current operation in the history
-  kv::Transaction transaction_;    // of the current operation
-  std::vector<std::string> keys_;  // the keys that the current operation reads
-  Attempt first_attempt_ = 0;      // of the current operation; answers to earlier ones are ignored
+  bool opening_ = false;       // the present attempt opens a session
+  Attempt first_attempt_ = 0;  // of the current operation; answers to earlier ones are ignored
   Attempt attempt_ = 0;
   bool busy_ = false;
-  bool resolving_ = false;                     // it is asking for the outcome of the operation
-  std::deque<base::Revision> seen_revisions_;  // the newest last
-  std::map<std::string, std::optional<std::string>> known_;  // the last seen value of each key
+  bool resolving_ = false;  // it is asking for the outcome of the operation
   std::function<void()> done_;
 };
 

@@ -14,7 +14,7 @@ if(HOLDFAST_CCACHE)
 endif()
 
 # The same program as `holdfast-sim`, without what needs a disk, a socket or a thread.
-set(folders base health kv raft server/replica sim)
+set(folders base health kv raft server/replica server/pipeline sim)
 foreach(folder ${folders})
   file(GLOB found CONFIGURE_DEPENDS ${root}/${folder}/*.cc)
   list(APPEND sources ${found})
@@ -25,7 +25,7 @@ foreach(file schema/read_data schema/write_data storage/append_plan storage/code
              storage/memory_engine storage/memory_log storage/reconcile storage/snapshot storage/state_verdict
              storage/format1/rows
              server/detector/observer server/detector/observer_codec server/detector/observer_self
-             server/detector/own_conditions server/threads/snapshot_transfers server/offline/next_generation server/pipeline/admission
+             server/detector/own_conditions server/threads/snapshot_transfers server/offline/next_generation client/attempts
              net/address net/revocations lab/acts lab/order jepsen/check/search
              server/detector/observer_findings storage/snapshot_file server/detector/observer_pool
              server/detector/observer_transfer server/detector/write_meter)

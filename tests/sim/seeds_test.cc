@@ -65,6 +65,12 @@ constexpr const char* kToMeet[] = {"answer leadership-lost",
                                    "lease renewed",
                                    "lock taken",
                                    "log restarted",
+                                   "managed answer lagging",
+                                   "managed answer no-leader",
+                                   "managed answer overloaded",
+                                   "managed answer timeout",
+                                   "managed answer timeout-before-send",
+                                   "managed answer unknown-session",
                                    "loss of synced data",
                                    "loss that only peers can tell",
                                    "loss of the state",
@@ -117,11 +123,17 @@ constexpr const char* kToMeet[] = {"answer leadership-lost",
                                    "writer is answered sequence-too-far",
                                    "writer is answered unknown-session"};
 
-/// These must have happened often: members that come, go and begin anew.
+/// These must have happened often: members that come, go and begin anew, and the fates of forwarded
+/// calls.
 constexpr const char* kToMeetOften[] = {"member replaced by one with a new id",
                                         "message of another generation refused",
                                         "checkpoint of leases",
                                         "finalize refused",
+                                        "forwarded call loses its answer",
+                                        "forwarded call meets a change of leader",
+                                        "forwarded call meets an ended session",
+                                        "flag of acknowledgements lowered",
+                                        "managed call cancelled",
                                         "program rolled back",
                                         "upgrade finalized",
                                         "recovered by one survivor",
@@ -176,7 +188,8 @@ TEST(Seeds, ThatFailedOncePass) {
       // It expected a write while the leader still applied 6,000 old entries again.
       {1433, Length::kWhole}};
   for (const auto& [seed, length] : seeds) {
-    const Options options = draw_options(seed, draw_nodes(seed), length, Worlds::kFast);
+    Options options = draw_options(seed, draw_nodes(seed), length, Worlds::kFast);
+    options.managed_clients = 0;
     Simulation simulation(seed, options);
     simulation.run();
     EXPECT_FALSE(simulation.journal().violation().has_value()) << explain(seed, options);
@@ -186,7 +199,8 @@ TEST(Seeds, ThatFailedOncePass) {
 TEST(Seeds, OfDrawnWorldsThatFailedOncePass) {
   // Late rejections flooded a link. Transfers that gained nothing left no time for writes.
   for (const std::uint64_t seed : {771631, 772819}) {
-    const Options options = draw_options(seed, 5, Length::kShort, Worlds::kDrawn);
+    Options options = draw_options(seed, 5, Length::kShort, Worlds::kDrawn);
+    options.managed_clients = 0;
     Simulation simulation(seed, options);
     simulation.run();
     EXPECT_FALSE(simulation.journal().violation().has_value()) << explain(seed, options);

@@ -1,0 +1,128 @@
+#include "sim/pipeline_host.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace sim {
+namespace {
+
+constexpr std::uint64_t kStatusEveryMs = 100;
+constexpr Range kMailbox{5, 300};
+/// One batch in so many finds the mailbox of the loop full.
+constexpr std::uint64_t kFullOneIn = 200;
+
+}  // namespace
+
+PipelineHost::PipelineHost(Node& node, std::shared_ptr<bool> alive,
+                           const server::PipelineOptions& options, std::uint64_t seed)
+    : node_(node),
+      alive_(std::move(alive)),
+      random_(seed),
+      pipeline_(options, {*this, *this, *this, forwarder_, *this, *this, nullptr, nullptr},
+                counters_) {}
+
+EventQueue::Event PipelineHost::event(std::function<void()> work) const {
+  return [&node = node_, alive = alive_, work = std::move(work)] {
+    if (*alive) node.post(work);
+  };
+}
+
+server::Answer PipelineHost::failure(base::Code code) const {
+  return server::answer_of({code, "on the way to the leader"}, *this);
+}
+
+std::function<void()> PipelineHost::call(const server::CallerPtr& caller, server::Call::Body body,
+                                         Done done) {
+  const auto call =
+      std::make_shared<server::Call>(server::Call{.body = std::move(body),
+                                                  .caller = caller,
+                                                  .timeout_ms = pipeline_.managed_timeout_ms(),
+                                                  .managed = true});
+  node_.post([this, call, done = std::move(done)] { begin(call, done); });
+  return event([this, call] { pipeline_.cancel(call); });
+}
+
+void PipelineHost::serve(std::size_t from, server::Call::Body body, std::uint32_t timeout_ms,
+                         std::function<void(PipelineHost&, server::Answer&&)> done) {
+  server::CallerPtr& caller = followers_[from];
+  if (caller == nullptr) caller = std::make_shared<server::Caller>();
+  const auto call = std::make_shared<server::Call>(
+      server::Call{.body = std::move(body), .caller = caller, .timeout_ms = timeout_ms});
+  node_.post([this, call, done = std::move(done)] {
+    server::Admission& admission = pipeline_.admission();
+    if (admission.room(call->caller->connection->calls) == 0) call->body = admission.refusal();
+    begin(call, [this, done](server::Answer&& answer) { done(*this, std::move(answer)); });
+  });
+}
+
+void PipelineHost::begin(const server::CallPtr& call, Done done) {
+  call->done = [this, done = std::move(done),
+                answers = std::make_shared<int>()](server::Answer&& answer) {
+    if (++*answers > 1) return journal().violation("a call is answered twice");
+    done(std::move(answer));
+  };
+  open_.push_back(call);
+  pipeline_.begin(call);
+}
+
+void PipelineHost::tick() {
+  const std::uint64_t now = now_ms();
+  pipeline_.tick(now);
+  std::erase_if(open_, [](const server::CallPtr& call) { return call->has_ended(); });
+  if (std::ranges::any_of(open_, [now](const auto& call) { return call->deadline_ms <= now; }))
+    journal().violation("node " + std::to_string(number()) + " keeps a call beyond its deadline");
+}
+
+void PipelineHost::publish(bool changed) {
+  if (!changed && now_ms() < next_publish_ms_) return;
+  next_publish_ms_ = now_ms() + kStatusEveryMs;
+  status_ = node_.status();
+}
+
+server::Header PipelineHost::header() const {
+  const kv::Position& at = status_.position;
+  return {.cluster = node_.identity().cluster,
+          .generation = at.generation,
+          .member = node_.id(),
+          .revision = at.revision,
+          .term = status_.core.term,
+          .time = at.time,
+          .applied = at.applied,
+          .hash = at.hash,
+          .lacks_writes = status_.last_write.is_missing_at(at)};
+}
+
+void PipelineHost::flush_soon() {
+  surroundings().queue->after(0, event([this] { pipeline_.flush(); }));
+}
+
+void PipelineHost::mail(Time& last, std::function<void()> work) {
+  last = std::max(last, surroundings().queue->now() + kMailbox.draw(random_));
+  surroundings().queue->at(last, event(std::move(work)));
+}
+
+/// The worst case for a crash: the flag goes at once, and comes only with the end of the sync.
+void PipelineHost::store_ack_flag(bool raised, std::function<void()> then) {
+  if (!raised) node_.told().ack_flag = false;
+  journal().count(raised ? "flag of acknowledgements raised" : "flag of acknowledgements lowered");
+  const Time sync = raised ? node_.disk().sync_delay.draw(random_) + node_.disk().fsync : 0;
+  from_disk_ = std::max(from_disk_, surroundings().queue->now()) + sync;
+  mail(from_disk_, [this, raised, then = std::move(then)] {
+    node_.told().ack_flag = raised;
+    then();
+  });
+}
+
+bool PipelineHost::send(std::vector<server::ClientRequest>&& requests, std::size_t) {
+  if (random_.chance(kFullOneIn)) return false;
+  mail(to_loop_, [this, requests = std::move(requests)] {
+    for (const server::ClientRequest& request : requests) {
+      node_.submit(request, [this, id = request.id](const server::RequestOutcome& outcome) {
+        mail(from_loop_, [this, id, outcome] { pipeline_.answer({{id, outcome}}); });
+      });
+    }
+  });
+  return true;
+}
+
+}  // namespace sim
