@@ -52,8 +52,7 @@ struct Call {
   std::uint32_t other_history_refusals = 0;  // how often it was refused with kOtherHistory
   bool alone = false;  // sent by itself, since a submit with other calls failed as a whole
   bool done = false;
-  base::Status unknown;  // of the last attempt that may have been applied
-  base::Status refusal;  // of the last attempt that was surely not applied
+  Attempts attempts;
 
   /// Whether any member can answer the call, not only the leader.
   bool anywhere() const { return kind == Kind::kRead && consistency == Consistency::kSerializable; }
@@ -65,10 +64,8 @@ struct Call {
 };
 using CallPtr = std::shared_ptr<Call>;
 
-/// What the caller is told if `last` is the newest that is known about the call. This is never
-/// "surely not applied" if an earlier attempt may have been applied, unless `last` itself rules
-/// that out. It is never "unknown" for a read.
-base::Status conclusion(const Call& call, const base::Status& last);
+/// As Attempts::conclude().
+base::Status conclusion(const Call& call, const base::Status& last, bool recorded = false);
 /// What the caller is told when the deadline has passed.
 base::Status at_deadline(const Call& call, std::uint32_t timeout_ms);
 

@@ -92,7 +92,7 @@ class Dispatcher final : private kj::TaskSet::ErrorHandler {
   void note(const Header& header);
   bool ask_alone(const Attempt& attempt, const CallPtr& call);
   void refused(const Attempt& attempt, const CallPtr& call, const base::Status& status,
-               const std::string& leader);
+               const Answer& answer);
   void session_unknown(const CallPtr& call, const base::Status& status);
   void session_shared(const CallPtr& call, const base::Status& status);
   void retry(const CallPtr& call, std::uint64_t delay_ms);

@@ -81,8 +81,7 @@ void Dispatcher::end_hopeless_calls(std::uint64_t now) {
 void Dispatcher::end_unanswered(const CallPtr& call, std::uint64_t now) {
   base::Status status = at_deadline(*call, options_.timeout_ms);
   if (is_hopeless(*call, now)) {
-    if (call->attempt != 0)
-      call->unknown = base::Status(base::Code::kTimeout, "an attempt got no answer");
+    if (call->attempt != 0) call->attempts.note({base::Code::kTimeout, "an attempt got no answer"});
     status = conclusion(*call, base::Status(why_hopeless(now), endpoints_.describe()));
   } else if (!endpoints_.confirmed()) {
     status = {status.code(), status.detail() + "; " + endpoints_.describe()};

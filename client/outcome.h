@@ -36,6 +36,7 @@ struct Outcome {
   kv::TransactionResult result;
   Header header;
   bool repeated = false;  // the answer is that of an earlier attempt, which was applied
+  bool recorded = false;  // its session has it as the outcome of all attempts of the write
   /// Names a write for Client::resolve(). Zero if the write was never sent.
   base::SessionId session;
   std::uint64_t sequence = 0;

@@ -81,8 +81,8 @@ void Dispatcher::settle(const Attempt& attempt, const CallPtr& call, Answer&& an
     endpoints_.answered(attempt.address);
     if (lacks_results(*call, outcome) && ask_alone(attempt, call)) {
       // Whatever becomes of the next attempt, this write must not be taken for one without effect.
-      call->unknown = base::Status(base::Code::kTimeout,
-                                   "it was applied, but its results found no room in the answer");
+      call->attempts.note(
+          {base::Code::kTimeout, "it was applied, but its results found no room in the answer"});
       return;
     }
     if (call->kind == Call::Kind::kOpenSession) {
@@ -96,7 +96,7 @@ void Dispatcher::settle(const Attempt& attempt, const CallPtr& call, Answer&& an
   call->attempt = 0;
   const base::Status status(outcome.status.code(),
                             attempt.address + ": " + outcome.status.detail());
-  refused(attempt, call, status, answer.leader);
+  refused(attempt, call, status, answer);
 }
 
 /// If the opening of a session was repeated, both attempts may have opened one. The members need
@@ -126,7 +126,8 @@ bool Dispatcher::ask_alone(const Attempt& attempt, const CallPtr& call) {
 }
 
 void Dispatcher::refused(const Attempt& attempt, const CallPtr& call, const base::Status& status,
-                         const std::string& leader) {
+                         const Answer& answer) {
+  const std::string& leader = answer.leader;
   const bool overloaded = status.code() == base::Code::kOverloaded;
   if (overloaded) window_.answered(true, now_ms());
   const bool within_budget = !overloaded || endpoints_.refused(attempt.address);
@@ -144,8 +145,8 @@ void Dispatcher::refused(const Attempt& attempt, const CallPtr& call, const base
   }
   // The leader may no longer know the token of this connection. A new connection logs in again.
   if (status.code() == base::Code::kUnauthenticated && attempt.relayed &&
-      options_.identity != nullptr && call->refusal.code() != status.code()) {
-    call->refusal = status;
+      options_.identity != nullptr && call->attempts.refusal().code() != status.code()) {
+    call->attempts.note(status);
     eject(attempt.address, status.to_string());
     return retry(call, 0);
   }
@@ -153,13 +154,13 @@ void Dispatcher::refused(const Attempt& attempt, const CallPtr& call, const base
   // fails. This one is set aside meanwhile, since it may still believe that it leads.
   if (status.code() == base::Code::kOtherHistory &&
       ++call->other_history_refusals < endpoints_.addresses().size()) {
-    call->refusal = status;
+    call->attempts.note(status);
     endpoints_.failed(attempt.address, status.to_string(), now_ms());
     return retry(call, backoff_ms(*call, 10, 50));
   }
-  (status.applied() == base::Applied::kUnknown ? call->unknown : call->refusal) = status;
+  call->attempts.note(status);
   if (!status.retryable() || status.code() == base::Code::kDiskFull) {
-    finish(call, conclusion(*call, status));
+    finish(call, conclusion(*call, status, answer.outcome.recorded));
     return;
   }
   if (!asks_for_another_member(status.code())) {
@@ -184,7 +185,7 @@ void Dispatcher::refused(const Attempt& attempt, const CallPtr& call, const base
 /// The session has ended. If no attempt of the write can have been applied, the write goes on in a
 /// new session. Otherwise its outcome stays unknown, because only the session had a record of it.
 void Dispatcher::session_unknown(const CallPtr& call, const base::Status& status) {
-  const bool never_applied = call->unknown.is_ok();
+  const bool never_applied = !call->attempts.is_in_doubt();
   if (never_applied && call->session == session_) sequences_->finished(call->sequence);
   drop_session(call->session);
   if (!never_applied) {
@@ -203,8 +204,8 @@ void Dispatcher::session_shared(const CallPtr& call, const base::Status& status)
   drop_session(call->session);
   call->session = base::SessionId();
   call->sequence = 0;
-  call->unknown = base::Status();
-  call->refusal = status;
+  call->attempts.rule_out();
+  call->attempts.note(status);
   retry(call, backoff_ms(*call, 0, 200));
 }
 
@@ -222,7 +223,7 @@ std::uint64_t Dispatcher::backoff_ms(const Call& call, std::uint64_t first_ms,
 void Dispatcher::retry(const CallPtr& call, std::uint64_t delay_ms) {
   // Without Options::retries, a call that was sent is not repeated. Two kinds still are: calls that
   // were never sent, and the opening of a session, which other calls wait for.
-  const base::Status& ended = call->unknown.is_ok() ? call->refusal : call->unknown;
+  const base::Status& ended = call->attempts.gravest();
   if (!options_.retries && !ended.is_ok() && call->kind != Call::Kind::kOpenSession)
     return finish(call, conclusion(*call, ended));
   ++retries_;
@@ -273,7 +274,7 @@ void Dispatcher::give_up(const AttemptPtr& attempt, const base::Status& why) {
   for (const auto& call : attempt->calls) {
     if (call->done || call->attempt != attempt->id) continue;
     call->attempt = 0;
-    (why.applied() == base::Applied::kUnknown ? call->unknown : call->refusal) = why;
+    call->attempts.note(why);
     if (why.retryable())
       retry(call, backoff_ms(*call, 0, 200));
     else

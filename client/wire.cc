@@ -19,6 +19,7 @@ Outcome read_outcome(schema::Outcome::Reader from) {
   Outcome outcome;
   outcome.header = schema::read(from.getHeader());
   outcome.repeated = from.getRepeated();
+  outcome.recorded = from.getRecorded();
   outcome.members = schema::read(from.getMembers());
   outcome.secret = schema::text(from.getSecret());
   const auto code = static_cast<base::Code>(from.getCode());

@@ -308,6 +308,9 @@ struct Outcome {
   leaderAddress @7 :Text;  # HOST:PORT of the leader for clients; empty: unknown
   members @8 :List(Member);  # answers `members`: all members, after the change
   secret @9 :Text;         # answers `logIn` and `hashPassword`
+  recorded @10 :Bool;
+  # The session has recorded this answer to a `write`, so no other attempt of it ends differently.
+  # Members before 0.4.0 never set it.
 }
 
 struct FaultParameter {

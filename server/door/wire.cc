@@ -71,6 +71,7 @@ void write_answer(const Answer& answer, const Shared& shared, schema::Outcome::B
   to.setCode(static_cast<std::uint16_t>(answer.status.code()));
   to.setDetail(base::printable(answer.status.detail()));  // a key may have a zero byte
   to.setRepeated(answer.repeated);
+  to.setRecorded(answer.recorded);
   if (!answer.status.is_ok()) return;
   if (answer.lacks_results) to.setDetail("applied, but its results are too large to return");
   to.setSession(answer.session.value);

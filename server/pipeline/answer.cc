@@ -3,6 +3,15 @@
 #include <utility>
 
 namespace server {
+namespace {
+
+/// With the other codes the state machine says that it has not looked the write up, or not run it.
+bool is_recorded(base::Code code) {
+  return code != base::Code::kUnknownSession && code != base::Code::kSequenceForgotten &&
+         code != base::Code::kSequenceTooFar;
+}
+
+}  // namespace
 
 Answer answer_of(RequestOutcome&& outcome, const StatusPort& member) {
   Answer answer;
@@ -15,6 +24,7 @@ Answer answer_of(RequestOutcome&& outcome, const StatusPort& member) {
   answer.is_reply = true;
   if (outcome.reply.code != base::Code::kOk)
     answer.status = {outcome.reply.code, std::move(outcome.reply.detail)};
+  answer.recorded = !outcome.is_read && is_recorded(outcome.reply.code);
   answer.repeated = outcome.reply.repeated;
   answer.session = outcome.reply.session;
   answer.result = std::move(outcome.is_read ? outcome.result : outcome.reply.result);

@@ -13,6 +13,7 @@
 #include <variant>
 #include <vector>
 
+#include "client/attempts.h"
 #include "server/pipeline/answer.h"
 #include "server/pipeline/caller.h"
 #include "server/pipeline/read_floor.h"
@@ -83,8 +84,7 @@ struct Call {
   std::uint32_t retries = 0;
   bool serializable = false;  // as the client has asked; an attempt may be linearizable
   ReadFloor floor = ReadFloor();
-  base::Status unknown{};            // of the last attempt that may have been applied
-  base::Status refusal{};            // of the last attempt that was surely not applied
+  client::Attempts attempts{};
   std::vector<std::string> audit{};  // what it changes, a line each
   std::string token{};               // of a login whose password was right
 
@@ -98,6 +98,7 @@ struct Call {
     return !is<ReadRequest>() && !is<LeasesRequest>() && !is<LogInRequest>() &&
            !is<HashRequest>() && (change == nullptr || change->kind != MemberChange::Kind::kList);
   }
+  bool may_be_applied() const { return has_effect() && attempts.is_in_doubt(); }
   bool has_ended() const { return stage == Stage::kEnded; }
 };
 using CallPtr = std::shared_ptr<Call>;

@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/attempts.h"
 #include "kv/size.h"
 #include "server/pipeline/pipeline.h"
 
@@ -41,6 +40,7 @@ void Pipeline::answered(std::uint64_t attempt, Answer&& answer,
   call->attempt = 0;
   call->wake_ms = UINT64_MAX;
   if (call->has_ended()) return end_turn(*call);
+  if (!call->is<kv::Write>()) answer.recorded = false;
   if (call->stage == Stage::kLoop && call->managed) {
     own_report_.answered += answer.status.is_ok();
     own_report_.refused += answer.status.code() == Code::kOverloaded;
@@ -120,14 +120,7 @@ void Pipeline::fail(const CallPtr& call, Status status) {
 void Pipeline::settle(const CallPtr& call, Answer&& answer) {
   if (!call->managed) return end(call, std::move(answer));
   if (retries(call, answer)) return;
-  const Status& status = answer.status;
-  const bool is_final =
-      status.is_ok() || answer.is_reply || client::is_recorded_outcome(status.code());
-  if (!call->has_effect() && status.applied() == base::Applied::kUnknown) {
-    answer.status = {Code::kUnavailable, status.to_string()};
-  } else if (!is_final && !call->unknown.is_ok()) {
-    answer.status = call->unknown;
-  }
+  answer.status = call->attempts.conclude(answer.status, call->has_effect(), answer.recorded);
   end(call, std::move(answer));
 }
 
@@ -141,20 +134,18 @@ bool Pipeline::retries(const CallPtr& call, const Answer& answer) {
   if (code == Code::kOk) return false;
   if (call->is<kv::Write>() && (code == Code::kUnknownSession || code == Code::kSequenceReused)) {
     // The second one proves that no attempt was applied. After the first, nobody can tell.
-    if (code == Code::kSequenceReused) call->unknown = {};
+    if (code == Code::kSequenceReused) call->attempts.rule_out();
     sessions_.release(*call, true);
-    if (!call->unknown.is_ok()) return false;
+    if (call->may_be_applied()) return false;
   } else if (!answer.status.retryable() || code == Code::kDiskFull) {
     return false;
-  } else if (call->has_effect() && answer.status.applied() == base::Applied::kUnknown) {
-    call->unknown = answer.status;
   } else {
-    call->refusal = answer.status;
+    call->attempts.note(answer.status);
   }
   const std::uint64_t now_ms = clock_ms();
   const bool outwaited = now_ms >= std::max(led_ms_, call->began_us / 1000) +
                                        failover_ms(ports_.leader.round_trip_ms());
-  if (call->done == nullptr || call->local || (outwaited && call->unknown.is_ok())) return false;
+  if (call->done == nullptr || call->local || (outwaited && !call->may_be_applied())) return false;
   call->stage = Stage::kRetry;
   wake_at(*call, now_ms + std::min(kFirstPauseMs << std::min(call->retries++, 8U),
                                    code == Code::kOverloaded ? kMaxOverloadPauseMs : kMaxPauseMs));
@@ -191,8 +182,8 @@ void Pipeline::wake_at(Call& call, std::uint64_t at_ms) {
 void Pipeline::look_at(const CallPtr& call, std::uint64_t now_ms) {
   if (call->has_ended()) return;
   const bool is_queued = call->stage == Stage::kAdmission || call->stage == Stage::kTurn ||
-                         call->refusal.code() == Code::kOverloaded;
-  if (call->managed && is_queued && call->unknown.is_ok() && call->done != nullptr) {
+                         call->attempts.refusal().code() == Code::kOverloaded;
+  if (call->managed && is_queued && !call->may_be_applied() && call->done != nullptr) {
     call->deadline_ms =
         std::max(call->deadline_ms, call->caller->connection->answered_ms + call->timeout_ms);
   }
@@ -213,14 +204,15 @@ void Pipeline::look_at(const CallPtr& call, std::uint64_t now_ms) {
 /// A call that was sent may still take effect. All others have none any more.
 void Pipeline::time_out(const CallPtr& call) {
   counters_.timed_out_calls += call->admitted && !call->is<LeasesRequest>();
-  Status status(Code::kTimeoutBeforeSend, "not answered in time; the call had no effect");
   // A lease may have been renewed all the same. That is harmless: its holder then believes that
   // less time is left than there is, and asks again.
   const bool is_under_way = call->attempt != 0 && (call->has_effect() || call->managed);
-  if (is_under_way || !call->unknown.is_ok()) {
-    status = {Code::kTimeout, "not answered in time"};
-  } else if (!call->refusal.is_ok()) {
-    status = call->refusal;
+  const Code code = call->attempts.at_deadline(is_under_way);
+  Status status = call->attempts.refusal();
+  if (code == Code::kTimeout) {
+    status = {code, "not answered in time"};
+  } else if (status.is_ok()) {
+    status = {code, "not answered in time; the call had no effect"};
   }
   end(call, answer_of(std::move(status), ports_.status));
 }
@@ -232,7 +224,7 @@ void Pipeline::cancel(const CallPtr& call) {
   if (call->stage == Stage::kRights) return;
   call->trace = 0;
   const Status cancelled(Code::kTimeoutBeforeSend, "the client has cancelled it");
-  end(call, answer_of(call->unknown.is_ok() ? cancelled : call->unknown, ports_.status));
+  end(call, answer_of(call->attempts.conclude(cancelled, call->has_effect()), ports_.status));
 }
 
 void Pipeline::end(const CallPtr& call, Answer&& answer) {

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <vector>
+
 namespace client {
 namespace {
 
@@ -21,7 +23,7 @@ TEST(Conclusion, ADefiniteRefusalStaysDefiniteIfNoAttemptIsInDoubt) {
 
 TEST(Conclusion, ADefiniteRefusalAfterADoubtfulAttemptIsUnknown) {
   Call call = write_call();
-  call.unknown = Status(Code::kLeadershipLost, "n1");
+  call.attempts.note(Status(Code::kLeadershipLost, "n1"));
   for (const Code code : {Code::kNoLeader, Code::kInvalidArgument, Code::kSuperseded}) {
     const Status end = conclusion(call, Status(code, "later"));
     EXPECT_EQ(end.code(), Code::kLeadershipLost);
@@ -31,7 +33,7 @@ TEST(Conclusion, ADefiniteRefusalAfterADoubtfulAttemptIsUnknown) {
 
 TEST(Conclusion, ASealIsTheLastWordWhateverWasInDoubt) {
   Call call = write_call();
-  call.unknown = Status(Code::kLeadershipLost, "n1");
+  call.attempts.note(Status(Code::kLeadershipLost, "n1"));
   EXPECT_EQ(conclusion(call, Status(Code::kSealed, "sequence 7")).code(), Code::kSealed);
 }
 
@@ -40,7 +42,7 @@ TEST(Conclusion, ASealIsTheLastWordWhateverWasInDoubt) {
 /// kill.)
 TEST(Conclusion, WhatTheSessionKeepsIsTheLastWordToo) {
   Call call = write_call();
-  call.unknown = Status(Code::kDisconnected, "n1");
+  call.attempts.note(Status(Code::kDisconnected, "n1"));
   for (const Code code : {Code::kFenced, Code::kLeaseNotFound, Code::kLeaseExists, Code::kCompacted,
                           Code::kFutureRevision}) {
     EXPECT_EQ(conclusion(call, Status(code, "x")).code(), code);
@@ -66,15 +68,48 @@ TEST(Conclusion, AQuestionAboutTheMembersIsNeverUnknown) {
   EXPECT_EQ(conclusion(call, Status(Code::kTimeout, "x")).applied(), Applied::kUnknown);
 }
 
+std::vector<Code> failures() {
+  std::vector<Code> all;
+  for (int code = 1; code <= static_cast<int>(base::kLastCode); ++code) all.push_back(Code(code));
+  return all;
+}
+
+TEST(Attempts, OnlyTheSessionRulesOutAnUnknownAttemptForAllPairsOfCodes) {
+  for (const Code first : failures()) {
+    for (const Code second : failures()) {
+      const Status earlier(first, "first"), last(second, "second");
+      SCOPED_TRACE(earlier.to_string() + ", then " + last.to_string());
+      Attempts attempts;
+      attempts.note(earlier);
+      const bool stays_open =
+          earlier.applied() == Applied::kUnknown && !is_recorded_outcome(second);
+      const Status told = attempts.conclude(last, true);
+      EXPECT_EQ(told.code(), stays_open && last.applied() == Applied::kNo ? first : second);
+      EXPECT_EQ(told.applied(), stays_open ? Applied::kUnknown : last.applied());
+      EXPECT_EQ(attempts.conclude(last, true, true).code(), second);
+      EXPECT_EQ(attempts.conclude(last, false).applied(), Applied::kNo);
+      EXPECT_TRUE(attempts.conclude(Status::ok(), true).is_ok());
+
+      attempts.note(last);
+      const bool in_doubt =
+          earlier.applied() == Applied::kUnknown || last.applied() == Applied::kUnknown;
+      EXPECT_EQ(attempts.at_deadline(false), in_doubt ? Code::kTimeout : second);
+      EXPECT_EQ(attempts.at_deadline(true), Code::kTimeout);
+      attempts.rule_out();
+      EXPECT_EQ(base::traits(attempts.at_deadline(false)).applied, Applied::kNo);
+    }
+  }
+}
+
 TEST(AtDeadline, DependsOnWhatWasSent) {
   Call call = write_call();
   EXPECT_EQ(at_deadline(call, 100).code(), Code::kTimeoutBeforeSend);
-  call.refusal = Status(Code::kOverloaded, "n1");
+  call.attempts.note(Status(Code::kOverloaded, "n1"));
   EXPECT_EQ(at_deadline(call, 100).code(), Code::kOverloaded);
   call.attempt = 7;
   EXPECT_EQ(at_deadline(call, 100).code(), Code::kTimeout);
   call.attempt = 0;
-  call.unknown = Status(Code::kDisconnected, "n1");
+  call.attempts.note(Status(Code::kDisconnected, "n1"));
   EXPECT_EQ(at_deadline(call, 100).applied(), Applied::kUnknown);
 }
 

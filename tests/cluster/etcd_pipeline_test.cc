@@ -94,6 +94,11 @@ TEST_F(EtcdPipeline, ASerializableReadSeesTheWritesOfItsPort) {
 }
 
 TEST_F(EtcdPipeline, AfterACrashASerializableReadFailsIfTheLogLacksAWriteOfItsPort) {
+  // Its state is on the disk, and has all writes of its log.
+  post("range", {{"key", b64("k")}});
+  EXPECT_EQ(nodes_.terminate(follower_, 60'000), 0);
+  nodes_.start(follower_);
+  ASSERT_TRUE(nodes_.wait_ready());
   fault(leader_, {"drop-large", "peer=" + nodes_.name(follower_), "direction=out"});
   post("put", pair("k", std::string(5000, 'v')));
   for (std::size_t i = 0; i < nodes_.size(); ++i) nodes_.kill(i);

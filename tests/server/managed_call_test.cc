@@ -170,13 +170,20 @@ TEST_P(ManagedWrite, ARefusalAfterRefusalsIsTold) {
 }
 
 TEST_P(ManagedWrite, ARefusalThatTheSessionRecordsSettlesAnUnknownAttempt) {
-  for (const Code code : {Code::kLeaseNotFound}) {
+  for (const Code code : {Code::kLeaseNotFound, Code::kPermissionDenied, Code::kTooLarge}) {
     member_.start();
     const Asked asked = first_put();
     lose(Code::kDisconnected);
     reply(member_.take(), code);
     EXPECT_EQ(asked.code(), code);
   }
+}
+
+TEST_P(ManagedWrite, ARefusalThatTheSessionDoesNotRecordSettlesNothing) {
+  const Asked asked = first_put();
+  lose(Code::kDisconnected);
+  reply(member_.take(), Code::kSequenceTooFar);
+  EXPECT_EQ(asked.status().applied(), Applied::kUnknown);
 }
 
 TEST_P(ManagedWrite, GoesOnInANewSessionIfItsOwnHasEndedAndNothingWasApplied) {
