@@ -56,11 +56,7 @@ void PipelineHost::serve(std::size_t from, server::Call::Body body, std::uint32_
 }
 
 void PipelineHost::begin(const server::CallPtr& call, Done done) {
-  call->done = [this, done = std::move(done),
-                answers = std::make_shared<int>()](server::Answer&& answer) {
-    if (++*answers > 1) return journal().violation("a call is answered twice");
-    done(std::move(answer));
-  };
+  call->done = std::move(done);
   open_.push_back(call);
   pipeline_.begin(call);
 }
@@ -68,6 +64,7 @@ void PipelineHost::begin(const server::CallPtr& call, Done done) {
 void PipelineHost::tick() {
   const std::uint64_t now = now_ms();
   pipeline_.tick(now);
+  if (status_.draining) (void)pipeline_.drain();
   std::erase_if(open_, [](const server::CallPtr& call) { return call->has_ended(); });
   if (std::ranges::any_of(open_, [now](const auto& call) { return call->deadline_ms <= now; }))
     journal().violation("node " + std::to_string(number()) + " keeps a call beyond its deadline");
@@ -102,14 +99,14 @@ void PipelineHost::mail(Time& last, std::function<void()> work) {
 }
 
 /// The worst case for a crash: the flag goes at once, and comes only with the end of the sync.
-void PipelineHost::store_ack_flag(bool raised, std::function<void()> then) {
+void PipelineHost::store_ack_flag(bool raised, std::function<void(bool)> then) {
   if (!raised) node_.told().ack_flag = false;
   journal().count(raised ? "flag of acknowledgements raised" : "flag of acknowledgements lowered");
   const Time sync = raised ? node_.disk().sync_delay.draw(random_) + node_.disk().fsync : 0;
   from_disk_ = std::max(from_disk_, surroundings().queue->now()) + sync;
   mail(from_disk_, [this, raised, then = std::move(then)] {
     node_.told().ack_flag = raised;
-    then();
+    then(true);
   });
 }
 

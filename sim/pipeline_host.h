@@ -19,7 +19,7 @@ namespace sim {
 /// Invariants:
 /// - As in the server, the pipeline sees a status that may be 100 ms old, and its requests and
 ///   their answers take a while, in order.
-/// - It is a violation if a call outlasts its deadline, or is answered twice.
+/// - It is a violation if a call outlasts its deadline. The pipeline checks that it ends once.
 /// - Authentication is off, and the apply thread finishes each read itself.
 class PipelineHost final : public server::SchedulerPort,
                            public server::StatusPort,
@@ -81,7 +81,7 @@ class PipelineHost final : public server::SchedulerPort,
   }
   std::shared_ptr<void> count(std::size_t) override { return nullptr; }
   void read_failed(const base::Status&) override {}
-  void store_ack_flag(bool raised, std::function<void()> then) override;
+  void store_ack_flag(bool raised, std::function<void(bool)> then) override;
   base::Result<std::uint64_t> draw_number() override { return random_.next(); }
   std::string draw_token() override { return std::to_string(random_.next()); }
   std::string hash_token(const std::string& token) const override { return token; }

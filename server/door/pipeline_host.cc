@@ -77,18 +77,19 @@ void PipelineHost::read_failed(const base::Status& status) {
   threads_.apply.read_failed(status);
 }
 
-/// Writes go on without the flag, since a delete must get through when the disk is full.
-void PipelineHost::store_ack_flag(bool raised, std::function<void()> then) {
+void PipelineHost::store_ack_flag(bool raised, std::function<void(bool)> then) {
+  const auto stored = std::make_shared<bool>();
   threads_.reader(
-      [&shared = shared_, raised] {
+      [&shared = shared_, raised, stored] {
         const auto status = server::store_ack_flag(shared.config.data_dir + "/member", raised);
-        if (status.is_ok() || !raised) return;
+        *stored = status.is_ok();
+        if (*stored || !raised) return;
         shared.lines.write(
             LogLevel::kWarn, "cannot record that acknowledgements may be ahead of the log",
             {{"effect", "after a crash, serializable reads here may lack the newest writes"},
              {"reason", status.to_string()}});
       },
-      std::move(then));
+      [stored, then = std::move(then)] { then(*stored); });
 }
 
 void PipelineHost::audit(const Caller& caller, const std::vector<std::string>& changes,

@@ -60,7 +60,7 @@ class PipelineHost final : private SchedulerPort,
   }
   std::shared_ptr<void> count(std::size_t bytes) override;
   void read_failed(const base::Status& status) override;
-  void store_ack_flag(bool raised, std::function<void()> then) override;
+  void store_ack_flag(bool raised, std::function<void(bool)> then) override;
   // RecordPort
   void audit(const Caller& caller, const std::vector<std::string>& changes,
              const base::Status& outcome) override;

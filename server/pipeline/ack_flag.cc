@@ -28,15 +28,21 @@ void AckFlag::caught_up(base::Index index) {
 }
 
 void AckFlag::tick(std::uint64_t now_ms, base::Index logged) {
-  if (is_raised() && !inherited_ && logged >= needed_ && now_ms >= used_ms_ + pause_ms_)
-    store(false);
+  constexpr std::uint64_t kTryEveryMs = 1000;
+  if (!is_raised()) return;
+  if (!inherited_ && logged >= needed_ && now_ms >= used_ms_ + pause_ms_) return store(false);
+  if (!was_refused_ || now_ms < next_try_ms_) return;
+  was_refused_ = false;
+  next_try_ms_ = now_ms + kTryEveryMs;
+  disk_.store_ack_flag(true, [this](bool stored) { was_refused_ = !stored; });
 }
 
 void AckFlag::store(bool raised) {
   wanted_ = raised;
   ++stores_;
-  disk_.store_ack_flag(raised, [this] {
+  disk_.store_ack_flag(raised, [this](bool stored) {
     --stores_;
+    was_refused_ = !stored;
     if (is_raised()) raised_();
   });
 }

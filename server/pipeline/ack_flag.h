@@ -16,6 +16,9 @@ namespace server {
 
 /// Invariant: the flag leaves the disk only while the durable log has all that this member has
 /// acknowledged, in this process and in those before it.
+///
+/// If the disk refuses the flag, it counts as raised, since a delete must get through when the disk
+/// is full. It is then tried again each second.
 class AckFlag {
  public:
   /// `inherited`: the flag was there at the start. `raised` is called when is_raised() turns true.
@@ -42,6 +45,8 @@ class AckFlag {
   const std::function<void()> raised_;
   std::uint64_t pause_ms_;
   bool wanted_;
+  bool was_refused_ = false;
+  std::uint64_t next_try_ms_ = 0;
   bool inherited_;          // and this process has not caught up yet
   std::size_t stores_ = 0;  // under way
   base::Index needed_;

@@ -46,10 +46,8 @@ Pipeline::Pipeline(PipelineOptions options, PipelinePorts ports, DoorCounters& c
                      }}),
       reader_(ports_.reader, [this](const Status& status) { ports_.replica.read_failed(status); }),
       led_ms_(clock_ms()),
-      ack_flag_(ports_.replica, options_.has_ack_flag, options_.ack_flag_ms, [this] {
-        for (auto& [attempt, answer] : std::exchange(unflagged_, {}))
-          answered(attempt, std::move(answer));
-      }) {}
+      ack_flag_(ports_.replica, options_.has_ack_flag, options_.ack_flag_ms,
+                [this] { answer_unflagged(); }) {}
 
 void Pipeline::begin(const CallPtr& call) {
   if (calls_.empty()) ports_.scheduler.tick_soon();
@@ -127,7 +125,7 @@ void Pipeline::dispatch(const CallPtr& call) {
   if ((!forwards && !is_allowed(call)) || !has_turn(call)) return;
   const bool has_session = call->managed && call->is<kv::Write>();
   // Now, so that the flag is synced while the write is.
-  if (has_session) ack_flag_.raise(clock_ms());
+  if (has_session && leader) ack_flag_.raise(clock_ms());
   if (has_session && !sessions_.number(call)) {
     call->stage = Stage::kSession;
   } else if (forwards) {
@@ -233,6 +231,8 @@ void Pipeline::tick(std::uint64_t now_ms) {
   write_turns_.tick(now_ms, waited_us);
   sessions_.tick(now_ms);
   ack_flag_.tick(now_ms, ports_.status.logged());
+  // Otherwise calls that have timed out would pile up while the disk hangs.
+  if (!unflagged_.empty()) answer_unflagged();
   ports_.leader.tick(now_ms);
   counters_.calls_let_in = admission_.limit();
   counters_.lease_questions = lease_calls_;

@@ -138,6 +138,7 @@ class Pipeline {
   void answered(std::uint64_t attempt, Answer&& answer,
                 std::shared_ptr<UnfinishedRead> unfinished = nullptr);
   bool awaits_ack_flag(const Call& call, const Answer& answer);
+  void answer_unflagged();
   void finish_read(const CallPtr& call, Answer&& answer, UnfinishedRead& unfinished);
   void settle(const CallPtr& call, Answer&& answer);
   void fail(const CallPtr& call, base::Status status);

@@ -69,6 +69,12 @@ bool Pipeline::awaits_ack_flag(const Call& call, const Answer& answer) {
   return !ack_flag_.is_raised();
 }
 
+/// Those that still have to wait for the flag come back.
+void Pipeline::answer_unflagged() {
+  for (auto& [attempt, answer] : std::exchange(unflagged_, {}))
+    answered(attempt, std::move(answer));
+}
+
 /// If the state of a serializable read is too old (read_floor.h), this repeats or fails the call.
 bool Pipeline::shows_old_state(const CallPtr& call, const Answer& answer) {
   const Code code = answer.status.code();
@@ -120,7 +126,9 @@ void Pipeline::fail(const CallPtr& call, Status status) {
 void Pipeline::settle(const CallPtr& call, Answer&& answer) {
   if (!call->managed) return end(call, std::move(answer));
   if (retries(call, answer)) return;
-  answer.status = call->attempts.conclude(answer.status, call->has_effect(), answer.recorded);
+  // A session that nobody knows of does no harm.
+  const bool matters = call->has_effect() && !call->is<kv::OpenSession>();
+  answer.status = call->attempts.conclude(answer.status, matters, answer.recorded);
   end(call, std::move(answer));
 }
 
@@ -140,7 +148,8 @@ bool Pipeline::retries(const CallPtr& call, const Answer& answer) {
   } else if (!answer.status.retryable() || code == Code::kDiskFull) {
     return false;
   } else {
-    call->attempts.note(answer.status);
+    call->attempts.note(call->has_effect() ? answer.status
+                                           : call->attempts.conclude(answer.status, false));
   }
   const std::uint64_t now_ms = clock_ms();
   const bool outwaited = now_ms >= std::max(led_ms_, call->began_us / 1000) +

@@ -71,7 +71,7 @@ class ReplicaPort {
   /// A long read has failed, perhaps because of the disk.
   virtual void read_failed(const base::Status& status) = 0;
   /// Stores the flag of ack_flag.h, in the order of the calls, and later calls `then`.
-  virtual void store_ack_flag(bool raised, std::function<void()> then) = 0;
+  virtual void store_ack_flag(bool raised, std::function<void(bool stored)> then) = 0;
 
  protected:
   ~ReplicaPort() = default;

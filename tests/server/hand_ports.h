@@ -89,7 +89,7 @@ class HandPorts : public SchedulerPort,
   kv::Position state;
   base::Index log_has;
   bool flag_on_disk = false;
-  bool disk_hangs = false;
+  bool disk_hangs = false, disk_is_full = false;
   std::shared_ptr<kv::Rights> users = std::make_shared<kv::Rights>();
   bool mailbox_is_full = false;
   std::uint64_t waits_us = 0;
@@ -129,8 +129,11 @@ class HandPorts : public SchedulerPort,
     return send(std::move(requests), bytes);
   }
   std::shared_ptr<void> count(std::size_t) override { return nullptr; }
-  void store_ack_flag(bool raised, std::function<void()> then) override {
-    stores_.emplace_back([this, raised, then] { flag_on_disk = raised, then(); });
+  void store_ack_flag(bool raised, std::function<void(bool)> then) override {
+    stores_.emplace_back([this, raised, then] {
+      if (!disk_is_full) flag_on_disk = raised;
+      then(!disk_is_full);
+    });
   }
   void read_failed(const base::Status& status) override { ADD_FAILURE() << status.to_string(); }
 

@@ -225,6 +225,13 @@ TEST_P(ManagedWrite, HasNoEffectIfItsSessionCannotBeOpened) {
   EXPECT_EQ(asked.status().applied(), Applied::kNo);
 }
 
+TEST_P(ManagedWrite, HearsWhyItsSessionIsRefusedAlsoAfterALostAttempt) {
+  const Asked asked = put();
+  lose(Code::kDisconnected);
+  reply(member_.take(), Code::kUnauthenticated);
+  EXPECT_EQ(asked.code(), Code::kUnauthenticated);
+}
+
 TEST_P(ManagedWrite, WaitsWhileTheWindowOfItsSessionIsFull) {
   member_.options.limits.session_window = 2;
   member_.start();
@@ -310,6 +317,13 @@ TEST_F(ManagedCall, AReadThatThisMemberRefusesGoesToTheLeaderAndIsNeverUnknown) 
   EXPECT_EQ(forwarded.to, kOther);
   fail(forwarded, Code::kProtocol);
   EXPECT_EQ(asked.code(), Code::kUnavailable);
+}
+
+TEST_F(ManagedCall, AReadEndsWithItsLastRefusalAlsoAfterALostAttempt) {
+  const Asked asked = get();
+  lose(Code::kDisconnected);
+  refuse_until_answered(asked, Code::kOverloaded);
+  EXPECT_EQ(asked.code(), Code::kOverloaded);
 }
 
 TEST_F(ManagedCall, AReadThatWaitsForALaggingStateGoesToTheLeader) {
@@ -428,6 +442,21 @@ TEST_F(ManagedRestart, AWriteIsAcknowledgedOnlyOnceTheFlagIsDurable) {
   member_.settle();
   EXPECT_EQ(asked.code(), Code::kOk);
   EXPECT_TRUE(member_.pipeline->is_idle());
+}
+
+TEST_F(ManagedRestart, WritesGoOnIfTheDiskRefusesTheFlagWhichIsTriedAgain) {
+  member_.disk_is_full = true;
+  acknowledge(9);
+  member_.pass(3000);
+  member_.disk_is_full = false;
+  member_.pass(1000);
+  EXPECT_EQ(read_after_a_restart(), Code::kLagging);
+}
+
+TEST_F(ManagedRestart, WritesThatFindNoLeaderCostNoReads) {
+  member_.leads = {};
+  refuse_until_answered(put(), Code::kNoLeader);
+  EXPECT_EQ(read_after_a_restart(), Code::kOk);
 }
 
 // ---- A deadline and a cancel in each stage ----
