@@ -279,10 +279,15 @@ void Node::write(std::string payload, Answer answer, base::SessionId session,
   });
 }
 void Node::submit(server::ClientRequest request, Answer answer) {
+  // So a retry also meets a refusal that ends its call.
+  constexpr std::uint64_t kFullOneIn = 50;
   turn([&] {
+    server::Replica& replica = *process_->replica;
+    const bool is_full_for_it = !full_ && random_.chance(kFullOneIn);
+    if (is_full_for_it) replica.refuse_stores("no room for a moment");
     request.id = take_in(std::move(answer));
-    server::submit(std::move(request), *process_->replica, *this, boot_us() / 1000,
-                   [](bool) { return 0; });
+    server::submit(std::move(request), replica, *this, boot_us() / 1000, [](bool) { return 0; });
+    if (is_full_for_it) replica.refuse_stores("");
   });
 }
 std::uint64_t Node::apply_waits_us() const {
