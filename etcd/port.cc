@@ -84,11 +84,13 @@ class Port::Impl final : private kj::TaskSet::ErrorHandler {
   }
 
   base::Status listen() {
-    auto listener = net::Listener::listen(
-        loop_, options_.listen, options_.max_connections,
-        [this](std::shared_ptr<net::Socket> socket) { connections_.add(serve(socket)); });
-    if (!listener) return listener.status();
-    listener_ = std::move(listener).value();
+    for (const net::Address& address : options_.listen) {
+      auto listener = net::Listener::listen(
+          loop_, address, options_.max_connections,
+          [this](std::shared_ptr<net::Socket> socket) { connections_.add(serve(socket)); });
+      if (!listener) return listener.status();
+      listeners_.push_back(std::move(listener).value());
+    }
     if (state_.has_tls) background_.add(readmit_removed(state_.timer, host_));
     if (options_.joins)
       background_.add(replace_placeholder(loop_, host_, options_.member, options_.initial_cluster));
@@ -96,14 +98,16 @@ class Port::Impl final : private kj::TaskSet::ErrorHandler {
   }
 
   kj::Promise<void> drain() {
-    listener_ = nullptr;
+    listeners_.clear();
     for (GrpcConnection* each : grpc_) each->drain();
     return connections_.onEmpty().exclusiveJoin(
         loop_.timer().afterDelay(kDrainMs * kj::MILLISECONDS));
   }
 
   net::ListenerCounters counters() const {
-    return listener_ == nullptr ? net::ListenerCounters() : listener_->counters();
+    net::ListenerCounters all;
+    for (const auto& listener : listeners_) all += listener->counters();
+    return all;
   }
 
  private:
@@ -221,7 +225,7 @@ class Port::Impl final : private kj::TaskSet::ErrorHandler {
   kj::TaskSet background_;
   std::set<GrpcConnection*> grpc_;
   kj::TaskSet connections_;
-  std::unique_ptr<net::Listener> listener_;
+  std::vector<std::unique_ptr<net::Listener>> listeners_;
 };
 
 Port::Port(net::Loop& loop, PortOptions options, Host& host)

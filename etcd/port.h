@@ -15,7 +15,7 @@
 namespace etcd {
 
 struct PortOptions {
-  net::Address listen;
+  std::vector<net::Address> listen;
   std::string address;   // HOST:PORT where clients reach this port
   std::string endpoint;  // the client port of the own member
   base::ClusterId cluster;
@@ -24,7 +24,7 @@ struct PortOptions {
   std::uint32_t time_scale = 1;
   bool joins = false;  // the member was started with --join
   std::vector<InitialMember> initial_cluster{};
-  std::uint32_t max_connections = 4096;
+  std::uint32_t max_connections = 4096;  // at each address
 };
 
 class Port {

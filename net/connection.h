@@ -40,6 +40,15 @@ struct ListenerCounters {
   std::uint64_t failed = 0;     // errors of accepting, mostly for want of file descriptors
   std::uint64_t strangers = 0;  // closed because the TLS handshake failed
   std::string stranger;         // why the last of them did; empty: none has
+
+  void operator+=(const ListenerCounters& more) {
+    accepted += more.accepted;
+    displaced += more.displaced;
+    refused += more.refused;
+    failed += more.failed;
+    strangers += more.strangers;
+    if (!more.stranger.empty()) stranger = more.stranger;
+  }
 };
 
 /// Accepts connections until it is destroyed. `on_connection` must not destroy it. Errors of single
@@ -65,9 +74,11 @@ class Listener {
 /// never connect, because one side does not accept the other's certificate or does not speak TLS,
 /// or else DISCONNECTED. If the loop has certificates, the other side must show that it is a
 /// member, unless `admits` is kPlain: then it is no part of the cluster, and nothing is encrypted.
+/// `via`: an IP address to use in place of those of the name; empty: none.
 kj::Promise<std::shared_ptr<Socket>> dial(Loop& loop, const Address& address,
                                           std::uint32_t timeout_ms,
-                                          Admits admits = Admits::kMembers);
+                                          Admits admits = Admits::kMembers,
+                                          const std::string& via = "");
 
 /// The socket as a KJ byte stream, which is what kj-http takes.
 kj::Own<kj::AsyncIoStream> byte_stream(std::shared_ptr<Socket> socket);

@@ -46,10 +46,10 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
         slowness_(loop.io()),
         address_(std::move(address)) {}
 
-  void start() {
+  void start(const std::string& via) {
     expire_at(Clock::now() + timeout_);
     asio::error_code error;
-    const auto numeric = asio::ip::make_address(address_.host, error);
+    const auto numeric = asio::ip::make_address(via.empty() ? address_.host : via, error);
     if (!error) return resolved({}, {tcp::endpoint(numeric, address_.port)});
     // An older answer is known, so there is no need to wait long for the resolver.
     if (names_.find(address_.host, address_.port) != nullptr) {
@@ -211,9 +211,9 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
 class DialAdapter {
  public:
   DialAdapter(Attempt::Fulfiller& fulfiller, Loop& loop, const Address& address,
-              std::uint32_t timeout_ms, Admits admits)
+              std::uint32_t timeout_ms, Admits admits, const std::string& via)
       : attempt_(std::make_shared<Attempt>(fulfiller, loop, address, timeout_ms, admits)) {
-    attempt_->start();
+    attempt_->start(via);
   }
   ~DialAdapter() { attempt_->give_up(); }
   DialAdapter(const DialAdapter&) = delete;
@@ -226,9 +226,10 @@ class DialAdapter {
 }  // namespace
 
 kj::Promise<std::shared_ptr<Socket>> dial(Loop& loop, const Address& address,
-                                          std::uint32_t timeout_ms, Admits admits) {
+                                          std::uint32_t timeout_ms, Admits admits,
+                                          const std::string& via) {
   return kj::newAdaptedPromise<std::shared_ptr<Socket>, DialAdapter>(loop, address, timeout_ms,
-                                                                     admits);
+                                                                     admits, via);
 }
 
 }  // namespace net

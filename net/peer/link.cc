@@ -19,6 +19,11 @@ constexpr std::size_t kCallBytes = 2048;
 constexpr std::uint32_t kMaxDialTimeouts = 4;
 constexpr char kNoConnection[] = "no connection in time";
 
+bool is_name(const std::string& host) {
+  return host.find(':') == std::string::npos &&
+         host.find_first_not_of("0123456789.") != std::string::npos;
+}
+
 }  // namespace
 
 Link::Link(Loop& loop, const LinksOptions& options, const PeerAddress& peer,
@@ -65,8 +70,13 @@ void Link::also_at(const Address& address) {
   lost();
 }
 
+void Link::seen_at(const std::string& ip) {
+  if (is_name(peer_.address.host)) seen_ = ip;
+}
+
 Reach Link::reach() const {
   Reach reach;
+  if (is_up_) reach.via = via_;
   if (is_up_ && dialled_ != peer_.address) reach.moved_to = dialled_;
   for (const DialFailure* each : {&failure_, &other_failure_}) {
     if (!each->reason.empty()) reach.failures.push_back(*each);
@@ -83,6 +93,7 @@ void Link::hurry() {
 void Link::dial() {
   pauses_ = false;
   dialled_ = at_other_ ? other_ : peer_.address;
+  via_ = !at_other_ && via_seen_ ? seen_ : "";
   why_.clear();
   if (unreachable()) {
     why_ = kNoConnection;
@@ -93,7 +104,7 @@ void Link::dial() {
     return;
   }
   const std::uint64_t began_ms = base::boot_ms();
-  watch_ = net::dial(loop_, dialled_, dial_timeout_ms_)
+  watch_ = net::dial(loop_, dialled_, dial_timeout_ms_, Admits::kMembers, via_)
                .then([this, began_ms](std::shared_ptr<Socket> socket) {
                  note_dial(began_ms);
                  connected(std::move(socket));
@@ -200,7 +211,7 @@ void Link::answered() {
 
 /// Why a connection that was up has ended is left to the next attempt to find out.
 void Link::note_failure() {
-  if (is_up_ || why_.empty()) return;
+  if (is_up_ || why_.empty() || !via_.empty()) return;
   if (dialled_ == peer_.address) {
     failure_ = {dialled_, why_};
   } else if (dialled_ == other_) {
@@ -227,8 +238,10 @@ void Link::lost() {
         under_way_bytes_ = 0;
         pauses_ = true;
         if (std::exchange(is_up_, false)) {
+          via_seen_ = false;
           down_();
         } else {
+          if (!at_other_) via_seen_ = !via_seen_ && !seen_.empty();
           at_other_ = !at_other_ && other_.port != 0;
         }
       }).then([this, wait_ms] {

@@ -62,6 +62,10 @@ class Link : private kj::TaskSet::ErrorHandler {
   /// The peer or a flag says that it is reached there. This member's configuration may be old, and
   /// name another address. So while nobody answers at the one, the other is tried.
   void also_at(const Address& address);
+  /// The peer has connected from this IP address. After a restart, a container has a new one, and a
+  /// name server may name the old one for half a minute, or none. So while the name leads nowhere,
+  /// every other dial goes there. The certificate, or else identify(), shows who answers.
+  void seen_at(const std::string& ip);
   /// The peer has just connected to this member, so it is back. Ends a pause between two dials, at
   /// most once in kCheckMs.
   void hurry();
@@ -105,6 +109,9 @@ class Link : private kj::TaskSet::ErrorHandler {
   Address other_;                        // see also_at(); port 0: none
   bool at_other_ = false;                // the next attempt goes there
   bool other_answers_ = false;           // the last attempt there has found the peer
+  std::string seen_;                     // see seen_at()
+  bool via_seen_ = false;                // the next attempt at a name goes there
+  std::string via_;                      // of the present attempt; empty: the name is resolved
   Address dialled_;                      // of the present attempt
   std::string why_;                      // it has failed; empty: that is not known
   DialFailure failure_, other_failure_;  // of the two addresses; without a reason: none

@@ -129,7 +129,8 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     callbacks_.message(std::move(message).value());
   }
 
-  void take_introduction(schema::Peer::IntroduceParams::Reader introduced) {
+  void take_introduction(schema::Peer::IntroduceParams::Reader introduced,
+                         const std::string& remote) {
     auto address = parse_address(introduced.getAddress());
     const base::MemberId from(introduced.getFrom());
     const bool meant = introduced.getCluster() == options_.cluster.value && from && address.is_ok();
@@ -139,6 +140,12 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
       found->second.bulk->also_at(address.value());
     }
     if (callbacks_.introduced) callbacks_.introduced({from, std::move(address).value()});
+    // Only now, since the callback may have added the peer.
+    if (const auto found = peers_.find(from); found != peers_.end()) {
+      const std::string ip = remote.substr(0, remote.rfind(':'));
+      found->second.liveness->seen_at(ip);
+      found->second.bulk->seen_at(ip);
+    }
   }
 
   void observe(schema::Peer::ObserveParams::Reader observed) {
@@ -240,7 +247,9 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     }
     kj::Promise<void> introduce(IntroduceContext context) override {
       const auto introduced = context.getParams();
-      if (hears(base::MemberId(introduced.getFrom()))) links_.take_introduction(introduced);
+      const auto socket = inflow_->socket.lock();
+      if (socket != nullptr && hears(base::MemberId(introduced.getFrom())))
+        links_.take_introduction(introduced, socket->remote_address());
       return kj::READY_NOW;
     }
     kj::Promise<void> receiving(ReceivingContext context) override {

@@ -66,6 +66,8 @@ struct Reach {
   std::vector<DialFailure> failures;
   /// Where the peer answers, if it does not at the address of set_peers().
   std::optional<Address> moved_to;
+  /// The IP address at which the peer answers, if its name does not lead there yet.
+  std::string via;
 };
 
 /// Messages that are sent in one turn of the loop leave in one write.
@@ -106,7 +108,8 @@ class Links {
   /// Sets whom to dial from now on, without this member. Links whose address stays the same are not
   /// touched. A link to a new address begins anew. For a link that is removed, link_down is not
   /// reported. While a peer does not answer, it is also tried where it last said that it is, or
-  /// else at its address in LinksOptions::peers.
+  /// else at its address in LinksOptions::peers. A host name is also tried at the IP address from
+  /// which the peer has last introduced itself.
   virtual void set_peers(const std::vector<PeerAddress>& peers) = 0;
   /// Sends a message to message.to. It is dropped and counted if the link is down or full, since
   /// Raft sends again.

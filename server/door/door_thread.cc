@@ -100,7 +100,7 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
                                          });
     if (!clients) return clients.status();
     client_listener_ = std::move(clients).value();
-    if (shared_.config.listen_etcd) {
+    if (!shared_.config.listen_etcd.empty()) {
       etcd_ = std::make_unique<EtcdDoor>(loop_, *client_, http_, client_listener_->port());
       if (base::Status status = etcd_->port().listen(); !status.is_ok()) return status;
     }

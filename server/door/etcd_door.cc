@@ -1,5 +1,6 @@
 #include "server/door/etcd_door.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "client/endpoint_metrics.h"
@@ -32,7 +33,7 @@ etcd::PortOptions port_options(const Config& config, std::uint16_t client_port) 
   const std::string& host = config.listen_client.host;
   const bool everywhere = host == "0.0.0.0" || host == "::";
   etcd::PortOptions options{
-      .listen = *config.listen_etcd,
+      .listen = config.listen_etcd,
       .address = config.etcd_address(),
       .endpoint = net::Address{everywhere ? "127.0.0.1" : host, client_port}.to_string(),
       .cluster = config.cluster,
@@ -40,7 +41,12 @@ etcd::PortOptions port_options(const Config& config, std::uint16_t client_port) 
       .cluster_token = config.cluster_token,
       .time_scale = config.time_scale,
       .joins = config.join};
-  if (options.listen.host == "0.0.0.0") options.listen.host = "::";  // IPv6 too, as in etcd
+  // IPv6 too, as in etcd, unless that has addresses of its own.
+  const bool has_ipv6 = std::ranges::any_of(options.listen, [](const net::Address& each) {
+    return each.host.find(':') != std::string::npos;
+  });
+  for (net::Address& each : options.listen)
+    if (each.host == "0.0.0.0" && !has_ipv6) each.host = "::";
   for (const MemberConfig& each : config.members) {
     options.initial_cluster.push_back(
         {each.id, each.name, each.peer.to_string(), each.client_address});

@@ -61,7 +61,9 @@ void Forwarder::find_routes() {
     const auto moved = moved_to(*status, leader_);
     const std::string client =
         moved ? known_member(shared_, leader_).client_address : each.client_address;
-    routes.push_back({leader_, moved ? moved->to_string() : each.peer_address, true});
+    const auto reach = status->reach.find(leader_);
+    const std::string via = reach == status->reach.end() ? "" : reach->second.via;
+    routes.push_back({leader_, moved ? moved->to_string() : each.peer_address, true, via});
     if (!client.empty()) routes.push_back({leader_, client, false});
     reports_[leader_].address = routes.back().address;
   }

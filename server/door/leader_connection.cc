@@ -88,7 +88,8 @@ LeaderConnection::LeaderConnection(net::Loop& loop, Shared& shared, Route route,
     reason_ = address.status().detail();
     return;
   }
-  tasks_.add(net::dial(loop_, address.value(), static_cast<std::uint32_t>(patience_ms_))
+  tasks_.add(net::dial(loop_, address.value(), static_cast<std::uint32_t>(patience_ms_),
+                       net::Admits::kMembers, route_.via)
                  .then([this](auto socket) { return connected(std::move(socket)); }));
 }
 

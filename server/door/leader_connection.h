@@ -37,6 +37,7 @@ class LeaderConnection final : private kj::TaskSet::ErrorHandler {
     base::MemberId leader;
     std::string address;
     bool is_peer_port = false;
+    std::string via{};  // as for net::dial()
   };
   using Answered = std::function<void(std::uint64_t attempt, Answer&&)>;
 

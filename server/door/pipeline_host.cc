@@ -33,7 +33,7 @@ PipelineHost::PipelineHost(net::Loop& loop, const PipelineOptions& options, Shar
       threads_(std::move(threads)),
       traces_(shared.config.name, shared.timelines,
               [this](base::MemberId id) { return known_member(shared_, id).name; }),
-      forwarder_(loop, shared, shared.config.listen_etcd.has_value(),
+      forwarder_(loop, shared, !shared.config.listen_etcd.empty(),
                  [this](std::uint64_t attempt, Answer&& answer) {
                    pipeline_.forwarded(attempt, std::move(answer));
                  }),

@@ -73,6 +73,10 @@ net::Address listening_for(const net::Address& reached) {
   return {"::", reached.port};
 }
 
+bool is_everywhere(const std::string& host) {
+  return host == "0.0.0.0" || host == "::";
+}
+
 /// Requires: the members are read already.
 Status read_listening(const Texts& texts, Config* config) {
   const MemberConfig& self = *config->find(config->self);
@@ -92,8 +96,17 @@ Status read_listening(const Texts& texts, Config* config) {
   read(kListenClient, texts.listen_client, &config->listen_client);
   read(kListenPeer, texts.listen_peer, &config->listen_peer);
   read(kListenHttp, texts.listen_http, &config->listen_http);
-  if (!texts.listen_etcd.empty())
-    read(kListenEtcd, texts.listen_etcd, &config->listen_etcd.emplace());
+  for (const std::string& each : base::split_list(texts.listen_etcd))
+    read(kListenEtcd, each, &config->listen_etcd.emplace_back());
+  if (status.is_ok() && config->listen_etcd.empty() && !texts.listen_etcd.empty())
+    return wrong(kListenEtcd, "'" + texts.listen_etcd + "' names no address");
+  if (texts.advertise_etcd.empty()) return status;
+  read(kAdvertiseEtcd, texts.advertise_etcd, &config->advertise_etcd.emplace());
+  if (status.is_ok() && config->listen_etcd.empty())
+    return wrong(kAdvertiseEtcd, "needs --listen-etcd");
+  if (status.is_ok() && is_everywhere(config->advertise_etcd->host))
+    return wrong(kAdvertiseEtcd,
+                 "no client can connect to " + texts.advertise_etcd + ": name one host");
   return status;
 }
 
@@ -263,20 +276,27 @@ const MemberConfig* Config::find(base::MemberId id) const {
 
 std::string Config::exposed() const {
   if (!certs.empty()) return "";
-  std::vector<net::Address> ports = {listen_client, listen_peer, listen_http};
-  if (listen_etcd) ports.push_back(*listen_etcd);
   std::string exposed;
-  for (const net::Address& each : ports) {
+  for (const auto& [flag, each] : ports()) {
     if (!is_loopback(each.host)) exposed += (exposed.empty() ? "" : ", ") + each.to_string();
   }
   return exposed;
 }
 
 std::string Config::etcd_address() const {
-  if (!listen_etcd) return "";
-  const bool everywhere = listen_etcd->host == "0.0.0.0" || listen_etcd->host == "::";
-  const std::string& host = everywhere ? find(self)->peer.host : listen_etcd->host;
-  return net::Address{host, listen_etcd->port}.to_string();
+  if (advertise_etcd) return advertise_etcd->to_string();
+  if (listen_etcd.empty()) return "";
+  const auto outer = std::ranges::find_if_not(listen_etcd, is_loopback, &net::Address::host);
+  const net::Address& at = outer == listen_etcd.end() ? listen_etcd.front() : *outer;
+  return net::Address{is_everywhere(at.host) ? find(self)->peer.host : at.host, at.port}
+      .to_string();
+}
+
+std::vector<std::pair<std::string, net::Address>> Config::ports() const {
+  std::vector<std::pair<std::string, net::Address>> all = {
+      {kListenClient, listen_client}, {kListenPeer, listen_peer}, {kListenHttp, listen_http}};
+  for (const net::Address& each : listen_etcd) all.emplace_back(kListenEtcd, each);
+  return all;
 }
 
 Result<std::vector<MemberConfig>> parse_members(const std::string& typed, const std::string& token,
@@ -333,17 +353,13 @@ raft::Configuration initial_configuration(const std::vector<MemberConfig>& membe
 }
 
 std::string listening_advice(const Config& config, const std::string& failure) {
-  const net::Address none;
-  for (const auto& [flag, address] :
-       {std::pair{kListenClient, &config.listen_client},
-        std::pair{kListenPeer, &config.listen_peer}, std::pair{kListenHttp, &config.listen_http},
-        std::pair{kListenEtcd, config.listen_etcd ? &*config.listen_etcd : &none}}) {
+  for (const auto& [flag, address] : config.ports()) {
     // The character behind the address is compared, too: port 740 is the beginning of port 7400.
-    const std::string named = " " + address->to_string();
+    const std::string named = " " + address.to_string();
     if (failure.find(named + ":") == std::string::npos &&
         failure.find(named + " ") == std::string::npos)
       continue;
-    return std::string("--") + flag +
+    return "--" + flag +
            " HOST:PORT chooses another address. Each member on one machine needs ports of its own; "
            "0.0.0.0 stands for all addresses of the machine";
   }

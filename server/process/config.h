@@ -43,7 +43,8 @@ struct Config {
   net::Address listen_client{"127.0.0.1", 7400};
   net::Address listen_peer{"127.0.0.1", 7401};
   net::Address listen_http{"127.0.0.1", 7402};
-  std::optional<net::Address> listen_etcd;  // nullopt: this member does not serve etcd's API
+  std::vector<net::Address> listen_etcd;  // empty: this member does not serve etcd's API
+  std::optional<net::Address> advertise_etcd;
   std::string certs;      // the folder with this member's certificates; empty: no TLS
   bool insecure = false;  // without TLS, it may listen where other machines reach it
   /// false: the client ports also take a password without a certificate.
@@ -78,6 +79,8 @@ struct Config {
   std::string overridden;
 
   const MemberConfig* find(base::MemberId id) const;
+  /// Each address at which it listens, with the name of its flag.
+  std::vector<std::pair<std::string, net::Address>> ports() const;
   /// Where clients reach etcd's API on this member. Empty if it does not serve it.
   std::string etcd_address() const;
   /// Where other machines reach this member although there is no TLS, such as "0.0.0.0:7400".

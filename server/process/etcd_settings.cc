@@ -7,8 +7,8 @@ namespace server {
 std::string advice_on_etcd_setting(std::string_view key) {
   // Each key stands between spaces.
   static constexpr std::pair<std::string_view, std::string_view> kAdvice[] = {
-      {" listen-client-urls advertise-client-urls listen-client-http-urls ",
-       "use listen-etcd, with HOST:PORT"},
+      {" advertise-client-urls ", "use advertise-etcd, with HOST:PORT"},
+      {" listen-client-urls listen-client-http-urls ", "use listen-etcd, with HOST:PORT"},
       {" listen-peer-urls ", "use listen-peer, with HOST:PORT"},
       {" listen-metrics-urls ", "use listen-http, with HOST:PORT"},
       {" initial-advertise-peer-urls discovery discovery-srv ",

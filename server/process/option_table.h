@@ -16,6 +16,7 @@ struct Texts {
   std::string name, data_dir, cluster_token, initial_cluster;
   std::string listen_client, listen_peer, listen_http;  // empty: read_listening() chooses
   std::string listen_etcd;                              // empty: nowhere
+  std::string advertise_etcd;                           // empty: Config::etcd_address() chooses
   std::string certs;                                    // empty: no TLS
   std::string client_cert_auth = "true";
   std::string insecure = "false";
@@ -47,6 +48,7 @@ inline constexpr const char* kListenClient = "listen-client";
 inline constexpr const char* kListenPeer = "listen-peer";
 inline constexpr const char* kListenHttp = "listen-http";
 inline constexpr const char* kListenEtcd = "listen-etcd";
+inline constexpr const char* kAdvertiseEtcd = "advertise-etcd";
 
 inline constexpr OptionRow kOptions[] = {
     {"name", &Texts::name, "this member's name; required"},
@@ -63,7 +65,10 @@ inline constexpr OptionRow kOptions[] = {
     {kListenHttp, &Texts::listen_http,
      "HOST:PORT for health and metrics (default: 127.0.0.1:7402)"},
     {kListenEtcd, &Texts::listen_etcd,
-     "HOST:PORT for clients of etcd, such as 127.0.0.1:2379 (default: none)"},
+     "HOST:PORT,… for clients of etcd, such as 127.0.0.1:2379 (default: none)"},
+    {kAdvertiseEtcd, &Texts::advertise_etcd,
+     "HOST:PORT that clients of etcd are told (default: the first of --listen-etcd\nthat is not "
+     "loopback)"},
     {"certs", &Texts::certs,
      "the folder with ca.crt, tls.crt and tls.key of this member, or the one in which\n"
      "`holdfast cert member` has made it; all ports then use TLS"},

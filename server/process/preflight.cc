@@ -32,13 +32,12 @@ bool is_wrong_setting(const Status& status) {
 }
 
 Status check_ports_and_paths(const Config& config) {
-  std::vector<std::pair<std::string, net::Address>> ports = {{kListenClient, config.listen_client},
-                                                             {kListenPeer, config.listen_peer},
-                                                             {kListenHttp, config.listen_http}};
-  if (config.listen_etcd) ports.emplace_back(kListenEtcd, *config.listen_etcd);
+  const auto ports = config.ports();
   for (const auto& [flag, address] : ports) {
     for (const auto& [other_flag, other] : ports) {
-      if (flag == other_flag || !takes_address(address, other)) continue;
+      if (&address == &other || !takes_address(address, other)) continue;
+      if (flag == other_flag)
+        return {Code::kInvalidArgument, "--" + flag + " takes " + other.to_string() + " twice"};
       return {Code::kInvalidArgument, "--" + flag + " and --" + other_flag + " both take " +
                                           other.to_string() + ": give each a port of its own"};
     }
