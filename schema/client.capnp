@@ -243,11 +243,15 @@ struct MemberChange $Cxx.name("MemberChangeMessage") {
   #   end its connections
   # 7 finalize: raises the cluster version to the newest one. Refused, with names, unless every
   #   member has shown that it can apply that version.
+  # 8 claim: the new data directory `incarnation` asks for the place of `name`. An unknown name is
+  #   added, unless it was removed. Another directory is replaced, unless the leader hears it. If
+  #   the name has this directory, or none yet, nothing changes. Never forced. Since 0.4.0.
   name @1 :Text;           # of the member; except for `add`, also its id in 16 hex digits
   peerAddress @2 :Text;    # HOST:PORT for the other members; empty: unchanged
   clientAddress @3 :Text;  # HOST:PORT for clients; empty: unchanged
   learner @4 :Bool;        # with `add`: the member stays a learner until it is promoted
   force @5 :Bool;          # change even if the members that work are no majority afterwards
+  incarnation @6 :UInt64;  # with `claim`
 }
 struct Member $Cxx.name("MemberMessage") {
   id @0 :UInt64;

@@ -62,16 +62,18 @@ struct MemberChange {
     kUpdate = 5,    // changes its addresses
     kRevoke = 6,    // refuses a certificate, whose number is in `name`
     kFinalize = 7,  // raises the cluster version to the newest one
+    kClaim = 8,     // a new data directory asks for its place: kAdd, kReplace or nothing
   };
   Kind kind = Kind::kList;
   std::string name;          // the member's name; its id in 16 hex digits will do, except for kAdd
   std::string peer_address;  // HOST:PORT; empty: unchanged
   std::string client_address;  // HOST:PORT; empty: unchanged
   bool learner = false;        // kAdd: the new member stays a learner
-  /// kAdd: the id of the new member. Clients do not send it: the member that takes the request
-  /// derives it from the name.
+  /// kAdd, kClaim: the id of the new member. Clients do not send it: the member that takes the
+  /// request derives it from the name.
   base::MemberId id;
   bool force = false;  // change even if the members that work are no majority afterwards
+  base::Incarnation incarnation{};  // kClaim
 };
 
 /// How long a lease has left.

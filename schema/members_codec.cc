@@ -93,7 +93,7 @@ void write(const Seen& from, SeenMessage::Builder to) {
 }
 
 base::Result<MemberChange> read(MemberChangeMessage::Reader from) {
-  if (from.getKind() > static_cast<std::uint8_t>(MemberChange::Kind::kFinalize)) {
+  if (from.getKind() > static_cast<std::uint8_t>(MemberChange::Kind::kClaim)) {
     return base::Status(base::Code::kUnsupported,
                         "this kind of membership change is not known here");
   }
@@ -105,6 +105,7 @@ base::Result<MemberChange> read(MemberChangeMessage::Reader from) {
   change.client_address = from.getClientAddress().cStr();
   change.learner = from.getLearner();
   change.force = from.getForce();
+  change.incarnation = base::Incarnation(from.getIncarnation());
   return change;
 }
 
@@ -115,6 +116,7 @@ void write(const MemberChange& from, MemberChangeMessage::Builder to) {
   to.setClientAddress(from.client_address);
   to.setLearner(from.learner);
   to.setForce(from.force);
+  to.setIncarnation(from.incarnation.value);
 }
 
 MemberStatus read(MemberStatusMessage::Reader from) {

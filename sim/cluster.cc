@@ -1,8 +1,11 @@
 #include "sim/cluster.h"
 
+#include <algorithm>
+
 namespace sim {
 namespace {
 
+constexpr Time kClaimEvery = 300 * kMillisecond;
 constexpr Range kSupervisor{20 * kMillisecond, 300 * kMillisecond};
 
 }  // namespace
@@ -31,6 +34,7 @@ Cluster::Cluster(EventQueue& queue, Journal& journal, Checks& checks, const Opti
     configuration.voters.push_back({first_id_of(i), {}});
   }
   for (std::size_t i = 0; i < options.nodes; ++i) nodes_.push_back(make_node(i, configuration));
+  if (options.claims) claim_places();
 }
 
 std::unique_ptr<Node> Cluster::make_node(std::size_t number,
@@ -64,6 +68,22 @@ std::unique_ptr<Node> Cluster::make_node(std::size_t number,
   surroundings.ended = [this](std::size_t other) { ended(other); };
   return std::make_unique<Node>(number, options_, configuration, random_.next(),
                                 std::move(surroundings));
+}
+
+/// Each claim goes to everybody who believes that he leads.
+void Cluster::claim_places() {
+  queue_.after(kClaimEvery, [this] { claim_places(); });
+  for (const auto& claimant : nodes_) {
+    if (!claimant->running() || claimant->paused() || !claimant->summary().awaits_data) continue;
+    for (const auto& asked : nodes_)
+      if (asked->leads()) asked->claim(claimant->id(), claimant->incarnation());
+  }
+}
+
+bool Cluster::has_twin(std::size_t number) const {
+  return std::ranges::any_of(displaced_, [number](const auto& each) {
+    return each.first == number && each.second->running();
+  });
 }
 
 void Cluster::deliver(std::size_t to, raft::Message message) {

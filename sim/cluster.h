@@ -48,6 +48,8 @@ class Cluster {
   Node& displace(std::size_t number, base::Incarnation incarnation, Time down);
   /// Ends those displaced processes for which `ends` returns true. They do not start again.
   void end_displaced(const std::function<bool(std::size_t number, const Node& node)>& ends);
+  /// Whether a displaced process of this node runs.
+  bool has_twin(std::size_t number) const;
   /// Ends all faults of this node: its disks are healthy, and it is not paused.
   void heal(std::size_t number);
   /// Ends all faults of all nodes and links, and starts every node that does not run.
@@ -56,6 +58,7 @@ class Cluster {
  private:
   std::unique_ptr<Node> make_node(std::size_t number, const raft::Configuration& configuration);
   void deliver(std::size_t to, raft::Message message);
+  void claim_places();
   bool may_copy();
   void ended(std::size_t number);
   void restart_after(std::size_t number, Time down);

@@ -166,6 +166,8 @@ class Node : private server::Transport, private server::ClientPort, private serv
   /// An operator calls these and does not wait for an answer. Require: running().
   void change_members(server::MemberChange change);
   void move_leader(std::string to);
+  /// Another node asks this one for its place.
+  void claim(base::MemberId id, base::Incarnation incarnation);
   /// The same, with an answer.
   void finalize(Answer answer);
 

@@ -347,6 +347,28 @@ void Node::change_members(server::MemberChange change) {
   });
 }
 
+void Node::claim(base::MemberId id, base::Incarnation incarnation) {
+  server::MemberChange change;
+  change.kind = server::MemberChange::Kind::kClaim;
+  change.name = base::to_hex(id.value);
+  change.id = id;
+  change.peer_address = "simulated:1";
+  change.incarnation = incarnation;
+  post([this, change] {
+    const raft::Configuration before = status().core.configuration;
+    const raft::Member* member = before.find(change.id);
+    const bool is_other =
+        member != nullptr && member->incarnation && member->incarnation != change.incarnation;
+    const std::string what = member == nullptr ? "claim of a new name"
+                             : is_other        ? "claim of a lost directory"
+                                               : "needless claim";
+    const auto count = [this, what](const server::RequestOutcome& outcome) {
+      surroundings_.journal->count(what + (outcome.status.is_ok() ? " granted" : " refused"));
+    };
+    turn([&] { process_->replica->change_members(take_in(count), change); });
+  });
+}
+
 void Node::finalize(Answer answer) {
   post([this, answer = std::move(answer)] {
     server::MemberChange change;

@@ -65,6 +65,9 @@ bool Operator::change_for(const raft::Configuration& now, std::size_t i,
     change.peer_address = "simulated:1";
     return true;
   }
+  const Node& node = cluster_.node(i);
+  const bool claims = cluster_.options().claims && (!node.running() || node.summary().awaits_data);
+  if (claims && !cluster_.has_twin(i)) return false;
   change.kind = server::MemberChange::Kind::kReplace;
   return member->incarnation && member->incarnation != cluster_.node(i).incarnation();
 }

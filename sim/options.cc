@@ -157,6 +157,7 @@ Options draw_options(std::uint64_t seed, std::size_t nodes, Length length, World
   options.write_bound += 2 * options.install_delay.high;
   options.uneven_logs = base::Random(seed ^ 0x756e6576656eu).chance(2);
   options.observers = base::Random(seed ^ 0x6f62736572766572u).chance(2);
+  options.claims = base::Random(seed ^ 0x636c61696d73u).chance(2);
   base::Random programs(seed ^ 0x75706772616465u);
   options.upgrades = programs.chance(3);
   options.old_program = static_cast<kv::ClusterVersion>(

@@ -158,6 +158,9 @@ struct Options {
   bool look_into_disks = true;
   /// Members observe each other's health as in the server, and a slow leader hands over.
   bool observers = true;
+  /// A node with a new directory claims its place, as with --auto-join. No operator replaces its
+  /// old one, unless that still runs.
+  bool claims = false;
   /// All nodes begin with a program that knows the cluster versions up to `old_program`. While
   /// faults happen, an operator upgrades them, rolls them back and finalizes at random
   /// (upgrades.h).

@@ -1,6 +1,7 @@
 #include "server/door/http_door.h"
 
 #include <kj/compat/http.h>
+#include <algorithm>
 
 #include <string>
 #include <utility>
@@ -80,20 +81,36 @@ class HttpDoor::Impl final : public kj::HttpService {
   }
 
  private:
-  /// The query `for=write`, `for=read` or `for=stale` says what the member must be ready for.
-  /// Without it, that is writes.
+  /// The query `for=write`, `for=read`, `for=stale` or `for=vote` says what the member must be
+  /// ready for. Without it, that is writes.
   Page readyz(const std::string& query) const {
     constexpr std::string_view kFor = "&for=";
     const std::string parts = "&" + query + "&";
     const std::size_t at = parts.find(kFor);
     const std::size_t begin = at + kFor.size();
-    const auto purpose = purpose_of(
-        at == std::string::npos ? "write" : parts.substr(begin, parts.find('&', begin) - begin));
-    if (!purpose) return {400, "Bad Request", "text/plain", "for= is write, read or stale\n"};
+    const std::string word =
+        at == std::string::npos ? "write" : parts.substr(begin, parts.find('&', begin) - begin);
+    if (word == "vote") return ready_to_vote();
+    const auto purpose = purpose_of(word);
+    if (!purpose) return {400, "Bad Request", "text/plain", "for= is write, read, stale or vote\n"};
     const auto conditions = hindering(shared_, *purpose);
     const base::Status refusal = why_no_stale_reads(shared_.board.read()->replica.core);
     if (!conditions.empty() || refusal.is_ok()) return ready_page(conditions);
     return {503, "Service Unavailable", "text/plain", refusal.detail() + "\n"};
+  }
+
+  /// Whether another voter may stop now. A full disk does not count: deletes must get through.
+  Page ready_to_vote() const {
+    Page page = readyz("for=read");
+    if (page.status == 200) page = votes();
+    const auto status = shared_.board.read();
+    const raft::CoreStatus& core = status->replica.core;
+    // Those who vote on both sides of a change stay ready, or clients would find nobody.
+    const auto& outgoing = core.configuration.outgoing;
+    if (page.status != 200 || outgoing.empty() ||
+        std::ranges::count(outgoing, shared_.config.self, &raft::Member::id) > 0)
+      return page;
+    return {503, "Service Unavailable", "text/plain", "this member is only becoming a voter\n"};
   }
 
   /// The etcd port cannot warn of a state that a restart has set back, so it needs a leader then.

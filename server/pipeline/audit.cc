@@ -85,10 +85,10 @@ std::vector<std::string> audited(const kv::Transaction& transaction) {
 }
 
 std::string audited(const schema::MemberChange& change) {
-  static constexpr const char* kKinds[] = {"",        "add",    "promote", "remove",
-                                           "replace", "update", "revoke"};
+  static constexpr const char* kKinds[] = {"",       "add",    "promote", "remove", "replace",
+                                           "update", "revoke", "",        "claim"};
   static_assert(std::size(kKinds) ==
-                static_cast<std::size_t>(schema::MemberChange::Kind::kFinalize));
+                static_cast<std::size_t>(schema::MemberChange::Kind::kClaim) + 1);
   if (change.kind == schema::MemberChange::Kind::kList) return "";
   if (change.kind == schema::MemberChange::Kind::kFinalize) return "upgrade finalize";
   // Each part is shortened by itself, so that a long name cannot push the others out of the line.

@@ -112,6 +112,22 @@ Result<Configuration> replace(Configuration next, const MemberChange& change, Me
   return next;
 }
 
+Result<Configuration> claim(const Configuration& now, const MemberChange& change) {
+  if (!change.incarnation) return wrong(change, "a claim needs the incarnation of its directory");
+  const Member* member = now.find(change.id);
+  if (member == nullptr && net::Revocations(now.revoked).has_member(change.id))
+    return wrong(change, "was removed, and comes back only by `holdfast member add`");
+  if (member == nullptr) return add(now, change);
+  if (member->replaced == change.incarnation)
+    return wrong(change, "this data directory was replaced: start with an empty one");
+  if (!member->incarnation || member->incarnation == change.incarnation) return now;
+  auto next = replace(now, change, *member);
+  if (!next || now.find_voter(member->id) != nullptr) return next;
+  // A learner that an operator has not promoted stays one.
+  std::ranges::find(next->learners, member->id, &Member::id)->promote = member->promote;
+  return next;
+}
+
 Result<Configuration> remove(Configuration next, const MemberChange& change, base::MemberId id) {
   erase(next.voters, id);
   erase(next.learners, id);
@@ -212,6 +228,17 @@ Status check_quorum(const raft::CoreStatus& leader, const Configuration& next, b
               "`holdfast member` with --force makes the change anyway"};
 }
 
+Status check_vacancy(const raft::CoreStatus& leader, const MemberChange& claim,
+                     std::uint64_t waited_ticks) {
+  const Member* member = leader.configuration.find(claim.id);
+  if (member == nullptr) return Status::ok();
+  const auto peer = std::ranges::find(leader.peers, claim.id, &raft::PeerStatus::id);
+  if (peer != leader.peers.end() && peer->silent_ticks >= waited_ticks) return Status::ok();
+  return wrong(
+      claim,
+      "another process runs under this name, with the member's data directory: end one of the two");
+}
+
 Status check_upgrade(const raft::CoreStatus& leader, kv::ClusterVersion leaders_max,
                      kv::ClusterVersion version, base::Index proof) {
   std::string others;
@@ -246,6 +273,7 @@ Result<Configuration> apply_change(const Configuration& now, const MemberChange&
   if (change.kind == MemberChange::Kind::kList) return now;
   if (Status status = check_addresses(change); !status.is_ok()) return status;
   if (change.kind == MemberChange::Kind::kAdd) return add(now, change);
+  if (change.kind == MemberChange::Kind::kClaim) return claim(now, change);
   if (change.kind == MemberChange::Kind::kRevoke) return revoke(now, change);
   const Member* member = find_member(now, change.name);
   if (member == nullptr) {

@@ -31,6 +31,12 @@ base::Result<raft::Configuration> apply_change(const raft::Configuration& now,
 base::Status check_quorum(const raft::CoreStatus& leader, const raft::Configuration& next,
                           base::Index proof);
 
+/// Refuses a claim that would replace a directory, if that is the leader's, or was heard in the
+/// `waited_ticks` since the claim came in. Even a member that lags or is in quarantine has more
+/// than an empty one. Errors: kInvalidArgument.
+base::Status check_vacancy(const raft::CoreStatus& leader, const MemberChange& claim,
+                           std::uint64_t waited_ticks);
+
 /// Refuses `version` unless every member can apply it, and works, as in check_quorum(). A member
 /// that has synced `proof` has told its version since then. `leaders_max`: the newest version that
 /// the leader can apply. Errors: kInvalidArgument, naming the members that cannot follow, and why.

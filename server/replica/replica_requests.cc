@@ -162,7 +162,19 @@ bool Replica::try_change(HeldChange& held) {
   if (next.value() == core.configuration && core.configuration_index <= core.applied) {
     return ends(Status::ok());
   }
-  const Status quorum = change.force ? Status::ok() : check_quorum(core, next.value(), held.proof);
+  const bool claims = change.kind == MemberChange::Kind::kClaim;
+  if (claims && next.value() != core.configuration) {
+    const Status vacancy =
+        check_vacancy(core, change, (boot_ms_ - held.since_ms) / options_.tick_ms);
+    if (!vacancy.is_ok()) return ends(vacancy);
+    // Only silence for the whole time shows that a directory is gone.
+    const bool replaces = core.configuration.find(change.id) != nullptr;
+    const bool has_quorum = core.commit >= held.proof;
+    if ((replaces || !has_quorum) && waits_for_members(held, core)) return false;
+    if (!has_quorum) return ends({Code::kUnavailable, "no majority acknowledges new entries"});
+  }
+  const Status quorum =
+      change.force && !claims ? Status::ok() : check_quorum(core, next.value(), held.proof);
   if (!quorum.is_ok()) {
     if (waits_for_members(held, core)) return false;
     // The core has noticed by now that a learner is gone, and lets it vote only once it is back.

@@ -52,6 +52,38 @@ TEST(MemberChange, AddMakesALearnerThatIsToBePromoted) {
   EXPECT_EQ(apply_change(three(), add).status().code(), Code::kInvalidArgument);
 }
 
+MemberChange claim_of(std::uint64_t id, std::uint64_t incarnation) {
+  MemberChange claim = change(Kind::kClaim, "n" + std::to_string(id), "h:1", "h:2");
+  claim.id = base::MemberId(id);
+  claim.incarnation = base::Incarnation(incarnation);
+  return claim;
+}
+
+TEST(MemberChange, AClaimAddsOrReplacesOnceHoweverOftenItIsRepeated) {
+  EXPECT_EQ(apply_change(three(), claim_of(2, 102)).value(), three());
+  for (const std::uint64_t id : {2, 4}) {
+    const MemberChange claim = claim_of(id, 7);
+    raft::Configuration next = apply_change(three(), claim).value();
+    ASSERT_EQ(next.learners.size(), 1u);
+    EXPECT_TRUE(next.learners[0].promote);
+    EXPECT_EQ(next.find_voter(claim.id), nullptr);
+    EXPECT_EQ(apply_change(next, claim).value(), next);
+    next.learners[0].incarnation = claim.incarnation;
+    EXPECT_EQ(apply_change(next, claim).value(), next);
+  }
+}
+
+TEST(MemberChange, AClaimUndoesNothingThatAnOperatorHasDecided) {
+  const auto removed = apply_change(three(), change(Kind::kRemove, "n2")).value();
+  EXPECT_EQ(apply_change(removed, claim_of(2, 7)).status().code(), Code::kInvalidArgument);
+  const auto replaced = apply_change(three(), change(Kind::kReplace, "n2")).value();
+  EXPECT_EQ(apply_change(replaced, claim_of(2, 102)).status().code(), Code::kInvalidArgument);
+  raft::Configuration with_learner = three();
+  with_learner.learners.push_back(member(4));
+  EXPECT_FALSE(apply_change(with_learner, claim_of(4, 7))->learners[0].promote);
+  EXPECT_EQ(apply_change(three(), claim_of(2, 0)).status().code(), Code::kInvalidArgument);
+}
+
 TEST(MemberChange, ANewNameMustBeTextAndAStoredOneStaysValid) {
   const auto add = [](const raft::Configuration& now, const std::string& name) {
     MemberChange asked = change(Kind::kAdd, name, "h:1");

@@ -129,6 +129,8 @@ constexpr const char* kToMeetOften[] = {"member replaced by one with a new id",
                                         "message of another generation refused",
                                         "checkpoint of leases",
                                         "finalize refused",
+                                        "claim of a lost directory granted",
+                                        "claim of a new name granted",
                                         "forwarded call loses its answer",
                                         "forwarded call meets a change of leader",
                                         "forwarded call meets an ended session",
@@ -190,6 +192,7 @@ TEST(Seeds, ThatFailedOncePass) {
   for (const auto& [seed, length] : seeds) {
     Options options = draw_options(seed, draw_nodes(seed), length, Worlds::kFast);
     options.managed_clients = 0;
+    options.claims = false;
     Simulation simulation(seed, options);
     simulation.run();
     EXPECT_FALSE(simulation.journal().violation().has_value()) << explain(seed, options);
@@ -201,6 +204,7 @@ TEST(Seeds, OfDrawnWorldsThatFailedOncePass) {
   for (const std::uint64_t seed : {771631, 772819}) {
     Options options = draw_options(seed, 5, Length::kShort, Worlds::kDrawn);
     options.managed_clients = 0;
+    options.claims = false;
     Simulation simulation(seed, options);
     simulation.run();
     EXPECT_FALSE(simulation.journal().violation().has_value()) << explain(seed, options);
