@@ -247,7 +247,7 @@ std::vector<Cell> cells_of(const std::string& suite) {
       "flaky-handshakes",
       "hang-disk+slow-disk+stall+fail-disk+fill-disk",
       "power-loss+torn-write+power-loss-all",
-      "bit-flip+truncate+old-copy+wipe",
+      "bit-flip+truncate+old-copy+wipe+lose-volume",
       "skew-clock+clock-drift+clock-jump+starve+block-logs",
       "transfer+stop+membership+compact+lag",
       "kill-all+kill+isolate+hang-disk+pause"};

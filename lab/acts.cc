@@ -176,6 +176,8 @@ const std::vector<Act> kActs = {
         make_truncation),
     row("wipe", "its data directory is lost, and a new one replaces it", kFollower, {}, kBoundMs,
         make_wipe),
+    row("lose-volume", "its data directory is lost, and it returns with --auto-join", kFollower, {},
+        kBoundMs, make_lost_volume),
     row("old-copy", "an old copy of its data directory is put back", kFollower, {}, kBoundMs,
         make_old_copy),
 

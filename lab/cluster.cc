@@ -316,6 +316,7 @@ std::vector<std::string> Cluster::arguments(std::size_t i) const {
     words.insert(words.end(), {"--time-scale", std::to_string(options_.time_scale)});
   if (options_.etcd) words.insert(words.end(), {"--listen-etcd", node.etcd_endpoint()});
   if (!options_.certs.empty()) words.insert(words.end(), {"--certs", options_.certs});
+  if (node.auto_joins) words.emplace_back("--auto-join");
   if (node.joins) words.emplace_back("--join");
   if (node.is_old && options_.old_server.empty()) words.emplace_back("--max-cluster-version=1");
   if (node.is_old && !options_.old_server.empty()) words.front() = options_.old_server;

@@ -25,6 +25,7 @@ struct Node {
   std::uint16_t client_port = 0, peer_port = 0, http_port = 0;
   std::uint16_t etcd_port = 0;   // for clients of etcd, if ClusterOptions::etcd
   bool joins = false;            // started on an empty directory, it waits until it is added
+  bool auto_joins = false;       // started on an empty directory, it claims its place
   bool is_old = false;           // it is started with ClusterOptions::old_server
   std::size_t knows = SIZE_MAX;  // how many members its flags name, in their order
   ProcessId process;             // empty while the member does not run
@@ -167,7 +168,8 @@ class Cluster final : private kj::TaskSet::ErrorHandler {
   /// Changes take effect when a member is started the next time.
   ClusterOptions& options() { return options_; }
   /// When the member is started the next time on an empty directory, it waits until it is added.
-  void let_join(std::size_t i) { nodes_[i].joins = true; }
+  void let_join(std::size_t i, bool joins = true) { nodes_[i].joins = joins; }
+  void let_auto_join(std::size_t i, bool claims = true) { nodes_[i].auto_joins = claims; }
   /// Which program the member gets at its next start.
   void let_be_old(std::size_t i, bool is_old) { nodes_[i].is_old = is_old; }
   /// From its next start on, the flags of the member name only the first `count` members.

@@ -165,7 +165,7 @@ Status replace(Scene& scene, std::size_t member) {
   return outcome.status;
 }
 
-class Wipe final : public Damage {
+class Wipe : public Damage {
  public:
   using Damage::Damage;
 
@@ -187,8 +187,25 @@ class Wipe final : public Damage {
     return replaced;
   }
 
- private:
   std::string before_, after_;
+};
+
+/// The same without an operator.
+class LostVolume final : public Wipe {
+ public:
+  using Wipe::Wipe;
+
+ protected:
+  Status change(Scene& scene) override {
+    scene.cluster.let_auto_join(victim_);
+    return Wipe::change(scene);
+  }
+  Status repair(Scene& scene) override {
+    scene.cluster.let_auto_join(victim_, false);  // its next program may be an older one
+    const Status whole = Damage::end(scene);
+    after_ = incarnation_of(scene, victim_);
+    return whole;
+  }
 };
 
 /// Puts back the directory as it was a second ago, so that everything that was acknowledged since
@@ -248,6 +265,9 @@ std::unique_ptr<Effect> make_truncation(const Order&, const Aim& aim) {
 }
 std::unique_ptr<Effect> make_wipe(const Order&, const Aim& aim) {
   return std::make_unique<Wipe>(aim.victims);
+}
+std::unique_ptr<Effect> make_lost_volume(const Order&, const Aim& aim) {
+  return std::make_unique<LostVolume>(aim.victims);
 }
 std::unique_ptr<Effect> make_old_copy(const Order&, const Aim& aim) {
   return std::make_unique<OldCopy>(aim.victims);

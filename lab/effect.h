@@ -53,7 +53,7 @@ Deed::Make make_kill, make_stop, make_pause, make_starve, make_power_loss, make_
 
 // damage.cc: acts that change the files of a member while it is down. The member's log proves that
 // they took effect.
-Deed::Make make_bit_flip, make_truncation, make_wipe, make_old_copy;
+Deed::Make make_bit_flip, make_truncation, make_wipe, make_lost_volume, make_old_copy;
 /// Whether this line of a member's log says that data of this member is damaged or lost. Pure.
 bool tells_of_damage(const std::string& line);
 

@@ -67,6 +67,7 @@ LoopOptions loop_options(const Config& config, const storage::LogStore& log,
   options.links = links_options(config, options.core.seed);
   options.observer.self = config.self;
   options.observer.epoch = log.opening().epoch;
+  options.observer.auto_join = config.auto_join;
   options.observer.time_scale = config.time_scale;
   options.observer.limits = condition_limits(config);
   if (config.allow_faults) options.links.faults = &faults.links();

@@ -43,6 +43,7 @@ struct ObserverOptions {
   std::uint64_t epoch = 0;       // counts the starts of this member
   std::uint32_t time_scale = 1;  // all time limits are multiplied by it
   ConditionLimits limits;
+  bool auto_join = false;  // as in Config
 };
 
 /// Where the effects of an observer go. It makes these calls from within observe(). send_rows() is

@@ -98,6 +98,7 @@ SelfReading Observer::read_self(std::uint64_t now_us) const {
   SelfReading reading;
   reading.self = options_.self;
   reading.name = port_.name_of(options_.self);
+  reading.auto_join = options_.auto_join;
   reading.nearly_full = own_.nearly_full;
   reading.exposed = own_.exposed;
   reading.certificate = own_.certificate;

@@ -19,7 +19,14 @@ const raft::PeerStatus* find(const raft::CoreStatus& core, base::MemberId id) {
 
 /// Why the cluster does not take this member for one of its own, with what an operator can do about
 /// it. Empty if it does.
-std::string why_no_member(const raft::CoreStatus& core, const std::string& name) {
+std::string why_no_member(const raft::CoreStatus& core, const SelfReading& reading) {
+  const std::string& name = reading.name;
+  const bool is_outside =
+      core.configuration.voters.empty() || core.unknown_directory || core.removed;
+  if (is_outside && reading.auto_join && core.awaits_data) {
+    return "it has a new data directory, and asks the leader for its place (--auto-join). If it is "
+           "refused, `holdfast why` says why";
+  }
   if (core.configuration.voters.empty() && !core.unknown_directory) {
     return "waiting to be added to a cluster: `holdfast member add`";
   }
@@ -103,7 +110,7 @@ std::vector<Condition> own_conditions(const ReplicaStatus& status, const SelfRea
   };
   add(ConditionKind::kDraining, status.draining, "this member is shutting down");
   add(ConditionKind::kQuarantined, core.quarantined, core.quarantine_reason);
-  add_if(ConditionKind::kNoMember, why_no_member(core, reading.name));
+  add_if(ConditionKind::kNoMember, why_no_member(core, reading));
   add(ConditionKind::kNeedsSnapshot, core.needs_snapshot,
       "the state has lost data and waits for a snapshot from the leader");
   add_if(ConditionKind::kFull, status.full_reason);

@@ -37,6 +37,7 @@ struct SelfReading {
   std::string exposed;      // where other machines reach it without TLS
   std::string certificate;  // that its certificate ends soon, or is refused
   std::string behind;       // how much its log lacks
+  bool auto_join = false;
 };
 
 /// All conditions of this member but kStuck, in the order of their kinds. `since_ms` is not set.

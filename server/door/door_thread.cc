@@ -13,6 +13,7 @@
 #include "net/loop.h"
 #include "net/socket.h"
 #include "net/ticker.h"
+#include "server/door/auto_join.h"
 #include "server/door/etcd_door.h"
 #include "server/door/http_door.h"
 #include "server/door/probe.h"
@@ -104,6 +105,7 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
       etcd_ = std::make_unique<EtcdDoor>(loop_, *client_, http_, client_listener_->port());
       if (base::Status status = etcd_->port().listen(); !status.is_ok()) return status;
     }
+    if (shared_.config.auto_join) connections_.add(claim_place(loop_, shared_));
     probe_ = std::make_unique<Probe>(
         loop_, own_address(), shared_.probe, shared_.config.self.value, shared_.own_token,
         [this] { return shared_.board.read()->replica.core.role == raft::Role::kLeader; },

@@ -234,6 +234,21 @@ Status read_stall_reactions(const Texts& texts, Config* config) {
   return wrong("stall-reactions", "can be switched off only with --allow-faults");
 }
 
+Status read_auto_join(const Texts& texts, Config* config) {
+  Status status = read_bool(kAutoJoin, texts.auto_join, &config->auto_join);
+  if (!status.is_ok() || !config->auto_join) return status;
+  if (config->members.size() == 1)
+    return wrong(
+        kAutoJoin,
+        "needs other members in --initial-cluster: alone, an empty directory founds a new cluster");
+  for (const MemberConfig& each : config->members) {
+    if (each.client_address.empty())
+      return wrong(kAutoJoin, "needs the client address of '" + each.name +
+                                  "' in --initial-cluster: NAME=HOST:PEERPORT@HOST:CLIENTPORT");
+  }
+  return status;
+}
+
 Status read_protections(const Texts& texts, Config* config) {
   const std::vector<std::string> names = base::split_list(texts.protections_off);
   if (!names.empty() && !config->allow_faults)
@@ -263,6 +278,7 @@ Result<Config> understand(const Texts& texts) {
   if (status.is_ok())
     status = read_bool("client-cert-auth", texts.client_cert_auth, &config.client_cert_auth);
   if (status.is_ok()) status = read_bool(kJoin, texts.join, &config.join);
+  if (status.is_ok()) status = read_auto_join(texts, &config);
   if (status.is_ok()) status = read_numbers(texts, &config);
   if (!status.is_ok()) return status;
   return config;

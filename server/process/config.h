@@ -38,6 +38,9 @@ struct Config {
   /// This member waits until a running cluster adds it. So it does not make a first configuration
   /// itself.
   bool join = false;
+  /// With a new data directory it claims its place. Then `members` has others, all with a client
+  /// address.
+  bool auto_join = false;
   std::vector<MemberConfig> members;
   // Unless a flag says so, the first two are where --initial-cluster says that others reach it.
   net::Address listen_client{"127.0.0.1", 7400};

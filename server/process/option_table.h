@@ -26,6 +26,7 @@ struct Texts {
   std::string stall_reactions = "true";
   std::string protections_off;  // names with commas between them
   std::string join = "false";
+  std::string auto_join = "false";
   std::string time_scale = "1";
   std::string log_bytes_max = std::to_string(64 << 20);
   std::string quota_bytes = "0";
@@ -104,6 +105,7 @@ inline constexpr OptionRow kOptions[] = {
 inline constexpr const char* kAllowFaults = "allow-faults";
 inline constexpr const char* kInsecure = "insecure";
 inline constexpr const char* kJoin = "join";
+inline constexpr const char* kAutoJoin = "auto-join";
 inline constexpr const char* kConfigFile = "config-file";
 
 /// A flag without a value. Its environment variable is true or false.
@@ -115,6 +117,9 @@ inline constexpr OptionRow kFlags[] = {
     {kJoin, &Texts::join,
      "wait to be added to a running cluster (`holdfast member add`); --initial-cluster then names\n"
      "its members and this one"},
+    {kAutoJoin, &Texts::auto_join,
+     "with a new data directory, add this member to the cluster, or replace its lost\n"
+     "directory; --initial-cluster must name all members, with their client addresses"},
 };
 
 /// Errors: kInvalidArgument, which names the flag.

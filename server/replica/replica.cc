@@ -29,6 +29,10 @@ constexpr std::uint64_t kHeldMs = 20;
 constexpr std::size_t kHeldEntries = 2000;
 constexpr std::size_t kHeldBytes = 256 << 10;
 
+constexpr char kNewDirectory[] =
+    "this member has a new data directory, and has not received the cluster's data: ask another "
+    "one";
+
 raft::Options with_ticks(raft::Options options, std::uint32_t tick_ms) {
   options.tick_ms = tick_ms;
   return options;
@@ -48,14 +52,13 @@ Status why_state_is_hidden(const raft::CoreStatus& core) {
   if (core.needs_snapshot) {
     return {Code::kUnavailable, "the state of this member has lost data, and waits for a snapshot"};
   }
+  if (core.awaits_data) return {Code::kUnavailable, kNewDirectory};
   return {Code::kUnavailable, "this member was removed from the cluster: ask another one"};
 }
 
 Status why_no_stale_reads(const raft::CoreStatus& core) {
   if (hides_state(core) || !core.awaits_data) return why_state_is_hidden(core);
-  return {Code::kUnavailable,
-          "this member has a new data directory, and has not received the cluster's data: ask "
-          "another one"};
+  return {Code::kUnavailable, kNewDirectory};
 }
 
 Replica::Replica(ReplicaOptions options, raft::Options core_options, raft::Recovered recovered,
