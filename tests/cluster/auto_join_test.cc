@@ -34,13 +34,11 @@ class AutoJoin : public testing::Test {
     return http_get(nodes_.http_port(i), "/readyz?for=vote").code == 200;
   }
   bool becomes_healthy() {
-    return wait_until(
-        [&] {
-          for (std::size_t i = 0; i < nodes_.size(); ++i)
-            if (!votes(i)) return false;
-          return nodes_.holdfast({"status"}).out.starts_with("healthy");
-        },
-        120'000);
+    return wait_until([&] {
+      for (std::size_t i = 0; i < nodes_.size(); ++i)
+        if (!votes(i)) return false;
+      return nodes_.holdfast({"status"}).out.starts_with("healthy");
+    });
   }
   bool why_tells(const std::string& text) {
     return wait_until([&] { return nodes_.holdfast({"why"}).out.find(text) != std::string::npos; });
@@ -109,7 +107,8 @@ TEST_F(AutoJoin, AfterTheLossOfAMajorityNobodyServesAnEmptyStore) {
   for (const std::size_t i : {1, 2}) nodes_.start(i);
   EXPECT_EQ(nodes_.holdfast({"get", "k", "--timeout", "5s"}).exit_code, 4);
   for (const std::size_t i : {1, 2}) {
-    EXPECT_EQ(stale_get(i).exit_code, 4);
+    EXPECT_NE(stale_get(i).exit_code, 3) << "no such key";
+    EXPECT_EQ(http_get(nodes_.http_port(i), "/readyz?for=stale").code, 503);
     EXPECT_FALSE(votes(i));
   }
   EXPECT_NE(stale_get(0).out.find("there"), std::string::npos);

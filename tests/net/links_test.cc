@@ -51,7 +51,8 @@ class LinksTest : public testing::Test {
     out.silent_ms = silent_ms_;
     if (backoff_ms_ > 0) out.backoff_ms = out.backoff_max_ms = backoff_ms_;
     for (const auto& [peer, port] : ports_) {
-      if (peer != out.self) out.peers.push_back({peer, {"127.0.0.1", port}});
+      if (peer != out.self)
+        out.peers.push_back({peer, {peer == named_ ? "pod.test" : "127.0.0.1", port}});
     }
     return out;
   }
@@ -107,10 +108,33 @@ class LinksTest : public testing::Test {
   Loop loop_;
   std::map<MemberId, std::uint16_t> ports_;
   std::map<std::uint64_t, std::unique_ptr<Linked>> members_;
+  MemberId named_;  // the others know it by a host name
   std::size_t queue_bytes_ = 16 << 20;
   std::uint32_t silent_ms_ = 2000;
   std::uint32_t backoff_ms_ = 0;  // 0: the defaults
 };
+
+TEST_F(LinksTest, AMemberWhoseNameLeadsNowhereIsFoundWhereItCallsFrom) {
+  named_ = MemberId(2);
+  for (const bool is_stale : {true, false}) {
+    members_.clear();
+    loop_.names().resolve_with([is_stale](const std::string&, std::uint16_t port) {
+      if (!is_stale) return Names::Answer{asio::error::host_not_found, {}};
+      return Names::Answer{{}, {{asio::ip::make_address("127.0.0.9"), port}}};
+    });
+    Linked &one = start(1), &two = start(2);
+    ASSERT_TRUE(run_until(
+        loop_, [&] { return has(two, "up 1") && !one.links->reach(named_).failures.empty(); }));
+    EXPECT_FALSE(has(one, "up 2"));
+    two.links->introduce(MemberId(1));
+    EXPECT_TRUE(run_until(loop_, [&] {
+      one.links->send(message(1, 2, append(10)));
+      return has(one, "up 2") && !two.received.empty();
+    }));
+    EXPECT_EQ(one.links->reach(named_).via, "127.0.0.1");
+    EXPECT_FALSE(one.links->reach(named_).moved_to);
+  }
+}
 
 TEST_F(LinksTest, MessagesOfBothLanesArrive) {
   Linked& a = start(1);

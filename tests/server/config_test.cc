@@ -101,6 +101,17 @@ TEST(Config, ListensWhereTheOthersReachIt) {
       << "flags should override the address of the cluster's list";
 }
 
+TEST(Config, TheEtcdPortTellsAnAddressThatOtherMachinesReach) {
+  const auto told = [](std::vector<std::string> flags) {
+    return parse(with(std::move(flags))).config.value().etcd_address();
+  };
+  EXPECT_EQ(told({}), "");
+  EXPECT_EQ(told({"--listen-etcd", "127.0.0.1:5, 127.0.0.2:6"}), "127.0.0.1:5");
+  EXPECT_EQ(told({"--listen-etcd", "127.0.0.1:5,h9:6"}), "h9:6");
+  EXPECT_EQ(told({"--listen-etcd", "127.0.0.1:5,0.0.0.0:6"}), "h1:6");
+  EXPECT_EQ(told({"--listen-etcd", "0.0.0.0:5", "--advertise-etcd", "localhost:7"}), "localhost:7");
+}
+
 TEST(Config, AnAddressThatIsTakenHasAdvice) {
   const Config config = *parse(with({"--listen-client", "127.0.0.1:7400"})).config;
   const std::string http =
@@ -119,6 +130,14 @@ TEST(Config, RefusesWithExitCode2AndSaysWhy) {
       {with({"surplus"}), "surplus"},
       {with({"--listen-client", "nonsense"}), "--listen-client"},
       {with({"--listen-peer", "h:99999"}), "--listen-peer"},
+      {with({"--listen-etcd", "h:1,nonsense"}), "--listen-etcd"},
+      {with({"--listen-etcd", ","}), "names no address"},
+      {with({"--advertise-etcd", "h:1"}), "needs --listen-etcd"},
+      {with({"--listen-etcd", "h:1", "--advertise-etcd", "0.0.0.0:1"}), "name one host"},
+      {with({"--auto-join"}), "the client address of 'n2'"},
+      {{"--name", "n1", "--data-dir", "/d", "--cluster-token", "t", "--initial-cluster",
+        "n1=127.0.0.1:1@127.0.0.1:2", "--auto-join"},
+       "needs other members"},
       {with({"--log-format", "xml"}), "xml"},
       {with({"--log-level", "loud"}), "loud"},
       {with({"--time-scale", "0"}), "--time-scale"},
