@@ -8,7 +8,7 @@ install(TARGETS holdfast holdfastd RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 # Whoever has built only what a cluster needs can install that. packaging/generate names what is left out.
 install(TARGETS holdfast-jepsen holdfast-sim RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} OPTIONAL)
 
-install(DIRECTORY tests/scenarios examples/jepsen packaging/prometheus packaging/grafana
+install(DIRECTORY tests/scenarios examples/jepsen packaging/prometheus packaging/grafana packaging/compose packaging/helm
         DESTINATION ${CMAKE_INSTALL_DATADIR}/holdfast OPTIONAL)
 install(FILES README.md DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR})

@@ -1,0 +1,5 @@
+apiVersion: v2
+name: holdfast
+description: A replicated key-value store whose members repair themselves
+version: 0.4.0
+appVersion: 0.4.0

@@ -1,0 +1,38 @@
+# docs/containers.md says how to install this chart.
+
+# Required: a random word that no other cluster has. The certificates name it, and it never changes.
+clusterToken: ""
+# 3, 5 or 7. Change it by Helm only: the members must find it in their list.
+replicas: 3
+# Set it to true after the first start. Then empty volumes never found a new cluster, even if all are lost.
+founded: false
+
+image:
+  # Required: where you have pushed the image, without its tag.
+  repository: ""
+  tag: ""  # the chart's appVersion
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+storage:
+  size: 10Gi
+  className: ""  # the cluster's default
+
+resources:
+  requests: {cpu: 250m, memory: 512Mi}
+# required: two members never share a node. preferred: they do if there is no other.
+antiAffinity: preferred
+nodeSelector: {}
+tolerations: []
+clusterDomain: cluster.local
+
+# More lines for the config file, such as {quota-bytes: 8GiB}. A change restarts one member after the other.
+config: {}
+
+backup:
+  # As in a crontab; empty: no backups. Each is a new file, and nothing deletes old ones.
+  schedule: ""
+  # The PersistentVolumeClaim that takes the files.
+  claim: ""
+  # A Secret with the ca.crt, tls.crt and tls.key of a client that may save snapshots.
+  secret: ""
