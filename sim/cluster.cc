@@ -190,7 +190,7 @@ void Cluster::heal() {
     // Clocks are set right, too. A member whose clock is far off does not lead, and the others may
     // need it as their leader: it may be the only one that holds an entry, or new members may wait
     // for a leader to add them.
-    node(i).set_clock_offset(0);
+    node(i).set_clock_right();
   }
 }
 

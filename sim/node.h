@@ -203,6 +203,11 @@ class Node : private server::Transport, private server::ClientPort, private serv
     clock_offset_ms_ = offset_ms;
     kept_time_ = kept_time_ && offset_ms == 0;
   }
+  /// The wall clock also loses what it has gained by drift.
+  void set_clock_right() {
+    const auto gained = static_cast<std::int64_t>(local_now() - surroundings_.queue->now());
+    set_clock_offset(-gained / static_cast<std::int64_t>(kMillisecond));
+  }
   /// Whether the clocks of this node have always been right.
   bool kept_time() const { return kept_time_; }
   /// The timestamps of a displaced node's clock stay in the log.
