@@ -202,9 +202,13 @@ class LostVolume final : public Wipe {
   }
   Status repair(Scene& scene) override {
     scene.cluster.let_auto_join(victim_, false);  // its next program may be an older one
-    const Status whole = Damage::end(scene);
-    after_ = incarnation_of(scene, victim_);
-    return whole;
+    constexpr std::uint64_t kBetweenMs = 100;
+    const std::uint64_t end_ms = Cluster::now_ms() + kWholeMs * scene.cluster.time_scale();
+    for (; Cluster::now_ms() < end_ms; scene.cluster.sleep_ms(kBetweenMs)) {
+      after_ = incarnation_of(scene, victim_);
+      if (!after_.empty() && after_ != before_ && after_ != base::to_hex(0)) return Status::ok();
+    }
+    return {Code::kTimeout, scene.cluster.name(victim_) + " has not got its place"};
   }
 };
 
