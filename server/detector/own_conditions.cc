@@ -24,6 +24,11 @@ std::string why_no_member(const raft::CoreStatus& core, const SelfReading& readi
   const bool is_outside =
       core.configuration.voters.empty() || core.unknown_directory || core.removed;
   if (is_outside && reading.auto_join && core.awaits_data) {
+    if (!core.leader) {
+      return "it has a new data directory, and needs a leader for its place (--auto-join). If most "
+             "members have lost theirs, none will come: run `holdfast recover` on a survivor, or "
+             "restore a snapshot. If a leader refuses it, `holdfast why` says why";
+    }
     return "it has a new data directory, and asks the leader for its place (--auto-join). If it is "
            "refused, `holdfast why` says why";
   }

@@ -98,8 +98,12 @@ Status check_certificates(const Config& config, std::vector<std::string>& warnin
 Status use_certificates(const Config& config, FaultPlane& faults) {
   if (config.certs.empty()) return Status::ok();
   auto credentials = load_own(config);
-  if (!credentials && awaits_files(certificates_folder(config)))
-    return {Code::kUnavailable, credentials.status().detail()};
+  if (const std::string folder = certificates_folder(config);
+      !credentials && awaits_files(folder)) {
+    const std::string own =
+        folder == config.certs ? "; nor is there " + folder + "/" + config.name + "/" : "";
+    return {Code::kUnavailable, credentials.status().detail() + own};
+  }
   if (!credentials) return credentials.status();
   credentials.value()->set_cluster_token(config.cluster_token);
   if (config.allow_faults) {

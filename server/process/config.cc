@@ -101,12 +101,15 @@ Status read_listening(const Texts& texts, Config* config) {
   if (status.is_ok() && config->listen_etcd.empty() && !texts.listen_etcd.empty())
     return wrong(kListenEtcd, "'" + texts.listen_etcd + "' names no address");
   if (texts.advertise_etcd.empty()) return status;
+  if (texts.advertise_etcd.find(',') != std::string::npos)
+    return wrong(kAdvertiseEtcd, "takes one address");
   read(kAdvertiseEtcd, texts.advertise_etcd, &config->advertise_etcd.emplace());
   if (status.is_ok() && config->listen_etcd.empty())
     return wrong(kAdvertiseEtcd, "needs --listen-etcd");
-  if (status.is_ok() && is_everywhere(config->advertise_etcd->host))
+  if (status.is_ok() &&
+      (is_everywhere(config->advertise_etcd->host) || config->advertise_etcd->port == 0))
     return wrong(kAdvertiseEtcd,
-                 "no client can connect to " + texts.advertise_etcd + ": name one host");
+                 "no client can connect to " + texts.advertise_etcd + ": name one host and port");
   return status;
 }
 

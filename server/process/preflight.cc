@@ -37,7 +37,8 @@ Status check_ports_and_paths(const Config& config) {
     for (const auto& [other_flag, other] : ports) {
       if (&address == &other || !takes_address(address, other)) continue;
       if (flag == other_flag)
-        return {Code::kInvalidArgument, "--" + flag + " takes " + other.to_string() + " twice"};
+        return {Code::kInvalidArgument, "--" + flag + ": " + address.to_string() + " includes " +
+                                            other.to_string() + ": leave that out"};
       return {Code::kInvalidArgument, "--" + flag + " and --" + other_flag + " both take " +
                                           other.to_string() + ": give each a port of its own"};
     }

@@ -121,6 +121,13 @@ Result<Configuration> claim(const Configuration& now, const MemberChange& change
   if (member->replaced == change.incarnation)
     return wrong(change, "this data directory was replaced: start with an empty one");
   if (!member->incarnation || member->incarnation == change.incarnation) return now;
+  // A second process under this name would wait for the member's next restart, and push it out.
+  if (!member->peer_address.empty() && member->peer_address != change.peer_address) {
+    return wrong(
+        change,
+        "is a member at " + member->peer_address +
+            ". If that machine is lost, run `holdfast member replace` with the new addresses");
+  }
   auto next = replace(now, change, *member);
   if (!next || now.find_voter(member->id) != nullptr) return next;
   // A learner that an operator has not promoted stays one.

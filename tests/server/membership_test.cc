@@ -53,7 +53,8 @@ TEST(MemberChange, AddMakesALearnerThatIsToBePromoted) {
 }
 
 MemberChange claim_of(std::uint64_t id, std::uint64_t incarnation) {
-  MemberChange claim = change(Kind::kClaim, "n" + std::to_string(id), "h:1", "h:2");
+  MemberChange claim =
+      change(Kind::kClaim, "n" + std::to_string(id), member(id).peer_address, "h:2");
   claim.id = base::MemberId(id);
   claim.incarnation = base::Incarnation(incarnation);
   return claim;
@@ -71,6 +72,12 @@ TEST(MemberChange, AClaimAddsOrReplacesOnceHoweverOftenItIsRepeated) {
     next.learners[0].incarnation = claim.incarnation;
     EXPECT_EQ(apply_change(next, claim).value(), next);
   }
+}
+
+TEST(MemberChange, AClaimFromAnotherAddressIsRefused) {
+  MemberChange twin = claim_of(2, 7);
+  twin.peer_address = "elsewhere:1";
+  EXPECT_EQ(apply_change(three(), twin).status().code(), Code::kInvalidArgument);
 }
 
 TEST(MemberChange, AClaimUndoesNothingThatAnOperatorHasDecided) {
