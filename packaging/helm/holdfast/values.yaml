@@ -1,6 +1,6 @@
 # docs/containers.md says how to install this chart.
 
-# Required: a random word that no other cluster has. The certificates name it, and it never changes.
+# Required: a random word that no other cluster has. The certificates name it. Only a restore changes it.
 clusterToken: ""
 # 3, 5 or 7. Change it by Helm only: the members must find it in their list.
 replicas: 3
