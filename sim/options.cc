@@ -100,6 +100,12 @@ static void draw_managed_clients(base::Random random, Options& options) {
   if (random.chance(4)) options.calls_per_connection = random.between(1, 3);
 }
 
+static void draw_upgrades(base::Random random, Options& options) {
+  options.upgrades = random.chance(3);
+  options.old_program = static_cast<kv::ClusterVersion>(
+      random.between(kv::kFirstClusterVersion, kv::kMaxClusterVersion - 1));
+}
+
 Options draw_options(std::uint64_t seed, std::size_t nodes, Length length, Worlds worlds) {
   CHECK(nodes == 3 || nodes == 5);
   base::Random random(seed ^ 0x6f7074696f6e73u);
@@ -158,10 +164,7 @@ Options draw_options(std::uint64_t seed, std::size_t nodes, Length length, World
   options.uneven_logs = base::Random(seed ^ 0x756e6576656eu).chance(2);
   options.observers = base::Random(seed ^ 0x6f62736572766572u).chance(2);
   options.claims = base::Random(seed ^ 0x636c61696d73u).chance(2);
-  base::Random programs(seed ^ 0x75706772616465u);
-  options.upgrades = programs.chance(3);
-  options.old_program = static_cast<kv::ClusterVersion>(
-      programs.between(kv::kFirstClusterVersion, kv::kMaxClusterVersion - 1));
+  draw_upgrades(base::Random(seed ^ 0x75706772616465u), options);
   draw_sessions(base::Random(seed ^ 0x73657373696f6e73u), options);
   draw_managed_clients(base::Random(seed ^ 0x6d616e61676564u), options);
   options.request_cost = base::Random(seed ^ 0x636f7374u).between(1, 500);

@@ -10,8 +10,10 @@ void Upgrades::go_on(Time end) {
     if (random_.chance(3)) {
       finalize();
     } else if (!finalized_ || random_.chance(4)) {
+      // Compilers evaluate arguments in different orders.
+      const bool back = random_.chance(5);
       swap(random_.below(cluster_.size()),
-           random_.chance(5) ? cluster_.options().old_program : kv::kMaxClusterVersion);
+           back ? cluster_.options().old_program : kv::kMaxClusterVersion);
     }
     go_on(end);
   });
