@@ -51,7 +51,8 @@ class Pod:
         while Path(f"/proc/{self.sandbox.pid}/comm").read_text() != "sleep\n":
             time.sleep(0.01)
         self.inside = ["nsenter", "--net", "--mount", "--target", str(self.sandbox.pid)]
-        sh(f"ip link add {self.link} type veth peer eth0 netns {self.sandbox.pid}; ip link set {self.link} master br0 up")
+        sh(f"ip link add {self.link} type veth peer eth0 netns {self.sandbox.pid}")
+        sh(f"ip link set {self.link} master br0 up")
         self.root = self.folder / "root"
         self.folder.mkdir()
         sh(f"cp -al {kubelet.folder}/image {self.root}; mkdir -p {self.root}/etc {self.root}/proc {self.root}/dev")
