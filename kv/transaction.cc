@@ -440,20 +440,25 @@ void Execution::write(Event event, const Version& replaced) {
   effects_.add(std::uint64_t{event.deleted}).add(item.key).add(item.value);
   effects_.add(item.create_revision.value).add(item.modify_revision.value).add(item.version);
   effects_.add(item.lease.value).add(item.time.value);
-  overlay_.put_new(Space::kHistory, history_key(revision_, event.sub_index),
-                   encode_event(event, replaced));
-  overlay_.put_new(Space::kVersions, version_key(item.key, revision_),
-                   encode_version({.sub_index = event.sub_index, .deleted = event.deleted}));
-  if (event.deleted) {
-    overlay_.remove(Space::kLatest, std::move(item.key));
-  } else {
-    const bool refers = cluster_version_ >= kValuesOnce && item.value.size() >= kLargeValueBytes;
-    std::string row = (refers ? encode_reference : encode_latest)(item, event.sub_index);
-    overlay_.put(Space::kLatest, std::move(item.key), std::move(row));
-  }
+  store_event(std::move(event), replaced, cluster_version_, overlay_);
 }
 
 }  // namespace
+
+void store_event(Event event, const Version& replaced, ClusterVersion version, Overlay& overlay) {
+  KeyValue& item = event.item;
+  overlay.put_new(Space::kHistory, history_key(item.modify_revision, event.sub_index),
+                  encode_event(event, replaced));
+  overlay.put_new(Space::kVersions, version_key(item.key, item.modify_revision),
+                  encode_version({.sub_index = event.sub_index, .deleted = event.deleted}));
+  if (event.deleted) {
+    overlay.remove(Space::kLatest, std::move(item.key));
+  } else {
+    const bool refers = version >= kValuesOnce && item.value.size() >= kLargeValueBytes;
+    std::string row = (refers ? encode_reference : encode_latest)(item, event.sub_index);
+    overlay.put(Space::kLatest, std::move(item.key), std::move(row));
+  }
+}
 
 Result<Executed> execute(const Transaction& transaction, const Basis& basis, const Limits& newest,
                          Overlay& overlay) {

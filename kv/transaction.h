@@ -10,6 +10,7 @@
 #include "kv/overlay.h"
 #include "kv/reading.h"
 #include "kv/rights.h"
+#include "kv/row.h"
 #include "kv/types.h"
 
 namespace kv {
@@ -50,5 +51,10 @@ struct Executed {
 /// incomplete and must not be committed.
 base::Result<Executed> execute(const Transaction& transaction, const Basis& basis,
                                const Limits& newest, Overlay& overlay);
+
+/// Writes the rows of a change, but for those of its lease. `replaced`: the version that the key
+/// had before. Requires: the engine has no event at its place, nor a version of the key at its
+/// revision.
+void store_event(Event event, const Version& replaced, ClusterVersion version, Overlay& overlay);
 
 }  // namespace kv
