@@ -35,7 +35,7 @@ function(holdfast_static_program program)
     set(allocator jemalloc_pic)
   endif()
   target_link_libraries(${static} PRIVATE -Wl,--start-group ${ours} static_spdlog ${allocator}
-                        capnp-rpc capnp kj-http kj-async kj rocksdb protobuf nghttp2 ssl crypto xxhash
+                        capnp-rpc capnp kj-http kj-async kj rocksdb protobuf nghttp2 ssl crypto crypt xxhash
                         snappy lz4 zstd bz2 z -Wl,--end-group)
   target_link_options(${static} PRIVATE -static-pie -Wl,--gc-sections -Wl,-z,relro,-z,now)
   add_dependencies(holdfast_static_programs ${static})

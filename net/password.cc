@@ -53,6 +53,14 @@ base::Result<bool> is_password(const std::string& password, const std::string& h
   return made->size() == hash.size() && CRYPTO_memcmp(made->data(), hash.data(), made->size()) == 0;
 }
 
+bool is_bcrypt(const std::string& hash) {
+  constexpr std::size_t kBcryptBytes = 60;
+  if (hash.size() != kBcryptBytes || !(hash.starts_with("$2a$") || hash.starts_with("$2b$")))
+    return false;
+  const std::string cost = hash.substr(4, 3);
+  return (cost >= "04$" && cost <= "09$") || (cost >= "10$" && cost <= "14$");
+}
+
 std::string draw_token() {
   unsigned char bytes[kSaltDigits / 2];
   CHECK(RAND_bytes(bytes, sizeof bytes) == 1, "the system gives random bytes");

@@ -15,6 +15,10 @@ base::Result<std::string> hash_password(const std::string& password);
 /// Errors: the same.
 base::Result<bool> is_password(const std::string& password, const std::string& hash);
 
+/// Whether this is a hash as etcd makes them, and a check takes a second at most. Only
+/// `snapshot from-etcd` brings such hashes, and server/door/bcrypt.h checks them.
+bool is_bcrypt(const std::string& hash);
+
 /// A new token: 128 random bits, as hex digits.
 std::string draw_token();
 /// What is stored of a token. Nobody can guess a token, so this need not be slow.

@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/system_random.h"
 #include "net/password.h"
+#include "server/door/bcrypt.h"
 #include "server/status/ack_flag_file.h"
 #include "server/threads/apply_thread.h"
 
@@ -21,6 +22,7 @@ class SystemSecrets final : public SecretsPort {
   }
   base::Result<bool> is_password(const std::string& password,
                                  const std::string& hash) const override {
+    if (net::is_bcrypt(hash)) return is_bcrypt_password(password, hash);
     return net::is_password(password, hash);
   }
 } system_secrets;
