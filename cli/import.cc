@@ -7,10 +7,12 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/size.h"
 #include "base/text.h"
 #include "cli/bad_argument.h"
 #include "cli/escape.h"
 #include "cli/etcd_import.h"
+#include "cli/etcd_verify.h"
 #include "cli/flags.h"
 #include "cli/password.h"
 #include "cli/print.h"
@@ -95,7 +97,6 @@ class ImportVerb : public Verb {
   const std::string& prefix() const { return prefix_; }
   bool overwrites() const { return options_.overwrite; }
 
- private:
   /// A line when a step begins, and then one a second.
   void show_progress(std::string_view step, std::uint64_t done, std::uint64_t all) {
     const std::uint64_t now_ms = base::boot_ms();
@@ -106,6 +107,7 @@ class ImportVerb : public Verb {
           kExitOk);
   }
 
+ private:
   std::string words(const std::string& source, const Origin& origin) const {
     const std::uint64_t checked = counts_.written + counts_.unchanged;
     std::string text = "wrote " + so_many(counts_.written, "key") + " (" +
@@ -166,6 +168,17 @@ class ImportEtcdVerb final : public ImportVerb {
         "a user of etcd; the password is asked for, or is in HOLDFAST_ETCD_PASSWORD");
     app.add_option("--etcd-password-file", password_file_, "has the password (-: standard input)")
         ->needs(user);
+    CLI::Option* verify =
+        app.add_option("--verify-at", verify_at_,
+                       "copy nothing, but compare etcd with Holdfast at this revision, also in "
+                       "revisions, versions and leases")
+            ->excludes("--overwrite", "--with-leases", "--revisions-go-back");
+    CLI::Option* at = app.add_option("--etcd-rev", etcd_revision_,
+                                     "compare with this revision of etcd, not its newest")
+                          ->needs(verify);
+    for (CLI::Option* each : {verify, at})
+      each->transform(CLI::Validator(base::tidy_unsigned, ""))
+          ->check(CLI::Range(std::int64_t{1}, INT64_MAX).description(""));
     app.footer(
         "Copies the keys as they are at one revision, and then compares each of them with etcd.\n"
         "It changes nothing in etcd, and deletes nothing in Holdfast. If it is interrupted, run "
@@ -202,15 +215,51 @@ class ImportEtcdVerb final : public ImportVerb {
     base::Status status;
     for (const std::string& password : passwords) {
       etcd::source::Reader etcd(endpoint_, {user_, password}, global.client.timeout_ms);
-      const auto source = etcd_source(etcd, range_of_prefix(prefix()));
-      status = copy(*source, *client.value(), global.format);
-      if (status.is_ok()) return succeeded(*source, origin_of(etcd), global.format);
-      if (status.code() != base::Code::kPermissionDenied || etcd.revision() != 0) break;
+      if (verify_at_ != 0) {
+        const auto result = verify(etcd, *client.value(), global.format);
+        if (result) return verified(result.value(), etcd, global.format);
+        status = result.status();
+      } else {
+        const auto source = etcd_source(etcd, range_of_prefix(prefix()));
+        status = copy(*source, *client.value(), global.format);
+        if (status.is_ok()) return succeeded(*source, origin_of(etcd), global.format);
+      }
+      if (status.code() != base::Code::kPermissionDenied || etcd.newest_revision() != 0) break;
     }
-    return failed(status, global.format);
+    return verify_at_ != 0 ? fail("import", status, global.format) : failed(status, global.format);
   }
 
  private:
+  base::Result<Verified> verify(etcd::source::Reader& etcd, BlockingClient& holdfast,
+                                Format format) {
+    etcd.read_at(static_cast<std::int64_t>(etcd_revision_));
+    return verify_keys(etcd, holdfast, range_of_prefix(prefix()), base::Revision(verify_at_),
+                       [this, format](std::uint64_t done, std::uint64_t all) {
+                         if (format == Format::kSimple) show_progress("verifying", done, all);
+                       });
+  }
+  int verified(const Verified& result, const etcd::source::Reader& etcd, Format format) const {
+    const bool is_same = result.difference.empty();
+    nlohmann::ordered_json all = {{"same", is_same},
+                                  {"verified", result.keys},
+                                  {"revision", etcd.revision()},
+                                  {"holdfast_revision", verify_at_}};
+    if (!is_same) all["difference"] = result.difference;
+    if (format == Format::kJson)
+      return print(stdout, json_line(all), is_same ? kExitOk : kExitFailure);
+    const std::string stores = "Holdfast at revision " + std::to_string(verify_at_) +
+                               (is_same ? " is the same as" : " differs from") + " etcd at " +
+                               std::to_string(etcd.revision());
+    if (!is_same)
+      return print(stderr, "holdfast: import: " + stores + ": " + result.difference + "\n",
+                   kExitFailure);
+    return print(stdout,
+                 "verified " + so_many(result.keys, "key") +
+                     (prefix().empty() ? "" : " with the prefix " + escape(prefix())) + ": " +
+                     stores + "\n",
+                 kExitOk);
+  }
+
   Origin origin_of(const etcd::source::Reader& etcd) const {
     const std::string revision = std::to_string(etcd.revision());
     Origin origin{"etcd at revision " + revision, static_cast<std::uint64_t>(etcd.revision()),
@@ -227,6 +276,7 @@ class ImportEtcdVerb final : public ImportVerb {
   }
 
   std::string address_, user_, password_file_;
+  std::uint64_t verify_at_ = 0, etcd_revision_ = 0;
   etcd::source::Endpoint endpoint_;
 };
 

@@ -97,9 +97,13 @@ base::Result<Page> Reader::read(const kv::KeyRange& range) {
   std::int64_t bytes = 1;
   for (rpc::KeyValue& item : *response.mutable_kvs()) {
     bytes += static_cast<std::int64_t>(item.key().size() + item.value().size());
-    page.items.push_back({.key = std::move(*item.mutable_key()),
-                          .value = std::move(*item.mutable_value()),
-                          .lease = base::LeaseId{static_cast<std::uint64_t>(item.lease())}});
+    page.items.push_back(
+        {.key = std::move(*item.mutable_key()),
+         .value = std::move(*item.mutable_value()),
+         .create_revision = base::Revision(static_cast<std::uint64_t>(item.create_revision())),
+         .modify_revision = base::Revision(static_cast<std::uint64_t>(item.mod_revision())),
+         .version = static_cast<std::uint64_t>(item.version()),
+         .lease = base::LeaseId{static_cast<std::uint64_t>(item.lease())}});
   }
   if (revision_ <= 0 || !is_page_of(page, range))
     return failure(Code::kCorrupt,

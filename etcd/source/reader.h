@@ -23,7 +23,7 @@ struct Login {
 };
 
 struct Page {
-  std::vector<kv::KeyValue> items;  // in order; each has only its key, value and lease
+  std::vector<kv::KeyValue> items;  // in order; without their times
   std::uint64_t count = 0;          // of all keys in the range
   bool more = false;                // the range has keys behind these; then `items` is not empty
 };
@@ -40,6 +40,8 @@ class Reader {
   /// The time to live with which the lease was granted; 0 if the lease has ended.
   base::Result<std::uint64_t> granted_ttl_ms(base::LeaseId lease);
 
+  /// Decides the revision before the first read does. 0: the newest.
+  void read_at(std::int64_t revision) { revision_ = revision; }
   /// The revision that is read.
   std::int64_t revision() const { return revision_; }
   /// The revision at which etcd was when it gave the last page.
