@@ -210,6 +210,12 @@ void add_snapshot(Verbs& to) {
   snapshot.add<ServerProgramVerb>(
       "restore", "make the data directory of a member of a new cluster from a file",
       Words{"snapshot", "restore"});
+  snapshot.add<ServerProgramVerb>("rewind", "make a file with the keys of an earlier moment",
+                                  Words{"snapshot", "rewind"});
+  snapshot.add<ServerProgramVerb>("from-etcd", "make a file from a snapshot of etcd",
+                                  Words{"snapshot", "from-etcd"});
+  snapshot.add<ServerProgramVerb>("to-etcd", "make a snapshot of etcd from a file",
+                                  Words{"snapshot", "to-etcd"});
 }
 
 }  // namespace client::ctl

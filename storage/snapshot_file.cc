@@ -187,8 +187,8 @@ Status SnapshotFile::read_header() {
   // bbolt has this number after the header of its first page.
   if (fixed->compare(16, 4, "\xed\xda\x0c\xed") == 0) {
     return {Code::kCorrupt, path_ +
-                                " is a database of etcd, and no snapshot of Holdfast: restore it "
-                                "into an etcd, and run `holdfast import etcd`"};
+                                " is a database of etcd, and no snapshot of Holdfast: `holdfast "
+                                "snapshot from-etcd` makes one of it"};
   }
   if (!fixed->starts_with(kMagic)) return corrupt(0, "this is no snapshot of Holdfast");
   LittleEndianReader numbers(std::string_view(fixed.value()).substr(kMagic.size()));

@@ -3,9 +3,7 @@
 #include <kj/encoding.h>
 #include <unistd.h>
 
-#include <CLI/CLI.hpp>
 #include <cstdio>
-#include <nlohmann/json.hpp>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -14,6 +12,7 @@
 #include "base/size.h"
 #include "base/text.h"
 #include "server/offline/audit.h"
+#include "server/offline/command.h"
 #include "server/offline/recovery.h"
 #include "server/offline/restore.h"
 #include "server/offline/snapshot_export.h"
@@ -29,71 +28,11 @@ namespace server {
 namespace {
 
 using base::Status;
-using nlohmann::ordered_json;
 using Getenv = std::function<const char*(const char*)>;
-
-constexpr int kExitUsage = 2;
 
 constexpr const char* kGenerationHelp =
     "needed if this was done before, and clients have used the outcome: one more than the highest\n"
     "generation that ever ran, so that no lock token or revision is given out twice";
-
-std::string text_of(const ordered_json& json) {
-  return base::printable_json(json.dump(-1, ' ', false, ordered_json::error_handler_t::replace)) +
-         "\n";
-}
-
-int print(const std::string& raw) {
-  const std::string text = base::printable_lines(raw);
-  const bool written =
-      std::fwrite(text.data(), 1, text.size(), stdout) == text.size() && std::fflush(stdout) == 0;
-  if (!written) std::fprintf(stderr, "holdfast: the output cannot be written\n");
-  return written ? 0 : 1;
-}
-
-int fail(const char* what, const Status& status) {
-  // A missing file is no failure of a disk.
-  const std::string why = status.code() == base::Code::kIo ? status.detail() : status.to_string();
-  std::fprintf(stderr, "holdfast: %s: %s\n", what, base::printable(why).c_str());
-  return 1;  // a definite failure, since no command here leaves anything half done
-}
-
-/// What the command lines of all these commands have in common: --write-out, --help, and how errors
-/// are shown.
-class OfflineCommandLine {
- public:
-  OfflineCommandLine(const char* name, const char* text) : app_(text, name) {
-    app_.add_option("-w,--write-out", format_, "simple or json")
-        ->transform([](const std::string& typed) {
-          return base::lower_case(typed.substr(typed.starts_with('=') ? 1 : 0));  // as in -w=json
-        })
-        ->check(CLI::IsMember({"simple", "json"}));
-  }
-  CLI::App& app() { return app_; }
-  bool json() const { return format_ == "json"; }
-
-  /// Returns nullopt if the command is to go on. Otherwise it has printed the help or an error, and
-  /// returns the exit code.
-  std::optional<int> parse(int argc, const char* const* argv) {
-    try {
-      app_.parse(argc, argv);
-      return std::nullopt;
-    } catch (const CLI::CallForHelp&) {
-      return print(app_.help());
-    } catch (const CLI::ParseError& error) {
-      return refuse(error.what());
-    }
-  }
-  int refuse(const std::string& why) const {
-    std::fprintf(stderr, "%s: %s\nTry `%s --help`.\n", app_.get_name().c_str(),
-                 base::printable(why).c_str(), app_.get_name().c_str());
-    return kExitUsage;
-  }
-
- private:
-  CLI::App app_;
-  std::string format_ = "simple";
-};
 
 // ---- snapshot status ----
 
@@ -361,10 +300,13 @@ std::optional<int> run_offline(int argc, const char* const* argv, const Getenv& 
   if (word(2) == "status") return snapshot_status(argc - 2, argv + 2);
   if (word(2) == "export") return snapshot_export(argc - 2, argv + 2);
   if (word(2) == "restore") return snapshot_restore(argc - 2, argv + 2, getenv);
-  std::fprintf(
-      stderr,
-      "holdfastd: there are only `snapshot status`, `export` and `restore` here; `holdfast "
-      "snapshot save` makes a snapshot\n");
+  if (word(2) == "from-etcd") return snapshot_from_etcd(argc - 2, argv + 2);
+  if (word(2) == "to-etcd") return snapshot_to_etcd(argc - 2, argv + 2);
+  if (word(2) == "rewind") return snapshot_rewind(argc - 2, argv + 2);
+  std::fprintf(stderr,
+               "holdfastd: there are only `snapshot status`, `export`, `restore`, `from-etcd`, "
+               "`to-etcd` and `rewind` here; `holdfast "
+               "snapshot save` makes a snapshot\n");
   return kExitUsage;
 }
 

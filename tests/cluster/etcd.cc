@@ -1,5 +1,6 @@
 #include "tests/cluster/etcd.h"
 
+#include <gtest/gtest.h>
 #include <unistd.h>
 
 #include <kj/debug.h>
@@ -71,7 +72,7 @@ void JsonClient::disconnect() {
   stream_ = nullptr;
 }
 
-Etcd::Etcd(const std::string& certs) {
+Etcd::Etcd(const std::string& certs, const std::string& snapshot) {
   const auto ports = lab::free_ports(2, static_cast<std::uint64_t>(getpid())).value();
   port_ = ports.at(0);
   const std::string url =
@@ -90,6 +91,11 @@ Etcd::Etcd(const std::string& certs) {
     command.insert(command.end(),
                    {"--cert-file=" + certs + "/tls.crt", "--key-file=" + certs + "/tls.key",
                     "--trusted-ca-file=" + certs + "/ca.crt", "--client-cert-auth"});
+  }
+  if (!snapshot.empty()) {
+    const Ended restored =
+        etcdctl(url, {"snapshot", "restore", snapshot, command[1], command[5], command[6]});
+    if (restored.exit_code != 0) ADD_FAILURE() << restored.err;
   }
   started_ = child_.start(command, {});
 }

@@ -40,12 +40,12 @@ class JsonClient {
   kj::Own<kj::HttpClient> http_;
 };
 
-/// A new etcd with an empty store.
+/// A new etcd. Its store is empty, or is restored from `snapshot`.
 class Etcd {
  public:
   /// `certs`: a folder that `holdfast cert member` has made. With it, etcd speaks only TLS, and
   /// only with clients that have a certificate of the same authority.
-  explicit Etcd(const std::string& certs = "");
+  explicit Etcd(const std::string& certs = "", const std::string& snapshot = "");
   std::uint16_t port() const { return port_; }
   const base::Status& started() const { return started_; }
 

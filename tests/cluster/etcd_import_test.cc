@@ -142,7 +142,7 @@ TEST_F(EtcdImport, IsTheAdviceForASnapshotOfEtcd) {
   in_etcd({"snapshot", "save", scratch.path() + "/etcd.db"});
   const Ended refused = nodes_.holdfast({"snapshot", "status", scratch.path() + "/etcd.db"});
   EXPECT_NE(refused.exit_code, 0);
-  EXPECT_TRUE(has(refused.err, "holdfast import etcd")) << refused.err;
+  EXPECT_TRUE(has(refused.err, "holdfast snapshot from-etcd")) << refused.err;
 }
 
 TEST_F(EtcdImport, WritesNothingIfAKeyIsTooLong) {

@@ -1,0 +1,82 @@
+// What the commands that run no member have in common: their flags, their output and their errors.
+#pragma once
+
+#include <CLI/CLI.hpp>
+#include <cstdio>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <string>
+
+#include "base/excerpt.h"
+#include "base/status.h"
+#include "base/text.h"
+
+namespace server {
+
+using nlohmann::ordered_json;
+
+inline constexpr int kExitUsage = 2;
+
+inline std::string text_of(const ordered_json& json) {
+  return base::printable_json(json.dump(-1, ' ', false, ordered_json::error_handler_t::replace)) +
+         "\n";
+}
+
+inline int print(const std::string& raw) {
+  const std::string text = base::printable_lines(raw);
+  const bool written =
+      std::fwrite(text.data(), 1, text.size(), stdout) == text.size() && std::fflush(stdout) == 0;
+  if (!written) std::fprintf(stderr, "holdfast: the output cannot be written\n");
+  return written ? 0 : 1;
+}
+
+inline int fail(const char* what, const base::Status& status) {
+  // A missing file is no failure of a disk.
+  const std::string why = status.code() == base::Code::kIo ? status.detail() : status.to_string();
+  std::fprintf(stderr, "holdfast: %s: %s\n", what, base::printable(why).c_str());
+  return 1;  // a definite failure, since no command here leaves anything half done
+}
+
+/// What the command lines of all these commands have in common: --write-out, --help, and how errors
+/// are shown.
+class OfflineCommandLine {
+ public:
+  OfflineCommandLine(const char* name, const char* text) : app_(text, name) {
+    app_.add_option("-w,--write-out", format_, "simple or json")
+        ->transform([](const std::string& typed) {
+          return base::lower_case(typed.substr(typed.starts_with('=') ? 1 : 0));  // as in -w=json
+        })
+        ->check(CLI::IsMember({"simple", "json"}));
+  }
+  CLI::App& app() { return app_; }
+  bool json() const { return format_ == "json"; }
+
+  /// Returns nullopt if the command is to go on. Otherwise it has printed the help or an error, and
+  /// returns the exit code.
+  std::optional<int> parse(int argc, const char* const* argv) {
+    try {
+      app_.parse(argc, argv);
+      return std::nullopt;
+    } catch (const CLI::CallForHelp&) {
+      return print(app_.help());
+    } catch (const CLI::ParseError& error) {
+      return refuse(error.what());
+    }
+  }
+  int refuse(const std::string& why) const {
+    std::fprintf(stderr, "%s: %s\nTry `%s --help`.\n", app_.get_name().c_str(),
+                 base::printable(why).c_str(), app_.get_name().c_str());
+    return kExitUsage;
+  }
+
+ private:
+  CLI::App app_;
+  std::string format_ = "simple";
+};
+
+// conversion_commands.cc. Each returns the exit code.
+int snapshot_from_etcd(int argc, const char* const* argv);
+int snapshot_to_etcd(int argc, const char* const* argv);
+int snapshot_rewind(int argc, const char* const* argv);
+
+}  // namespace server
