@@ -96,6 +96,9 @@ class ImportVerb : public Verb {
 
   const std::string& prefix() const { return prefix_; }
   bool overwrites() const { return options_.overwrite; }
+  bool has_flags_for_copying() const {
+    return options_.overwrite || options_.with_leases || options_.revisions_go_back;
+  }
 
   /// A line when a step begins, and then one a second.
   void show_progress(std::string_view step, std::uint64_t done, std::uint64_t all) {
@@ -171,8 +174,7 @@ class ImportEtcdVerb final : public ImportVerb {
     CLI::Option* verify =
         app.add_option("--verify-at", verify_at_,
                        "copy nothing, but compare etcd with Holdfast at this revision, also in "
-                       "revisions, versions and leases")
-            ->excludes("--overwrite", "--with-leases", "--revisions-go-back");
+                       "revisions, versions and leases");
     CLI::Option* at = app.add_option("--etcd-rev", etcd_revision_,
                                      "compare with this revision of etcd, not its newest")
                           ->needs(verify);
@@ -187,6 +189,10 @@ class ImportEtcdVerb final : public ImportVerb {
   }
 
   base::Status prepare(const Global& global) override {
+    if (verify_at_ != 0 && has_flags_for_copying())
+      return bad(
+          "--verify-at copies nothing: leave out --overwrite, --with-leases and "
+          "--revisions-go-back");
     const bool https = base::lower_case(base::trimmed(address_)).starts_with("https://");
     if (address_.find(',') != std::string::npos) return bad("ETCD: name only one member of etcd");
     const base::Result<net::Address> address = net::parse_typed_address(address_, true);

@@ -191,6 +191,9 @@ TEST_F(EtcdMove, TheVerificationSeesEachDifference) {
   expect_difference(restored, "b has another value");
   const Words earlier = {"import", "etcd", etcd_at_, "--verify-at", restored, "--etcd-rev", "4"};
   EXPECT_EQ(nodes_->holdfast(earlier).exit_code, 0);
+  EXPECT_EQ(nodes_->holdfast({"import", "etcd", etcd_at_, "--verify-at", restored, "--overwrite"})
+                .exit_code,
+            2);
 }
 
 TEST_F(EtcdMove, ARewindUndoesADeleteAndLetsNobodyInAgain) {
