@@ -37,8 +37,8 @@ std::optional<std::string> Passwords::known_token(const LogInRequest& login) {
     if (++known->second.misses == kMaxMisses) proofs_.erase(known);
     return std::nullopt;
   }
-  const auto found = find_login(ports_, known->second.token);
-  if (found && found->is_ok() && ports_.scheduler.now_ms() < known->second.until_ms)
+  if (ports_.scheduler.now_ms() < known->second.until_ms &&
+      is_still_valid(ports_, login.user, known->second.token))
     return known->second.token;
   proofs_.erase(known);
   return std::nullopt;

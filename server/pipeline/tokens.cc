@@ -50,6 +50,13 @@ std::optional<base::Result<kv::Author>> find_login(const PipelinePorts& ports,
   return base::Result<kv::Author>(invalid);
 }
 
+bool is_still_valid(const PipelinePorts& ports, const std::string& user, const std::string& token) {
+  const kv::Position position = ports.status.position();
+  const auto age =
+      age_ms(*ports.status.rights(), {.user = user}, token_hash(ports.secrets, token), position);
+  return age && *age <= kv::kLoginLastsMs;
+}
+
 std::string token_hash(const SecretsPort& secrets, const std::string& token) {
   return secrets.hash_token(token.substr(0, token.find('.')));
 }

@@ -14,6 +14,9 @@ namespace server {
 /// given out by an entry which this member will apply soon.
 std::optional<base::Result<kv::Author>> find_login(const PipelinePorts& ports,
                                                    const std::string& token);
+/// Whether a token that this member has given to the user is still valid. It asks the rights alone:
+/// they have a login before its answer leaves, and the position may follow later.
+bool is_still_valid(const PipelinePorts& ports, const std::string& user, const std::string& token);
 /// What the state knows of a token.
 std::string token_hash(const SecretsPort& secrets, const std::string& token);
 /// The entry that gives a token in use another day: the same login once more. nullopt: it has more

@@ -585,5 +585,45 @@ TEST_P(ManagedWrite, IsNotRetriedAfterItsCancel) {
   EXPECT_TRUE(member_.pipeline->is_idle());
 }
 
+// ---- Logins ----
+
+class ManagedLogin : public ManagedCall {
+ protected:
+  /// Logs in at the leader. It publishes the rights before the answer, and the position after it.
+  ManagedLogin() {
+    member_.leads = kSelf;
+    member_.users->users["ada"].password = "#secret";
+    const Asked first = log_in();
+    serve(member_.take());  // for fresh rights
+    member_.run_work();
+    member_.users->users["ada"].logins.push_back({"#" + first.call->token, {}});
+    RequestOutcome applied;
+    applied.index = base::Index(13);
+    member_.answer(member_.take(), std::move(applied));
+    token_ = first.answers->at(0).secret;
+  }
+  Asked log_in() { return begin(LogInRequest{"ada", "secret"}); }
+
+  std::string token_;
+};
+
+TEST_F(ManagedLogin, GetsTheSameTokenAgainBeforeThePositionIsPublished) {
+  ASSERT_TRUE(token_.ends_with(".13")) << token_;
+  const Asked again = log_in();
+  ASSERT_EQ(again.code(), Code::kOk);
+  EXPECT_EQ(again.answers->front().secret, token_);
+  EXPECT_TRUE(member_.attempts.empty());
+}
+
+TEST_F(ManagedLogin, DoesNotGetATokenAgainThatWasRevoked) {
+  member_.users->users["ada"].logins.clear();
+  EXPECT_TRUE(log_in().waits());
+}
+
+TEST_F(ManagedLogin, DoesNotGetATokenAgainThatHasExpired) {
+  member_.state.time = base::HybridTime(kv::kLoginLastsMs + 1, 0);
+  EXPECT_TRUE(log_in().waits());
+}
+
 }  // namespace
 }  // namespace server
