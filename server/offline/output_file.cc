@@ -10,12 +10,19 @@
 #include <filesystem>
 
 namespace server {
+namespace {
+
+base::Status check_absent(const std::string& path) {
+  if (::access(path.c_str(), F_OK) != 0) return base::Status::ok();
+  return {base::Code::kInvalidArgument, path + " exists: name a new file"};
+}
+
+}  // namespace
 
 base::Result<std::unique_ptr<OutputFile>> OutputFile::create(const std::string& path) {
   if (path.empty() || path == "-")
     return base::Status(base::Code::kInvalidArgument, "name a file for the output");
-  if (::access(path.c_str(), F_OK) == 0)
-    return base::Status(base::Code::kInvalidArgument, path + " exists: name a new file");
+  if (auto status = check_absent(path); !status.is_ok()) return status;
   const std::string partial = path + ".partial";
   auto file = storage::File::open(partial, O_WRONLY | O_CREAT | O_NOFOLLOW);
   if (!file) return file.status();
@@ -47,6 +54,8 @@ base::Status OutputFile::overwrite(std::uint64_t at, std::string_view bytes) {
 
 base::Status OutputFile::commit() {
   if (::fsync(file_.descriptor()) != 0) return storage::file_error("sync", partial_, errno);
+  // A conversion takes long enough for somebody to make a file of that name.
+  if (auto status = check_absent(path_); !status.is_ok()) return status;
   if (std::rename(partial_.c_str(), path_.c_str()) != 0)
     return storage::file_error("rename", partial_, errno);
   is_committed_ = true;

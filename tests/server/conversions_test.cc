@@ -252,6 +252,15 @@ TEST_F(Conversions, ACutOrChangedFileLeavesNoOutput) {
   }
 }
 
+TEST_F(Conversions, AFileThatAppearsMeanwhileIsNotReplaced) {
+  const std::string in = etcd_file(1), out = new_path();
+  const auto made = from_etcd(in, out, [&](auto...) {
+    if (std::filesystem::exists(out + ".partial")) std::ofstream(out) << "precious";
+  });
+  EXPECT_EQ(made.status().detail(), out + " exists: name a new file");
+  EXPECT_EQ(bytes_of(out), "precious");
+}
+
 /// A member's own file has no SHA-256, so the damage reaches pages and rows.
 TEST_F(Conversions, NoDamageWithoutAChecksumDoesHarm) {
   std::string whole = bytes_of(etcd_file(3));
