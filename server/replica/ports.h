@@ -27,6 +27,7 @@ struct EntriesApplied {
   std::vector<raft::EntryPtr> entries;
   std::vector<kv::Reply> replies;  // one for each entry
   kv::Position position;           // after the last entry
+  bool changed_rights = false;     // users, roles or logins
 };
 /// A read that was too long for the apply thread. Any one thread may go on with it.
 struct UnfinishedRead {

@@ -291,7 +291,7 @@ void Replica::apply_held() {
 }
 
 void Replica::completed(EntriesApplied applied) {
-  auto& [entries, replies, position] = applied;
+  auto& [entries, replies, position, changed_rights] = applied;
   CHECK(!entries.empty() && entries.size() == replies.size(), "one reply an entry");
   CHECK(position.applied == entries.back()->index);
   if (position.term != position_.term) tenure_ms_ = std::exchange(led_ms_, 0);

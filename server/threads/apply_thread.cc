@@ -110,11 +110,12 @@ void ApplyThread::report_leases() {
   if (!changes.empty()) events_.emplace_back(LeasesChanged{std::move(changes)});
 }
 
-/// Before the events of the same entries leave.
-void ApplyThread::show_rights() {
-  if (board_ == nullptr || machine_->rights() == shown_rights_) return;
+/// Before the events of the same entries leave. Returns whether the rights have changed.
+bool ApplyThread::show_rights() {
+  if (board_ == nullptr || machine_->rights() == shown_rights_) return false;
   shown_rights_ = machine_->rights();
   board_->publish(shown_rights_);
+  return true;
 }
 
 void ApplyThread::run() {
@@ -298,12 +299,12 @@ Status ApplyThread::apply_slice(std::vector<raft::EntryPtr> entries, base::Ordin
   if (!replies) return replies.status();
   sessions_.store(machine_->sessions(), std::memory_order_relaxed);
   report_leases();
-  show_rights();
+  const bool changed_rights = show_rights();
   const std::uint64_t took_us = base::boot_us() - began_us;
   size_next_slice(applied.size(), took_us);
   unflushed_.applied(machine_->position().applied, took_us);
-  events_.emplace_back(
-      EntriesApplied{std::move(entries), std::move(replies).value(), machine_->position()});
+  events_.emplace_back(EntriesApplied{std::move(entries), std::move(replies).value(),
+                                      machine_->position(), changed_rights});
   return bound_unflushed_work();
 }
 

@@ -187,7 +187,7 @@ class ApplyThread : public ApplyPort {
   base::Status flush_for_restart();
   void learn_durable_position();
   void report_leases();
-  void show_rights();
+  bool show_rights();
   void end(base::Status status);
   void answer_read(std::uint64_t request, base::Result<kv::TransactionResult> result,
                    kv::Position position);

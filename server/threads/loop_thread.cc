@@ -155,7 +155,7 @@ class LoopThread::Host : private LogPort,
     work();
     replica_.pump();
     note_timelines();
-    if (due || changed_ || now >= next_publish_ms_) {
+    if (due || changed_ || drains_ || now >= next_publish_ms_) {
       next_publish_ms_ = now + kPublishEveryMs;
       publish(std::exchange(says_farewell_, false) || due);
       if (links_ != nullptr) refusals_.note(*links_, now);
@@ -349,10 +349,7 @@ class LoopThread::Host : private LogPort,
         changed_ = true;
       }
       if (std::holds_alternative<StateReplaced>(*completion)) changed_ = true;
-      if (std::holds_alternative<EntriesApplied>(*completion)) {
-        applied_ms_ = now_us_ / 1000;
-        changed_ = changed_ || replica_.summary().awaits_data;
-      }
+      if (const auto* applied = std::get_if<EntriesApplied>(completion)) note(*applied);
       if (const auto* persisted = std::get_if<raft::Persisted>(completion))
         observer_.meter().logged(persisted->ordinal);
       replica_.complete(std::move(*completion));
@@ -360,8 +357,17 @@ class LoopThread::Host : private LogPort,
       take_scrub(*scrubbed);
     } else {
       replica_.drain();
-      changed_ = says_farewell_ = true;
+      drains_ = says_farewell_ = true;
     }
+  }
+
+  /// The door judges tokens and compactions by the published position. So after a login or a
+  /// compaction, the status must be there before the answer.
+  void note(const EntriesApplied& applied) {
+    applied_ms_ = now_us_ / 1000;
+    const base::Revision before = std::exchange(compacted_, applied.position.compacted);
+    if (applied.changed_rights || compacted_ != before || replica_.summary().awaits_data)
+      changed_ = true;
   }
 
   void take_scrub(const ScrubbedEvent& scrubbed) {
@@ -502,6 +508,7 @@ class LoopThread::Host : private LogPort,
   std::vector<ClientAnswer> answers_;  // the answers of this turn
   bool changed_ = false;               // something has changed that the status must show at once
   bool says_farewell_ = false;  // sends a row at once: the process may end before the next round
+  bool drains_ = false;         // each turn publishes: the shutdown waits for what the status says
   std::uint64_t next_publish_ms_ = 0;
   std::uint64_t next_introduction_ms_ = 0;
   std::uint64_t unready_since_ms_ = 0;  // see NodeStatus
@@ -517,6 +524,7 @@ class LoopThread::Host : private LogPort,
   LongWork long_work_;
   CpuWait cpu_wait_;
   std::uint64_t applied_ms_ = 0;  // when the apply thread last reported applied entries
+  base::Revision compacted_;      // as it was then
   Intake intake_;
   std::optional<std::string> revoked_;  // the list that was last given to refuse_certificates()
   std::uint64_t revoked_since_ms_ = 0;  // when a list that differs from it was committed

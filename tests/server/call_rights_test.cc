@@ -349,21 +349,29 @@ TEST_F(RightsOfCalls, AFloodOfLoginsKeepsNobodyOut) {
   }
 }
 
-/// A password that was right before is known again quickly. Whoever guesses gets no such quick
-/// answers: after some wrong passwords it is forgotten, and the next login draws a new token.
-TEST_F(RightsOfCalls, WrongPasswordsMakeTheRightOneForgotten) {
-  const auto token = [&] {
-    const client::Outcome login = wait(nobody_->log_in("reader", "reader"));
-    EXPECT_TRUE(login.status.is_ok()) << login.status.to_string();
-    return login.secret;
+/// Otherwise the first call with a new token waits for the next status, and the etcd port tells an
+/// old compaction. The loop publishes now and then anyway, so one round would prove little.
+TEST_F(RightsOfCalls, TheStatusShowsALoginOrACompactionBeforeItsAnswerLeaves) {
+  const auto shows = [&](const client::Outcome& outcome, const Caller::Condition& condition) {
+    EXPECT_TRUE(outcome.status.is_ok()) << outcome.status.to_string();
+    for (std::size_t i = 0; i < nodes_.size(); ++i) {
+      if (nodes_[i]->config().self == outcome.header.member)
+        return at(i, "root").status_is(condition);
+    }
+    return false;
   };
-  const std::string first = token();
-  EXPECT_EQ(token(), first);
-  for (int i = 0; i < 20; ++i) {
-    const client::Outcome guess = wait(nobody_->log_in("reader", std::to_string(i)));
-    EXPECT_EQ(guess.status.code(), Code::kUnauthenticated);
+  for (const char* name : {"a", "b", "c"}) {
+    change(*root_, {{.kind = RightsKind::kAddUser,
+                     .user = name,
+                     .password = net::hash_password(name).value()}});
+    const client::Outcome login = wait(nobody_->log_in(name, name));
+    const std::uint64_t index = std::stoull(login.secret.substr(login.secret.find('.') + 1));
+    EXPECT_TRUE(
+        shows(login, [&](auto status) { return status.getHeader().getApplied() >= index; }));
+    const auto last = wait(root_->write({.then = {kv::PutOperation{name, ""}}})).result.revision;
+    EXPECT_TRUE(shows(wait(root_->write({.then = {kv::CompactOperation{last}}})),
+                      [&](auto status) { return status.getCompacted() == last.value; }));
   }
-  EXPECT_NE(token(), first);
 }
 
 }  // namespace

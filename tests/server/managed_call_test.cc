@@ -589,7 +589,7 @@ TEST_P(ManagedWrite, IsNotRetriedAfterItsCancel) {
 
 class ManagedLogin : public ManagedCall {
  protected:
-  /// Logs in at the leader. It publishes the rights before the answer, and the position after it.
+  /// Logs in at the leader. Its rights have the login before the answer comes, its position not.
   ManagedLogin() {
     member_.leads = kSelf;
     member_.users->users["ada"].password = "#secret";
@@ -613,6 +613,19 @@ TEST_F(ManagedLogin, GetsTheSameTokenAgainBeforeThePositionIsPublished) {
   ASSERT_EQ(again.code(), Code::kOk);
   EXPECT_EQ(again.answers->front().secret, token_);
   EXPECT_TRUE(member_.attempts.empty());
+}
+
+/// A password that was right before is known again quickly. Whoever guesses gets no such quick
+/// answers: after some wrong passwords it is forgotten.
+TEST_F(ManagedLogin, WrongPasswordsMakeTheRightOneForgotten) {
+  for (int i = 0; i < 20; ++i) {
+    EXPECT_EQ(log_in().code(), Code::kOk);
+    const Asked guess = begin(LogInRequest{"ada", std::to_string(i)});
+    serve(member_.take());
+    member_.run_work();
+    EXPECT_EQ(guess.code(), Code::kUnauthenticated);
+  }
+  EXPECT_TRUE(log_in().waits());
 }
 
 TEST_F(ManagedLogin, DoesNotGetATokenAgainThatWasRevoked) {
