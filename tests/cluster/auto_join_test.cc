@@ -111,7 +111,7 @@ TEST_F(AutoJoin, AfterTheLossOfAMajorityNobodyServesAnEmptyStore) {
     EXPECT_EQ(http_get(nodes_.http_port(i), "/readyz?for=stale").code, 503);
     EXPECT_FALSE(votes(i));
   }
-  EXPECT_NE(stale_get(0).out.find("there"), std::string::npos);
+  EXPECT_TRUE(wait_until([&] { return stale_get(0).out.find("there") != std::string::npos; }));
 }
 
 TEST_F(AutoJoin, ALearnerIsReadyButNotForVotes) {

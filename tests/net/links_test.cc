@@ -49,6 +49,7 @@ class LinksTest : public testing::Test {
     out.seed = id;
     out.queue_bytes = queue_bytes_;
     out.silent_ms = silent_ms_;
+    out.dial_timeout_ms = dial_timeout_ms_;
     if (backoff_ms_ > 0) out.backoff_ms = out.backoff_max_ms = backoff_ms_;
     for (const auto& [peer, port] : ports_) {
       if (peer != out.self)
@@ -111,11 +112,13 @@ class LinksTest : public testing::Test {
   MemberId named_;  // the others know it by a host name
   std::size_t queue_bytes_ = 16 << 20;
   std::uint32_t silent_ms_ = 2000;
+  std::uint32_t dial_timeout_ms_ = LinksOptions().dial_timeout_ms;
   std::uint32_t backoff_ms_ = 0;  // 0: the defaults
 };
 
 TEST_F(LinksTest, AMemberWhoseNameLeadsNowhereIsFoundWhereItCallsFrom) {
   named_ = MemberId(2);
+  dial_timeout_ms_ = 30'000;  // after a dial that times out, the link comes up in another way
   for (const bool is_stale : {true, false}) {
     members_.clear();
     loop_.names().resolve_with([is_stale](const std::string&, std::uint16_t port) {
