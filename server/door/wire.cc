@@ -94,9 +94,10 @@ FaultPeers fault_peers(const Shared& shared) {
 }
 
 schema::MemberStatus status_of(const Shared& shared, const std::string& http_address, bool brief) {
+  // Read first: a loop that was stuck publishes its status before it shows that it turns.
+  const std::uint64_t loop_ms = shared.activities.loop.at_ms.load(std::memory_order_acquire);
   const auto status = shared.board.read();
   const ReplicaStatus& replica = status->replica;
-  const std::uint64_t loop_ms = shared.activities.loop.at_ms.load(std::memory_order_relaxed);
   schema::MemberStatus to;
   to.header = header_of(shared);
   tell_core(replica.core, shared, to);

@@ -136,7 +136,11 @@ class LoopThread::Host : private LogPort,
     shared_.faults.process().stall_loop.hold();
     now_us_ = base::boot_us();
     const std::uint64_t now = now_us_ / 1000;
-    shared_.activities.loop.at_ms.store(now, std::memory_order_relaxed);
+    // A stuck member stays so until it has published what it is now. It may have led before.
+    auto& turned_ms = shared_.activities.loop.at_ms;
+    const std::uint64_t before_ms = turned_ms.load(std::memory_order_relaxed);
+    const bool was_stuck = before_ms != 0 && now >= before_ms + shared_.limits.stuck_ms;
+    if (!was_stuck) turned_ms.store(now, std::memory_order_relaxed);
     const std::uint64_t clock_ms = clock_.read(base::wall_ms(), now);
     const bool due = observer_.advance(now_us_, clock_ms) && links_ != nullptr;
     // The core takes a long Tick for a pause of the process. The sleep before it was none.
@@ -162,6 +166,7 @@ class LoopThread::Host : private LogPort,
       introduce_again(now);
       if (contacts_.has_guests()) connect();
     }
+    if (was_stuck) turned_ms.store(now, std::memory_order_release);
     if (!answers_.empty()) ports_.answer(std::exchange(answers_, {}));
     sleep();
     turning_ = false;
