@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/clock.h"
 #include "base/text.h"
 #include "net/address.h"
 #include "net/connection.h"
@@ -15,6 +16,7 @@ namespace {
 
 /// The round trips to a distant voter come on top.
 constexpr std::uint32_t kAskVoterMs = 2000;
+constexpr std::uint32_t kAskAgainMs = 50;
 
 /// The serial number of the certificate that a member shows; empty if it shows none in time.
 std::string serial_at(net::Loop& loop, const std::string& endpoint) {
@@ -31,13 +33,19 @@ std::string serial_at(net::Loop& loop, const std::string& endpoint) {
   return serial;
 }
 
+/// Just after an election, a voter may not know the leader yet. So one that answers is asked again.
 bool is_working_at(net::Loop& loop, const std::string& endpoint) {
-  bool works = false;
-  auto asked = status(loop, endpoint, kAskVoterMs).then([&](base::Result<MemberStatus>&& told) {
-    works = told.is_ok() && told->leader && !told->stalled && !told->quarantined;
-  });
-  (void)loop.wait(kj::mv(asked), max_question_ms(kAskVoterMs));
-  return works;
+  const std::uint64_t until_ms = base::boot_ms() + kAskVoterMs;
+  for (;;) {
+    bool answers = false, works = false;
+    auto asked = status(loop, endpoint, kAskVoterMs).then([&](base::Result<MemberStatus>&& told) {
+      answers = told.is_ok();
+      works = answers && told->leader && !told->stalled && !told->quarantined;
+    });
+    (void)loop.wait(kj::mv(asked), max_question_ms(kAskVoterMs));
+    if (works || !answers || base::boot_ms() >= until_ms) return works;
+    (void)loop.wait(kj::Promise<void>(kj::NEVER_DONE), kAskAgainMs);
+  }
 }
 
 }  // namespace

@@ -320,7 +320,8 @@ TEST_F(Secure, ARevocationTakesNoQuorumAway) {
   const Ended slip = nodes_->holdfast({"cert", "revoke", "n1", "--dir", certs_});
   EXPECT_EQ(slip.exit_code, 1);
   EXPECT_NE(slip.err.find("n1 uses this certificate"), std::string::npos) << slip.err;
-  EXPECT_EQ(nodes_->holdfast({"cert", "revoke", "n2", "--dir", certs_}).exit_code, 0);
+  const Ended meant = nodes_->holdfast({"cert", "revoke", "n2", "--dir", certs_});
+  EXPECT_EQ(meant.exit_code, 0) << meant.err;
   EXPECT_EQ(nodes_->holdfast({"put", "k", "v"}).exit_code, 0);
 }
 
