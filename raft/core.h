@@ -391,6 +391,7 @@ struct CoreStatus : CoreSummary {
   Index cut_limit;
   ChainHash last_hash;
   std::string stall_reason;
+  std::uint32_t log_stall_ms = 0;  // a log write that is pending for so long counts as stalled
   std::string quarantine_reason;
   /// The leader refuses this data directory, because it knows another one under the name of this
   /// member. Without a leader: any other member does.

@@ -20,7 +20,7 @@ std::uint32_t stall_limit(std::uint32_t expected, std::uint32_t stall_ticks) {
 }
 
 std::string Stall::reason(std::uint32_t stall_ticks, std::uint32_t tick_ms) const {
-  if (log.ticks() >= stall_limit(std::max(log.usual(), log.others()), stall_ticks))
+  if (log.ticks() >= log_limit(stall_ticks))
     return nothing("log write has completed", log, tick_ms);
   if (apply.ticks() >= stall_limit(apply.others(), stall_ticks))
     return nothing("entry was applied", apply, tick_ms);

@@ -59,6 +59,10 @@ struct Stall {
   bool slow = false;
   std::string barred;
 
+  /// For how long a log write may be pending now.
+  std::uint32_t log_limit(std::uint32_t stall_ticks) const {
+    return stall_limit(std::max(log.usual(), log.others()), stall_ticks);
+  }
   /// Why this member is stalled, as a text for people; empty if it is not.
   std::string reason(std::uint32_t stall_ticks, std::uint32_t tick_ms) const;
 };

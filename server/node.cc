@@ -212,6 +212,7 @@ class Node::Impl {
   LoopThread loop_;
   BackgroundThread passwords_;
   BackgroundThread reader_;
+  BackgroundThread ack_flag_;
   DoorThread door_;
   std::optional<storage::VolumeOwner> volume_;  // until stop(): no thread may wait for room then
   std::future<Status> loop_started_;
@@ -267,7 +268,8 @@ Node::Impl::Impl(const Config& config, LogSink& lines, End end, FaultPlane& faul
                return loop_.try_lease_request(std::move(requests), size_bytes);
              },
              passwords_,
-             reader_}),
+             reader_,
+             ack_flag_}),
       loop_started_(loop_.started()),
       door_started_(door_.started()) {
   volume_.emplace(directory_->member_directory(),
@@ -319,6 +321,7 @@ std::vector<Node::Role> Node::Impl::roles() {
           role("disk", all.disk, [this] { disk_.run(); }),
           role("passwords", all.passwords, [this] { passwords_.run(); }),
           role("reader", all.reader, [this] { reader_.run(); }),
+          role("ack-flag", all.ack_flag, [this] { ack_flag_.run(); }),
           role("watchdog", all.watchdog, [this] { watchdog_.run(); })};
 }
 
@@ -365,6 +368,7 @@ void Node::Impl::stop() {
   disk_.stop();
   passwords_.stop();
   reader_.stop();
+  ack_flag_.stop();
   watchdog_.stop();
 }
 

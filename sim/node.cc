@@ -223,6 +223,7 @@ void Node::end_process() {
   last_configuration_index_ = summary().configuration_index;
   // Clients that wait for an answer are not told. They have time-outs.
   process_.reset();
+  told_.written = std::exchange(told_.before_overdue_flag, {}).value_or(told_.written);
   told_.shown = told_.written;
   paused_ = false;
   disk_behaviour_.fails = false;

@@ -178,6 +178,8 @@ class Node : private server::Transport, private server::ClientPort, private serv
     base::Revision written;  // in answers to writes
     base::Revision shown;    // the same, or in any answer of the present process
     bool ack_flag = false;   // on its disk
+    /// While writes are acknowledged without the flag: what `written` is after a crash.
+    std::optional<base::Revision> before_overdue_flag;
   };
   Told& told() { return told_; }
   // The pipeline calls these.

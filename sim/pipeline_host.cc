@@ -104,10 +104,26 @@ void PipelineHost::store_ack_flag(bool raised, std::function<void(bool)> then) {
   journal().count(raised ? "flag of acknowledgements raised" : "flag of acknowledgements lowered");
   const Time sync = raised ? node_.disk().sync_delay.draw(random_) + node_.disk().fsync : 0;
   from_disk_ = std::max(from_disk_, surroundings().queue->now()) + sync;
+  end_ack_flag_store(raised, std::move(then));
+}
+
+/// The sync of a raised flag hangs with the disk. No later store is under way, so the order stays.
+void PipelineHost::end_ack_flag_store(bool raised, std::function<void(bool)> then) {
   mail(from_disk_, [this, raised, then = std::move(then)] {
-    node_.told().ack_flag = raised;
+    if (raised && node_.disk().hangs) {
+      from_disk_ = surroundings().queue->now() + 20 * kMillisecond;
+      return end_ack_flag_store(raised, then);
+    }
+    Node::Told& told = node_.told();
+    told.ack_flag = raised;
+    if (raised) told.before_overdue_flag.reset();
     then(true);
   });
+}
+
+void PipelineHost::ack_flag_is_overdue(std::uint64_t) {
+  journal().count("flag of acknowledgements overdue");
+  node_.told().before_overdue_flag = node_.told().written;
 }
 
 bool PipelineHost::send(std::vector<server::ClientRequest>&& requests, std::size_t) {

@@ -72,6 +72,7 @@ class PipelineHost final : public server::SchedulerPort,
     return std::min(status_.core.commit, status_.core.durable);
   }
   bool is_stalled() const override { return status_.core.stalled; }
+  std::uint64_t stall_ms() const override { return status_.core.log_stall_ms; }
   bool is_cut_off() const override { return false; }  // it matters only to the etcd port's watches
   std::uint64_t apply_waits_us() const override { return node_.apply_waits_us(); }
   std::vector<schema::Member> members_of(const raft::Configuration&) const override { return {}; }
@@ -82,6 +83,8 @@ class PipelineHost final : public server::SchedulerPort,
   std::shared_ptr<void> count(std::size_t) override { return nullptr; }
   void read_failed(const base::Status&) override {}
   void store_ack_flag(bool raised, std::function<void(bool)> then) override;
+  void ack_flag_is_overdue(std::uint64_t) override;
+  void end_ack_flag_store(bool raised, std::function<void(bool)> then);
   base::Result<std::uint64_t> draw_number() override { return random_.next(); }
   std::string draw_token() override { return std::to_string(random_.next()); }
   std::string hash_token(const std::string& token) const override { return token; }

@@ -55,6 +55,7 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
                .apply = thread.ports_.state.apply,
                .passwords = thread.on(thread.ports_.passwords),
                .reader = thread.on(thread.ports_.reader),
+               .ack_flag = thread.on(thread.ports_.ack_flag),
                .tick_soon = [this] { stir(); }},
               counters_),
         exports_(shared_, thread.ports_.state,

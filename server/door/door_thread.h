@@ -38,6 +38,7 @@ struct DoorPorts {
   PipelineHost::Send send, send_leases;
   BackgroundThread& passwords;
   BackgroundThread& reader;
+  BackgroundThread& ack_flag;  // has no other work, since it hangs with the disk
 };
 
 /// Requests to the loop thread and its answers travel through mailboxes only.

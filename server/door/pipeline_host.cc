@@ -27,6 +27,12 @@ class SystemSecrets final : public SecretsPort {
   }
 } system_secrets;
 
+void warn_of_ack_flag(LogSink& lines, const std::string& reason) {
+  lines.write(LogLevel::kWarn, "cannot record that acknowledgements may be ahead of the log",
+              {{"effect", "after a crash, serializable reads here may lack the newest writes"},
+               {"reason", reason}});
+}
+
 }  // namespace
 
 PipelineHost::PipelineHost(net::Loop& loop, const PipelineOptions& options, Shared& shared,
@@ -81,17 +87,18 @@ void PipelineHost::read_failed(const base::Status& status) {
 
 void PipelineHost::store_ack_flag(bool raised, std::function<void(bool)> then) {
   const auto stored = std::make_shared<bool>();
-  threads_.reader(
+  threads_.ack_flag(
       [&shared = shared_, raised, stored] {
         const auto status = server::store_ack_flag(shared.config.data_dir + "/member", raised);
         *stored = status.is_ok();
-        if (*stored || !raised) return;
-        shared.lines.write(
-            LogLevel::kWarn, "cannot record that acknowledgements may be ahead of the log",
-            {{"effect", "after a crash, serializable reads here may lack the newest writes"},
-             {"reason", status.to_string()}});
+        if (raised && !*stored) warn_of_ack_flag(shared.lines, status.to_string());
       },
       [stored, then = std::move(then)] { then(*stored); });
+}
+
+void PipelineHost::ack_flag_is_overdue(std::uint64_t waited_ms) {
+  warn_of_ack_flag(shared_.lines,
+                   "the disk has not answered for " + std::to_string(waited_ms) + " ms");
 }
 
 void PipelineHost::audit(const Caller& caller, const std::vector<std::string>& changes,

@@ -28,7 +28,7 @@ class PipelineHost final : private SchedulerPort,
   struct Threads {
     Send send, send_leases;
     ApplyThread& apply;
-    Background passwords, reader;
+    Background passwords, reader, ack_flag;
     std::function<void()> tick_soon;
   };
 
@@ -61,6 +61,7 @@ class PipelineHost final : private SchedulerPort,
   std::shared_ptr<void> count(std::size_t bytes) override;
   void read_failed(const base::Status& status) override;
   void store_ack_flag(bool raised, std::function<void(bool)> then) override;
+  void ack_flag_is_overdue(std::uint64_t waited_ms) override;
   // RecordPort
   void audit(const Caller& caller, const std::vector<std::string>& changes,
              const base::Status& outcome) override;

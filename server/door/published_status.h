@@ -27,6 +27,9 @@ class PublishedStatus final : public StatusPort {
   std::shared_ptr<const kv::Rights> rights() const override { return shared_.rights.read(); }
   base::Index logged() const override;
   bool is_stalled() const override { return shared_.board.read()->replica.core.stalled; }
+  std::uint64_t stall_ms() const override {
+    return shared_.board.read()->replica.core.log_stall_ms;
+  }
   bool is_cut_off() const override;
   std::uint64_t apply_waits_us() const override { return shared_.apply_backlog.waits_us(); }
   std::vector<schema::Member> members_of(const raft::Configuration& all) const override {

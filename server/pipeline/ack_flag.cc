@@ -15,7 +15,15 @@ AckFlag::AckFlag(ReplicaPort& disk, bool inherited, std::uint64_t pause_ms,
 
 void AckFlag::raise(std::uint64_t now_ms) {
   used_ms_ = now_ms;
-  if (!wanted_) store(true);
+  if (wanted_) return;
+  raised_ms_ = now_ms;
+  store(true);
+}
+
+void AckFlag::limit_wait(std::uint64_t now_ms, std::uint64_t stall_ms) {
+  CHECK(wanted_ && !is_raised(), "an answer waits only while the flag is being stored");
+  is_overdue_ = now_ms >= raised_ms_ + stall_ms;
+  if (is_overdue_) disk_.ack_flag_is_overdue(now_ms - raised_ms_);
 }
 
 void AckFlag::acknowledged(base::Index index) {
@@ -29,7 +37,7 @@ void AckFlag::caught_up(base::Index index) {
 
 void AckFlag::tick(std::uint64_t now_ms, base::Index logged) {
   constexpr std::uint64_t kTryEveryMs = 1000;
-  if (!is_raised()) return;
+  if (!wanted_ || stores_ > 0) return;
   if (!inherited_ && logged >= needed_ && now_ms >= used_ms_ + pause_ms_) return store(false);
   if (!was_refused_ || now_ms < next_try_ms_) return;
   was_refused_ = false;
@@ -39,6 +47,7 @@ void AckFlag::tick(std::uint64_t now_ms, base::Index logged) {
 
 void AckFlag::store(bool raised) {
   wanted_ = raised;
+  is_overdue_ = false;
   ++stores_;
   disk_.store_ack_flag(raised, [this](bool stored) {
     --stores_;

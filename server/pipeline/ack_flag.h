@@ -18,15 +18,19 @@ namespace server {
 /// acknowledged, in this process and in those before it.
 ///
 /// If the disk refuses the flag, it counts as raised, since a delete must get through when the disk
-/// is full. It is then tried again each second.
+/// is full. It is then tried again each second. It also counts as raised once the disk has stalled
+/// over it: a majority has the write, and this disk may never answer.
 class AckFlag {
  public:
-  /// `inherited`: the flag was there at the start. `raised` is called when is_raised() turns true.
+  /// `inherited`: the flag was there at the start. `raised` is called when the disk has answered a
+  /// raise.
   AckFlag(ReplicaPort& disk, bool inherited, std::uint64_t pause_ms, std::function<void()> raised);
 
   /// A write may be acknowledged soon.
   void raise(std::uint64_t now_ms);
-  bool is_raised() const { return wanted_ && stores_ == 0; }
+  /// An answer waits for the flag. That ends `stall_ms` after the flag went to the disk.
+  void limit_wait(std::uint64_t now_ms, std::uint64_t stall_ms);
+  bool is_raised() const { return wanted_ && (stores_ == 0 || is_overdue_); }
   bool is_lowered() const { return !wanted_ && stores_ == 0; }
   /// A write was acknowledged from the state at this index. Requires: is_raised().
   void acknowledged(base::Index index);
@@ -46,6 +50,8 @@ class AckFlag {
   std::uint64_t pause_ms_;
   bool wanted_;
   bool was_refused_ = false;
+  bool is_overdue_ = false;
+  std::uint64_t raised_ms_ = 0;
   std::uint64_t next_try_ms_ = 0;
   bool inherited_;          // and this process has not caught up yet
   std::size_t stores_ = 0;  // under way

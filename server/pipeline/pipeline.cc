@@ -231,8 +231,7 @@ void Pipeline::tick(std::uint64_t now_ms) {
   write_turns_.tick(now_ms, waited_us);
   sessions_.tick(now_ms);
   ack_flag_.tick(now_ms, ports_.status.logged());
-  // Otherwise calls that have timed out would pile up while the disk hangs.
-  if (!unflagged_.empty()) answer_unflagged();
+  if (!unflagged_.empty()) answer_unflagged();  // the flag may be overdue by now
   ports_.leader.tick(now_ms);
   counters_.calls_let_in = admission_.limit();
   counters_.lease_questions = lease_calls_;

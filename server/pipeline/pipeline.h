@@ -50,7 +50,7 @@ namespace server {
 ///   the call waits behind others that succeed, or is being read.
 /// - No answer says "not applied" after an attempt that may have been applied.
 /// - A serializable read of a managed call shows all writes that this member has acknowledged to
-///   such calls, also before a restart, or fails.
+///   such calls, also before a restart (ack_flag.h has the exceptions), or fails.
 /// - The calls of one turn of the event loop reach the loop thread together.
 /// - The loop only gets requests that kv::validate has accepted.
 class Pipeline {

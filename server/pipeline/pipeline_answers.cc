@@ -65,6 +65,7 @@ bool Pipeline::awaits_ack_flag(const Call& call, const Answer& answer) {
   if (!call.managed || !call.is<kv::Write>() || call.has_ended() || !answer.status.is_ok())
     return false;
   ack_flag_.raise(clock_ms());
+  if (!ack_flag_.is_raised()) ack_flag_.limit_wait(clock_ms(), ports_.status.stall_ms());
   if (ack_flag_.is_raised()) ack_flag_.acknowledged(answer.header.applied);
   return !ack_flag_.is_raised();
 }

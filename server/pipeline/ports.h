@@ -47,6 +47,8 @@ class StatusPort {
   virtual base::Index logged() const = 0;
   /// Whether work waits for the log or the state, and none completes.
   virtual bool is_stalled() const = 0;
+  /// A sync that takes so long counts as stalled. It grows where all disks are slow.
+  virtual std::uint64_t stall_ms() const = 0;
   /// Whether this member hears no majority, or belongs to none.
   virtual bool is_cut_off() const = 0;
   /// How long the oldest committed entry has waited to be applied.
@@ -72,6 +74,8 @@ class ReplicaPort {
   virtual void read_failed(const base::Status& status) = 0;
   /// Stores the flag of ack_flag.h, in the order of the calls, and later calls `then`.
   virtual void store_ack_flag(bool raised, std::function<void(bool stored)> then) = 0;
+  /// Writes are acknowledged from now on, although the disk has not taken the flag yet.
+  virtual void ack_flag_is_overdue(std::uint64_t waited_ms) = 0;
 
  protected:
   ~ReplicaPort() = default;

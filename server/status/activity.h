@@ -41,6 +41,7 @@ struct Activities {
   Activity disk;       // busy since
   Activity passwords;  // no time stamp: nobody minds if it takes long
   Activity reader;     // the same
+  Activity ack_flag;   // the same
   Activity watchdog;   // no time stamp, since nobody watches it
 };
 

@@ -1,6 +1,7 @@
-// A thread for work of clients that takes long: one hashes passwords, and one goes on with long
-// reads. When others want the processor, they get three times as much. So a flood of such work
-// stops no member. The pipeline decides whose turn it is, and queues little here.
+// A thread for work of clients that takes long: one hashes passwords, one goes on with long
+// reads, and one stores the flag of acknowledgements. When others want the processor, they get
+// three times as much. So a flood of such work stops no member. The pipeline decides whose turn it
+// is, and queues little here.
 #pragma once
 
 #include <sys/resource.h>
@@ -37,7 +38,7 @@ class BackgroundThread {
   }
 
  private:
-  static constexpr std::uint32_t kIdleMs = 1000;
+  static constexpr std::uint32_t kIdleMs = 60'000;
   WorkQueue<std::function<void()>> queue_;
   std::atomic<bool> stopped_{false};
 };

@@ -90,6 +90,8 @@ class HandPorts : public SchedulerPort,
   base::Index log_has;
   bool flag_on_disk = false;
   bool disk_hangs = false, disk_is_full = false;
+  std::uint64_t stalls_after_ms = 600;
+  int overdue_flags = 0;
   std::shared_ptr<kv::Rights> users = std::make_shared<kv::Rights>();
   bool mailbox_is_full = false;
   std::uint64_t waits_us = 0;
@@ -110,6 +112,7 @@ class HandPorts : public SchedulerPort,
   std::shared_ptr<const kv::Rights> rights() const override { return users; }
   base::Index logged() const override { return log_has; }
   bool is_stalled() const override { return false; }
+  std::uint64_t stall_ms() const override { return stalls_after_ms; }
   bool is_cut_off() const override { return false; }
   std::uint64_t apply_waits_us() const override { return waits_us; }
   std::vector<schema::Member> members_of(const raft::Configuration&) const override { return {}; }
@@ -135,6 +138,7 @@ class HandPorts : public SchedulerPort,
       then(!disk_is_full);
     });
   }
+  void ack_flag_is_overdue(std::uint64_t) override { ++overdue_flags; }
   void read_failed(const base::Status& status) override { ADD_FAILURE() << status.to_string(); }
 
   void send(const CallPtr& call, base::MemberId to) override {

@@ -430,6 +430,7 @@ TEST_F(ManagedRestart, AReadIsServedAfterAnOrderlyShutdown) {
 }
 
 TEST_F(ManagedRestart, AWriteIsAcknowledgedOnlyOnceTheFlagIsDurable) {
+  member_.stalls_after_ms = std::uint64_t{2} * kTimeoutMs;  // all disks are that slow
   member_.disk_hangs = true;
   const Asked late = first_put();
   reply(member_.take());
@@ -442,6 +443,43 @@ TEST_F(ManagedRestart, AWriteIsAcknowledgedOnlyOnceTheFlagIsDurable) {
   member_.settle();
   EXPECT_EQ(asked.code(), Code::kOk);
   EXPECT_TRUE(member_.pipeline->is_idle());
+}
+
+TEST_F(ManagedRestart, WritesGoOnOnceTheDiskHasStalledOverTheFlag) {
+  member_.disk_hangs = true;
+  const Asked first = first_put();
+  reply(member_.take(), Code::kOk, 9);
+  member_.pass(member_.stalls_after_ms - 10);
+  EXPECT_TRUE(first.waits());
+  member_.pass(10);
+  EXPECT_EQ(first.code(), Code::kOk);
+  member_.pass(2 * pause_ms_);
+  const Asked next = put();
+  reply(member_.take(), Code::kOk, 10);
+  EXPECT_EQ(next.code(), Code::kOk) << "only the first write should wait";
+  EXPECT_EQ(member_.overdue_flags, 1);
+  member_.disk_hangs = false;
+  member_.log_has = base::Index(9);
+  member_.pass(2 * pause_ms_);
+  EXPECT_EQ(read_after_a_restart(), Code::kLagging);
+}
+
+TEST_F(ManagedRestart, EachHangOverTheRemovalOfTheFlagCostsOneWait) {
+  acknowledge(9);
+  member_.log_has = base::Index(9);
+  for (int hang = 1; hang <= 2; ++hang) {
+    member_.disk_hangs = true;
+    member_.pass(2 * pause_ms_);
+    const Asked asked = put();
+    reply(member_.take(), Code::kOk, 9);
+    EXPECT_TRUE(asked.waits());
+    member_.pass(member_.stalls_after_ms);
+    EXPECT_EQ(asked.code(), Code::kOk);
+    EXPECT_EQ(member_.overdue_flags, hang);
+    member_.disk_hangs = false;
+    member_.settle();
+    EXPECT_TRUE(member_.flag_on_disk);
+  }
 }
 
 TEST_F(ManagedRestart, WritesGoOnIfTheDiskRefusesTheFlagWhichIsTriedAgain) {
