@@ -10,6 +10,8 @@
 #include <string>
 #include <utility>
 
+#include "storage/small_tables.h"
+
 namespace storage {
 namespace {
 
@@ -51,13 +53,32 @@ std::vector<LiveTable> live_tables(rocksdb::DB& db, rocksdb::ColumnFamilyHandle*
   return tables;
 }
 
-/// A table of level 0 goes to level 1, and takes the older ones along, as in a usual compaction.
-void compact_table(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, const LiveTable& table) {
+/// RocksDB refuses this if another compaction has taken one of the tables meanwhile.
+bool compact_tables(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
+                    const std::vector<std::string>& names, int to_level) {
   rocksdb::CompactionOptions options;
   options.compression = rocksdb::kDisableCompressionOption;  // means: that of the family
   options.output_file_size_limit = db.GetOptions(family).target_file_size_base;
-  // RocksDB refuses this if another compaction has taken the table meanwhile.
-  (void)db.CompactFiles(options, family, {table.file.name}, std::max(table.level, 1));
+  return db.CompactFiles(options, family, names, to_level).ok();
+}
+
+/// Returns false if it has left some for the next time.
+bool merge_small_tables(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
+  // The tables that a busy store flushes are too large for this, so it rewrites nothing.
+  const std::uint64_t max_bytes = db.GetOptions(family).target_file_size_base / 4;
+  rocksdb::ColumnFamilyMetaData metadata;
+  db.GetColumnFamilyMetaData(family, &metadata);
+  for (const auto& level : metadata.levels) {
+    if (level.level == 0) continue;  // RocksDB bounds the number of these
+    std::vector<std::uint64_t> sizes(level.files.size());
+    std::ranges::transform(level.files, sizes.begin(), &rocksdb::SstFileMetaData::size);
+    for (const auto [begin, end] : runs_to_merge(sizes, max_bytes)) {
+      std::vector<std::string> names;
+      for (std::size_t i = begin; i < end; ++i) names.push_back(level.files[i].name);
+      if (is_compacting(db) || !compact_tables(db, family, names, level.level)) return false;
+    }
+  }
+  return true;
 }
 
 }  // namespace
@@ -88,7 +109,9 @@ void BottommostCompactor::begin() {
   if (job_.valid() && job_.wait_for(std::chrono::seconds(0)) != std::future_status::ready) return;
   using Job = std::packaged_task<void()>;
   auto job = std::make_unique<Job>([this] {
-    for (rocksdb::ColumnFamilyHandle* family : families_) compact(family);
+    for (rocksdb::ColumnFamilyHandle* family : families_) {
+      if (merge_small_tables(db_, family)) compact(family);
+    }
   });
   job_ = job->get_future();
   db_.GetEnv()->Schedule([](void* owned) { (*std::unique_ptr<Job>(static_cast<Job*>(owned)))(); },
@@ -103,7 +126,8 @@ void BottommostCompactor::compact(rocksdb::ColumnFamilyHandle* family) {
     const auto overlaps = [&](const LiveTable& older) { return table->overlaps(older); };
     if (std::any_of(table + 1, tables.end(), overlaps)) continue;
     if (is_compacting(db_)) return;
-    compact_table(db_, family, *table);
+    // A table of level 0 goes to level 1, and takes the older ones along, as in a usual compaction.
+    compact_tables(db_, family, {table->file.name}, std::max(table->level, 1));
   }
 }
 

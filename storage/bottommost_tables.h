@@ -17,7 +17,7 @@ namespace storage {
 void keep_bottommost_tables(rocksdb::DBOptions& database,
                             std::vector<rocksdb::ColumnFamilyDescriptor>& families);
 
-/// Takes their place. One thread at a time.
+/// Takes their place, and also merges small tables (small_tables.h). One thread at a time.
 class BottommostCompactor {
  public:
   /// The database and its families outlive this.
@@ -25,9 +25,9 @@ class BottommostCompactor {
   /// Begins the shutdown of the database, which cancels a compaction.
   ~BottommostCompactor();
 
-  /// Begins to compact the bottommost tables whose tombstones no snapshot needs, on a thread of
-  /// RocksDB. It yields to other compactions, so call it again and again. An error stays with the
-  /// database, and the next write returns it.
+  /// Begins to compact small tables, and bottommost tables whose tombstones no snapshot needs, on a
+  /// thread of RocksDB. It yields to other compactions, so call it again and again. An error stays
+  /// with the database, and the next write returns it.
   void begin();
 
  private:

@@ -82,9 +82,15 @@ int files_before_merge(kv::Space space) {
 }
 
 rocksdb::ColumnFamilyOptions family_options(kv::Space space, std::shared_ptr<rocksdb::Cache> cache,
-                                            const Shares& shares, std::uint64_t memtable_bytes) {
+                                            const Shares& shares, const MemoryBudget& memory,
+                                            std::uint64_t memtable_bytes) {
   rocksdb::ColumnFamilyOptions options;
   options.write_buffer_size = memtable_bytes;
+  // The limit of all memtables counts whole blocks, and the filters. With RocksDB's blocks of 1
+  // MiB, one row in each family would fill a small budget.
+  options.arena_block_size = 128 << 10;
+  const std::uint64_t filter_bytes =
+      std::min(shares.memtable_bytes, memory.memtables_bytes() / 4) / 20;
   options.max_write_buffer_number = 4;
   options.max_bytes_for_level_base = first_level_bytes(memtable_bytes);
   // Tables outlast a change of the memtables' size, so theirs follows the reserve.
@@ -104,7 +110,7 @@ rocksdb::ColumnFamilyOptions family_options(kv::Space space, std::shared_ptr<roc
   if (space != kv::Space::kVersions) {
     table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
     options.memtable_prefix_bloom_size_ratio =
-        0.05 * static_cast<double>(shares.memtable_bytes) / static_cast<double>(memtable_bytes);
+        static_cast<double>(filter_bytes) / static_cast<double>(memtable_bytes);
     options.memtable_whole_key_filtering = true;
   }
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
@@ -119,8 +125,8 @@ StateOptions state_options(const Volume& volume, const MemoryBudget& memory) {
   StateOptions options{database_options(all_memtables_bytes(memory, memtable_bytes)), {}};
   const auto cache = rocksdb::NewLRUCache(memory.block_cache_bytes(), kCacheShardBits);
   for (std::size_t i = 0; i < kv::kSpaces; ++i) {
-    options.families.emplace_back(
-        kFamilyNames[i], family_options(static_cast<kv::Space>(i), cache, shares, memtable_bytes));
+    options.families.emplace_back(kFamilyNames[i], family_options(static_cast<kv::Space>(i), cache,
+                                                                  shares, memory, memtable_bytes));
   }
   return options;
 }
