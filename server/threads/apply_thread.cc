@@ -17,9 +17,8 @@ using base::Status;
 
 constexpr std::uint32_t kIdleMs = 1000;
 constexpr std::uint32_t kLearnEveryMs = 1000;
-/// A state is quiet so long after its last write. Each flush makes files that RocksDB must compact,
-/// so a write every few seconds does not get a flush of its own.
-constexpr std::uint64_t kQuietMs = 2000, kQuietFlushEveryMs = 10'000;
+/// A state is quiet so long after its last write.
+constexpr std::uint64_t kQuietMs = 2000;
 
 /// Whether this error of a read is an answer for the client. Any other error means that the state
 /// cannot be read, and ends the member.
@@ -91,6 +90,13 @@ Status ApplyThread::bound_unflushed_work() {
   return machine_->begin_flush();
 }
 
+/// However little they hold, a few flushes make RocksDB rewrite the tables of the first level that
+/// they overlap. So the pause grows with the state, up to about the size of that level.
+std::uint64_t ApplyThread::quiet_flush_every_ms(std::uint64_t state_bytes) {
+  constexpr std::uint64_t kBytesPerMs = 200, kMinMs = 10'000, kMaxMs = 600'000;
+  return std::clamp(state_bytes / kBytesPerMs, kMinMs, kMaxMs);
+}
+
 /// After a crash, a member whose state lacks a write or a change of the rights refuses reads until
 /// it has a leader (server/replica/replay_point.h). A flush in the background keeps that rare.
 Status ApplyThread::flush_for_restart() {
@@ -98,7 +104,7 @@ Status ApplyThread::flush_for_restart() {
   const bool is_quiet = last_write_ > durable_applied() && now_ms >= quiet_flush_ms_;
   const bool is_due = is_quiet || machine_->rights()->changed > durable_applied();
   if (!is_due || durable_applied() < flushes_through_) return Status::ok();
-  quiet_flush_ms_ = now_ms + kQuietFlushEveryMs;
+  quiet_flush_ms_ = now_ms + quiet_flush_every_ms(space_ != nullptr ? space_->state_bytes() : 0);
   flushes_through_ = machine_->position().applied;
   return machine_->begin_flush();
 }

@@ -48,7 +48,7 @@ struct PulledChanges {
 /// - entries are applied in slices of about kAppliedBytes, which take about kSliceMs. The results
 ///   of a slice are sent before the next one begins;
 /// - the state is flushed once a restart would repeat more than kRepeatedMs of work, or a change
-///   of the rights, and soon after writes have stopped;
+///   of the rights, and after writes have stopped, but then less often the larger it is;
 /// - while anybody watches, compacted changes stay for kSpareMs. So a watch that keeps up misses
 ///   none of them, however soon a compaction comes after a change;
 /// - an entry that cannot be decoded or applied ends the member: if it skipped the entry, its state
@@ -184,6 +184,7 @@ class ApplyThread : public ApplyPort {
   std::uint32_t idle_ms() const;
   base::Status flush_state();
   base::Status bound_unflushed_work();
+  static std::uint64_t quiet_flush_every_ms(std::uint64_t state_bytes);
   base::Status flush_for_restart();
   void learn_durable_position();
   void report_leases();
