@@ -55,8 +55,12 @@ std::uint64_t memory_limit(const std::string& root, std::istream& groups) {
   std::uint64_t lowest = static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES)) *
                          static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
   for (const auto& [folder, is_v2] : cgroups_of("memory", root, groups)) {
-    std::ifstream file(folder + (is_v2 ? "/memory.max" : "/memory.limit_in_bytes"));
-    if (std::uint64_t limit = 0; file >> limit) lowest = std::min(lowest, limit);  // "max" is none
+    // Above memory.high, the kernel throttles the process.
+    for (const char* name : {is_v2 ? "/memory.max" : "/memory.limit_in_bytes", "/memory.high"}) {
+      std::ifstream file(folder + name);
+      if (std::uint64_t limit = 0; file >> limit)
+        lowest = std::min(lowest, limit);  // "max" is none
+    }
   }
   return lowest;
 }

@@ -44,6 +44,8 @@ TEST_F(MemoryLimit, IsTheLowestOfTheGroupsAbove) {
   write("/system.slice/memory.max", "7000\n");
   write("/user.slice/memory.max", "10\n");
   EXPECT_EQ(limit(), 7000u);
+  write("/system.slice/memory.high", "6000\n");
+  EXPECT_EQ(limit(), 6000u);
 }
 
 TEST_F(MemoryLimit, IsFoundInAContainerThatSeesOnlyItsOwnGroup) {
