@@ -191,6 +191,36 @@ class CertRevokeVerb final : public Verb {
   bool force_ = false;
 };
 
+class CertUnrevokeVerb final : public Verb {
+ public:
+  explicit CertUnrevokeVerb(CLI::App& app) {
+    app.add_option("SERIAL", serials_, "serial numbers, as `cert revoke` has printed them")
+        ->required();
+    app.footer(
+        "Members accept such a certificate again, unless it has expired or its authority is no\n"
+        "longer trusted. The authority's file ca.issued has each number with its expiry.");
+  }
+
+  int run(const Global& global) override {
+    auto client = BlockingClient::open(global);
+    if (!client) return fail("cert unrevoke", client.status(), global.format);
+    for (const std::string& serial : serials_) {
+      MemberChange change;
+      change.kind = MemberChange::Kind::kUnrevoke;
+      change.name = serial;
+      const Outcome outcome = client.value()->members(change);
+      if (!outcome.status.is_ok()) return fail("cert unrevoke", outcome, global.format);
+      const bool json = global.format == Format::kJson;
+      print(stdout, json ? json_line({{"unrevoked", serial}}) : "off the list: " + serial + "\n",
+            kExitOk);
+    }
+    return kExitOk;
+  }
+
+ private:
+  std::vector<std::string> serials_;
+};
+
 }  // namespace
 
 void add_cert(Verbs& to) {
@@ -199,6 +229,8 @@ void add_cert(Verbs& to) {
   group.add<CertVerb>("member", "for a member, made anew each time", true);
   group.add<CertVerb>("client", "for a client, made anew each time", false);
   group.add<CertRevokeVerb>("revoke", "members refuse somebody's certificates from now on");
+  group.add<CertUnrevokeVerb>("unrevoke",
+                              "take certificates off the revocation list, to make room");
 }
 
 }  // namespace client::ctl

@@ -36,6 +36,9 @@ kj::Promise<Answer> grant(Backend& backend, std::unique_ptr<rpc::LeaseGrantReque
   return backend.store->write(single(kv::GrantOperation{lease_of(request->id()), ttl_ms}))
       .then([&backend, ttl_ms](Outcome&& outcome) {
         GrpcStatus status = backend.judge(outcome);
+        // etcd has no such limit, and "request is too large" would point elsewhere.
+        if (outcome.status.code() == base::Code::kTooLarge)
+          status = {kResourceExhausted, "holdfast: too many leases: " + outcome.status.detail()};
         if (!status.is_ok()) return Answer{std::move(status), nullptr};
         auto [answer, response] =
             answer_at<rpc::LeaseGrantResponse>(backend, outcome.result.revision);

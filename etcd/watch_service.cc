@@ -289,7 +289,8 @@ class WatchCall final : public Call, private WatchSink, private kj::TaskSet::Err
     // After a restore from a backup, the client has to read everything again.
     if (why == base::Code::kRolledBack) resume = backend_.state.revision;
     last.set_compact_revision(static_cast<std::int64_t>(resume.value));
-    last.set_cancel_reason(backend_.say(batch.end).text);
+    const std::string limit = why == base::Code::kOverloaded ? ": " + batch.end.detail() : "";
+    last.set_cancel_reason(backend_.say(batch.end).text + limit);
     reply_.send(last);
     end_if_over();
   }

@@ -36,6 +36,7 @@ constexpr Traits kTraits[] = {
     {"no-agreed-time"},
     {"time-ahead"},
     {"nearly-full"},
+    {"at-limit"},
     {"exposed"},
     {"certificate"},
     {"all-slow"},

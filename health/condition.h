@@ -40,6 +40,7 @@ enum class ConditionKind : std::uint8_t {
   kNoAgreedTime,   // it hears a majority, but no majority of clocks agrees
   kTimeAhead,      // it leads, and the store's time is ahead of the clocks
   kNearlyFull,     // its state takes most of its quota
+  kAtLimit,        // new leases, watches or revocations are refused, since there are too many
   kExposed,        // other machines reach it, and it has no certificates
   kCertificate,    // its certificate ends soon
   kAllSlow,        // it leads, a write takes 100 ms or more, and no other member would do better

@@ -53,15 +53,34 @@ bool Revocations::has_prefix(const std::string& prefix) const {
 void Revocations::add_certificate(const std::string& serial) {
   add(kCertificate + serial);
 }
+void Revocations::remove_certificate(const std::string& serial) {
+  std::erase(words_, kCertificate + serial);
+}
 bool Revocations::has_certificate(const std::string& serial) const {
   return has(kCertificate + serial);
 }
 
+std::size_t Revocations::certificates() const {
+  return static_cast<std::size_t>(std::ranges::count_if(
+      words_, [](const auto& word) { return word.starts_with(kCertificate); }));
+}
+
+std::size_t Revocations::room() const {
+  std::size_t longest = sizeof kCertificate;
+  for (const std::string& word : words_)
+    if (word.starts_with(kCertificate)) longest = std::max(longest, word.size());
+  return (kCertificatesBytes - std::min(kCertificatesBytes, bounded_bytes())) / (longest + 1);
+}
+
 bool Revocations::is_within_bounds() const {
+  return bounded_bytes() <= kCertificatesBytes;
+}
+
+std::size_t Revocations::bounded_bytes() const {
   std::size_t bytes = 0;
   for (const std::string& word : words_)
     if (!word.starts_with(kMember)) bytes += word.size() + 1;
-  return bytes <= kCertificatesBytes;
+  return bytes;
 }
 
 void Revocations::forget_old_members() {

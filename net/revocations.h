@@ -29,7 +29,11 @@ class Revocations {
 
   /// `serial`: the number of the certificate, as Identity::serial has it.
   void add_certificate(const std::string& serial);
+  void remove_certificate(const std::string& serial);
   bool has_certificate(const std::string& serial) const;
+  std::size_t certificates() const;
+  /// How many more certificates fit, if their numbers are as long as the longest so far.
+  std::size_t room() const;
   /// Whether all but the removed members take no more than kCertificatesBytes.
   bool is_within_bounds() const;
   /// The member was removed, so every certificate with its name is refused, until it is a member
@@ -51,6 +55,7 @@ class Revocations {
   bool has(const std::string& word) const;
   void add(const std::string& word);
   bool has_prefix(const std::string& prefix) const;
+  std::size_t bounded_bytes() const;
   void forget_old_members();
 
   /// Oldest first: "certificate:SERIAL", "member:ID", "restore:FROM:TOKEN", all in hex. After a

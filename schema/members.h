@@ -63,6 +63,7 @@ struct MemberChange {
     kRevoke = 6,    // refuses a certificate, whose number is in `name`
     kFinalize = 7,  // raises the cluster version to the newest one
     kClaim = 8,     // a new data directory asks for its place: kAdd, kReplace or nothing
+    kUnrevoke = 9,  // undoes kRevoke
   };
   Kind kind = Kind::kList;
   std::string name;          // the member's name; its id in 16 hex digits will do, except for kAdd

@@ -93,7 +93,7 @@ void write(const Seen& from, SeenMessage::Builder to) {
 }
 
 base::Result<MemberChange> read(MemberChangeMessage::Reader from) {
-  if (from.getKind() > static_cast<std::uint8_t>(MemberChange::Kind::kClaim)) {
+  if (from.getKind() > static_cast<std::uint8_t>(MemberChange::Kind::kUnrevoke)) {
     return base::Status(base::Code::kUnsupported,
                         "this kind of membership change is not known here");
   }

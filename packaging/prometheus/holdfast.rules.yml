@@ -86,6 +86,13 @@ groups:
         annotations:
           summary: "At the pace of the last hour, the disk of {{ $labels.instance }} is full within four hours."
           action: make room, or delete keys and compact
+      - alert: HoldfastNearLimit
+        expr: max by (job, limit) (holdfast_limit_used_ratio) >= 0.8
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} uses {{ $value | humanizePercentage }} of its limit of {{ $labels.limit }}."
+          action: remove unused ones, before new ones are refused
       - alert: HoldfastQuarantined
         expr: holdfast_server_quarantined == 1
         for: 60s

@@ -73,6 +73,7 @@ struct OwnReading {
   std::string unserved;  // why its own calls as a client fail (probe_complaint()); empty: they work
   std::optional<health::ThreadLoad> load;  // of the last minute
   std::string nearly_full;                 // how much of its quota is used; empty: there is room
+  std::string at_limit;                    // which limits are reached
   std::string exposed;                     // where other machines reach it without TLS
   std::string certificate;                 // what is wrong with its certificate; empty: nothing
   /// Names of members that take its certificate for expired, or for not valid yet, although it is

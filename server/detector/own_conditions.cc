@@ -136,6 +136,7 @@ std::vector<Condition> own_conditions(const ReplicaStatus& status, const SelfRea
   add_if(ConditionKind::kNoAgreedTime, reading.no_time);
   if (core.role == raft::Role::kLeader) add_if(ConditionKind::kTimeAhead, status.time_ahead);
   add_if(ConditionKind::kNearlyFull, reading.nearly_full);
+  add_if(ConditionKind::kAtLimit, reading.at_limit);
   add(ConditionKind::kExposed, !reading.exposed.empty(),
       "whoever reaches " + reading.exposed +
           " can read and change everything: it runs without certificates (--insecure)");

@@ -34,6 +34,7 @@ struct SelfReading {
   std::string nearly_full;  // how much of its quota is used
   std::string slow;         // why writes would cost more here than elsewhere
   std::string all_slow;     // why writes are slow, although no member would do better
+  std::string at_limit;     // which limits are reached
   std::string exposed;      // where other machines reach it without TLS
   std::string certificate;  // that its certificate ends soon, or is refused
   std::string behind;       // how much its log lacks

@@ -112,7 +112,10 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
         [this] { return shared_.board.read()->replica.core.role == raft::Role::kLeader; },
         shared_.probes);
     turn();
-    loop_.every(kLookMs, [this] { look_at_connections(); });
+    loop_.every(kLookMs, [this] {
+      look_at_connections();
+      watches_.publish_use(shared_.limit_uses);
+    });
     return base::Status::ok();
   }
 

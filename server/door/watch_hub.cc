@@ -148,11 +148,24 @@ Status WatchHub::check_share(const kv::Author& author, const std::shared_ptr<int
                                  " of this member, and the rest is for others: end some first"};
 }
 
+void WatchHub::publish_use(LimitBoard& board) const {
+  const auto rights = shared_.rights.read();
+  LimitUse watches{counted_watches(), kWatches}, streams{timed_.size(), kStreams};
+  for (const auto& [user, share] : shares_) {
+    watches.add_share(user, static_cast<std::uint64_t>(share.watches.use_count() - 1), *rights);
+    streams.add_share(user, static_cast<std::uint64_t>(share.streams.use_count() - 1), *rights);
+  }
+  board.publish(Limit::kWatches, watches);
+  board.publish(Limit::kWatchStreams, streams);
+}
+
 Status WatchHub::admit_watch(const kv::KeyRange& range) const {
   kv::Transaction as_read;
   as_read.then.push_back(kv::RangeOperation{range});
   if (Status status = kv::validate(as_read, kv::Limits()); !status.is_ok()) return status;
-  if (counted_watches() >= kWatches) return {Code::kOverloaded, "this member has too many watches"};
+  if (counted_watches() >= kWatches)
+    return {Code::kOverloaded,
+            "this member has too many watches: the limit is " + std::to_string(kWatches)};
   // This comes last: after its refusal the watch is kept, and tried at another member.
   return admit_new();
 }

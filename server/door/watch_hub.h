@@ -96,6 +96,7 @@ class WatchHub : private kj::TaskSet::ErrorHandler {
     return polls_ == 0 && deferred_.empty() && (streams_.empty() || tail_asked_ || !ring_runs_);
   }
   std::size_t watches() const { return watches_; }
+  void publish_use(LimitBoard& board) const;
   /// Calls of events() that wait.
   std::size_t polls() const { return polls_; }
   std::uint64_t sent_events() const { return sent_events_; }

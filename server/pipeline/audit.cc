@@ -86,9 +86,9 @@ std::vector<std::string> audited(const kv::Transaction& transaction) {
 
 std::string audited(const schema::MemberChange& change) {
   static constexpr const char* kKinds[] = {"",       "add",    "promote", "remove", "replace",
-                                           "update", "revoke", "",        "claim"};
+                                           "update", "revoke", "",        "claim",  "unrevoke"};
   static_assert(std::size(kKinds) ==
-                static_cast<std::size_t>(schema::MemberChange::Kind::kClaim) + 1);
+                static_cast<std::size_t>(schema::MemberChange::Kind::kUnrevoke) + 1);
   if (change.kind == schema::MemberChange::Kind::kList) return "";
   if (change.kind == schema::MemberChange::Kind::kFinalize) return "upgrade finalize";
   // Each part is shortened by itself, so that a long name cannot push the others out of the line.

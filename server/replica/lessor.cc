@@ -52,6 +52,7 @@ void Lessor::remove(LeaseId id) {
   of_sessions_.erase({at->second.session.value, id.value});
   to_checkpoint_.erase(place_of(id.value));
   to_clear_.erase(id.value);
+  if (--by_user_[at->second.user] == 0) by_user_.erase(at->second.user);
   leases_.erase(at);
 }
 
@@ -61,6 +62,7 @@ void Lessor::change(const std::vector<kv::LeaseChange>& changes, std::uint64_t n
     switch (change.kind) {
       case kv::LeaseChange::Kind::kReset:
         leases_.clear();
+        by_user_.clear();
         wakes_.clear();
         of_sessions_.clear();
         to_checkpoint_.clear();
@@ -70,6 +72,7 @@ void Lessor::change(const std::vector<kv::LeaseChange>& changes, std::uint64_t n
         const auto [at, added] = leases_.try_emplace(
             id, Lease{change.ttl_ms, change.session, change.granted, change.user, change.left_ms});
         CHECK(added, "a lease is granted once");
+        ++by_user_[change.user];
         start(id, at->second, now_ms, change.ttl_ms);
         if (change.session) of_sessions_.insert({change.session.value, id});
         break;

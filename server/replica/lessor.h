@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -69,6 +70,8 @@ class Lessor {
   void checkpointed(bool committed);
 
   std::size_t size() const { return leases_.size(); }
+  /// How many leases each user has granted.
+  const std::map<std::string, std::uint64_t>& by_user() const { return by_user_; }
   std::uint64_t expired() const { return expired_; }
 
  private:
@@ -96,6 +99,7 @@ class Lessor {
 
   bool leads_ = false;
   std::unordered_map<std::uint64_t, Lease> leases_;
+  std::map<std::string, std::uint64_t> by_user_;
   std::set<std::pair<std::uint64_t, std::uint64_t>> wakes_;        // time and lease
   std::set<std::pair<std::uint64_t, std::uint64_t>> of_sessions_;  // session and lease
   std::uint64_t expired_ = 0;  // leases that ended after this member had proposed it

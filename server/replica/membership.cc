@@ -154,12 +154,13 @@ Result<Configuration> revoke(Configuration next, const MemberChange& change) {
                   "'" + base::excerpt(serial) + "' is no serial number: 1 to 40 of 0-9 and A-F");
   }
   net::Revocations revoked(next.revoked);
-  revoked.add_certificate(serial);
-  if (!revoked.is_within_bounds()) {
+  const bool adds = change.kind == MemberChange::Kind::kRevoke;
+  adds ? revoked.add_certificate(serial) : revoked.remove_certificate(serial);
+  if (adds && !revoked.is_within_bounds()) {
     return Status(
         Code::kTooLarge,
-        "too many certificates are revoked: make a new authority with `holdfast cert ca`, "
-        "and new certificates for all");
+        "too many certificates are revoked: run `holdfast cert unrevoke` for those that have "
+        "expired, or make a new authority with `holdfast cert ca`, and new certificates for all");
   }
   next.revoked = revoked.text();
   return next;
@@ -281,7 +282,8 @@ Result<Configuration> apply_change(const Configuration& now, const MemberChange&
   if (Status status = check_addresses(change); !status.is_ok()) return status;
   if (change.kind == MemberChange::Kind::kAdd) return add(now, change);
   if (change.kind == MemberChange::Kind::kClaim) return claim(now, change);
-  if (change.kind == MemberChange::Kind::kRevoke) return revoke(now, change);
+  if (change.kind == MemberChange::Kind::kRevoke || change.kind == MemberChange::Kind::kUnrevoke)
+    return revoke(now, change);
   const Member* member = find_member(now, change.name);
   if (member == nullptr) {
     // The member may have been removed by this very request: a client repeats it if the answer was

@@ -210,6 +210,7 @@ class Replica {
   /// member does not lead.
   base::Index match(base::MemberId peer) const { return core_.match(peer); }
   ReplicaStatus status() const;
+  const std::map<std::string, std::uint64_t>& leases_by_user() const { return lessor_.by_user(); }
 
  private:
   /// How far a request has come. finish() ends it at any stage.

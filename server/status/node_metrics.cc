@@ -165,6 +165,17 @@ void disk_metrics(base::MetricsText& text, const Shared& shared) {
               busy_seconds(shared.activities.disk));
 }
 
+void limit_metrics(base::MetricsText& text, const LimitBoard& uses) {
+  text.family(
+      "holdfast_limit_used_ratio",
+      "How much of a limit is used, or of a user's share of it. At 1, new ones are refused.",
+      "gauge");
+  for (std::size_t i = 0; i < kLimitNames.size(); ++i) {
+    text.sample("holdfast_limit_used_ratio", {{"limit", kLimitNames[i]}},
+                uses.read(static_cast<Limit>(i)).ratio());
+  }
+}
+
 /// What clients do at this member: their calls, connections, watches, leases and sessions. The lost
 /// log lines are here, too.
 void door_metrics(base::MetricsText& text, const Shared& shared, const DoorCounters& door) {
@@ -426,6 +437,7 @@ std::string node_metrics(const Shared& shared, const DoorCounters& door) {
   traffic_metrics(text, shared, *status);
   disk_metrics(text, shared);
   door_metrics(text, shared, door);
+  limit_metrics(text, shared.limit_uses);
   answer_metrics(text, door);
   health_metrics(text, shared);
   older_health_metrics(text, shared);

@@ -20,6 +20,7 @@
 #include "server/status/activity.h"
 #include "server/status/apply_backlog.h"
 #include "server/status/journal.h"
+#include "server/status/limit_board.h"
 #include "server/status/load_meter.h"
 #include "server/status/probe.h"
 #include "server/status/rights_board.h"
@@ -54,6 +55,7 @@ struct Shared {
   ApplyBacklog apply_backlog;            // written by the loop
   SpaceProbe space;                      // written by disk and apply thread
   LoadMeter load;                        // written by the disk thread
+  LimitBoard limit_uses;                 // written by the loop and the door
   ProbeBoard probes;                     // written by the door
   /// The number of open sessions. The apply thread counts them; Node sets this before any thread
   /// runs.

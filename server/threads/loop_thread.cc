@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "net/names.h"
+#include "net/revocations.h"
 #include "net/ticker.h"
 #include "server/process/certificates.h"
 #include "server/replica/generation_fence.h"
@@ -231,6 +232,16 @@ class LoopThread::Host : private LogPort,
     shared_.apply_backlog.note(core.commit, core.applied, now_us_);
   }
 
+  void publish_lease_use() {
+    const auto rights = shared_.rights.read();
+    LimitUse use{.max = kv::Limits().leases};
+    for (const auto& [user, count] : replica_.leases_by_user()) {
+      use.used += count;
+      use.add_share(user, count, *rights);
+    }
+    shared_.limit_uses.publish(Limit::kLeases, use);
+  }
+
   OwnReading read_self() const {
     OwnReading own;
     const Activity& apply = shared_.activities.apply;
@@ -244,6 +255,7 @@ class LoopThread::Host : private LogPort,
     own.moved = moved_members(*links_, contacts_, shared_.config);
     own.load = shared_.load.read(now_us_ / 1000);
     own.nearly_full = shared_.space.warning();
+    own.at_limit = shared_.limit_uses.reached(replica_.summary().role == raft::Role::kLeader);
     own.exposed = shared_.config.exposed();
     own.certificate = certificate_warning();
     own.of_another_time = members_of_another_time();
@@ -264,6 +276,7 @@ class LoopThread::Host : private LogPort,
     status.replica = replica_.status();
     follow_revocations(status.replica.core);
     if (observes) {
+      publish_lease_use();
       observer_.observe(now_us_, status.replica, read_self());
     } else {
       observer_.look_at_self(now_us_, status.replica);
@@ -306,6 +319,9 @@ class LoopThread::Host : private LogPort,
       const bool is_news = revoked_ || !revoked.empty();
       revoked_ = revoked;
       refuse_certificates(revoked);
+      const net::Revocations list(revoked);
+      shared_.limit_uses.publish(Limit::kRevocations,
+                                 {list.certificates(), list.certificates() + list.room()});
       if (is_news)
         shared_.lines.write(LogLevel::kInfo, "these certificates are refused", {{"list", revoked}});
     }

@@ -224,6 +224,16 @@ tests:
         eval_time: 30m
         exp_samples:
           - {labels: '{alertname="HoldfastCallsFail"}', value: 1}
+  - name: Leases run out
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_limit_used_ratio{job="holdfast",instance="a",limit="leases"}', values: '0.79x5 0.8x5'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 5m}
+      - expr: *firing
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="HoldfastNearLimit"}', value: 1}
   - name: Logins fail
     interval: 1m
     input_series:

@@ -137,6 +137,8 @@ TEST(MemberChange, RevokeTakesTheNumberOfACertificate) {
   EXPECT_TRUE(net::Revocations(next->revoked).has_certificate("3FA0"));
   EXPECT_EQ(next->voters, three().voters);
   EXPECT_EQ(apply_change(next.value(), change(Kind::kRevoke, "3FA0")).value(), next.value());
+  EXPECT_EQ(apply_change(next.value(), change(Kind::kUnrevoke, "3FA")).value(), next.value());
+  EXPECT_EQ(apply_change(next.value(), change(Kind::kUnrevoke, "3FA0")).value(), three());
   for (const char* wrong : {"", "alice", "3fa0", "1 member:0000000000000001"})
     EXPECT_EQ(apply_change(three(), change(Kind::kRevoke, wrong)).status().code(),
               Code::kInvalidArgument)
