@@ -1,7 +1,6 @@
 // `holdfast put`: stores a value.
 #include <utility>
 
-#include "base/system_random.h"
 #include "cli/bad_argument.h"
 #include "cli/blocking_client.h"
 #include "cli/escape.h"
@@ -10,6 +9,7 @@
 #include "cli/print.h"
 #include "cli/report.h"
 #include "cli/standard_input.h"
+#include "cli/ttl_lease.h"
 #include "cli/verb.h"
 
 namespace client::ctl {
@@ -33,8 +33,8 @@ class PutVerb final : public Verb {
         "--if-rev", [this](std::uint64_t revision) { if_revision_ = revision; },
         "only if the key was last changed at this revision, as `ls -l` shows it");
     app.add_flag("--if-absent", if_absent_, "only if there is no such key");
-    ttl_flag_ = add_age(app, "--ttl", ttl_ms_,
-                        "attach the key to a new lease that expires after this time");
+    ttl_flag_ =
+        add_age(app, "--ttl", ttl_ms_, "delete the key after this time, by a lease of its own");
     app.footer(
         "holdfast put app/config < config.toml\nholdfast put jobs/nightly running --if-absent "
         "--ttl 10m\n"
@@ -75,27 +75,44 @@ class PutVerb final : public Verb {
   }
 
  private:
+  Outcome write(BlockingClient& client, kv::Transaction transaction) const {
+    transaction.then.push_back(kv::PutOperation{key_, value_, previous_, lease_});
+    return client.write(std::move(transaction));
+  }
+
+  Outcome write_with_ttl(BlockingClient& client, kv::Transaction transaction) {
+    Outcome outcome;
+    auto lease = if_absent_ ? base::LeaseId() : renew_ttl_lease(client, key_, ttl_ms_, transaction);
+    if (lease.is_ok() && lease.value()) {
+      lease_ = lease.value();
+      outcome = write(client, transaction);
+      // As for a new lease, the time counts from the write, which may have taken long.
+      if (outcome.status.is_ok() && outcome.result.succeeded)
+        (void)client.lease_times({lease_}, true);
+      if (outcome.status.code() != base::Code::kLeaseNotFound) return outcome;
+    }
+    if (lease.is_ok()) lease = draw_ttl_lease(key_, ttl_ms_);
+    outcome.status = lease.status();
+    if (!lease.is_ok()) return outcome;
+    // One transaction grants and puts, so no lease is left without its key.
+    lease_ = lease.value();
+    transaction.then.emplace_back(kv::GrantOperation{lease_, ttl_ms_});
+    return write(client, std::move(transaction));
+  }
+
   int put(const Global& global) {
     auto client = BlockingClient::open(global);
     if (!client.is_ok()) return fail("put", client.status(), global.format);
     kv::Transaction transaction;
     require_revision(transaction, key_, if_revision_);
-    // One transaction grants and puts, so no lease is left without its key.
-    base::LeaseId granted;
-    if (ttl_ms_ != 0) {
-      const auto drawn = base::system_random();
-      if (!drawn) return fail("put", drawn.status(), global.format);
-      lease_ = granted = base::LeaseId(drawn.value() >> 1 | 1);  // etcd's ids have a sign
-      transaction.then.emplace_back(kv::GrantOperation{granted, ttl_ms_});
-    }
-    transaction.then.push_back(kv::PutOperation{key_, std::move(value_), previous_, lease_});
     transaction.fences = std::move(fences_);
-    Outcome outcome = client.value()->write(std::move(transaction));
+    Outcome outcome = ttl_ms_ != 0 ? write_with_ttl(*client.value(), std::move(transaction))
+                                   : write(*client.value(), std::move(transaction));
     if (!outcome.status.is_ok()) return fail("put", outcome, global.format);
     if (!outcome.result.succeeded) return report_unmet("put", outcome, global.format);
     if (auto& results = outcome.result.results; results.size() > 1) results.erase(results.begin());
     if (global.format == Format::kJson)
-      return print(stdout, json_of_put(outcome, granted), kExitOk);
+      return print(stdout, json_of_put(outcome, ttl_ms_ != 0 ? lease_ : base::LeaseId()), kExitOk);
     const auto* result = only<kv::PutResult>(outcome);
     const bool has_previous = result != nullptr && result->previous.has_value();
     const std::string before = has_previous ? simple_pairs({*result->previous}, global.hex) : "";

@@ -1,8 +1,10 @@
 """Each common job takes one line. The programs are those in PATH."""
 import base64
 import json
+import re
 import shlex
 import sys
+import time
 import unittest
 
 sys.dont_write_bytecode = True
@@ -36,6 +38,28 @@ class Everyday(Operated):
         for line in ("put k v --ttl 0", "put k v --ttl 1h --lease 1", "put k v --if-absent --if-rev 2",
                      "put k v --if-rev ''", "del --prefix k --if-rev 2", "get --prefix k --raw"):
             self.hf(line, 2)
+
+    def test_a_refresh_renews_only_its_own_lease(self):
+        def put(flags=""):
+            return json.loads(self.hf(f"put k v -w json {flags or '--ttl 1h'}"))["lease"]
+
+        def left(lease):
+            return int(re.search(r"remaining\((\d+)", self.hf(f"lease timetolive {lease}"))[1])
+
+        own = put()
+        self.until(lambda: left(own) < 3598)
+        self.hf("put k v --ttl 1h --if-rev 1", 3)
+        self.hf("put k v --ttl 1h --fence nobody:1", 3)
+        self.assertLess(left(own), 3598)
+        began = time.monotonic()
+        self.assertEqual(put(), own)
+        self.assertGreaterEqual(left(own) + time.monotonic() - began, 3598.9)
+        self.hf(f"put guest v --lease {own}")
+        foreign = self.hf("lease grant 1h").split()[1]
+        leases = {own, foreign, put(), put("--ttl 2h")}
+        self.hf(f"put k v --lease {foreign}")
+        self.assertEqual(len(leases | {put()}), 5)
+        self.hf("get guest")
 
     def test_listings(self):
         for key in ("a/x/1", "a/x/2", "a/y", "a/gone"):

@@ -1,0 +1,48 @@
+#include "cli/ttl_lease.h"
+
+#include "base/hash.h"
+#include "base/system_random.h"
+#include "cli/print.h"
+
+namespace client::ctl {
+namespace {
+
+/// etcd's ids have a sign, and those that the cluster chooses are low.
+std::uint64_t ttl_tag(const std::string& key, std::uint64_t ttl_ms) {
+  return base::Hasher().add(key).add(ttl_ms).value() >> 33 | 1 << 30;
+}
+
+bool has_one_key(BlockingClient& client, base::LeaseId lease) {
+  const Outcome outcome =
+      client.read({.then = {kv::LeasesOperation{lease}}}, Consistency::kLinearizable);
+  const auto* found = only<kv::LeasesResult>(outcome);
+  return found != nullptr && !found->leases.empty() && found->leases[0].attached == 1;
+}
+
+}  // namespace
+
+base::Result<base::LeaseId> draw_ttl_lease(const std::string& key, std::uint64_t ttl_ms) {
+  const auto drawn = base::system_random();
+  if (!drawn) return drawn.status();
+  return base::LeaseId(ttl_tag(key, ttl_ms) << 32 | drawn.value() >> 32);
+}
+
+base::Result<base::LeaseId> renew_ttl_lease(BlockingClient& client, const std::string& key,
+                                            std::uint64_t ttl_ms, const kv::Transaction& put) {
+  const Outcome outcome =
+      client.read({.compares = put.compares,
+                   .then = {kv::RangeOperation{.range = {key, ""}, .keys_only = true}},
+                   .fences = put.fences},
+                  Consistency::kLinearizable);
+  // Other errors are left to the put: a user may write a key without the permission to read it.
+  if (outcome.status.retryable()) return outcome.status;
+  const auto* found = only<kv::RangeResult>(outcome);
+  if (found == nullptr || found->items.empty()) return base::LeaseId();
+  const base::LeaseId lease = found->items[0].lease;
+  if (lease.value >> 32 != ttl_tag(key, ttl_ms) || !has_one_key(client, lease))
+    return base::LeaseId();
+  const auto renewed = client.lease_times({lease}, true);
+  return renewed && renewed->at(0).ttl_ms == ttl_ms ? lease : base::LeaseId();
+}
+
+}  // namespace client::ctl

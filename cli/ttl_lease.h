@@ -1,0 +1,23 @@
+// The lease of `put --ttl`. A new one for each refresh of a key would fill the cluster's limit, and
+// to revoke the old one would delete keys that somebody has just attached to it. So a refresh
+// renews it. The upper half of its id is a hash of key and TTL, which tells it from the leases of
+// others.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "cli/blocking_client.h"
+
+namespace client::ctl {
+
+/// The id for a new lease. Errors: as base::system_random().
+base::Result<base::LeaseId> draw_ttl_lease(const std::string& key, std::uint64_t ttl_ms);
+
+/// Renews and returns the lease of the key, if it has such an id and no other key. Zero: the put
+/// needs a new one. Renews nothing unless the compares and fences of `put` hold.
+/// Errors: the cluster does not answer.
+base::Result<base::LeaseId> renew_ttl_lease(BlockingClient& client, const std::string& key,
+                                            std::uint64_t ttl_ms, const kv::Transaction& put);
+
+}  // namespace client::ctl
