@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/partial_file.h"
 #include "base/text.h"
 #include "cli/flags.h"
 #include "cli/print.h"
@@ -18,7 +19,6 @@
 #include "cli/server_program.h"
 #include "cli/verb.h"
 #include "client/client.h"
-#include "client/partial_file.h"
 
 namespace client::ctl {
 namespace {
@@ -45,18 +45,18 @@ class Destination {
   }
 
   Status open() {
-    const Status status = file_ ? file_->open() : Status::ok();
+    const Status status = file_ ? local(file_->open()) : Status::ok();
     if (status.is_ok()) return status;
     return {status.code(), status.detail() + "; `snapshot save -` writes to standard output"};
   }
   Status write(std::string_view bytes) {
-    if (file_) return file_->write(bytes);
+    if (file_) return local(file_->append(bytes));
     begun_ = true;
     return std::fwrite(bytes.data(), 1, bytes.size(), stdout) == bytes.size() ? Status::ok()
                                                                               : not_written();
   }
   Status commit() {
-    if (file_) return file_->commit();
+    if (file_) return local(file_->commit());
     return std::fflush(stdout) == 0 ? Status::ok() : not_written();
   }
   /// Whether a part of a snapshot has already gone to standard output, where it cannot be taken
@@ -64,12 +64,17 @@ class Destination {
   bool is_spoilt() const { return begun_; }
 
  private:
+  /// With this code the caller does not try another member, which would not help, and does not call
+  /// the outcome unknown.
+  static Status local(const Status& status) {
+    return status.is_ok() ? status : Status(Code::kInvalidArgument, status.detail());
+  }
   static Status not_written() {
     return {Code::kInvalidArgument,
             std::string("cannot write to standard output: ") + std::strerror(errno)};
   }
 
-  std::optional<PartialFile> file_;
+  std::optional<base::PartialFile> file_;
   bool begun_ = false;
 };
 

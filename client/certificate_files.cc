@@ -1,5 +1,7 @@
 #include "client/certificate_files.h"
 
+#include <fcntl.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -10,7 +12,7 @@
 #include <sstream>
 
 #include "base/clock.h"
-#include "client/partial_file.h"
+#include "base/partial_file.h"
 
 namespace client {
 
@@ -30,11 +32,8 @@ Status wrong(const std::string& why) {
 }
 
 Status write_file(const std::string& path, const std::string& text) {
-  PartialFile file(path);
-  Status status = file.open();
-  if (status.is_ok()) status = file.write(text);
-  if (status.is_ok()) status = file.commit();
-  return status;
+  const Status status = base::write_file(path, text);
+  return status.is_ok() ? status : wrong(status.detail());
 }
 
 /// The authority's certificate is no secret, and programs of other users need it.
@@ -74,6 +73,24 @@ Status make_folder(const std::string& path, mode_t mode) {
   return Status::ok();
 }
 
+/// Commands that use one authority take turns. Otherwise a line of kIssued could get lost, or a key
+/// be stored beside the certificate of another.
+class AuthorityLock {
+ public:
+  explicit AuthorityLock(const std::string& folder)
+      : descriptor_(::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)) {
+    if (descriptor_ >= 0) (void)::flock(descriptor_, LOCK_EX);
+  }
+  ~AuthorityLock() {
+    if (descriptor_ >= 0) ::close(descriptor_);
+  }
+  AuthorityLock(const AuthorityLock&) = delete;
+  AuthorityLock& operator=(const AuthorityLock&) = delete;
+
+ private:
+  const int descriptor_;
+};
+
 /// Before the certificate is written: whoever has it can then always be shut out.
 Status remember(const std::string& folder, const std::string& name,
                 const net::CertificateTexts& made) {
@@ -91,19 +108,21 @@ Status remember(const std::string& folder, const std::string& name,
 
 Status make_authority_files(const std::string& folder, const std::string& cluster_token,
                             std::uint32_t days) {
+  const auto made = net::make_authority(cluster_token, days);
+  if (!made) return made.status();
+  Status status = make_folder(folder, 0711);
+  const AuthorityLock lock(folder);
   const std::string key = folder + kAuthorityKey;
   if (std::filesystem::exists(key))
     return wrong(key +
                  " exists. A new authority would make all certificates useless that the old one "
                  "has signed; remove the file if you want that");
-  const auto made = net::make_authority(cluster_token, days);
-  if (!made) return made.status();
-  Status status = make_folder(folder, 0711);
   if (status.is_ok()) status = write_file(key, made->key);
   return status.is_ok() ? write_authority(folder, made->certificate) : status;
 }
 
 Status make_certificate_files(const std::string& folder, const net::CertificateOptions& options) {
+  const AuthorityLock lock(folder);
   const auto authority = read_file(folder + kAuthority);
   if (!authority) return authority.status();
   const auto key = read_file(folder + kAuthorityKey);

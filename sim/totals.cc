@@ -1,12 +1,10 @@
 #include "sim/totals.h"
 
-#include <cerrno>
-#include <cstdio>
-#include <cstring>
 #include <fstream>
 #include <sstream>
 #include <utility>
 
+#include "base/partial_file.h"
 #include "sim/journal.h"
 
 namespace sim {
@@ -55,10 +53,6 @@ bool parse_line(const std::string& line, Totals& totals) {
   return true;
 }
 
-Status failed(const std::string& path, const std::string& verb) {
-  return {Code::kIo, "cannot " + verb + " " + path + ": " + std::strerror(errno)};
-}
-
 }  // namespace
 
 void Totals::add(std::uint64_t seed, const Journal& journal, std::uint64_t simulated,
@@ -75,13 +69,7 @@ void Totals::add(std::uint64_t seed, const Journal& journal, std::uint64_t simul
 }
 
 Status save(const Totals& totals, const std::string& what, const std::string& path) {
-  const std::string partial = path + ".partial";
-  std::ofstream file(partial, std::ios::trunc);
-  file << render(totals, what);
-  file.close();
-  if (!file) return failed(partial, "write");
-  if (std::rename(partial.c_str(), path.c_str()) != 0) return failed(path, "replace");
-  return Status::ok();
+  return base::write_file(path, render(totals, what), base::PartialFile::Kind::kUnsynced);
 }
 
 base::Result<std::optional<Totals>> load(const std::string& what, const std::string& path) {

@@ -11,7 +11,7 @@
 #include <filesystem>
 #include <nlohmann/json.hpp>
 
-#include "base/new_file.h"
+#include "base/partial_file.h"
 #include "client/identity.h"
 
 namespace client::ctl::playground {
@@ -148,15 +148,7 @@ base::Result<State> from_json(const std::string& text) {
 }
 
 base::Status write_file(const std::string& path, const std::string& text) {
-  const std::string next = path + ".next";
-  const int fd = base::open_new_file(next, 0600);  // it has the token of the user `root`
-  const bool written =
-      fd >= 0 && ::write(fd, text.data(), text.size()) == static_cast<ssize_t>(text.size());
-  const base::Status status = written ? base::Status() : io_error(next + " cannot be written");
-  if (fd >= 0) ::close(fd);
-  if (!status.is_ok()) return status;
-  if (std::rename(next.c_str(), path.c_str()) != 0) return io_error(path + " cannot be replaced");
-  return {};
+  return base::write_file(path, text, base::PartialFile::Kind::kUnsynced);
 }
 
 base::Result<State> load(const std::string& directory) {

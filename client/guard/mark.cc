@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <sys/file.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -11,7 +10,7 @@
 
 #include "base/hash.h"
 #include "base/ids.h"
-#include "base/new_file.h"
+#include "base/partial_file.h"
 
 namespace client::guard {
 namespace {
@@ -33,46 +32,8 @@ std::string checksum(std::uint64_t token) {
   return base::to_hex(hasher.add(std::string_view(kHead)).add(token).value());
 }
 
-Status write_all(int fd, const std::string& bytes, const std::string& path) {
-  for (std::size_t done = 0; done < bytes.size();) {
-    const ssize_t wrote = ::write(fd, bytes.data() + done, bytes.size() - done);
-    if (wrote < 0 && errno == EINTR) continue;
-    if (wrote < 0) return failed("writing", path);
-    done += static_cast<std::size_t>(wrote);
-  }
-  return ::fsync(fd) == 0 ? Status::ok() : failed("syncing", path);
-}
-
-/// Gives the new file the permissions and the owner of the one that it will replace.
-Status take_over_permissions(int fd, const struct stat& before, const std::string& partial) {
-  // Only root may give files away. For all others the file stays their own.
-  const bool given = ::fchown(fd, before.st_uid, before.st_gid) == 0 || errno == EPERM;
-  if (!given || ::fchmod(fd, before.st_mode & 0777) != 0)
-    return failed("setting the permissions of", partial);
-  return Status::ok();
-}
-
-/// After a crash, the file has either all of its old bytes or all of the new ones.
 Status replace(const std::string& path, const std::string& bytes) {
-  const std::string partial = path + ".partial";
-  struct stat before {};
-  const bool exists = ::stat(path.c_str(), &before) == 0;
-  if (!exists && errno != ENOENT) return failed("looking at", path);
-  // The bytes may be secret. So at no time may anybody read them who could not read the old ones.
-  const int fd = base::open_new_file(partial, exists ? 0600 : 0644);
-  if (fd < 0) return failed("opening", partial);
-  Status written = exists ? take_over_permissions(fd, before, partial) : Status::ok();
-  if (written.is_ok()) written = write_all(fd, bytes, partial);
-  ::close(fd);
-  if (!written.is_ok()) return written;
-  if (::rename(partial.c_str(), path.c_str()) != 0) return failed("renaming", partial);
-  const std::size_t slash = path.rfind('/');
-  const std::string folder = slash == std::string::npos ? "." : path.substr(0, slash + 1);
-  const int directory = ::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (directory < 0) return failed("opening", folder);
-  const bool synced = ::fsync(directory) == 0;
-  ::close(directory);
-  return synced ? Status::ok() : failed("syncing", folder);
+  return base::write_file(path, bytes, base::PartialFile::Kind::kLikeOld);
 }
 
 }  // namespace

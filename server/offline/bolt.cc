@@ -12,6 +12,7 @@
 #include <optional>
 
 #include "base/bytes.h"
+#include "storage/files.h"
 
 namespace server {
 namespace {

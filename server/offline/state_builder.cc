@@ -7,6 +7,7 @@
 #include "kv/leases.h"
 #include "kv/rights_rows.h"
 #include "kv/transaction.h"
+#include "storage/files.h"
 #include "storage/rocks_engine.h"
 
 namespace server {

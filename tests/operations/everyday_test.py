@@ -84,10 +84,16 @@ class Everyday(Operated):
         self.do("sh", "-ec", """holdfast put file <in; holdfast get file --raw | cmp - in
             holdfast snapshot save - | tee saved | holdfast snapshot status -
             holdfast snapshot restore saved --config-file conf; test -d m""")
-        for line, code in (("snapshot status missing", 1), ("playground run missing", 2)):
+        for line, code in (("snapshot status missing", 1), ("snapshot save missing/file", 1),
+                           ("playground run missing", 2)):
             self.assertNotIn("disk or socket", self.hf(line, code))
         self.assertIn("`put`", self.hf("set k v", 2))
         self.assertIn(": c d", self.hf("put a b c d", 2))
+
+    def test_certificates_that_are_made_side_by_side_are_all_recorded(self):
+        self.hf("cert ca --cluster-token t")
+        self.do("sh", "-c", "seq -f c%g 24 | xargs -n 1 -P 8 holdfast cert client")
+        self.assertEqual(len((self.folder / "certs/ca.issued").read_text().splitlines()), 24)
 
     def test_a_watch_outlives_a_large_delete(self):
         keys = [f"many/{i:05}/{'x' * 200}" for i in range(15_000)]

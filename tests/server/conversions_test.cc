@@ -3,12 +3,14 @@
 #include "server/offline/conversions.h"
 
 #include <gtest/gtest.h>
+#include <sys/file.h>
 
 #include <filesystem>
 #include <fstream>
 #include <iterator>
 
 #include "server/offline/bolt.h"
+#include "storage/files.h"
 #include "storage/memory_engine.h"
 #include "tests/kv/generator.h"
 #include "tests/server/running_node.h"
@@ -219,8 +221,11 @@ TEST_F(Conversions, ADatabaseOfThreeLevelsIsReadInOrder) {
         writer.add(std::to_string(kRows * 10 + i), std::string(i % 9973 == 0 ? 70'000 : 40, 'v'))
             .is_ok());
   ASSERT_TRUE(writer.end_bucket("rows").is_ok() && writer.finish().is_ok());
-  EXPECT_EQ(BoltReader::open(path, quiet_).status().code(), Code::kLocked);
-  file.value().reset();
+  {
+    const auto in_use = storage::File::open(path, O_RDWR);  // as by an etcd that runs
+    ASSERT_EQ(::flock(in_use->descriptor(), LOCK_EX), 0);
+    EXPECT_EQ(BoltReader::open(path, quiet_).status().code(), Code::kLocked);
+  }
   int rows = 0;
   const auto visit = [&rows](std::string_view key, std::string_view) {
     EXPECT_EQ(key, std::to_string(kRows * 10 + rows++));

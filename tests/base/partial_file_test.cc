@@ -1,5 +1,5 @@
-// The file that `snapshot save` writes. It gets its name only once it is complete.
-#include "client/partial_file.h"
+// The file that a command writes gets its name only once it is complete.
+#include "base/partial_file.h"
 
 #include <gtest/gtest.h>
 #include <sys/stat.h>
@@ -9,7 +9,7 @@
 #include <fstream>
 #include <iterator>
 
-namespace client {
+namespace base {
 namespace {
 
 namespace fs = std::filesystem;
@@ -33,10 +33,10 @@ class PartialFiles : public testing::Test {
 TEST_F(PartialFiles, AppearWhenTheyAreCommitted) {
   PartialFile file(path());
   ASSERT_TRUE(file.open().is_ok());
-  ASSERT_TRUE(file.write("thrown away").is_ok());
+  ASSERT_TRUE(file.append("thrown away").is_ok());
   ASSERT_TRUE(file.open().is_ok()) << "open() should begin anew, for another member's snapshot";
-  ASSERT_TRUE(file.write("one ").is_ok());
-  ASSERT_TRUE(file.write("two").is_ok());
+  ASSERT_TRUE(file.append("one ").is_ok());
+  ASSERT_TRUE(file.append("two").is_ok());
   EXPECT_FALSE(fs::exists(path()));
   EXPECT_TRUE(fs::exists(path() + ".partial"));
   ASSERT_TRUE(file.commit().is_ok());
@@ -50,7 +50,7 @@ TEST_F(PartialFiles, LeaveNothingOtherwiseAndWhatWasThereStays) {
   {
     PartialFile file(path());
     ASSERT_TRUE(file.open().is_ok());
-    ASSERT_TRUE(file.write("half").is_ok());
+    ASSERT_TRUE(file.append("half").is_ok());
   }
   EXPECT_EQ(text(), "an older one");
   EXPECT_FALSE(fs::exists(path() + ".partial"));
@@ -80,7 +80,7 @@ TEST_F(PartialFiles, GoToNobodyWhoWaitsForThem) {
               : fs::create_hard_link(folder_ + "/spy", path() + ".partial");
     PartialFile file(path());
     ASSERT_TRUE(file.open().is_ok());
-    ASSERT_TRUE(file.write("secret").is_ok());
+    ASSERT_TRUE(file.append("secret").is_ok());
     ASSERT_TRUE(file.commit().is_ok());
     EXPECT_EQ(text(), "secret");
     EXPECT_EQ(fs::file_size(folder_ + "/spy"), 0u) << by_a_link;
@@ -92,9 +92,30 @@ TEST_F(PartialFiles, SayWhatCannotBeWritten) {
   const auto status = file.open();
   ASSERT_FALSE(status.is_ok());
   EXPECT_NE(status.detail().find("/missing/a.snap"), std::string::npos);
-  EXPECT_EQ(base::traits(status.code()).exit_code, 1)
-      << "the exit code should say that the command surely failed";
+}
+
+TEST_F(PartialFiles, ASecondWriterIsRefusedAndDoesNoHarm) {
+  PartialFile first(path());
+  ASSERT_TRUE(first.open().is_ok() && first.append("whole").is_ok());
+  EXPECT_TRUE(write_file(path(), "second").detail().starts_with("another command writes"));
+  ASSERT_TRUE(first.commit().is_ok());
+  EXPECT_EQ(text(), "whole");
+  EXPECT_TRUE(write_file(path(), "second").is_ok());
+}
+
+/// Older releases take no lock.
+TEST_F(PartialFiles, TheFileOfAnotherWriterIsNeitherCommittedNorRemoved) {
+  std::ofstream(path()) << "an older one";
+  {
+    PartialFile file(path());
+    ASSERT_TRUE(file.open().is_ok());
+    fs::remove(file.partial_path());
+    std::ofstream(file.partial_path()) << "half";
+    EXPECT_FALSE(file.commit().is_ok());
+  }
+  EXPECT_EQ(text(), "an older one");
+  EXPECT_TRUE(fs::exists(path() + ".partial"));
 }
 
 }  // namespace
-}  // namespace client
+}  // namespace base
