@@ -42,6 +42,8 @@ class Child {
   /// Waits until the process ends, however long that takes. Returns its exit code.
   int wait();
   void signal(int signal) const;
+  /// Whom signal() reaches, as for kill(2).
+  pid_t target() const { return group_ == Group::kOwn ? -pid_ : pid_; }
   bool runs() { return pid_ > 0 && poll() < 0; }
   /// Whether the process, or something of its group that it has left behind, still runs. This sees
   /// only what became a child of this process, as orphans do after prctl(PR_SET_CHILD_SUBREAPER).

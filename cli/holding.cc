@@ -15,6 +15,7 @@
 #include "cli/blocking_client.h"
 #include "cli/child.h"
 #include "cli/flags.h"
+#include "cli/orphan_guard.h"
 #include "cli/print.h"
 #include "cli/report.h"
 #include "cli/signals.h"
@@ -118,6 +119,7 @@ class Holder {
       child_.signal(SIGKILL);
       (void)child_.wait();
     }
+    orphan_guard_.dismiss();
     // A further signal would stop the loop, and so end the calls that give everything back.
     for (const int each : {SIGINT, SIGTERM, SIGHUP}) (void)std::signal(each, SIG_IGN);
     check_.end();  // the lock no longer depends on it, and give_back() would take it for a leftover
@@ -163,6 +165,8 @@ class Holder {
       // Only a program in our process group can read what is typed there.
       at_terminal_ = is_at_a_terminal();
       if (at_terminal_) inherit_orphans();  // ctrl-C reaches the program before it reaches tell()
+      if (const base::Status guards = orphan_guard_.start(kEndMs); !guards.is_ok())
+        return end(fail(how_.verb, guards, global_.format));
       const base::Status started =
           child_.start(how_.program,
                        {{"HOLDFAST_LOCK_NAME", how_.name},
@@ -170,6 +174,7 @@ class Holder {
                         {"HOLDFAST_LOCK_LEASE", lease}},
                        at_terminal_ ? Child::Group::kShared : Child::Group::kOwn);
       if (!started.is_ok()) return end(fail(how_.verb, started, global_.format));
+      orphan_guard_.guard(child_.target());
     } else if (global_.format == Format::kJson) {
       const std::string json =
           json_line({{"name", how_.name}, {"token", lock_->token().value}, {"lease", lease}});
@@ -196,7 +201,8 @@ class Holder {
   void lost(const base::Status& why) {
     if (std::exchange(lost_, true)) return;
     lost_ms_ = base::boot_ms();
-    note(how_.verb + ": lock '" + how_.name + "' is lost: " + why.to_string());
+    note(how_.verb + ": lock '" + how_.name +
+         "' is lost: " + (why.code() == base::Code::kFenced ? why.detail() : why.to_string()));
     if (how_.program.empty()) return end(kExitFailure);
     tell(SIGTERM);
   }
@@ -242,6 +248,7 @@ class Holder {
   const Global& global_;
   const Holding& how_;
   net::Loop loop_;
+  OrphanGuard orphan_guard_;
   Child child_;
   std::unique_ptr<BlockingClient> client_;  // null without fencing
   std::unique_ptr<Fencing> fencing_;        // null without fencing

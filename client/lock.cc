@@ -21,6 +21,9 @@ using base::Status;
 using Token = Result<Revision>;
 
 constexpr std::uint32_t kLookAgainMs = 100;  // after something that failed and may pass
+/// A holder watches its key from then on. A lock that is held for less needs no watch.
+constexpr std::uint32_t kWatchAfterMs = 100;
+constexpr std::uint32_t kVerifyEveryMs = 1000;  // while a holder gets no watch
 
 /// Whether the key belongs to somebody who waits. Such keys are NAME/ and 16 hex digits.
 bool is_waiter(const std::string& key, const std::string& name) {
@@ -64,7 +67,7 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
         lost_(std::move(lost)),
         waits_(std::move(waits)),
         client_(std::move(client)),
-        keeper_(loop, options, [this](LeaseId, const Status& why) { lease_lost(why); }),
+        keeper_(loop, options, [this](LeaseId, const Status& why) { lose(why); }),
         watcher_(loop, options),
         tasks_(*this) {}
 
@@ -133,7 +136,13 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
   void finish(Token token) {
     if (watch_ != 0) watcher_.cancel(std::exchange(watch_, 0));
     KJ_IF_MAYBE (waiting, waiting_) {
-      if (token.is_ok()) token_ = token.value();
+      if (token.is_ok()) {
+        token_ = token.value();
+        while_held(kWatchAfterMs, [this] {
+          watch_own_key(token_);
+          verify();
+        });
+      }
       auto fulfiller = kj::mv(*waiting);
       waiting_ = nullptr;
       fulfiller->fulfill(kj::mv(token));
@@ -171,9 +180,54 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
     enqueue();
   }
 
-  void lease_lost(const Status& why) {
-    if (!token_) return finish(why);
-    token_ = Revision();
+  void while_held(std::uint32_t after_ms, std::function<void()> work) {
+    tasks_.add(loop_.timer().afterDelay(after_ms * kj::MILLISECONDS).then([this, work] {
+      if (token_) work();
+    }));
+  }
+
+  /// The lease outlives a delete or a put of the key, so its renewals do not tell of those.
+  void watch_own_key(Revision seen) {
+    watch_ = watcher_.watch(
+        {.range = {lock_.name, ""}, .from = seen.next()},
+        [this](WatchBatch&& batch) -> kj::Promise<void> {
+          for (const WatchEvent& each : batch.events)
+            judge_key(each.event.deleted ? nullptr : &each.event.item);
+          return kj::READY_NOW;
+        },
+        [this](const Status&, Revision) { watch_ = 0; });
+  }
+
+  /// Reads the key if the watch has ended, or if no member serves it.
+  void verify() {
+    const auto again = [this] { while_held(kVerifyEveryMs, [this] { verify(); }); };
+    if (watch_ != 0 && watcher_.silent_ms() < kVerifyEveryMs) return again();
+    const kv::RangeOperation get{.range = {lock_.name, ""}, .keys_only = true};
+    tasks_.add(client_->read({.then = {get}}).then([this, again](Outcome&& outcome) {
+      const Code code = outcome.status.code();
+      // This holder will never see its key again.
+      if (code == Code::kRolledBack || code == Code::kPermissionDenied) return lose(outcome.status);
+      const auto* found = result_of<kv::RangeResult>(outcome, 0);
+      again();
+      if (found == nullptr) return;
+      judge_key(found->items.empty() ? nullptr : &found->items.front());
+      if (token_ && watch_ == 0) watch_own_key(outcome.result.revision);
+    }));
+  }
+
+  /// `key`: null if there is none.
+  void judge_key(const kv::KeyValue* key) {
+    if (key == nullptr || key->create_revision != token_) {
+      lose({Code::kFenced, "the key of the lock was deleted, or its lease has ended"});
+    } else if (key->lease != lease_) {
+      lose({Code::kFenced, "the key of the lock was overwritten without its lease"});
+    }
+  }
+
+  void lose(const Status& why) {
+    finish(why);
+    if (!std::exchange(token_, Revision())) return;
+    keeper_.release(lease_);
     if (!lost_) return;
     // Posted, so that nothing of this lock is running when `lost` destroys it.
     loop_.post([this, why, alive = std::weak_ptr<int>(alive_)] {

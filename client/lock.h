@@ -34,6 +34,8 @@ struct LockOptions {
 /// Invariants:
 /// - held() turns false before the members can give the lock to somebody else: a tenth of the time
 ///   to live earlier, by this machine's own clock. This is so however long the process slept.
+/// - If somebody deletes or overwrites the key, the lock is lost with kFenced, as soon as a watch
+///   tells of it. The next holder may have begun by then.
 /// - `lost` is called at most once, after acquire() has succeeded and before release().
 /// - After release() nothing is written for this lock any more, whatever was under way.
 class Lock {

@@ -345,7 +345,7 @@ class Lease {
 /// handle goes, the lock is released.
 ///
 /// The lock is the key with its name. Write that key with proclaim() only: any other put or del
-/// breaks the lock, and its holder does not notice.
+/// breaks the lock. Its holder then loses it a moment later, with kLeaseNotFound.
 class Lock {
  public:
   /// Whether the lock is surely still held. This turns false a tenth of the time to live before

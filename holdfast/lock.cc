@@ -29,6 +29,8 @@ Error loss_of(const base::Status& why) {
   if (error.reason == Reason::kUnknownOutcome) {
     error = {Reason::kLeaseNotFound, "the lease of the lock has ended: " + why.detail()};
   }
+  // A watch cannot tell a revoked lease from a deleted key, and programs know this reason.
+  if (error.reason == Reason::kFenced) error = {Reason::kLeaseNotFound, why.detail()};
   return error;
 }
 

@@ -210,9 +210,11 @@ TEST_F(FenceTest, WhoDiesBetweenIntentAndResultIsReplacedAtOnce) {
 
 /// What an earlier program may still write cannot be stopped by turning off the own machine.
 TEST_F(FenceTest, AMachineWhoseEarlierProgramStillRunsDoesNotBeginAgain) {
-  auto first = contend("n1", "power off");
-  ASSERT_TRUE(wait_until([&] { return std::filesystem::exists(file("used")); })) << first->log();
-  first->child.signal(SIGKILL);  // its program goes on
+  auto first = contend(
+      "n1", "power off", "60s",
+      "setsid sh -c \"touch $DIR/apart; while [ -e $DIR/used ]; do sleep 0.1; done\" & wait");
+  ASSERT_TRUE(wait_until([&] { return std::filesystem::exists(file("apart")); })) << first->log();
+  first->child.signal(SIGKILL);  // what has left the program's process group goes on
   auto second = contend("n1", "power off");
   EXPECT_EQ(second->exit_code(), 1) << second->log();
   EXPECT_TRUE(second->says("or its program still runs")) << second->log();

@@ -173,5 +173,20 @@ TEST_F(Coordination, AHolderThatIsNotHealthyLosesItsLock) {
   EXPECT_FALSE(lock.held());
 }
 
+TEST_F(Coordination, AHolderLearnsThatItsKeyWasTaken) {
+  for (const Operation& taking : {Operation::del("taken"), Operation::put("taken", "by force")}) {
+    auto lock = store_.lock("taken", {.ttl = std::chrono::hours(1)});
+    ASSERT_TRUE(lock.ok()) << lock.error().message;
+    Lock held = lock.value();
+    ASSERT_EQ(held.proclaim("mine").outcome(), Outcome::kApplied);
+    EXPECT_FALSE(held.wait_until_lost(milliseconds(300))) << "its own put should not count";
+    ASSERT_EQ(store_.write({.then = {taking}}).outcome(), Outcome::kApplied);
+    const std::optional<Error> lost = held.wait_until_lost(kLong);
+    ASSERT_TRUE(lost.has_value());
+    EXPECT_EQ(lost->reason, Reason::kLeaseNotFound);
+    EXPECT_FALSE(held.held());
+  }
+}
+
 }  // namespace
 }  // namespace holdfast

@@ -1,8 +1,10 @@
 """Each common job takes one line. The programs are those in PATH."""
 import base64
 import json
+import os
 import re
 import shlex
+import signal
 import sys
 import time
 import unittest
@@ -108,6 +110,35 @@ class Everyday(Operated):
         self.assertEqual([base64.b64decode(event["kv"]["key"]).decode() for event in batches[0]], keys)
         self.assertIn("prev_kv", batches[0][0])
         self.assertEqual([event["type"] for event in batches[1]], ["PUT"])
+
+    def start_holder(self, *words):
+        """Its command has a child that ignores SIGTERM, and holds a flock on `works` for as long as it runs."""
+        ready = self.folder / "ready"
+        holder = self.spawn("holder", "setsid", "holdfast", "--endpoints", self.addresses["n1"]["client"], *words,
+                            "--ttl", "1h", "--", "sh", "-c",
+                            "(trap '' TERM; flock works sh -c 'touch ready; sleep 100'); true")
+        self.until(lambda: ready.exists() and self.metrics("n1")["holdfast_door_watches"] == 1)
+        return holder
+
+    def command_has_stopped(self):
+        return self.run_program("flock", "-n", "works", "true").returncode == 0
+
+    def test_a_command_stops_when_its_holder_is_killed(self):
+        os.killpg(self.start_holder("lock", "job").pid, signal.SIGKILL)
+        self.until(self.command_has_stopped)
+
+    def test_a_command_stops_when_the_key_is_deleted(self):
+        holder = self.start_holder("elect", "job", "me")
+        holder.send_signal(signal.SIGSTOP)  # it misses the delete, which is compacted when its watch resumes
+        self.stop("n1")
+        self.start_all()
+        self.hf("del job")
+        self.hf("put a v")
+        self.hf(f"compact {json.loads(self.hf('put b v -w json'))['header']['revision']}")
+        holder.send_signal(signal.SIGCONT)
+        self.assertEqual(self.until(holder.poll), 1)
+        self.assertTrue(self.command_has_stopped())
+        self.assertIn("was deleted", self.log("holder"))
 
     def test_the_wait_for_a_lock_is_bounded(self):
         leases = self.hf("lease list")

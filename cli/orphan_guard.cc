@@ -1,0 +1,93 @@
+#include "cli/orphan_guard.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+#include <csignal>
+#include <cstring>
+#include <string>
+#include <utility>
+
+#include "base/clock.h"
+
+namespace client::ctl {
+namespace {
+
+/// `pkill -9` of the holder must not hit the guard, neither by the name nor by the arguments.
+void take_guard_name() {
+  constexpr const char* kName = "lockwait";
+  ::prctl(PR_SET_NAME, kName);
+  const int file = ::open("/proc/self/cmdline", O_RDONLY);
+  std::array<char, 64 << 10> words{};
+  const ssize_t bytes = ::read(file, words.data(), words.size() - 1);
+  // Behind a loader or an emulator, these are not only the arguments of this program.
+  if (std::strcmp(words.data(), program_invocation_name) == 0 && bytes > 0)
+    std::strncpy(program_invocation_name, kName, static_cast<std::size_t>(bytes - 1));
+}
+
+/// Runs after a fork, so it makes only calls that are safe in a signal handler.
+[[noreturn]] void run_orphan_guard(int pipe, std::uint64_t grace_ms) {
+  constexpr int kPollMs = 20;
+  take_guard_name();
+  ::dup2(pipe, STDIN_FILENO);
+  ::syscall(SYS_close_range, 1, ~0U, 0);  // before Linux 5.9 they stay open, until the guard exits
+  pid_t target = 0;
+  while (::read(STDIN_FILENO, &target, sizeof target) > 0) {
+  }
+  if (target == 0) ::_exit(0);
+  ::kill(target, SIGTERM);
+  for (const std::uint64_t end_ms = base::boot_ms() + grace_ms; base::boot_ms() < end_ms;) {
+    ::poll(nullptr, 0, kPollMs);
+    if (::kill(target, 0) != 0) ::_exit(0);  // another process may get its id
+  }
+  ::kill(target, SIGKILL);
+  ::_exit(0);
+}
+
+base::Status cannot_guard(int error) {
+  return {base::Code::kInvalidArgument,
+          std::string("cannot start a process: ") + std::strerror(error)};
+}
+
+}  // namespace
+
+base::Status OrphanGuard::start(std::uint64_t grace_ms) {
+  std::array<int, 2> ends{};
+  if (::pipe2(ends.data(), O_CLOEXEC) != 0) return cannot_guard(errno);
+  pipe_ = ends[1];
+  sigset_t all, before;
+  sigfillset(&all);
+  ::pthread_sigmask(SIG_SETMASK, &all, &before);  // the guard must run no handler of this process
+  pid_ = ::fork();
+  if (pid_ == 0) {
+    ::close(pipe_);
+    run_orphan_guard(ends[0], grace_ms);
+  }
+  const int error = errno;
+  ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  ::close(ends[0]);
+  if (pid_ < 0) return cannot_guard(error);
+  ::setpgid(pid_, pid_);  // so it outlives a kill of this process's group
+  return base::Status::ok();
+}
+
+void OrphanGuard::guard(pid_t target) const {
+  [[maybe_unused]] const ssize_t written = ::write(pipe_, &target, sizeof target);
+}
+
+void OrphanGuard::dismiss() {
+  if (const pid_t pid = std::exchange(pid_, -1); pid > 0) {
+    ::kill(pid, SIGKILL);
+    while (::waitpid(pid, nullptr, 0) < 0 && errno == EINTR) {
+    }
+  }
+  if (pipe_ >= 0) ::close(std::exchange(pipe_, -1));
+}
+
+}  // namespace client::ctl
