@@ -12,7 +12,7 @@ namespace {
 
 const char* advice(base::Applied applied, bool retryable) {
   if (applied == base::Applied::kUnknown)
-    return "It may or may not have been done: read before you repeat it.";
+    return "It may or may not have been done, and may still be. A read cannot rule that out.";
   return retryable ? "It is safe to try again." : nullptr;
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/excerpt.h"
 #include "cli/child.h"
 #include "cli/flags.h"
 #include "cli/print.h"
@@ -140,7 +141,11 @@ class WatchVerb final : public Verb {
       note("watch: " + started.to_string());
       return false;
     }
-    (void)child.wait();
+    if (const int code = child.wait(); code != 0) {
+      note("watch: " + program_.front() + " exited with " + std::to_string(code) + " for '" +
+           base::excerpt(item.key) + "' at revision " + std::to_string(item.modify_revision.value) +
+           "; it is not run again for that change");
+    }
     return true;
   }
 

@@ -97,6 +97,14 @@ class Everyday(Operated):
         self.do("sh", "-c", "seq -f c%g 24 | xargs -n 1 -P 8 holdfast cert client")
         self.assertEqual(len((self.folder / "certs/ca.issued").read_text().splitlines()), 24)
 
+    def test_a_watch_names_a_command_that_fails_and_goes_on(self):
+        self.spawn("watch", "holdfast", "--endpoints", self.addresses["n1"]["client"], "watch", "k", "--rev", "1",
+                   "--", "sh", "-c", "exit $HOLDFAST_WATCH_VALUE")
+        for code in "708":
+            self.hf(f"put k {code}")
+        self.logs("watch", "exited with 8")
+        self.assertEqual(re.findall(r"exited with (\d+) for 'k'", self.log("watch")), ["7", "8"])
+
     def test_a_watch_outlives_a_large_delete(self):
         keys = [f"many/{i:05}/{'x' * 200}" for i in range(15_000)]
         (self.folder / "in").write_text("".join(json.dumps({"key": key, "value": "v"}) + "\n" for key in keys))
