@@ -34,6 +34,14 @@ constexpr const char* kGenerationHelp =
     "needed if this was done before, and clients have used the outcome: one more than the highest\n"
     "generation that ever ran, so that no lock token or revision is given out twice";
 
+/// Nothing in a file or a directory tells which generations have run since it was written.
+std::string warning_of_reuse(std::uint64_t chosen, std::uint64_t generation) {
+  if (chosen != 0) return "";
+  return "if an earlier restore or recovery has run as generation " + std::to_string(generation) +
+         ", its fencing tokens would repeat: do this again with a --generation above all that "
+         "ran\n";
+}
+
 // ---- snapshot status ----
 
 ordered_json json_of(const storage::SnapshotFileSummary& summary) {
@@ -174,7 +182,8 @@ int snapshot_restore(int argc, const char* const* argv, const Getenv& getenv) {
   if (line.json()) return print(text_of(json_of(restored.value(), options)));
   return print("restored " + options.data_dir + " at " + describe(restored->position) +
                ": start holdfastd on it, with the same --name, --cluster-token and "
-               "--initial-cluster\n");
+               "--initial-cluster\n" +
+               warning_of_reuse(options.generation, restored->position.generation));
 }
 
 // ---- recover ----
@@ -259,7 +268,8 @@ int carry_out(const std::string& data_dir, const std::string& reason, std::uint6
   if (json) return print(text_of(json_of(recovered.value(), survivor)));
   return print(recovered->audit + base::printable(survivor.member.name) +
                " is the only member now: start holdfastd on it as before, then take the others "
-               "back by\n`holdfast member add`, each with an empty data directory and --join.\n");
+               "back by\n`holdfast member add`, each with an empty data directory and --join.\n" +
+               warning_of_reuse(chosen, generation.value()));
 }
 
 int recover(int argc, const char* const* argv) {
