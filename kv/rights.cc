@@ -74,6 +74,7 @@ class Judge {
   Status operator()(const GrantOperation&) const { return Status::ok(); }
   Status operator()(const RevokeOperation& one) { return keys_of(one.lease, Access::kWrite); }
   Status operator()(const LeasesOperation& one) {
+    if (one.as_writer) return keys_of(one.lease, Access::kWrite);
     if (!one.keys) return Status::ok();
     if (one.lease) return keys_of(one.lease, Access::kRead);
     return keys(Access::kRead, {"", std::string(kToTheEnd)});

@@ -56,7 +56,8 @@ struct AddOperation {
     to.add(lease.value);
   }
   void operator()(const LeasesOperation& one) {
-    const auto& [lease, after, limit, keys, keys_after] = one;  // the last is in no write
+    const auto& [lease, after, limit, keys, keys_after, in_no_entry] =
+        one;  // the last is in no write
     to.add(lease.value).add(after.value).add(limit).add(std::uint64_t{keys});
   }
   void operator()(const Transaction& one) { add(one, to); }

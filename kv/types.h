@@ -225,6 +225,9 @@ struct LeasesOperation {
   bool keys = false;        // return also the keys of each lease
   /// Only with `lease` and `keys`: only the keys after this one. See LeaseKeyPages (pages.h).
   std::string keys_after{};
+  /// Only with `lease`: it needs the permission to write all its keys. A leader sets this for its
+  /// own reads. It is in no message and no entry.
+  bool as_writer = false;
   bool operator==(const LeasesOperation&) const = default;
 };
 

@@ -120,6 +120,11 @@ bool Lessor::is_of_another(LeaseId id, const std::string& user) const {
   return at != leases_.end() && !at->second.user.empty() && at->second.user != user;
 }
 
+bool Lessor::has_no_owner(LeaseId id) const {
+  const auto at = leases_.find(id.value);
+  return at != leases_.end() && at->second.user.empty();
+}
+
 void Lessor::renew(base::SessionId session, std::uint64_t now_ms) {
   CHECK(leads_, "only who leads counts the time of leases");
   for (auto at = of_sessions_.lower_bound({session.value, 0});

@@ -52,6 +52,8 @@ class Lessor {
   std::optional<LeaseTime> ask(base::LeaseId lease, bool renews, std::uint64_t now_ms);
   /// Whether another user than this one has granted the lease. False if nobody knows who has.
   bool is_of_another(base::LeaseId lease, const std::string& user) const;
+  /// Whether the lease exists, and nobody knows who has granted it.
+  bool has_no_owner(base::LeaseId lease) const;
   /// Gives all leases of this session their full time again. Requires: leads().
   void renew(base::SessionId session, std::uint64_t now_ms);
   /// Whether a lease of this session may have a checkpoint. Its renewal is not confirmed then.

@@ -33,6 +33,7 @@
 #include "server/replica/lessor.h"
 #include "server/replica/membership.h"
 #include "server/replica/ports.h"
+#include "server/replica/renewal_checks.h"
 #include "server/replica/replay_point.h"
 #include "server/replica/unapplied_revokes.h"
 
@@ -271,6 +272,8 @@ class Replica {
   static constexpr Request kCheckpointRequest = kOwnRequest - 1;
   /// That of the one early read at the apply thread. It may outlast its client's request.
   static constexpr Request kEarlyRequest = kOwnRequest - 2;
+  /// That of the reads of RenewalChecks.
+  static constexpr Request kRenewalRequest = kOwnRequest - 3;
 
   void step(raft::Input input) { dispatch(core_.step(std::move(input))); }
 
@@ -302,7 +305,10 @@ class Replica {
   void completed(raft::Loaded loaded) { step(std::move(loaded)); }
   void completed(raft::LogCut cut);
   void completed(EntriesApplied applied);
-  void completed(const LeasesChanged& leases) { lessor_.change(leases.changes, boot_ms_); }
+  void completed(const LeasesChanged& leases) {
+    lessor_.change(leases.changes, boot_ms_);
+    renewal_checks_.change(leases.changes);
+  }
   void completed(ReadDone read);
   void completed(raft::SnapshotRead read) { step(std::move(read)); }
   void completed(raft::SnapshotStored stored) { step(stored); }
@@ -338,6 +344,7 @@ class Replica {
   void take_checkpoint_outcome(const raft::ProposalOutcome& outcome);
   void queue_question(Request request, base::Index barrier);
   void answer_waiting_leases();
+  bool knows_permissions(const Pending& pending);
   bool ask_for_leases(Pending& pending);
   std::optional<LeaseTime> ask_for_lease(const Pending& pending, base::LeaseId lease);
   void note_revokes(const raft::PersistRequest& request);
@@ -414,6 +421,8 @@ class Replica {
   std::vector<Request> moving_;    // stage kMoving
 
   Lessor lessor_;
+  RenewalChecks renewal_checks_{
+      [this](kv::Transaction check) { ports_.apply->read(kRenewalRequest, std::move(check)); }};
   UnappliedRevokes revokes_;  // while this member leads
   base::Term leases_of_;      // the term in which lessor_ began to count
   /// For how long a leader was known: since the first entry of the newest term was applied, and

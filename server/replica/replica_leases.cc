@@ -21,6 +21,7 @@ constexpr std::size_t kMaxLeaseQuestions = 4096;
 /// How many leases the loop looks up in one tick. All questions together may be about millions, and
 /// meanwhile the loop would send no heartbeats.
 constexpr std::size_t kLooksInTick = 20'000;
+constexpr std::uint64_t kLateCheckMs = 250;
 }  // namespace
 
 void Replica::leases(Request request, LeaseQuestion question) {
@@ -32,12 +33,14 @@ void Replica::leases(Request request, LeaseQuestion question) {
   }
   Pending& pending = add(request, Kind::kLeases, 0);
   pending.question = std::move(question);
+  pending.asked_ms = boot_ms_;
   queued_reads_.push_back(request);
 }
 
 /// A round of heartbeats has confirmed that this member leads. The answer to a mere question still
 /// waits until the entry at `barrier` is applied. A renewal does not, so that locks are kept while
-/// much waits to be applied. It waits only for entries that can end its lease (ask_for_lease()).
+/// much waits to be applied. It waits only for entries that can end its lease (ask_for_lease()),
+/// and for the first check of a lease without an owner.
 void Replica::queue_question(Request request, base::Index barrier) {
   Pending& pending = pending_.at(request);
   pending.barrier = barrier;
@@ -62,17 +65,37 @@ std::optional<LeaseTime> Replica::ask_for_lease(const Pending& pending, base::Le
   return revokes_.may_end(lease, pending.barrier) ? std::nullopt : time;
 }
 
+/// Begins the checks for all leases without an owner that the user wants to renew.
+bool Replica::knows_permissions(const Pending& pending) {
+  const LeaseQuestion& question = pending.question;
+  if (!question.renew || !question.user) return true;
+  bool knows = true;
+  for (const base::LeaseId lease : question.leases) {
+    if (!lessor_.has_no_owner(lease) ||
+        renewal_checks_.is_decided(lease, *question.user, pending.asked_ms))
+      continue;
+    knows = false;
+    // A busy apply thread must not cost a holder its lease. Nothing is confirmed by this.
+    if (boot_ms_ >= pending.asked_ms + kLateCheckMs &&
+        !renewal_checks_.was_checked(lease, *question.user))
+      (void)lessor_.ask(lease, true, boot_ms_);
+  }
+  return knows;
+}
+
 /// Returns whether the answer is complete. If the end of a lease was proposed, its outcome decides
 /// the answer. Each lease is looked up once, and later only those whose end was proposed: thousands
 /// of questions may wait, each of them about a thousand leases.
 bool Replica::ask_for_leases(Pending& pending) {
   const LeaseQuestion& question = pending.question;
-  if (pending.times.empty()) pending.asked_ms = boot_ms_;
   lease_looks_ += question.leases.size();
+  if (!knows_permissions(pending)) return false;
+  if (pending.times.empty()) pending.asked_ms = boot_ms_;
   for (const base::LeaseId lease : std::exchange(pending.question.leases, {})) {
     // Otherwise anybody could keep the locks of a program that has died.
-    const bool hidden =
-        question.renew && question.user && lessor_.is_of_another(lease, *question.user);
+    const bool hidden = question.renew && question.user &&
+                        (lessor_.is_of_another(lease, *question.user) ||
+                         renewal_checks_.denies(lease, *question.user));
     const LeaseTime none{.lease = lease};
     const auto time = hidden ? none : ask_for_lease(pending, lease);
     if (!time) pending.ending.push_back(pending.times.size());

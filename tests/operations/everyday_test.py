@@ -63,6 +63,13 @@ class Everyday(Operated):
         self.assertEqual(len(leases | {put()}), 5)
         self.hf("get guest")
 
+    def test_a_lease_without_an_owner_is_renewed_only_by_writers_of_its_keys(self):
+        lease = json.loads(self.hf("put k v --ttl 1h -w json"))["lease"]
+        self.enable_users(writer="WRITE", reader="READ")
+        self.hf(f"--user reader lease keep-alive --once {lease}", 3)
+        self.hf(f"--user writer lease keep-alive --once {lease}")
+        self.hf("--user writer put k v --ttl 1h")
+
     def test_listings(self):
         for key in ("a/x/1", "a/x/2", "a/y", "a/gone"):
             self.hf(f"put {key} value")

@@ -109,6 +109,19 @@ class Operated(unittest.TestCase):
     def logs(self, name: str, pattern: str) -> None:
         self.until(lambda: re.search(pattern, self.log(name)), lambda: f"{pattern} in\n{self.log(name)}")
 
+    def enable_users(self, **access: str) -> None:
+        """Turns authentication on, with `root` and these users. Each has access to all keys, and the password pw."""
+        def call(method: str, **body: Any) -> None:
+            fetch(f"http://{self.addresses['n1']['etcd']}/v3/auth/{method}", body)
+
+        for user, kind in {"root": "READWRITE", **access}.items():
+            call("user/add", name=user, password="pw")
+            call("role/add", name=user)
+            call("role/grant", name=user, perm={"permType": kind, "key": "AA==", "range_end": "AA=="})
+            call("user/grant", user=user, role=user)
+        call("enable")
+        self.environment["HOLDFAST_PASSWORD"] = "pw"
+
     def metrics(self, name: str, port: str = "http") -> dict[str, float]:
         lines = fetch(f"http://{self.addresses[name][port]}/metrics").splitlines()
         return {series: float(value) for series, _, value in (line.rpartition(" ") for line in lines if line[0] != "#")}

@@ -176,5 +176,36 @@ TEST_F(LateRevoke, ARenewalDoesNotWaitForLaterOnes) {
   EXPECT_EQ(leader_.finished.at(2).leases.at(0).ttl_ms, 60'000U);
 }
 
+TEST(ReplicaLeases, OnlyTheFirstRenewalWithoutAnOwnerWaitsForApply) {
+  Members members(1);
+  Member& leader = members.elect();
+  const base::LeaseId lease(1);
+  leader.replica().complete(
+      LeasesChanged{{{.kind = kv::LeaseChange::Kind::kGranted, .lease = lease, .ttl_ms = 1000}}});
+  leader.apply_hangs = true;
+  const auto is_answered_at_once = [&](std::uint64_t request) {
+    leader.replica().leases(request, {.leases = {lease}, .renew = true, .user = "alice"});
+    leader.replica().pump();
+    members.tick();
+    return leader.finished.contains(request);
+  };
+  const auto end_check = [&](base::Result<kv::TransactionResult> result) {
+    leader.replica().complete(ReadDone{leader.reads.back().request, std::move(result), {}});
+    members.tick();
+  };
+  const base::Status denied(base::Code::kPermissionDenied, "");
+  EXPECT_FALSE(is_answered_at_once(1));
+  for (int i = 0; i < 300; ++i) members.tick();  // three times its TTL
+  end_check(base::Status(base::Code::kOverloaded, ""));
+  EXPECT_FALSE(leader.finished.contains(1)) << "an overload is no verdict";
+  end_check(kv::TransactionResult());
+  EXPECT_GT(leader.finished.at(1).leases.at(0).ttl_ms, 0u);
+  EXPECT_TRUE(is_answered_at_once(2));
+  end_check(denied);
+  EXPECT_FALSE(is_answered_at_once(3));
+  end_check(denied);
+  EXPECT_EQ(leader.finished.at(3).leases.at(0).ttl_ms, 0u);
+}
+
 }  // namespace
 }  // namespace server
