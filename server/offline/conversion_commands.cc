@@ -113,7 +113,8 @@ int snapshot_from_etcd(int argc, const char* const* argv) {
                              {"users", made->users},
                              {"roles", made->roles},
                              {"auth_enabled", made->checks_rights},
-                             {"had_checksum", made->had_digest}});
+                             {"had_checksum", made->had_digest},
+                             {"void_permissions", made->void_permissions}});
     return print(text_of(json));
   }
   return print(
@@ -124,6 +125,11 @@ int snapshot_from_etcd(int argc, const char* const* argv) {
       (made->had_digest
            ? ""
            : line.in + " has no checksum, and may lack writes that are only in etcd's log\n") +
+      (made->void_permissions.empty()
+           ? ""
+           : "a permission with an empty key grants nothing in etcd, and is left out of these "
+             "roles: " +
+                 base::printable(base::list_of_names(made->void_permissions)) + "\n") +
       words_of_state(line.out, made->state) + kThenRestore);
 }
 

@@ -16,7 +16,8 @@ struct FromEtcd {
   BuiltState state;
   std::uint64_t users = 0, roles = 0;
   bool checks_rights = false;
-  bool had_digest = false;  // false: nothing could show damage within values
+  bool had_digest = false;                    // false: nothing could show damage within values
+  std::vector<std::string> void_permissions;  // the roles that had one with an empty key
 };
 /// Keys keep revisions, versions and leases. Errors: also kTooLarge; kLocked.
 base::Result<FromEtcd> from_etcd(const std::string& in, const std::string& out,

@@ -59,9 +59,20 @@ Result<kv::Event> event_of_row(std::string_view place, std::string_view value) {
   return event;
 }
 
+/// A later etcd may have rows whose meaning would be lost here without a word.
+Status check_storage_version(std::string_view version) {
+  for (const char* known : {"3.4.", "3.5.", "3.6.", "3.7."}) {
+    if (version.starts_with(known)) return Status::ok();
+  }
+  return {Code::kCorrupt, "its storage version is '" + base::excerpt(version) +
+                              "', and only those of etcd 3.4 to 3.7 can be read: use a newer "
+                              "Holdfast, or `holdfast import etcd`"};
+}
+
 /// If the last changes were deletes, a compaction has left no row of their revision.
 Status read_etcd_position(const BoltReader& database, kv::Position& position) {
   return database.scan("meta", [&](std::string_view key, std::string_view value) {
+    if (key == "storageVersion") return check_storage_version(value);
     const bool is_index = key == "consistent_index";
     if (!is_index && !key.ends_with("CompactRev")) return Status::ok();
     base::BigEndianReader in(value);
@@ -110,6 +121,8 @@ class EtcdRights {
     return std::move(rights_);
   }
 
+  std::vector<std::string> void_permissions;  // as in FromEtcd
+
  private:
   using Kind = kv::RightsOperation::Kind;
 
@@ -126,6 +139,12 @@ class EtcdRights {
     if (!run({.kind = Kind::kAddRole, .role = row.name()}, subject)) return Status::ok();
     for (const auto& each : row.permissions()) {
       if (each.access() < 0 || each.access() > 2) return damaged_row("authRoles");
+      // An empty key grants nothing in etcd. Here it would be the lowest key.
+      if (each.key().empty()) {
+        if (std::ranges::count(void_permissions, row.name()) == 0)
+          void_permissions.push_back(row.name());
+        continue;
+      }
       // etcd keeps a range twice if it was granted twice with another one in between.
       kv::Permission granted{
           {each.key(), each.range_end()}, each.access() != 1, each.access() != 0};
@@ -162,7 +181,8 @@ Result<FromEtcd> convert(const BoltReader& database, storage::SnapshotFileHeader
     return Status(Code::kCorrupt, "this is a database of bbolt, but not one of etcd");
   kv::Position& position = header.position;
   if (Status status = read_etcd_position(database, position); !status.is_ok()) return status;
-  const auto rights = EtcdRights().read(database);
+  EtcdRights reader;
+  const auto rights = reader.read(database);
   if (!rights) return rights.status();
   auto opened = StateBuilder::open(out, kv::kMaxClusterVersion);
   if (!opened) return opened.status();
@@ -180,8 +200,9 @@ Result<FromEtcd> convert(const BoltReader& database, storage::SnapshotFileHeader
   if (!status.is_ok()) return status;
   auto built = builder.finish(std::move(header), progress);
   if (!built) return built.status();
-  return FromEtcd{std::move(built).value(), rights->users.size(), rights->roles.size(),
-                  rights->enabled, database.has_digest()};
+  return FromEtcd{std::move(built).value(), rights->users.size(),
+                  rights->roles.size(),     rights->enabled,
+                  database.has_digest(),    std::move(reader.void_permissions)};
 }
 
 }  // namespace

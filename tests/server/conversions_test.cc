@@ -303,5 +303,26 @@ TEST_F(Conversions, NoDamageWithoutAChecksumDoesHarm) {
   EXPECT_GT(converted, 20);
 }
 
+TEST_F(Conversions, WhatWouldChangeItsMeaningIsNotMoved) {
+  using namespace std::string_literals;
+  const auto database_of = [this](const std::string& version) {
+    const std::string path = new_path();
+    auto file = OutputFile::create(path);
+    BoltWriter writer(*file.value());
+    // The role `r` may read from the empty key to the end.
+    EXPECT_TRUE(writer.add("r", "\x0a\x01r\x12\x03\x1a\x01\x00"s).is_ok() &&
+                writer.end_bucket("authRoles").is_ok() && writer.end_bucket("key").is_ok() &&
+                writer.add("storageVersion", version).is_ok() &&
+                writer.end_bucket("meta").is_ok() && writer.finish().is_ok());
+    return path;
+  };
+  const std::string out = new_path();
+  for (const char* later : {"3.8.0", "3.40.0", "4.0.0"})
+    EXPECT_NE(from_etcd(database_of(later), out, quiet_).status().detail().find(later),
+              std::string::npos);
+  EXPECT_EQ(from_etcd(database_of("3.7.0"), out, quiet_)->void_permissions, std::vector{"r"s});
+  EXPECT_TRUE(load(out)->rights()->roles.at("r").permissions.empty());
+}
+
 }  // namespace
 }  // namespace server
