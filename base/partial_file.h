@@ -16,6 +16,7 @@ namespace base {
 ///
 /// Invariant: PATH.partial is renamed or removed only by the process that holds its flock. So of
 /// two commands with one PATH the second is refused, and what a killed one has left is replaced.
+/// Only the file of another user cannot be locked. It is replaced, and its commit() fails.
 class PartialFile {
  public:
   enum class Kind : std::uint8_t {

@@ -211,7 +211,8 @@ class CertUnrevokeVerb final : public Verb {
       const Outcome outcome = client.value()->members(change);
       if (!outcome.status.is_ok()) return fail("cert unrevoke", outcome, global.format);
       const bool json = global.format == Format::kJson;
-      print(stdout, json ? json_line({{"unrevoked", serial}}) : "off the list: " + serial + "\n",
+      print(stdout,
+            json ? json_line({{"unrevoked", serial}}) : "not on the list now: " + serial + "\n",
             kExitOk);
     }
     return kExitOk;

@@ -38,7 +38,7 @@ constexpr const char* kGenerationHelp =
 std::string warning_of_reuse(std::uint64_t chosen, std::uint64_t generation) {
   if (chosen != 0) return "";
   return "if an earlier restore or recovery has run as generation " + std::to_string(generation) +
-         ", its fencing tokens would repeat: do this again with a --generation above all that "
+         ", its fencing tokens would repeat: start over with a --generation above all that "
          "ran\n";
 }
 
@@ -179,11 +179,11 @@ int snapshot_restore(int argc, const char* const* argv, const Getenv& getenv) {
   auto restored = restore_snapshot(options);
   if (!restored) return fail("snapshot restore", restored.status());
   std::fputs(base::printable_lines(restored->audit).c_str(), stderr);
+  std::fputs(warning_of_reuse(options.generation, restored->position.generation).c_str(), stderr);
   if (line.json()) return print(text_of(json_of(restored.value(), options)));
   return print("restored " + options.data_dir + " at " + describe(restored->position) +
                ": start holdfastd on it, with the same --name, --cluster-token and "
-               "--initial-cluster\n" +
-               warning_of_reuse(options.generation, restored->position.generation));
+               "--initial-cluster\n");
 }
 
 // ---- recover ----
@@ -230,7 +230,8 @@ int survey(const std::string& data_dir, std::uint64_t chosen) {
   const Survivor& survivor = recovery.value()->survivor();
   const auto generation = choose_generation(chosen, survivor.state.generation);
   if (!generation) return fail("recover", generation.status());
-  return print(simple_of(survivor, generation.value()));
+  return print(simple_of(survivor, generation.value()) +
+               warning_of_reuse(chosen, generation.value()));
 }
 
 /// Recovery::open() converts a directory of format 1, so a wrong generation must be found before.
