@@ -35,6 +35,12 @@ const Truth& truth_of(const InjectedFault& fault) {
       {"slow-link", {{"slow/network", "slow-link"}}},
       {"narrow-link", {{"slow/network", "slow-link", "gray"}}},
       {"lossy", {{"slow/network", "slow-link", "gray", "one-way", "partial", "dead"}}},
+      // Faults from outside the process. Only `status` says "unreachable".
+      {"fail-volume", {{"log-failed", "dead", "unreachable"}}},
+      {"fill-volume", {{"full"}, {"stalled/disk", "slow/disk"}}},
+      {"no-descriptors", {{"unserved", "unreachable", "log-failed", "dead"}}},
+      {"unplug",
+       {{"dead", "unreachable", "slow/network"}, {"gray", "slow-link", "one-way", "partial"}}},
   };
   const auto row = table.find(fault.kind);
   CHECK(row != table.end(), fault.kind);
@@ -146,7 +152,7 @@ std::string why_missed(const DiagnosedRun& run, const InjectedFault& fault) {
   const bool lasts = std::ranges::any_of(run.diagnoses, [&](const Diagnosis& said) {
     return is_naming(said, fault) && said.until_ms >= fault.until_ms;
   });
-  return lasts ? "" : missed + ": no longer named when it was healed";
+  return lasts || fault.comes_and_goes ? "" : missed + ": no longer named when it was healed";
 }
 
 }  // namespace

@@ -26,6 +26,7 @@ struct InjectedFault {
   std::string other;  // for a fault of one link: its other end
   std::uint64_t from_ms = 0, until_ms = 0;
   bool above_threshold = true;  // false: it may go unnoticed
+  bool comes_and_goes = false;  // so it need not be named in the end
 };
 
 /// One member has listed one condition, without a break.

@@ -61,6 +61,7 @@ class Cluster:
         self.host_of = loopback_of if self.on_loopback else host_of
         self.running: dict[int, Process] = {}
         self.last_error = "none"
+        self.logs_on_volume = False
         self.client_certs = store.certs / "client"
         self.tls = ssl.create_default_context(cafile=self.client_certs / "ca.crt")
         self.tls.load_cert_chain(self.client_certs / "tls.crt", self.client_certs / "tls.key")
@@ -84,7 +85,8 @@ class Cluster:
         for i in members or self.members:
             disk = [] if self.fsync_ms[i] is None else [self.store.rig, "disk", self.fsync_ms[i]]
             enter = [] if self.on_loopback else self.network.enter(i)
-            self.running[i] = Process(f"n{i}", *enter, *disk, self.store.server, f"--name=n{i}", f"--data-dir=n{i}",
+            log = f"n{i}/output" if self.logs_on_volume else f"n{i}"
+            self.running[i] = Process(log, *enter, *disk, self.store.server, f"--name=n{i}", f"--data-dir=n{i}",
                                       *self.flags_of(i), *self.flags)
 
     def form(self, seconds: float = 30) -> int:

@@ -12,6 +12,7 @@ from pathlib import Path
 
 import calm
 import gaps
+import real
 import worlds
 from cluster import MAX_MEMBERS, Store, make_certs
 from curves import ETCD, FAULTS, HEADER, HOLDFAST, PLACES, Point, Results, plan, read_runs, whole_map
@@ -23,7 +24,8 @@ from sweep import sweep
 OUT = ROOT / "build/resilience"
 # For each mode: the names that stand alone, and those that take a strength, as in `rtt:280`.
 NAMES = {"map": (list(FAULTS), list(FAULTS)), "worlds": ([], ["fsync", "rtt", "mbit"]),
-         "calm": (["quiet", *calm.HEAVY], list(FAULTS)), "gaps": (list(gaps.GAPS), []), "draw": ([], [])}
+         "calm": (["quiet", *calm.HEAVY], list(FAULTS)), "gaps": (list(gaps.GAPS), []), "draw": ([], []),
+         "real": (list(real.FAULTS), [])}
 
 
 def positive(text: str) -> float:
@@ -53,7 +55,8 @@ def parse(usage: str) -> argparse.Namespace:
     add("--seconds", type=positive, help="map: of the rate that counts (3); worlds: for each step (120); "
                                          "calm: of each trial (600, or 300 with a fault); gaps: after the fault (2)")
     add("--runs", type=int, choices=range(1, 100), metavar="N", help="map: of a point that misses (3); gaps: (7)")
-    add = parser.add_argument_group("the map").add_argument
+    add("--jobs", type=int, choices=range(1, 17), metavar="N", default=2, help="real: rows side by side (2)")
+    add = parser.add_argument_group("the map; `real` takes --at and --no-etcd").add_argument
     add("--at", action="append", choices=PLACES, help="where the fault is; repeatable (default: each)")
     add("--members", type=int, choices=range(3, MAX_MEMBERS + 1, 2), default=3)
     add("--fresh", action="store_true", help="the leader was elected a moment before the fault")
@@ -69,6 +72,8 @@ def parse(usage: str) -> argparse.Namespace:
             parser.error(f"there is no {name}; {options.mode} takes {known}")
     if options.mode == "draw" and not (options.results and options.results.exists()):
         parser.error("draw needs --results with a file that exists")
+    if options.mode == "real" and "all" in (options.at or []):
+        parser.error("real takes --at leader or follower")
     return options
 
 
@@ -95,7 +100,7 @@ def stores_of(options: argparse.Namespace, folder: Path) -> list[Store]:
                 raise Failed(f"{program} is missing; run in its checkout: scripts/build release {program.name}")
             shutil.copy(program, copies)
         servers[name] = copies / "holdfastd"
-    if options.mode == "map" and options.etcd:
+    if options.mode in ("map", "real") and options.etcd:
         own = os.environ.get("ETCD")
         servers[ETCD] = Path(own, "etcd").absolute() if own else build("etcd", "go.etcd.io/etcd/server/v3")
     rig, certs = build_rig(), folder / "certs"
@@ -156,6 +161,9 @@ def run(options: argparse.Namespace, folder: Path) -> bool:
         return worlds.worlds(sandboxes, stores, options.only or worlds.WORLDS, options.seconds or 120)
     if options.mode == "calm":
         return calm.calm(sandboxes, stores, options.only or calm.TRIALS, options.seconds)
+    if options.mode == "real":
+        return real.real(sandboxes, stores, options.only or list(real.FAULTS), options.at or ["leader", "follower"],
+                         PROGRAMS / "judge_diagnoses", options.jobs)
     if options.mode == "gaps":
         return gaps.gaps(sandboxes, stores, options.only or list(gaps.GAPS), options.seconds or 2, options.runs or 7)
     return run_map(options, sandboxes, stores)

@@ -19,6 +19,8 @@ T = TypeVar("T")
 ENTER = ["setpriv", "--pdeathsig", "KILL", "unshare", "--kill-child", "--pid", "--net", "--mount-proc"]
 PACKAGES = {"setpriv": "util-linux", "unshare": "util-linux", "nsenter": "util-linux", "mount": "mount",
             "ip": "iproute2"}
+# A trial that freezes a volume names it in this file. No kill ends a process that waits there.
+FROZEN = "frozen"
 
 
 class Failed(Exception):
@@ -55,6 +57,9 @@ class Sandboxes:
                 try:
                     output = self.wait(process)
                 finally:
+                    if process.poll() is None and (frozen := Path(there, FROZEN)).exists():
+                        subprocess.run(["nsenter", f"--mount=/proc/{process.pid}/ns/mnt", "fsfreeze", "--unfreeze",
+                                        frozen.read_text()])
                     process.kill()
             kept = self.logs / name.replace(" ", "-").replace("/", "-")
             kept.mkdir(parents=True, exist_ok=True)

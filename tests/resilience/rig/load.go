@@ -50,15 +50,7 @@ func load(args []string) {
 	flags.Parse(args)
 	debug.SetGCPercent(1000) // the client shares the CPU with the members
 
-	files := transport.TLSInfo{TrustedCAFile: *certs + "/ca.crt", CertFile: *certs + "/tls.crt", KeyFile: *certs + "/tls.key"}
-	tls, err := files.ClientConfig()
-	check("read the certificates", err)
-	var clients []*clientv3.Client
-	for _, endpoint := range flags.Args() {
-		client, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, TLS: tls, Logger: zap.NewNop()})
-		check("make a client", err)
-		clients = append(clients, client)
-	}
+	clients := connect(*certs, flags.Args())
 	r := &recorder{began: time.Now(), lastAck: time.Now()}
 	for i := range *writers {
 		go func() {
@@ -78,6 +70,20 @@ func load(args []string) {
 	for orders := bufio.NewScanner(os.Stdin); orders.Scan(); {
 		answer(r.endWindow())
 	}
+}
+
+// connect makes a client for each endpoint.
+func connect(certs string, endpoints []string) []*clientv3.Client {
+	files := transport.TLSInfo{TrustedCAFile: certs + "/ca.crt", CertFile: certs + "/tls.crt", KeyFile: certs + "/tls.key"}
+	tls, err := files.ClientConfig()
+	check("read the certificates", err)
+	var clients []*clientv3.Client
+	for _, endpoint := range endpoints {
+		client, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, TLS: tls, Logger: zap.NewNop()})
+		check("make a client", err)
+		clients = append(clients, client)
+	}
+	return clients
 }
 
 func (r *recorder) put(client *clientv3.Client, timeout time.Duration) {
