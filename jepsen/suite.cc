@@ -234,7 +234,7 @@ std::vector<Cell> cells_of(const std::string& suite) {
             {"lock", "pause+skew-clock"},
             {"lease", "kill+skew-clock"},
             by_etcd("set", "membership+transfer+kill"),
-            {"mixed", "kill+isolate+hang-disk", 5}};
+            {"mixed", "kill+isolate+hang-volume", 5}};
   }
   std::vector<Cell> cells;
   const std::vector<std::string> troubles = {
@@ -245,7 +245,7 @@ std::vector<Cell> cells_of(const std::string& suite) {
       "one-way-out+one-way-in+client-cut",
       "slow-link+lossy+reset-link+narrow-link+corrupt-link+client-reset+client-loss+"
       "flaky-handshakes",
-      "hang-disk+slow-disk+stall+fail-disk+fill-disk",
+      "hang-disk+hang-volume+slow-disk+slow-volume+stall+fail-disk+fill-disk",
       "power-loss+torn-write+power-loss-all",
       "bit-flip+truncate+old-copy+wipe+lose-volume",
       "skew-clock+clock-drift+clock-jump+starve+block-logs",

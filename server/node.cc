@@ -317,10 +317,18 @@ std::vector<Node::Role> Node::Impl::roles() {
   return {role("loop", all.loop, [this] { loop_.run(); }),
           role("door", all.door, [this] { door_.run(); }),
           role("log", all.log, [this] { log_.run(); }),
-          role("apply", all.apply, [this] { apply_.run(); }),
+          role("apply", all.apply,
+               [this] {
+                 storage::VolumeGate::enter_foreground();
+                 apply_.run();
+               }),
           role("disk", all.disk, [this] { disk_.run(); }),
           role("passwords", all.passwords, [this] { passwords_.run(); }),
-          role("reader", all.reader, [this] { reader_.run(); }),
+          role("reader", all.reader,
+               [this] {
+                 storage::VolumeGate::enter_foreground();
+                 reader_.run();
+               }),
           role("ack-flag", all.ack_flag, [this] { ack_flag_.run(); }),
           role("watchdog", all.watchdog, [this] { watchdog_.run(); })};
 }
@@ -378,6 +386,8 @@ bool Node::Impl::wait_until_stopped(std::uint32_t timeout_ms) {
 
 Result<std::unique_ptr<Node>> Node::open(const Config& config, LogSink& lines, FaultPlane& faults,
                                          End end) {
+  const auto gate =
+      storage::VolumeGate::open(config.data_dir, faults.storage());  // Shared keeps it
   const storage::VolumeOwner opening(config.data_dir, {rocksdb_warnings(lines)});
   storage::DataDirectoryOptions options;
   options.path = config.data_dir;

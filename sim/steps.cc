@@ -21,9 +21,10 @@ constexpr std::array kActs = {"kill", "stop",    "pause",  "starve",
                               "heal", "restart", "resume", "clients"};
 constexpr std::array kLinkFaults = {"cut-link",    "reset-link",   "slow-link", "lossy-link",
                                     "narrow-link", "corrupt-link", "drop-large"};
-constexpr std::array kNodeFaults = {"hang-log-sync", "slow-log-sync", "fail-log-sync", "fill-disk",
-                                    "stall-loop",    "stall-log",     "stall-apply",   "slow-apply",
-                                    "clock-ahead",   "clock-behind"};
+constexpr std::array kNodeFaults = {"hang-log-sync", "slow-log-sync", "fail-log-sync",
+                                    "fill-disk",     "stall-loop",    "stall-log",
+                                    "stall-apply",   "slow-apply",    "clock-ahead",
+                                    "clock-behind",  "hang-volume",   "slow-volume"};
 
 template <class Names>
 bool is_one_of(const std::string& name, const Names& names) {
@@ -151,6 +152,12 @@ void Steps::at_node(Node& node, const std::string& fault, const Parameters& para
     const Time delay = time_in(parameters, "delay", 100 * kMillisecond);
     node.disk().sync_delay.low += delay;
     node.disk().sync_delay.high += delay;
+  } else if (fault == "hang-volume") {
+    for (const char* part : {"hang-log-sync", "stall-apply"}) at_node(node, part, parameters);
+  } else if (fault == "slow-volume") {
+    // A log write is three calls.
+    for (const char* part : {"slow-log-sync", "slow-log-sync", "slow-log-sync", "slow-apply"})
+      at_node(node, part, parameters);
   } else if (fault == "fail-log-sync") {
     node.disk().fails = true;
   } else if (fault == "fill-disk") {

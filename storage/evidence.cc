@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "storage/files.h"
+#include "storage/volume_gate.h"
 #include "storage/wal_scan.h"
 
 namespace storage {
@@ -148,13 +149,13 @@ Status EvidenceFolder::replace(const std::string& path, const std::string& repla
 
 Status EvidenceFolder::keep(const std::string& reason) {
   std::error_code error;
-  if (!fs::exists(undecided_, error)) {
+  if (!on_volume(undecided_, Io::kMetadata, [&] { return fs::exists(undecided_, error); })) {
     return error ? error_of("look for", undecided_, error) : Status::ok();
   }
   Status status = replace_file(undecided_ + "/REASON", reason + "\n");
   if (status.is_ok()) status = remove_directory(kept_);
   if (!status.is_ok()) return status;
-  fs::rename(undecided_, kept_, error);
+  on_volume(kept_, Io::kMetadata, [&] { return fs::rename(undecided_, kept_, error); });
   if (error) return error_of("rename", undecided_, error);
   return sync_directory(fs::path(kept_).parent_path());
 }
@@ -174,7 +175,7 @@ base::Result<std::optional<std::string>> read_quarantine(const std::string& memb
 
 Status remove_quarantine(const std::string& member_directory) {
   const std::string path = quarantine_path(member_directory);
-  if (::unlink(path.c_str()) != 0 && errno != ENOENT) return file_error("remove", path, errno);
+  if (Status status = remove_file(path); !status.is_ok()) return status;
   return sync_directory(member_directory);
 }
 

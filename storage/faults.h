@@ -27,6 +27,9 @@ struct VolumeFaults {
 struct StorageFaults {
   VolumeFaults log;
   VolumeFaults state;
+  // These two act on each call to the data directory (volume_gate.h).
+  base::FaultSwitch hang_volume;
+  base::FaultSwitch slow_volume;  // by so many milliseconds
 };
 
 /// Call this before each sync. It waits as long as the faults demand, and counts the faults that

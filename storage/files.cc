@@ -1,4 +1,5 @@
 #include "storage/files.h"
+#include "storage/volume_gate.h"
 
 #include <system_error>
 
@@ -27,14 +28,15 @@ Status file_error(std::string_view what, const std::string& path, int error_numb
 
 File& File::operator=(File&& other) noexcept {
   if (this != &other) {
-    if (descriptor_ >= 0) ::close(descriptor_);
+    if (descriptor_ >= 0) on_volume(gate_, Io::kMetadata, [&] { return ::close(descriptor_); });
     descriptor_ = other.release();
+    gate_ = std::move(other.gate_);
   }
   return *this;
 }
 
 File::~File() {
-  if (descriptor_ >= 0) ::close(descriptor_);
+  if (descriptor_ >= 0) on_volume(gate_, Io::kMetadata, [&] { return ::close(descriptor_); });
 }
 
 int File::release() {
@@ -42,13 +44,17 @@ int File::release() {
 }
 
 base::Result<File> File::open(const std::string& path, int flags, unsigned mode) {
-  const int descriptor = ::open(path.c_str(), flags | O_CLOEXEC, mode);
+  const int descriptor =
+      on_volume(path, Io::kMetadata, [&] { return ::open(path.c_str(), flags | O_CLOEXEC, mode); });
   if (descriptor < 0) return file_error("open", path, errno);
-  return File(descriptor);
+  return File(descriptor, VolumeGate::of(path));
 }
 
 base::Result<std::optional<std::string>> read_file(const std::string& path) {
-  const File file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  const auto gate = VolumeGate::of(path);
+  const File file(
+      on_volume(gate, Io::kMetadata, [&] { return ::open(path.c_str(), O_RDONLY | O_CLOEXEC); }),
+      gate);
   if (file.descriptor() < 0) {
     if (errno == ENOENT) return std::optional<std::string>();
     return file_error("open", path, errno);
@@ -56,7 +62,8 @@ base::Result<std::optional<std::string>> read_file(const std::string& path) {
   std::string bytes;
   char buffer[1 << 16];
   while (true) {
-    const ssize_t n = ::read(file.descriptor(), buffer, sizeof buffer);
+    const ssize_t n = on_volume(gate, Io::kRead,
+                                [&] { return ::read(file.descriptor(), buffer, sizeof buffer); });
     if (n == 0) return std::optional(std::move(bytes));
     if (n > 0) bytes.append(buffer, static_cast<std::size_t>(n));
     if (n < 0 && errno != EINTR) return file_error("read", path, errno);
@@ -66,8 +73,9 @@ base::Result<std::optional<std::string>> read_file(const std::string& path) {
 Status write_at(const File& file, const std::string& path, std::string_view bytes,
                 std::uint64_t offset) {
   while (!bytes.empty()) {
-    const ssize_t n =
-        ::pwrite(file.descriptor(), bytes.data(), bytes.size(), static_cast<off_t>(offset));
+    const ssize_t n = on_volume(file.gate(), Io::kWrite, [&] {
+      return ::pwrite(file.descriptor(), bytes.data(), bytes.size(), static_cast<off_t>(offset));
+    });
     if (n < 0 && errno == EINTR) continue;
     if (n < 0) return file_error("write", path, errno);
     bytes.remove_prefix(static_cast<std::size_t>(n));
@@ -81,20 +89,24 @@ Status replace_file(const std::string& path, std::string_view bytes) {
   auto file = File::open(temporary, O_WRONLY | O_CREAT | O_TRUNC);
   if (!file) return file.status();
   if (Status status = write_at(file.value(), temporary, bytes, 0); !status.is_ok()) return status;
-  if (::fsync(file->descriptor()) != 0) return file_error("sync", temporary, errno);
-  if (::rename(temporary.c_str(), path.c_str()) != 0) return file_error("rename", temporary, errno);
+  if (on_volume(path, Io::kSync, [&] { return ::fsync(file->descriptor()); }) != 0)
+    return file_error("sync", temporary, errno);
+  if (on_volume(path, Io::kMetadata, [&] { return ::rename(temporary.c_str(), path.c_str()); }) !=
+      0)
+    return file_error("rename", temporary, errno);
   return sync_directory(std::filesystem::path(path).parent_path());
 }
 
 Status sync_directory(const std::string& path) {
   auto directory = File::open(path.empty() ? "." : path, O_RDONLY | O_DIRECTORY);
   if (!directory) return directory.status();
-  if (::fsync(directory->descriptor()) != 0) return file_error("sync", path, errno);
+  if (on_volume(path, Io::kSync, [&] { return ::fsync(directory->descriptor()); }) != 0)
+    return file_error("sync", path, errno);
   return Status::ok();
 }
 
 Status make_directory(const std::string& path) {
-  if (::mkdir(path.c_str(), 0700) != 0) {
+  if (on_volume(path, Io::kMetadata, [&] { return ::mkdir(path.c_str(), 0700); }) != 0) {
     if (errno == EEXIST) return Status::ok();
     return file_error("make the directory", path, errno);
   }
@@ -102,7 +114,9 @@ Status make_directory(const std::string& path) {
 }
 
 base::Status exchange_directories(const std::string& one, const std::string& other) {
-  if (::renameat2(AT_FDCWD, one.c_str(), AT_FDCWD, other.c_str(), RENAME_EXCHANGE) != 0) {
+  if (on_volume(one, Io::kMetadata, [&] {
+        return ::renameat2(AT_FDCWD, one.c_str(), AT_FDCWD, other.c_str(), RENAME_EXCHANGE);
+      }) != 0) {
     return file_error("exchange with " + other, one, errno);
   }
   return sync_directory(std::filesystem::path(one).parent_path().string());
@@ -137,7 +151,9 @@ base::Status check_exchange(const std::string& directory) {
       return file_error("make the directory", each, errno);
     }
   }
-  const int failed = ::renameat2(AT_FDCWD, one.c_str(), AT_FDCWD, other.c_str(), RENAME_EXCHANGE);
+  const int failed = on_volume(one, Io::kMetadata, [&] {
+    return ::renameat2(AT_FDCWD, one.c_str(), AT_FDCWD, other.c_str(), RENAME_EXCHANGE);
+  });
   const int error_number = failed != 0 ? errno : 0;
   for (const std::string& each : {one, other}) ::rmdir(each.c_str());
   if (error_number == 0) return Status::ok();
@@ -150,9 +166,23 @@ base::Status check_exchange(const std::string& directory) {
               "directory on ext4, XFS, Btrfs, or OpenZFS 2.2 or later"};
 }
 
+base::Status remove_file(const std::string& path) {
+  const int failed = on_volume(path, Io::kMetadata, [&] { return ::unlink(path.c_str()); });
+  return failed != 0 && errno != ENOENT ? file_error("remove", path, errno) : Status::ok();
+}
+
+/// File by file: as one call, the removal of a large state would look like a disk that hangs.
 base::Status remove_directory(const std::string& path) {
   std::error_code error;
-  std::filesystem::remove_all(path, error);
+  std::vector<std::string> children;
+  on_volume(path, Io::kMetadata, [&] {
+    if (std::filesystem::is_symlink(path, error)) return;
+    for (std::filesystem::directory_iterator at(path, error), end; !error && at != end;
+         at.increment(error))
+      children.push_back(at->path());
+  });
+  for (const std::string& child : children) (void)remove_file(child);
+  on_volume(path, Io::kMetadata, [&] { std::filesystem::remove_all(path, error); });
   return error ? file_error("remove", path, error.value()) : base::Status::ok();
 }
 

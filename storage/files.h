@@ -2,13 +2,17 @@
 // directories. For everything in storage/ that is not in RocksDB. Any thread.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/status.h"
 
 namespace storage {
+
+class VolumeGate;
 
 /// The error "cannot WHAT PATH: REASON", with the system's words for `error_number`. kDiskFull if
 /// the disk or the quota is full, otherwise kIo.
@@ -18,19 +22,22 @@ base::Status file_error(std::string_view what, const std::string& path, int erro
 class File {
  public:
   File() = default;
-  explicit File(int descriptor) : descriptor_(descriptor) {}
-  File(File&& other) noexcept : descriptor_(other.release()) {}
+  explicit File(int descriptor, std::shared_ptr<VolumeGate> gate = nullptr)
+      : descriptor_(descriptor), gate_(std::move(gate)) {}
+  File(File&& other) noexcept : descriptor_(other.release()), gate_(std::move(other.gate_)) {}
   File& operator=(File&& other) noexcept;
   ~File();
 
   /// `flags` and `mode` are those of open(2); O_CLOEXEC is added.
   static base::Result<File> open(const std::string& path, int flags, unsigned mode = 0600);
   int descriptor() const { return descriptor_; }
+  const std::shared_ptr<VolumeGate>& gate() const { return gate_; }
   /// Gives the descriptor to the caller, who must close it.
   int release();
 
  private:
   int descriptor_ = -1;
+  std::shared_ptr<VolumeGate> gate_;
 };
 
 /// The whole file; nullopt if there is none. Errors: kIo.
@@ -48,6 +55,8 @@ base::Status exchange_directories(const std::string& one, const std::string& oth
 /// Tries whether the file system that holds `directory` can do that. Errors: kUnsupported, naming
 /// the file system; kIo, kDiskFull.
 base::Status check_exchange(const std::string& directory);
+/// Removes the file, if it exists. Errors: kIo.
+base::Status remove_file(const std::string& path);
 /// Removes the directory and everything in it, if it exists. Errors: kIo.
 base::Status remove_directory(const std::string& path);
 /// Syncs a directory, which makes created, renamed and removed names in it durable. Errors: kIo.

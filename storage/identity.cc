@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "storage/append_plan.h"
 #include "storage/files.h"
+#include "storage/volume_gate.h"
 
 namespace storage {
 namespace {
@@ -138,7 +139,8 @@ EpochFence::EpochFence(std::string member_directory, base::Opening opening)
 Status EpochFence::check() {
   const std::string path = path_of(directory_, "EPOCH");
   struct stat now {};
-  if (::stat(path.c_str(), &now) != 0) return file_error("look at", path, errno);
+  if (on_volume(path, Io::kMetadata, [&] { return ::stat(path.c_str(), &now); }) != 0)
+    return file_error("look at", path, errno);
   const bool same = now.st_ino == seen_.st_ino && now.st_size == seen_.st_size &&
                     now.st_mtim.tv_sec == seen_.st_mtim.tv_sec &&
                     now.st_mtim.tv_nsec == seen_.st_mtim.tv_nsec;

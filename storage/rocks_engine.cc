@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "storage/fault_file_system.h"
 #include "storage/files.h"
+#include "storage/gated_file_system.h"
 #include "storage/rocks_status.h"
 #include "storage/sorted_tables.h"
 #include "storage/state_options.h"
@@ -48,7 +49,7 @@ constexpr int kUrgentCalls = 60;
 constexpr int kQuietCalls = 10;
 
 std::unique_ptr<rocksdb::Env> make_env(const std::string& path, VolumeFaults* faults) {
-  auto system = rocksdb::Env::Default()->GetFileSystem();
+  auto system = make_gated_file_system(path);
   // A snapshot that does not fit is given up, which frees its room.
   if (!path.ends_with(RocksEngine::kIncoming)) system = make_waiting_file_system(system);
   return rocksdb::NewCompositeEnv(faults == nullptr ? system

@@ -18,6 +18,7 @@
 #include "storage/discard.h"
 #include "storage/fault_file_system.h"
 #include "storage/files.h"
+#include "storage/gated_file_system.h"
 #include "storage/rocks_status.h"
 #include "storage/volume.h"
 #include "storage/volume_owner.h"
@@ -91,7 +92,7 @@ base::Result<std::unique_ptr<RocksLog>> RocksLog::open(const RocksLogOptions& op
 
 Status RocksLog::recover() {
   const auto system = make_zeros_ahead_file_system(
-      make_waiting_file_system(rocksdb::Env::Default()->GetFileSystem()));
+      make_waiting_file_system(make_gated_file_system(log_directory())));
   env_ = rocksdb::NewCompositeEnv(
       options_.faults == nullptr ? system : make_fault_file_system(system, options_.faults));
   return options_.initialised ? open_guarded() : create();

@@ -23,13 +23,21 @@ Shares shares_of(std::uint64_t total_bytes) {
 }
 
 std::optional<Volume> measure_volume(const std::string& path) {
+  const auto gate = VolumeGate::of(path);
   struct statvfs volume {};
-  if (::statvfs(path.c_str(), &volume) != 0) return std::nullopt;
-  return Volume{volume.f_blocks * volume.f_frsize, volume.f_bavail * volume.f_frsize};
+  if (on_volume(gate, Io::kMetadata, [&] { return ::statvfs(path.c_str(), &volume); }) != 0)
+    return std::nullopt;
+  // Btrfs and others have no fixed number of inodes, and report none.
+  const Volume measured{volume.f_blocks * volume.f_frsize, volume.f_bavail * volume.f_frsize,
+                        volume.f_files != 0 ? volume.f_favail : UINT64_MAX};
+  if (gate != nullptr) gate->note_measured(measured);
+  return measured;
 }
 
 Volume volume_at(const std::string& path) {
-  auto volume = measure_volume(path);
+  const auto gate = VolumeGate::of(path);
+  auto volume = gate != nullptr ? gate->measured() : std::nullopt;
+  if (!volume) volume = measure_volume(path);
   if (!volume) volume = measure_volume(std::filesystem::path(path).parent_path().string());
   return volume.value_or(Volume{UINT64_MAX, 0});
 }
@@ -42,7 +50,9 @@ void Reserve::take(std::uint64_t bytes) {
   if (held_bytes_ >= bytes) return;
   const auto file = File::open(path_, O_WRONLY | O_CREAT);
   if (!file) return;
-  if (::fallocate(file->descriptor(), 0, 0, static_cast<off_t>(bytes)) == 0) {
+  if (on_volume(path_, Io::kWrite, [&] {
+        return ::fallocate(file->descriptor(), 0, 0, static_cast<off_t>(bytes));
+      }) == 0) {
     held_bytes_ = bytes;
   } else {
     give_back();
@@ -52,12 +62,15 @@ void Reserve::take(std::uint64_t bytes) {
 bool Reserve::shrink_to(std::uint64_t bytes) {
   if (held_bytes_ <= bytes) return false;
   held_bytes_ = bytes;
-  if (bytes == 0 || ::truncate(path_.c_str(), static_cast<off_t>(bytes)) != 0) give_back();
+  if (bytes == 0 || on_volume(path_, Io::kWrite, [&] {
+                      return ::truncate(path_.c_str(), static_cast<off_t>(bytes));
+                    }) != 0)
+    give_back();
   return true;
 }
 
 void Reserve::give_back() {
-  ::unlink(path_.c_str());
+  (void)remove_file(path_);
   held_bytes_ = 0;
 }
 

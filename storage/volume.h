@@ -7,17 +7,14 @@
 #include <string>
 
 #include "storage/files.h"
+#include "storage/volume_gate.h"
 
 namespace storage {
 
-struct Volume {
-  std::uint64_t total_bytes = 0;
-  std::uint64_t free_bytes = 0;  // that this process may use
-};
 /// Asks the file system that holds `path`. Nothing if it does not say.
 std::optional<Volume> measure_volume(const std::string& path);
 /// The volume on which `path` is, or will be made. A large one without room if the file system does
-/// not say.
+/// not say. In a member it is what the disk thread has last measured, and waits for no disk.
 Volume volume_at(const std::string& path);
 
 /// What a member makes of a volume. On a small one everything is smaller: otherwise a single flush

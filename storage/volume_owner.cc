@@ -19,6 +19,7 @@
 
 #include "base/clock.h"
 #include "storage/files.h"
+#include "storage/volume_gate.h"
 
 namespace storage {
 namespace {
@@ -126,8 +127,9 @@ class WaitingFile final : public rocksdb::FSWritableFileOwnerWrapper {
     const std::uint64_t until_ms =
         path_.ends_with(".sst") ? base::boot_ms() + kMaxTableWaitMs : UINT64_MAX;
     while (!rest.empty()) {
-      const ssize_t written =
-          ::pwrite(second_->descriptor(), rest.data(), rest.size(), static_cast<off_t>(end_));
+      const ssize_t written = on_volume(second_->gate(), Io::kWrite, [&] {
+        return ::pwrite(second_->descriptor(), rest.data(), rest.size(), static_cast<off_t>(end_));
+      });
       if (written >= 0) {
         end_ += static_cast<std::uint64_t>(written);
         rest.remove_prefix(static_cast<std::size_t>(written));

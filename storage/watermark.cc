@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "storage/faults.h"
+#include "storage/volume_gate.h"
 
 namespace storage {
 namespace {
@@ -100,7 +101,8 @@ Status Watermark::sync_if_due() {
 
 Status Watermark::sync() {
   if (const int fault = before_sync(faults_)) return file_error("sync", path_, fault);
-  if (::fdatasync(file_.descriptor()) != 0) return file_error("sync", path_, errno);
+  if (on_volume(file_.gate(), Io::kSync, [&] { return ::fdatasync(file_.descriptor()); }) != 0)
+    return file_error("sync", path_, errno);
   return Status::ok();
 }
 

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "storage/files.h"
+#include "storage/volume_gate.h"
 
 namespace storage {
 namespace {
@@ -40,7 +41,9 @@ class ZerosAheadFile final : public rocksdb::FSWritableFileOwnerWrapper {
   }
   IOStatus Close(const IOOptions& options, IODebugContext* debug) override {
     // If this fails, the zeros stay, as they do after a crash.
-    if (!failed_) (void)!::ftruncate(second_.descriptor(), static_cast<off_t>(end_));
+    if (!failed_)
+      on_volume(second_.gate(), Io::kWrite,
+                [&] { return ::ftruncate(second_.descriptor(), static_cast<off_t>(end_)); });
     return FSWritableFileOwnerWrapper::Close(options, debug);
   }
 

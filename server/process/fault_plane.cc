@@ -64,7 +64,9 @@ std::vector<FaultPlane::Kind> FaultPlane::kinds_of_volumes(storage::StorageFault
           volume("lose-state-unsynced", "a kill loses what the state has not synced",
                  storage.state.lose_unsynced),
           volume("tear-state-sync", "the next sync of the state ends the process half-way",
-                 storage.state.tear_sync)};
+                 storage.state.tear_sync),
+          volume("hang-volume", "no call to the data directory returns", storage.hang_volume),
+          slow("slow-volume", "each call to the data directory takes longer", storage.slow_volume)};
 }
 
 std::vector<FaultPlane::Kind> FaultPlane::kinds_of_links() {

@@ -24,10 +24,7 @@ bool has_ack_flag(const std::string& member_directory) {
 
 base::Status store_ack_flag(const std::string& member_directory, bool raised) {
   const std::string path = member_directory + kAckFlagFile;
-  if (!raised) {
-    const bool is_gone = ::unlink(path.c_str()) == 0 || errno == ENOENT;
-    return is_gone ? base::Status::ok() : storage::file_error("remove", path, errno);
-  }
+  if (!raised) return storage::remove_file(path);
   const auto file = storage::File::open(path, O_WRONLY | O_CREAT);
   return file ? storage::sync_directory(member_directory) : file.status();
 }

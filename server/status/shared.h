@@ -40,6 +40,7 @@ struct Shared {
   LogSink& lines;          // written by any
   FaultPlane& faults;      // written by the door
   storage::LogStore& log;  // only its methods for any thread may be used here
+  const std::shared_ptr<storage::VolumeGate> volume = storage::VolumeGate::of(config.data_dir);
   const ConditionLimits limits;
   const ProbeOptions probe;
   const std::uint64_t started_ms = base::wall_ms();  // when the process started, about

@@ -1,0 +1,30 @@
+// What the calls of a member to its volume have taken: storage/volume_gate.h counts it, and the
+// failure detector judges it. Plain data.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+namespace base {
+
+struct DiskCall {
+  enum class Kind : std::uint8_t { kRead, kWrite, kSync, kMetadata };
+  Kind kind = Kind::kRead;
+  bool is_foreground = false;  // clients wait for it, unlike for a compaction or a backup
+  std::uint64_t began_us = 0;  // on the boot-time clock
+  bool operator==(const DiskCall&) const = default;
+};
+
+/// The reads in the foreground, since the process began.
+struct DiskReads {
+  /// A slow read takes longer than the seek of a spinning disk, plus its bytes at 25 MB/s.
+  static constexpr std::uint64_t kSlowUs = 20'000, kBytesPerUs = 25;
+  std::uint64_t all = 0, slow = 0, slow_us = 0;
+};
+
+struct DiskCalls {
+  std::vector<DiskCall> pending;  // the oldest first
+  DiskReads reads;
+};
+
+}  // namespace base

@@ -1,0 +1,72 @@
+// RocksDB's calls and the member's own pass one gate, which holds and times them.
+#include "storage/volume_gate.h"
+
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <functional>
+#include <future>
+
+#include "storage/rocks_engine.h"
+#include "storage/volume.h"
+#include "tests/conformance/scratch.h"
+
+namespace storage {
+namespace {
+
+class GatedVolume : public ::testing::Test {
+ protected:
+  /// The state gets one row, which is in no cache.
+  GatedVolume() {
+    kv::EngineBatch batch;
+    batch.changes.push_back({kv::Space::kLatest, "k", "v"});
+    EXPECT_TRUE(RocksEngine::open(path_ + "/state").value()->commit(batch).is_ok());
+    engine_ = RocksEngine::open(path_ + "/state").value();
+  }
+  /// The kind of call at which `work` stops while the volume hangs; nullopt: it ends.
+  std::optional<Io> held_at(const std::function<void()>& work) {
+    faults_.hang_volume.set(0, base::FaultSwitch::kForever);
+    auto done = std::async(std::launch::async, [&] {
+      VolumeGate::enter_foreground();
+      work();
+    });
+    std::optional<Io> held;
+    while (!held && done.wait_for(std::chrono::milliseconds(1)) != std::future_status::ready) {
+      const base::DiskCalls calls = gate_->calls();
+      for (const base::DiskCall& each : calls.pending)
+        if (each.is_foreground) held = each.kind;
+    }
+    faults_.hang_volume.clear();
+    return held;
+  }
+  void get() { EXPECT_EQ(engine_->get(kv::Space::kLatest, "k").value(), "v"); }
+
+  const conformance::ScratchDirectory scratch_;
+  const std::string path_ = scratch_.path();
+  StorageFaults faults_;
+  const std::shared_ptr<VolumeGate> gate_ = VolumeGate::open(path_ + "/", faults_);
+  std::unique_ptr<RocksEngine> engine_;
+};
+
+TEST_F(GatedVolume, HoldsReadsAndMetadataOfItsDirectoryOnly) {
+  EXPECT_EQ(held_at([&] { get(); }), Io::kRead);
+  EXPECT_EQ(held_at([&] { measure_volume(path_); }), Io::kMetadata);
+  EXPECT_EQ(held_at([&] { EXPECT_EQ(read_file(path_ + "/missing").value(), std::nullopt); }),
+            Io::kMetadata);
+  EXPECT_EQ(held_at([&] { measure_volume(path_ + "2"); }), std::nullopt);
+}
+
+TEST_F(GatedVolume, HoldsNothingThatTheApplyThreadDoesEachSecond) {
+  EXPECT_EQ(held_at([&] { engine_->reclaim(false); }), std::nullopt);
+}
+
+TEST_F(GatedVolume, CountsOnlyTheSlowReadsThatClientsWaitFor) {
+  faults_.slow_volume.set(25, base::FaultSwitch::kForever);
+  std::async(std::launch::async, [&] { EXPECT_TRUE(engine_->read_all_blocks().is_ok()); }).get();
+  EXPECT_EQ(gate_->calls().reads.slow, 0u);
+  held_at([&] { get(); });
+  EXPECT_EQ(gate_->calls().reads.slow, 1u);
+}
+
+}  // namespace
+}  // namespace storage
