@@ -285,6 +285,8 @@ std::vector<std::string> wrong_of(const ClusterStatus& cluster) {
         wrong.push_back((row.name.empty() ? row.endpoint : row.name) + " unreachable" +
                         silence_of(cluster, row.name) +
                         (worst == nullptr ? "" : ", " + worst->kind));
+        // Its own probe knows why nobody gets in, as when it has no descriptors left.
+        if (worst != nullptr && worst->kind == "unserved") wrong.back() += ": " + worst->reason;
       } else if (worst != nullptr) {
         wrong.push_back(describe(of_one_that_answers(*worst)));
       }

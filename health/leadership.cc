@@ -204,12 +204,12 @@ void Leadership::judge_all(const WriteCosts& costs, const LeadershipRound& round
     why_all_slow_.clear();
   } else if (bad) {
     const Stage stage = cost.worst_beside(WriteCost());
-    why_all_slow_ =
-        "a write takes " + in_ms(cost.total_ms()) +
-        (is_on_trial(stage, round.now_ms) ? ", and the last leader was slow, too; "
-                                          : ", and no member would do better; ") +
-        (stage == Stage::kDisk ? "disk: a majority needs " + in_ms(cost[stage]) + " for a log sync"
-                               : describe(cost, stage));
+    why_all_slow_ = "a write takes " + in_ms(cost.total_ms()) +
+                    (is_on_trial(stage, round.now_ms) ? ", and the last leader was slow, too; "
+                                                      : ", and no member would do better; ") +
+                    (stage == Stage::kDisk ? "disk: a majority needs " + in_ms(cost[stage]) +
+                                                 " for a log sync or a read"
+                                           : describe(cost, stage));
   }
 }
 

@@ -145,6 +145,10 @@ class Judgement {
              "none of " + std::to_string(say) + " members has heard it for " +
                  std::to_string(least_ms) + " ms");
     }
+    if (last != matrix_.rows().end() && last->second.row.has(ConditionKind::kLogFailed)) {
+      report(ConditionKind::kLogFailed, id, MemberId(),
+             "a write of the log had failed when it was last heard: check its disk");
+    }
     dead_.insert(id);
     return true;
   }

@@ -49,7 +49,7 @@ Estimate Estimate::at_distance(double ms) const {
 
 std::string describe(const WriteCost& cost, Stage stage, bool is_past) {
   constexpr std::string_view kTexts[kStages][2] = {
-      {"its log syncs take ", "its log syncs took "},
+      {"its reads or log syncs take ", "its reads or log syncs took "},
       {"a round trip on its links takes ", "a round trip on its links took "},
       {"each batch waits for ", "each batch waited for "},
       {"its loop stood still for ", "its loop stood still for "}};

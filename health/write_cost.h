@@ -43,7 +43,7 @@ struct Estimate {
   Estimate at_distance(double ms) const;
 };
 
-/// "disk: its log syncs take 60 ms".
+/// "disk: its reads or log syncs take 60 ms".
 std::string describe(const WriteCost& cost, Stage stage, bool is_past = false);
 
 /// The delays of a member. Those of 0.1.0 tell only the median of their fsyncs.

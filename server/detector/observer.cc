@@ -83,7 +83,8 @@ void Observer::observe(std::uint64_t now_us, const ReplicaStatus& status, OwnRea
   follow_members(now_us, core);
   follow_clock(now_us);
   follow_commit(now_us, core);
-  measured_ = meter_.end_round(own_.times, core);
+  disk_.round(own_.disk, now_us, core.log_stall_ms);
+  measured_ = meter_.end_round(own_.times, core, disk_.slow_read_ms());
   for (auto& [id, peer] : peers_) {
     peer.trips.end_round(now_us);
     peer.loss.end_round(own_.segments[id].first, own_.segments[id].second);
@@ -94,7 +95,7 @@ void Observer::observe(std::uint64_t now_us, const ReplicaStatus& status, OwnRea
   send(now_us, row);
   judge(now_us, core);
   compare_scrubs(now_us, status);
-  assess();
+  assess(now_us);
   count_stops(now_us, core);
   judge_cost(now_us, core);
 }

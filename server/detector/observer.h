@@ -24,6 +24,7 @@
 
 #include "base/metrics.h"
 #include "health/agreed_time.h"
+#include "health/disk_watch.h"
 #include "health/leadership.h"
 #include "health/log_lag.h"
 #include "health/matrix.h"
@@ -68,6 +69,7 @@ class ObserverPort {
 /// What a member measures of itself, apart from the status of its replica.
 struct OwnReading {
   ThreadTimes times;
+  base::DiskCalls disk;
   /// For each peer: TCP's totals of sent and of lost segments, on the connection for entries.
   std::map<base::MemberId, std::pair<std::uint64_t, std::uint64_t>> segments;
   std::string unserved;  // why its own calls as a client fail (probe_complaint()); empty: they work
@@ -212,7 +214,7 @@ class Observer {
   std::vector<health::Condition> judge_times() const;
   void doubt_own_time(SelfReading& reading) const;
   SelfReading read_self(std::uint64_t now_us) const;
-  void assess();
+  void assess(std::uint64_t now_us);
   health::Row own_row(std::uint64_t now_us, const raft::CoreStatus& core) const;
   health::Delay appends_to(base::MemberId peer) const;
   std::vector<base::MemberId> rows_for(base::MemberId to, std::uint64_t now_us) const;
@@ -262,6 +264,7 @@ class Observer {
   std::uint64_t starved_until_us_ = 0;  // until then this member accuses nobody
   std::uint64_t next_us_ = 0;
 
+  health::DiskWatch disk_;
   WriteMeter meter_;
   WriteMeter::Round measured_;  // in the last round
   health::Leadership leadership_;

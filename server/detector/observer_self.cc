@@ -133,6 +133,8 @@ void Observer::look_at_self(std::uint64_t now_us, const ReplicaStatus& status) {
   const std::uint64_t now_ms = now_us / 1000;
   bool hindered = standing(ConditionKind::kGray, options_.self) != nullptr;
   SelfReading reading = read_self(now_us);
+  reading.hung_call =
+      disk_.hung_call().empty() && status.core.stalled ? disk_.late_call() : disk_.hung_call();
   if (!hindered && led_term(status.core) == 0) {
     const bool was_behind =
         std::ranges::count(own_conditions_, ConditionKind::kCatchingUp, &Condition::kind) > 0;
@@ -150,12 +152,22 @@ void Observer::look_at_self(std::uint64_t now_us, const ReplicaStatus& status) {
   own_conditions_ = std::move(now);
 }
 
-/// Tells the Raft core when this member becomes slow or barred from leading, and when that ends.
-/// The texts are not compared, because they hold figures that change all the time.
-void Observer::assess() {
+/// Tells the Raft core when this member becomes slow or barred from leading, and when that
+/// ends. The texts are not compared, because they hold figures that change all the time.
+void Observer::assess(std::uint64_t now_us) {
+  const auto can_lead = [&](MemberId id) {
+    const auto known = matrix_.rows().find(id);
+    return known != matrix_.rows().end() && is_fresh(known->second, now_us) &&
+           std::ranges::all_of(known->second.row.conditions, [](const Condition& each) {
+             return part_of(each.kind) == health::Part::kLeads;
+           });
+  };
   const Condition* clock = standing(ConditionKind::kClock, options_.self);
-  const raft::SelfAssessment now{true, "", !leadership_.why_slow().empty(),
-                                 clock == nullptr ? "" : clock->reason};
+  raft::SelfAssessment now{true, "", !leadership_.why_slow().empty(),
+                           clock == nullptr ? "" : clock->reason};
+  // While its log and its apply thread work, it must still vote, and is a better leader than none.
+  if (!disk_.hung_call().empty() && std::ranges::any_of(voters_, can_lead))
+    now.barred = disk_.hung_call();
   if (now.barred.empty() == assessed_.barred.empty() && now.slow == assessed_.slow) return;
   assessed_ = now;
   port_.assess(now);

@@ -120,7 +120,8 @@ std::vector<Condition> own_conditions(const ReplicaStatus& status, const SelfRea
       "the state has lost data and waits for a snapshot from the leader");
   add_if(ConditionKind::kFull, status.full_reason);
   add(ConditionKind::kLogFailed, core.failed, "a write of the log has failed");
-  add(ConditionKind::kStalled, core.stalled, core.stall_reason);
+  add(ConditionKind::kStalled, core.stalled || !reading.hung_call.empty(),
+      reading.hung_call.empty() ? core.stall_reason : reading.hung_call);
   const std::string no_leader = why_no_leader(core, limits);
   add_if(ConditionKind::kNoLeader, no_leader);
   add_if(ConditionKind::kNoQuorum, why_no_quorum(core, no_leader.empty(), limits));

@@ -38,6 +38,7 @@ struct SelfReading {
   std::string exposed;      // where other machines reach it without TLS
   std::string certificate;  // that its certificate ends soon, or is refused
   std::string behind;       // how much its log lacks
+  std::string hung_call;    // which call to the disk does not return
   bool auto_join = false;
 };
 

@@ -77,10 +77,13 @@ void WriteMeter::received(const raft::Message& message) {
   meter->second.acknowledged(reply->match.value, now_us_, reply->held_us);
 }
 
-WriteMeter::Round WriteMeter::end_round(const ThreadTimes& times, const raft::CoreStatus& core) {
+WriteMeter::Round WriteMeter::end_round(const ThreadTimes& times, const raft::CoreStatus& core,
+                                        double read_ms) {
   const ThreadTimes before = std::exchange(began_with_, times);
   const std::uint64_t round_us = now_us_ - std::exchange(began_us_, now_us_);
-  if (times.apply_batches > before.apply_batches) {
+  if (read_ms > 0) {
+    apply_.add(0);  // it has waited for the disk
+  } else if (times.apply_batches > before.apply_batches) {
     apply_.add(static_cast<double>(times.apply_waited_us - before.apply_waited_us) / 1000 /
                static_cast<double>(times.apply_batches - before.apply_batches));
   }
@@ -101,7 +104,9 @@ WriteMeter::Round WriteMeter::end_round(const ThreadTimes& times, const raft::Co
       meter->second.missing_above(peer.progress.last.value, now_us_);
   }
   for (auto& [peer, meter] : appends_) meter.end_round(now_us_);
-  const Round round{{disk_.delay(), apply_.delay(), cpu_.delay()},
+  health::Delay disk = disk_.delay();
+  for (double* ms : {&disk.now_ms, &disk.usual_ms, &disk.peak_ms}) *ms = std::max(*ms, read_ms);
+  const Round round{{disk, apply_.delay(), cpu_.delay()},
                     disk_.median_ms(),
                     round_us,
                     std::exchange(log_bytes_, 0),

@@ -36,7 +36,8 @@ class WriteMeter {
     std::uint64_t log_bytes = 0;
     bool busy = false;  // the loop was on the CPU for more than half of the time
   };
-  Round end_round(const ThreadTimes& times, const raft::CoreStatus& core);
+  /// `read_ms`: DiskWatch::slow_read_ms(). Writes queue behind such reads.
+  Round end_round(const ThreadTimes& times, const raft::CoreStatus& core, double read_ms);
   /// From an append to its answer, without the time at the peer, as of the last round.
   health::Delay appends_to(base::MemberId peer) const;
   /// What appends to this peer have taken so far says nothing of its link.

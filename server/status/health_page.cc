@@ -54,7 +54,8 @@ std::string_view disk_state(const health::Row& row) {
     });
   };
   if (row.has(Kind::kLogFailed)) return "failed";
-  if (says(Kind::kStalled, "no log write")) return "stalled";
+  if (says(Kind::kStalled, "no log write") || says(Kind::kStalled, health::DiskWatch::kUnanswered))
+    return "stalled";
   if (row.has(Kind::kFull)) return "full";
   if (!row.delays) return name_of(row.speed);  // 0.1.0 measures only its disk
   const bool is_disk = row.has(Kind::kSlow)

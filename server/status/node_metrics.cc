@@ -141,6 +141,9 @@ void disk_metrics(base::MetricsText& text, const Shared& shared) {
   text.counter("holdfast_disk_wal_syncs_total", "Syncs of the log.", number(shared.log.syncs()));
   text.gauge("holdfast_disk_wal_size_bytes", "Bytes of entries in the log.",
              number(shared.log.size_bytes()));
+  text.counter("holdfast_disk_slow_reads_total",
+               "Reads of the disk for which clients waited 20 ms or more.",
+               number(shared.volume != nullptr ? shared.volume->calls().reads.slow : 0));
   text.gauge("holdfast_disk_free_bytes", "Room on the volume of the data directory.",
              number(shared.space.free_bytes()));
   text.gauge("holdfast_disk_reserve_bytes", "Below it, writes that store something are refused.",

@@ -10,6 +10,8 @@ constexpr const char* kMakeRoom =
 /// The file exists while less than so many times the reserve is free. On an emptier volume nobody
 /// can use up the room before the next measurement.
 constexpr std::uint64_t kWatchedReserves = 4;
+/// A flush of the log and one of the state make so many files, with a compaction of each.
+constexpr std::uint64_t kMinInodes = 16;
 
 std::string megabytes(std::uint64_t bytes) {
   return std::to_string(bytes >> 20) + " MiB";
@@ -45,10 +47,14 @@ void SpaceProbe::measure() {
   const bool takes = !low && free < kWatchedReserves * reserve;
   if (takes) file_.take(reserve / 2);
   if (!takes) file_.shrink_to(low ? reserve / 4 : 0);
-  note(free, reserve, low);
+  lacks_inodes_ = volume->free_inodes < (lacks_inodes_ ? 4 : 1) * kMinInodes;
+  note(free, reserve, low || lacks_inodes_);
 }
 
-void SpaceProbe::look() {
+void SpaceProbe::look(std::uint64_t written_bytes) {
+  constexpr std::uint64_t kLookEveryBytes = 64 << 10;
+  if ((unlooked_bytes_ += written_bytes) < kLookEveryBytes) return;
+  unlooked_bytes_ = 0;
   // While the disk thread measures, it notes the same.
   const std::unique_lock lock(mutex_, std::try_to_lock);
   if (!lock.owns_lock()) return;
@@ -63,6 +69,7 @@ void SpaceProbe::look() {
 bool SpaceProbe::make_room(std::uint64_t bytes) {
   constexpr std::uint64_t kSlackBytes = 64 << 10;  // for partial blocks and metadata
   const std::lock_guard lock(mutex_);
+  if (const auto volume = room()) lacks_inodes_ = volume->free_inodes < kMinInodes;
   low_.store(true, std::memory_order_relaxed);
   return file_.shrink_to(file_.held_bytes() - std::min(file_.held_bytes(), bytes + kSlackBytes));
 }
@@ -74,6 +81,10 @@ std::string SpaceProbe::usage() const {
 
 std::string SpaceProbe::reason() const {
   if (beyond_quota()) return usage() + ": " + kMakeRoom + ", or raise the quota";
+  // XFS and ZFS have no free inodes once they have no free blocks.
+  if (lacks_inodes_ && free_bytes() >= reserve_bytes())
+    return "the volume is out of inodes, although " + megabytes(free_bytes()) +
+           " are free: remove files of other programs (`df -i`)";
   return "the disk is nearly full: " + megabytes(free_bytes()) + " are free, " +
          megabytes(reserve_bytes()) + " are kept for deletes: " + kMakeRoom;
 }

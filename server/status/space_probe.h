@@ -29,10 +29,10 @@ class SpaceProbe {
 
   /// Asks the file system, and takes or removes the file. Disk thread, ten times a second.
   void measure();
-  /// Call this after each write. Asks the file system, too, and notes only if the reserve is
-  /// reached. Fast clients use up a small volume between two calls of measure(), and the disk
-  /// thread may be busy for longer. Log thread.
-  void look();
+  /// Call this after each write. Once they add up, it asks the file system, too, and notes only if
+  /// the reserve is reached. Fast clients use up a small volume between two calls of measure(), and
+  /// the disk thread may be busy for longer. Log thread.
+  void look(std::uint64_t written_bytes);
   /// A write of so many bytes has found the volume full. Returns whether room was freed. Any
   /// thread.
   bool make_room(std::uint64_t bytes);
@@ -63,7 +63,8 @@ class SpaceProbe {
   const std::uint64_t quota_bytes_;
   std::mutex mutex_;
   storage::Reserve file_;  // guarded by mutex_
-  std::atomic<bool> low_{false};
+  std::atomic<bool> low_{false}, lacks_inodes_{false};
+  std::uint64_t unlooked_bytes_ = 0;  // log thread
   std::atomic<std::uint64_t> free_bytes_{UINT64_MAX};
   std::atomic<std::uint64_t> reserve_bytes_{0};
   std::atomic<std::uint64_t> state_bytes_{0};

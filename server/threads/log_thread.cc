@@ -61,7 +61,11 @@ base::Status LogThread::append_all(std::span<const raft::PersistRequest> request
   const Busy busy(activity_, start_us / 1000);
   faults_.stall_log.hold();
   base::Status status = log_.append(requests);
-  space_.look();
+  std::uint64_t bytes = 0;
+  for (const raft::PersistRequest& request : requests) {
+    for (const raft::EntryPtr& entry : request.entries) bytes += entry->size_bytes();
+  }
+  space_.look(bytes);
   times_.record_us(base::boot_us() - start_us);
   return status;
 }

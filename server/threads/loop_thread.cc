@@ -252,6 +252,7 @@ class LoopThread::Host : private LogPort,
       const net::peer::Segments segments = links_->counters(peer.id).segments;
       own.segments[peer.id] = {segments.sent, segments.lost};
     }
+    own.disk = shared_.volume->calls();
     own.moved = moved_members(*links_, contacts_, shared_.config);
     own.load = shared_.load.read(now_us_ / 1000);
     own.nearly_full = shared_.space.warning();

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <csignal>
 #include <thread>
 #include <utility>
 
@@ -14,6 +15,9 @@ namespace server {
 
 void end_process(const std::string& text) {
   const std::string line = "holdfastd: " + text + "\n";
+  // Standard error may be a file on a volume that hangs. Another thread then takes the signal.
+  (void)std::signal(SIGALRM, [](int) { ::_exit(1); });
+  ::alarm(1);
   pollfd waiting{STDERR_FILENO, POLLOUT, 0};
   if (::poll(&waiting, 1, 50) > 0) {
     [[maybe_unused]] const auto wrote = ::write(STDERR_FILENO, line.data(), line.size());

@@ -158,7 +158,7 @@ TEST_P(Leaders, ASlowFollowerIsNamedAndNeverChosen) {
   EXPECT_EQ(moves_.size(), 0u);
   EXPECT_EQ(slow(), "n2");
   EXPECT_EQ(at(2).leadership.why_slow(),
-            "disk: its log syncs take 50 ms, and 1.0 ms at the best member");
+            "disk: its reads or log syncs take 50 ms, and 1.0 ms at the best member");
   EXPECT_EQ(at(2).leadership.machine().score(), 100);
   at(1).apply_ms = 500;
   run_ms(2000);
@@ -171,7 +171,7 @@ TEST_P(Leaders, TheLeaderDoesNotBlameItsDiskForThoseOfItsFollowers) {
   run_ms(3000);
   EXPECT_EQ(at(1).leadership.why_all_slow(),
             "a write takes 200 ms, and no member would do better; disk: a majority needs 200 ms "
-            "for a log sync");
+            "for a log sync or a read");
 }
 
 TEST_P(Leaders, WhereAllAreSlowTheLeaderStaysAndSaysSo) {

@@ -9,11 +9,13 @@ TEST(SlowStages, ALingeringConditionKeepsItsEvidenceInThePastTense) {
   SlowStages stages;
   for (int i = 0; i < 30; ++i) stages.round(BadRound{Stage::kDisk, 60, 1}, 1);
   stages.round(BadRound{Stage::kDisk, 4, 1}, 1);
-  EXPECT_EQ(stages.reason(), "disk: its log syncs take 60 ms, and 1.0 ms at the best member");
+  EXPECT_EQ(stages.reason(),
+            "disk: its reads or log syncs take 60 ms, and 1.0 ms at the best member");
   for (int i = 0; i < 20; ++i) stages.round(std::nullopt, 1);
   stages.round(BadRound{Stage::kNetwork, 6, 2}, 1);
-  EXPECT_EQ(stages.reason(),
-            "disk: its log syncs took 60 ms, and 1.0 ms at the best member, until a moment ago");
+  EXPECT_EQ(
+      stages.reason(),
+      "disk: its reads or log syncs took 60 ms, and 1.0 ms at the best member, until a moment ago");
   for (int i = 0; i < 25; ++i) stages.round(std::nullopt, 1);
   EXPECT_EQ(stages.reason(), "");
 }

@@ -62,14 +62,18 @@ TEST(LogThread, WhatQueuesUpDuringASyncSharesTheNextOne) {
 }
 
 /// The disk thread also measures the room, but it may be busy while fast clients use it up.
-TEST(LogThread, AFullDiskIsNoticedBeforeTheWriteIsAnswered) {
+TEST(LogThread, AFullDiskIsNoticedBeforeALargeWriteIsAnswered) {
   LogFixture fixture;
   fixture.start();
   fixture.log.append(request(1));
   ASSERT_TRUE(fixture.posts.wait_for(1));
   EXPECT_FALSE(fixture.space.full());
   fixture.faults.fill_disk.set(0, base::FaultSwitch::kForever);
-  fixture.log.append(request(2));
+  raft::PersistRequest large = request(2);
+  auto entry = std::make_shared<raft::Entry>();
+  entry->payload = std::string(64 << 10, 'v');
+  large.entries.push_back(entry);
+  fixture.log.append(std::move(large));
   ASSERT_TRUE(fixture.posts.wait_for(2));
   EXPECT_TRUE(fixture.space.full());
 }

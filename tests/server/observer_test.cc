@@ -417,6 +417,17 @@ TEST_F(Observers, ALeaderWithoutRoomYieldsToOneThatHasSome) {
 
 /// The two members with room are a majority. If one of them stops, the leader must refuse writes,
 /// or the full one would end (why_others_are_full()).
+TEST_F(Observers, AHungReadBarsOnlyWhileAnotherCanLead) {
+  leads(1);
+  for (const std::uint64_t id : {1, 2, 3}) {
+    member(id).core.log_stall_ms = 600;
+    member(id).own.disk.pending = {{base::DiskCall::Kind::kRead, true, now_us_}};
+    run_ms(2000);
+    EXPECT_TRUE(member(3).standing.contains("stalled 1"));
+    EXPECT_EQ(member(1).barred.empty(), id == 3);
+  }
+}
+
 TEST_F(Observers, WhoIsFullCountsForNoWrite) {
   leads(1);
   member(3).status.full_reason = "0 MiB are free";

@@ -1,0 +1,44 @@
+#include "health/disk_watch.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+namespace health {
+
+void DiskWatch::round(const base::DiskCalls& calls, std::uint64_t now_us, std::uint64_t stall_ms) {
+  constexpr std::array kNames = {" a read", " a write", " a sync", " a metadata call"};
+  if (now_us - std::exchange(round_us_, now_us) > stall_ms * 1000) awake_us_ = now_us;
+  // A read that has hung, or has stood still with the process, says nothing of the usual ones.
+  if (awake_us_ == now_us || !hung_call_.empty()) reads_ = calls.reads;
+  judge_reads(calls.reads);
+  hung_call_.clear();
+  late_call_.clear();
+  for (const base::DiskCall& call : calls.pending) {
+    const std::uint64_t age_ms = (now_us - std::clamp(call.began_us, awake_us_, now_us)) / 1000;
+    if (age_ms < stall_ms / 2) continue;
+    const std::string reason = std::string(kUnanswered) +
+                               kNames.at(static_cast<std::size_t>(call.kind)) + " for " +
+                               std::to_string(age_ms) + " ms";
+    const bool is_urgent = call.is_foreground && call.kind == base::DiskCall::Kind::kRead;
+    if (hung_call_.empty() && age_ms >= (is_urgent ? 2 : 10) * stall_ms) hung_call_ = reason;
+    if (late_call_.empty() && call.is_foreground) late_call_ = reason;
+  }
+}
+
+void DiskWatch::judge_reads(const base::DiskReads& reads) {
+  // Fewer slow ones are the tail of a busy disk, or a thread that has waited for the CPU.
+  constexpr std::uint64_t kSlowOneIn = 20, kMinWaitUs = 40'000;
+  // A figure lasts until the next such read can have ended, but one read never makes a second.
+  constexpr std::uint64_t kRoundUs = 100'000, kMinRounds = 3, kMaxRounds = 7;
+  const base::DiskReads before = std::exchange(reads_, reads);
+  const std::uint64_t slow = reads.slow - before.slow;
+  if (slow_rounds_ > 0) --slow_rounds_;
+  if (reads.slow_us - before.slow_us < kMinWaitUs || slow * kSlowOneIn < reads.all - before.all)
+    return;
+  const std::uint64_t mean_us = (reads.slow_us - before.slow_us) / slow;
+  slow_read_ms_ = static_cast<double>(mean_us) / 1000;
+  slow_rounds_ = std::min(kMinRounds + mean_us / kRoundUs, kMaxRounds);
+}
+
+}  // namespace health
