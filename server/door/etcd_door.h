@@ -22,7 +22,10 @@ class EtcdDoor final : private etcd::Host {
   bool was_removed(base::MemberId member) const override;
   std::string removed_member_at(const client::Member& member) const override;
   bool checks_rights() const override { return parts_.shared.rights.read()->enabled; }
-  std::string forwarding_error() const override { return parts_.host.forwarder().error(); }
+  std::string forwarding_error() const override {
+    const std::string error = parts_.host.forwarder().error();
+    return error.empty() ? parts_.host.pipeline().why_writes_hang() : error;
+  }
   etcd::Page page(const std::string& url) const override;
   std::shared_ptr<void> connect() override { return std::make_shared<Connection>(); }
   std::unique_ptr<etcd::Store> open(const etcd::Login& login,

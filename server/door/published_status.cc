@@ -55,6 +55,13 @@ base::Index PublishedStatus::logged() const {
   return std::min(status->replica.core.commit, status->replica.core.durable);
 }
 
+bool PublishedStatus::is_stalled() const {
+  const auto status = shared_.board.read();
+  return std::ranges::any_of(status->observer.conditions, [this](const auto& each) {
+    return each.subject == shared_.config.self && each.kind == health::ConditionKind::kStalled;
+  });
+}
+
 bool PublishedStatus::is_cut_off() const {
   using Kind = health::ConditionKind;
   const auto status = shared_.board.read();

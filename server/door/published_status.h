@@ -26,7 +26,7 @@ class PublishedStatus final : public StatusPort {
   kv::Position position() const override { return shared_.board.read()->replica.position; }
   std::shared_ptr<const kv::Rights> rights() const override { return shared_.rights.read(); }
   base::Index logged() const override;
-  bool is_stalled() const override { return shared_.board.read()->replica.core.stalled; }
+  bool is_stalled() const override;
   std::uint64_t stall_ms() const override {
     return shared_.board.read()->replica.core.log_stall_ms;
   }

@@ -135,6 +135,7 @@ void Pipeline::dispatch(const CallPtr& call) {
     send(call, request_of(*call, *ports_.status.rights()));
     const bool may_lag = call->managed && !call->local && call->is<ReadRequest>() && leader &&
                          leader != options_.self && call->stage == Stage::kLoop;
+    if (!leader || leader == options_.self) leader_ = leader;  // tick() may not have seen it
     if (may_lag) wake_at(*call, clock_ms() + max_wait_ms(*call));
   }
 }
@@ -143,7 +144,9 @@ bool Pipeline::goes_to_leader(const Call& call, base::MemberId leader) const {
   if (call.local || !leader || leader == options_.self) return false;
   if (!call.managed) return call.relayed && !call.is<ReadRequest>();
   if (!call.is<ReadRequest>() || call.prefers_leader) return true;
-  return lag_.lags(max_wait_ms(call), clock_ms()) && !ports_.leader.has_failed();
+  // Nothing would take a long read back from a reader thread that hangs.
+  const bool may_hang = call.reads_range && ports_.status.is_stalled();
+  return (may_hang || lag_.lags(max_wait_ms(call), clock_ms())) && !ports_.leader.has_failed();
 }
 
 std::uint64_t Pipeline::max_wait_ms(const Call& call) const {
@@ -223,8 +226,27 @@ void Pipeline::flush() {
   ports_.leader.flush();
 }
 
+/// The replica answers a call only once its own apply thread has got there, and that may hang. So
+/// the calls that it has go to the new leader, too. A sound member first gets the time to answer:
+/// the repetition of a write may lack its results.
+void Pipeline::follow_leader(std::uint64_t now_ms) {
+  constexpr std::uint64_t kGraceMs = 500;
+  if (!leader_ || leader_ == options_.self) return;
+  const std::uint64_t at_ms =
+      now_ms + (ports_.status.is_stalled() ? 0 : kGraceMs * options_.time_scale);
+  for (const auto& [id, call] : calls_) {
+    const bool can_repeat = call->is<kv::Write>() || call->is<ReadRequest>() ||
+                            call->is<kv::OpenSession>() || call->is<LogInRequest>();
+    if (!call->managed || !can_repeat || call->stage != Stage::kLoop) continue;
+    call->prefers_leader = true;
+    wake_at(*call, std::min(call->wake_ms, at_ms));
+  }
+}
+
 void Pipeline::tick(std::uint64_t now_ms) {
-  if (ports_.status.leader()) led_ms_ = now_ms;
+  const base::MemberId leader = ports_.status.leader();
+  if (leader) led_ms_ = now_ms;
+  if (std::exchange(leader_, leader) != leader) follow_leader(now_ms);
   const std::uint64_t waited_us = ports_.status.apply_waits_us();
   admission_.tick(now_ms, waited_us);
   read_turns_.tick(now_ms, waited_us);

@@ -93,6 +93,8 @@ class Pipeline {
   std::uint32_t managed_timeout_ms() const { return options_.managed_timeout_ms; }
   /// Whether this member has had no leader for longer than a failover takes.
   bool is_leaderless() const;
+  /// Not empty if managed writes have waited for longer than a failover, and none was answered.
+  std::string why_writes_hang() const;
   /// Whether the state has been current at some time since this process started.
   bool has_caught_up() const { return floor_.has_caught_up(); }
   /// Whether an earlier process may have acknowledged writes that the state lacks.
@@ -129,6 +131,7 @@ class Pipeline {
   void send(const CallPtr& call, ClientRequest request);
   void send_batch(Batch& batch);
   void plan_flush();
+  void follow_leader(std::uint64_t now_ms);
   // pipeline_rights.cc
   bool is_allowed(const CallPtr& call);
   void ask_for_fresh_rights();
@@ -145,6 +148,7 @@ class Pipeline {
   bool shows_old_state(const CallPtr& call, const Answer& answer);
   std::uint64_t failover_ms(std::uint64_t round_trip_ms) const;
   bool is_applying_long() const;
+  std::uint64_t unanswered_ms(const Call& write) const;
   bool retries(const CallPtr& call, const Answer& answer);
   void wake_at(Call& call, std::uint64_t at_ms);
   void look_at(const CallPtr& call, std::uint64_t now_ms);
@@ -172,6 +176,11 @@ class Pipeline {
   std::uint64_t next_look_ms_ = UINT64_MAX;  // no call needs tick() before
   std::uint64_t led_ms_ = 0;                 // when a leader was last known
   const std::uint64_t started_ms_ = led_ms_;
+  base::MemberId leader_;  // as last seen
+  std::uint64_t write_answered_ms_ = 0;
+  struct {
+    std::uint64_t at_ms = 0, waited_ms = 0;
+  } write_timeout_;  // the last one since then
   ReadFloor floor_{options_.has_ack_flag};
   AckFlag ack_flag_;
   std::vector<std::pair<std::uint64_t, Answer>> unflagged_;  // answers to attempts that wait for it

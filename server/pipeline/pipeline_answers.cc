@@ -33,7 +33,8 @@ void Pipeline::answered(std::uint64_t attempt, Answer&& answer,
     return unflagged_.push_back({attempt, std::move(answer)});
   const auto found = sent_.extract(sent);
   const CallPtr& call = found.mapped().call;
-  if (call->attempt != attempt) {  // a read that has gone to the leader meanwhile
+  if (call->attempt != attempt) {  // it has gone to the leader meanwhile
+    if (!call->is<ReadRequest>()) return;
     const std::uint64_t now_ms = clock_ms();
     return lag_.waited(now_ms - found.mapped().at_ms, now_ms);
   }
@@ -127,6 +128,10 @@ void Pipeline::fail(const CallPtr& call, Status status) {
 void Pipeline::settle(const CallPtr& call, Answer&& answer) {
   if (!call->managed) return end(call, std::move(answer));
   if (retries(call, answer)) return;
+  if (call->is<kv::Write>()) {
+    write_answered_ms_ = clock_ms();
+    write_timeout_ = {};
+  }
   // A session that nobody knows of does no harm.
   const bool matters = call->has_effect() && !call->is<kv::OpenSession>();
   answer.status = call->attempts.conclude(answer.status, matters, answer.recorded);
@@ -183,6 +188,26 @@ bool Pipeline::is_applying_long() const {
          !ports_.status.is_stalled();
 }
 
+std::string Pipeline::why_writes_hang() const {
+  const std::uint64_t now_ms = clock_ms();
+  const std::uint64_t limit_ms =
+      failover_ms(ports_.leader.round_trip_ms()) + 2 * ports_.status.stall_ms();
+  // A load balancer sends no write here after a failed probe. So a timeout counts only for a while.
+  std::uint64_t waited_ms =
+      now_ms < write_timeout_.at_ms + managed_timeout_ms() ? write_timeout_.waited_ms : 0;
+  for (const auto& [id, call] : calls_) {
+    if (call->managed && call->is<kv::Write>())
+      waited_ms = std::max(waited_ms, unanswered_ms(*call));
+  }
+  if (waited_ms < limit_ms || is_applying_long()) return "";
+  return "no write at this port was answered for " + std::to_string(waited_ms) + " ms";
+}
+
+/// For how long this write has waited while no other was answered.
+std::uint64_t Pipeline::unanswered_ms(const Call& write) const {
+  return clock_ms() - std::max(write.began_us / 1000, write_answered_ms_);
+}
+
 void Pipeline::wake_at(Call& call, std::uint64_t at_ms) {
   call.wake_ms = at_ms;
   next_look_ms_ = std::min(next_look_ms_, at_ms);
@@ -205,8 +230,15 @@ void Pipeline::look_at(const CallPtr& call, std::uint64_t now_ms) {
   if (now_ms < call->wake_ms) return;
   call->wake_ms = UINT64_MAX;
   if (call->stage == Stage::kLoop) {
-    lag_.waited(now_ms - sent_.at(call->attempt).at_ms, now_ms);
+    if (call->is<ReadRequest>()) lag_.waited(now_ms - sent_.at(call->attempt).at_ms, now_ms);
     if (call->done == nullptr || !goes_to_leader(*call, ports_.status.leader())) return;
+    // Only the first answer has large results, and an apply thread that works will give it.
+    if (call->is<kv::Write>() && call->work_us > 0 && ports_.status.apply_waits_us() > 0 &&
+        !ports_.status.is_stalled())
+      return wake_at(*call, now_ms + kMaxPauseMs);
+    if (call->has_effect())
+      call->attempts.note({Code::kLeadershipLost, "another member leads now"});
+    if (!call->is<ReadRequest>()) call->attempt = 0;
   }
   dispatch(call);
 }
@@ -214,6 +246,8 @@ void Pipeline::look_at(const CallPtr& call, std::uint64_t now_ms) {
 /// A call that was sent may still take effect. All others have none any more.
 void Pipeline::time_out(const CallPtr& call) {
   counters_.timed_out_calls += call->admitted && !call->is<LeasesRequest>();
+  if (call->managed && call->is<kv::Write>() && ports_.status.leader())
+    write_timeout_ = {clock_ms(), unanswered_ms(*call)};
   // A lease may have been renewed all the same. That is harmless: its holder then believes that
   // less time is left than there is, and asks again.
   const bool is_under_way = call->attempt != 0 && (call->has_effect() || call->managed);

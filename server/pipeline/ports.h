@@ -45,7 +45,7 @@ class StatusPort {
   virtual std::shared_ptr<const kv::Rights> rights() const = 0;
   /// Up to here the log of this member is both committed and durable.
   virtual base::Index logged() const = 0;
-  /// Whether work waits for the log or the state, and none completes.
+  /// Whether work waits for the log, the state or the disk, and none completes.
   virtual bool is_stalled() const = 0;
   /// A sync that takes so long counts as stalled. It grows where all disks are slow.
   virtual std::uint64_t stall_ms() const = 0;

@@ -91,6 +91,7 @@ class HandPorts : public SchedulerPort,
   bool flag_on_disk = false;
   bool disk_hangs = false, disk_is_full = false;
   std::uint64_t stalls_after_ms = 600;
+  bool stalled = false;
   int overdue_flags = 0;
   std::shared_ptr<kv::Rights> users = std::make_shared<kv::Rights>();
   bool mailbox_is_full = false;
@@ -111,7 +112,7 @@ class HandPorts : public SchedulerPort,
   kv::Position position() const override { return state; }
   std::shared_ptr<const kv::Rights> rights() const override { return users; }
   base::Index logged() const override { return log_has; }
-  bool is_stalled() const override { return false; }
+  bool is_stalled() const override { return stalled; }
   std::uint64_t stall_ms() const override { return stalls_after_ms; }
   bool is_cut_off() const override { return false; }
   std::uint64_t apply_waits_us() const override { return waits_us; }

@@ -374,6 +374,80 @@ TEST_F(ManagedCall, WithoutALeaderASerializableReadHasAllAcknowledgedWritesOrFai
   EXPECT_EQ(later.code(), Code::kOk);
 }
 
+// ---- A member that is sick ----
+
+TEST_F(ManagedCall, CallsUnderWayFollowTheNewLeader) {
+  member_.leads = kSelf;
+  const Asked write = first_put();
+  const Attempt first = member_.take();
+  const Asked read = get();
+  member_.take();
+  member_.leads = kOther;
+  member_.pass(100);
+  EXPECT_TRUE(member_.attempts.empty()) << "a sound member should get the time to answer";
+  member_.pass(500);
+  const Attempt second = member_.take();
+  EXPECT_EQ(second.write->session, first.write->session);
+  EXPECT_EQ(second.write->sequence, first.write->sequence);
+  reply(second);
+  serve(member_.take());
+  reply(first);
+  EXPECT_EQ(write.code(), Code::kOk);
+  EXPECT_EQ(read.code(), Code::kOk);
+}
+
+TEST_F(ManagedCall, AStalledMemberPassesEvenItsNewestReadOnAtOnce) {
+  member_.leads = kSelf;
+  const Asked read = get();
+  member_.take();
+  member_.stalled = true;
+  member_.leads = kOther;
+  member_.pass(10);
+  serve(member_.take());
+  EXPECT_EQ(read.code(), Code::kOk);
+}
+
+TEST_F(ManagedCall, ALargeWriteStaysWhileItIsBeingApplied) {
+  member_.leads = kSelf;
+  delete_range();
+  open_session();
+  member_.take();
+  member_.waits_us = 1000;
+  member_.leads = kOther;
+  member_.pass(2000);
+  EXPECT_TRUE(member_.attempts.empty());
+  member_.stalled = true;
+  member_.pass(kPauseMs);
+  EXPECT_EQ(member_.attempts.size(), 1u);
+}
+
+TEST_F(ManagedCall, AWriteThatHasFollowedTheLeaderIsNeverCalledNotApplied) {
+  member_.leads = kSelf;
+  const Asked write = first_put();
+  member_.take();
+  member_.leads = kOther;
+  member_.pass(600);
+  fail(member_.take(), Code::kDiskFull);
+  EXPECT_EQ(write.status().applied(), Applied::kUnknown);
+}
+
+TEST_F(ManagedCall, ProbesFailOnlyWhileAllWritesHang) {
+  const auto hangs_after = [this](std::uint64_t ms) {
+    member_.pass(ms);
+    return !member_.pipeline->why_writes_hang().empty();
+  };
+  EXPECT_FALSE(hangs_after(10'000));
+  first_put();
+  member_.take();
+  EXPECT_FALSE(hangs_after(2000));
+  EXPECT_TRUE(hangs_after(1000));
+  put();
+  reply(member_.take());
+  EXPECT_FALSE(hangs_after(10));
+  EXPECT_TRUE(hangs_after(5000)) << "the first one has timed out";
+  EXPECT_FALSE(hangs_after(kTimeoutMs));
+}
+
 // ---- Serializable reads after a restart ----
 
 class ManagedRestart : public ManagedCall {
