@@ -17,7 +17,9 @@ constexpr std::uint64_t kMoveAgainMs = 300, kMaxMoveAgainMs = 60'000;
 /// A leader that does not serve clients waits for so long before it hands over. If the cause
 /// affects all members, their own probes have noticed it by then, and none of them is better.
 constexpr std::uint64_t kUnservedMs = 2500;
-/// A leader that is full or does not serve clients hands over only once it has led for so long.
+/// The same for a full leader: the others that the same write has filled say so by then.
+constexpr std::uint64_t kFullMs = 150;
+/// A leader that does not serve clients hands over only once it has led for so long.
 constexpr std::uint64_t kTenureMs = 10'000;
 constexpr std::uint64_t kMaxLag = 1024;  // a successor may lack so many entries
 /// A successor has the time of so many writes to catch up.
@@ -59,12 +61,14 @@ void Observer::consider_moving(std::uint64_t now_us, const raft::CoreStatus& cor
   if (now_us < next_move_us_) return;
   auto move = leadership_.move();
   const Condition* why = why_hand_over(now_us);
-  if (!move && why != nullptr && now_us - led_since_us_ >= scaled_us(kTenureMs)) {
+  // A full leader refuses all writes, and no candidate is full. So there is nothing to wait for.
+  const bool is_full = why != nullptr && why->kind == ConditionKind::kFull;
+  if (!move && why != nullptr && (is_full || now_us - led_since_us_ >= scaled_us(kTenureMs))) {
     std::erase_if(candidates, [&](const Candidate& each) {
       const health::Row& row = matrix_.rows().at(each.id).row;
       const auto rests = [&](std::uint32_t age_ms) { return age_ms < scaled_ms(kRestMs); };
       return row.has(ConditionKind::kUnserved) ||
-             std::any_of(row.moves_ms.begin(), row.moves_ms.end(), rests);
+             (!is_full && std::any_of(row.moves_ms.begin(), row.moves_ms.end(), rests));
     });
     if (const Candidate* best = health::cheapest(candidates)) {
       move = {best->id, to_string(*why) + "; " + port_.name_of(best->id) + " is healthy"};
@@ -90,7 +94,7 @@ const Condition* Observer::why_hand_over(std::uint64_t now_us) const {
   for (const Condition& each : own_conditions_) {
     const std::uint64_t age_ms = now_us / 1000 - each.since_ms;
     const bool lasts = each.kind == ConditionKind::kUnserved && age_ms >= scaled_ms(kUnservedMs);
-    if (lasts || each.kind == ConditionKind::kFull) return &each;
+    if (lasts || (each.kind == ConditionKind::kFull && age_ms >= scaled_ms(kFullMs))) return &each;
   }
   return nullptr;
 }

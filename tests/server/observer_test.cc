@@ -447,7 +447,7 @@ TEST_F(Observers, ALeaderWithoutRoomYieldsHoweverOftenOthersDid) {
   for (const std::uint64_t id : {1, 2, 3, 1}) {
     elect(id);
     member(id).status.full_reason = "0 MiB are free";
-    run_ms(80'000);
+    run_ms(1000);
     EXPECT_FALSE(member(id).yielded.empty()) << id;
     member(id).status.full_reason.clear();
   }
