@@ -60,7 +60,9 @@ bool Core::Impl::has_quorum() const {
   return configuration().decides([&](const Member& voter) {
     if (voter.id == options_.self) return is_voter() && !quarantined_;
     const Progress& progress = leader()->progress.at(voter.id);
-    const bool supports = progress.unsupported_ticks() < options_.check_quorum_ticks + cpu_wait_;
+    // A wait for the CPU explains a late answer, but no closed link. The others elect at once then.
+    const std::uint32_t excused = links_up_.contains(voter.id) ? cpu_wait_ : 0;
+    const bool supports = progress.unsupported_ticks() < options_.check_quorum_ticks + excused;
     const bool takes_entries = progress.stuck_ticks() < 2 * options_.check_quorum_ticks + cpu_wait_;
     return peer_counts(voter.id) && supports && takes_entries;
   });

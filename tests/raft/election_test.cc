@@ -251,6 +251,16 @@ TEST(Election, ALeaderThatWaitedForABusyCpuStays) {
   EXPECT_EQ(cluster.status(leader).role, Role::kFollower);
 }
 
+TEST(Election, ALeaderOnABusyMachineWaitsNoLongerOnceItsLinksAreClosed) {
+  Cluster cluster(3);
+  const std::uint64_t leader = cluster.elect();
+  cluster.run(10);
+  for (const std::uint64_t peer : {leader % 3 + 1, (leader + 1) % 3 + 1})
+    cluster.step(leader, LinkDown{MemberId(peer)});
+  for (int i = 0; i < 60; ++i) cluster.step(leader, Tick{.cpu_wait = 500});
+  EXPECT_NE(cluster.status(leader).role, Role::kLeader);
+}
+
 TEST(Election, AFollowerOnABusyMachineWaitsLongerUnlessTheConnectionCloses) {
   for (const bool closes : {false, true}) {
     Cluster cluster(3);
