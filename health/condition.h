@@ -54,7 +54,7 @@ enum class ConditionKind : std::uint8_t {
   kPartial,       // subject and other do not hear each other, but a third member hears both
   kOneWay,        // other does not hear subject, but subject hears other
   kSlowLink,      // the link between subject and other is slow
-  kGray,          // the subject answers and calls itself well, but takes in no entries
+  kGray,          // the subject answers and calls itself well, but no entries pass its links
   kDiverged,      // after the same entry, the subject has another state than a majority
   kStatesDiffer,  // states differ after the same entry, and no majority has the same one
 };

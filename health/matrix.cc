@@ -118,7 +118,7 @@ class Judgement {
       if (!is_repeated(own.kind)) continue;
       report(own.kind, id, MemberId(), own.reason);
     }
-    judge_gray(id, *known->second.row);
+    judge_gray(id);
   }
 
   /// A member is dead if nobody hears it. Everybody who can tell must agree, and they must be a
@@ -153,21 +153,51 @@ class Judgement {
     return true;
   }
 
-  /// The member answers, but acknowledges none of the leader's entries. Yet it
-  /// calls itself well. After a silence it needs some time to take in what it has missed.
-  void judge_gray(MemberId id, const Row& row) {
+  /// Whether `id` is heard, and calls itself well. After a silence it needs some time to take in
+  /// what it has missed.
+  bool should_take_appends(MemberId leader, MemberId id) const {
+    if (!fresh_.at(leader).row->leads || !fresh_.contains(id) || !hears_steadily(leader, id))
+      return false;
+    const Row& row = *fresh_.at(id).row;
     for (const ConditionKind known :
          {ConditionKind::kQuarantined, ConditionKind::kNoMember, ConditionKind::kNeedsSnapshot,
           ConditionKind::kLogFailed, ConditionKind::kStalled, ConditionKind::kFull}) {
-      if (row.has(known)) return;
+      if (row.has(known)) return false;
+    }
+    return true;
+  }
+
+  /// Whether it has acknowledged no append all the same, for this share of the limit.
+  bool misses_appends(MemberId leader, MemberId id, double share) const {
+    if (!should_take_appends(leader, id)) return false;
+    const Row &led = *fresh_.at(leader).row, &row = *fresh_.at(id).row;
+    // Its term, a probe and the entries may each take a round trip and an fsync.
+    const double step_ms =
+        std::max(row.sync_ms.value_or(0), led.sync_ms.value_or(0)) + view(leader, id)->trip.peak_ms;
+    return view(leader, id)->append_age_ms > share * options_.append_ms + 3 * step_ms;
+  }
+
+  /// If no follower gets its appends, the leader's own link is to blame. It steps down at the full
+  /// limit, so it is named before.
+  bool reaches_no_follower(MemberId leader) const {
+    std::size_t followers = 0;
+    for (const MemberId id : voters_) {
+      if (id == leader || !should_take_appends(leader, id)) continue;
+      if (!hears(id, leader) || !misses_appends(leader, id, 0.6)) return false;
+      ++followers;
+    }
+    return followers >= 2;
+  }
+
+  /// The member answers, but acknowledges none of the leader's entries. Yet it calls itself well.
+  void judge_gray(MemberId id) {
+    if (reaches_no_follower(id)) {
+      return report(ConditionKind::kGray, id, MemberId(),
+                    "its followers answer its heartbeats, but none has acknowledged its appends");
     }
     for (const auto& [from, fresh] : fresh_) {
-      if (from == id || !fresh.row->leads || !hears_steadily(from, id)) continue;
+      if (from == id || !misses_appends(from, id, 1) || reaches_no_follower(from)) continue;
       const std::uint32_t append_age_ms = view(from, id)->append_age_ms;
-      // Its term, a probe and the entries may each take a round trip and an fsync.
-      const double step_ms = std::max(row.sync_ms.value_or(0), fresh.row->sync_ms.value_or(0)) +
-                             view(from, id)->trip.peak_ms;
-      if (append_age_ms <= options_.append_ms + 3 * step_ms) continue;
       report(ConditionKind::kGray, id, MemberId(),
              "it answers " + name_of_(from) +
                  " and calls itself well, but has acknowledged no append for " +

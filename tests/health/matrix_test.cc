@@ -198,6 +198,13 @@ TEST_P(FoundConditions, WhoAnswersAndTakesInNothingIsGray) {
   EXPECT_EQ(names(3), Names{"stalled 2"}) << "the member's own word should replace `gray`";
 }
 
+TEST_P(FoundConditions, ALeaderWhoseAppendsReachNobodyIsGrayItself) {
+  set_up(GetParam());
+  row(1).leads = true;
+  for (LinkView& each : row(1).links) each.append_age_ms = 1500;
+  EXPECT_EQ(names(3), Names{"gray 1"});
+}
+
 /// A full member takes in little, and does not call itself well.
 TEST_P(FoundConditions, AFullMemberIsNotGray) {
   set_up(GetParam());
