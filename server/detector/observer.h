@@ -259,7 +259,7 @@ class Observer {
   std::uint64_t sleeps_until_us_ = 0;
   std::uint64_t clock_ms_ = 0;
   health::ClockState clock_state_ = health::ClockState::kUnknown;
-  std::uint64_t clock_since_us_ = 0;    // when clock_state_ last changed
+  std::uint64_t clock_since_us_ = 0;    // since when clock_state_ holds, with a majority heard
   raft::SelfAssessment assessed_;       // what the Raft core was told last
   std::uint64_t starved_until_us_ = 0;  // until then this member accuses nobody
   std::uint64_t next_us_ = 0;

@@ -22,7 +22,9 @@ constexpr std::uint64_t kNoTimeMs = 10'000;  // a member may be without an agree
 void Observer::follow_clock(std::uint64_t now_us) {
   clock_.agree(options_.self, voters_, now_us, clock_ms_ * 1000);
   const ClockState state = clock().state;
-  if (state != clock_state_ || clock_since_us_ == 0) clock_since_us_ = now_us;
+  // After a partition, the first samples need a moment.
+  if (state != clock_state_ || clock_since_us_ == 0 || !hears_majority(now_us))
+    clock_since_us_ = now_us;
   clock_state_ = state;
 }
 

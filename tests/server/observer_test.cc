@@ -193,6 +193,18 @@ TEST_F(FiveObservers, TheClockOfWhoHearsTooFewIsNotCalledWrong) {
   for (auto& each : members_) EXPECT_FALSE(each->ever.contains("clock 1")) << each->self.value;
 }
 
+TEST_F(Observers, TheClockOfWhoReturnsFromAPartitionIsNotCalledWrong) {
+  cuts_hold_ = false;
+  cut(1, 2);
+  cut(1, 3);
+  run_ms(40'000);
+  cut_ = {{MemberId(1), MemberId(2)}, {MemberId(1), MemberId(3)}};  // one direction is back first
+  run_ms(1000);
+  cut_.clear();
+  run_ms(1000);
+  EXPECT_FALSE(member(1).ever.contains("clock 1"));
+}
+
 /// A link heals, but one direction comes back 400 ms before the other, and everything that has
 /// waited arrives at once. The member then needs a second to catch up, and its last probes still
 /// report the time of the cut. None of this may count as a new problem.
