@@ -15,6 +15,13 @@ const FAULTS = {
     about: "The disk accepts what is written, and never finishes.",
     did: (member) => `You made the disk of ${member} hang`,
   },
+  "hang-volume": {
+    button: "Hang volume",
+    is: "volume hangs",
+    whose: "whose volume hangs",
+    about: "The whole disk stops answering: reads, too.",
+    did: (member) => `You made the volume of ${member} hang`,
+  },
   kill: {
     button: "Crash",
     is: "crashed",

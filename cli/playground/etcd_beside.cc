@@ -144,7 +144,7 @@ void EtcdBeside::follow(const std::vector<lab::Standing>& standing,
                         std::optional<std::size_t> leader_there) {
   std::map<std::size_t, const lab::Act*> wanted;
   for (const lab::Standing& each : standing)
-    for (const char* act : {"hang-disk", "kill", "kill-all", "pause"})
+    for (const char* act : {"hang-disk", "hang-volume", "kill", "kill-all", "pause"})
       if (each.act->is(act)) wanted[each.member] = each.act;
   std::erase_if(harmed_, [&](const auto& pair) {
     if (wanted.contains(pair.first)) return false;
@@ -173,14 +173,22 @@ void EtcdBeside::harm(std::size_t i, const lab::Act& act) {
   Member& member = members_[i];
   if (act.is("pause")) {
     member.is_paused = lab::send_signal(member.process, SIGSTOP);
-  } else if (act.is("hang-disk")) {
-    // Each sync of the log waits at the door of the kernel. All else in the process goes on.
+  } else if (act.is("hang-disk") || act.is("hang-volume")) {
+    // Syncs wait at the door of the kernel: all of them, or only those of the log. All else in the
+    // process goes on, so etcd never has the worse fault.
     const auto strace = find_program("strace");
     if (!strace.is_ok()) return;  // `up` has looked for it
-    auto tracer = lab::spawn(
-        {{strace.value(), "-f", "-p", std::to_string(member.process.pid), "-o", "/dev/null", "-e",
-          "trace=fsync,fdatasync", "-e", "inject=fsync,fdatasync:delay_enter=3600s"},
-         folder_ + "/strace.log"});
+    std::vector<std::string> words = {strace.value(), "-f",
+                                      "-p",           std::to_string(member.process.pid),
+                                      "-o",           "/dev/null",
+                                      "-e",           "trace=fsync,fdatasync",
+                                      "-e",           "inject=fsync,fdatasync:delay_enter=3600s"};
+    std::error_code error;
+    const std::string wal = folder_ + "/e" + std::to_string(i + 1) + "/member/wal";
+    for (const auto& file : std::filesystem::directory_iterator(wal, error)) {
+      if (act.is("hang-disk")) words.insert(words.end(), {"-P", file.path()});
+    }
+    auto tracer = lab::spawn({std::move(words), folder_ + "/strace.log"});
     if (tracer.is_ok()) member.tracer = tracer.value();
   } else {
     end(member.process);

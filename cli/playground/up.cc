@@ -273,10 +273,10 @@ class UpVerb final : public PlaygroundVerb {
     app.add_option("--port-base", wanted_.port_base, "use ports from here on; default: free ones");
     app.add_flag("--page", page_,
                  "also serve a page that shows the cluster, and print its address");
-    app.add_option(
-        "--beside", wanted_.etcd,
-        "the program etcd: as many members of it get the same faults, and the page shows "
-        "the writes of both");
+    app.add_option("--beside", wanted_.etcd,
+                   "the program etcd: as many members of it are killed, paused and hung alike, and "
+                   "the page shows "
+                   "the writes of both");
     add_duration(app, "--wait", wait_ms_, "how long to wait until it is ready (default 30s)");
     app.add_option("--server-flag", wanted_.server_flags,
                    "passed to every node, as --server-flag=--time-scale=5");

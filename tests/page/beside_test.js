@@ -35,13 +35,14 @@ after(async () => {
   rmSync(home, { recursive: true, force: true });
 });
 
-test("the same hung disk stops etcd for longer", async (t) => {
+test("a hung volume stops etcd for longer", async (t) => {
   const page = await watch(t, browser);
   await page.goto(address);
   await says(page, /All is well. n\d leads/);
   await page.waitForFunction(() => model.recent("beside") > 50 && model.now - model.begun > 5e6);
+  await page.getByText("Hang volume", { exact: true }).click();
   await page.locator(".member.leads").click();
-  await says(page, /took over from n\d, whose disk hangs/);
+  await says(page, /took over from n\d, whose volume hangs/);
   await tells(page, "etcd goes on, too");
   await page.waitForFunction(() => model.recent("beside") > 50);
   await picture(page, "beside-etcd");

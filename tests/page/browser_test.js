@@ -335,7 +335,7 @@ test("everybody can use it", async (t) => {
 test("the keyboard alone is enough", async (t) => {
   const page = await open(t, { colorScheme: "dark" });
   await tab_to(page, "[name=fault]");
-  await page.keyboard.press("ArrowRight");
+  for (let i = 0; i < 2; ++i) await page.keyboard.press("ArrowRight");
   assert.equal(await page.evaluate(() => document.activeElement.value), "kill");
   const member = await leader(page);
   await page.evaluate(() => document.activeElement.blur());

@@ -156,7 +156,7 @@ class Holdfast(Store):
         self.act("kill-all")
 
     def hang_disk_of_leader(self):
-        self.act("hang-disk", "leader")
+        self.act("hang-volume", "leader")
 
     def heal(self):
         self.act("heal")
@@ -224,7 +224,7 @@ class Etcd(Store):
             member.wait()
 
     def hang_disk_of_leader(self):
-        """Each sync of the log waits in the kernel's door for an hour. All else in the process goes on."""
+        """Each sync waits in the kernel's door for an hour. All else in the process goes on."""
         member = self.members[self.leader()]
         self.strace = subprocess.Popen(
             ["strace", "-f", "-p", str(member.pid), "-o", "/dev/null", "-e", "trace=fsync,fdatasync",
