@@ -216,6 +216,9 @@ kj::Promise<Answer> change(Backend& backend, MemberChange wanted) {
 
 /// The read checks who asks. The members are those of the log, however old the state is.
 kj::Promise<Answer> own_list(Backend& backend) {
+  // A client that follows the list would write to the original cluster.
+  if (backend.state.member().is_copy)
+    return refuse({kUnavailable, "this process is a copy of a member: see `holdfast status`"});
   return backend.newest(Source::kThisMember).then([&backend](Outcome&& outcome) {
     const base::Code code = outcome.status.code();
     if (code == base::Code::kLagging ||

@@ -45,6 +45,7 @@ constexpr Traits kTraits[] = {
     {"dead", Hinders::kReads, Part::kNone},
     {"stopped", Hinders::kReads, Part::kNone},
     {"moved"},
+    {"copied"},
     {"isolated"},
     {"partial"},
     {"one-way"},

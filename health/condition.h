@@ -50,6 +50,7 @@ enum class ConditionKind : std::uint8_t {
   kDead,          // nobody hears the subject
   kStopped,       // nobody hears the subject, and it last said that it was shutting down
   kMoved,         // the subject answers at another address than the cluster has stored
+  kCopied,        // a second process runs on a copy of the subject's data directory, and is refused
   kIsolated,      // the subject hears no majority, so it judges nobody else
   kPartial,       // subject and other do not hear each other, but a third member hears both
   kOneWay,        // other does not hear subject, but subject hears other

@@ -65,6 +65,7 @@ LoopOptions loop_options(const Config& config, const storage::LogStore& log,
   options.recovered = std::move(recovered);
   options.position = std::move(position);
   options.links = links_options(config, options.core.seed);
+  options.links.process = {log.identity().incarnation, log.opening().nonce};
   options.observer.self = config.self;
   options.observer.epoch = log.opening().epoch;
   options.observer.auto_join = config.auto_join;

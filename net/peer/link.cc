@@ -1,7 +1,6 @@
 #include "net/peer/link.h"
 
 #include <algorithm>
-#include <string_view>
 #include <utility>
 
 #include "base/clock.h"
@@ -17,7 +16,6 @@ namespace {
 constexpr std::size_t kCallBytes = 2048;
 /// A longer dial would delay the end of a partition: TCP repeats its SYN ever more rarely.
 constexpr std::uint32_t kMaxDialTimeouts = 4;
-constexpr char kNoConnection[] = "no connection in time";
 
 bool is_name(const std::string& host) {
   return host.find(':') == std::string::npos &&
@@ -27,18 +25,12 @@ bool is_name(const std::string& host) {
 }  // namespace
 
 Link::Link(Loop& loop, const LinksOptions& options, const PeerAddress& peer,
-           std::size_t queue_bytes, std::uint64_t seed, std::function<void()> up,
-           std::function<void()> down, std::function<void(std::string why)> refused)
+           std::size_t queue_bytes, std::uint64_t seed, Hooks hooks)
     : loop_(loop),
       options_(options),
       peer_(peer),
       queue_bytes_(queue_bytes),
-      up_(std::move(up)),
-      down_(std::move(down)),
-      refused_([this, tell = std::move(refused)](std::string why) {
-        why_ = why;
-        tell(std::move(why));
-      }),
+      hooks_(std::move(hooks)),
       random_(seed),
       backoff_ms_(options.backoff_ms),
       dial_timeout_ms_(options.dial_timeout_ms),
@@ -124,19 +116,20 @@ void Link::note_dial(std::uint64_t began_ms) {
 }
 
 void Link::failed(const kj::Exception& exception) {
-  // KJ writes "what; expression = value; …". The last value is the reason.
-  const std::string all = exception.getDescription().cStr();
-  const auto equals = all.rfind(" = ");
-  why_ = equals == std::string::npos ? all : all.substr(equals + 3);
-  if (all.starts_with("cannot connect in time")) why_ = kNoConnection;
-  if (exception.getType() == kj::Exception::Type::FAILED) refused_(why_);
+  why_ = why_dial_failed(exception);
+  if (exception.getType() == kj::Exception::Type::FAILED) refused(why_);
   lost();
+}
+
+void Link::refused(std::string why) {
+  why_ = why;
+  hooks_.refused(std::move(why));
 }
 
 void Link::connected(std::shared_ptr<Socket> socket) {
   if (const Identity* other = socket->other();
       other != nullptr && base::member_id_of(other->cluster, other->name) != peer_.id) {
-    refused_("the certificate there is that of '" + other->name + "', another member");
+    refused("the certificate there is that of '" + other->name + "', another member");
     return lost();
   }
   if (options_.faults != nullptr) {
@@ -152,43 +145,43 @@ void Link::connected(std::shared_ptr<Socket> socket) {
   calls_.add(rpc_->on_disconnect().then([this, mine = connection_] {
     if (mine == connection_) lost();
   }));
-  identify();
+  why_ = "it hangs up without an answer: check that this is its peer port";
+  identify([this](const Identified& found) { identified(found); });
   // The first message may be a large one, and the peer must know whom to tell of its progress.
   if (socket_names_nobody) tell_receiving(0);
 }
 
-void Link::identify() {
-  why_ = "it hangs up without an answer: check that this is its peer port";
-  auto asked = KJ_ASSERT_NONNULL(client_).identifyRequest().send();
+/// `take` is called if the peer answers. Otherwise the connection is given up.
+void Link::identify(std::function<void(const Identified&)> take) {
+  under_way_bytes_ += kCallBytes;
+  auto asked = peer::identify(KJ_ASSERT_NONNULL(client_), options_, peer_.id, hooks_.is_copy());
   calls_.add(asked.then(
-      [this, mine = connection_](capnp::Response<schema::Peer::IdentifyResults>&& answer) {
+      [this, mine = connection_, take = std::move(take)](Identified&& found) {
         if (mine != connection_) return;
-        if (answer.getCluster() != options_.cluster.value) {
-          identified("it belongs to another cluster (cluster id " +
-                     base::to_hex(answer.getCluster()) + ", not " +
-                     base::to_hex(options_.cluster.value) + "): compare --cluster-token");
-        } else if (answer.getMember() != peer_.id.value) {
-          identified("another member answers there (id " + base::to_hex(answer.getMember()) +
-                     "): compare --name and --initial-cluster");
-        } else {
-          if (answer.getReadsPacked() && options_.limits.reads_packed) rpc_->pack();
-          identified("");
-        }
+        under_way_bytes_ -= kCallBytes;
+        why_ = found.wrong.empty() ? hooks_.vet(found) : found.wrong;
+        why_.empty() ? take(found) : lost();
       },
-      [this, mine = connection_](kj::Exception&& exception) {
-        if (mine != connection_) return;
-        if (exception.getType() != kj::Exception::Type::UNIMPLEMENTED) return lost();
-        // An older member lacks the method, and a client port the whole interface.
-        const std::string_view text = exception.getDescription().cStr();
-        const bool is_peer = text.find("interface not implemented") == std::string_view::npos;
-        identified(is_peer ? "" : "that is a client port, and not its peer port");
+      [this, mine = connection_](kj::Exception&&) {
+        if (mine == connection_) lost();
       }));
 }
 
-/// `wrong`: why this is not the peer; empty: it is.
-void Link::identified(std::string wrong) {
-  why_ = std::move(wrong);
-  if (!why_.empty()) return lost();
+void Link::confirm(std::function<void(const Identified&)> confirmed) {
+  identify([this, confirmed = std::move(confirmed)](const Identified& found) {
+    found.process == process_ ? confirmed(found) : lost();
+  });
+}
+
+void Link::redial() {
+  if (!is_up_) return;
+  at_other_ = false;
+  lost();
+}
+
+void Link::identified(const Identified& found) {
+  process_ = found.process;
+  if (found.reads_packed && options_.limits.reads_packed) rpc_->pack();
   if (at_other_ && !std::exchange(other_answers_, true)) {
     // The peer may only just have started, and answer at both. It has not moved then.
     backoff_ms_ = options_.backoff_ms;
@@ -201,7 +194,7 @@ void Link::identified(std::string wrong) {
   // Not as soon as there is a connection: a peer that accepts connections and closes them at once
   // would be dialled without a pause.
   backoff_ms_ = options_.backoff_ms;
-  up_();
+  hooks_.up();
 }
 
 /// An answer proves that the loop of the peer works.
@@ -223,7 +216,7 @@ void Link::note_failure() {
 /// Closes the connection and dials again after a pause. This may run inside a callback of that
 /// connection, so the connection is destroyed in a later turn.
 void Link::lost() {
-  if (rpc_ != nullptr && !rpc_->refusal().empty()) refused_(rpc_->refusal());
+  if (rpc_ != nullptr && !rpc_->refusal().empty()) refused(rpc_->refusal());
   note_failure();
   const std::uint64_t wait_ms = random_.between(backoff_ms_ / 2 + 1, backoff_ms_);
   backoff_ms_ = std::min(backoff_ms_ * 2, options_.backoff_max_ms);
@@ -239,8 +232,9 @@ void Link::lost() {
         pauses_ = true;
         if (std::exchange(is_up_, false)) {
           via_seen_ = false;
-          down_();
+          hooks_.down();
         } else {
+          hooks_.missed();
           if (!at_other_) via_seen_ = !via_seen_ && !seen_.empty();
           at_other_ = !at_other_ && other_.port != 0;
         }
@@ -252,6 +246,7 @@ void Link::lost() {
 }
 
 bool Link::has_room(std::size_t bytes) const {
+  if (hooks_.is_copy()) return false;
   return client_ != nullptr && (under_way_bytes_ == 0 || under_way_bytes_ + bytes <= queue_bytes_);
 }
 

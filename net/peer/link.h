@@ -11,6 +11,7 @@
 
 #include "base/random.h"
 #include "net/connection.h"
+#include "net/peer/identify.h"
 #include "net/peer/links.h"
 #include "schema/peer.capnp.h"
 
@@ -37,10 +38,19 @@ class Link : private kj::TaskSet::ErrorHandler {
  public:
   static constexpr std::uint32_t kCheckMs = 100;
 
-  /// `refused` is told why this member and the peer do not accept each other's certificates.
+  struct Hooks {
+    std::function<void()> up{}, down{};
+    /// An attempt to connect has ended without the peer.
+    std::function<void()> missed;
+    /// Why this member and the peer do not accept each other's certificates.
+    std::function<void(std::string why)> refused;
+    /// Returns why the process that has answered must not be used; empty: it may.
+    std::function<std::string(const Identified&)> vet;
+    /// Whether this process was refused as a copy. Then it sends nothing.
+    std::function<bool()> is_copy;
+  };
   Link(Loop& loop, const LinksOptions& options, const PeerAddress& peer, std::size_t queue_bytes,
-       std::uint64_t seed, std::function<void()> up, std::function<void()> down,
-       std::function<void(std::string why)> refused);
+       std::uint64_t seed, Hooks hooks);
   ~Link() noexcept(false);
 
   /// Returns false if the message is lost, because there is no connection or too much is under way.
@@ -70,6 +80,15 @@ class Link : private kj::TaskSet::ErrorHandler {
   /// most once in kCheckMs.
   void hurry();
   bool is_up() const { return is_up_; }
+  /// Whether it is up, and not where the address of the configuration leads.
+  bool is_on_detour() const { return is_up_ && (at_other_ || !via_.empty()); }
+  /// Who answers. Requires: is_up().
+  const raft::ProcessId& process() const { return process_; }
+  /// Asks again who answers. Calls `confirmed` if that is still process(), and otherwise dials
+  /// again. Requires: is_up().
+  void confirm(std::function<void(const Identified&)> confirmed);
+  /// If the link is up, closes it, and begins again at the address of the configuration.
+  void redial();
   /// Must be called every kCheckMs.
   void check();
 
@@ -82,8 +101,9 @@ class Link : private kj::TaskSet::ErrorHandler {
   bool reset_by_fault();
   void connected(std::shared_ptr<Socket> socket);
   void failed(const kj::Exception& exception);
-  void identify();
-  void identified(std::string wrong);
+  void refused(std::string why);
+  void identify(std::function<void(const Identified&)> take);
+  void identified(const Identified& found);
   void answered();
   void note_failure();
   void lost();
@@ -93,9 +113,7 @@ class Link : private kj::TaskSet::ErrorHandler {
   const LinksOptions& options_;
   const PeerAddress peer_;
   const std::size_t queue_bytes_;
-  const std::function<void()> up_;
-  const std::function<void()> down_;
-  const std::function<void(std::string why)> refused_;
+  const Hooks hooks_;
   base::Random random_;
   std::uint32_t backoff_ms_;
   std::uint32_t dial_timeout_ms_;  // LinksOptions has its floor
@@ -103,6 +121,7 @@ class Link : private kj::TaskSet::ErrorHandler {
   std::unique_ptr<RpcClient> rpc_;  // null: not connected
   std::weak_ptr<Socket> socket_;    // of rpc_
   kj::Maybe<schema::Peer::Client> client_;
+  raft::ProcessId process_;
   bool is_up_ = false;
   bool pauses_ = false;                  // between two dials
   bool hurried_ = false;                 // since the last check()

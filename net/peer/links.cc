@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/identity.h"
+#include "base/text.h"
 #include "net/detached_socket.h"
 #include "net/peer/codec.h"
 #include "net/peer/forwarding.h"
@@ -22,6 +23,8 @@ namespace {
 constexpr std::uint32_t kMostPeers = 32;
 // Two are in use. Old ones may linger when a peer dials again.
 constexpr std::uint32_t kConnectionsPerPeer = 8;
+
+using Standing = raft::CopyFence::Standing;
 
 class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
  public:
@@ -102,8 +105,12 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
 
   Reach reach(base::MemberId id) const override {
     const auto found = peers_.find(id);
-    return found == peers_.end() ? Reach() : found->second.liveness->reach();
+    if (found == peers_.end()) return {};
+    Reach reach = found->second.liveness->reach();
+    if (base::boot_ms() < found->second.copy_until_ms) reach.copy_at = found->second.copy_at;
+    return reach;
   }
+  const std::string& original() const override { return original_; }
 
   std::uint64_t refused_from_strangers() const override { return strangers_; }
   std::uint64_t refused_connections() const override {
@@ -127,25 +134,6 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     }
     if (known) ++found->second.counters.received;
     callbacks_.message(std::move(message).value());
-  }
-
-  void take_introduction(schema::Peer::IntroduceParams::Reader introduced,
-                         const std::string& remote) {
-    auto address = parse_address(introduced.getAddress());
-    const base::MemberId from(introduced.getFrom());
-    const bool meant = introduced.getCluster() == options_.cluster.value && from && address.is_ok();
-    if (!meant || from == options_.self) return void(++strangers_);
-    if (const auto found = peers_.find(from); found != peers_.end()) {
-      found->second.liveness->also_at(address.value());
-      found->second.bulk->also_at(address.value());
-    }
-    if (callbacks_.introduced) callbacks_.introduced({from, std::move(address).value()});
-    // Only now, since the callback may have added the peer.
-    if (const auto found = peers_.find(from); found != peers_.end()) {
-      const std::string ip = remote.substr(0, remote.rfind(':'));
-      found->second.liveness->seen_at(ip);
-      found->second.bulk->seen_at(ip);
-    }
   }
 
   void observe(schema::Peer::ObserveParams::Reader observed) {
@@ -178,6 +166,11 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     std::uint64_t noted_bytes = 0;    // of the socket, at the last call or notice of progress
     bool called = false;              // since the last check
     std::uint64_t counted_bytes = 0;  // of the socket, in LinkCounters::received_bytes
+    std::string ip{};
+    base::MemberId caller{};  // with `process`: as its first identify() has said
+    raft::ProcessId process{};
+    bool is_refused = false;  // the caller knows that it is a copy, and hangs up by itself
+    std::optional<PeerAddress> introduced{};  // waits until the caller is heard
   };
   struct Peer {
     PeerAddress address;
@@ -186,6 +179,14 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     LinkCounters counters;
     bool sending = false, receiving = false;  // as in raft::BulkLane
     std::uint64_t heard_ms = base::boot_ms();
+    raft::CopyFence fence;
+    std::string copy_at;  // as in Reach
+    std::uint64_t copy_until_ms = 0;
+
+    void redial() {
+      liveness->redial();
+      bulk->redial();
+    }
   };
 
   using Peers = std::map<base::MemberId, Peer>;
@@ -193,16 +194,23 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
   void dial(const PeerAddress& address) {
     Peer& peer = peers_[address.id];
     peer.address = address;
-    const auto refused = [this, at = address.address.to_string()](const std::string& why) {
-      refused_ = at + ": " + why;
+    const base::MemberId id = address.id;
+    Link::Hooks hooks{.missed = [this, id] { dial_ended(id); },
+                      .refused = [this, at = address.address.to_string()](
+                                     const std::string& why) { refused_ = at + ": " + why; },
+                      .vet = [this, id](const Identified& found) { return vet(id, found); },
+                      .is_copy = [this] { return !original_.empty(); }};
+    hooks.up = [this, id] {
+      dial_ended(id);
+      callbacks_.link_up(id);
     };
-    peer.liveness = std::make_unique<Link>(
-        loop_, options_, address, options_.liveness_queue_bytes, ++links_,
-        [this, id = address.id] { callbacks_.link_up(id); },
-        [this, id = address.id] { callbacks_.link_down(id); }, refused);
-    peer.bulk = std::make_unique<Link>(
-        loop_, options_, address, options_.queue_bytes, ++links_,
-        [this, id = address.id] { bulk_up(id); }, [] {}, refused);
+    hooks.down = [this, id] { callbacks_.link_down(id); };
+    peer.liveness = std::make_unique<Link>(loop_, options_, address, options_.liveness_queue_bytes,
+                                           ++links_, hooks);
+    hooks.up = [this, id] { bulk_up(id); };
+    hooks.down = [] {};
+    peer.bulk =
+        std::make_unique<Link>(loop_, options_, address, options_.queue_bytes, ++links_, hooks);
     for (const PeerAddress& first : options_.peers) {
       if (first.id != address.id) continue;
       peer.liveness->also_at(first.address);
@@ -228,6 +236,95 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     return peers_.erase(at);
   }
 
+  Peer* find(base::MemberId id) {
+    const auto found = peers_.find(id);
+    return found == peers_.end() ? nullptr : &found->second;
+  }
+  Standing standing(base::MemberId id, const raft::ProcessId& process) {
+    const Peer* peer = find(id);
+    return peer == nullptr ? Standing::kHeard : peer->fence.judge(process);
+  }
+  bool is_heard(const Inflow& inflow) {
+    return original_.empty() && !inflow.is_refused &&
+           standing(inflow.caller, inflow.process) == Standing::kHeard;
+  }
+  std::string vet(base::MemberId id, const Identified& found) {
+    if (original_.empty() && !found.original.empty()) {
+      original_ = found.original;
+      for (auto& [other, peer] : peers_) peer.redial();
+    }
+    if (!original_.empty()) return "this process is a copy of the member at " + original_;
+    return standing(id, found.process) == Standing::kCopy ? kCopyAnswers : "";
+  }
+  void dial_ended(base::MemberId id) {
+    Peer* peer = find(id);
+    if (peer == nullptr) return;
+    const Link& link = *peer->liveness;
+    link.is_up() ? peer->fence.answers(link.process()) : peer->fence.unreachable();
+    for (const auto& each : inflows_)
+      if (each->caller == id) review(each);
+  }
+  /// Takes the next step towards a verdict on a caller. A copy learns it when it dials again.
+  void review(const std::shared_ptr<Inflow>& inflow) {
+    const auto socket = inflow->socket.lock();
+    if (socket == nullptr || inflow->is_refused) return;
+    const Standing now = standing(inflow->caller, inflow->process);
+    if (now == Standing::kHeard) return follow_introduction(*inflow);
+    if (now == Standing::kCopy) return socket->close("the caller is a copy");
+    Link& link = *find(inflow->caller)->liveness;
+    if (!link.is_up()) return;
+    link.confirm([this, inflow](const Identified& found) {
+      Peer* peer = find(inflow->caller);
+      if (peer == nullptr) return;
+      // The links may have followed an old copy, which Raft has refused since.
+      if (found.is_quarantined && peer->liveness->is_on_detour()) return peer->redial();
+      peer->fence.answers_after(inflow->process, found.process);
+      if (standing(inflow->caller, inflow->process) == Standing::kCopy) review(inflow);
+    });
+  }
+  void meet_caller(const std::shared_ptr<Inflow>& inflow, schema::Peer::IdentifyParams::Reader said,
+                   schema::Peer::IdentifyResults::Builder answer) {
+    inflow->caller = base::MemberId(said.getFrom());
+    inflow->process = read_process(said.getCaller());
+    inflow->is_refused =
+        says_copy(said.getCaller()) || standing(inflow->caller, inflow->process) == Standing::kCopy;
+    Peer* peer = find(inflow->caller);
+    if (!inflow->is_refused || peer == nullptr) return review(inflow);
+    const Address original = peer->liveness->reach().moved_to.value_or(peer->address.address);
+    answer.setRefuses(inflow->process.nonce);
+    answer.setOriginal(original.to_string());
+    // The flags of a copy often name the address of its original.
+    peer->copy_at = Address{inflow->ip, said.getPort()}.to_string();
+    const auto own = parse_address(said.getAddress());
+    if (own && own.value() != original && own->host != inflow->ip)
+      peer->copy_at = base::printable(own->to_string()) + " (" + inflow->ip + ")";
+    peer->copy_until_ms = base::boot_ms() + 2 * std::uint64_t{options_.silent_ms};
+  }
+
+  void take_introduction(schema::Peer::IntroduceParams::Reader introduced, Inflow& inflow) {
+    auto address = parse_address(introduced.getAddress());
+    const base::MemberId from(introduced.getFrom());
+    const bool meant = introduced.getCluster() == options_.cluster.value && from && address.is_ok();
+    if (!meant || from == options_.self) return void(++strangers_);
+    inflow.introduced = {from, std::move(address).value()};
+    follow_introduction(inflow);
+  }
+  void follow_introduction(Inflow& inflow) {
+    if (!inflow.introduced || !is_heard(inflow)) return;
+    const PeerAddress said = *inflow.introduced;
+    if (Peer* peer = find(said.id)) {
+      peer->liveness->also_at(said.address);
+      peer->bulk->also_at(said.address);
+    }
+    inflow.introduced.reset();
+    if (callbacks_.introduced) callbacks_.introduced(said);
+    // Only now, since the callback may have added the peer.
+    if (Peer* peer = find(said.id)) {
+      peer->liveness->seen_at(inflow.ip);
+      peer->bulk->seen_at(inflow.ip);
+    }
+  }
+
   /// What other members can call on a connection that they have made to this one.
   class Door final : public schema::Peer::Server {
    public:
@@ -247,9 +344,8 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     }
     kj::Promise<void> introduce(IntroduceContext context) override {
       const auto introduced = context.getParams();
-      const auto socket = inflow_->socket.lock();
-      if (socket != nullptr && hears(base::MemberId(introduced.getFrom())))
-        links_.take_introduction(introduced, socket->remote_address());
+      if (arrives(base::MemberId(introduced.getFrom())))
+        links_.take_introduction(introduced, *inflow_);
       return kj::READY_NOW;
     }
     kj::Promise<void> receiving(ReceivingContext context) override {
@@ -262,12 +358,20 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
       results.setCluster(links_.options_.cluster.value);
       results.setMember(links_.options_.self.value);
       results.setReadsPacked(links_.options_.limits.reads_packed);
+      const bool is_copy = !links_.original_.empty();
+      write_process(links_.options_.process, is_copy, results.initCallee());
+      results.setQuarantined(links_.callbacks_.is_quarantined());
+      const auto said = context.getParams();
+      if (!is_copy && !inflow_->caller && said.getCluster() == links_.options_.cluster.value &&
+          (!proven_ || said.getFrom() == proven_.value))
+        links_.meet_caller(inflow_, said, results);
       return kj::READY_NOW;
     }
 
    private:
     /// Whether to take what claims to come from this member.
-    bool hears(base::MemberId from) {
+    bool hears(base::MemberId from) { return arrives(from) && links_.is_heard(*inflow_); }
+    bool arrives(base::MemberId from) {
       if (proven_ && from != proven_) {
         ++links_.strangers_;
         return false;
@@ -314,6 +418,8 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     }
     const base::MemberId proven = proven_by(*socket);
     inflows_.push_back(std::make_shared<Inflow>(Inflow{socket, proven}));
+    const std::string remote = socket->remote_address();
+    inflows_.back()->ip = remote.substr(0, remote.rfind(':'));
     incoming_.add(serve_rpc(loop_, std::move(socket),
                             kj::heap<Door>(*this, proven, std::move(faults), inflows_.back()),
                             options_.limits));
@@ -362,7 +468,8 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
   kj::TaskSet retired_;
   std::unique_ptr<Listener> listener_;
   std::uint64_t strangers_ = 0;
-  std::string refused_;  // see refused_certificate()
+  std::string refused_;   // see refused_certificate()
+  std::string original_;  // see original()
   kj::Promise<void> checks_ = nullptr;
 };
 

@@ -16,6 +16,7 @@
 #include "net/link_faults.h"
 #include "net/loop.h"
 #include "net/peer/segments.h"
+#include "raft/copy_fence.h"
 #include "raft/message.h"
 
 namespace net {
@@ -33,6 +34,7 @@ struct PeerAddress {
 struct LinksOptions {
   base::ClusterId cluster;
   base::MemberId self;
+  raft::ProcessId process{};
   Address listen;
   Address reached_at;                          // where the others reach this member
   std::vector<PeerAddress> peers;              // to dial at first; without this member
@@ -68,6 +70,8 @@ struct Reach {
   std::optional<Address> moved_to;
   /// The IP address at which the peer answers, if its name does not lead there yet.
   std::string via;
+  /// Where a copy of the peer runs that has called in the last seconds; empty: none has.
+  std::string copy_at{};
 };
 
 /// Messages that are sent in one turn of the loop leave in one write.
@@ -78,6 +82,8 @@ struct Reach {
 ///   another member than the certificate names is refused.
 /// - A message may come from a member that is not dialled: it may belong to a configuration that
 ///   this member does not know yet.
+/// - Nothing is taken from a second process of a peer while the first one answers
+///   (raft/copy_fence.h). A process that is refused in this way has no link from then on.
 /// - After each link_up of a peer there is one link_down, unless set_peers() removes the link.
 class Links {
  public:
@@ -100,6 +106,7 @@ class Links {
     std::function<void(base::MemberId)> bulk_up = {};
     /// A member has connected to forward calls of its clients (forwarding.h).
     std::function<void(base::MemberId from, std::shared_ptr<DetachedSocket>)> forwarding = {};
+    std::function<bool()> is_quarantined = [] { return false; };
   };
   /// Listens, and begins to dial. Errors: as Listener::listen.
   static base::Result<std::unique_ptr<Links>> start(Loop& loop, LinksOptions options,
@@ -123,6 +130,8 @@ class Links {
   virtual std::vector<raft::BulkLane> take_lanes() = 0;
   virtual LinkCounters counters(base::MemberId peer) const = 0;
   virtual Reach reach(base::MemberId peer) const = 0;
+  /// Not empty: a peer has refused this process as a copy of the member at this address.
+  virtual const std::string& original() const = 0;
   /// Refused messages of senders that are not dialled. Most of them belong to another cluster.
   virtual std::uint64_t refused_from_strangers() const = 0;
   /// Connections of others that were closed at once, because there were too many, or too few file

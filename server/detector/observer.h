@@ -83,8 +83,9 @@ struct OwnReading {
   std::vector<std::string> of_another_time;
   /// Names of members whose certificate has expired by its own clock, or is not valid yet.
   std::vector<std::string> expired;
-  std::uint64_t unserved_since_ms = 0;   // when the first of these calls began; boot-time clock
-  std::vector<health::Condition> moved;  // of the members that it reaches at another address
+  std::uint64_t unserved_since_ms = 0;      // when the first of these calls began; boot-time clock
+  std::vector<health::Condition> of_links;  // kMoved and kCopied
+  std::string original;                     // not empty: it is a copy of the member at this address
 };
 
 /// The newest row of a member, and how old it is.

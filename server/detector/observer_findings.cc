@@ -44,7 +44,7 @@ void Observer::judge(std::uint64_t now_us, const raft::CoreStatus& core) {
     each.since_ms = now_us / 1000;
     found.push_back(std::move(each));
   }
-  for (Condition each : own_.moved) {
+  for (Condition each : own_.of_links) {
     each.since_ms = now_us / 1000;
     found.push_back(std::move(each));
   }

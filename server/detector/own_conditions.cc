@@ -21,6 +21,11 @@ const raft::PeerStatus* find(const raft::CoreStatus& core, base::MemberId id) {
 /// it. Empty if it does.
 std::string why_no_member(const raft::CoreStatus& core, const SelfReading& reading) {
   const std::string& name = reading.name;
+  if (!reading.original.empty()) {
+    return "this process runs on a copy of the data directory of " + name +
+           ", which has answered at " + reading.original +
+           ". Stop this one. For a restore drill, restore a snapshot with a new cluster token";
+  }
   const bool is_outside =
       core.configuration.voters.empty() || core.unknown_directory || core.removed;
   if (is_outside && reading.auto_join && core.awaits_data) {

@@ -39,6 +39,7 @@ struct SelfReading {
   std::string certificate;  // that its certificate ends soon, or is refused
   std::string behind;       // how much its log lacks
   std::string hung_call;    // which call to the disk does not return
+  std::string original;     // where the member answers of which this process is a copy
   bool auto_join = false;
 };
 

@@ -36,8 +36,8 @@ KnownMember known_member(const Shared& shared, base::MemberId id) {
   const raft::Member* member = status->replica.core.configuration.find(id);
   const bool follows_flags = flags != nullptr && moved_to(*status, id) == flags->peer;
   if (member != nullptr && !member->name.empty() && !follows_flags)
-    return {member->name, member->client_address};
-  if (flags != nullptr) return {flags->name, flags->client_address};
+    return {member->name, status->is_copy ? "" : member->client_address};
+  if (flags != nullptr) return {flags->name, status->is_copy ? "" : flags->client_address};
   return {base::to_hex(id.value), ""};
 }
 

@@ -27,6 +27,8 @@ struct NodeStatus {
   std::uint64_t unready_since_ms = 0;
   std::vector<std::pair<base::MemberId, net::peer::LinkCounters>> links;
   std::map<base::MemberId, net::peer::Reach> reach;
+  /// This process was refused as a copy. The addresses that it knows are those of the originals.
+  bool is_copy = false;
   std::optional<std::uint64_t> keys;  // by the last count; nothing: there is none
   std::uint64_t sent_snapshots = 0, installed_snapshots = 0, saved_snapshots = 0;
   // What the peer port has refused since the process started: see net/peer/links.h.

@@ -91,7 +91,8 @@ class LoopThread::Host : private LogPort,
                });
              },
          .bulk_up = [this](base::MemberId peer) { turn([&] { replica_.link_up(peer); }); },
-         .forwarding = ports_.forwarding});
+         .forwarding = ports_.forwarding,
+         .is_quarantined = [this] { return replica_.summary().quarantined; }});
     if (!links) return links.status();
     links_ = std::move(links).value();
     // Until it is added, a new member knows nobody's name but from its flags.
@@ -253,7 +254,8 @@ class LoopThread::Host : private LogPort,
       own.segments[peer.id] = {segments.sent, segments.lost};
     }
     own.disk = shared_.volume->calls();
-    own.moved = moved_members(*links_, contacts_, shared_.config);
+    own.of_links = conditions_of_links(*links_, contacts_, shared_.config);
+    own.original = links_->original();
     own.load = shared_.load.read(now_us_ / 1000);
     own.nearly_full = shared_.space.warning();
     own.at_limit = shared_.limit_uses.reached(replica_.summary().role == raft::Role::kLeader);
@@ -302,6 +304,7 @@ class LoopThread::Host : private LogPort,
       if (links_) status.reach.emplace(peer.id, links_->reach(peer.id));
     }
     if (wants_key_count(now_us_ / 1000)) status.keys = ports_.disk.key_counter().keys();
+    status.is_copy = links_ && !links_->original().empty();
     status.sent_snapshots = sent_snapshots_;
     status.installed_snapshots = installed_snapshots_;
     status.saved_snapshots = ports_.disk.saved_snapshots();

@@ -61,19 +61,26 @@ void ReachRecord::tell(const std::string& name, const net::peer::DialFailure& fa
     journal_.add({base::wall_ms(), "peer-unreachable", 0, name, text});
 }
 
-std::vector<health::Condition> moved_members(const net::peer::Links& links,
-                                             const Contacts& contacts, const Config& config) {
-  std::vector<health::Condition> moved;
+std::vector<health::Condition> conditions_of_links(const net::peer::Links& links,
+                                                   const Contacts& contacts, const Config& config) {
+  std::vector<health::Condition> found;
   for (const net::peer::PeerAddress& peer : contacts.members()) {
-    const std::optional<net::Address> at = links.reach(peer.id).moved_to;
+    const net::peer::Reach reach = links.reach(peer.id);
+    const std::optional<net::Address>& at = reach.moved_to;
+    if (!reach.copy_at.empty()) {
+      found.push_back({health::ConditionKind::kCopied, peer.id, base::MemberId(),
+                       "a second process runs on a copy of its data directory at " + reach.copy_at +
+                           ", and is refused: stop it. The member is at " +
+                           at.value_or(peer.address).to_string()});
+    }
     if (!at) continue;
     const MemberConfig* flags = config.find(peer.id);
     const std::string client = flags != nullptr && flags->peer == *at ? flags->client_address : "";
-    moved.push_back({health::ConditionKind::kMoved, peer.id, base::MemberId(),
+    found.push_back({health::ConditionKind::kMoved, peer.id, base::MemberId(),
                      "it no longer answers at " + peer.address.to_string() + ": run " +
                          update_command(contacts.name_of(peer.id), *at, client)});
   }
-  return moved;
+  return found;
 }
 
 }  // namespace server

@@ -46,8 +46,9 @@ class ReachRecord {
   std::uint64_t forget_ms_ = 0;  // when journalled_ is cleared
 };
 
-/// A condition kMoved for each member that answers at another address than the stored one.
-std::vector<health::Condition> moved_members(const net::peer::Links& links,
-                                             const Contacts& contacts, const Config& config);
+/// A condition kMoved for each member that answers at another address than the stored one, and
+/// kCopied for each of which a copy calls.
+std::vector<health::Condition> conditions_of_links(const net::peer::Links& links,
+                                                   const Contacts& contacts, const Config& config);
 
 }  // namespace server

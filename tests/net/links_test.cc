@@ -47,6 +47,7 @@ class LinksTest : public testing::Test {
     out.self = MemberId(id);
     out.listen = out.reached_at = {"127.0.0.1", ports_.at(out.self)};
     out.seed = id;
+    out.process = process_;
     out.queue_bytes = queue_bytes_;
     out.silent_ms = silent_ms_;
     out.dial_timeout_ms = dial_timeout_ms_;
@@ -109,7 +110,8 @@ class LinksTest : public testing::Test {
   Loop loop_;
   std::map<MemberId, std::uint16_t> ports_;
   std::map<std::uint64_t, std::unique_ptr<Linked>> members_;
-  MemberId named_;  // the others know it by a host name
+  raft::ProcessId process_;  // of the next member that starts
+  MemberId named_;           // the others know it by a host name
   std::size_t queue_bytes_ = 16 << 20;
   std::uint32_t silent_ms_ = 2000;
   std::uint32_t dial_timeout_ms_ = LinksOptions().dial_timeout_ms;
@@ -137,6 +139,41 @@ TEST_F(LinksTest, AMemberWhoseNameLeadsNowhereIsFoundWhereItCallsFrom) {
     EXPECT_EQ(one.links->reach(named_).via, "127.0.0.1");
     EXPECT_FALSE(one.links->reach(named_).moved_to);
   }
+}
+
+TEST_F(LinksTest, NothingOfACopyArrivesAndAMemberThatHasMovedComesBack) {
+  process_ = {base::Incarnation(9), 1};
+  Linked& one = start(1);
+  start(2);
+  ASSERT_TRUE(run_until(loop_, [&] { return has(one, "up 2"); }));
+  auto original = std::move(members_[2]);
+  ports_[MemberId(2)] = ports_[MemberId(3)];
+  process_.nonce = 2;
+  Linked& copy = start(2);
+  const auto speak = [](Linked& member) {
+    member.links->introduce(MemberId(1));
+    member.links->send(message(2, 1, raft::Heartbeat{}));
+    member.links->send_rows(MemberId(1), "rows");
+  };
+  ASSERT_TRUE(run_until(loop_, [&] {
+    speak(copy);
+    return !copy.links->original().empty();
+  }));
+  EXPECT_EQ(one.links->reach(MemberId(2)).copy_at,
+            "127.0.0.1:" + std::to_string(copy.links->port()));
+  EXPECT_EQ(original->links->original(), "");
+  EXPECT_FALSE(has(one, "down 2"));
+  original.reset();
+  ASSERT_TRUE(fails_with(one, "refused"));
+  EXPECT_TRUE(one.received.empty() && one.rows.empty());
+
+  members_.erase(2);
+  process_.nonce = 3;
+  Linked& moved = start(2);
+  EXPECT_TRUE(run_until(loop_, [&] {
+    speak(moved);
+    return one.links->reach(MemberId(2)).moved_to && !one.received.empty();
+  }));
 }
 
 TEST_F(LinksTest, MessagesOfBothLanesArrive) {

@@ -1,0 +1,76 @@
+#include "net/peer/identify.h"
+
+#include <string_view>
+#include <utility>
+
+#include "base/excerpt.h"
+#include "base/text.h"
+
+namespace net::peer {
+namespace {
+
+Identified read_answer(schema::Peer::IdentifyResults::Reader answer, const LinksOptions& own,
+                       base::MemberId peer) {
+  if (answer.getCluster() != own.cluster.value) {
+    return {"it belongs to another cluster (cluster id " + base::to_hex(answer.getCluster()) +
+            ", not " + base::to_hex(own.cluster.value) + "): compare --cluster-token"};
+  }
+  if (answer.getMember() != peer.value) {
+    return {"another member answers there (id " + base::to_hex(answer.getMember()) +
+            "): compare --name and --initial-cluster"};
+  }
+  if (says_copy(answer.getCallee())) return {kCopyAnswers};
+  Identified found{"", read_process(answer.getCallee()), answer.getReadsPacked(),
+                   answer.getQuarantined()};
+  constexpr std::size_t kAddressBytes = 300;
+  if (own.process.nonce != 0 && answer.getRefuses() == own.process.nonce)
+    found.original = base::printable(base::excerpt(answer.getOriginal().cStr(), kAddressBytes));
+  return found;
+}
+
+}  // namespace
+
+kj::Promise<Identified> identify(schema::Peer::Client& callee, const LinksOptions& own,
+                                 base::MemberId peer, bool is_copy) {
+  auto request = callee.identifyRequest();
+  request.setCluster(own.cluster.value);
+  request.setFrom(own.self.value);
+  request.setAddress(own.reached_at.to_string());
+  request.setPort(own.listen.port);
+  write_process(own.process, is_copy, request.initCaller());
+  return request.send().then(
+      [&own, peer](auto&& answer) -> kj::Promise<Identified> {
+        return read_answer(answer, own, peer);
+      },
+      [](kj::Exception&& exception) -> kj::Promise<Identified> {
+        if (exception.getType() != kj::Exception::Type::UNIMPLEMENTED) return kj::mv(exception);
+        // An older member lacks the method, and a client port the whole interface.
+        const std::string_view text = exception.getDescription().cStr();
+        const bool is_peer = text.find("interface not implemented") == std::string_view::npos;
+        return Identified{is_peer ? "" : "that is a client port, and not its peer port"};
+      });
+}
+
+std::string why_dial_failed(const kj::Exception& exception) {
+  // KJ writes "what; expression = value; …". The last value is the reason.
+  const std::string all = exception.getDescription().cStr();
+  if (all.starts_with("cannot connect in time")) return kNoConnection;
+  const auto equals = all.rfind(" = ");
+  return equals == std::string::npos ? all : all.substr(equals + 3);
+}
+
+void write_process(const raft::ProcessId& process, bool is_copy, schema::PeerProcess::Builder to) {
+  to.setIncarnation(process.incarnation.value);
+  to.setNonce(process.nonce);
+  if (is_copy) to.setCopy(process.nonce);
+}
+
+raft::ProcessId read_process(schema::PeerProcess::Reader from) {
+  return {base::Incarnation(from.getIncarnation()), from.getNonce()};
+}
+
+bool says_copy(schema::PeerProcess::Reader process) {
+  return process.getCopy() != 0 && process.getCopy() == process.getNonce();
+}
+
+}  // namespace net::peer

@@ -1,0 +1,36 @@
+// The caller's side of Peer.identify: who answers on a connection to a peer port. Runs on the
+// thread of its net::Loop.
+#pragma once
+
+#include <string>
+
+#include <kj/async.h>
+
+#include "net/peer/links.h"
+#include "schema/peer.capnp.h"
+
+namespace net::peer {
+
+inline constexpr char kNoConnection[] = "no connection in time";
+inline constexpr char kCopyAnswers[] = "a copy of the member answers there: stop it";
+
+struct Identified {
+  std::string wrong{};  // why this is not the peer; empty: it is
+  raft::ProcessId process{};
+  bool reads_packed = false;
+  bool is_quarantined = false;
+  std::string original{};  // not empty: the caller is refused as a copy of the member there
+};
+
+/// `is_copy`: this process was refused before. Is rejected if the connection fails.
+kj::Promise<Identified> identify(schema::Peer::Client& callee, const LinksOptions& own,
+                                 base::MemberId peer, bool is_copy);
+
+/// Why a dial has failed, for people.
+std::string why_dial_failed(const kj::Exception& exception);
+
+void write_process(const raft::ProcessId& process, bool is_copy, schema::PeerProcess::Builder to);
+raft::ProcessId read_process(schema::PeerProcess::Reader from);
+bool says_copy(schema::PeerProcess::Reader process);
+
+}  // namespace net::peer

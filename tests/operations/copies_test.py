@@ -1,0 +1,90 @@
+"""Second processes under the names of running members: copies of their directories, and false claims."""
+import json
+import shutil
+import signal
+import sys
+import unittest
+import urllib.error
+
+sys.dont_write_bytecode = True
+from operated import NAMES, Operated, commands_of, fetch
+
+FLAGS = ("--auto-join", "--time-scale", "2")
+
+
+class SecondProcesses(Operated):
+    def setUp(self):
+        super().setUp()
+        self.start_all(*FLAGS)
+        self.says("status", "^healthy")
+
+    def copy(self, name):
+        self.members[name].send_signal(signal.SIGSTOP)
+        shutil.copytree(self.folder / name, self.folder / f"second-{name}")
+        self.members[name].send_signal(signal.SIGCONT)
+
+    def start_second(self, name, at, token="operated"):
+        """With the list of the originals."""
+        cluster = ",".join(f"{each}={its['peer']}@{its['client']}" for each, its in self.addresses.items())
+        return self.spawn(f"second-{name}", "holdfastd", "--name", name, "--data-dir", f"second-{name}", *FLAGS,
+                          "--cluster-token", token, "--initial-cluster", cluster,
+                          *(f"--listen-{kind}={address}" for kind, address in at.items()))
+
+    def votes(self, name):
+        self.until(lambda: fetch(f"http://{self.addresses[name]['http']}/readyz?for=vote"))
+
+
+class Copies(SecondProcesses):
+    def test_copies_stay_out_while_all_originals_restart(self):
+        places = {name: self.new_addresses() for name in NAMES}
+        for name in NAMES:
+            self.copy(name)
+        self.says("status", "^healthy")
+        copies = [self.start_second(name, at) for name, at in places.items()]
+        for name in NAMES:
+            self.logs(f"second-{name}", f"copy of the data directory of {name}.*{self.addresses[name]['peer']}")
+        for name in NAMES:
+            self.stop(name)
+            self.start(name, *FLAGS)
+            self.votes(name)
+        for name, at in places.items():
+            self.says("status", f"{at['peer']}.*{self.addresses[name]['peer']}")
+
+        put = self.run_holdfast("--endpoints", places["n1"]["client"], "--timeout", "3s", "put", "drill", "v")
+        self.assertEqual(put.returncode, 4, put.stderr)
+        self.assertEqual(self.run_holdfast("get", "drill").returncode, 3)
+        with self.assertRaises(urllib.error.HTTPError) as refusal:
+            fetch(f"http://{places['n1']['etcd']}/v3/cluster/member/list", {})
+        self.assertIn("copy", json.load(refusal.exception)["message"])
+
+        for each in copies:
+            each.kill()
+        self.says("status", "^healthy")
+        for name in NAMES:
+            self.assertNotIn("quarantine is", self.log(name))
+
+    def test_an_old_copy_that_starts_while_its_member_is_down_does_not_keep_it_out(self):
+        self.copy("n3")
+        self.stop("n3")
+        self.start("n3", *FLAGS)
+        self.do("holdfast", "move-leader", "n3")  # so both others hear the new opening
+        self.votes("n3")
+        self.stop("n3")
+        stored, self.addresses["n3"] = self.addresses["n3"], self.new_addresses()
+        self.start_second("n3", self.addresses["n3"])
+        self.logs("second-n3", "an old copy")
+        self.addresses["n3"] = stored
+        self.start("n3", *FLAGS)
+        self.votes("n3")
+        self.says("status", "n3: copied")
+
+
+class Drill(SecondProcesses):
+    def test_the_runbook_makes_a_snapshot_of_a_copy(self):
+        self.copy("n1")
+        self.do("sh", "-ec", commands_of("A restore drill").replace("COPY", "second-n1").replace("TOKEN", "operated"))
+        self.assertIn("started", self.do("holdfast", "export", "--snapshot", "drill.snap"))
+
+
+if __name__ == "__main__":
+    unittest.main()
