@@ -22,6 +22,7 @@ Nemesis::Nemesis(EventQueue& queue, Journal& journal, Checks& checks, const Opti
       losses_(queue, journal, checks, cluster, operator_),
       disasters_(journal, cluster, losses_),
       upgrades_(queue, journal, cluster, losses_, ~seed),
+      copies_(queue, journal, cluster, seed ^ 0x636f70696573u),
       planned_(plan_faults(options, seed)),
       random_(seed) {}
 
@@ -40,6 +41,7 @@ void Nemesis::begin() {
                               options_.is_live(Fault::kNewMember);
   if (needs_operator) mend_losses();
   if (options_.upgrades) upgrades_.go_on(end_);
+  if (options_.copies) copies_.go_on(end_);
 }
 
 void Nemesis::heal_later(Range after, std::function<void()> heal) {

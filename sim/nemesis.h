@@ -9,6 +9,7 @@
 
 #include "base/random.h"
 #include "sim/cluster.h"
+#include "sim/copies.h"
 #include "sim/disasters.h"
 #include "sim/losses.h"
 #include "sim/operator.h"
@@ -66,6 +67,7 @@ class Nemesis {
   Losses losses_;
   Disasters disasters_;
   Upgrades upgrades_;
+  Copies copies_;
   const std::vector<PlannedFault> planned_;
   base::Random random_;  // draws the details of the fault that is being injected
   Time end_ = 0;

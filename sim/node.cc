@@ -54,6 +54,10 @@ raft::CoreSummary Node::summary() const {
   return process_->turning ? process_->replica->summary() : process_->summary;
 }
 
+raft::ProcessId Node::process() const {
+  return process_->id;
+}
+
 server::ReplicaStatus Node::status() const {
   return process_->replica->status();
 }
@@ -142,6 +146,7 @@ void Node::make_process(std::unique_ptr<storage::MemoryLog> log,
   replica.log_bytes = options_.log_bytes << (options_.uneven_logs ? 4 * (place_ % 3) : 0);
   paused_ = false;
   process_ = std::make_unique<Process>(admission_limits(options_.shedding));
+  process_->id = {core.incarnation, core.opening.nonce};
   process_->log =
       std::make_unique<LogDisk>(*surroundings_.queue, random_, disk_behaviour_, std::move(log),
                                 options_.mistakes.acknowledge_before_sync, log_completions());

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "raft/copy_fence.h"
 #include "server/replica/replica.h"
 #include "server/replica/requests.h"
 #include "sim/apply_worker.h"
@@ -92,6 +93,7 @@ class Node : private server::Transport, private server::ClientPort, private serv
   bool log_hangs() const;
   /// Requires: running().
   raft::CoreSummary summary() const;
+  raft::ProcessId process() const;
   server::ReplicaStatus status() const;
   bool leads() const;
   /// What its observer lists. Nothing if the process does not answer.

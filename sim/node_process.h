@@ -25,6 +25,7 @@ struct Node::Process {
   explicit Process(server::AdmissionLimits limits) : admission(limits) {}
 
   const std::shared_ptr<bool> alive = std::make_shared<bool>(true);
+  raft::ProcessId id;
   std::unique_ptr<LogDisk> log;
   std::optional<server::GenerationFence> fence;
   std::unique_ptr<FencedLog> fenced_log;

@@ -165,6 +165,7 @@ Options draw_options(std::uint64_t seed, std::size_t nodes, Length length, World
   options.observers = base::Random(seed ^ 0x6f62736572766572u).chance(2);
   base::Random claims(seed ^ 0x636c61696d73u);
   options.claims = claims.chance(2) || claims.chance(3);  // two of three: few seeds lose a disk
+  options.copies = true;
   draw_upgrades(base::Random(seed ^ 0x75706772616465u), options);
   draw_sessions(base::Random(seed ^ 0x73657373696f6e73u), options);
   draw_managed_clients(base::Random(seed ^ 0x6d616e61676564u), options);

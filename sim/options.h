@@ -85,6 +85,7 @@ struct Mistakes {
   bool skip_entry = false;         // node 0 leaves out one command when it applies
   bool retry_as_new = false;       // a client retries under a new sequence number
   bool ignore_quarantine = false;  // a node that lost data goes on as if it had not
+  bool hear_copies = false;        // a copy of a running node is taken for its restart
 };
 
 /// How long a run in the fast world goes on before the first fault.
@@ -161,6 +162,8 @@ struct Options {
   /// A node with a new directory claims its place, as with --auto-join. No operator replaces its
   /// old one, unless that still runs.
   bool claims = false;
+  /// Copies of running nodes start beside them (copies.h).
+  bool copies = false;
   /// All nodes begin with a program that knows the cluster versions up to `old_program`. While
   /// faults happen, an operator upgrades them, rolls them back and finalizes at random
   /// (upgrades.h).

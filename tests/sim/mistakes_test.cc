@@ -100,5 +100,13 @@ TEST(Mistakes, LostDataThatIsPassedOverIsFound) {
   expect_sound_without(options, 5);
 }
 
+TEST(Mistakes, ACopyThatIsHeardPutsASoundMemberIntoQuarantine) {
+  Options options;
+  options.copies = options.mistakes.hear_copies = true;
+  const std::string found = find_violation(options, 5);
+  EXPECT_NE(found.find("false alarm"), std::string::npos) << found;
+  expect_sound_without(options, 5);
+}
+
 }  // namespace
 }  // namespace sim
