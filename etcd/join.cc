@@ -66,6 +66,8 @@ class Joiner {
 
   kj::Promise<void> step(client::MemberChange change = {}) {
     return client_->members(std::move(change)).then([this](client::Outcome&& outcome) {
+      if (outcome.status.is_ok() && outcome.header.cluster != host_.status().header.cluster)
+        outcome.status = {base::Code::kUnavailable, "the others belong to another cluster"};
       // NOLINTNEXTLINE(clang-analyzer-cplusplus.NewDeleteLeaks): it loses track of a kj::Own
       if (outcome.status.is_ok()) return decide(outcome.members);
       const base::Code code = outcome.status.code();

@@ -78,7 +78,8 @@ Core::Impl::Impl(Options options, Recovered recovered)
     configurations_.push_back({entry->index, std::move(*decoded)});
   }
   // A restore and a conversion leave a state that no entry binds yet.
-  opened_with_data_ = binds_self(configuration()) || (applied_ && configuration().unbound());
+  has_data_ = binds_self(configuration()) || binds_self(configurations_.front().configuration) ||
+              (applied_ && configuration().unbound());
   configuration_changed();
   output_.configuration.reset();  // the owner knows it: it is in `recovered`
   reset_election_timer();
@@ -342,6 +343,7 @@ void Core::Impl::trace(TraceKind kind, Index index, MemberId peer, std::string d
 // ---- The end of a step ----
 
 void Core::Impl::finish_step() {
+  has_data_ = has_data_ || binds_self(configurations_.front().configuration);
   if (!failed_) {
     if (std::optional<PersistRequest> request = persistence_.take(term(), log_.last())) {
       output_.persist.push_back(std::move(*request));

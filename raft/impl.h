@@ -445,7 +445,7 @@ class Core::Impl {
   /// The configuration as of the applied index, and every later one in the log. The last is in
   /// force.
   std::vector<SetConfiguration> configurations_;
-  bool opened_with_data_ = false;   // see CoreSummary::awaits_data
+  bool has_data_ = false;           // see CoreSummary::awaits_data
   std::map<MemberId, Peer> peers_;  // every other member of the configuration in force
   std::set<MemberId> links_up_;     // members whose link is up, also outside of the configuration
   std::vector<BulkLane> lanes_;     // as of the last tick

@@ -51,7 +51,7 @@ CoreSummary Core::Impl::summary() const {
   summary.configuration_index = configurations_.back().index;
   // Others may say so from an outdated configuration, so a leader that is heard outweighs them.
   summary.removed = excludes(options_.self) || (!no_member_to_.empty() && !known_leader());
-  summary.awaits_data = !opened_with_data_ && !binds_self(configurations_.front().configuration);
+  summary.awaits_data = !has_data_;
   return summary;
 }
 

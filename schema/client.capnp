@@ -246,6 +246,7 @@ struct MemberChange $Cxx.name("MemberChangeMessage") {
   # 8 claim: the new data directory `incarnation` asks for the place of `name`. An unknown name is
   #   added, unless it was removed. Another directory is replaced, unless the leader hears it. If
   #   the name has this directory, or none yet, nothing changes. Never forced. Since 0.4.0.
+  #   The directory must answer the leader at `peerAddress`.
   # 9 unrevoke: takes the serial number `name` off the list of revoked certificates. Since 0.5.0.
   name @1 :Text;           # of the member; except for `add`, also its id in 16 hex digits
   peerAddress @2 :Text;    # HOST:PORT for the other members; empty: unchanged

@@ -5,6 +5,7 @@
 
 #include "base/excerpt.h"
 #include "base/text.h"
+#include "net/socket.h"
 
 namespace net::peer {
 namespace {
@@ -49,6 +50,19 @@ kj::Promise<Identified> identify(schema::Peer::Client& callee, const LinksOption
         const bool is_peer = text.find("interface not implemented") == std::string_view::npos;
         return Identified{is_peer ? "" : "that is a client port, and not its peer port"};
       });
+}
+
+kj::Promise<Identified> identify_at(Loop& loop, const LinksOptions& own, const PeerAddress& peer) {
+  return dial(loop, peer.address, own.silent_ms)
+      .then([&loop, &own, id = peer.id](std::shared_ptr<Socket> socket) {
+        auto rpc = RpcClient::make(loop, std::move(socket), own.limits);
+        auto callee = rpc->bootstrap().castAs<schema::Peer>();
+        auto answer = identify(callee, own, id, false);
+        return loop.timer()
+            .timeoutAfter(own.silent_ms * kj::MILLISECONDS, kj::mv(answer))
+            .attach(kj::mv(rpc));
+      })
+      .catch_([](kj::Exception&& exception) { return Identified{why_dial_failed(exception)}; });
 }
 
 std::string why_dial_failed(const kj::Exception& exception) {

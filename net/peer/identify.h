@@ -26,6 +26,9 @@ struct Identified {
 kj::Promise<Identified> identify(schema::Peer::Client& callee, const LinksOptions& own,
                                  base::MemberId peer, bool is_copy);
 
+/// Dials exactly this address, once. Is never rejected. `own` outlives the promise.
+kj::Promise<Identified> identify_at(Loop& loop, const LinksOptions& own, const PeerAddress& peer);
+
 /// Why a dial has failed, for people.
 std::string why_dial_failed(const kj::Exception& exception);
 

@@ -59,6 +59,7 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     }
     for (const PeerAddress& address : peers) {
       if (!peers_.contains(address.id)) dial(address);
+      peers_.at(address.id).address.incarnation = address.incarnation;
     }
   }
 
@@ -313,8 +314,18 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     if (!inflow.introduced || !is_heard(inflow)) return;
     const PeerAddress said = *inflow.introduced;
     if (Peer* peer = find(said.id)) {
-      peer->liveness->also_at(said.address);
-      peer->bulk->also_at(said.address);
+      // Of two directories under one name, the links go to the one that the configuration binds.
+      const base::Incarnation bound = peer->address.incarnation;
+      const auto is_other = [bound](const raft::ProcessId& process) {
+        return bound && process.incarnation && process.incarnation != bound;
+      };
+      const Link& liveness = *peer->liveness;
+      if (is_other(inflow.process) && liveness.is_up() && !is_other(liveness.process())) return;
+      for (Link* link : {peer->liveness.get(), peer->bulk.get()}) {
+        if (!is_other(inflow.process) && link->is_on_detour() && is_other(link->process()))
+          link->redial();
+        link->also_at(said.address);
+      }
     }
     inflow.introduced.reset();
     if (callbacks_.introduced) callbacks_.introduced(said);

@@ -28,7 +28,11 @@ namespace net::peer {
 struct PeerAddress {
   base::MemberId id;
   Address address;
-  bool operator==(const PeerAddress&) const = default;
+  base::Incarnation incarnation{};  // that the configuration binds; zero: none
+  /// Whether one link serves both.
+  bool operator==(const PeerAddress& other) const {
+    return id == other.id && address == other.address;
+  }
 };
 
 struct LinksOptions {

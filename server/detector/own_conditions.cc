@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/natural_order.h"
+#include "net/revocations.h"
 
 namespace server {
 namespace {
@@ -28,7 +29,11 @@ std::string why_no_member(const raft::CoreStatus& core, const SelfReading& readi
   }
   const bool is_outside =
       core.configuration.voters.empty() || core.unknown_directory || core.removed;
-  if (is_outside && reading.auto_join && core.awaits_data) {
+  // After a restart, nothing else shows that a removed member once had its place.
+  const bool has_own_removal =
+      core.removed && !core.leader &&
+      net::Revocations(core.configuration.revoked).has_member(reading.self);
+  if (is_outside && reading.auto_join && core.awaits_data && !has_own_removal) {
     if (!core.leader) {
       return "it has a new data directory, and needs a leader for its place (--auto-join). If most "
              "members have lost theirs, none will come: run `holdfast recover` on a survivor, or "

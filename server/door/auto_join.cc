@@ -26,6 +26,10 @@ class Claimant {
     }
     return client_->members().then([this](client::Outcome&& listed) {
       if (!listed.status.is_ok()) return look_later(listed.status);
+      if (listed.header.cluster != shared_.config.cluster) {
+        return look_later({base::Code::kInvalidArgument,
+                           "the others belong to another cluster: compare --cluster-token"});
+      }
       const auto own = std::ranges::find(listed.members, shared_.config.self, &client::Member::id);
       if (own == listed.members.end()) return claim("was added to the cluster");
       if (own->incarnation && own->incarnation != shared_.log.identity().incarnation)

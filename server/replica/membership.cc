@@ -112,12 +112,26 @@ Result<Configuration> replace(Configuration next, const MemberChange& change, Me
   return next;
 }
 
+/// `etcdctl member add` leaves a placeholder at the address (etcd/join.h), which says whether the
+/// new member is to vote.
+Result<Configuration> claim_new_name(Configuration next, MemberChange change) {
+  const auto placeholder = std::ranges::find_if(next.learners, [&](const Member& each) {
+    return each.peer_address == change.peer_address && !each.incarnation &&
+           each.client_address.empty() && net::parse_address(each.name).is_ok();
+  });
+  if (placeholder != next.learners.end()) {
+    change.learner = !placeholder->promote;
+    next.learners.erase(placeholder);
+  } else if (net::Revocations(next.revoked).has_member(change.id)) {
+    return wrong(change, "was removed, and comes back only by `holdfast member add`");
+  }
+  return add(std::move(next), change);
+}
+
 Result<Configuration> claim(const Configuration& now, const MemberChange& change) {
   if (!change.incarnation) return wrong(change, "a claim needs the incarnation of its directory");
   const Member* member = now.find(change.id);
-  if (member == nullptr && net::Revocations(now.revoked).has_member(change.id))
-    return wrong(change, "was removed, and comes back only by `holdfast member add`");
-  if (member == nullptr) return add(now, change);
+  if (member == nullptr) return claim_new_name(now, change);
   if (member->replaced == change.incarnation)
     return wrong(change, "this data directory was replaced: start with an empty one");
   if (!member->incarnation || member->incarnation == change.incarnation) return now;

@@ -161,6 +161,8 @@ class Replica {
   /// refused if they do not (check_quorum). So does the finalization of an upgrade, for all
   /// members.
   void change_members(std::uint64_t request, const MemberChange& change);
+  /// Answers a request that was not taken in.
+  void refuse(std::uint64_t request, base::Status status);
   /// Only the leader answers. These requests have a limit of their own, so that many reads and
   /// writes cannot keep a client from renewing its lease.
   void leases(std::uint64_t request, LeaseQuestion question);
@@ -282,7 +284,6 @@ class Replica {
   base::Status admit(Kind kind, std::size_t bytes) const;
   Pending& add(Request request, Kind kind, std::size_t bytes);
   Pending* take_in(Request request, Kind kind, std::size_t bytes);
-  void refuse(Request request, base::Status status);
   void finish(Request request, RequestOutcome outcome);
   void fail(Request request, base::Code code, std::string detail, base::MemberId leader);
   Header header(base::Term term) const;

@@ -18,7 +18,7 @@ void Contacts::follow(const raft::Configuration& configuration, std::uint64_t no
     const auto flag = std::find_if(flags_.begin(), flags_.end(),
                                    [id](const auto& each) { return each.id == id; });
     if (address.is_ok()) {
-      members_.push_back({id, std::move(address).value()});
+      members_.push_back({id, std::move(address).value(), member.incarnation});
     } else if (flag != flags_.end()) {
       members_.push_back(*flag);
     }

@@ -17,6 +17,7 @@
 #include "server/replica/generation_fence.h"
 #include "server/status/event_record.h"
 #include "server/status/intake.h"
+#include "server/threads/claim_checks.h"
 #include "server/threads/contacts.h"
 #include "server/threads/cpu_wait.h"
 #include "server/threads/long_work.h"
@@ -60,6 +61,7 @@ class LoopThread::Host : private LogPort,
                   .clients = this,
                   .trace = this}),
         links_options_(std::move(options.links)),
+        claims_(loop, links_options_),
         contacts_(links_options_.self, links_options_.peers),
         refusals_(shared.lines),
         reach_(shared.lines, shared.journal),
@@ -406,6 +408,15 @@ class LoopThread::Host : private LogPort,
   }
 
   void handle(ClientRequest request) {
+    const auto* change = std::get_if<MemberChange>(&request.body);
+    if (change == nullptr || change->kind != MemberChange::Kind::kClaim ||
+        replica_.summary().role != raft::Role::kLeader)
+      return pass_on(std::move(request));
+    claims_.check(*change, [this, request](const base::Status& status) {
+      turn([&] { status.is_ok() ? pass_on(request) : replica_.refuse(request.id, status); });
+    });
+  }
+  void pass_on(ClientRequest request) {
     submit(std::move(request), replica_, *this, now_us_ / 1000, [this](bool is_member) {
       if (is_member) observer_.operator_chose(replica_.summary());
       return observer_.patience_ms();
@@ -542,6 +553,7 @@ class LoopThread::Host : private LogPort,
   GenerationFence generation_;
   Replica replica_;
   const net::peer::LinksOptions links_options_;
+  ClaimChecks claims_;
   Contacts contacts_;
   RefusalLines refusals_;
   ReachRecord reach_;

@@ -176,6 +176,28 @@ TEST_F(LinksTest, NothingOfACopyArrivesAndAMemberThatHasMovedComesBack) {
   }));
 }
 
+TEST_F(LinksTest, ALinkLeavesAnotherDirectoryWhenTheBoundOneIsBack) {
+  const MemberId two(2);
+  const std::uint16_t stored = ports_[two];
+  Linked& one = start(1);
+  one.links->set_peers({{two, {"127.0.0.1", stored}, base::Incarnation(9)}});
+  const auto is_reached = [&](Linked& member) {
+    return run_until(loop_, [&] {
+      member.links->introduce(MemberId(1));
+      one.links->send(message(1, 2, append(10)));
+      return !member.received.empty();
+    });
+  };
+  const auto others = lab::free_ports(1, 7).value();
+  ports_[two] = ports_[MemberId(3)];
+  process_ = {base::Incarnation(8), 1};
+  ASSERT_TRUE(is_reached(start(2)));
+  const auto stranger = std::move(members_[2]);
+  ports_[two] = others[0];
+  process_ = {base::Incarnation(9), 2};
+  EXPECT_TRUE(is_reached(start(2)));
+}
+
 TEST_F(LinksTest, MessagesOfBothLanesArrive) {
   Linked& a = start(1);
   Linked& b = start(2);

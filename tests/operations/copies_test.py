@@ -79,6 +79,31 @@ class Copies(SecondProcesses):
         self.says("status", "n3: copied")
 
 
+class Claims(SecondProcesses):
+    def test_a_stranger_does_not_take_the_place_of_a_member_that_restarts(self):
+        before = self.do("holdfast", "-w", "json", "member", "list")
+        self.stop("n3")
+        for at, token, why in ((self.addresses["n3"], "another", "another cluster"),
+                               (self.new_addresses(), "operated", "does not find this process")):
+            stranger = self.start_second("n3", at, token)
+            self.logs("second-n3", f"--auto-join is refused.*{why}")
+            stranger.kill()
+            stranger.wait()
+            shutil.rmtree(self.folder / "second-n3")
+        self.start("n3", *FLAGS)
+        self.votes("n3")
+        self.assertEqual(json.loads(self.do("holdfast", "-w", "json", "member", "list"))["members"],
+                         json.loads(before)["members"])
+
+    def test_a_removed_leader_advises_no_recovery(self):
+        self.do("holdfast", "move-leader", "n1")
+        self.do("holdfast", "member", "remove", "n1")
+        for _ in range(2):
+            self.assertNotIn("recover", self.says("status", "was removed").string)
+            self.stop("n1")
+            self.start("n1", *FLAGS)
+
+
 class Drill(SecondProcesses):
     def test_the_runbook_makes_a_snapshot_of_a_copy(self):
         self.copy("n1")

@@ -207,6 +207,14 @@ TEST_F(Membership, ANewDirectoryAwaitsDataUntilItsStateHasReachedItsBinding) {
   EXPECT_TRUE(cluster_->status(wiped).awaits_data);
 }
 
+TEST_F(Membership, ARemovedFounderHasNoNewDirectory) {
+  start(3);
+  EXPECT_EQ(change(without(leader_)), base::Code::kOk);
+  cluster_->run(100);
+  EXPECT_TRUE(cluster_->status(leader_).removed);
+  EXPECT_FALSE(cluster_->status(leader_).awaits_data);
+}
+
 TEST_F(Membership, OnlyOneChangeAtATimeAndNoneByANewLeader) {
   start(3);
   cluster_->join(4);

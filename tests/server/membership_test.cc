@@ -74,6 +74,20 @@ TEST(MemberChange, AClaimAddsOrReplacesOnceHoweverOftenItIsRepeated) {
   }
 }
 
+TEST(MemberChange, AClaimTakesThePlaceOfAPlaceholder) {
+  for (const bool learner : {true, false}) {
+    MemberChange add = change(Kind::kAdd, member(4).peer_address, member(4).peer_address);
+    add.id = base::MemberId(99);
+    add.learner = learner;
+    const raft::Configuration before = apply_change(three(), add).value();
+    const raft::Configuration next = apply_change(before, claim_of(4, 7)).value();
+    ASSERT_EQ(next.learners.size(), 1u);
+    EXPECT_EQ(next.learners[0].name, "n4");
+    EXPECT_EQ(next.learners[0].promote, !learner);
+    EXPECT_EQ(apply_change(before, claim_of(5, 7))->learners.size(), 2u);
+  }
+}
+
 TEST(MemberChange, AClaimFromAnotherAddressIsRefused) {
   MemberChange twin = claim_of(2, 7);
   twin.peer_address = "elsewhere:1";
