@@ -2,12 +2,15 @@
 
 #include <pthread.h>
 
+#include <algorithm>
 #include <csignal>
 #include <mutex>
 #include <system_error>
 #include <thread>
 
 #include <asio/post.hpp>
+
+#include "base/clock.h"
 
 namespace net {
 namespace {
@@ -40,6 +43,11 @@ Names::~Names() {
 
 void Names::look_up(const std::string& host, std::uint16_t port, Waiter waiter) {
   const Name name{host, port};
+  if (const auto at = failing_.find(name);
+      at != failing_.end() && base::boot_ms() < at->second.until_ms)
+    return asio::post(io_, [waiter = std::move(waiter), error = at->second.error] {
+      waiter({error, {}});
+    });
   std::vector<Waiter>& waiters = waiting_[name];
   waiters.push_back(std::move(waiter));
   if (waiters.size() > 1) return;
@@ -67,7 +75,16 @@ void Names::look_up(const std::string& host, std::uint16_t port, Waiter waiter) 
 }
 
 void Names::answered(const Name& name, const Answer& answer) {
-  if (!answer.error) known_[name] = answer.endpoints;
+  if (answer.error) {
+    constexpr std::uint64_t kMaxPauseMs = 2000;
+    const std::uint64_t now_ms = base::boot_ms();
+    Failure& failure = failing_.try_emplace(name, Failure{{}, now_ms}).first->second;
+    failure.error = answer.error;
+    failure.until_ms = now_ms + std::min((now_ms - failure.since_ms) / 2, kMaxPauseMs);
+  } else {
+    known_[name] = answer.endpoints;
+    failing_.erase(name);
+  }
   const auto waiters = waiting_.extract(name);
   for (const Waiter& waiter : waiters.mapped()) waiter(answer);
 }

@@ -42,8 +42,13 @@ class Names {
 
   /// Calls `waiter` on the loop, in a later turn, and remembers the answer. Each name is looked up
   /// on a thread of its own, so a name without an answer delays no other. Whoever asks for a name
-  /// whose lookup is under way shares that one.
+  /// whose lookup is under way shares that one. A name that keeps failing is looked up ever more
+  /// rarely, and in between gets its last error.
   void look_up(const std::string& host, std::uint16_t port, Waiter waiter);
+  /// The host has shown that it is back, so the next lookup asks the resolver.
+  void retry(const std::string& host, std::uint16_t port) {
+    if (const auto at = failing_.find({host, port}); at != failing_.end()) at->second.until_ms = 0;
+  }
   /// In place of the system's resolver.
   void resolve_with(Resolver resolver) { resolver_ = std::move(resolver); }
 
@@ -64,6 +69,10 @@ class Names {
  private:
   using Name = std::pair<std::string, std::uint16_t>;
   struct Owner;
+  struct Failure {
+    asio::error_code error;
+    std::uint64_t since_ms = 0, until_ms = 0;
+  };
 
   void answered(const Name& name, const Answer& answer);
 
@@ -72,6 +81,7 @@ class Names {
   Resolver resolver_;
   std::map<Name, std::vector<Waiter>> waiting_;  // for the lookups that are under way
   std::map<Name, Endpoints> known_;
+  std::map<Name, Failure> failing_;
   NameFaults* faults_ = nullptr;
 };
 

@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/identity.h"
+#include "net/names.h"
 #include "net/peer/codec.h"
 #include "net/socket.h"
 
@@ -77,6 +78,7 @@ Reach Link::reach() const {
 }
 
 void Link::hurry() {
+  loop_.names().retry(peer_.address.host, peer_.address.port);
   if (!pauses_ || std::exchange(hurried_, true)) return;
   ++connection_;
   dial();

@@ -124,6 +124,20 @@ TEST_F(NamesTest, AddressesThatDropPacketsOrRefuseDoNotHideOneThatWorks) {
   EXPECT_EQ(dial_localhost(), "");
 }
 
+TEST_F(NamesTest, ANameThatKeepsFailingIsLookedUpRarelyAndFoundInTheEnd) {
+  const auto lookups = std::make_shared<std::atomic<int>>(0);
+  loop_.names().resolve_with([lookups](const std::string&, std::uint16_t) {
+    ++*lookups;
+    return Names::Answer{asio::error::host_not_found, {}};
+  });
+  for (int i = 0; i < 2000; ++i) ASSERT_NE(dial_localhost(), "");
+  EXPECT_LT(*lookups, 500);
+  loop_.names().resolve_with([](const std::string&, std::uint16_t port) {
+    return Names::Answer{{}, {endpoint_at("127.0.0.1", port)}};
+  });
+  EXPECT_TRUE(run_until(loop_, [&] { return dial_localhost().empty(); }));
+}
+
 TEST_F(NamesTest, ANumericAddressNeedsNoName) {
   faults_.fail.set(0, kForever);
   bool connected = false;
