@@ -16,33 +16,39 @@ x-member: &member
     HOLDFAST_CONFIG_FILE: /etc/holdfast/holdfast.conf
 
 x-config: &config ./config:/etc/holdfast:ro
+x-check: &check {interval: 10s, start_period: 1m}
 
 services:
   n1:
     <<: *member
     command: [--name, n1]
+    healthcheck: {<<: *check, test: [CMD, holdfast, --certs, /certs, health, n1]}
     volumes: [*config, ./certs/n1:/certs:ro, n1:/var/lib/holdfast]
     ports: [127.0.0.1:2381:2379]
   n2:
     <<: *member
     command: [--name, n2]
+    healthcheck: {<<: *check, test: [CMD, holdfast, --certs, /certs, health, n2]}
     volumes: [*config, ./certs/n2:/certs:ro, n2:/var/lib/holdfast]
     ports: [127.0.0.1:2382:2379]
   n3:
     <<: *member
     command: [--name, n3]
+    healthcheck: {<<: *check, test: [CMD, holdfast, --certs, /certs, health, n3]}
     volumes: [*config, ./certs/n3:/certs:ro, n3:/var/lib/holdfast]
     ports: [127.0.0.1:2383:2379]
   n4:
     <<: *member
     profiles: [five]
     command: [--name, n4]
+    healthcheck: {<<: *check, test: [CMD, holdfast, --certs, /certs, health, n4]}
     volumes: [*config, ./certs/n4:/certs:ro, n4:/var/lib/holdfast]
     ports: [127.0.0.1:2384:2379]
   n5:
     <<: *member
     profiles: [five]
     command: [--name, n5]
+    healthcheck: {<<: *check, test: [CMD, holdfast, --certs, /certs, health, n5]}
     volumes: [*config, ./certs/n5:/certs:ro, n5:/var/lib/holdfast]
     ports: [127.0.0.1:2385:2379]
   cli:
