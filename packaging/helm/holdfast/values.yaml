@@ -2,10 +2,11 @@
 
 # Required: a random word that no other cluster has. The certificates name it. Only a restore changes it.
 clusterToken: ""
-# 3, 5 or 7. Change it by Helm only: the members must find it in their list.
-replicas: 3
+# 3, 5 or 7. Change it by Helm only: the members must find it in their list. Not set: as installed, or else 3.
+replicas: null
 # Set it to true after the first start. Then empty volumes never found a new cluster, even if all are lost.
-founded: false
+# Not set: as installed, or else false.
+founded: null
 
 image:
   # Required: where you have pushed the image, without its tag.
@@ -26,8 +27,12 @@ nodeSelector: {}
 tolerations: []
 clusterDomain: cluster.local
 
-# More lines for the config file, such as {quota-bytes: 8GiB}. A change restarts one member after the other.
+# More flags of holdfastd, such as {quota-bytes: 8GiB}. A change restarts one member after the other.
 config: {}
+# OnDelete: a change reaches a pod only when you delete it.
+updateStrategy: RollingUpdate
+# Lets the upgrade with this revision number pass the chart's checks. A refusal names the number.
+forceRevision: 0
 
 backup:
   # As in a crontab; empty: no backups. Each is a new file, and nothing deletes old ones.

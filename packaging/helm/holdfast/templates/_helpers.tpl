@@ -1,3 +1,26 @@
+{{/* `helm upgrade --reuse-values` brings the defaults of the old chart, so a newer value may be missing. */}}
+
+{{/* Helm stores numbers as floats, and would print 73519024 as 7.3519024e+07. */}}
+{{- define "holdfast.text" -}}
+{{- if and (kindIs "float64" .) (eq (floor .) .) }}
+{{- if ge . 9007199254740992.0 }}{{ fail (printf "the number %v has lost digits: give it in quotes, or by --set-string" .) }}{{ end }}
+{{- int64 . }}
+{{- else if not (kindIs "invalid" .) }}{{ . }}{{ end }}
+{{- end }}
+
+{{/* The config file of the installed release. Empty without one, and under `helm template`. */}}
+{{- define "holdfast.installed" -}}
+{{ dig "data" "holdfast.conf" "" (lookup "v1" "ConfigMap" .Release.Namespace .Release.Name) }}
+{{- end }}
+
+{{- define "holdfast.replicas" -}}
+{{ .Values.replicas | default (len (regexFindAll ":7401@" (include "holdfast.installed" .) -1)) | default 3 }}
+{{- end }}
+
+{{- define "holdfast.token" -}}
+{{ include "holdfast.text" .Values.clusterToken | required "clusterToken is required: the word that `holdfast cert ca` was given" }}
+{{- end }}
+
 {{- define "holdfast.labels" -}}
 app.kubernetes.io/name: holdfast
 app.kubernetes.io/instance: {{ quote .Release.Name }}
@@ -29,7 +52,7 @@ securityContext:
 {{- end }}
 
 {{- define "holdfast.container" -}}
-image: {{ required "image.repository is required: push the image of scripts/package to your registry" .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+image: {{ required "image.repository is required: push the image of scripts/package to your registry" .Values.image.repository }}:{{ include "holdfast.text" .Values.image.tag | default .Chart.AppVersion }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 securityContext:
   readOnlyRootFilesystem: true

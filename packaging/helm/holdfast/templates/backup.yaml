@@ -24,7 +24,7 @@ spec:
                   valueFrom: {fieldRef: {fieldPath: metadata.name}}
                 - {name: HOLDFAST_CERTS, value: /certs}
                 - name: HOLDFAST_ENDPOINTS
-                  value: {{ range until (int $.Values.replicas) }}{{ if . }},{{ end }}{{ $.Release.Name }}-{{ . }}.{{ include "holdfast.domain" $ }}:7400{{ end }}
+                  value: {{ range until (int (include "holdfast.replicas" $)) }}{{ if . }},{{ end }}{{ $.Release.Name }}-{{ . }}.{{ include "holdfast.domain" $ }}:7400{{ end }}
               volumeMounts:
                 - {name: backups, mountPath: /backups}
                 - {name: certs, mountPath: /certs, readOnly: true}

@@ -1,7 +1,6 @@
-{{- if not (has (int .Values.replicas) (list 3 5 7)) }}{{ fail "replicas must be 3, 5 or 7" }}{{ end }}
 {{- if not (regexMatch "^[a-z][-a-z0-9]*$" .Release.Name) }}{{ fail "the name of the release must begin with a letter, and have no dot" }}{{ end }}
 {{- $members := list }}
-{{- range until (int .Values.replicas) }}
+{{- range until (int (include "holdfast.replicas" .)) }}
 {{- $host := printf "%s-%d.%s" $.Release.Name . (include "holdfast.domain" $) }}
 {{- $members = append $members (printf "%s-%d=%s:7401@%s:7400" $.Release.Name . $host $host) }}
 {{- end }}
@@ -13,16 +12,16 @@ metadata:
   labels: {{- include "holdfast.labels" . | nindent 4 }}
 data:
   holdfast.conf: |
-    cluster-token = {{ required "clusterToken is required: the word that `holdfast cert ca` was given" .Values.clusterToken | quote }}
+    cluster-token = {{ include "holdfast.token" . | quote }}
     initial-cluster = {{ join "," $members }}
     auto-join = true
-    join = {{ .Values.founded }}
+    join = {{ include "holdfast.text" .Values.founded | default (regexMatch "(?im)^join = (true|yes|on|1)$" (include "holdfast.installed" .)) }}
     certs = /certs
     listen-http = [::]:7402
     listen-etcd = [::]:2379
-    {{- range $key, $value := .Values.config }}
-    {{- if has $key (list "name" "data-dir" "cluster-token" "initial-cluster" "auto-join" "join" "certs" "listen-client" "listen-peer" "listen-http" "listen-etcd") }}
-    {{- fail (printf "config.%s: the chart sets that itself" $key) }}{{ end }}
-    {{- /* YAML's numbers are floats here, which would be printed as 3.6e+06. */}}
-    {{ $key }} = {{ kindIs "float64" $value | ternary (int64 $value) $value }}
+    {{- /* Pods of the chart of 0.4.0 have their settings only here. The first pod is the last to be replaced. */}}
+    {{- if dig "metadata" "annotations" "checksum/config" "" (lookup "v1" "Pod" .Release.Namespace (printf "%s-0" .Release.Name)) }}
+    {{- range $key, $_ := .Values.config }}
+    {{ regexFind (printf "(?m)^%s = .*$" (regexQuoteMeta $key)) (include "holdfast.installed" $) }}
+    {{- end }}
     {{- end }}
