@@ -5,6 +5,7 @@ new address. Its volumes and its readiness probe are those of its spec. Requires
 of the caller's own, since it makes a bridge and hides /etc/hosts.
 """
 import base64
+import contextlib
 import http.client
 import itertools
 import json
@@ -166,6 +167,13 @@ class Kubelet:
         with os.fdopen(os.open(self.hosts, os.O_WRONLY | os.O_CREAT, 0o644), "w") as file:
             file.write(text.ljust(2000))
 
+    def bind(self, claim: Json) -> None:
+        """`helm --wait` waits for that."""
+        if claim["status"]["phase"] == "Pending":
+            with contextlib.suppress(RuntimeError):  # it has changed meanwhile
+                self.call("PUT", f"{API}/persistentvolumeclaims/{claim['metadata']['name']}/status",
+                          claim | {"status": {"phase": "Bound"}})
+
     def sync(self, spec: Json) -> None:
         meta = spec["metadata"]
         path, pod = f"{API}/pods/{meta['name']}", self.pods.get(meta["uid"])
@@ -193,6 +201,8 @@ class Kubelet:
 
     def run(self) -> None:
         while not self.ends.wait(0.2):
+            for claim in self.items("persistentvolumeclaims"):
+                self.bind(claim)
             specs = self.items("pods")
             for uid in self.pods.keys() - {each["metadata"]["uid"] for each in specs}:
                 self.pods.pop(uid).remove()

@@ -41,3 +41,10 @@ backup:
   claim: ""
   # A Secret with the ca.crt, tls.crt and tls.key of a client that may save snapshots.
   secret: ""
+
+restore:
+  # A snapshot, by its path within the claim. While this is set no member runs, and a Job fills the first volume.
+  file: ""
+  claim: ""  # backup.claim
+  # After an earlier restore of this data: one more than the highest generation that has run.
+  generation: 0

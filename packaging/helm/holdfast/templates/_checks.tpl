@@ -28,6 +28,11 @@
     {{- $why = printf "this upgrade would restart %s while %s is not ready, and may lose the quorum. Repair that first; `holdfast status` says how" $name (join " or " $down) }}
   {{- end }}
 {{- end }}
+{{- if and $set (not (dig "spec" "replicas" 0 $set)) (not (.Values.restore).file) }}
+  {{- with lookup "batch/v1" "Job" .Release.Namespace (printf "%s-restore-%d" (trunc 48 .Release.Name) (sub .Release.Revision 1)) }}
+    {{- if not (dig "status" "succeeded" 0 .) }}{{ $why = printf "the restore has not succeeded: see `kubectl logs job/%s`" .metadata.name }}{{ end }}
+  {{- end }}
+{{- end }}
 {{- if and $why (ne (int .Values.forceRevision) .Release.Revision) }}
 {{- fail (printf "%s. Nothing was changed. To go on anyway, add --set forceRevision=%d" $why .Release.Revision) }}
 {{- end }}

@@ -36,6 +36,15 @@ app.kubernetes.io/component: member
 {{ .Release.Name }}-members.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
+{{- define "holdfast.volume" -}}
+accessModes: [ReadWriteOnce]
+{{- with .Values.storage.className }}
+storageClassName: {{ . }}
+{{- end }}
+resources:
+  requests: {storage: {{ include "holdfast.text" .Values.storage.size }}}
+{{- end }}
+
 {{- define "holdfast.pod" -}}
 enableServiceLinks: false
 automountServiceAccountToken: false

@@ -1,4 +1,4 @@
-{{- with .Values.backup }}{{ if .schedule }}
+{{- with .Values.backup }}{{ if and .schedule (not ($.Values.restore).file) }}
 apiVersion: batch/v1
 kind: CronJob
 metadata:

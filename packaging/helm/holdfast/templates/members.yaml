@@ -7,7 +7,7 @@ metadata:
   annotations:
     checksum/pod: {{ include "holdfast.member" . | sha256sum | quote }}
 spec:
-  replicas: {{ include "holdfast.replicas" . }}
+  replicas: {{ if (.Values.restore).file }}0{{ else }}{{ include "holdfast.replicas" . }}{{ end }}
   serviceName: {{ .Release.Name }}-members
   # The first election needs every member.
   podManagementPolicy: Parallel
@@ -18,13 +18,7 @@ spec:
   template: {{- include "holdfast.member" . | nindent 4 }}
   volumeClaimTemplates:
     - metadata: {name: data}
-      spec:
-        accessModes: [ReadWriteOnce]
-        {{- with .Values.storage.className }}
-        storageClassName: {{ . }}
-        {{- end }}
-        resources:
-          requests: {storage: {{ include "holdfast.text" .Values.storage.size }}}
+      spec: {{- include "holdfast.volume" . | nindent 8 }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
