@@ -23,9 +23,28 @@ resources:
   requests: {cpu: 250m, memory: 512Mi}
 # required: two members never share a node. preferred: they do if there is no other.
 antiAffinity: preferred
+# The same for zones, as evenly as they allow; or none.
+zoneSpread: preferred
 nodeSelector: {}
 tolerations: []
 clusterDomain: cluster.local
+priorityClassName: ""
+# For the pods of members, backups and restores.
+podLabels: {}
+podAnnotations: {}
+# Their user and group. auto: the platform chooses, as OpenShift does.
+runAsUser: 7400
+
+networkPolicy:
+  # Only the members of this release reach the peer port.
+  enabled: false
+  # Who else reaches the two client ports, as the `from` of an ingress rule; empty: everybody.
+  clients: []
+
+podMonitor:
+  # Needs the Prometheus Operator.
+  enabled: false
+  labels: {}
 
 # More flags of holdfastd, such as {quota-bytes: 8GiB}. A change restarts one member after the other.
 config: {}
@@ -41,6 +60,9 @@ backup:
   claim: ""
   # A Secret with the ca.crt, tls.crt and tls.key of a client that may save snapshots.
   secret: ""
+  resources: {}  # those of a member
+  # A backup that has not ended by then fails, so that the next one can start.
+  deadlineSeconds: 3600
 
 restore:
   # A snapshot, by its path within the claim. While this is set no member runs, and a Job fills the first volume.

@@ -45,17 +45,37 @@ resources:
   requests: {storage: {{ include "holdfast.text" .Values.storage.size }}}
 {{- end }}
 
+{{/* A map whose values are all strings, as labels and annotations must be. */}}
+{{- define "holdfast.texts" -}}
+{{- $texts := dict }}
+{{- range $key, $value := . }}{{ $_ := set $texts $key (include "holdfast.text" $value) }}{{ end }}
+{{- toJson $texts }}
+{{- end }}
+
+{{/* Of a pod. Takes a list of the root and the component. The chart's own labels win. */}}
+{{- define "holdfast.metadata" -}}
+{{- $root := first . -}}
+labels: {{ include "holdfast.texts" (merge (dict "app.kubernetes.io/component" (last .)) (include "holdfast.labels" $root | fromYaml) ($root.Values.podLabels | default dict)) }}
+annotations: {{ include "holdfast.texts" $root.Values.podAnnotations }}
+{{- end }}
+
 {{- define "holdfast.pod" -}}
 enableServiceLinks: false
 automountServiceAccountToken: false
 imagePullSecrets: {{ toJson .Values.image.pullSecrets }}
 nodeSelector: {{ toJson .Values.nodeSelector }}
 tolerations: {{ toJson .Values.tolerations }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ quote . }}
+{{- end }}
 securityContext:
   runAsNonRoot: true
-  runAsUser: 7400
-  runAsGroup: 7400
-  fsGroup: 7400
+  {{- $user := include "holdfast.text" (.Values.runAsUser | default 7400) }}
+  {{- if ne $user "auto" }}
+  runAsUser: {{ $user }}
+  runAsGroup: {{ $user }}
+  fsGroup: {{ $user }}
+  {{- end }}
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
 {{- end }}

@@ -1,7 +1,6 @@
 {{/* The pod of a member. Any change of it restarts all members in turn. */}}
 {{- define "holdfast.member" -}}
-metadata:
-  labels: {{- include "holdfast.members" . | nindent 4 }}
+metadata: {{- include "holdfast.metadata" (list . "member") | nindent 2 }}
 spec:
   {{- include "holdfast.pod" . | nindent 2 }}
   affinity:
@@ -9,9 +8,16 @@ spec:
       {{- $apart := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "holdfast.members" . | fromYaml)) }}
       {{- if eq .Values.antiAffinity "required" }}
       requiredDuringSchedulingIgnoredDuringExecution: [{{ toJson $apart }}]
-      {{- else if eq .Values.antiAffinity "preferred" }}
+      {{- else }}
       preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, podAffinityTerm: {{ toJson $apart }}}]
-      {{- else }}{{ fail "antiAffinity must be required or preferred" }}{{ end }}
+      {{- end }}
+  {{- if ne (toString .Values.zoneSpread) "none" }}
+  topologySpreadConstraints:
+    - topologyKey: topology.kubernetes.io/zone
+      maxSkew: 1
+      whenUnsatisfiable: {{ eq (toString .Values.zoneSpread) "required" | ternary "DoNotSchedule" "ScheduleAnyway" }}
+      labelSelector: {{ toJson $apart.labelSelector }}
+  {{- end }}
   containers:
     - name: holdfast
       {{- include "holdfast.container" . | nindent 6 }}

@@ -9,9 +9,9 @@ spec:
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
+      activeDeadlineSeconds: {{ int64 (.deadlineSeconds | default 3600) }}
       template:
-        metadata:
-          labels: {{- include "holdfast.labels" $ | nindent 12 }}
+        metadata: {{- include "holdfast.metadata" (list $ "backup") | nindent 10 }}
         spec:
           {{- include "holdfast.pod" $ | nindent 10 }}
           restartPolicy: Never
@@ -25,6 +25,7 @@ spec:
                 - {name: HOLDFAST_CERTS, value: /certs}
                 - name: HOLDFAST_ENDPOINTS
                   value: {{ range until (int (include "holdfast.replicas" $)) }}{{ if . }},{{ end }}{{ $.Release.Name }}-{{ . }}.{{ include "holdfast.domain" $ }}:7400{{ end }}
+              resources: {{ toJson (.resources | default $.Values.resources) }}
               volumeMounts:
                 - {name: backups, mountPath: /backups}
                 - {name: certs, mountPath: /certs, readOnly: true}

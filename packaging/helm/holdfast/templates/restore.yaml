@@ -34,8 +34,7 @@ metadata:
 spec:
   backoffLimit: 0
   template:
-    metadata:
-      labels: {{- include "holdfast.labels" . | nindent 8 }}
+    metadata: {{- include "holdfast.metadata" (list . "restore") | nindent 6 }}
     spec:
       {{- include "holdfast.pod" . | nindent 6 }}
       restartPolicy: Never
