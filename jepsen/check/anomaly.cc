@@ -42,6 +42,7 @@ class Observation {
     if (times_there == 0) {
       if (!failed_.empty()) return refute("aborted read", ", whose write had failed", {failed_[0]});
       if (!later_.empty()) return refute("future read", " before its write began", {later_[0]});
+      if (writes_it_later_) return refute("future read", " before it wrote that itself", {});
       return refute("garbage read", ", which nobody wrote", {});
     }
     const bool swaps = micro_.kind == Kind::kCas;
@@ -52,11 +53,12 @@ class Observation {
       witness.push_back(swappers_.back());
       return refute("lost update", " and replaced it, and so did another call", witness);
     }
-    const auto newer = std::ranges::find_if(others_, [&](std::uint32_t i) {
-      return witness.empty() || at(i).invoked > at(witness[0]).returned;
+    const auto newer = std::ranges::find_if(others_, [&](const auto& other) {
+      return written_.contains(other.second) &&
+             (witness.empty() || at(other.first).invoked > at(witness[0]).returned);
     });
     if (newer == others_.end()) return true;
-    witness.push_back(*newer);
+    witness.push_back(newer->first);
     return refute(swaps ? "lost update" : "stale read",
                   ", which was overwritten before the call began", witness);
   }
@@ -67,17 +69,23 @@ class Observation {
   const Operation& at(std::uint32_t number) const { return history_.operations[number]; }
 
   void note(std::uint32_t number, const Micro& micro) {
-    if (number == reader_) return;
+    if (number == reader_) {
+      writes_it_later_ = writes_it_later_ || (micro.writes() && micro.value == value_);
+      return;
+    }
     const Operation &other = at(number), &reader = at(reader_);
     if (micro.writes() && micro.value == value_) {
-      Numbers& possible = other.invoked < reader.returned ? writers_ : later_;
-      (other.end == End::kFail ? failed_ : possible).push_back(number);
+      const bool is_in_time = other.invoked < reader.returned;
+      if (other.end != End::kFail) (is_in_time ? writers_ : later_).push_back(number);
+      if (other.end == End::kFail && is_in_time) failed_.push_back(number);
     }
+    if (micro.writes() && other.end != End::kFail && other.invoked < reader.invoked)
+      written_.insert(micro.value);
     if (other.end != End::kOk || other.stale || micro.value == value_) return;
     if (micro.kind == Kind::kCas && micro.expected == value_ && other.returned < reader.returned)
       swappers_.push_back(number);
     if ((micro.writes() || value_found(micro)) && other.returned < reader.invoked)
-      others_.push_back(number);
+      others_.emplace_back(number, micro.value);
   }
 
   const History& history_;
@@ -86,7 +94,11 @@ class Observation {
   const std::int64_t value_;
   Numbers writers_, failed_, later_;  // of the value: in time, in vain, too late
   Numbers swappers_;                  // replaced the value, and ended before the reader did
-  Numbers others_;                    // left another value, and ended before the reader began
+  /// Left another value, and ended before the reader began. A value that nobody has written
+  /// overwrites nothing.
+  std::vector<std::pair<std::uint32_t, std::int64_t>> others_;
+  std::set<std::int64_t> written_;  // by calls that began before the reader
+  bool writes_it_later_ = false;
 };
 
 }  // namespace

@@ -74,12 +74,16 @@ bool Appends::collect(Number number) {
     if (micro.kind == Kind::kAppend) {
       Key& key = keys_[micro.key];
       auto& mine = own[micro.key];
-      if (!mine.empty()) key.appends[mine.back()].last = false;
+      if (!mine.empty() && operation.end != End::kFail) key.appends[mine.back()].last = false;
       mine.push_back(micro.value);
       const auto [found, added] = key.appends.emplace(micro.value, Append{number, true});
-      if (!added)
-        return fail("an element was appended twice: this history cannot be judged",
-                    {found->second.operation, number});
+      if (added || operation.end == End::kFail) continue;
+      if (history_.operations[found->second.operation].end != End::kFail) {
+        finding_.verdict = Verdict::kEmpty;
+        finding_.why = "an element was appended twice, so the lists tell no order";
+        return false;
+      }
+      found->second = {number, true};
     } else if (micro.kind == Kind::kList && operation.end == End::kOk && !operation.stale) {
       if (!read_one(number, micro, own[micro.key])) return false;
     }
@@ -107,6 +111,8 @@ bool Appends::check(const Key& key, const std::string& name) {
                   {read.operation, longest});
     if (read.elements.empty()) continue;
     const auto last = key.appends.find(read.elements.back());
+    if (last != key.appends.end() && last->second.operation == read.operation)
+      return fail("internal: an operation read an element before it appended it", {read.operation});
     if (last != key.appends.end() && !last->second.last)
       return fail("G1b: a list was read that an operation had not finished",
                   {last->second.operation, read.operation});
@@ -118,11 +124,14 @@ bool Appends::check(const Key& key, const std::string& name) {
                       name + " is there twice",
                   {longest});
     const auto found = key.appends.find(element);
-    if (found == key.appends.end())
+    const Operation* appender =
+        found == key.appends.end() ? nullptr : &history_.operations[found->second.operation];
+    if (appender == nullptr ||
+        (appender->end == End::kFail && appender->invoked > history_.operations[longest].returned))
       return fail("garbage: the element " + history_.values.name(element) + " of the key " + name +
                       " was appended by nobody",
                   {longest});
-    if (history_.operations[found->second.operation].end == End::kFail)
+    if (appender->end == End::kFail)
       return fail("G1a: an element was read whose append surely did not happen",
                   {found->second.operation, longest});
   }

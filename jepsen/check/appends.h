@@ -11,7 +11,7 @@ namespace jepsen {
 
 /// Finds these anomalies: duplicate, incompatible order, garbage, G1a (aborted read), G1b
 /// (intermediate read), internal, G0, G1c, G-single, G2, and each cyclic one with -realtime.
-/// Requires: no element is appended to a key twice. kEmpty: no list was read.
+/// kEmpty: no list was read, or an element may have been appended to a key twice.
 Finding check_appends(const History& history);
 
 }  // namespace jepsen

@@ -175,6 +175,9 @@ class Judge {
   }
   void take(Finding finding) {
     if (finding.verdict == Verdict::kEmpty && !required(finding.checker)) return;
+    for (const std::uint32_t number : finding.witness)
+      for (const Micro& micro : history_.micros_of(history_.operations[number]))
+        if (history_.doubted_keys.contains(micro.key)) return;
     judgement_.findings.push_back(std::move(finding));
   }
   void conclude() {

@@ -39,9 +39,11 @@ Finding check_exactly_once(const History& history, const Feed& feed) {
     for (const Micro& micro : history.micros_of(history.operations[i])) {
       if (!micro.writes() || micro.value == kAbsent) continue;
       const auto [found, added] = fates.emplace(Written{micro.key, micro.value}, Fate{i, 0});
-      if (!added)
-        return wrong(history, "two operations wrote the same value: this history cannot be judged",
-                     {found->second.operation, i});
+      if (added) continue;
+      finding = wrong(history, "two operations wrote the same value: this history cannot be judged",
+                      {found->second.operation, i});
+      finding.verdict = Verdict::kUnknown;
+      return finding;
     }
   }
   for (const Change& change : feed.changes) {

@@ -140,6 +140,8 @@ Finding check_linearizable(const History& history, const CheckOptions& options) 
       std::ranges::any_of(history.notes, [](const Event& note) { return note.f == "feed"; });
   std::string undecided;
   for (const Part& part : independent_parts(history)) {
+    if (history.doubted_keys.contains(history.micros_of(history.operations[part[0]])[0].key))
+      continue;
     all.checked += part.size();
     const Part rest(part.begin() + (begins_with_initial(history, part, options.initial) ? 1 : 0),
                     part.end());

@@ -38,6 +38,7 @@ class Replay {
       for (const Micro& micro : history.micros_of(operation)) {
         if (micro.kind == Kind::kAppend || micro.kind == Kind::kAdd || micro.has_list())
           collections_.insert(micro.key);
+        if (micro.kind == Kind::kAdd) sets_[micro.key];
       }
     }
   }
@@ -75,6 +76,7 @@ class Replay {
   std::unordered_map<Written, std::size_t, HashOfWritten> unplaced_;
   /// Keys whose reads depend on all values that were written.
   std::unordered_set<std::uint32_t> collections_;
+  std::map<std::uint32_t, std::unordered_set<std::int64_t>> sets_;  // what each of them holds
   std::vector<Number> order_;
   std::unordered_map<std::uint32_t, Number> writers_;  // the last writer of each key
   std::size_t fed_ = 0;                                // how many changes of the feed were replayed
@@ -111,6 +113,8 @@ void Replay::write(std::uint32_t key, std::int64_t value, std::uint64_t revision
   cell.value = value;
   cell.modified = revision;
   if (!collections_.contains(key)) return;
+  if (const auto set = sets_.find(key); set != sets_.end() && !set->second.insert(value).second)
+    return;
   cell.elements.push_back(value);
   cell.sum += mixed(value);
 }

@@ -44,7 +44,8 @@ void Sets::collect() {
         const bool ok = operation.end == End::kOk;
         // Of several adds, the first that may have happened counts, and the first that has ended.
         Element& element = elements_.try_emplace(micro.value, Element{i, kOpen, i}).first->second;
-        if (history_.operations[element.adder].end == End::kFail) element = {i, kOpen, i};
+        if (history_.operations[element.adder].end == End::kFail && operation.end != End::kFail)
+          element = {i, kOpen, i};
         if (ok && operation.returned < element.known)
           element.known = operation.returned, element.by = i;
       } else if (micro.kind == Kind::kMembers && operation.end == End::kOk && !operation.stale) {
@@ -74,6 +75,8 @@ bool Sets::reads_what_was_added() {
         return fail("garbage read: " + name() + " was read and added by nobody", {read});
       Element& element = found->second;
       const Operation& adder = history_.operations[element.adder];
+      if (adder.end == End::kFail && operation.returned < adder.invoked)
+        return fail("garbage read: " + name() + " was read and added by nobody", {read});
       if (adder.end == End::kFail)
         return fail("aborted read: " + name() + " was read, though adding it surely did not happen",
                     {element.adder, read});

@@ -43,9 +43,10 @@ StoreModel::StoreModel(const History& history, std::vector<std::uint32_t> operat
   for (const std::uint32_t i : operations_) {
     for (const Micro& micro : history_.micros_of(history_.operations[i])) {
       const auto [place, added] = places_.emplace(micro.key, places_.size());
-      if (!added) continue;
+      if (added) cells.push_back(initial);
       const bool mutex = micro.kind == Kind::kAcquire || micro.kind == Kind::kRelease;
-      cells.push_back(mutex || is_collection(micro.kind) ? 0 : initial);
+      // Not only by the first use of the key: a read without an answer does not tell its kind.
+      if (mutex || is_collection(micro.kind)) cells[place->second] = 0;
     }
   }
   states_.push_back(cells);

@@ -448,6 +448,9 @@ void HistoryBuilder::settle_keys() {
   for (const Operation& operation : history_.operations)
     for (const Micro& micro : history_.micros_of(operation))
       uses[micro.key] |= use_of(operation, micro);
+  for (std::uint32_t k = 0; k < uses.size(); ++k)
+    if (std::popcount(uses[k]) > 1 || (uses[k] == kAsLock && lock_values_.size() > 1))
+      history_.doubted_keys.insert(k);
   const auto mixed =
       std::ranges::find_if(uses, [](std::uint8_t use) { return std::popcount(use) > 1; });
   if (mixed != uses.end()) {

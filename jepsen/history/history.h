@@ -139,6 +139,8 @@ class History {
   bool times_go_back = false;  // the times of the calls are not in the order of the events
   /// What could not be read or understood. A history with a doubt is never valid.
   std::vector<std::string> doubts;
+  /// Keys whose calls may mean something else, as a doubt says. They refute nothing.
+  std::set<std::uint32_t> doubted_keys;
   /// What was left out or assumed. It is printed with the verdict.
   std::vector<std::string> remarks;
 };

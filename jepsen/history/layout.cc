@@ -12,6 +12,12 @@ Layout layout_of(std::span<const Event> events, std::optional<bool> keyed) {
   Layout layout;
   layout.set = std::ranges::any_of(
       events, [](const Event& event) { return event.type == Type::kInvoke && event.f == "add"; });
+  // Without any write, only a set can be read as an empty list.
+  if (std::ranges::none_of(events,
+                           [](const Event& each) { return each.f == "write" || each.f == "cas"; }))
+    layout.set |= std::ranges::any_of(events, [](const Event& each) {
+      return each.f == "read" && each.value.is_list() && each.value.items.empty();
+    });
   bool with_key = false, without_key = false, reads = false;
   for (const Event& event : events) {
     const bool read = event.f == "read";
