@@ -147,7 +147,10 @@ class Judge {
     const Shape shape = shape_of(history_);
     const bool ours = !history_.about.empty();
     take(check_revisions(history_, feed.value(), options_.initial));
-    take(check_linearizable(history_, options_));
+    CheckOptions searching = options_;
+    if (std::ranges::count(judgement_.findings, Verdict::kInvalid, &Finding::verdict) > 0)
+      searching.states_max = std::min(searching.states_max, kStatesBesideRevisions);
+    take(check_linearizable(history_, searching));
     if (shape.lists) take(check_appends(history_));
     if (shape.sets) take(check_sets(history_));
     take(check_exactly_once(history_, feed.value()));
@@ -258,7 +261,8 @@ Judgement check(History& history, const CheckOptions& options) {
     take_nil_as_absent(history);
   const bool nil_is_open = !history.nil_reads.empty() && options.nil_reads == NilReads::kEither;
   const bool two_clocks = history.times_go_back && history.resolutions.empty();
-  History as_read = nil_is_open || two_clocks ? history : History();
+  const bool two_absents = !history.with_minus_one.empty();
+  History as_read = nil_is_open || two_clocks || two_absents ? history : History();
   Judgement judgement = Judge(history, options).run();
   if (nil_is_open) {
     take_nil_as_absent(as_read);
@@ -269,6 +273,13 @@ Judgement check(History& history, const CheckOptions& options) {
   } else if (!history.nil_reads.empty()) {
     judgement.remarks.push_back("not checked: " + std::to_string(history.nil_reads.size()) +
                                 " reads of nil; --nil-reads absent checks them");
+  }
+  if (two_absents) {
+    for (const auto& [place, micro] : as_read.with_minus_one) as_read.micros[place] = micro;
+    doubt_unless_valid(
+        as_read, options,
+        "it is valid only if -1 means no value, as nil does. If so, record only one of the two",
+        judgement);
   }
   if (two_clocks) {
     order_by_times(as_read);

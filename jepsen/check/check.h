@@ -32,6 +32,9 @@ struct CheckOptions {
   std::vector<std::string> required;
 };
 
+/// Enough for a search whose answer the revisions have given already.
+inline constexpr std::size_t kStatesBesideRevisions = 200'000;
+
 struct Judgement {
   Verdict verdict = Verdict::kEmpty;
   std::string why;                // comes from the finding that decided

@@ -22,36 +22,38 @@ std::string elements(const History& history, const Micro& micro) {
 
 std::string describe(const History& history, const Micro& micro, bool ended) {
   const std::string& name = history.key_name(micro.key);
-  const std::string key = name.empty() ? "" : " " + name;
+  const std::string key = name.empty() ? "" : " key " + name;
+  const std::string from = name.empty() ? "" : " from" + key, to = name.empty() ? "" : " to" + key;
+  const std::string lock = name.empty() ? " the lock" : " the lock " + name;
   const auto number = [&](std::int64_t value) { return history.values.name(value); };
   switch (micro.kind) {
     case Kind::kRead:
-      return "read" + key + (ended ? " = " + number(micro.value) : "");
+      return ended ? "read " + number(micro.value) + from : "read" + key;
     case Kind::kUnread:
       return "read" + key;
     case Kind::kWrite:
-      return micro.value == kAbsent ? "deleted" + key : "wrote" + key + " = " + number(micro.value);
+      return micro.value == kAbsent ? "deleted" + key : "wrote " + number(micro.value) + to;
     case Kind::kCas:
       return "swapped" + key + " from " + number(micro.expected) + " to " + number(micro.value);
     case Kind::kMiss:
       return "wanted to swap" + key + " from " + number(micro.expected) + " and found " +
              number(micro.value);
     case Kind::kAppend:
-      return "appended " + number(micro.value) + " to" + key;
+      return "appended " + number(micro.value) + to;
     case Kind::kList:
-      return "read" + key + " = " + elements(history, micro);
+      return "read " + elements(history, micro) + from;
     case Kind::kAdd:
       return "added " + number(micro.value);
     case Kind::kMembers:
-      return "read all = " + elements(history, micro);
+      return "read the set " + elements(history, micro);
     case Kind::kVersions:
       return "read all versions of" + key +
              (micro.value > 0 ? " after the first " + std::to_string(micro.value) : "") + " = " +
              elements(history, micro);
     case Kind::kAcquire:
-      return "acquired the lock" + key;
+      return "acquired" + lock;
     case Kind::kRelease:
-      return "released the lock" + key;
+      return "released" + lock;
   }
   return "";
 }

@@ -27,9 +27,9 @@ struct Finding {
 
 /// "2.5031 s".
 std::string seconds(std::uint64_t ns);
-/// "read 7 = 101 (n2, revision 17)".
+/// "read 101 from key 7 (n2, revision 17)".
 std::string describe_call(const History& history, const Operation& operation);
-/// "process 3 read 7 = 101 (n2, revision 17), from 2.5030 s to 2.6110 s".
+/// "process 3 read 101 from key 7 (n2, revision 17), from 2.5030 s to 2.6110 s".
 std::string describe(const History& history, const Operation& operation);
 
 /// Makes `finding` invalid because the operations `witness` contradict each other. Their

@@ -151,11 +151,14 @@ Finding check_linearizable(const History& history, const CheckOptions& options) 
       ++by_order;
       continue;
     }
-    if (part.size() > kSearchedOperations && revisions_cover(history, part, fed)) {
+    const bool is_covered = revisions_cover(history, part, fed);
+    if (part.size() > kSearchedOperations && is_covered) {
       all.checked -= part.size();
       continue;
     }
-    const Beginning beginning(history, options);
+    CheckOptions bounded = options;
+    if (is_covered) bounded.states_max = std::min(options.states_max, kStatesBesideRevisions);
+    const Beginning beginning(history, bounded);
     const SearchResult result = beginning.look(part, history.events);
     ++by_search;
     states += result.states;
@@ -165,7 +168,7 @@ Finding check_linearizable(const History& history, const CheckOptions& options) 
       return name_anomaly(history, options.initial, std::move(finding));
     }
     if (result.answer != Answer::kUndecided) continue;
-    if (revisions_cover(history, part, fed)) {
+    if (is_covered) {
       all.checked -= part.size();
       --by_search;
     } else {

@@ -124,7 +124,7 @@ bool Register::add(std::uint32_t number) {
 Finding Register::wrong(std::string why, std::vector<std::uint32_t> witness,
                         std::vector<std::string> words) const {
   Finding finding;
-  finding.checker = "register";
+  finding.checker = "linearizable";
   finding.verdict = Verdict::kInvalid;
   finding.why = std::move(why);
   std::sort(witness.begin(), witness.end());
@@ -324,7 +324,7 @@ std::optional<Finding> check_registers(const History& history,
     return finding;
   }
   Finding finding;
-  finding.checker = "register";
+  finding.checker = "linearizable";
   finding.why = "there is an order of the values that explains every call";
   finding.checked = operations.size();
   return finding;

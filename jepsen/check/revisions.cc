@@ -176,7 +176,7 @@ bool Replay::told(Number number) {
   std::vector<std::string> words;
   for (const auto& [key, value] : found)
     words.push_back("the feed: revision " + std::to_string(at(number).revision) + " wrote " +
-                    history_.key_name(key) + " = " + std::to_string(value));
+                    std::to_string(value) + " to key " + history_.key_name(key));
   if (found.empty()) words.push_back("the feed tells of no write at that revision");
   const bool is_lost = std::ranges::any_of(asked, [&](const auto& write) {
     return std::ranges::none_of(feed_.changes, [&](const Change& each) {

@@ -80,6 +80,11 @@ base::Result<Event> to_event(Value value) {
       event.more.set(key, std::move(of));
     }
   }
+  // Elle's examples leave it out.
+  const auto& parts = event.value.items;
+  if (event.f.empty() && event.of_client() && !parts.empty() && parts[0].is_sequence() &&
+      parts[0].items.size() == 3)
+    event.f = "txn";
   if (!typed || !known)
     return base::Status(base::Code::kCorrupt,
                         "an event without a process or a type (invoke, ok, fail or info)");

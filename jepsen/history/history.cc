@@ -284,7 +284,7 @@ Status HistoryBuilder::end(Event& event) {
   if (event.f != "cas") return wrong(event, "only a cas can have observed something");
   Micro& micro = history_.micros[operation.first];
   micro.kind = Kind::kMiss;
-  micro.value = history_.values.number_of(*observed);
+  micro.value = register_value(*observed);
   operation.end = End::kOk;
   return Status::ok();
 }
@@ -364,10 +364,10 @@ Status HistoryBuilder::read_transaction(const Event& event, const Value& value) 
       } else if (of.is_nil() && event.type == Type::kOk) {
         micro(Kind::kUnread, k, kAbsent);
       } else {
-        micro(Kind::kRead, k, history_.values.number_of(of));
+        micro(Kind::kRead, k, register_value(of));
       }
     } else if (op == "w" || op == "write") {
-      micro(Kind::kWrite, k, history_.values.number_of(of));
+      micro(Kind::kWrite, k, register_value(of));
     } else if (op == "append") {
       micro(Kind::kAppend, k, history_.values.number_of_element(of));
     } else {
@@ -418,10 +418,6 @@ Status HistoryBuilder::read_one(const Event& event) {
                  "of one register, give --keys no");
   const std::uint32_t k = key(keyed ? event.value.items[0] : name);
   const Value& of = keyed ? event.value.items[1] : event.value;
-  ValueNumbers& values = history_.values;
-  if (of.is_int() && of.number == kAbsent &&
-      (history_.about.empty() || history_.about.contains("command")) && history_.remarks.empty())
-    history_.remarks.emplace_back("the value -1 is taken as no value, like nil");
   if (f == "versions") {
     const Value* const first = event.more.find("first");
     const std::int64_t missing =
@@ -430,11 +426,11 @@ Status HistoryBuilder::read_one(const Event& event) {
   }
   if (f == "read") {
     const bool anything = of.is_nil() && event.type == Type::kOk;
-    micro(anything ? Kind::kUnread : Kind::kRead, k, values.number_of(of));
+    micro(anything ? Kind::kUnread : Kind::kRead, k, register_value(of));
   } else if (f == "write") {
-    micro(Kind::kWrite, k, values.number_of(of));
+    micro(Kind::kWrite, k, register_value(of));
   } else if (of.is_pair()) {
-    micro(Kind::kCas, k, values.number_of(of.items[1])).expected = values.number_of(of.items[0]);
+    micro(Kind::kCas, k, register_value(of.items[1])).expected = register_value(of.items[0]);
   } else {
     return wrong(event, "the value of a cas is [old new]");
   }
@@ -477,6 +473,37 @@ void HistoryBuilder::settle_keys() {
   }
 }
 
+std::int64_t HistoryBuilder::register_value(const Value& value) {
+  const bool is_foreign = history_.about.empty() || history_.about.contains("command");
+  return is_foreign && value.is_int() && value.number == kAbsent ? history_.values.minus_one()
+                                                                 : history_.values.number_of(value);
+}
+
+/// The exports of a run have -1 for no value. Other programs may mean the number.
+void HistoryBuilder::settle_minus_one() {
+  const std::int64_t minus_one = history_.values.minus_one();
+  bool has_nil = !history_.nil_reads.empty(), is_written = false;
+  for (const Operation& operation : history_.operations) {
+    for (std::uint32_t m = operation.first; m < operation.first + operation.count; ++m) {
+      Micro& micro = history_.micros[m];
+      if (use_of(operation, micro) != kAsRegister) continue;
+      const bool compares = micro.kind == Kind::kCas || micro.kind == Kind::kMiss;
+      const auto has = [&](std::int64_t value) {
+        return micro.value == value || (compares && micro.expected == value);
+      };
+      has_nil = has_nil || has(kAbsent);
+      if (!has(minus_one)) continue;
+      is_written = is_written || (micro.writes() && micro.value == minus_one);
+      history_.with_minus_one.emplace_back(m, micro);
+      if (micro.value == minus_one) micro.value = kAbsent;
+      if (has(minus_one)) micro.expected = kAbsent;
+    }
+  }
+  if (!history_.with_minus_one.empty())
+    history_.remarks.emplace_back("the value -1 is taken as no value, like nil");
+  if (!has_nil || !is_written) history_.with_minus_one.clear();
+}
+
 /// Says what no checker will look at.
 void HistoryBuilder::sum_up() {
   auto& doubts = history_.doubts;
@@ -512,6 +539,7 @@ void HistoryBuilder::sum_up() {
 
 History HistoryBuilder::take() {
   settle_keys();
+  settle_minus_one();
   sum_up();
   for (Operation& operation : history_.operations) {
     if (operation.end != End::kUnknown) continue;

@@ -29,6 +29,8 @@ class ValueNumbers {
   /// Within a list or a set, nil is a value like any other.
   std::int64_t number_of_element(const Value& value);
   std::int64_t number_of_list(std::span<const std::int64_t> elements);
+  /// For -1 as a value of its own, which is not kAbsent.
+  std::int64_t minus_one() { return number_of_spelling("-1"); }
   /// For people, so a long value is shortened. kAbsent is "nothing".
   std::string name(std::int64_t number) const;
 
@@ -136,6 +138,9 @@ class History {
   std::vector<std::string> processes;  // their names, from kFirstNamedProcess on
   /// The places in `micros` of the reads of registers that returned nil. They are kUnread.
   std::vector<std::uint32_t> nil_reads;
+  /// If a history writes -1 and also has nil: the parts in which -1 was taken as kAbsent, by their
+  /// places in `micros`, and as they would be otherwise.
+  std::vector<std::pair<std::uint32_t, Micro>> with_minus_one;
   bool times_go_back = false;  // the times of the calls are not in the order of the events
   /// What could not be read or understood. A history with a doubt is never valid.
   std::vector<std::string> doubts;
@@ -171,7 +176,9 @@ class HistoryBuilder {
   base::Status read_end(const Event& event, Operation& operation);
   base::Status read_collection(const Event& event, const Value& name);
   void read_lock(const Event& event, const Value& name);
+  std::int64_t register_value(const Value& value);
   void settle_keys();
+  void settle_minus_one();
   void sum_up();
   base::Status note(Event event);
   base::Status read_value(const Event& event, Operation& operation);

@@ -203,6 +203,25 @@ TEST(ForeignHistories, AReadOfNilMayBeALostWrite) {
             "invalid");
 }
 
+TEST(ForeignHistories, ALostWriteOfMinusOneDoesNotPass) {
+  EXPECT_EQ(verdict_on(does("write", "-1") + reads("nil")), "unknown+");
+  EXPECT_EQ(verdict_on(reads("nil") + does("write", "-1") + reads("-1")), "valid+");
+  EXPECT_EQ(verdict_on(reads("-1") + does("write", "-1") + reads("-1")), "valid+");
+}
+
+TEST(ForeignHistories, ATransactionNeedsNoF) {
+  EXPECT_EQ(verdict_on("{:process 0 :type :invoke :value [[:append :x 1]]}"
+                       "{:process 0 :type :ok :value [[:append :x 1]]}" +
+                       reads_in_txn("[]")),
+            "invalid");
+}
+
+TEST(ForeignHistories, WhatIsNotUnderstoodRefutesNothingAndHidesNothing) {
+  const std::string locks = does("acquire", ":a") + does("acquire", ":b");
+  EXPECT_EQ(verdict_on(locks), "unknown");
+  EXPECT_EQ(verdict_on(locks + reads("1", ":key :x")), "invalid");
+}
+
 TEST(ForeignHistories, TimesThatTellAnotherOrderCount) {
   const auto at = [](int time, const char* type, const char* f, const char* value, const char* by) {
     return edn_event(type, f, value, ":time " + std::to_string(time), by);

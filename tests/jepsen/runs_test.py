@@ -74,7 +74,7 @@ class Files(Runs):
             self.do("holdfast-jepsen", "check", out / "history.edn", out / "calls.jsonl", *out.glob("keys/*"))
 
     def test_a_stale_read_shows_in_each_export_and_is_drawn(self):
-        out = self.expect("invalid", "register: invalid: stale read: ", "--nemesis", "isolate", "--serializable-reads")
+        out = self.expect("invalid", "linearizable: invalid: stale read: ", "--nemesis", "isolate", "--serializable-reads")
         for name in ("history.edn", "calls.jsonl"):
             self.assertIn("stale read: ", self.check("--html", "page.html", out / name))
             self.assertIn("stale read: ", (self.folder / "page.html").read_text())
