@@ -16,6 +16,12 @@
 namespace jepsen {
 namespace {
 
+void add_releases(CLI::App& verb, std::string& releases) {
+  verb.add_option("--releases", releases,
+                  "who may release a lock in the history (default: both must be valid)")
+      ->check(CLI::IsMember({"owner", "anyone"}));
+}
+
 constexpr int kExitUsage = 2;
 
 void add_run(CLI::App& app, Arguments& to, std::string& duration, std::string& ports) {
@@ -70,6 +76,7 @@ void add_run_subjects(CLI::App& verb, RunArguments& run, TypedEndpoints& typed) 
       ->check(CLI::IsMember({"holdfast", "etcd"}));
   verb.add_flag("--serializable-reads", run.serializable_reads,
                 "read with serializable consistency, so that the checkers find a stale read");
+  add_releases(verb, run.releases);
   verb.add_option("--endpoints", typed.list,
                   "test this running cluster by etcd's API: HOST:PORT or URLs, with commas");
   verb.add_option("--cacert", typed.files.ca_file, "the authority of that cluster's certificates")
@@ -190,6 +197,7 @@ void add_check(CLI::App& app, Arguments& to) {
           [&check](const std::string& word) { check.nil_is_absent = word == "absent"; },
           "what a read of nil has seen (default: both must be valid; with --initial, anything)")
       ->check(CLI::IsMember({"absent", "anything"}));
+  add_releases(*verb, check.releases);
   verb->add_option("--seconds", check.seconds_max, "how long each search may take (default 60)");
   verb->add_option("--states", check.states_max,
                    "how many states each search may visit (default 32000000)");

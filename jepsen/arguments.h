@@ -28,6 +28,7 @@ inline std::string name_of_fault(std::size_t index) {
 struct RunArguments {
   std::uint32_t nodes = 3;
   std::string workload = "register";
+  std::string releases;  // as in CheckArguments
   std::string nemesis = "none";
   std::uint64_t seed = 1;
   std::uint32_t duration_ms = 20'000;  // how long the load goes on under faults
@@ -57,6 +58,7 @@ struct CheckArguments {
   Value initial;                      // what registers hold at first
   std::optional<bool> keyed;          // whether values are [key value]; not set: the history tells
   std::optional<bool> nil_is_absent;  // false: a read of nil may have seen anything
+  std::string releases;               // who may release a lock: owner or anyone; empty: not said
   std::uint32_t seconds_max = 60;
   std::size_t states_max = 32'000'000;
   bool expect = false;  // a file in a folder "good" or "bad" must get that verdict

@@ -47,6 +47,7 @@ Value about_run(const RunArguments& how) {
       .set("started_wall_ms", number(base::wall_ms()))
       .set("api", Value::text_of(how.api))
       .set("typed", Value::text_of(how.typed));
+  if (!how.releases.empty()) about.set("releases", Value::text_of(how.releases));
   if (how.serializable_reads) about.set("serializable_reads", number(1));
   if (!how.command.empty()) about.set("command", Value::text_of(how.command.front()));
   if (!how.external.endpoints.empty()) about.set("endpoints", number(how.nodes));
@@ -122,6 +123,8 @@ Status understand(const RunArguments& how) {
   if (workload != nullptr && workload->needs != nullptr && how.api == "etcd")
     return bad("etcd's API cannot serve the workload \"" + how.workload + "\", which needs " +
                workload->needs + "; `holdfast-jepsen list` names the others");
+  if (!how.releases.empty() && how.command.empty())
+    return bad("--releases needs a command, whose history has locks");
   if (!how.external.endpoints.empty()) return Status::ok();
   if (const auto acts = acts_of(how.nemesis); !acts.is_ok()) return acts.status();
   if (!how.old_server.empty() && !swaps_programs(how.nemesis))

@@ -21,8 +21,9 @@ std::vector<std::uint64_t> successes(const History& history) {
   std::vector<std::uint64_t> all;
   for (const Operation& operation : history.operations) {
     const auto micros = history.micros_of(operation);
-    const bool writes =
-        std::any_of(micros.begin(), micros.end(), [](const Micro& m) { return m.writes(); });
+    const bool writes = std::any_of(micros.begin(), micros.end(), [](const Micro& m) {
+      return m.writes() || m.kind == Micro::Kind::kAcquire || m.kind == Micro::Kind::kRelease;
+    });
     if (writes && operation.end == End::kOk && operation.returned_ns > 0)
       all.push_back(operation.returned_ns);
   }

@@ -8,6 +8,7 @@
 #include "jepsen/check/coverage.h"
 #include "jepsen/check/exactly_once.h"
 #include "jepsen/check/feed.h"
+#include "jepsen/check/fencing.h"
 #include "jepsen/check/locks.h"
 #include "jepsen/check/revisions.h"
 #include "jepsen/check/sets.h"
@@ -147,6 +148,7 @@ class Judge {
     const Shape shape = shape_of(history_);
     const bool ours = !history_.about.empty();
     take(check_revisions(history_, feed.value(), options_.initial));
+    take(check_fencing(history_));
     CheckOptions searching = options_;
     if (std::ranges::count(judgement_.findings, Verdict::kInvalid, &Finding::verdict) > 0)
       searching.states_max = std::min(searching.states_max, kStatesBesideRevisions);
@@ -244,16 +246,22 @@ void doubt_unless_valid(History other, const CheckOptions& options, const std::s
   if (judgement.verdict != Verdict::kValid) return;
   const Judgement second = Judge(other, options).run();
   if (second.verdict == Verdict::kValid) return;
-  Finding finding = doubt_about_file(why);
+  Finding finding = doubt_about_file(
+      second.verdict == Verdict::kInvalid ? why : "it is not decided whether " + why);
   finding.words.push_back(second.why);
   judgement.verdict = finding.verdict;
-  judgement.why = finding.checker + ": " + why;
+  judgement.why = finding.checker + ": " + finding.why;
   judgement.findings.push_back(std::move(finding));
 }
 
 }  // namespace
 
-Judgement check(History& history, const CheckOptions& options) {
+Judgement check(History& history, const CheckOptions& asked) {
+  CheckOptions options = asked;
+  if (!options.only_owners_release && history.about.contains("releases"))
+    options.only_owners_release = history.about["releases"] == "owner";
+  const bool owner_is_open = !options.only_owners_release &&
+                             std::ranges::count(history.micros, Kind::kRelease, &Micro::kind) > 0;
   using NilReads = CheckOptions::NilReads;
   // A command begins with an empty store.
   if (options.nil_reads == NilReads::kNoValue ||
@@ -262,7 +270,7 @@ Judgement check(History& history, const CheckOptions& options) {
   const bool nil_is_open = !history.nil_reads.empty() && options.nil_reads == NilReads::kEither;
   const bool two_clocks = history.times_go_back && history.resolutions.empty();
   const bool two_absents = !history.with_minus_one.empty();
-  History as_read = nil_is_open || two_clocks || two_absents ? history : History();
+  History as_read = nil_is_open || two_clocks || two_absents || owner_is_open ? history : History();
   Judgement judgement = Judge(history, options).run();
   if (nil_is_open) {
     take_nil_as_absent(as_read);
@@ -273,6 +281,13 @@ Judgement check(History& history, const CheckOptions& options) {
   } else if (!history.nil_reads.empty()) {
     judgement.remarks.push_back("not checked: " + std::to_string(history.nil_reads.size()) +
                                 " reads of nil; --nil-reads absent checks them");
+  }
+  if (owner_is_open) {
+    options.only_owners_release = true;
+    doubt_unless_valid(as_read, options,
+                       "it is valid only if a process may release the lock of another. If so, give "
+                       "--releases anyone; if not, --releases owner",
+                       judgement);
   }
   if (two_absents) {
     for (const auto& [place, micro] : as_read.with_minus_one) as_read.micros[place] = micro;

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -24,6 +25,9 @@ struct CheckOptions {
   /// Knossos. kEither: a history that is valid only in the second way is unknown.
   enum class NilReads : std::uint8_t { kEither, kNoValue, kAnything };
   NilReads nil_reads = NilReads::kEither;
+  /// false: any process may release a lock, as in Knossos. Not set: a history that is valid only
+  /// then is unknown.
+  std::optional<bool> only_owners_release;
   std::size_t states_max = 32'000'000;
   std::function<bool()> expired;  // returns true when a search must give up
   std::uint32_t time_scale = 1;   // multiplies the bounds on times
@@ -48,7 +52,7 @@ struct Judgement {
 /// A checker that found nothing to check counts only if it is required; then it is kEmpty. The
 /// whole judgement is kEmpty if no checker found anything to check. It is never kValid if the
 /// history has a doubt.
-Judgement check(History& history, const CheckOptions& options = {});
+Judgement check(History& history, const CheckOptions& asked = {});
 
 /// Checks whether each key is linearizable, without using revisions. check_registers() does so
 /// where it can, and search() does the rest. Large parts that search() would need are left out if

@@ -87,6 +87,8 @@ std::string describe_call(const History& history, const Operation& operation) {
     text += between + describe(history, micro, ended);
     between = ", ";
   }
+  if (const auto token = history.tokens.find(operation.first); token != history.tokens.end())
+    text += " with token " + std::to_string(token->second);
   std::string where;
   if (operation.node != 0) where = history.nodes[operation.node];
   if (operation.revision != 0)

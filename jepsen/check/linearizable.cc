@@ -28,7 +28,8 @@ class Beginning {
       if (operation.returned > until && only_reads(history_, operation)) continue;
       begun.push_back(number);
     }
-    StoreModel model(history_, begun, options_.initial);
+    StoreModel model(history_, begun, options_.initial,
+                     options_.only_owners_release.value_or(false));
     std::vector<Call> calls = model.calls();
     for (Call& call : calls)
       if (call.returned > until) call.returned = UINT32_MAX;

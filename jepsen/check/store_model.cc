@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <numeric>
+#include <utility>
 
 namespace jepsen {
 
@@ -35,8 +36,8 @@ std::size_t StoreModel::HashOf::operator()(const std::vector<std::int64_t>& numb
 }
 
 StoreModel::StoreModel(const History& history, std::vector<std::uint32_t> operations,
-                       std::int64_t initial)
-    : history_(history), operations_(std::move(operations)) {
+                       std::int64_t initial, bool owners)
+    : history_(history), operations_(std::move(operations)), owners_(owners) {
   Cells cells;
   lists_.emplace_back();
   list_numbers_[Elements{}] = 0;
@@ -74,7 +75,40 @@ StoreModel::Elements StoreModel::read(const Micro& micro) const {
   return {elements.begin(), elements.end()};
 }
 
-bool StoreModel::apply(const Micro& micro, Cells& cells) {
+/// A mutex holds the last fencing token, and the time of its last expiry, before which no later
+/// call can have returned. While it is held, its owner and the earliest time of its next expiry
+/// follow.
+bool StoreModel::apply_to_mutex(const Operation& operation, const Micro& micro,
+                                std::int64_t& cell) {
+  enum Field : std::uint8_t { kToken, kExpired, kOwner, kExpires };
+  constexpr std::int64_t kNoExpiry = INT64_MAX;
+  if (cell < 0 || cell >= std::ssize(lists_)) return false;
+  Elements mutex = lists_[static_cast<std::size_t>(cell)];
+  if (mutex.empty()) mutex = {INT64_MIN, 0};
+  const bool is_held = mutex.size() > kOwner, acquires = micro.kind == Kind::kAcquire;
+  const std::int64_t owner = owners_ ? operation.process : 0;
+  if (!acquires && (!is_held || mutex[kOwner] != owner)) return false;
+  if (acquires && is_held) mutex[kExpired] = std::max(mutex[kExpired], mutex[kExpires]);
+  const bool is_timed = operation.end == End::kOk && operation.returned_ns != 0;
+  if (mutex[kExpired] == kNoExpiry ||
+      (is_timed && std::cmp_less(operation.returned_ns, mutex[kExpired])))
+    return false;
+  mutex.resize(kOwner);
+  if (acquires) {
+    const auto token = history_.tokens.find(operation.first);
+    if (token != history_.tokens.end() &&
+        std::exchange(mutex[kToken], token->second) >= token->second)
+      return false;
+    const auto ttl_ns = static_cast<std::uint64_t>(micro.expected) * kNsPerMs;
+    mutex.push_back(owner);
+    mutex.push_back(ttl_ns == 0 ? kNoExpiry
+                                : static_cast<std::int64_t>(operation.invoked_ns + ttl_ns));
+  }
+  cell = number_of(std::move(mutex));
+  return true;
+}
+
+bool StoreModel::apply(const Operation& operation, const Micro& micro, Cells& cells) {
   std::int64_t& cell = cells[places_.at(micro.key)];
   // A history may use one key for several things. Then no order explains it.
   if (is_collection(micro.kind) && (cell < 0 || static_cast<std::size_t>(cell) >= lists_.size()))
@@ -96,9 +130,7 @@ bool StoreModel::apply(const Micro& micro, Cells& cells) {
       return cell == micro.value && cell != micro.expected;
     case Kind::kAcquire:
     case Kind::kRelease:
-      if (cell != (micro.kind == Kind::kRelease ? 1 : 0)) return false;
-      cell = 1 - cell;
-      return true;
+      return apply_to_mutex(operation, micro, cell);
     case Kind::kList:
       return std::ranges::equal(lists_[static_cast<std::size_t>(cell)],
                                 history_.elements_of(micro));
@@ -128,7 +160,7 @@ std::optional<std::uint32_t> StoreModel::step(std::uint32_t state, std::size_t c
   for (const Micro& micro : history_.micros_of(operation)) {
     // If the end is unknown, so is what the operation has read.
     if (operation.end != End::kOk && micro.reads()) continue;
-    if (!apply(micro, cells)) return std::nullopt;
+    if (!apply(operation, micro, cells)) return std::nullopt;
   }
   const auto found = numbers_.find(cells);
   if (found != numbers_.end()) return found->second;

@@ -253,6 +253,7 @@ Status HistoryBuilder::begin(Event& event) {
   if (!event.has_value && event.f == "add") return wrong(event, "it has no field `value`");
   const Status status = read_value(event, operation);
   if (!status.is_ok()) return status;
+  pending.token = read_fields(event, operation);
   pending_[event.process] = std::move(pending);
   history_.operations.push_back(operation);
   return Status::ok();
@@ -268,6 +269,7 @@ Status HistoryBuilder::end(Event& event) {
     if (!event.more.is_map()) event.more = Value::map();
     event.more.set("key", std::move(found->second.key));
   }
+  std::optional<std::int64_t> token = found->second.token;
   pending_.erase(found);
   operation.revision = event.revision;
   operation.term = static_cast<std::uint32_t>(event.term);
@@ -279,7 +281,12 @@ Status HistoryBuilder::end(Event& event) {
   const Value* observed = event.more.find("observed");
   if (event.type == Type::kFail && observed == nullptr) return Status::ok();
   Status status = read_end(event, operation);
-  if (!status.is_ok() || event.type == Type::kOk) return status;
+  if (!status.is_ok()) return status;
+  if (const auto told = read_fields(event, operation)) token = told;
+  if (event.type == Type::kOk) {
+    if (token && operation.count > 0) history_.tokens[operation.first] = *token;
+    return status;
+  }
   // A compare that failed still shows which value the key had.
   if (event.f != "cas") return wrong(event, "only a cas can have observed something");
   Micro& micro = history_.micros[operation.first];
@@ -323,12 +330,26 @@ Status HistoryBuilder::read_value(const Event& event, Operation& operation) {
         return part.reads() || part.kind == Kind::kUnread;
       }))
     return wrong(event, "only a read can be stale");
-  for (std::size_t i = 0; i < event.more.items.size(); i += 2) {
-    const std::string& field = event.more.items[i].text;
-    if (!is_one_of(field, {"at", "stale", "observed", "first", "version", "repeated", "key"}))
-      remember(other_fields_, field);
-  }
   return Status::ok();
+}
+
+/// Reads `ttl_ms`, notes the fields that nobody reads, and returns the fencing token.
+std::optional<std::int64_t> HistoryBuilder::read_fields(const Event& event,
+                                                        const Operation& operation) {
+  std::optional<std::int64_t> token;
+  for (std::size_t i = 0; i + 1 < event.more.items.size(); i += 2) {
+    const std::string& field = event.more.items[i].text;
+    const Value& value = event.more.items[i + 1];
+    if (field == "token" && (value.is_int() || value.is_nil())) {
+      if (value.is_int()) token = value.number;
+    } else if (field == "ttl_ms" && event.f == "acquire" && value.is_int() && value.number > 0) {
+      history_.micros[operation.first].expected = std::min<std::int64_t>(value.number, UINT32_MAX);
+    } else if (!is_one_of(field,
+                          {"at", "stale", "observed", "first", "version", "repeated", "key"})) {
+      remember(other_fields_, field);
+    }
+  }
+  return token;
 }
 
 /// Reads the field `at`. For each read of the operation, it has the revision at which the value was

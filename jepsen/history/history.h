@@ -58,7 +58,7 @@ struct Micro {
     kAdd,       // value, to a set
     kMembers,   // elements of a set
     kVersions,  // elements that a key had, oldest first; value: how many are missing before them
-    kAcquire,
+    kAcquire,   // expected: the milliseconds after which the lock may expire; 0: it does not
     kRelease,
   };
   Kind kind = Kind::kRead;
@@ -141,6 +141,8 @@ class History {
   /// If a history writes -1 and also has nil: the parts in which -1 was taken as kAbsent, by their
   /// places in `micros`, and as they would be otherwise.
   std::vector<std::pair<std::uint32_t, Micro>> with_minus_one;
+  /// The fencing tokens of acquires and writes that ended ok, by Operation::first.
+  std::unordered_map<std::uint32_t, std::int64_t> tokens;
   bool times_go_back = false;  // the times of the calls are not in the order of the events
   /// What could not be read or understood. A history with a doubt is never valid.
   std::vector<std::string> doubts;
@@ -167,6 +169,7 @@ class HistoryBuilder {
     std::string f;
     bool reads_set = false;
     Value key;  // from the field `key`
+    std::optional<std::int64_t> token{};
   };
   bool is_call(const Event& event) const;
   void look_at_order(const Event& event);
@@ -177,6 +180,7 @@ class HistoryBuilder {
   base::Status read_collection(const Event& event, const Value& name);
   void read_lock(const Event& event, const Value& name);
   std::int64_t register_value(const Value& value);
+  std::optional<std::int64_t> read_fields(const Event& event, const Operation& operation);
   void settle_keys();
   void settle_minus_one();
   void sum_up();

@@ -222,6 +222,22 @@ TEST(ForeignHistories, WhatIsNotUnderstoodRefutesNothingAndHidesNothing) {
   EXPECT_EQ(verdict_on(locks + reads("1", ":key :x")), "invalid");
 }
 
+TEST(ForeignHistories, LocksHaveOwnersLeasesAndTokens) {
+  const auto by = [](const char* process, const char* f, const std::string& more = "") {
+    return edn_event("invoke", f, "nil", more, process) + edn_event("ok", f, "nil", more, process);
+  };
+  EXPECT_EQ(verdict_on(by("0", "acquire") + by("1", "release") + by("1", "acquire")), "unknown");
+  const std::string leased = by("0", "acquire", ":time 1 :ttl_ms 2");
+  EXPECT_EQ(verdict_on(leased + by("1", "acquire", ":time 2000000")), "invalid");
+  EXPECT_EQ(verdict_on(leased + by("1", "acquire", ":time 2000001")), "valid");
+  const std::string unanswered = edn_event("invoke", "acquire", "nil", ":time 1 :ttl_ms 1", "2") +
+                                 edn_event("info", "acquire", "nil", ":time 1", "2");
+  EXPECT_EQ(verdict_on(unanswered + leased + by("1", "acquire", ":time 2000000")), "invalid");
+  EXPECT_EQ(verdict_on(by("0", "acquire", ":token \"a\"") + by("0", "release")), "valid+");
+  EXPECT_EQ(verdict_on(does("write", "1", ":token 5") + does("write", "2", ":token 5")), "valid");
+  EXPECT_EQ(verdict_on(does("write", "1", ":token 5") + does("write", "2", ":token 4")), "invalid");
+}
+
 TEST(ForeignHistories, TimesThatTellAnotherOrderCount) {
   const auto at = [](int time, const char* type, const char* f, const char* value, const char* by) {
     return edn_event(type, f, value, ":time " + std::to_string(time), by);

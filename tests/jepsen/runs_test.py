@@ -51,6 +51,14 @@ class Example(Runs):
             self.assertIn(why, done.stderr)
 
 
+class Lock(Runs):
+    def test_a_holder_that_pauses_is_caught_unless_it_fences(self):
+        words = ("--nemesis", "kill", "--", "/usr/bin/python3", ROOT / "examples/jepsen/lock.py")
+        self.expect("invalid", "stale token: a write", *words, "unfenced")
+        out = self.expect("valid", "fencing: valid", *words, "fenced")
+        self.assertRegex((out / "command.jsonl").read_text(), '"cas".*"fail"')
+
+
 class Commands(Runs):
     def test_one_that_fails_or_records_nothing_is_not_valid(self):
         def writes(end):

@@ -7,7 +7,7 @@ foreach(cell watch-kill+lag-3 txn-halves+slow-disk-3 register-hang-disk-3 append
 endforeach()
 declare(runs.ci all ALONE RUN holdfast-jepsen suite ci --jobs 2 --out build/jepsen/ci)
 declare(runs.Example ci COST 60 RUN python3 tests/jepsen/runs_test.py Example)
-foreach(part Commands Files External)
+foreach(part Lock Commands Files External)
   declare(runs.${part} all ALONE RUN python3 tests/jepsen/runs_test.py ${part})
 endforeach()
 
