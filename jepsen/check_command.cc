@@ -85,12 +85,13 @@ std::function<bool()> expires_after(std::uint32_t seconds) {
 
 std::string words_of(const Judgement& judgement) {
   std::string text;
-  if (judgement.findings.empty()) text += "  " + judgement.why + "\n";
   for (const Finding& finding : judgement.findings) {
     text += "  " + finding.checker + ": " + name_of(finding.verdict) + ": " +
             base::printable(finding.why) + "\n";
     for (const std::string& words : finding.words) text += "      " + base::printable(words) + "\n";
   }
+  for (const std::string& calls : judgement.calls)
+    text += "  calls of " + base::printable(calls) + "\n";
   const Outcomes& outcomes = judgement.outcomes;
   if (outcomes.resolved + outcomes.seen + outcomes.open > 0)
     text += "  unknown outcomes: " + std::to_string(outcomes.seen) + " seen later, " +

@@ -10,6 +10,7 @@
 #include "jepsen/check/feed.h"
 #include "jepsen/check/fencing.h"
 #include "jepsen/check/locks.h"
+#include "jepsen/check/observed.h"
 #include "jepsen/check/revisions.h"
 #include "jepsen/check/sets.h"
 #include "jepsen/check/watches.h"
@@ -134,6 +135,9 @@ class Judge {
   Judge(History& history, const CheckOptions& options) : history_(history), options_(options) {}
 
   Judgement run() {
+    const bool counts_nil = options_.nil_reads != CheckOptions::NilReads::kAnything;
+    const Observed observed = find_observed(history_, options_.initial, counts_nil);
+    judgement_.calls = describe_tallies(history_);
     judgement_.episodes = episodes_of(history_);
     judgement_.outcomes = resolve_unknown(history_, options_.initial);
     auto feed = read_feed(history_);
@@ -159,6 +163,7 @@ class Judge {
     take(check_watches(history_, feed.value()));
     take(check_locks(history_));
     take(check_leases(history_));
+    if (!observed.anything) withhold_passes(advice_on_empty(history_, observed, counts_nil));
     take(check_availability(history_, judgement_.episodes, options_.time_scale));
     take(check_coverage(
         history_, judgement_.episodes,
@@ -169,6 +174,10 @@ class Judge {
     for (const std::string& doubt : history_.doubts) take(doubt_about_file(doubt));
     conclude();
     judgement_.remarks = history_.remarks;
+    if (judgement_.verdict == Verdict::kValid && observed.anything && observed.unobserved_keys > 0)
+      judgement_.remarks.push_back("not checked: " + std::to_string(observed.unobserved_keys) +
+                                   " of " + std::to_string(observed.written_keys) +
+                                   " written keys, which nobody read afterwards");
     note_limits(history_, judgement_);
     return std::move(judgement_);
   }
@@ -185,6 +194,19 @@ class Judge {
         if (history_.doubted_keys.contains(micro.key)) return;
     judgement_.findings.push_back(std::move(finding));
   }
+  /// No call has observed anything. A feed, watches, holders and tokens may have.
+  void withhold_passes(const std::string& advice) {
+    std::erase_if(judgement_.findings, [](const Finding& each) {
+      return each.verdict == Verdict::kValid &&
+             (each.checker == "revisions" || each.checker == "linearizable" ||
+              each.checker == "append" || each.checker == "set");
+    });
+    if (!judgement_.findings.empty()) return;
+    Finding& finding = judgement_.findings.emplace_back();
+    finding.checker = "linearizable";
+    finding.verdict = Verdict::kEmpty;
+    finding.why = "nothing was tested: " + advice;
+  }
   void conclude() {
     const Finding* worst = nullptr;
     for (const Finding& finding : judgement_.findings) {
@@ -196,11 +218,7 @@ class Judge {
                                    : worse(finding.verdict, worst->verdict) == finding.verdict);
       if (is_worse) worst = &finding;
     }
-    const bool any = std::any_of(
-        judgement_.findings.begin(), judgement_.findings.end(), [](const Finding& finding) {
-          return finding.checker != "run" && finding.verdict != Verdict::kEmpty;
-        });
-    judgement_.verdict = worst == nullptr || !any ? Verdict::kEmpty : worst->verdict;
+    judgement_.verdict = worst == nullptr ? Verdict::kEmpty : worst->verdict;
     if (worst != nullptr) judgement_.why = worst->checker + ": " + worst->why;
     const bool is_safe = std::ranges::all_of(judgement_.findings, [](const Finding& finding) {
       return !is_about_safety(finding) || finding.verdict == Verdict::kValid;
@@ -210,7 +228,6 @@ class Judge {
     if (judgement_.verdict == Verdict::kValid)
       judgement_.why =
           "nothing contradicts it, in " + std::to_string(judgement_.findings.size()) + " checks";
-    if (!any) judgement_.why = "nothing was tested";
   }
 
   History& history_;

@@ -41,8 +41,9 @@ inline constexpr std::size_t kStatesBesideRevisions = 200'000;
 
 struct Judgement {
   Verdict verdict = Verdict::kEmpty;
-  std::string why;                // comes from the finding that decided
-  std::vector<Finding> findings;  // from all checkers that had something to check
+  std::string why;                 // comes from the finding that decided
+  std::vector<Finding> findings;   // from all checkers that had something to check
+  std::vector<std::string> calls;  // how those of each `f` have ended
   Outcomes outcomes;
   std::vector<Episode> episodes;
   std::vector<std::string> remarks;  // what was left out or assumed
@@ -50,7 +51,7 @@ struct Judgement {
 
 /// Runs all checkers. First it looks for the outcomes of unknown writes and adds them to `history`.
 /// A checker that found nothing to check counts only if it is required; then it is kEmpty. The
-/// whole judgement is kEmpty if no checker found anything to check. It is never kValid if the
+/// whole judgement is kEmpty if nothing was observed (observed.h). It is never kValid if the
 /// history has a doubt.
 Judgement check(History& history, const CheckOptions& asked = {});
 

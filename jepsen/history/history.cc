@@ -249,6 +249,7 @@ Status HistoryBuilder::begin(Event& event) {
   Pending pending{static_cast<std::uint32_t>(history_.operations.size()), event.f,
                   layout_.set && event.f == "read" && !event.value.is_pair(),
                   name == nullptr ? Value::nil() : *name};
+  ++history_.tallies[event.f].invoked;
   if (pending.reads_set) event.f = "members";
   if (!event.has_value && event.f == "add") return wrong(event, "it has no field `value`");
   const Status status = read_value(event, operation);
@@ -264,6 +265,10 @@ Status HistoryBuilder::end(Event& event) {
   if (found == pending_.end()) return wrong(event, "it did not begin");
   if (found->second.f != event.f) return wrong(event, "it began as " + found->second.f);
   Operation& operation = history_.operations[found->second.operation];
+  Tally& tally = history_.tallies[event.f];
+  tally.ok += event.type == Type::kOk ? 1 : 0;
+  tally.fail += event.type == Type::kFail ? 1 : 0;
+  if (tally.error.empty()) tally.error = event.error;
   if (found->second.reads_set) event.f = "members";
   if (!found->second.key.is_nil() && event.more.find("key") == nullptr) {
     if (!event.more.is_map()) event.more = Value::map();

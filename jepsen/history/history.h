@@ -107,6 +107,12 @@ struct Resolution {
   std::uint64_t revision = 0;  // if applied
 };
 
+/// How the calls of one `f` have ended in the file.
+struct Tally {
+  std::uint64_t invoked = 0, ok = 0, fail = 0;
+  std::string error;  // the first one
+};
+
 class History {
  public:
   std::span<const Micro> micros_of(const Operation& operation) const {
@@ -130,6 +136,7 @@ class History {
   std::vector<std::string> nodes{""};  // likewise
   std::vector<Event> notes;            // the events that are not of clients, in order
   std::vector<Resolution> resolutions;
+  std::map<std::string, Tally> tallies;
   std::map<std::string, std::string> about;  // what the run says of itself in its first line
   std::uint64_t end_ns = 0;                  // the time of the last event
   std::uint32_t events = 0;

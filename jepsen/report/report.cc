@@ -122,6 +122,8 @@ std::string findings(const History& history, const Judgement& judgement) {
   for (const Finding& finding : judgement.findings)
     rows.push_back({finding.checker, Html{badge(name_of(finding.verdict))}, finding.why});
   std::string html = "<h2>Checks</h2>\n" + html_table(rows);
+  for (const std::string& calls : judgement.calls)
+    html += "<p class=faint>Calls of " + escaped(calls) + "</p>\n";
   for (const std::string& remark : judgement.remarks)
     html += "<p class=faint>Note: " + escaped(remark) + "</p>\n";
   for (const Finding& finding : judgement.findings) {

@@ -56,7 +56,7 @@ TEST(Anomalies, NoneIsFoundInALinearizableHistory) {
 }
 
 TEST(Anomalies, ALateFailoverIsNoBreachOfSafetyAndHidesNone) {
-  const std::string late = whole_call("write", "1") + R"(
+  const std::string late = whole_call("write", "1") + whole_call("read", "1") + R"(
     {:process :nemesis, :type :info, :f :begin, :time 1, :value {:number 1, :bound_ms 1500}}
     {:process :nemesis, :type :info, :f :proof, :value {:number 1, :text "gone"}}
     {:process :nemesis, :type :info, :f :end, :time 2000000000, :value {:number 1}})";
@@ -80,8 +80,8 @@ TEST(Anomalies, ShowInALineForEachCall) {
   };
   EXPECT_EQ(verdict(R"("call":6,"return":7)"), "invalid");
   EXPECT_EQ(verdict(R"("call":5,"return":7)"), "valid");
-  EXPECT_EQ(verdict(R"("call":6,"return":null)"), "valid");
-  EXPECT_EQ(verdict(R"("call":6,"return":7,"consistency":"serializable")"), "valid");
+  EXPECT_EQ(verdict(R"("call":6,"return":null)"), "empty");
+  EXPECT_EQ(verdict(R"("call":6,"return":7,"consistency":"serializable")"), "empty");
   EXPECT_EQ(verdict(R"("call":6)"), "calls:1: a call has no field `return`");
   EXPECT_TRUE(verdict(R"("call":6,"return":2)").starts_with("calls:1: `call` and `return`"));
 }

@@ -153,10 +153,11 @@ TEST(ForeignHistories, NoCallIsDropped) {
     EXPECT_EQ(verdict_on(two + reads("2", "", process)), "valid") << process;
   }
   EXPECT_EQ(verdict_on(two + reads("1", ":stale false")), "invalid");
-  EXPECT_EQ(verdict_on(two + reads("1", ":stale true")), "valid+");
+  EXPECT_EQ(verdict_on(two + reads("1", ":stale true")), "empty+");
   EXPECT_EQ(verdict_on(two + "#_" + edn_event("invoke", "write", "3") + reads("3")), "invalid");
   EXPECT_EQ(verdict_on(two + edn_event("info", "wrong", "\"it died\"", "", ":n1")), "invalid");
-  EXPECT_EQ(verdict_on(two + edn_event("invoke", "start", "nil", "", ":nemesis")), "valid");
+  EXPECT_EQ(verdict_on(two + edn_event("invoke", "start", "nil", "", ":nemesis") + reads("2")),
+            "valid");
   EXPECT_EQ(verdict_on(does("add", "1") + reads("[1]") + does("add", "1") + reads("[1]")), "valid");
 }
 
@@ -183,22 +184,23 @@ TEST(ForeignHistories, WhatIsNotUnderstoodDoesNotPass) {
     EXPECT_EQ(verdict_on(text), "unknown") << text;
   EXPECT_EQ(verdict_on(does("acquire", ":a") + does("release", ":b"), true), "invalid");
   EXPECT_EQ(verdict_on(does("acquire", ":a") + does("release", ":b"), false), "valid");
-  EXPECT_EQ(verdict_on(does("write", "1", ":success false")), "valid+");
-  EXPECT_EQ(verdict_on(does("write", "1", ":time \"noon\"")), "valid+");
-  EXPECT_EQ(verdict_on(reads("-1")), "valid+");
+  EXPECT_EQ(verdict_on(does("write", "1", ":success false") + reads("1")), "valid+");
+  EXPECT_EQ(verdict_on(does("write", "1", ":time \"noon\"") + reads("1")), "valid+");
+  EXPECT_EQ(verdict_on(reads("-1")), "empty+");
   EXPECT_EQ(verdict_on("{\"a\":" + std::string(200'000, '[') + std::string(200'000, ']') + "}"),
             "refused");
 }
 
 TEST(ForeignHistories, AReadOfNilMayBeALostWrite) {
   const std::string lost = does("write", "1") + reads("nil");
-  EXPECT_EQ(verdict_on(reads("nil") + does("write", "1")), "valid");
+  EXPECT_EQ(verdict_on(reads("nil") + does("write", "1") + reads("1")), "valid");
   EXPECT_EQ(verdict_on(lost), "unknown");
   CheckOptions options;
   options.nil_reads = CheckOptions::NilReads::kNoValue;
   EXPECT_EQ(verdict_on(lost, {}, options), "invalid");
   options.nil_reads = CheckOptions::NilReads::kAnything;
-  EXPECT_EQ(verdict_on(lost, {}, options), "valid+");
+  EXPECT_EQ(verdict_on(lost, {}, options), "empty+");
+  EXPECT_EQ(verdict_on(lost + reads("1"), {}, options), "valid+");
   EXPECT_EQ(verdict_on(does("txn", "[[:append :x 1]]") + reads_in_txn("nil"), {}, options),
             "invalid");
 }
@@ -236,6 +238,23 @@ TEST(ForeignHistories, LocksHaveOwnersLeasesAndTokens) {
   EXPECT_EQ(verdict_on(by("0", "acquire", ":token \"a\"") + by("0", "release")), "valid+");
   EXPECT_EQ(verdict_on(does("write", "1", ":token 5") + does("write", "2", ":token 5")), "valid");
   EXPECT_EQ(verdict_on(does("write", "1", ":token 5") + does("write", "2", ":token 4")), "invalid");
+}
+
+TEST(ForeignHistories, ThatHaveObservedNothingAreEmptyAndSayWhy) {
+  std::istringstream file(does("write", "1") + edn_event("invoke", "read", "nil") +
+                          edn_event("fail", "read", "nil", ":error :typo"));
+  History history = read_history("file", file).value();
+  const std::string words = words_of(check(history));
+  EXPECT_NE(words.find("empty: nothing was tested: no read ended ok"), std::string::npos) << words;
+  EXPECT_NE(words.find("read: 0 ok, 1 fail, 0 info; look at why none succeeded (typo)"),
+            std::string::npos);
+  EXPECT_EQ(words.find("valid"), std::string::npos) << words;
+  EXPECT_EQ(verdict_on(does("write", "1", ":revision 2")), "empty");
+  EXPECT_EQ(verdict_on(does("write", "1", ":revision 2") + does("write", "1", ":revision 3")),
+            "valid");
+  EXPECT_EQ(verdict_on(does("write", "1", ":key :a") + does("write", "1", ":key :b") +
+                       reads("1", ":key :a")),
+            "valid+");
 }
 
 TEST(ForeignHistories, TimesThatTellAnotherOrderCount) {
@@ -296,7 +315,7 @@ std::vector<Value> draw_events(base::Random& random, bool stale) {
     const Value text = Value::text_of("é}\"{\\" + std::to_string(left));
     values.push_back(random.chance(2) ? text : Value::list({Value::of(1), text}));
     call("write", values.back(), values.back());
-    if (random.chance(2)) call("read", Value::nil(), values.back());
+    if (random.chance(2) || values.size() == 1) call("read", Value::nil(), values.back());
   }
   call("read", Value::nil(), stale ? values.front() : values.back());
   return events;
@@ -342,7 +361,7 @@ TEST(ForeignHistories, ThatAreCutAreNeverValidWithoutAWord) {
       passed += verdict_on(text.substr(0, size)) == "valid" ? 1 : 0;
     }
     // Lines that stop just after the end of a call are a whole history. Nothing tells of the cut.
-    ASSERT_EQ(passed, vector ? 0 : events.size() / 2 - 1) << "seed " << seed << ": " << text;
+    ASSERT_EQ(passed, vector ? 0 : events.size() / 2 - 2) << "seed " << seed << ": " << text;
   }
 }
 

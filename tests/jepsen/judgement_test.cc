@@ -14,7 +14,11 @@ std::string about(const std::string& nemesis, int nodes = 1, int rate = 100) {
   return "{:process :harness, :type :info, :f :run, :value {:workload \"register\", :nemesis \"" +
          nemesis + "\", :nodes " + std::to_string(nodes) + ", :rate " + std::to_string(rate) + "}}";
 }
-const char* const kEnd = "{:process :harness, :type :info, :f :end}";
+/// With a last call that observes a write, so that the run is not empty.
+const char* const kEnd = R"(
+  {:process 99, :type :invoke, :f :txn, :value [[:w 2 1] [:r 2 nil]]}
+  {:process 99, :type :ok, :f :txn, :value [[:w 2 1] [:r 2 1]]}
+  {:process :harness, :type :info, :f :end})";
 
 /// Pairs of writes to one key. The two writes of a pair overlap, and the pairs are 10 ms apart.
 std::string pairs(int count, const std::string& end, int from_ms = 0) {

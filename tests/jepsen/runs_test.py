@@ -1,6 +1,7 @@
 """holdfast-jepsen with serializable reads, with a program of the user, and against etcd. It is the one in PATH."""
 import base64
 import json
+import re
 import shlex
 import signal
 import sys
@@ -66,7 +67,8 @@ class Commands(Runs):
                      for each in ("invoke", end)]
             return f"printf '%s\\n' {shlex.join(lines)} >$JEPSEN_HISTORY"
 
-        self.expect("valid", "1 calls ended ok", "--", "sh", "-ec", "holdfast put k v; " + writes("ok"))
+        self.expect("empty", "nothing was tested: .*read the same keys",
+                    "--", "sh", "-ec", "holdfast put k v; " + writes("ok"))
         self.expect("unknown", "before kill began", "--nemesis", "kill", "--", "sh", "-c", writes("ok"))
         for script, why in (("true", "recorded no call"), (writes("info"), "recorded no call"),
                             (writes("ok") + "; echo oh; exit 3", "exited with code 3: oh"),
@@ -79,10 +81,13 @@ class Files(Runs):
     def test_each_export_can_be_checked_again(self):
         for words in (("--workload", "mixed"), ("--api", "etcd", "--secure")):
             out = self.expect("valid", "digests: valid", "--nemesis", "kill", "--bound-ms", "2500", *words)
-            self.do("holdfast-jepsen", "check", out / "history.edn", out / "calls.jsonl", *out.glob("keys/*"))
+            self.do("holdfast-jepsen", "check", out / "history.edn", out / "calls.jsonl")
+            keys = list(out.glob("keys/*"))
+            self.assertEqual(len(re.findall(r"\.edn: (valid|empty),", self.check(*keys))), len(keys))
 
     def test_a_stale_read_shows_in_each_export_and_is_drawn(self):
-        out = self.expect("invalid", "linearizable: invalid: stale read: ", "--nemesis", "isolate", "--serializable-reads")
+        out = self.expect("invalid", "linearizable: invalid: stale read: ", "--nemesis", "isolate",
+                          "--serializable-reads")
         for name in ("history.edn", "calls.jsonl"):
             self.assertIn("stale read: ", self.check("--html", "page.html", out / name))
             self.assertIn("stale read: ", (self.folder / "page.html").read_text())
