@@ -30,6 +30,7 @@ bool is_interrupted() {
 
 Harness::Harness(const RunArguments& arguments, Recorder opened)
     : how(arguments), recorder(std::move(opened)) {
+  loop.every(CpuNotes::kTickMs, [this] { cpu_.tick(recorder); });
   if (isatty(STDERR_FILENO) == 0) return;
   constexpr std::uint32_t kEveryMs = 500;
   loop.every(kEveryMs, [this] {

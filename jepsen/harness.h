@@ -5,6 +5,7 @@
 #include <string>
 
 #include "jepsen/arguments.h"
+#include "jepsen/cpu_notes.h"
 #include "jepsen/recorder.h"
 #include "net/loop.h"
 
@@ -50,6 +51,7 @@ class Harness {
   std::function<std::uint64_t()> compactable;  // as in lab::Scene
 
  private:
+  CpuNotes cpu_;
   bool is_abandoned_ = false;
 };
 

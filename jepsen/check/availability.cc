@@ -38,11 +38,13 @@ void measure(const std::vector<std::uint64_t>& writes, std::uint64_t until_ns, E
   episode.writes = static_cast<std::uint64_t>(after - first);
   // A write that was under way when the fault began counts from that moment.
   std::uint64_t last = episode.begin_ns;
-  for (auto at = first; at != writes.end() && *at < until_ns; ++at) {
-    episode.longest_ms = std::max(episode.longest_ms, (*at - last) / kNsPerMs);
-    last = *at;
-  }
-  episode.longest_ms = std::max(episode.longest_ms, (std::max(until_ns, last) - last) / kNsPerMs);
+  const auto pause_until = [&](std::uint64_t end_ns) {
+    if (const std::uint64_t ms = (end_ns - last) / kNsPerMs; ms > episode.longest_ms)
+      episode.longest_ms = ms, episode.longest_from_ns = last;
+    last = end_ns;
+  };
+  for (auto at = first; at != writes.end() && *at < until_ns; ++at) pause_until(*at);
+  pause_until(std::max(until_ns, last));
   const std::uint64_t recovered_ns = after == writes.end() ? until_ns : *after;
   episode.recovery_ms = (std::max(recovered_ns, episode.end_ns) - episode.end_ns) / kNsPerMs;
 }
@@ -81,16 +83,40 @@ std::vector<Episode> episodes_of(const History& history) {
   return episodes;
 }
 
+std::string why_starved(const History& history, std::uint64_t from_ns, std::uint64_t until_ns,
+                        std::uint64_t late_ms) {
+  std::uint64_t span_ms = 0, ran_ms = 0, waited_ms = 0, stalled_ms = 0;
+  for (const Event& note : history.notes) {
+    if (note.f != "cpu" || note.time_ns < from_ns ||
+        note.time_ns > until_ns + number(note.value, "span_ms") * kNsPerMs)
+      continue;
+    span_ms += number(note.value, "span_ms");
+    ran_ms += number(note.value, "ran_ms");
+    waited_ms += number(note.value, "waited_ms");
+    stalled_ms += number(note.value, "stalled_ms");
+  }
+  // The run's own members compete with it, too.
+  constexpr std::uint64_t kOwnRivals = 3;
+  const bool has_rivals = waited_ms > kOwnRivals * ran_ms && waited_ms * 10 > span_ms;
+  if (!has_rivals && (stalled_ms == 0 || stalled_ms < late_ms)) return "";
+  return "this machine was busy: the run itself did not get the CPU for " +
+         std::to_string(std::max(waited_ms, stalled_ms)) + " of " + std::to_string(span_ms) +
+         " ms. Raise --time-scale, or use a quiet machine";
+}
+
 Finding check_availability(const History& history, const std::vector<Episode>& episodes,
                            std::uint32_t scale) {
   Finding finding;
   finding.checker = "availability";
   finding.checked = episodes.size();
-  const auto fail = [&](const char* name, const Episode& episode, const std::string& why) {
-    finding.verdict = Verdict::kInvalid;
+  // Returns whether that is the store's fault.
+  const auto fails = [&](const char* name, const Episode& episode, const std::string& why,
+                         const std::string& starved) {
+    finding.verdict = starved.empty() ? Verdict::kInvalid : Verdict::kUnknown;
     finding.why = name + episode.fault + " of " + episode.targets + " at " +
-                  seconds(episode.begin_ns) + ": " + why;
-    return finding;
+                  seconds(episode.begin_ns) + ": " + why +
+                  (starved.empty() ? "" : ". But " + starved);
+    return starved.empty();
   };
   std::uint64_t longest_ms = 0, bounded = 0;
   for (const Episode& episode : episodes) {
@@ -99,16 +125,21 @@ Finding check_availability(const History& history, const std::vector<Episode>& e
       finding.why = "the run did not outlive " + episode.fault + " of " + episode.targets;
       continue;
     }
-    if (episode.proofs.empty() && !episode.skipped)
-      return fail("ineffective fault: ", episode,
-                  "nothing at its victim shows that it took effect");
+    if (episode.proofs.empty() && !episode.skipped &&
+        fails("ineffective fault: ", episode, "nothing at its victim shows that it took effect",
+              why_starved(history, episode.begin_ns, episode.end_ns, UINT64_MAX)))
+      return finding;
     if (episode.bound_ms == 0) continue;
     ++bounded;
     longest_ms = std::max(longest_ms, episode.longest_ms);
-    if (episode.longest_ms > episode.bound_ms * scale)
-      return fail("late failover: ", episode,
-                  "no write went through for " + std::to_string(episode.longest_ms) + " ms, and " +
-                      std::to_string(episode.bound_ms * scale) + " ms is the bound");
+    const std::uint64_t bound_ms = episode.bound_ms * scale, from_ns = episode.longest_from_ns;
+    if (episode.longest_ms > bound_ms &&
+        fails("late failover: ", episode,
+              "no write went through for " + std::to_string(episode.longest_ms) + " ms, and " +
+                  std::to_string(bound_ms) + " ms is the bound",
+              why_starved(history, from_ns, from_ns + episode.longest_ms * kNsPerMs,
+                          episode.longest_ms - bound_ms)))
+      return finding;
   }
   for (const Event& note : history.notes) {
     if (note.f != "skipped") continue;

@@ -26,15 +26,22 @@ struct Episode {
   /// The longest time without a successful write, from the beginning of this fault to that of the
   /// next one.
   std::uint64_t longest_ms = 0;
-  std::uint64_t recovery_ms = 0;  // from the end of the fault to the next successful write
+  std::uint64_t longest_from_ns = 0;  // when that time began
+  std::uint64_t recovery_ms = 0;      // from the end of the fault to the next successful write
 };
 
 /// Requires: resolve_unknown() has not changed the history yet. A write that timed out was no
 /// success for its client, even if the store says later that it was applied.
 std::vector<Episode> episodes_of(const History& history);
+/// That the run itself lacked the CPU between these times, and what helps. Empty: it did not. A
+/// stall counts if it is `late_ms` long. Each note `cpu` is about the `span_ms` before it: the
+/// run's thread had `ran_ms` of CPU time, `waited_ms` on a run queue, and its timer was
+/// `stalled_ms` late.
+std::string why_starved(const History& history, std::uint64_t from_ns, std::uint64_t until_ns,
+                        std::uint64_t late_ms);
 /// Checks that every fault was proven, and that writes did not fail for longer than its bound
-/// allows. kUnknown: the run died before a fault had ended. kEmpty: there was no fault, or nobody
-/// wrote. `scale` multiplies the bounds.
+/// allows. kUnknown: the run died before a fault had ended, or lacked the CPU during one that
+/// fails. kEmpty: there was no fault, or nobody wrote. `scale` multiplies the bounds.
 Finding check_availability(const History& history, const std::vector<Episode>& episodes,
                            std::uint32_t scale);
 

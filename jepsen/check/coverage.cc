@@ -124,7 +124,8 @@ Finding check_coverage(const History& history, const std::vector<Episode>& episo
   const std::uint64_t unknown_permille = unknown * 1000 / history.size();
   const auto weak = [&](std::string why) {
     finding.verdict = Verdict::kUnknown;
-    finding.why = std::move(why);
+    const std::string starved = why_starved(history, 0, history.end_ns, UINT64_MAX);
+    finding.why = std::move(why) + (starved.empty() ? "" : ". Also, " + starved);
     return finding;
   };
   constexpr double kCalmPart = 0.5;

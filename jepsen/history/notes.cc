@@ -16,6 +16,7 @@ const std::map<std::string, std::vector<std::string>>& note_forms() {
       {"end", {}},
       {"wrong", {}},
       {"abandoned", {}},
+      {"cpu", {"span_ms", "ran_ms", "waited_ms", "stalled_ms"}},
       {"digests", {}},
       {"contents", {}},
       {"resolve", {"invoke", "applied"}},

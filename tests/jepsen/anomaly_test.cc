@@ -70,6 +70,28 @@ TEST(Anomalies, ALateFailoverIsNoBreachOfSafetyAndHidesNone) {
   EXPECT_TRUE(why.starts_with("digests: divergence: ") && !why.ends_with("found")) << why;
 }
 
+TEST(Anomalies, ABusyMachineExcusesALateFailoverAndNothingElse) {
+  const auto verdict = [](const char* read, int at_s, int waited_ms, int stalled_ms) {
+    History history = history_of(
+        whole_call("write", "1") + whole_call("read", read) + R"(
+      {:process :nemesis, :type :info, :f :begin, :time 5000000000, :value {:number 1, :bound_ms 1500}}
+      {:process :nemesis, :type :info, :f :proof, :value {:number 1, :text "gone"}}
+      {:process :nemesis, :type :info, :f :end, :time 7000000000, :value {:number 1}}
+      {:process :harness, :type :info, :f :cpu, :time )" +
+        std::to_string(at_s) + "000000000, :value {:span_ms 2000, :ran_ms 100, :waited_ms " +
+        std::to_string(waited_ms) + ", :stalled_ms " + std::to_string(stalled_ms) + "}}");
+    const Judgement judgement = check(history);
+    EXPECT_EQ(judgement.verdict == Verdict::kUnknown,
+              judgement.why.find("--time-scale") != std::string::npos);
+    return judgement.verdict;
+  };
+  EXPECT_EQ(verdict("1", 7, 1000, 0), Verdict::kUnknown);
+  EXPECT_EQ(verdict("1", 7, 0, 600), Verdict::kUnknown);
+  EXPECT_EQ(verdict("1", 7, 100, 200), Verdict::kInvalid);
+  EXPECT_EQ(verdict("1", 4, 1000, 600), Verdict::kInvalid) << "it was busy before";
+  EXPECT_EQ(verdict("2", 7, 1000, 600), Verdict::kInvalid);
+}
+
 TEST(Anomalies, ShowInALineForEachCall) {
   const auto verdict = [](const std::string& rest) -> std::string {
     std::istringstream file(R"({"client":0,"input":{"f":"read","value":null},"output":-1,)" + rest +
