@@ -13,7 +13,7 @@ from members import Members
 
 # The loads of one group share their clusters. Each group gets new ones, so that no load pays for an earlier one.
 GROUPS = (("idle",), ("writes", "lists", "compaction"), ("hot",), ("watchers",), ("fanout",), ("leases",),
-          ("large",))
+          ("large",), ("quiet", "commands"))
 LOADS = [load for group in GROUPS for load in group]
 SIZES = {"pods": 20_000, "updates": 3000, "versions": 100_000, "watchers": 10_000, "subscribers": 1000, "leases": 5000,
          "records": 187_500}
@@ -51,7 +51,8 @@ def run_loads(sized: list[tuple[Members, dict[str, int]]], loads: list[str], rou
     """Raises RuntimeError if the driver or a member ends."""
     stores = [{"name": members.name, "endpoints": members.store.endpoints, "certs": members.store.certs,
                "pids": members.pids, "size": sizes} for members, sizes in sized]
-    order = {"stores": stores, "loads": loads, "rounds": rounds, "growth": growth}
+    order = {"stores": stores, "loads": [each for each in loads if each != "commands"], "rounds": rounds,
+             "growth": growth}
     with subprocess.Popen([driver(), "loads", json.dumps(order)], stdout=subprocess.PIPE, encoding="utf-8") as program:
         try:
             for line in program.stdout or ():
