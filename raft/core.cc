@@ -176,6 +176,7 @@ void Core::Impl::slept(std::uint32_t ticks) {
 }
 
 void Core::Impl::on(const Receive& receive_input) {
+  has_waiters_ = receive_input.has_waiters;
   if (!failed_) receive(receive_input.message);
 }
 
@@ -348,6 +349,7 @@ void Core::Impl::finish_step() {
     if (std::optional<PersistRequest> request = persistence_.take(term(), log_.last())) {
       output_.persist.push_back(std::move(*request));
     }
+    if (leader() != nullptr) announce_commit();
     hand_to_apply();
     hand_to_install();
     release_messages();

@@ -98,6 +98,7 @@ struct Tick {
 };
 struct Receive {
   Message message;
+  bool has_waiters = false;  // for the ProgressReport of the reply
 };
 /// The connection to `peer` that carries heartbeats and votes was established. Also reported for
 /// members that are not yet, or no longer, in the configuration.

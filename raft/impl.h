@@ -342,6 +342,7 @@ class Core::Impl {
   void tick_leader();
   bool has_quorum() const;
   void send_heartbeats();
+  void announce_commit();
   void send_heartbeat(MemberId peer, const Progress& progress);
   void ask_again(MemberId peer, Progress& progress);
   void replicate(MemberId peer);
@@ -445,6 +446,7 @@ class Core::Impl {
   /// The configuration as of the applied index, and every later one in the log. The last is in
   /// force.
   std::vector<SetConfiguration> configurations_;
+  bool has_waiters_ = false;        // as the last Receive said
   bool has_data_ = false;           // see CoreSummary::awaits_data
   std::map<MemberId, Peer> peers_;  // every other member of the configuration in force
   std::set<MemberId> links_up_;     // members whose link is up, also outside of the configuration

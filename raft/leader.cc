@@ -88,10 +88,22 @@ void Core::Impl::send_heartbeat(MemberId peer, const Progress& progress) {
   out.message.to_opening = peers_.at(peer).opening;
 }
 
+/// Under load, the next AppendEntries tells of a commit. Once all is committed there is none, so a
+/// follower with waiters gets a heartbeat, as soon as it has acknowledged the entries.
+void Core::Impl::announce_commit() {
+  if (commit_ != log_.last()) return;
+  Leader& lead = *leader();
+  for (auto& [id, progress] : lead.progress) {
+    if (progress.take_announcement(commit_, peers_.at(id).report.commit))
+      send_heartbeat(id, progress);
+  }
+}
+
 void Core::Impl::on_message(const Message& message, const HeartbeatReply& body) {
   Leader* lead = leader();
   if (lead == nullptr || !body.supports) return;
   lead->progress.at(message.from).supported();
+  if (body.progress.has_waiters) lead->progress.at(message.from).awaits_commit(body.progress.last);
   if (body.progress.needs_snapshot) offer_snapshot(message.from, body.progress.applied);
   // If this answer showed that the follower has restarted, its log is probed at once.
   replicate(message.from);
@@ -188,6 +200,7 @@ void Core::Impl::on_message(const Message& message, const AppendEntriesReply& bo
   Leader* lead = leader();
   if (lead == nullptr) return;
   Progress& progress = lead->progress.at(message.from);
+  if (body.progress.has_waiters) progress.awaits_commit(body.progress.last);
   if (body.backlogged) {
     if (progress.state() == Progress::State::kReplicate) {
       trace(TraceKind::kPeerProbing, progress.match().next(), message.from,

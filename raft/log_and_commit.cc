@@ -160,6 +160,7 @@ ProgressReport Core::Impl::report() const {
   // A barred member must not lead, so a leader that hands over should choose it last.
   report.slow = stall_.slow || !stall_.barred.empty();
   report.max_cluster_version = options_.max_cluster_version;
+  report.has_waiters = has_waiters_;
   return report;
 }
 

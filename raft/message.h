@@ -34,6 +34,7 @@ struct ProgressReport {
   bool slow = false;            // the sender should be chosen last when a leader hands over
   /// Options::max_cluster_version of the sender; 0: no report has come yet.
   std::uint32_t max_cluster_version = 0;
+  bool has_waiters = false;  // a watch or a read at the sender waits for what is committed
   bool operator==(const ProgressReport&) const = default;
 };
 

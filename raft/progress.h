@@ -3,8 +3,10 @@
 // Runs on the loop thread, without clock, lock or I/O.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
+#include <utility>
 
 #include "raft/entry.h"
 
@@ -66,6 +68,15 @@ class Progress {
   /// The follower gets more and more of a large message.
   void receiving() { stuck_ticks_ = unsupported_ticks_ = 0; }
 
+  /// Somebody at the follower waits to hear that `index` is committed.
+  void awaits_commit(Index index) { awaited_ = std::max(awaited_, index); }
+  /// Whether to tell the follower of `commit` now, if it knows of `known`. True once for each
+  /// index.
+  bool take_announcement(Index commit, Index known) {
+    if (match_ < commit || awaited_ <= std::max(known, announced_)) return false;
+    return std::exchange(announced_, commit) != commit;
+  }
+
   /// Counts one tick. `behind`: the follower lacks entries. `busy`: they are on the link, or in
   /// the follower's log write, so sending them again would not help. Returns true if an answer has
   /// not come for `watchdog_ticks` since. That time doubles while probes with entries are lost.
@@ -89,6 +100,7 @@ class Progress {
   State state_ = State::kProbe;
   Index match_;  // raised by acknowledged(), zeroed by reset()
   Index next_;
+  Index awaited_, announced_;
   bool probe_sent_ = false;
   std::uint32_t filled_probes_ = 0;  // probes with entries since the last answer
   std::deque<InFlight> in_flight_;

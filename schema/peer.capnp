@@ -120,6 +120,7 @@ struct ProgressReport {
   needsSnapshot @8 :Bool;  # its state lacks entries that its log no longer has
   slow @9 :Bool;           # its disk is slow or its clock wrong, so another member should lead
   maxClusterVersion @10 :UInt32 = 1;  # the newest one that it can apply; 0.1.0 leaves it out
+  hasWaiters @11 :Bool;    # a watch or a read there waits, so it wants to hear of a commit at once
 }
 struct RoundToken {
   # Names one round of heartbeats. Followers send it back. A majority of them proves that the leader

@@ -38,6 +38,7 @@ struct ApplyBehaviour {
   Time request_cost = 0;  // of each write and each read, on top of `delay`
   bool flushes_often = false;
   bool hangs = false;
+  bool watched = false;
 };
 
 /// Invariant: work is begun in the order in which it was asked for. Entries are applied a few at a
@@ -53,7 +54,7 @@ class ApplyWorker : public server::ApplyPort {
   void read(std::uint64_t request, kv::Transaction transaction) override;
   void flush() override;
   base::Index durable_applied() const override;
-  bool watched() const override { return false; }
+  bool watched() const override { return behaviour_.watched; }
   void freeze(std::function<void(kv::StateSnapshot)> take);
   void install(std::unique_ptr<kv::IncomingEngine> store, raft::SnapshotMeta snapshot);
 

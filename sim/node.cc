@@ -44,6 +44,7 @@ Node::Node(std::size_t number, const Options& options, const raft::Configuration
       disk_behaviour_{options.sync_delay, options.cut_delay},
       apply_behaviour_{options.apply_delay, options.install_delay, options.request_cost,
                        options.flushes_often} {
+  apply_behaviour_.watched = (options.watched >> (number % 64) & 1) != 0;
   log_disk_ = std::make_shared<storage::MemoryLogDisk>(
       storage::Identity{kCluster, first_id_of(number), base::Incarnation(random_.next() | 1)});
 }

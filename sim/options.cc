@@ -106,6 +106,13 @@ static void draw_upgrades(base::Random random, Options& options) {
       random.between(kv::kFirstClusterVersion, kv::kMaxClusterVersion - 1));
 }
 
+static void draw_deployment(std::uint64_t seed, Options& options) {
+  base::Random claims(seed ^ 0x636c61696d73u), watches(seed ^ 0x77617463686564u);
+  options.claims = claims.chance(2) || claims.chance(3);  // two of three: few seeds lose a disk
+  options.copies = true;
+  if (watches.chance(3)) options.watched = watches.next();
+}
+
 Options draw_options(std::uint64_t seed, std::size_t nodes, Length length, Worlds worlds) {
   CHECK(nodes == 3 || nodes == 5);
   base::Random random(seed ^ 0x6f7074696f6e73u);
@@ -163,9 +170,7 @@ Options draw_options(std::uint64_t seed, std::size_t nodes, Length length, World
   options.write_bound += 2 * options.install_delay.high;
   options.uneven_logs = base::Random(seed ^ 0x756e6576656eu).chance(2);
   options.observers = base::Random(seed ^ 0x6f62736572766572u).chance(2);
-  base::Random claims(seed ^ 0x636c61696d73u);
-  options.claims = claims.chance(2) || claims.chance(3);  // two of three: few seeds lose a disk
-  options.copies = true;
+  draw_deployment(seed, options);
   draw_upgrades(base::Random(seed ^ 0x75706772616465u), options);
   draw_sessions(base::Random(seed ^ 0x73657373696f6e73u), options);
   draw_managed_clients(base::Random(seed ^ 0x6d616e61676564u), options);

@@ -164,6 +164,8 @@ struct Options {
   bool claims = false;
   /// Copies of running nodes start beside them (copies.h).
   bool copies = false;
+  /// A bit for each node that has open watches, and so is told of each commit at once.
+  std::uint64_t watched = 0;
   /// All nodes begin with a program that knows the cluster versions up to `old_program`. While
   /// faults happen, an operator upgrades them, rolls them back and finalizes at random
   /// (upgrades.h).

@@ -54,7 +54,8 @@ raft::ProgressReport get(schema::ProgressReport::Reader from) {
           from.getQuarantined(),
           from.getNeedsSnapshot(),
           from.getSlow(),
-          from.getMaxClusterVersion()};
+          from.getMaxClusterVersion(),
+          from.getHasWaiters()};
 }
 
 /// nullopt if an entry is of an unknown kind, or if the entries do not follow `previous` without a

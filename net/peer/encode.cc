@@ -49,6 +49,7 @@ void put(const raft::ProgressReport& from, schema::ProgressReport::Builder to) {
   to.setNeedsSnapshot(from.needs_snapshot);
   to.setSlow(from.slow);
   to.setMaxClusterVersion(from.max_cluster_version);
+  to.setHasWaiters(from.has_waiters);
 }
 
 void put(const std::vector<raft::EntryPtr>& from, capnp::List<schema::Entry>::Builder to) {

@@ -282,6 +282,15 @@ bool Replica::may_apply_late() const {
          boot_ms_ < held_since_ms_ + kHeldMs && !ports_.apply->watched();
 }
 
+/// When the first watch begins, the leader does not know yet that anybody waits here.
+void Replica::follow_watches() {
+  if (std::exchange(is_watched_, ports_.apply->watched()) || !is_watched_) return;
+  apply_held();
+  const raft::CoreSummary core = core_.summary();
+  if (core.role == raft::Role::kFollower && core.commit < core.last)
+    step(raft::ReadBarrier{{kCommitRequest}});
+}
+
 void Replica::apply_held() {
   if (held_.empty()) return;
   handed_ = held_.back()->index;

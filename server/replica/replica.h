@@ -277,6 +277,8 @@ class Replica {
   /// That of the reads of RenewalChecks.
   static constexpr Request kRenewalRequest = kOwnRequest - 3;
 
+  /// A read that only fetches the commit index. The core keeps the upper half of the ids.
+  static constexpr Request kCommitRequest = kOwnRequest / 2;
   void step(raft::Input input) { dispatch(core_.step(std::move(input))); }
 
   // Requests (replica_requests.cc).
@@ -320,6 +322,7 @@ class Replica {
   void hand_to_apply(std::vector<raft::EntryPtr> entries);
   bool may_apply_late() const;
   void apply_held();
+  void follow_watches();
   void answer_write(const raft::Entry& entry, kv::Reply reply, base::Term term);
   void end_install(StateReplaced replaced);
   void fail_everything();
@@ -455,6 +458,7 @@ class Replica {
   std::optional<StateReplaced> installed_;
   std::uint32_t cpu_wait_ms_ = 0;
   std::uint64_t expires_from_ms_ = 0;  // no lease ends before
+  bool is_watched_ = false;            // at the last pump()
   bool draining_ = false;
   std::string full_reason_;         // empty: there is room
   std::string others_full_reason_;  // see refuse_stores_for_others()

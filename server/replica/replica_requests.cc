@@ -235,6 +235,7 @@ void Replica::pump() {
   propose_first_rules();
   if (founding_) upgrade_new_cluster();
   follow_checkpoints();
+  follow_watches();
   if (!queued_writes_.empty()) {
     raft::Propose propose{std::exchange(queued_writes_, {})};
     for (auto& proposal : propose.proposals) {

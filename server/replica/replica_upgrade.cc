@@ -33,7 +33,7 @@ void Replica::receive(raft::Message message) {
         }
       },
       message.body);
-  step(raft::Receive{std::move(message)});
+  step(raft::Receive{std::move(message), !pending_.empty() || ports_.apply->watched()});
 }
 
 /// Proposes the upgrade, or finishes its request. Returns false if it has to wait for the members.

@@ -202,6 +202,7 @@ Status ApplyThread::serve_pull(PullWork& work) {
   const ChangesPull& pull = work.pull;
   if (pull.after && *pull.after >= now) {
     waiting_pulls_.push_back(std::move(work));
+    has_waiting_pull_.store(true, std::memory_order_relaxed);
     return Status::ok();
   }
   base::Result<kv::Changes> read = kv::Changes{.after = now, .through = now};
@@ -218,6 +219,7 @@ Status ApplyThread::serve_pull(PullWork& work) {
 Status ApplyThread::serve_pulls_that_wait() {
   if (waiting_pulls_.empty()) return Status::ok();
   watched_until_ms_.store(base::boot_ms() + kWatchedMs, std::memory_order_relaxed);
+  has_waiting_pull_.store(false, std::memory_order_relaxed);
   send_events();
   const Busy busy(activity_, base::boot_ms());
   for (PullWork& work : std::exchange(waiting_pulls_, {})) {

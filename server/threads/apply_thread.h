@@ -106,7 +106,8 @@ class ApplyThread : public ApplyPort {
     return base::Index(durable_applied_.load(std::memory_order_relaxed));
   }
   bool watched() const override {
-    return base::boot_ms() < watched_until_ms_.load(std::memory_order_relaxed);
+    return has_waiting_pull_.load(std::memory_order_relaxed) ||
+           base::boot_ms() < watched_until_ms_.load(std::memory_order_relaxed);
   }
   /// Freezes the state once everything is applied that was handed over before, and gives it to
   /// `take`, on the apply thread.
@@ -116,7 +117,9 @@ class ApplyThread : public ApplyPort {
   /// Gives the changes to `done`, on the apply thread. If there are none yet, it waits for the next
   /// one, however long.
   void pull(ChangesPull pull, std::function<void(PulledChanges)> done) {
+    const bool is_first = !watched();
     watched_until_ms_.store(base::boot_ms() + kWatchedMs, std::memory_order_relaxed);
+    if (is_first) post_({});  // the loop may be asleep
     queue_.push(PullWork{std::move(pull), std::move(done)});
   }
   /// A snapshot could not be read. Unless that is only an answer for a client, the member ends.
@@ -240,6 +243,7 @@ class ApplyThread : public ApplyPort {
   std::vector<PullWork> waiting_pulls_;
   /// While anybody watches, one pull follows the other.
   std::atomic<std::uint64_t> watched_until_ms_{0};
+  std::atomic<bool> has_waiting_pull_{false};
   std::vector<LoopEvent> events_;  // completions that are not posted yet
   std::size_t events_bytes_ = 0;
 };
