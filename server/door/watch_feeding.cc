@@ -49,7 +49,10 @@ void WatchHub::pulled(PulledChanges pulled) {
 /// Asks the apply thread for the changes after those in the ring. The answer comes once there are
 /// any. So one pull is always under way while anybody watches.
 void WatchHub::pull_tail(std::uint64_t now_ms) {
-  if (tail_asked_ || !ring_runs_ || now_ms < tail_asked_ms_ + kTailEveryMs) return;
+  if (tail_asked_ || !ring_runs_) return;
+  tail_was_paced_ = now_ms >= tail_asked_ms_ + kTailEveryMs;
+  if (!tail_was_paced_ && prompt_tails_ == 0) return;
+  if (!tail_was_paced_) --prompt_tails_;
   tail_asked_ = true;
   tail_asked_ms_ = now_ms;
   ask({.after = ring_.through(), .previous = ring_previous_, .bytes = WatchRing::kBytes / 8},
@@ -71,6 +74,7 @@ void WatchHub::tail_pulled(PulledChanges pulled) {
     restart_ring(pulled.position.revision);  // compacted; feed() tells the watches that this hits
   } else {
     const Revision before = ring_.through();
+    if (tail_was_paced_ && pulled.position.revision <= before + 2) prompt_tails_ = kPromptTails;
     std::set<StreamPtr> woken;
     for (const WatchRing::GroupPtr& group : ring_.add(std::move(pulled.changes).value())) {
       for (const auto& [number, id] : group->watches)

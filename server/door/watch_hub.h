@@ -59,6 +59,9 @@ class WatchHub : private kj::TaskSet::ErrorHandler {
   static constexpr std::uint64_t kProgressRequest = 0;
   /// The least time between two reads of new changes, so that they are sent in batches under load.
   static constexpr std::uint64_t kTailEveryMs = 5;
+  /// If waiting has gathered no batch, the writers may be waiting for the events. Then so many
+  /// reads need not wait.
+  static constexpr std::uint32_t kPromptTails = 32;
   /// A stream ends when its client has taken nothing for so long.
   static constexpr std::uint64_t kStallMs = 30'000;
   static constexpr std::uint64_t kUnreadyMs = 1'000;
@@ -168,6 +171,8 @@ class WatchHub : private kj::TaskSet::ErrorHandler {
   std::uint64_t ring_begins_ = 0;  // how often start() has restarted ring_
   bool tail_asked_ = false;        // a pull of the changes after ring_ is under way
   std::uint64_t tail_asked_ms_ = 0;
+  std::uint32_t prompt_tails_ = kPromptTails;  // that are left
+  bool tail_was_paced_ = false;
   kv::Position position_;   // of the state, as the apply thread last said
   kv::Revision compacted_;  // the same
   std::uint64_t next_id_ = 1;

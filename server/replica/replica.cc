@@ -110,7 +110,6 @@ void Replica::advance(std::uint64_t boot_ms, std::uint64_t wall_ms,
   resign_if_drained();
   try_held_changes();
   fail_late_reads();
-  ask_for_an_entry();
   count_leases();
   scrub_if_due();
   if (boot_ms >= next_cut_ms_) {

@@ -236,6 +236,7 @@ void Replica::pump() {
   if (founding_) upgrade_new_cluster();
   follow_checkpoints();
   follow_watches();
+  if (!waiting_times_.empty() || wanted_time_ != base::HybridTime()) ask_for_an_entry();
   if (!queued_writes_.empty()) {
     raft::Propose propose{std::exchange(queued_writes_, {})};
     for (auto& proposal : propose.proposals) {

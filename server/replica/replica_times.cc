@@ -153,7 +153,7 @@ void Replica::fail_late_reads() {
   }
 }
 
-/// Runs at each tick. Sees to it that an entry comes if reads of a past time wait for one: a leader
+/// Sees to it that an entry comes if reads of a past time wait for one: a leader
 /// proposes it, and a follower asks its leader for it.
 void Replica::ask_for_an_entry() {
   const bool leads = core_.summary().role == raft::Role::kLeader;

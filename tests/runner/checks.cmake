@@ -31,6 +31,7 @@ declare(operations.one-member ci COST 60 RUN python3 tests/operations/one_member
 declare(operations.everyday ci RUN python3 tests/operations/everyday_test.py)
 declare(operations.export ci COST 60 RUN python3 tests/operations/export_test.py)
 declare(operations.certificates all ALONE RUN python3 tests/certificates/certificates_test.py)
+declare(operations.heartbeats all ALONE RUN python3 tests/operations/heartbeats_test.py)
 declare(operations.causes all ALONE RUN python3 tests/operations/causes_test.py)
 declare(operations.monitoring all ALONE RUN python3 tests/operations/monitoring_test.py)
 
