@@ -35,7 +35,7 @@ Outcome BlockingClient::write(kv::Transaction transaction) {
   // The members can forget the outcomes of this session now. If this call fails, they forget them
   // later by themselves.
   if (outcome.status.is_ok()) {
-    auto closed = client_->close_session().ignoreResult();
+    auto closed = client_->close_session(/*unawaited=*/true).ignoreResult();
     (void)loop_.wait(kj::mv(closed), kCloseSessionMs);
   }
   return outcome;

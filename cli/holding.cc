@@ -2,9 +2,12 @@
 
 #include <fcntl.h>
 #include <sys/prctl.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
+#include <asio/io_context.hpp>
+#include <asio/posix/stream_descriptor.hpp>
 #include <csignal>
 #include <cstdio>
 #include <memory>
@@ -175,6 +178,7 @@ class Holder {
                        at_terminal_ ? Child::Group::kShared : Child::Group::kOwn);
       if (!started.is_ok()) return end(fail(how_.verb, started, global_.format));
       orphan_guard_.guard(child_.target());
+      look_at_exit();
     } else if (global_.format == Format::kJson) {
       const std::string json =
           json_line({{"name", how_.name}, {"token", lock_->token().value}, {"lease", lease}});
@@ -184,6 +188,17 @@ class Holder {
       (void)print(stdout, how_.name + "\ntoken " + token + "\n" + value, kExitOk);
     }
     loop_.every(kLookEveryMs, [this] { look(); });
+  }
+
+  /// Before Linux 5.3, the next look() finds it.
+  void look_at_exit() {
+    const auto pidfd = ::syscall(SYS_pidfd_open, std::abs(child_.target()), 0);
+    if (pidfd < 0) return;
+    exit_.assign(static_cast<int>(pidfd));
+    exit_.async_wait(asio::posix::stream_descriptor::wait_read,
+                     [this](const asio::error_code& error) {
+                       if (!error) look();
+                     });
   }
 
   /// Checks the lock by the clock of this machine, since the members may not have been heard for a
@@ -250,8 +265,9 @@ class Holder {
   net::Loop loop_;
   OrphanGuard orphan_guard_;
   Child child_;
-  std::unique_ptr<BlockingClient> client_;  // null without fencing
-  std::unique_ptr<Fencing> fencing_;        // null without fencing
+  asio::posix::stream_descriptor exit_{loop_.io()};  // readable once the child has exited
+  std::unique_ptr<BlockingClient> client_;           // null without fencing
+  std::unique_ptr<Fencing> fencing_;                 // null without fencing
   Check check_;
   std::unique_ptr<Lock> lock_;
   base::Revision next_;  // the token, from the moment when it is our turn until use() has ended

@@ -151,12 +151,13 @@ void Client::accept_history() {
   impl_->dispatcher.forget_history();
 }
 
-kj::Promise<Outcome> Client::close_session() {
+kj::Promise<Outcome> Client::close_session(bool unawaited) {
   const base::SessionId session = impl_->dispatcher.session();
   if (!session) return Outcome{};
   impl_->dispatcher.forget_session();
   auto call = std::make_shared<Call>();
   call->kind = Call::Kind::kCloseSession;
+  call->unawaited = unawaited;
   call->session = session;
   return impl_->dispatcher.submit(std::move(call));
 }

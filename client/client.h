@@ -101,8 +101,9 @@ class Client {
   /// believed.
   void accept_history();
   /// Closes the session, so that the servers can forget its outcomes. Resolves at once if there is
-  /// no session.
-  kj::Promise<Outcome> close_session();
+  /// no session. With `unawaited` it resolves before the commit, and a failover may leave the
+  /// session open.
+  kj::Promise<Outcome> close_session(bool unawaited = false);
 
   /// The addresses that are known by now. Those of Options::endpoints come first.
   std::vector<std::string> endpoints() const;

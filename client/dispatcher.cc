@@ -230,6 +230,7 @@ void write_call(const Call& call, std::uint64_t acknowledged_below, schema::Call
       return;
     case Call::Kind::kCloseSession:
       to.setCloseSession(call.session.value);
+      to.setUnawaited(call.unawaited);
       return;
     case Call::Kind::kWrite: {
       auto write = to.initWrite();

@@ -53,11 +53,11 @@ const T* result_of(const Outcome& outcome, std::size_t place) {
 
 }  // namespace
 
-/// acquire() goes through these steps: it is granted a lease, puts its place into the line with
-/// enqueue(), and reads who holds the lock and who waits with look(). Then it waits for the one
-/// before it with wait_for(), or takes the lock with take(), and looks again after both.
-/// Invariant: every key that is written here is attached to a lease that this object was granted.
-/// So the keys go when this process does.
+/// acquire() is granted a lease, and reads who holds the lock and who waits with look(). If there
+/// is anybody, it joins the line with enqueue(). Then it waits for the one before it with
+/// wait_for(), or takes the lock with take(), and looks again after each. Invariant: every key that
+/// is written here is attached to a lease that this object was granted. So the keys go when this
+/// process does.
 class Lock::Impl final : private kj::TaskSet::ErrorHandler {
  public:
   Impl(net::Loop& loop, std::unique_ptr<Client> client, const Options& options, LockOptions lock,
@@ -164,8 +164,8 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
       if (status.code() == Code::kLeaseNotFound) status = Status::ok();
       // The session has the outcome of each write, and somebody may still ask for one.
       if (*unknown_) return status;
-      return client_->close_session().then(
-          [status = std::move(status)](Outcome&&) mutable { return std::move(status); });
+      return client_->close_session(/*unawaited=*/true)
+          .then([status = std::move(status)](Outcome&&) mutable { return std::move(status); });
     });
   }
 
@@ -177,7 +177,7 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
     lease_ = grant->lease;
     if (released_) return;  // revoke() follows
     keeper_.keep(lease_, lock_.ttl_ms, asked_ms, lock_.healthy);
-    enqueue();
+    look();
   }
 
   void while_held(std::uint32_t after_ms, std::function<void()> work) {
@@ -290,7 +290,8 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
     if (line.holder && line.holder->lease == lease_) return finish(line.holder->create_revision);
     const auto own = std::find_if(line.waiters.begin(), line.waiters.end(),
                                   [key = own_key()](const auto& each) { return each.key == key; });
-    // The answer to enqueue() was a failure, or somebody has deleted the key.
+    if (!line.holder && line.waiters.empty()) return take(false);
+    // Also if the answer to enqueue() was a failure, or somebody has deleted the key.
     if (own == line.waiters.end()) return enqueue();
     const kv::KeyValue* before = nullptr;
     for (const kv::KeyValue& other : line.waiters) {
@@ -307,7 +308,7 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
     if (waiting_ == nullptr) return;  // `waits` has released the lock
     if (before != nullptr) return wait_for(before->key, line.revision);
     if (line.holder) return wait_for(lock_.name, line.revision);
-    take();
+    take(true);
   }
 
   void wait_for(const std::string& key, Revision seen) {
@@ -329,7 +330,7 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
         });
   }
 
-  void take() {
+  void take(bool is_in_line) {
     CHECK(lease_, "a lock without a lease would never end");
     kv::Transaction transaction;
     // Takes the lock only if it is free and if our lease still lives. Our place in the line is
@@ -337,12 +338,15 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
     transaction.compares = {
         {lock_.name, kv::CompareTarget::kExistence},
         {own_key(), kv::CompareTarget::kLease, kv::CompareResult::kEqual, lease_.value}};
+    if (!is_in_line) transaction.compares.pop_back();  // the put fails without the lease
+    transaction.otherwise = {kv::RangeOperation{.range = {lock_.name, ""}, .keys_only = true}};
     transaction.then.push_back(kv::PutOperation{lock_.name, lock_.value, false, lease_});
     transaction.then.push_back(kv::DeleteOperation{{own_key(), ""}});
     tasks_.add(client_->write(std::move(transaction)).then([this](Outcome&& outcome) {
       if (!outcome.status.is_ok()) return failed(outcome.status);
-      if (!outcome.result.succeeded) return look_again();
-      finish(outcome.result.revision);
+      if (outcome.result.succeeded) return finish(outcome.result.revision);
+      const auto* holder = result_of<kv::RangeResult>(outcome, 0);
+      holder != nullptr && !holder->items.empty() ? look() : look_again();
     }));
   }
 

@@ -211,6 +211,8 @@ struct Call {
   trace @6 :UInt64;
   # Optional: a random number by which this call can be found in `traces`. Use the same one for each
   # attempt of the call. 0: none, and the call is not kept there.
+  unawaited @9 :Bool;
+  # With closeSession: the leader may answer at once, and log it with its next entry. Since 0.5.0.
   union {
     openSession @0 :Void;     # the new id is in Outcome.session
     closeSession @1 :UInt64;  # the session's id

@@ -48,6 +48,7 @@ void write_call(const Call& call, schema::Call::Builder to) {
     schema::write(read->transaction, to.getRead().initTransaction());
   } else if (const auto* close = std::get_if<kv::CloseSession>(&call.body)) {
     to.setCloseSession(close->session.value);
+    to.setUnawaited(call.unawaited);
   } else if (const auto* change = std::get_if<MemberChange>(&call.body)) {
     schema::write(*change, to.initMembers());
   } else if (const auto* move = std::get_if<MoveLeaderRequest>(&call.body)) {

@@ -78,7 +78,8 @@ std::vector<CallPtr> decode_calls(schema::Holdfast::SubmitParams::Reader params,
              .timeout_ms = timeout_of(params.getDeadlineMs(), kSubmitTimeoutMs),
              .relayed = params.getForward(),
              .seen = seen,
-             .trace = each.getTrace()}));
+             .trace = each.getTrace(),
+             .unawaited = each.getUnawaited()}));
   }
   return calls;
 }

@@ -52,6 +52,7 @@ struct Call {
   bool own = false;    // the pipeline has made it, so it is not counted
   Seen seen{};
   std::uint64_t trace = 0;
+  bool unawaited = false;  // a kv::CloseSession whose answer need not wait for its commit
 
   // ---- What the pipeline keeps ----
 

@@ -144,7 +144,7 @@ ClientRequest request_of(Call& call, const kv::Rights& rights) {
   } else if (const auto* open = std::get_if<kv::OpenSession>(&call.body)) {
     request.body = WriteRequest{storage::encode(*open), true};
   } else if (const auto* close = std::get_if<kv::CloseSession>(&call.body)) {
-    request.body = WriteRequest{storage::encode(*close), true};
+    request.body = WriteRequest{storage::encode(*close), true, {}, call.unawaited};
   } else {
     request.body = WriteRequest{storage::encode(std::get<kv::LogIn>(call.body)), true};
   }

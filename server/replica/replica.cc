@@ -378,6 +378,7 @@ void Replica::end_install(StateReplaced replaced) {
 
 void Replica::drain() {
   if (draining_) return;
+  later_writes_due_ms_ = 0;
   pump();
   draining_ = true;
   resign_at_ms_ = boot_ms_ + kDrainMs;

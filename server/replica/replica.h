@@ -161,6 +161,9 @@ class Replica {
   /// refused if they do not (check_quorum). So does the finalization of an upgrade, for all
   /// members.
   void change_members(std::uint64_t request, const MemberChange& change);
+  /// For a command that may be lost. It is answered at once, and soon shares the sync of another
+  /// write. Returns false, and does nothing, if it must be written as usual.
+  bool write_later(std::uint64_t request, const std::string& payload);
   /// Answers a request that was not taken in.
   void refuse(std::uint64_t request, base::Status status);
   /// Only the leader answers. These requests have a limit of their own, so that many reads and
@@ -458,7 +461,9 @@ class Replica {
   std::optional<StateReplaced> installed_;
   std::uint32_t cpu_wait_ms_ = 0;
   std::uint64_t expires_from_ms_ = 0;  // no lease ends before
-  bool is_watched_ = false;            // at the last pump()
+  std::vector<std::string> later_writes_;
+  std::uint64_t later_writes_due_ms_ = 0;
+  bool is_watched_ = false;  // at the last pump()
   bool draining_ = false;
   std::string full_reason_;         // empty: there is room
   std::string others_full_reason_;  // see refuse_stores_for_others()

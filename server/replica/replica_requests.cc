@@ -77,6 +77,19 @@ void Replica::write(Request request, std::string payload, bool stores_nothing,
   queued_writes_.push_back({request, {}, std::move(payload)});
 }
 
+bool Replica::write_later(Request request, const std::string& payload) {
+  constexpr std::size_t kMaxWrites = 256;
+  constexpr std::uint64_t kDelayMs = 100;
+  if (failed_ || draining_ || later_writes_.size() == kMaxWrites || !core_.summary().can_read)
+    return false;
+  if (later_writes_.empty()) later_writes_due_ms_ = boot_ms_ + kDelayMs;
+  later_writes_.push_back(payload);
+  RequestOutcome outcome;
+  outcome.header = header(core_.summary().term);
+  ports_.clients->finish(request, std::move(outcome));
+  return true;
+}
+
 /// Refuses a read if clients must not read this member's state. Returns whether it did.
 bool Replica::refuses_reads(Request request) {
   if (!hides_state(core_.summary())) return false;
@@ -237,6 +250,10 @@ void Replica::pump() {
   follow_checkpoints();
   follow_watches();
   if (!waiting_times_.empty() || wanted_time_ != base::HybridTime()) ask_for_an_entry();
+  if (!queued_writes_.empty() || boot_ms_ >= later_writes_due_ms_) {
+    for (std::string& payload : std::exchange(later_writes_, {}))
+      queued_writes_.push_back({kOwnRequest, {}, std::move(payload)});
+  }
   if (!queued_writes_.empty()) {
     raft::Propose propose{std::exchange(queued_writes_, {})};
     for (auto& proposal : propose.proposals) {

@@ -13,6 +13,7 @@ void submit(ClientRequest request, Replica& replica, ClientPort& clients, std::u
     return clients.finish(request.id, std::move(outcome));
   }
   if (auto* write = std::get_if<WriteRequest>(&request.body)) {
+    if (write->unawaited && replica.write_later(request.id, write->payload)) return;
     return replica.write(request.id, std::move(write->payload), write->stores_nothing,
                          write->session, request.seen);
   }

@@ -16,6 +16,7 @@ struct WriteRequest {
   std::string payload;           // a valid command, encoded by storage::encode
   bool stores_nothing = false;   // so it is accepted even when the disk is nearly full
   base::SessionId session = {};  // the session that sent it; zero: none
+  bool unawaited = false;        // see Replica::write_later()
 };
 struct ReadRequest {
   kv::Transaction transaction;
