@@ -75,21 +75,30 @@ StoreModel::Elements StoreModel::read(const Micro& micro) const {
   return {elements.begin(), elements.end()};
 }
 
-/// A mutex holds the last fencing token, and the time of its last expiry, before which no later
-/// call can have returned. While it is held, its owner and the earliest time of its next expiry
-/// follow.
 bool StoreModel::apply_to_mutex(const Operation& operation, const Micro& micro,
                                 std::int64_t& cell) {
-  enum Field : std::uint8_t { kToken, kExpired, kOwner, kExpires };
+  enum Field : std::uint8_t {
+    kToken,       // the last one
+    kExpired,     // the time of the last expiry, before which no later call can have returned
+    kUnanswered,  // the owner of the last call, if that had no answer; else -1
+    kOwner,       // this and the next only while it is held
+    kExpires,     // at the earliest
+  };
   constexpr std::int64_t kNoExpiry = INT64_MAX;
   if (cell < 0 || cell >= std::ssize(lists_)) return false;
   Elements mutex = lists_[static_cast<std::size_t>(cell)];
-  if (mutex.empty()) mutex = {INT64_MIN, 0};
+  if (mutex.empty()) mutex = {INT64_MIN, 0, -1};
   const bool is_held = mutex.size() > kOwner, acquires = micro.kind == Kind::kAcquire;
   const std::int64_t owner = owners_ ? operation.process : 0;
   if (!acquires && (!is_held || mutex[kOwner] != owner)) return false;
+  // A call without an answer may never have happened. So it is tried only where it can explain a
+  // reply: otherwise the search would try each subset of them.
+  const bool is_ok = operation.end == End::kOk;
+  const std::int64_t unanswered = std::exchange(mutex[kUnanswered], is_ok ? -1 : owner);
+  if (is_held ? unanswered >= 0 && (acquires || !is_ok) : unanswered == owner && !is_ok)
+    return false;
   if (acquires && is_held) mutex[kExpired] = std::max(mutex[kExpired], mutex[kExpires]);
-  const bool is_timed = operation.end == End::kOk && operation.returned_ns != 0;
+  const bool is_timed = is_ok && operation.returned_ns != 0;
   if (mutex[kExpired] == kNoExpiry ||
       (is_timed && std::cmp_less(operation.returned_ns, mutex[kExpired])))
     return false;

@@ -257,6 +257,20 @@ TEST(ForeignHistories, ThatHaveObservedNothingAreEmptyAndSayWhy) {
             "valid+");
 }
 
+TEST(ForeignHistories, ManyAcquiresWithoutAnAnswerLeaveALockDecided) {
+  std::string text;
+  for (int i = 1; i <= 200; ++i) {
+    const std::string more = ":ttl_ms 9 :time " + std::to_string(i);
+    text += edn_event("invoke", "acquire", "nil", more) + edn_event("info", "acquire", "nil") +
+            does("acquire", "nil", more) + does("release", "nil", ":time " + std::to_string(i));
+  }
+  CheckOptions options;
+  options.states_max = 200'000;
+  EXPECT_EQ(verdict_on(text, {}, options), "valid");
+  EXPECT_EQ(verdict_on(text + does("acquire", "nil") + does("acquire", "nil"), {}, options),
+            "invalid");
+}
+
 TEST(ForeignHistories, TimesThatTellAnotherOrderCount) {
   const auto at = [](int time, const char* type, const char* f, const char* value, const char* by) {
     return edn_event(type, f, value, ":time " + std::to_string(time), by);
