@@ -165,7 +165,11 @@ kj::Promise<LeaseCaller::Answer> LeaseCaller::settle(std::shared_ptr<Question> q
     question->unknown = true;
   if (!why.retryable() && !needs_login) return Answer(why);
   connector_->follow(connection, told.leader);
-  return again(std::move(question), why);
+  // The first hint is followed at once. Later ones may go round in circles during an election.
+  if (why.code() != Code::kNotLeader || !question->last.is_ok())
+    return again(std::move(question), why);
+  question->last = why;
+  return attempt(std::move(question));
 }
 
 // ---- Keeping ----

@@ -338,8 +338,12 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
     transaction.compares = {
         {lock_.name, kv::CompareTarget::kExistence},
         {own_key(), kv::CompareTarget::kLease, kv::CompareResult::kEqual, lease_.value}};
-    if (!is_in_line) transaction.compares.pop_back();  // the put fails without the lease
     transaction.otherwise = {kv::RangeOperation{.range = {lock_.name, ""}, .keys_only = true}};
+    if (!is_in_line) {
+      transaction.compares.pop_back();  // the puts fail without the lease
+      // Whoever loses joins the line, or a faster client could win each time.
+      transaction.otherwise.push_back(kv::PutOperation{own_key(), lock_.value, false, lease_});
+    }
     transaction.then.push_back(kv::PutOperation{lock_.name, lock_.value, false, lease_});
     transaction.then.push_back(kv::DeleteOperation{{own_key(), ""}});
     tasks_.add(client_->write(std::move(transaction)).then([this](Outcome&& outcome) {

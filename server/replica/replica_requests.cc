@@ -206,6 +206,8 @@ bool Replica::waits_for_members(HeldChange& held, const raft::CoreStatus& core) 
 }
 
 void Replica::move_leader(Request request, const std::string& to, std::uint32_t patience_ms) {
+  later_writes_due_ms_ = 0;
+  pump();
   Pending* pending = take_in(request, Kind::kMoveLeader, to.size());
   if (pending == nullptr) return;
   const auto core = core_.status();

@@ -182,6 +182,8 @@ void Replica::release_times() {
   std::vector<Request> over;
   for (auto at = waiting_times_.begin(); at != end; ++at) over.push_back(at->second.first);
   waiting_times_.erase(waiting_times_.begin(), end);
+  // The request has its answer. The leader bounds how many entries such reads cost.
+  if (!over.empty() && core_.summary().role != raft::Role::kLeader) next_time_tick_ms_ = 0;
   for (const Request request : over) start_read(request, pending_.at(request));
 }
 
