@@ -12,7 +12,7 @@ spec:
   # The first election needs every member.
   podManagementPolicy: Parallel
   # With a type and no partition, a pod that the rollout has not reached restarts with its old settings.
-  updateStrategy: {type: {{ .Values.updateStrategy | default "RollingUpdate" }}{{ if dig "spec" "updateStrategy" "rollingUpdate" "" (lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name) }}, rollingUpdate: null{{ end }}}
+  updateStrategy: {type: {{ .Values.updateStrategy | default "RollingUpdate" }}}
   selector:
     matchLabels: {{- include "holdfast.members" . | nindent 6 }}
   template: {{- include "holdfast.member" . | nindent 4 }}
