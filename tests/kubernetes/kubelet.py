@@ -48,6 +48,7 @@ class Pod:
         self.container = self.spec["containers"][0]
         self.ip, self.link, self.folder = f"{NET}{number}", f"v{number}", kubelet.folder / f"pod{number}"
         self.ready, self.told, self.restarts, self.is_stopping = False, None, 0, False
+        self.has_passed = False
         self.sandbox = subprocess.Popen(["unshare", "--net", "--mount", "sleep", "3600"])
         while Path(f"/proc/{self.sandbox.pid}/comm").read_text() != "sleep\n":
             time.sleep(0.01)
@@ -128,8 +129,10 @@ class Pod:
         if code is not None and not self.is_stopping:
             self.restarts += 1
             self.start()
-        self.ready = not self.is_stopping and all(
-            self.passes(each) for each in ("startupProbe", "livenessProbe", "readinessProbe"))
+        passes = all(self.passes(each) for each in ("startupProbe", "livenessProbe", "readinessProbe"))
+        # As with the kubelet's failureThreshold, one probe that meets a leadership transfer changes nothing.
+        self.ready = not self.is_stopping and code is None and (passes or self.has_passed)
+        self.has_passed = passes
         return {"phase": "Running", "conditions": [{"type": "Ready", "status": str(self.ready),
                                                     "lastTransitionTime": "2000-01-01T00:00:00Z"}]}
 
