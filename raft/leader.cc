@@ -20,6 +20,7 @@ void Core::Impl::tick_leader() {
   for (const MemberId id : configuration().ids()) {
     if (id == options_.self) continue;
     Progress& progress = lead.progress.at(id);
+    progress.note_last(log_.last());
     const bool behind = progress.match() < log_.last();
     // A follower whose log write is pending has the entries already. It needs time, and not the
     // same entries again.

@@ -73,8 +73,16 @@ class Progress {
   /// Whether to tell the follower of `commit` now, if it knows of `known`. True once for each
   /// index.
   bool take_announcement(Index commit, Index known) {
-    if (match_ < commit || awaited_ <= std::max(known, announced_)) return false;
-    return std::exchange(announced_, commit) != commit;
+    if (burst_ == kMaxBurst || match_ < commit || awaited_ <= std::max(known, announced_) ||
+        announced_ == commit)
+      return false;
+    announced_ = commit;
+    ++burst_;
+    return true;
+  }
+  /// At each tick: where the leader's log ends. A tick without a new entry ends a burst.
+  void note_last(Index last) {
+    if (std::exchange(last_at_tick_, last) == last) burst_ = 0;
   }
 
   /// Counts one tick. `behind`: the follower lacks entries. `busy`: they are on the link, or in
@@ -90,6 +98,9 @@ class Progress {
   void load_ended(std::uint32_t pause_ticks) { load_wait_ticks_ = pause_ticks; }
 
  private:
+  /// So many writes without a pause are a load, too, though none overlaps another.
+  static constexpr std::uint32_t kMaxBurst = 32;
+
   struct InFlight {
     Index last;
     std::size_t bytes = 0;
@@ -100,7 +111,8 @@ class Progress {
   State state_ = State::kProbe;
   Index match_;  // raised by acknowledged(), zeroed by reset()
   Index next_;
-  Index awaited_, announced_;
+  Index awaited_, announced_, last_at_tick_;
+  std::uint32_t burst_ = 0;  // announcements since the leader was last idle
   bool probe_sent_ = false;
   std::uint32_t filled_probes_ = 0;  // probes with entries since the last answer
   std::deque<InFlight> in_flight_;

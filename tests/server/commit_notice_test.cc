@@ -56,6 +56,16 @@ TEST_F(CommitNotice, EndsAReadThatCameBeforeTheAcknowledgement) {
   EXPECT_TRUE(follower_.finished.contains(99));
 }
 
+TEST_F(CommitNotice, IsNotSentForAWriterThatNeverPausesUntilItDoes) {
+  follower_.is_watched = true;
+  for (int i = 0; i < 100; ++i) write();
+  EXPECT_FALSE(is_current());
+  for (int i = 0; i < 2; ++i) members_.tick();
+  EXPECT_TRUE(is_current());
+  write();
+  EXPECT_TRUE(is_current());
+}
+
 TEST_F(CommitNotice, IsNotSentWhileMoreEntriesAreUnderWay) {
   follower_.is_watched = true;
   for (std::size_t i = 0; i < members_.size(); ++i)
