@@ -29,14 +29,16 @@ interface Peer {
   # The caller has got so many more bytes of a large message from the callee, which therefore waits
   # on. Sent ten times a second at most. With 0 bytes it only says whose connection this is.
 
-  identify @4 (cluster :UInt64, from :UInt64, caller :PeerProcess, address :Text, port :UInt16)
-      -> (cluster :UInt64, member :UInt64, readsPacked :Bool, callee :PeerProcess, refuses :UInt64,
-          original :Text, quarantined :Bool);
-  # The first call on a connection. The caller hangs up if it has not reached the member that it
+  identify @4 () -> (cluster :UInt64, member :UInt64, readsPacked :Bool, callee :PeerProcess,
+                     refuses :UInt64, original :Text, quarantined :Bool);
+  # Asked first on a connection. The caller hangs up if it has not reached the member that it
   # wants, and can say why. A member that does not know this call is taken to be the right one.
   # With `readsPacked`, the caller may send packed frames (net/packed_frame.h), and then gets them, too.
-  # Since 0.5.0 both sides name their process. `address` is as in `introduce`, and `port` is where the
-  # caller listens. If `refuses` is the caller's nonce, it is a copy of the member at `original`.
+  # If `refuses` is the caller's nonce, the caller is a copy of the member at `original`.
+
+  present @5 (cluster :UInt64, from :UInt64, caller :PeerProcess, address :Text, port :UInt16) -> ();
+  # Names the calling process, right before `identify`. `address` is as in `introduce`, and `port` is
+  # where it listens. Since 0.5.0.
 }
 
 struct PeerProcess {

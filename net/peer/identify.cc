@@ -33,13 +33,15 @@ Identified read_answer(schema::Peer::IdentifyResults::Reader answer, const Links
 
 kj::Promise<Identified> identify(schema::Peer::Client& callee, const LinksOptions& own,
                                  base::MemberId peer, bool is_copy) {
-  auto request = callee.identifyRequest();
+  auto request = callee.presentRequest();
   request.setCluster(own.cluster.value);
   request.setFrom(own.self.value);
   request.setAddress(own.reached_at.to_string());
   request.setPort(own.listen.port);
   write_process(own.process, is_copy, request.initCaller());
-  return request.send().then(
+  // Both leave at once. An older member lacks the first.
+  auto presented = request.send().ignoreResult().catch_([](kj::Exception&&) {});
+  auto asked = callee.identifyRequest().send().then(
       [&own, peer](auto&& answer) -> kj::Promise<Identified> {
         return read_answer(answer, own, peer);
       },
@@ -50,6 +52,7 @@ kj::Promise<Identified> identify(schema::Peer::Client& callee, const LinksOption
         const bool is_peer = text.find("interface not implemented") == std::string_view::npos;
         return Identified{is_peer ? "" : "that is a client port, and not its peer port"};
       });
+  return asked.attach(kj::mv(presented));
 }
 
 kj::Promise<Identified> identify_at(Loop& loop, const LinksOptions& own, const PeerAddress& peer) {

@@ -168,9 +168,10 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     bool called = false;              // since the last check
     std::uint64_t counted_bytes = 0;  // of the socket, in LinkCounters::received_bytes
     std::string ip{};
-    base::MemberId caller{};  // with `process`: as its first identify() has said
+    base::MemberId caller{};  // with `process`: as its first present() has said
     raft::ProcessId process{};
     bool is_refused = false;  // the caller knows that it is a copy, and hangs up by itself
+    std::string original{};   // then: where the member is
     std::optional<PeerAddress> introduced{};  // waits until the caller is heard
   };
   struct Peer {
@@ -283,8 +284,8 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
       if (standing(inflow->caller, inflow->process) == Standing::kCopy) review(inflow);
     });
   }
-  void meet_caller(const std::shared_ptr<Inflow>& inflow, schema::Peer::IdentifyParams::Reader said,
-                   schema::Peer::IdentifyResults::Builder answer) {
+  void meet_caller(const std::shared_ptr<Inflow>& inflow,
+                   schema::Peer::PresentParams::Reader said) {
     inflow->caller = base::MemberId(said.getFrom());
     inflow->process = read_process(said.getCaller());
     inflow->is_refused =
@@ -292,8 +293,7 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     Peer* peer = find(inflow->caller);
     if (!inflow->is_refused || peer == nullptr) return review(inflow);
     const Address original = peer->liveness->reach().moved_to.value_or(peer->address.address);
-    answer.setRefuses(inflow->process.nonce);
-    answer.setOriginal(original.to_string());
+    inflow->original = original.to_string();
     // The flags of a copy often name the address of its original.
     peer->copy_at = Address{inflow->ip, said.getPort()}.to_string();
     const auto own = parse_address(said.getAddress());
@@ -369,13 +369,18 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
       results.setCluster(links_.options_.cluster.value);
       results.setMember(links_.options_.self.value);
       results.setReadsPacked(links_.options_.limits.reads_packed);
-      const bool is_copy = !links_.original_.empty();
-      write_process(links_.options_.process, is_copy, results.initCallee());
+      write_process(links_.options_.process, !links_.original_.empty(), results.initCallee());
       results.setQuarantined(links_.callbacks_.is_quarantined());
+      if (inflow_->is_refused) results.setRefuses(inflow_->process.nonce);
+      results.setOriginal(inflow_->original);
+      return kj::READY_NOW;
+    }
+    kj::Promise<void> present(PresentContext context) override {
       const auto said = context.getParams();
-      if (!is_copy && !inflow_->caller && said.getCluster() == links_.options_.cluster.value &&
+      if (links_.original_.empty() && !inflow_->caller &&
+          said.getCluster() == links_.options_.cluster.value &&
           (!proven_ || said.getFrom() == proven_.value))
-        links_.meet_caller(inflow_, said, results);
+        links_.meet_caller(inflow_, said);
       return kj::READY_NOW;
     }
 
