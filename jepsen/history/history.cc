@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <cmath>
 #include <utility>
 
 #include "base/excerpt.h"
@@ -55,6 +56,14 @@ std::uint8_t use_of(const Operation& operation, const Micro& micro) {
       break;
   }
   return 0;
+}
+
+/// etcd's JSON gateway gives revisions as strings, and some languages have only doubles.
+Value as_integer(const Value& value) {
+  if (value.kind == Value::Kind::kText) return Value::of_digits(value.text);
+  const bool is_whole = value.kind == Value::Kind::kReal && std::abs(value.real) < 0x1p53 &&
+                        std::trunc(value.real) == value.real;
+  return is_whole ? Value::of(static_cast<std::int64_t>(value.real)) : value;
 }
 
 /// Keeps a few names as examples.
@@ -344,13 +353,14 @@ std::optional<std::int64_t> HistoryBuilder::read_fields(const Event& event,
   std::optional<std::int64_t> token;
   for (std::size_t i = 0; i + 1 < event.more.items.size(); i += 2) {
     const std::string& field = event.more.items[i].text;
-    const Value& value = event.more.items[i + 1];
+    if (is_one_of(field, {"at", "stale", "observed", "first", "version", "repeated", "key"}))
+      continue;
+    const Value value = as_integer(event.more.items[i + 1]);
     if (field == "token" && (value.is_int() || value.is_nil())) {
       if (value.is_int()) token = value.number;
     } else if (field == "ttl_ms" && event.f == "acquire" && value.is_int() && value.number > 0) {
       history_.micros[operation.first].expected = std::min<std::int64_t>(value.number, UINT32_MAX);
-    } else if (!is_one_of(field,
-                          {"at", "stale", "observed", "first", "version", "repeated", "key"})) {
+    } else {
       remember(other_fields_, field);
     }
   }

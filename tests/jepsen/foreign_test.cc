@@ -229,6 +229,8 @@ TEST(ForeignHistories, LocksHaveOwnersLeasesAndTokens) {
     return edn_event("invoke", f, "nil", more, process) + edn_event("ok", f, "nil", more, process);
   };
   EXPECT_EQ(verdict_on(by("0", "acquire") + by("1", "release") + by("1", "acquire")), "unknown");
+  EXPECT_EQ(verdict_on(does("write", "1", ":token \"10\"") + does("write", "2", ":token 9.0")),
+            "invalid");
   const std::string leased = by("0", "acquire", ":time 1 :ttl_ms 2");
   EXPECT_EQ(verdict_on(leased + by("1", "acquire", ":time 2000000")), "invalid");
   EXPECT_EQ(verdict_on(leased + by("1", "acquire", ":time 2000001")), "valid");
