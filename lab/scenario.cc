@@ -52,7 +52,8 @@ bool is_condition(const std::string& word) {
   static const Words all = words_before_comment(
       "stuck draining quarantined no-member needs-snapshot full log-failed stalled no-leader "
       "no-quorum catching-up apply-behind unserved clock no-agreed-time time-ahead nearly-full "
-      "exposed certificate all-slow slow suspected dead stopped moved isolated partial one-way "
+      "exposed certificate all-slow slow suspected dead stopped moved copied isolated partial "
+      "one-way "
       "at-limit slow-link gray diverged states-differ");
   return std::ranges::count(all, word) > 0;
 }
