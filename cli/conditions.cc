@@ -40,7 +40,7 @@ nlohmann::ordered_json json_of(const FoundCondition& found) {
   return {{"condition", condition.kind}, {"member", condition.member},
           {"other", condition.other},    {"for_ms", condition.for_ms},
           {"reason", condition.reason},  {"hinders_writes", condition.hinders_writes},
-          {"found_by", found.found_by}};
+          {"found_by", found.found_by},  {"stage", condition.stage}};
 }
 
 }  // namespace client::ctl

@@ -56,6 +56,8 @@ constexpr Traits kTraits[] = {
 };
 static_assert(std::size(kTraits) == static_cast<std::size_t>(ConditionKind::kStatesDiffer) + 1);
 
+constexpr std::string_view kStageNames[kStages] = {"disk", "network", "apply", "cpu"};
+
 constexpr const Traits& traits(ConditionKind kind) {
   return kTraits[static_cast<std::size_t>(kind)];
 }
@@ -71,6 +73,16 @@ std::optional<ConditionKind> kind_of(std::string_view name) {
                                [&](const Traits& each) { return each.name == name; });
   if (at == std::end(kTraits)) return std::nullopt;
   return static_cast<ConditionKind>(at - std::begin(kTraits));
+}
+
+std::string_view name_of(std::optional<Stage> stage) {
+  return stage ? kStageNames[static_cast<std::size_t>(*stage)] : "";
+}
+
+std::optional<Stage> stage_of(std::string_view name) {
+  const auto* at = std::ranges::find(kStageNames, name);
+  if (at == std::end(kStageNames)) return std::nullopt;
+  return static_cast<Stage>(at - std::begin(kStageNames));
 }
 
 bool hinders(ConditionKind kind, Purpose purpose) {

@@ -82,6 +82,13 @@ Part part_of(ConditionKind kind);
 /// that it is shutting down: its own journal says so, by a trace event of its Raft core.
 bool is_repeated(ConditionKind kind);
 
+/// The stages of a write.
+enum class Stage : std::uint8_t { kDisk, kNetwork, kApply, kCpu };
+inline constexpr std::size_t kStages = 4;
+/// "disk", "network", "apply" or "cpu"; empty for no stage. These names never change.
+std::string_view name_of(std::optional<Stage> stage);
+std::optional<Stage> stage_of(std::string_view name);
+
 struct Condition {
   ConditionKind kind = ConditionKind::kStuck;
   base::MemberId subject;
@@ -90,11 +97,18 @@ struct Condition {
   /// When the member that lists it has found it, on that member's boot-time clock. Rows between
   /// members do not carry it.
   std::uint64_t since_ms = 0;
+  std::optional<Stage> stage = {};  // of kStalled, kAllSlow and kSlow
 
-  /// Whether both are the same finding. Reasons and times may differ.
+  /// Whether both are the same finding. Reasons, stages and times may differ.
   bool same_as(const Condition& condition) const {
     return kind == condition.kind && subject == condition.subject && other == condition.other;
   }
+};
+
+/// A condition as journals name it. The event of its end has the same key as that of its beginning.
+struct ConditionKey {
+  std::string kind, stage, member, other;
+  auto operator<=>(const ConditionKey&) const = default;
 };
 
 /// Those conditions of `member` that hinder the purpose, in the same order.

@@ -17,7 +17,7 @@ void DiskWatch::round(const base::DiskCalls& calls, std::uint64_t now_us, std::u
   for (const base::DiskCall& call : calls.pending) {
     const std::uint64_t age_ms = (now_us - std::clamp(call.began_us, awake_us_, now_us)) / 1000;
     if (age_ms < stall_ms / 2) continue;
-    const std::string reason = std::string(kUnanswered) +
+    const std::string reason = std::string("the disk has not answered") +
                                kNames.at(static_cast<std::size_t>(call.kind)) + " for " +
                                std::to_string(age_ms) + " ms";
     const bool is_urgent = call.is_foreground && call.kind == base::DiskCall::Kind::kRead;

@@ -7,7 +7,6 @@
 
 #include <cstdint>
 #include <string>
-#include <string_view>
 
 #include "base/disk_calls.h"
 
@@ -15,9 +14,6 @@ namespace health {
 
 class DiskWatch {
  public:
-  /// How each reason begins.
-  static constexpr std::string_view kUnanswered = "the disk has not answered";
-
   /// Call it in each round. `stall_ms`: for how long a log write may be pending.
   void round(const base::DiskCalls& calls, std::uint64_t now_us, std::uint64_t stall_ms);
 

@@ -203,7 +203,7 @@ void Leadership::judge_all(const WriteCosts& costs, const LeadershipRound& round
   if (all_slow_.bad_rounds() < needed) {
     why_all_slow_.clear();
   } else if (bad) {
-    const Stage stage = cost.worst_beside(WriteCost());
+    const Stage stage = all_slow_stage_ = cost.worst_beside(WriteCost());
     why_all_slow_ = "a write takes " + in_ms(cost.total_ms()) +
                     (is_on_trial(stage, round.now_ms) ? ", and the last leader was slow, too; "
                                                       : ", and no member would do better; ") +

@@ -85,6 +85,9 @@ class Leadership {
   /// The reasons of the conditions kSlow and kAllSlow. Empty: it is not so.
   std::string why_slow() const { return slow_.reason(); }
   const std::string& why_all_slow() const { return why_all_slow_; }
+  /// The stages that these reasons name.
+  std::optional<Stage> slow_stage() const { return slow_.stage(); }
+  Stage all_slow_stage() const { return all_slow_stage_; }
   /// How slow the machine of this member is. Slow links do not count.
   SlowScore machine() const { return slow_.machine(); }
   /// What a write costs here, averaged over about a second.
@@ -127,6 +130,7 @@ class Leadership {
   Stage move_stage_ = Stage::kDisk;
   SlowScore all_slow_;
   std::string why_all_slow_;
+  Stage all_slow_stage_ = Stage::kDisk;
 
   std::optional<Transfer> transfer_;
 };

@@ -117,6 +117,7 @@ class Judgement {
     for (const Condition& own : known->second.row->conditions) {
       if (!is_repeated(own.kind)) continue;
       report(own.kind, id, MemberId(), own.reason);
+      conditions_.back().stage = own.stage;
     }
     judge_gray(id);
   }

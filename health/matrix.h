@@ -42,10 +42,6 @@ struct LinkView {
   Delay append = {};
 };
 
-/// The stages of a write.
-enum class Stage : std::uint8_t { kDisk, kNetwork, kApply, kCpu };
-inline constexpr std::size_t kStages = 4;
-
 /// What a member measures of the stages that do not depend on others.
 struct OwnDelays {
   Delay disk;   // from a log write to the end of its fsync

@@ -33,9 +33,16 @@ const SlowStages::Record& SlowStages::worst(std::initializer_list<Stage> stages)
   return records_[static_cast<std::size_t>(stage)];
 }
 
-std::string SlowStages::reason() const {
+std::optional<Stage> SlowStages::stage() const {
   const Record& record = worst({Stage::kDisk, Stage::kNetwork, Stage::kApply, Stage::kCpu});
-  if (record.score.speed() != SpeedClass::kSlow) return "";
+  if (record.score.speed() != SpeedClass::kSlow) return std::nullopt;
+  return record.evidence.back().stage;
+}
+
+std::string SlowStages::reason() const {
+  const std::optional<Stage> slow = stage();
+  if (!slow) return "";
+  const Record& record = records_[static_cast<std::size_t>(*slow)];
   std::deque<BadRound> sorted = record.evidence;
   std::ranges::stable_sort(sorted, {}, &BadRound::own_ms);
   const BadRound& median = sorted[sorted.size() / 2];

@@ -28,6 +28,8 @@ class SlowStages {
   /// The reason of the condition kSlow; in the past tense after a good second. Empty: no stage is
   /// slow.
   std::string reason() const;
+  /// The stage that reason() names.
+  std::optional<Stage> stage() const;
   /// The worst score of the stages other than the network.
   SlowScore machine() const { return worst({Stage::kDisk, Stage::kApply, Stage::kCpu}).score; }
 

@@ -22,11 +22,6 @@ Delay from_median(std::optional<double> median_ms) {
 
 }  // namespace
 
-std::string_view name_of(Stage stage) {
-  constexpr std::string_view kNames[kStages] = {"disk", "network", "apply", "cpu"};
-  return kNames[static_cast<std::size_t>(stage)];
-}
-
 double WriteCost::total_ms() const {
   return std::accumulate(stages_ms.begin(), stages_ms.end(), 0.0);
 }

@@ -20,9 +20,6 @@ inline constexpr double kLoopWaits = 4, kApplyWaits = 2;
 /// Any stage may include so many standstills of a loop.
 inline constexpr double kStandstills = 2;
 
-/// "disk", "network", "apply" or "cpu". These names never change.
-std::string_view name_of(Stage stage);
-
 struct WriteCost {
   std::array<double, kStages> stages_ms{};
   /// The part of the network stage that these links always had. Distance is no fault.

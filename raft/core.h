@@ -382,6 +382,9 @@ struct CoreSummary {
   bool awaits_data = false;
 };
 
+/// Why a member counts as stalled. kUnfit: by its SelfAssessment.
+enum class StallCause : std::uint8_t { kNone, kLog, kApply, kUnfit };
+
 /// Everything that can be seen of a core from outside, with names and texts.
 struct CoreStatus : CoreSummary {
   /// Every member holds the log durably up to here, as far as this member knows. Cutting the log up
@@ -391,6 +394,7 @@ struct CoreStatus : CoreSummary {
   /// durably committed, or a follower needs it right after the snapshot that it is receiving.
   Index cut_limit;
   ChainHash last_hash;
+  StallCause stall_cause = StallCause::kNone;
   std::string stall_reason;
   std::uint32_t log_stall_ms = 0;  // a log write that is pending for so long counts as stalled
   std::string quarantine_reason;

@@ -454,14 +454,15 @@ MemberId Core::Impl::successor() const {
 /// Judges this member anew. Called whenever pending work has aged or completed, and after each
 /// SelfAssessment. A stalled member gives up its role, and so does one that is barred from leading.
 void Core::Impl::review_health() {
-  const std::string reason = stall_.reason(options_.stall_ticks + cpu_wait_, options_.tick_ms);
-  if (reason.empty()) {
+  stall_cause_ = stall_.cause(options_.stall_ticks + cpu_wait_);
+  if (stall_cause_ == StallCause::kNone) {
     if (stalled_) trace(TraceKind::kRecovered, Index(), MemberId(), stall_reason_);
     stalled_ = false;
     stall_reason_.clear();
     if (!stall_.barred.empty()) leave_office(stall_.barred);
     return;
   }
+  const std::string reason = stall_.reason(stall_cause_, options_.tick_ms);
   stall_reason_ = reason;
   if (!stalled_) {
     stalled_ = true;

@@ -490,6 +490,7 @@ class Core::Impl {
 
   Stall stall_;
   bool stalled_ = false;
+  StallCause stall_cause_ = StallCause::kNone;
   std::string stall_reason_;
   bool quarantined_ = false;
   std::string quarantine_reason_;

@@ -19,13 +19,16 @@ std::uint32_t stall_limit(std::uint32_t expected, std::uint32_t stall_ticks) {
   return std::clamp(3 * std::min(expected, max), stall_ticks, max);
 }
 
-std::string Stall::reason(std::uint32_t stall_ticks, std::uint32_t tick_ms) const {
-  if (log.ticks() >= log_limit(stall_ticks))
-    return nothing("log write has completed", log, tick_ms);
-  if (apply.ticks() >= stall_limit(apply.others(), stall_ticks))
-    return nothing("entry was applied", apply, tick_ms);
-  if (!fit) return unfit_reason.empty() ? "unfit by its own assessment" : unfit_reason;
-  return "";
+StallCause Stall::cause(std::uint32_t stall_ticks) const {
+  if (log.ticks() >= log_limit(stall_ticks)) return StallCause::kLog;
+  if (apply.ticks() >= stall_limit(apply.others(), stall_ticks)) return StallCause::kApply;
+  return fit ? StallCause::kNone : StallCause::kUnfit;
+}
+
+std::string Stall::reason(StallCause cause, std::uint32_t tick_ms) const {
+  if (cause == StallCause::kLog) return nothing("log write has completed", log, tick_ms);
+  if (cause == StallCause::kApply) return nothing("entry was applied", apply, tick_ms);
+  return unfit_reason.empty() ? "unfit by its own assessment" : unfit_reason;
 }
 
 }  // namespace raft

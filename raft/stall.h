@@ -10,6 +10,8 @@
 #include <cstdint>
 #include <string>
 
+#include "raft/core.h"
+
 namespace raft {
 
 /// For how many ticks work has been pending without any completion; 0 while nothing is pending.
@@ -63,8 +65,9 @@ struct Stall {
   std::uint32_t log_limit(std::uint32_t stall_ticks) const {
     return stall_limit(std::max(log.usual(), log.others()), stall_ticks);
   }
-  /// Why this member is stalled, as a text for people; empty if it is not.
-  std::string reason(std::uint32_t stall_ticks, std::uint32_t tick_ms) const;
+  StallCause cause(std::uint32_t stall_ticks) const;
+  /// The same as a text for people. Requires: it is not kNone.
+  std::string reason(StallCause cause, std::uint32_t tick_ms) const;
 };
 
 }  // namespace raft

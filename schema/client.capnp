@@ -355,6 +355,7 @@ struct Condition $Cxx.name("ConditionMessage") {
   reason @3 :Text;         # for people, with figures
   forMs @4 :UInt64;        # for how long the answering member has known of it
   hindersWrites @5 :Bool;  # while it lasts, `member` is no good for writes
+  stage @6 :Text;          # disk, network, apply or cpu; empty if the kind has none, and before 0.5.0
 }
 
 struct MemberStatus $Cxx.name("MemberStatusMessage") {

@@ -116,6 +116,7 @@ struct Condition {
   std::string reason;
   std::uint64_t for_ms = 0;     // for how long the member that was asked has known of it
   bool hinders_writes = false;  // while it lasts, `member` is no good for writes
+  std::string stage = {};       // disk, network, apply or cpu; empty if the kind has none
 };
 
 /// The last scrub in which a member had the same state as others.

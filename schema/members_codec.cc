@@ -34,7 +34,8 @@ Condition read_condition(ConditionMessage::Reader from) {
           .other = text(from.getOther()),
           .reason = text(from.getReason()),
           .for_ms = from.getForMs(),
-          .hinders_writes = from.getHindersWrites()};
+          .hinders_writes = from.getHindersWrites(),
+          .stage = text(from.getStage())};
 }
 
 void write_condition(const Condition& from, ConditionMessage::Builder to) {
@@ -43,6 +44,7 @@ void write_condition(const Condition& from, ConditionMessage::Builder to) {
   to.setOther(from.other);
   to.setReason(from.reason);
   to.setForMs(from.for_ms);
+  to.setStage(from.stage);
   to.setHindersWrites(from.hinders_writes);
 }
 

@@ -338,6 +338,7 @@ struct LeadershipTransfer {
 struct OwnCondition {
   kind @0 :Text;    # such as "stalled", see health/condition.h; unknown ones are ignored
   reason @1 :Text;  # for people
+  stage @2 :Text;   # such as "disk"; empty if the kind has none, and before 0.5.0
 }
 struct ObservedPeer {
   # What the observer sees of one other member.

@@ -210,7 +210,8 @@ class DiagnosisRun {
   void sample(std::size_t observer, const std::map<Key, std::size_t>& before) {
     std::vector<jepsen::Diagnosis>& all = result_.run.diagnoses;
     for (const health::Condition& each : simulation_.cluster().node(observer).conditions()) {
-      const std::string cause = jepsen::cause_of(health::name_of(each.kind), each.reason);
+      const std::string cause =
+          jepsen::cause_of(health::name_of(each.kind), health::name_of(each.stage));
       const Key key{observer, cause, each.subject, each.other};
       const auto known = before.find(key);
       if (known == before.end()) {

@@ -157,16 +157,8 @@ std::string why_missed(const DiagnosedRun& run, const InjectedFault& fault) {
 
 }  // namespace
 
-std::string cause_of(std::string_view condition, std::string_view reason) {
-  const std::string name(condition);
-  if (name == "stalled")
-    return name +
-           (reason.find("log write") != std::string_view::npos || reason.starts_with("the disk")
-                ? "/disk"
-                : "/apply");
-  if (name != "slow" && name != "all-slow") return name;
-  reason = reason.substr(0, reason.find(':'));
-  return name + "/" + std::string(reason.substr(reason.rfind(' ') + 1));
+std::string cause_of(std::string_view condition, std::string_view stage) {
+  return std::string(condition) + (stage.empty() ? "" : "/") + std::string(stage);
 }
 
 bool is_consequence(std::string_view cause) {

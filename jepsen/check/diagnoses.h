@@ -16,7 +16,7 @@
 
 namespace jepsen {
 
-std::string cause_of(std::string_view condition, std::string_view reason);
+std::string cause_of(std::string_view condition, std::string_view stage);
 /// Whether it says what a member cannot do, and blames nobody. Any fault may lead to it.
 bool is_consequence(std::string_view cause);
 

@@ -116,7 +116,8 @@ struct ObserverReport {
 /// Invariants:
 /// - What a member finds of itself, it lists at once. All else is listed only once it stands: it
 ///   was found in three rounds in a row. It ends once it was not found in five rounds in a row.
-///   That also decides when ObserverPort::condition_changed() is called.
+///   That also decides when ObserverPort::condition_changed() is called. A lasting change of stage
+///   is reported there as an end and a beginning.
 /// - If the loop of this member stood still for longer than T, the member accuses nobody for 2T:
 ///   the others may have sent rows that it has not read yet.
 /// - Calls to its own client port that began while something else kept this member from serving
@@ -192,6 +193,8 @@ class Observer {
     health::Condition condition;
     std::uint32_t found = 0, missed = 0;  // rounds in a row
     bool stands = false;
+    health::Condition reported = {};  // to the port, with the newest reason of that stage
+    std::uint32_t other_stage = 0;    // rounds in a row in which it had another one
   };
 
   std::uint64_t scaled_us(std::uint64_t ms) const { return ms * 1000 * options_.time_scale; }
@@ -230,6 +233,7 @@ class Observer {
                   std::vector<health::Condition>& found) const;
   void compare_scrubs(std::uint64_t now_us, const ReplicaStatus& status);
   void follow(std::vector<health::Condition> found);
+  void follow_stage(Finding& finding);
   void count_stops(std::uint64_t now_us, const raft::CoreStatus& core);
   std::optional<double> load_after_a_stop(std::uint64_t now_us) const;
   void judge_cost(std::uint64_t now_us, const raft::CoreStatus& core);

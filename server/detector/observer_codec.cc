@@ -9,6 +9,7 @@
 #include <cstring>
 #include <limits>
 
+#include "health/old_texts.h"
 #include "raft/bounds.h"
 #include "schema/peer.capnp.h"
 
@@ -108,6 +109,8 @@ void write_row(const SentRow& sent, schema::ObserverRow::Builder to) {
   for (unsigned i = 0; i < conditions.size(); ++i) {
     conditions[i].setKind(std::string(name_of(row.conditions[i].kind)));
     conditions[i].setReason(row.conditions[i].reason.substr(0, kMostReasonBytes));
+    if (const auto stage = row.conditions[i].stage)
+      conditions[i].setStage(std::string(name_of(*stage)));
   }
   to.setScrubIndex(row.scrub_index);
   auto scrub = to.initScrub(static_cast<unsigned>(row.scrub.size()));
@@ -152,6 +155,9 @@ bool read_conditions(schema::ObserverRow::Reader from, health::Row& to) {
     // The later kinds are found from the rows of several members.
     if (!kind || *kind > health::ConditionKind::kSlow) continue;
     to.conditions.push_back({*kind, to.observer, base::MemberId(), each.getReason().cStr()});
+    health::Condition& added = to.conditions.back();
+    added.stage = each.hasStage() ? health::stage_of(each.getStage().cStr())
+                                  : health::stage_in_old_reason(name_of(*kind), added.reason);
   }
   return true;
 }

@@ -15,6 +15,8 @@ using health::ConditionKind;
 
 constexpr std::uint32_t kFoundToStand = 3;
 constexpr std::uint32_t kMissedToEnd = 5;
+/// Two stages that are equally slow take turns. That must not flood the journal.
+constexpr std::uint32_t kRoundsOfNewStage = 20;
 
 }  // namespace
 
@@ -151,6 +153,8 @@ void Observer::follow(std::vector<Condition> found) {
       continue;
     }
     each.condition.reason = std::move(at->reason);
+    each.condition.stage = at->stage;
+    if (each.stands) follow_stage(each);
     found.erase(at);
     ++each.found;
     each.missed = 0;
@@ -159,18 +163,29 @@ void Observer::follow(std::vector<Condition> found) {
   for (Finding& each : findings_) {
     if (!each.stands && each.found >= kFoundToStand) {
       each.stands = true;
+      each.reported = each.condition;
       port_.condition_changed(each.condition, true);
       const bool own = each.condition.subject == options_.self;
       if (own && each.condition.kind == ConditionKind::kDiverged) {
         port_.diverged(each.condition.reason);
       }
     } else if (each.stands && each.missed >= kMissedToEnd) {
-      port_.condition_changed(each.condition, false);
+      port_.condition_changed(each.reported, false);
     }
   }
   std::erase_if(findings_, [](const Finding& each) {
     return each.stands ? each.missed >= kMissedToEnd : each.missed > 0;
   });
+}
+
+void Observer::follow_stage(Finding& finding) {
+  if (finding.condition.stage != finding.reported.stage) {
+    if (++finding.other_stage < kRoundsOfNewStage) return;
+    port_.condition_changed(finding.reported, false);
+    port_.condition_changed(finding.condition, true);
+  }
+  finding.reported = finding.condition;
+  finding.other_stage = 0;
 }
 
 std::vector<Condition> Observer::conditions() const {

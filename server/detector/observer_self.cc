@@ -108,6 +108,8 @@ SelfReading Observer::read_self(std::uint64_t now_us) const {
   reading.certificate = own_.certificate;
   reading.slow = leadership_.why_slow();
   reading.all_slow = leadership_.why_all_slow();
+  reading.slow_stage = leadership_.slow_stage();
+  reading.all_slow_stage = leadership_.all_slow_stage();
   // Probes that failed while something else hindered writes say nothing new. But a member that was
   // unserved before stays so until its probes succeed, also while the leadership changes.
   const bool was_unserved =

@@ -111,6 +111,15 @@ std::string why_no_quorum(const raft::CoreStatus& core, bool hears_leader,
          std::to_string(core.configuration.quorum()) + " are needed";
 }
 
+std::optional<health::Stage> stage_of(ConditionKind kind, const raft::CoreStatus& core,
+                                      const SelfReading& reading) {
+  if (kind == ConditionKind::kSlow) return reading.slow_stage;
+  if (kind == ConditionKind::kAllSlow) return reading.all_slow_stage;
+  if (kind != ConditionKind::kStalled) return std::nullopt;
+  const bool is_apply = reading.hung_call.empty() && core.stall_cause == raft::StallCause::kApply;
+  return is_apply ? health::Stage::kApply : health::Stage::kDisk;
+}
+
 }  // namespace
 
 std::vector<Condition> own_conditions(const ReplicaStatus& status, const SelfReading& reading,
@@ -154,6 +163,7 @@ std::vector<Condition> own_conditions(const ReplicaStatus& status, const SelfRea
   add_if(ConditionKind::kCertificate, reading.certificate);
   add_if(ConditionKind::kAllSlow, reading.all_slow);
   add_if(ConditionKind::kSlow, reading.slow);
+  for (Condition& each : found) each.stage = stage_of(each.kind, core, reading);
   return found;
 }
 

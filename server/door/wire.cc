@@ -43,13 +43,13 @@ void tell_conditions(const std::vector<health::Condition>& conditions, const Sha
                      schema::MemberStatus& to) {
   const std::uint64_t now_ms = base::boot_ms();
   for (const health::Condition& each : conditions) {
-    to.conditions.push_back(
-        {.kind = std::string(health::name_of(each.kind)),
-         .member = known_member(shared, each.subject).name,
-         .other = known_member(shared, each.other).name,
-         .reason = each.reason,
-         .for_ms = now_ms > each.since_ms ? now_ms - each.since_ms : 0,
-         .hinders_writes = health::hinders(each.kind, health::Purpose::kWrite)});
+    to.conditions.push_back({.kind = std::string(health::name_of(each.kind)),
+                             .member = known_member(shared, each.subject).name,
+                             .other = known_member(shared, each.other).name,
+                             .reason = each.reason,
+                             .for_ms = now_ms > each.since_ms ? now_ms - each.since_ms : 0,
+                             .hinders_writes = health::hinders(each.kind, health::Purpose::kWrite),
+                             .stage = std::string(health::name_of(each.stage))});
   }
   const auto hindering = health::hindering(conditions, shared.config.self, health::Purpose::kWrite);
   to.ready = hindering.empty();

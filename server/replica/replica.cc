@@ -416,7 +416,7 @@ void Replica::yield_leadership(base::MemberId to, std::string reason, std::uint3
 ReplicaStatus Replica::status() const {
   ReplicaStatus status;
   status.core = core_.status();
-  if (status.core.stall_reason == kShuttingDown) status.core.stalled = false;
+  if (resigned_ && status.core.stall_cause == raft::StallCause::kUnfit) status.core.stalled = false;
   status.position = position_;
   status.pending_requests = pending_.size();
   status.log_bytes = ports_.log->size_bytes();

@@ -127,11 +127,13 @@ void EventRecord::condition_changed(const health::Condition& condition, bool sta
   const std::string subject = name_of(condition.subject);
   const std::string other = condition.other ? name_of(condition.other) : "";
   const std::string about = other.empty() ? subject : subject + " and " + other;
+  const health::ConditionKey key{std::string(health::name_of(condition.kind)),
+                                 std::string(health::name_of(condition.stage)), subject, other};
   journal_.add({base::wall_ms(), stands ? "condition" : "condition-ended", 0, about,
-                health::to_string(condition)});
+                health::to_string(condition), 0, key});
   const bool warns = stands && condition.kind != health::ConditionKind::kStopped;
   lines_.write(warns ? LogLevel::kWarn : LogLevel::kInfo, stands ? "condition" : "condition ended",
-               {{"condition", std::string(health::name_of(condition.kind))},
+               {{"condition", key.kind},
                 {"member", subject},
                 {"other", other},
                 {"reason", condition.reason}});

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/clock.h"
+#include "server/status/journal_file.h"
 
 namespace server {
 namespace {
@@ -25,6 +26,7 @@ ordered_json conditions_json(const Shared& shared,
   const std::uint64_t now_ms = base::boot_ms();
   for (const health::Condition& each : conditions) {
     json.push_back({{"condition", health::name_of(each.kind)},
+                    {"stage", health::name_of(each.stage)},
                     {"member", known_member(shared, each.subject).name},
                     {"other", known_member(shared, each.other).name},
                     {"for_ms", now_ms > each.since_ms ? now_ms - each.since_ms : 0},
@@ -48,18 +50,17 @@ ordered_json unreached_json(const Shared& shared, const NodeStatus& status) {
 /// How the disk of a member is, in a word. A row has one speed for disk, apply and CPU.
 std::string_view disk_state(const health::Row& row) {
   using Kind = health::ConditionKind;
-  const auto says = [&](Kind kind, std::string_view cause) {
+  const auto blames_disk = [&](Kind kind) {
     return std::ranges::any_of(row.conditions, [&](const health::Condition& each) {
-      return each.kind == kind && each.reason.starts_with(cause);
+      return each.kind == kind && each.stage == health::Stage::kDisk;
     });
   };
   if (row.has(Kind::kLogFailed)) return "failed";
-  if (says(Kind::kStalled, "no log write") || says(Kind::kStalled, health::DiskWatch::kUnanswered))
-    return "stalled";
+  if (blames_disk(Kind::kStalled)) return "stalled";
   if (row.has(Kind::kFull)) return "full";
   if (!row.delays) return name_of(row.speed);  // 0.1.0 measures only its disk
   const bool is_disk = row.has(Kind::kSlow)
-                           ? says(Kind::kSlow, name_of(health::Stage::kDisk))
+                           ? blames_disk(Kind::kSlow)
                            : row.delays->disk.peak_ms >
                                  2 * std::max(row.delays->apply.peak_ms, row.delays->cpu.peak_ms);
   return name_of(is_disk ? row.speed : health::SpeedClass::kHealthy);
@@ -107,14 +108,7 @@ ordered_json names_json(const Shared& shared, const raft::Configuration& configu
 
 ordered_json events_json(const Journal& journal) {
   ordered_json json = ordered_json::array();
-  for (const JournalEvent& event : journal.read()) {
-    json.push_back({{"at_ms", event.wall_ms},
-                    {"ran_ms", event.ran_ms},
-                    {"what", event.what},
-                    {"term", event.term},
-                    {"peer", event.peer},
-                    {"reason", event.detail}});
-  }
+  for (const JournalEvent& event : journal.read()) json.push_back(json_of(event));
   return json;
 }
 

@@ -3,24 +3,9 @@
 #include <algorithm>
 #include <iterator>
 #include <map>
-#include <string_view>
 #include <utility>
 
 namespace server {
-namespace {
-
-bool is_condition(const JournalEvent& event) {
-  return event.what.starts_with("condition");
-}
-
-/// Whom a condition is about, and its kind: the part before the colon, as "stalled" in "stalled: no
-/// log write has completed for 600 ms".
-std::pair<std::string_view, std::string_view> condition_of(const JournalEvent& event) {
-  const std::string_view detail = event.detail;
-  return {event.peer, detail.substr(0, detail.find(':'))};
-}
-
-}  // namespace
 
 void Journal::add(JournalEvent event, std::uint64_t now_ms) {
   std::lock_guard lock(mutex_);
@@ -39,13 +24,13 @@ void Journal::drop_old(std::uint64_t ran_ms) {
 /// A condition that comes and goes causes hundreds of events. They must push out neither the events
 /// that say who led, nor other conditions.
 std::deque<JournalEvent>::const_iterator Journal::least_needed() const {
-  std::map<std::pair<std::string_view, std::string_view>, std::size_t> times;
+  std::map<health::ConditionKey, std::size_t> times;
   std::size_t most = 0;
   for (const JournalEvent& each : events_) {
-    if (is_condition(each)) most = std::max(most, ++times[condition_of(each)]);
+    if (!each.condition.kind.empty()) most = std::max(most, ++times[each.condition]);
   }
   const auto found = std::find_if(events_.begin(), events_.end(), [&](const JournalEvent& each) {
-    return is_condition(each) && times[condition_of(each)] == most;
+    return !each.condition.kind.empty() && times[each.condition] == most;
   });
   return found == events_.end() ? events_.begin() : found;
 }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "health/condition.h"
 
 namespace server {
 
@@ -25,6 +26,8 @@ struct JournalEvent {
   /// The journal sets this when it takes the event. It grows with the time that the member runs,
   /// also over restarts.
   std::uint64_t ran_ms = 0;
+  /// Of "condition" and "condition-ended". Otherwise its kind is empty.
+  health::ConditionKey condition = {};
 };
 
 /// Invariants:

@@ -9,6 +9,7 @@
 
 #include "base/hash.h"
 #include "base/ids.h"
+#include "health/old_texts.h"
 
 namespace server {
 namespace {
@@ -24,8 +25,15 @@ std::optional<JournalEvent> event_of(std::string_view line) {
   if (line.substr(0, kChecksumBytes) != base::to_hex(base::hash64(text))) return std::nullopt;
   const auto json = nlohmann::json::parse(text, nullptr, false);
   try {
-    return JournalEvent{json.at("at_ms"), json.at("what"),   json.at("term"),
-                        json.at("peer"),  json.at("reason"), json.at("ran_ms")};
+    JournalEvent event{json.at("at_ms"), json.at("what"),   json.at("term"),
+                       json.at("peer"),  json.at("reason"), json.at("ran_ms")};
+    if (json.contains("condition")) {
+      event.condition = {json.at("condition"), json.at("stage"), json.at("member"),
+                         json.at("other")};
+    } else if (event.what == "condition" || event.what == "condition-ended") {
+      event.condition = health::key_of_old_event(event.peer, event.detail);
+    }
+    return event;
   } catch (const nlohmann::json::exception&) {
     return std::nullopt;
   }
@@ -33,16 +41,21 @@ std::optional<JournalEvent> event_of(std::string_view line) {
 
 }  // namespace
 
+nlohmann::ordered_json json_of(const JournalEvent& event) {
+  nlohmann::ordered_json json = {{"at_ms", event.wall_ms}, {"ran_ms", event.ran_ms},
+                                 {"what", event.what},     {"term", event.term},
+                                 {"peer", event.peer},     {"reason", event.detail}};
+  const auto& [kind, stage, member, other] = event.condition;
+  if (!kind.empty())
+    json.update({{"condition", kind}, {"stage", stage}, {"member", member}, {"other", other}});
+  return json;
+}
+
 std::string encode_journal(const std::vector<JournalEvent>& events) {
   std::string lines;
   for (const JournalEvent& event : events) {
-    const nlohmann::ordered_json json = {
-        {"at_ms", event.wall_ms},
-        {"what", event.what},
-        {"term", event.term},
-        {"peer", event.peer},
-        {"reason", event.detail.substr(0, JournalFile::kMostDetailBytes)},
-        {"ran_ms", event.ran_ms}};
+    nlohmann::ordered_json json = json_of(event);
+    json["reason"] = event.detail.substr(0, JournalFile::kMostDetailBytes);
     const std::string text = json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
     lines += base::to_hex(base::hash64(text)) + " " + text + "\n";
   }

@@ -10,12 +10,16 @@
 #include <string>
 #include <vector>
 
+#include <nlohmann/json_fwd.hpp>
 #include "base/status.h"
 #include "server/process/log_sink.h"
 #include "server/status/journal.h"
 #include "storage/files.h"
 
 namespace server {
+
+/// As the file and /health have it.
+nlohmann::ordered_json json_of(const JournalEvent& event);
 
 /// Invariant: the file is never larger than kMostBytes. The journal holds at most 1,024 events, so
 /// it fits when the file is written anew.

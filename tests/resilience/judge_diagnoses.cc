@@ -1,7 +1,7 @@
 // Gives one run of real.py to the checker of diagnoses. Times are milliseconds.
 //
 // Input: "KIND MEMBER FROM UNTIL MUST_BE_NAMED COMES_AND_GOES NAMED_WITHIN CLEAR_WITHIN", and then
-// a line "FROM UNTIL CONDITION MEMBER OTHER REASON" for each condition of each status. "-" is no
+// a line "FROM UNTIL CAUSE MEMBER OTHER REASON" for each condition of each status. "-" is no
 // member. Output: when and how the fault was first named, or "-", and then a line for each
 // violation.
 #include <algorithm>
@@ -21,7 +21,6 @@ int main() {
   while (std::cin >> said.from_ms >> said.until_ms >> said.cause >> said.member >> said.other) {
     std::getline(std::cin.ignore(), said.reason);
     said.observer = "status";
-    said.cause = jepsen::cause_of(said.cause, said.reason);
     if (said.other == "-") said.other.clear();
     const auto earlier = std::ranges::find_if(run.diagnoses, [&](const auto& each) {
       return each.until_ms == said.from_ms && each.cause == said.cause &&

@@ -136,8 +136,8 @@ class Trial:
         lines = [f"{fault.truth} n{self.victim} 0 {ms(self.healed)} {fault.must_be_named:d} {fault.comes_and_goes:d} "
                  f"{1000 * MAX_NAMING_S} {1000 * MAX_CLEARING_S}"]
         for (at, told), (until, _) in itertools.pairwise([*self.statuses, (now(), {})]):
-            said = [f"{each['condition']} {each['member']} {each['other'] or '-'} {each['reason']}"
-                    for each in told["conditions"]]
+            said = [f"{each['condition']}/{each['stage']}".rstrip("/") +
+                    f" {each['member']} {each['other'] or '-'} {each['reason']}" for each in told["conditions"]]
             said += [f"unreachable {each['name'] or '?'} - {each['error']}"
                      for each in told["members"] if not each["reachable"]]
             lines += [f"{ms(at)} {ms(until)} {each}" for each in said]

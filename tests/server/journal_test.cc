@@ -26,6 +26,23 @@ std::vector<std::string> kinds(const Journal& journal) {
 }
 using Kinds = std::vector<std::string>;
 
+JournalEvent of_condition(bool begins, const char* member, const char* kind,
+                          const std::string& text) {
+  return {
+      kWall, begins ? "condition" : "condition-ended", 0, member, text, 0, {kind, "", member, ""}};
+}
+
+TEST(Journal, ReadsTheConditionOfAnEventFromItsFieldsOrFromAnOldSentence) {
+  JournalEvent today = of_condition(true, "n2", "slow", "other words");
+  today.condition.stage = "apply";
+  const auto read = decode_journal(encode_journal(
+      {today, {kWall, "condition", 0, "n1 and n2", "partial: why"}, event("stalled")}));
+  ASSERT_EQ(read.size(), 3u);
+  EXPECT_EQ(read[0].condition, today.condition);
+  EXPECT_EQ(read[1].condition, (health::ConditionKey{"partial", "", "n1", "n2"}));
+  EXPECT_EQ(read[2].condition.kind, "");
+}
+
 TEST(Journal, ForgetsWhatIsOlderThanADay) {
   Journal journal;
   journal.add(event("stepped-down"), 1000);
@@ -46,7 +63,7 @@ TEST(Journal, ConditionsByTheHundredDoNotHideWhoLed) {
   Journal journal;
   journal.add(event("became-leader"), 1);
   for (std::size_t i = 0; i < 3 * Journal::kMost; ++i) {
-    journal.add(event(i % 2 == 0 ? "condition" : "condition-ended"), 2 + i);
+    journal.add(of_condition(i % 2 == 0, "n2", "gray", ""), 2 + i);
   }
   journal.add(event("stepped-down"), 9000);
   const auto events = journal.read();
@@ -57,12 +74,12 @@ TEST(Journal, ConditionsByTheHundredDoNotHideWhoLed) {
 
 TEST(Journal, AConditionThatComesAndGoesHidesNoOther) {
   Journal journal;
-  journal.add({kWall, "condition", 0, "n3", "dead: nobody hears it"}, 1);
-  journal.add({kWall, "condition-ended", 0, "n3", "dead: nobody hears it"}, 2);
-  journal.add({kWall, "condition", 0, "n2", "slow: its disk"}, 3);
+  journal.add(of_condition(true, "n3", "dead", ""), 1);
+  journal.add(of_condition(false, "n3", "dead", ""), 2);
+  journal.add(of_condition(true, "n2", "slow", "slow: its disk"), 3);
   for (std::size_t i = 0; i < 2 * Journal::kMost; ++i) {
     const std::string reason = "gray: no append for " + std::to_string(i) + " ms";
-    journal.add({kWall, i % 2 == 0 ? "condition" : "condition-ended", 0, "n2", reason}, 4 + i);
+    journal.add(of_condition(i % 2 == 0, "n2", "gray", reason), 4 + i);
   }
   const auto events = journal.read();
   ASSERT_EQ(events.size(), Journal::kMost);

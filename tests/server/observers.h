@@ -55,6 +55,8 @@ struct Observed : ObserverPort {
   void condition_changed(const health::Condition& condition, bool stands) override {
     const std::string name = std::string(health::name_of(condition.kind)) + " " +
                              std::to_string(condition.subject.value);
+    if (condition.stage)
+      stages += (stands ? "+" : "-") + std::string(health::name_of(condition.stage));
     if (stands) {
       standing.insert(name);
       ever.insert(name);
@@ -74,6 +76,7 @@ struct Observed : ObserverPort {
   std::vector<std::pair<base::MemberId, std::string>> yielded;
   std::set<std::string> standing;  // such as "dead 2"
   std::set<std::string> ever;      // all conditions that it has found so far
+  std::string stages;              // that began and ended, such as "+disk-disk"
   std::string divergence;
   bool slow = false;
   std::string barred;
