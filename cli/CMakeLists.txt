@@ -1,7 +1,7 @@
 # The command line as a library, for its tests, and the `holdfast` binary.
 find_package(CLI11 REQUIRED)
 find_package(nlohmann_json REQUIRED)
-holdfast_library(ctl DEPENDS holdfast_lab holdfast_client holdfast_guard holdfast_etcd_source holdfast_dump
+holdfast_library(ctl DEPENDS holdfast_lab holdfast_client holdfast_guard holdfast_verdict holdfast_etcd_source holdfast_dump
                  CLI11::CLI11 nlohmann_json::nlohmann_json)
 target_compile_definitions(holdfast_ctl PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
 add_subdirectory(playground)

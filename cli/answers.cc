@@ -119,7 +119,7 @@ int report_silence(const std::string& what, const std::vector<HealthAnswer>& ans
                    Format format) {
   for (const HealthAnswer& each : answers)
     if (!each.refusal.is_ok()) return fail(what, each.refusal, format);
-  return print(stderr, simple_health(answers, ""), kExitUnavailable);
+  return print(stderr, simple_health(answers, {}, ""), kExitUnavailable);
 }
 
 std::string not_asked(const std::vector<HealthAnswer>& answers) {
@@ -137,22 +137,11 @@ bool is_meant(const HealthAnswer& answer, const std::string& only) {
   return is_meant(answer.answered() ? answer.document.value("member", "") : answer.name, only);
 }
 
-std::vector<FoundCondition> conditions_of(const std::vector<HealthAnswer>& answers,
-                                          const std::string& only) {
-  std::vector<FoundCondition> all;
-  for (const HealthAnswer& answer : answers) {
-    if (!answer.answered()) continue;
-    for (const auto& each : answer.document.value("conditions", ordered_json::array())) {
-      Condition condition;
-      condition.kind = each.value("condition", "");
-      condition.member = each.value("member", "");
-      condition.other = each.value("other", "");
-      condition.reason = each.value("reason", "");
-      condition.for_ms = each.value("for_ms", std::uint64_t{0});
-      if (!is_meant(condition.member, only) && !is_meant(condition.other, only)) continue;
-      add_condition(all, answer.document.value("member", ""), std::move(condition));
-    }
-  }
+std::vector<FoundCondition> conditions_of(const ClusterStatus& cluster, const std::string& only) {
+  std::vector<FoundCondition> all = shown_conditions(cluster);
+  std::erase_if(all, [&](const FoundCondition& each) {
+    return !is_meant(each.condition.member, only) && !is_meant(each.condition.other, only);
+  });
   return all;
 }
 
@@ -176,22 +165,27 @@ std::vector<Unreached> unreached_of(const std::vector<HealthAnswer>& answers,
   return all;
 }
 
-std::string condition_lines(const std::vector<HealthAnswer>& answers, const std::string& only) {
-  std::vector<std::string> lines;
-  for (const FoundCondition& each : conditions_of(answers, only)) {
-    std::string line = "  " + describe(each.condition) + " (found by ";
-    for (std::size_t i = 0; i < each.found_by.size(); ++i) {
-      line += (i == 0 ? "" : ", ") + each.found_by[i];
+std::string condition_lines(const std::vector<FoundCondition>& conditions) {
+  std::vector<std::string> lines[2];  // acute, standing
+  for (const FoundCondition& each : conditions) {
+    std::vector<std::string> found_by = each.found_by;
+    std::sort(found_by.begin(), found_by.end(), base::NaturalOrder());
+    std::string line = "  " + describe_condition(each.condition) + " (found by ";
+    for (std::size_t i = 0; i < found_by.size(); ++i) {
+      line += (i == 0 ? "" : ", ") + found_by[i];
     }
-    lines.push_back(base::printable(line) + ")\n");
+    lines[is_standing(each.condition)].push_back(base::printable(line) + ")\n");
   }
-  std::sort(lines.begin(), lines.end(), base::NaturalOrder());
   std::string text;
-  for (const std::string& line : lines) text += line;
+  for (std::vector<std::string>& part : lines) {
+    std::sort(part.begin(), part.end(), base::NaturalOrder());
+    for (const std::string& line : part) text += line;
+  }
   return text.empty() ? "" : "conditions:\n" + text;
 }
 
-std::string simple_health(const std::vector<HealthAnswer>& answers, const std::string& only) {
+std::string simple_health(const std::vector<HealthAnswer>& answers, const ClusterStatus& cluster,
+                          const std::string& only) {
   std::string text;
   for (const HealthAnswer& answer : answers) {
     if (!is_meant(answer, only)) continue;
@@ -209,7 +203,8 @@ std::string simple_health(const std::vector<HealthAnswer>& answers, const std::s
                            disk_of(document.value("speed", "unknown"), own_conditions(document))) +
             "\n";
   }
-  return text + condition_lines(answers, only) + lines_of(unreached_of(answers, only));
+  return text + condition_lines(conditions_of(cluster, only)) +
+         lines_of(unreached_of(answers, only));
 }
 
 }  // namespace client::ctl

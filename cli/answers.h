@@ -48,15 +48,15 @@ std::string not_asked(const std::vector<HealthAnswer>& answers);
 /// Whether the answer is that of the member `only`.
 bool is_meant(const HealthAnswer& answer, const std::string& only);
 /// What the members find about those that are shown, each condition once.
-std::vector<FoundCondition> conditions_of(const std::vector<HealthAnswer>& answers,
-                                          const std::string& only);
+std::vector<FoundCondition> conditions_of(const ClusterStatus& cluster, const std::string& only);
 /// What those that are shown cannot reach, and who cannot reach them.
 std::vector<Unreached> unreached_of(const std::vector<HealthAnswer>& answers,
                                     const std::string& only);
 /// The conditions for people, one a line. Empty if there are none.
-std::string condition_lines(const std::vector<HealthAnswer>& answers, const std::string& only);
+std::string condition_lines(const std::vector<FoundCondition>& conditions);
 /// A line for each member, and then everything that is wrong with them and with their links, and
 /// who found it.
-std::string simple_health(const std::vector<HealthAnswer>& answers, const std::string& only);
+std::string simple_health(const std::vector<HealthAnswer>& answers, const ClusterStatus& cluster,
+                          const std::string& only);
 
 }  // namespace client::ctl

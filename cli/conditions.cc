@@ -4,21 +4,9 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "base/duration.h"
+#include "health/old_texts.h"
 
 namespace client::ctl {
-
-void add_condition(std::vector<FoundCondition>& all, const std::string& by, Condition condition) {
-  const auto known = std::find_if(all.begin(), all.end(), [&](const FoundCondition& each) {
-    return each.condition.kind == condition.kind && each.condition.member == condition.member &&
-           each.condition.other == condition.other;
-  });
-  if (known == all.end()) {
-    all.push_back({std::move(condition), {by}});
-  } else {
-    known->found_by.push_back(by);
-  }
-}
 
 std::string disk_of(const std::string& speed, const std::vector<std::string>& conditions) {
   for (const auto& [kind, disk] : {std::pair("log-failed", "failed"),
@@ -28,19 +16,33 @@ std::string disk_of(const std::string& speed, const std::vector<std::string>& co
   return speed;
 }
 
-std::string describe(const Condition& condition) {
-  const std::string about =
-      condition.other.empty() ? condition.member : condition.member + " and " + condition.other;
-  return about + ": " + condition.kind + " for " + base::format_duration(condition.for_ms) +
-         (condition.reason.empty() ? "" : ": " + condition.reason);
-}
-
 nlohmann::ordered_json json_of(const FoundCondition& found) {
   const Condition& condition = found.condition;
   return {{"condition", condition.kind}, {"member", condition.member},
           {"other", condition.other},    {"for_ms", condition.for_ms},
           {"reason", condition.reason},  {"hinders_writes", condition.hinders_writes},
           {"found_by", found.found_by},  {"stage", condition.stage}};
+}
+
+JournalEvent event_of(const nlohmann::ordered_json& json) {
+  const auto text = [&](const char* name) { return json.value(name, ""); };
+  const auto number = [&](const char* name) { return json.value(name, std::uint64_t{0}); };
+  JournalEvent event{"",           number("at_ms"), text("what"),    number("term"),
+                     text("peer"), text("reason"),  number("ran_ms")};
+  if (json.contains("condition")) {
+    event.condition = {text("condition"), text("stage"), text("member"), text("other")};
+  } else if (event.what == "condition" || event.what == "condition-ended") {
+    event.condition = health::key_of_old_event(event.peer, event.reason);
+  }
+  return event;
+}
+
+nlohmann::ordered_json json_of(const JournalEvent& event) {
+  const auto& [kind, stage, member, other] = event.condition;
+  return {{"by", event.by},         {"at_ms", event.at_ms}, {"ran_ms", event.ran_ms},
+          {"what", event.what},     {"term", event.term},   {"peer", event.peer},
+          {"reason", event.reason}, {"condition", kind},    {"stage", stage},
+          {"member", member},       {"other", other}};
 }
 
 }  // namespace client::ctl

@@ -24,15 +24,15 @@ std::vector<std::string> names_of(const std::vector<HealthAnswer>& answers) {
   return names;
 }
 
-int exit_code(const std::vector<HealthAnswer>& answers, const std::string& only) {
-  const auto meant = [&](const HealthAnswer& answer) { return is_meant(answer, only); };
-  if (std::none_of(answers.begin(), answers.end(),
-                   [](const HealthAnswer& each) { return each.answered(); }))
-    return kExitUnavailable;
+int exit_code(const std::vector<HealthAnswer>& answers, const ClusterStatus& cluster,
+              const std::string& only) {
+  // These answers are a moment newer than the verdict.
   const bool well = std::all_of(answers.begin(), answers.end(), [&](const HealthAnswer& answer) {
-    return !meant(answer) || answer.answered();
+    return !is_meant(answer, only) ||
+           (answer.answered() && answer.document.value("healthy", false));
   });
-  return well && conditions_of(answers, only).empty() ? kExitOk : kExitFailure;
+  if (only.empty() && !cluster.healthy()) return kExitFailure;
+  return well && conditions_of(cluster, only).empty() ? kExitOk : kExitFailure;
 }
 
 ordered_json documents_of(const std::vector<HealthAnswer>& answers, const std::string& only) {
@@ -57,7 +57,10 @@ class HealthVerb final : public Verb {
   /// Exit codes: 0 if nothing is wrong with the members that are shown; 1 if something is; 4 if
   /// nobody answered.
   int run(const Global& global) override {
-    const auto answers = ask_health(global);
+    net::Loop loop;
+    const Answers told = ask_members(loop, global.client);
+    const ClusterStatus cluster = combine(told);
+    const auto answers = ask_health(loop, global, told);
     if (nobody_answered(answers)) return report_silence("health", answers, global.format);
     const bool is_member =
         std::any_of(answers.begin(), answers.end(),
@@ -65,9 +68,10 @@ class HealthVerb final : public Verb {
     if (!only_.empty() && !is_member)
       return fail("health", no_member(only_, names_of(answers)), global.format);
     const bool json = global.format == Format::kJson;
-    return print(stdout,
-                 json ? json_line(documents_of(answers, only_)) : simple_health(answers, only_),
-                 exit_code(answers, only_));
+    return print(
+        stdout,
+        json ? json_line(documents_of(answers, only_)) : simple_health(answers, cluster, only_),
+        exit_code(answers, cluster, only_));
   }
 
  private:

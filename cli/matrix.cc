@@ -90,7 +90,8 @@ std::string life_of(const std::vector<FoundCondition>& conditions, const std::st
   std::string life = answers ? "alive" : "no answer";
   for (const FoundCondition& each : conditions) {
     if (each.condition.member != name) continue;
-    if (each.condition.kind == "dead") return "dead";
+    if (each.condition.kind == "dead" || each.condition.kind == "unheard")
+      return each.condition.kind;
     if (each.condition.kind == "suspected") life = "suspected";
   }
   return life;
@@ -99,9 +100,9 @@ std::string life_of(const std::vector<FoundCondition>& conditions, const std::st
 /// The learners that have no place in the matrix, also those that do not answer. Empty if there are
 /// none.
 std::string learners_apart(const std::vector<HealthAnswer>& answers, const Rows& rows,
-                           const std::set<std::string, base::NaturalOrder>& shown) {
+                           const std::set<std::string, base::NaturalOrder>& shown,
+                           const std::vector<FoundCondition>& conditions) {
   std::vector<std::vector<std::string>> cells = {{"LEARNER", "FOUND", "DISK", "SYNC", "SEEN"}};
-  const std::vector<FoundCondition> conditions = conditions_of(answers, "");
   for (const HealthAnswer& answer : answers) {
     const std::string name = answer.answered() ? answer.document.value("member", "") : answer.name;
     if (name.empty() || shown.contains(name) || !answer.belongs) continue;
@@ -126,21 +127,26 @@ class MatrixVerb final : public Verb {
   bool needs_user() const override { return false; }
 
   int run(const Global& global) override {
-    const auto answers = ask_health(global);
+    net::Loop loop;
+    const Answers told = ask_members(loop, global.client);
+    const ClusterStatus cluster = combine(told);
+    const auto answers = ask_health(loop, global, told);
     const int exit_code = nobody_answered(answers) ? kExitUnavailable : kExitOk;
     if (global.format == Format::kJson) {
       ordered_json rows = ordered_json::array();
       for (auto& [observer, row] : newest_rows(answers)) rows.push_back(std::move(row));
       return print(stdout, json_line(rows), exit_code);
     }
-    return print(stdout, exit_code == kExitOk ? simple_matrix(answers) : simple_health(answers, ""),
+    return print(stdout,
+                 exit_code == kExitOk ? simple_matrix(answers, cluster)
+                                      : simple_health(answers, cluster, ""),
                  exit_code);
   }
 };
 
 }  // namespace
 
-std::string simple_matrix(const std::vector<HealthAnswer>& answers) {
+std::string simple_matrix(const std::vector<HealthAnswer>& answers, const ClusterStatus& cluster) {
   const Rows rows = newest_rows(answers);
   std::set<std::string, base::NaturalOrder> members;
   for (const auto& [observer, row] : rows) {
@@ -159,7 +165,9 @@ std::string simple_matrix(const std::vector<HealthAnswer>& answers) {
     line.insert(line.end(), own.begin(), own.end());
     cells.push_back(std::move(line));
   }
-  return table(cells) + learners_apart(answers, rows, members) + condition_lines(answers, "");
+  const std::vector<FoundCondition> conditions = shown_conditions(cluster);
+  return table(cells) + learners_apart(answers, rows, members, conditions) +
+         condition_lines(conditions);
 }
 
 void add_matrix(Verbs& to) {

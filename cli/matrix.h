@@ -11,6 +11,6 @@ namespace client::ctl {
 /// A row for each observer and a column for each member. A cell has the round-trip time, or for how
 /// long the member has been silent. If an observer did not answer, its row is what it last told
 /// another member.
-std::string simple_matrix(const std::vector<HealthAnswer>& answers);
+std::string simple_matrix(const std::vector<HealthAnswer>& answers, const ClusterStatus& cluster);
 
 }  // namespace client::ctl

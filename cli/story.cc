@@ -16,20 +16,7 @@ namespace client::ctl {
 namespace {
 
 using nlohmann::ordered_json;
-
-/// If several members report the same condition within this time, it counts as one. The same holds
-/// for a new leader.
-constexpr std::uint64_t kSameMs = 3000;
-
-struct Event {
-  std::string by;  // the member that wrote it into its journal
-  std::uint64_t at_ms = 0;
-  std::string what;
-  std::uint64_t term = 0;
-  std::string peer;
-  std::string reason;
-  std::uint64_t ran_ms = 0;  // grows with the time that the member runs; 0: not told
-};
+using Event = JournalEvent;
 
 /// The names of all members that any answer knows, by id.
 std::map<std::string, std::string> names_by_id(const std::vector<HealthAnswer>& answers) {
@@ -61,10 +48,11 @@ std::vector<Event> events_of(const std::vector<HealthAnswer>& answers) {
     if (!answer.document.contains("events")) continue;
     const std::string by = answer.document.value("member", answer.endpoint);
     for (const auto& each : answer.document["events"]) {
-      events.push_back(
-          {by, each.value("at_ms", std::uint64_t{0}), each.value("what", ""),
-           each.value("term", std::uint64_t{0}), with_names(each.value("peer", ""), names),
-           with_names(each.value("reason", ""), names), each.value("ran_ms", std::uint64_t{0})});
+      Event& event = events.emplace_back(event_of(each));
+      event.by = by;
+      for (std::string* text :
+           {&event.peer, &event.reason, &event.condition.member, &event.condition.other})
+        *text = with_names(*text, names);
     }
   }
   return events;
@@ -186,7 +174,7 @@ class Leaders {
     std::vector<std::uint64_t> times;
     for (const auto& [by, event] : reign.told) times.push_back(event.at_ms);
     std::sort(times.begin(), times.end());
-    if (times.size() < 2 || times[1] > times[0] + kSameMs) return std::nullopt;
+    if (times.size() < 2 || times[1] > times[0] + kSameEventMs) return std::nullopt;
     return times[0];
   }
   /// Whether the journals mention every term between these two. If they do not, somebody else may
@@ -242,109 +230,6 @@ class Leaders {
   std::set<std::string> right_clocks_;     // the members whose clocks agree with a majority
 };
 
-/// A condition in the journal of one member.
-struct Finding {
-  Event began;
-  std::uint64_t ended_ms = 0;  // 0: it stands
-  /// The member's process ended first. Nobody knows for how long the condition stood after that.
-  bool lost = false;
-};
-
-/// Whom a condition is about, and its kind: the part before the colon, as "stalled" in "stalled: no
-/// log write has completed for 600 ms".
-std::pair<std::string, std::string> condition_of(const Event& event) {
-  return {event.peer, event.reason.substr(0, event.reason.find(':'))};
-}
-
-/// When a condition ended, by the clock that its beginning was written down with. The clock may
-/// have been set right in between.
-std::uint64_t end_of(const Event& began, const Event& ended) {
-  const bool told = began.ran_ms != 0 && ended.ran_ms > began.ran_ms;
-  return told ? began.at_ms + (ended.ran_ms - began.ran_ms) : ended.at_ms;
-}
-
-/// Each end belongs to the beginning before it in the same journal. Other journals do not help,
-/// since each member ends only what it has found itself. A process that has begun anew knows
-/// nothing of what it found before.
-std::vector<Finding> findings_of(const std::vector<Event>& events) {
-  std::vector<Finding> all;
-  std::map<std::string, std::vector<std::size_t>> open;  // the findings of each member that stand
-  for (const Event& event : events) {
-    std::vector<std::size_t>& own = open[event.by];
-    if (event.what == "condition") {
-      own.push_back(all.size());
-      all.push_back({event});
-    } else if (event.what == "condition-ended" || event.what == "started") {
-      const bool lost = event.what == "started";
-      std::erase_if(own, [&](std::size_t at) {
-        const bool ends = lost || condition_of(all[at].began) == condition_of(event);
-        if (ends) {
-          all[at].ended_ms = end_of(all[at].began, event);
-          all[at].lost = lost;
-        }
-        return ends;
-      });
-    }
-  }
-  return all;
-}
-
-/// One line for a condition, whoever has found it. It has ended once it has ended for everybody.
-class ConditionLine {
- public:
-  explicit ConditionLine(const Finding& first) {
-    line_.kind = Happening::Kind::kCondition;
-    line_.at_ms = first.began.at_ms;
-    line_.member = first.began.peer;
-    line_.text = first.began.reason;
-    add(first);
-  }
-  /// Whether a finding of the same condition that began then belongs to this line.
-  bool reaches(std::uint64_t at_ms) const {
-    return stands_ || at_ms <= last_ms_ || at_ms < line_.at_ms + kSameMs;
-  }
-  void add(const Finding& finding) {
-    std::vector<std::string>& sources = line_.sources;
-    const std::string& by = finding.began.by;
-    if (std::find(sources.begin(), sources.end(), by) == sources.end()) sources.push_back(by);
-    stands_ |= finding.ended_ms == 0;
-    last_ms_ = std::max(last_ms_, finding.ended_ms);
-    if (!finding.lost) ended_ms_ = std::max(ended_ms_, finding.ended_ms);
-  }
-  Happening end() && {
-    if (!stands_) line_.ended_ms = std::max(ended_ms_, line_.at_ms);
-    std::sort(line_.sources.begin(), line_.sources.end(), base::NaturalOrder());
-    return std::move(line_);
-  }
-
- private:
-  Happening line_;
-  bool stands_ = false;
-  std::uint64_t last_ms_ = 0;   // when the last finding ended, or was lost
-  std::uint64_t ended_ms_ = 0;  // when the last one ended that was not lost
-};
-
-std::vector<Happening> lines_of_conditions(const std::vector<Event>& events) {
-  std::vector<Finding> findings = findings_of(events);
-  std::stable_sort(findings.begin(), findings.end(), [](const Finding& a, const Finding& b) {
-    return a.began.at_ms < b.began.at_ms;
-  });
-  std::vector<ConditionLine> lines;
-  std::map<std::pair<std::string, std::string>, std::size_t> newest;  // the last line of each
-  for (const Finding& each : findings) {
-    const auto [at, is_first] = newest.try_emplace(condition_of(each.began), lines.size());
-    if (!is_first && lines[at->second].reaches(each.began.at_ms)) {
-      lines[at->second].add(each);
-    } else {
-      at->second = lines.size();
-      lines.emplace_back(each);
-    }
-  }
-  std::vector<Happening> story;
-  for (ConditionLine& line : lines) story.push_back(std::move(line).end());
-  return story;
-}
-
 /// What is neither a condition nor a change of leader. Nothing if the event explains no more than
 /// these do.
 std::optional<Happening> line_of(const Event& event) {
@@ -374,9 +259,9 @@ std::string sentence(const Happening& one) {
   std::string text = one.text + " (found by ";
   for (std::size_t i = 0; i < one.sources.size(); ++i)
     text += (i == 0 ? "" : ", ") + one.sources[i];
-  if (one.ended_ms == 0) return text + "; it stands)";
-  if (one.ended_ms == one.at_ms) return text + "; nobody knows for how long it stood)";
-  return text + "; it stood for " + base::format_duration(one.ended_ms - one.at_ms) + ")";
+  if (one.ended_ms == 0) return text + "; ongoing)";
+  if (one.ended_ms == one.at_ms) return text + "; duration unknown)";
+  return text + "; lasted " + base::format_duration(one.ended_ms - one.at_ms) + ")";
 }
 
 /// "2024-05-31" in local time.
@@ -402,7 +287,11 @@ std::string time_of(std::uint64_t at_ms) {
 
 std::vector<Happening> story_of(const std::vector<HealthAnswer>& answers) {
   const std::vector<Event> events = events_of(answers);
-  std::vector<Happening> story = lines_of_conditions(events);
+  std::vector<Happening> story;
+  for (const auto& [began, found_by, ended_ms] : episodes_of(events)) {
+    story.push_back({Happening::Kind::kCondition, began.at_ms, began.peer, began.reason, found_by,
+                     std::nullopt, ended_ms, began.condition});
+  }
   for (const Event& event : events) {
     if (auto happening = line_of(event)) story.push_back(std::move(*happening));
   }
@@ -436,6 +325,8 @@ ordered_json json_of(const std::vector<Happening>& story) {
                          {"text", one.text}};
     if (one.took_ms) each["took_ms"] = *one.took_ms;
     if (one.kind == Happening::Kind::kCondition) {
+      each["condition"] = one.condition.kind;
+      each["stage"] = one.condition.stage;
       each["found_by"] = one.sources;
       each["ended_ms"] = one.ended_ms;
     }

@@ -27,6 +27,7 @@ struct Happening {
   /// For a condition: when it ended for the last member that had found it; 0: it stands. The same
   /// as `at_ms` if nobody knows when it ended, because each process that had found it ended first.
   std::uint64_t ended_ms = 0;
+  health::ConditionKey condition = {};
 };
 
 /// "23:08:47.646" in local time.

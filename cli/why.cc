@@ -1,5 +1,4 @@
 // `holdfast why`: tells what happened in the last day.
-#include "base/text.h"
 #include "cli/print.h"
 #include "cli/report.h"
 #include "cli/story.h"
@@ -20,7 +19,7 @@ class WhyVerb final : public Verb {
     if (nobody_answered(answers)) return report_silence("why", answers, global.format);
     const auto story = story_of(answers);
     if (global.format == Format::kJson) return print(stdout, json_line(json_of(story)), kExitOk);
-    const std::string now = "now: " + base::printable(summary_of(combine(told))) + "\n";
+    const std::string now = "now: " + verdict_lines(combine(told));
     return print(stdout, simple_why(story) + not_asked(answers) + now, kExitOk);
   }
 };

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "client/dispatcher.h"
+#include "client/heard_leader.h"
 #include "client/wire.h"
 #include "net/tls.h"
 #include "schema/members_codec.h"

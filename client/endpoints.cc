@@ -7,16 +7,6 @@
 
 namespace client {
 
-const PeerStatus* heard_leader(const MemberStatus& follower) {
-  const auto leader = std::ranges::find(follower.peers, follower.leader, &PeerStatus::member);
-  if (leader == follower.peers.end() || !leader->link_up || follower.role == "stuck")
-    return nullptr;
-  const auto is_dead = [&](const Condition& each) {
-    return each.member == leader->name && each.kind == "dead";
-  };
-  return std::ranges::any_of(follower.conditions, is_dead) ? nullptr : &*leader;
-}
-
 Endpoints::Endpoints(const std::vector<std::string>& seeds, std::uint64_t random)
     : random_(random) {
   for (const auto& seed : seeds) learn(seed);

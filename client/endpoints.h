@@ -17,9 +17,6 @@
 
 namespace client {
 
-/// What a follower knows of its leader, if it hears that leader now. Otherwise null.
-const PeerStatus* heard_leader(const MemberStatus& follower);
-
 /// Invariants:
 /// - An address that is set aside is not believed to lead.
 /// - An address is set aside for at most kAsideMaxMs at a time, and then asked again. So a member

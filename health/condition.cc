@@ -53,8 +53,11 @@ constexpr Traits kTraits[] = {
     {"gray", Hinders::kReads, Part::kNone},
     {"diverged", Hinders::kNothing, Part::kVotes},
     {"states-differ"},
+    {"unreachable", Hinders::kStaleReads, Part::kNone},
+    {"unheard", Hinders::kReads, Part::kNone},
+    {"split-brain"},
 };
-static_assert(std::size(kTraits) == static_cast<std::size_t>(ConditionKind::kStatesDiffer) + 1);
+static_assert(std::size(kTraits) == static_cast<std::size_t>(ConditionKind::kSplitBrain) + 1);
 
 constexpr std::string_view kStageNames[kStages] = {"disk", "network", "apply", "cpu"};
 
@@ -95,6 +98,16 @@ Part part_of(ConditionKind kind) {
 
 bool is_repeated(ConditionKind kind) {
   return traits(kind).repeated;
+}
+
+Urgency urgency_of(ConditionKind kind) {
+  using enum ConditionKind;
+  for (const auto each : {kTimeAhead, kNearlyFull, kExposed, kCertificate, kMoved, kCopied})
+    if (kind == each) return Urgency::kStanding;
+  for (const auto each :
+       {kNoLeader, kNoQuorum, kCatchingUp, kApplyBehind, kUnserved, kSuspected, kIsolated})
+    if (kind == each) return Urgency::kConsequence;
+  return Urgency::kAcute;
 }
 
 std::vector<Condition> hindering(const std::vector<Condition>& conditions, base::MemberId member,

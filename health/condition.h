@@ -19,7 +19,7 @@ namespace health {
 
 /// In the order in which a list names them: a condition often causes the later ones. Members send
 /// the names and not the numbers. A new kind that only its subject can find goes before kSlow, any
-/// other between kSlow and the last one. It also needs its line in condition.cc, which says where
+/// other between kSlow and kStatesDiffer. It also needs its line in condition.cc, which says where
 /// to report it. `subject` and `other` are fields of Condition.
 enum class ConditionKind : std::uint8_t {
   // The subject finds these of itself.
@@ -58,6 +58,10 @@ enum class ConditionKind : std::uint8_t {
   kGray,          // the subject answers and calls itself well, but no entries pass its links
   kDiverged,      // after the same entry, the subject has another state than a majority
   kStatesDiffer,  // states differ after the same entry, and no majority has the same one
+  // Only a client that asks all members finds these (client/verdict/).
+  kUnreachable,  // the subject does not answer the client that asks
+  kUnheard,      // the subject answers the client that asks, but no member hears it
+  kSplitBrain,   // the subject leads a second cluster
 };
 /// In kebab-case, such as "one-way". These names never change.
 std::string_view name_of(ConditionKind kind);
@@ -81,6 +85,14 @@ Part part_of(ConditionKind kind);
 /// member has no leader or no majority, because they judge its links themselves. Nor do they list
 /// that it is shutting down: its own journal says so, by a trace event of its Raft core.
 bool is_repeated(ConditionKind kind);
+
+/// How a report of the whole cluster ranks a condition.
+enum class Urgency : std::uint8_t {
+  kAcute,
+  kConsequence,  // acute, but left out behind a worse condition of the same member
+  kStanding,     // it may last for days, so it comes last
+};
+Urgency urgency_of(ConditionKind kind);
 
 /// The stages of a write.
 enum class Stage : std::uint8_t { kDisk, kNetwork, kApply, kCpu };

@@ -4,6 +4,8 @@
 #include <array>
 #include <utility>
 
+#include "base/duration.h"
+
 namespace health {
 
 void DiskWatch::round(const base::DiskCalls& calls, std::uint64_t now_us, std::uint64_t stall_ms) {
@@ -19,7 +21,7 @@ void DiskWatch::round(const base::DiskCalls& calls, std::uint64_t now_us, std::u
     if (age_ms < stall_ms / 2) continue;
     const std::string reason = std::string("the disk has not answered") +
                                kNames.at(static_cast<std::size_t>(call.kind)) + " for " +
-                               std::to_string(age_ms) + " ms";
+                               base::format_duration(age_ms);
     const bool is_urgent = call.is_foreground && call.kind == base::DiskCall::Kind::kRead;
     if (hung_call_.empty() && age_ms >= (is_urgent ? 2 : 10) * stall_ms) hung_call_ = reason;
     if (late_call_.empty() && call.is_foreground) late_call_ = reason;

@@ -4,6 +4,8 @@
 #include <cmath>
 #include <set>
 
+#include "base/duration.h"
+
 namespace health {
 namespace {
 
@@ -140,11 +142,11 @@ class Judgement {
     const auto last = matrix_.rows().find(id);
     if (last != matrix_.rows().end() && last->second.row.has(ConditionKind::kDraining)) {
       report(ConditionKind::kStopped, id, MemberId(),
-             "it was shut down " + std::to_string(least_ms) + " ms ago");
+             "it was shut down " + base::format_duration(least_ms) + " ago");
     } else {
       report(ConditionKind::kDead, id, MemberId(),
              "none of " + std::to_string(say) + " members has heard it for " +
-                 std::to_string(least_ms) + " ms");
+                 base::format_duration(least_ms));
     }
     if (last != matrix_.rows().end() && last->second.row.has(ConditionKind::kLogFailed)) {
       report(ConditionKind::kLogFailed, id, MemberId(),
@@ -216,8 +218,8 @@ class Judgement {
           continue;
         report(ConditionKind::kPartial, a, b,
                "neither hears the other for " +
-                   std::to_string(std::min(last_heard_ms(a, b), last_heard_ms(b, a))) + " ms; " +
-                   name_of_(third) + " hears both");
+                   base::format_duration(std::min(last_heard_ms(a, b), last_heard_ms(b, a))) +
+                   "; " + name_of_(third) + " hears both");
         return;
       }
     } else if (b_deaf) {
@@ -233,8 +235,8 @@ class Judgement {
     const std::uint64_t silent_ms = last_heard_ms(to, from);
     if (silent_ms < last_heard_ms(from, to) + options_.silent_ms / 2) return;
     report(ConditionKind::kOneWay, from, to,
-           name_of_(to) + " has not heard " + name_of_(from) + " for " + std::to_string(silent_ms) +
-               " ms, which hears it");
+           name_of_(to) + " has not heard " + name_of_(from) + " for " +
+               base::format_duration(silent_ms) + ", which hears it");
   }
 
   /// The round trip between two members. Both ends measure it, and the shorter figure counts,

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/duration.h"
 #include "base/text.h"
+#include "health/condition.h"
 #include "lab/process.h"
 
 namespace lab {
@@ -47,15 +48,10 @@ base::Result<std::uint32_t> time_of(const std::string& word) {
   return base::parse_duration_ms(word);
 }
 
-/// The names of health/condition.h.
+/// Whether members can find it.
 bool is_condition(const std::string& word) {
-  static const Words all = words_before_comment(
-      "stuck draining quarantined no-member needs-snapshot full log-failed stalled no-leader "
-      "no-quorum catching-up apply-behind unserved clock no-agreed-time time-ahead nearly-full "
-      "exposed certificate all-slow slow suspected dead stopped moved copied isolated partial "
-      "one-way "
-      "at-limit slow-link gray diverged states-differ");
-  return std::ranges::count(all, word) > 0;
+  const auto kind = health::kind_of(word);
+  return kind && *kind < health::ConditionKind::kUnreachable;
 }
 
 class ScenarioParser {

@@ -2,13 +2,15 @@
 // which moves is never called stalled, however slow it is.
 #include "raft/stall.h"
 
+#include "base/duration.h"
+
 namespace raft {
 
 namespace {
 
 std::string nothing(const char* has_happened, const PendingAge& age, std::uint32_t tick_ms) {
   return "no " + std::string(has_happened) + " for " +
-         std::to_string(std::uint64_t{age.ticks()} * tick_ms) + " ms";
+         base::format_duration(std::uint64_t{age.ticks()} * tick_ms);
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/duration.h"
 #include "base/natural_order.h"
 #include "net/revocations.h"
 
@@ -196,7 +197,7 @@ std::optional<Condition> stuck(base::MemberId self, std::uint64_t loop_ms, std::
   if (loop_ms == 0) return condition;
   const std::uint64_t age_ms = now_ms > loop_ms ? now_ms - loop_ms : 0;
   if (age_ms < limit_ms) return std::nullopt;
-  condition.reason = "the loop has not turned for " + std::to_string(age_ms) + " ms";
+  condition.reason = "the loop has not turned for " + base::format_duration(age_ms);
   return condition;
 }
 

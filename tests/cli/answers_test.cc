@@ -30,9 +30,9 @@ HealthAnswer answer(const std::string& name, const std::string& other,
 }
 
 TEST(Answers, ADiskThatHangsOrIsFullIsNotHealthy) {
-  EXPECT_EQ(simple_health({answer("n1", "n2")}, ""), "n1  follower  healthy  disk healthy\n");
+  EXPECT_EQ(simple_health({answer("n1", "n2")}, {}, ""), "n1  follower  healthy  disk healthy\n");
   for (const char* kind : {"stalled", "full"}) {
-    const std::string text = simple_health({answer("n1", "n2", kind)}, "");
+    const std::string text = simple_health({answer("n1", "n2", kind)}, {}, "");
     EXPECT_TRUE(text.starts_with("n1  follower  healthy  disk " + std::string(kind) + "\n"))
         << text;
   }
@@ -40,9 +40,9 @@ TEST(Answers, ADiskThatHangsOrIsFullIsNotHealthy) {
 
 TEST(Answers, AMemberThatWasRemovedIsNotInTheMatrix) {
   HealthAnswer removed = answer("n3", "n2");
-  EXPECT_NE(simple_matrix({answer("n1", "n2"), removed}).find("n3"), std::string::npos);
+  EXPECT_NE(simple_matrix({answer("n1", "n2"), removed}, {}).find("n3"), std::string::npos);
   removed.belongs = false;
-  EXPECT_EQ(simple_matrix({answer("n1", "n2"), removed}).find("n3"), std::string::npos);
+  EXPECT_EQ(simple_matrix({answer("n1", "n2"), removed}, {}).find("n3"), std::string::npos);
 }
 
 }  // namespace

@@ -99,7 +99,7 @@ TEST(ClusterStatus, TheLeaderSaysWhatTheClusterTolerates) {
                                          {"h:3", member(3, "follower", 5)}});
   EXPECT_EQ(cluster.tolerates(), 0u);
   EXPECT_EQ(summary_of(cluster),
-            "degraded, tolerates 0 more failures, led by n1: n2 and n3: partial for 4000 ms: "
+            "degraded, tolerates 0 more failures, led by n1: n2 and n3: partial: "
             "neither hears the other");
   ASSERT_EQ(cluster.conditions.size(), 1u);
   EXPECT_EQ(cluster.conditions[0].found_by, (std::vector<std::string>{"n2", "n1"}));
@@ -136,9 +136,28 @@ TEST(ClusterStatus, WhatKeepsTheLeaderFromWritingIsInTheFirstLine) {
                                          {"h:2", with(with(member(2, "leader", 5), slow), full)},
                                          {"h:3", member(3, "follower", 5)}});
   EXPECT_EQ(summary_of(cluster),
-            "degraded, nobody can write, led by n2: n2: full for 12 s: 0 MiB are free");
+            "degraded, nobody can write, led by n2: n2: full for 12 s: 0 MiB are free; n2: slow "
+            "for 12 s: its log syncs take 90 ms");
   EXPECT_EQ(cluster.members[1].reason, "full: 0 MiB are free");
   EXPECT_EQ(cluster.tolerates(), 0u);
+}
+
+TEST(ClusterStatus, WhatIsAcuteComesBeforeWhatIsStanding) {
+  MemberStatus third = member(3, "follower", 5);
+  for (const char* kind : {"exposed", "slow", "of-a-later-release"})
+    third = with(third, {kind, "n3", "", "disk: 50 ms", 12'000});
+  const ClusterStatus cluster =
+      combine({{"h:1", with(member(1, "leader", 5), {"certificate", "n1", "", "", 12'000})},
+               {"h:2", member(2, "follower", 5)},
+               {"h:3", third}});
+  EXPECT_EQ(verdict_lines(cluster),
+            "degraded, tolerates 1 more failure, led by n1\n"
+            "  - n3: slow for 12 s: disk: 50 ms\n"
+            "  - n3: of-a-later-release for 12 s: disk: 50 ms\n"
+            "  - n1: certificate for 12 s\n"
+            "  - n3: exposed for 12 s: disk: 50 ms\n");
+  EXPECT_EQ(cluster.members[2].reason, "slow: disk: 50 ms");
+  EXPECT_EQ(cluster.problems[0].conditions.at(0).stage, "disk") << "from an older member's words";
 }
 
 TEST(ClusterStatus, ALostDiskNamesItsCure) {
@@ -171,6 +190,7 @@ TEST(ClusterStatus, AMemberThatWasRemovedDoesNotCount) {
   const ClusterStatus cluster = answers(removed);
   EXPECT_EQ(cluster.size, 3u);
   EXPECT_TRUE(cluster.healthy());
+  EXPECT_EQ(shown_conditions(cluster).size(), 1u) << "only what n4 says of itself";
   EXPECT_EQ(summary_of(cluster),
             "healthy, tolerates 1 more failure, led by n1: n4: no-member: it was removed: end its "
             "process");
@@ -233,8 +253,7 @@ TEST(ClusterStatus, TheLastLineTellsWhetherTheLoadFitsOnFewer) {
             "One member fewer could carry the load of the last minute: the busiest thread would "
             "need 43% of a processor.\n");
   EXPECT_TRUE(last_line(0.95).starts_with("One member fewer could not carry the load"));
-  EXPECT_EQ(last_line(std::nullopt),
-            "It is not known whether one member fewer could carry the load.\n");
+  EXPECT_EQ(last_line(std::nullopt).find("fewer"), std::string::npos);
 }
 
 TEST(ClusterStatus, AMemberThatOthersFindSlowSaysSoInItsRow) {
@@ -276,6 +295,7 @@ TEST(ClusterStatus, NamesTheSidesOfAPartition) {
   Answers answers = {
       {"h:1", leader}, {"h:2", member(2, "follower", 5)}, {"h:3", member(3, "follower", 5)}};
   EXPECT_EQ(combine(answers).members[2].reason, "unheard: it answers clients, but silent");
+  EXPECT_EQ(shown_conditions(combine(answers)).at(0).condition.kind, "unheard");
   EXPECT_EQ(summary_of(combine(answers)).find("partition"), std::string::npos);
   answers.at("h:3") = with(member(3, "follower", 5), {"isolated", "n3", "", "", 900, false});
   EXPECT_EQ(summary_of(combine(answers)),

@@ -221,6 +221,27 @@ TEST_F(Why, AConditionThatComesBackIsAnother) {
   EXPECT_EQ(story().size(), 2u);
 }
 
+TEST_F(Why, EachStageHasALineOfItsOwn) {
+  const auto add_slow = [&](std::uint64_t at_ms, const char* what, const char* stage) {
+    add("n1", at_ms, what, 0, "n2", "any words");
+    documents_["n1"]["events"].back().update(
+        {{"condition", "slow"}, {"stage", stage}, {"member", "n2"}, {"other", ""}});
+  };
+  add_slow(1000, "condition", "disk");
+  add_slow(9000, "condition-ended", "disk");
+  add_slow(9000, "condition", "apply");
+  // An older member ends the condition under another stage than it began with.
+  add("n3", 900, "condition", 0, "n2", "slow: disk: 60 ms");
+  add("n3", 9500, "condition-ended", 0, "n2", "slow: apply: 60 ms");
+  const ordered_json all = json_of(story());
+  ASSERT_EQ(all.size(), 2u);
+  EXPECT_EQ(all[0]["stage"], "disk");
+  EXPECT_EQ(all[0]["found_by"].size(), 2u);
+  EXPECT_EQ(all[0]["ended_ms"], 9500);
+  EXPECT_EQ(all[1]["stage"], "apply");
+  EXPECT_EQ(all[1]["ended_ms"], 0);
+}
+
 TEST_F(Why, FaultsAreTold) {
   add("n1", 1000, "fault-set", 0, "", "hang-log-sync");
   const auto told = json_of(story());
@@ -284,17 +305,19 @@ TEST(Health, TellsWhatIsWrongAndWhoFoundIt) {
   const std::vector<HealthAnswer> answers = {{"h:1", "", document("n1", true)},
                                              {"h:2", "", document("n2", false)},
                                              {"h:3", "connection refused", {}}};
-  const std::string text = simple_health(answers, "");
+  ClusterStatus cluster;
+  cluster.conditions = {{{"stalled", "n2", "", "no log write has completed"}, {"n2", "n1"}}};
+  const std::string text = simple_health(answers, cluster, "");
   EXPECT_NE(text.find("n1  follower  healthy"), std::string::npos) << text;
   EXPECT_NE(text.find("n2  follower  not healthy"), std::string::npos) << text;
-  EXPECT_NE(text.find("n2: stalled for 1000 ms: no log write has completed (found by n1, n2)"),
+  EXPECT_NE(text.find("n2: stalled: no log write has completed (found by n1, n2)"),
             std::string::npos)
       << text;
   EXPECT_NE(text.find("unreachable  h:3: connection refused"), std::string::npos) << text;
-  const std::string one = simple_health(answers, "n1");
+  const std::string one = simple_health(answers, cluster, "n1");
   EXPECT_EQ(one.find("n2"), std::string::npos) << one;
-  EXPECT_NE(simple_health(answers, "2").find("n2: stalled"), std::string::npos);
-  const std::string matrix = simple_matrix(answers);
+  EXPECT_NE(simple_health(answers, cluster, "2").find("n2: stalled"), std::string::npos);
+  const std::string matrix = simple_matrix(answers, cluster);
   EXPECT_NE(matrix.find("silent 2000 ms"), std::string::npos) << matrix;
   EXPECT_NE(matrix.find("0.5 ms"), std::string::npos) << matrix;
   EXPECT_NE(matrix.find("  stalled  "), std::string::npos) << matrix;
@@ -303,17 +326,14 @@ TEST(Health, TellsWhatIsWrongAndWhoFoundIt) {
 /// With more than nine members only the voters have links to each other.
 TEST(Matrix, LearnersStandApartAlsoDeadOnes) {
   const auto document = [](const char* name, const char* role, ordered_json links) {
-    return ordered_json{
-        {"member", name},
-        {"role", role},
-        {"conditions",
-         {{{"condition", "dead"}, {"member", "n10"}, {"other", ""}, {"reason", "silent"}}}},
-        {"rows",
-         {{{"observer", name},
-           {"age_ms", 5},
-           {"speed", "healthy"},
-           {"sync_ms", 1.0},
-           {"links", std::move(links)}}}}};
+    return ordered_json{{"member", name},
+                        {"role", role},
+                        {"rows",
+                         {{{"observer", name},
+                           {"age_ms", 5},
+                           {"speed", "healthy"},
+                           {"sync_ms", 1.0},
+                           {"links", std::move(links)}}}}};
   };
   const auto hears = [](const char* name) {
     return ordered_json::array({{{"member", name}, {"silent_ms", 5}, {"round_trip_ms", 0.5}}});
@@ -323,7 +343,9 @@ TEST(Matrix, LearnersStandApartAlsoDeadOnes) {
       {"h:2", "", document("n2", "follower", hears("n1")), "n2"},
       {"h:9", "", document("n9", "learner", ordered_json::array()), "n9"},
       {"h:10", "connection refused", {}, "n10"}};
-  const std::string text = simple_matrix(answers);
+  ClusterStatus cluster;
+  cluster.conditions = {{{"dead", "n10", "", "silent"}, {"n1"}}};
+  const std::string text = simple_matrix(answers, cluster);
   EXPECT_TRUE(text.starts_with("HEARS  n1      n2      DISK")) << text;
   EXPECT_NE(text.find("\nn9       alive  healthy  1.0 ms"), std::string::npos) << text;
   EXPECT_NE(text.find("\nn10      dead   -"), std::string::npos) << text;

@@ -12,7 +12,7 @@ using base::MemberId;
 
 std::vector<ConditionKind> all_kinds() {
   std::vector<ConditionKind> all;
-  for (int i = 0; i <= static_cast<int>(ConditionKind::kStatesDiffer); ++i) {
+  for (int i = 0; i <= static_cast<int>(ConditionKind::kSplitBrain); ++i) {
     all.push_back(static_cast<ConditionKind>(i));
   }
   return all;

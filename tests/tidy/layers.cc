@@ -89,16 +89,20 @@ const std::vector<Layer> kLayers = {
      {"base", "schema", "net", "kv/types.h", "etcd/grpc_status.h", "etcd/rpc.pb.h"},
      {"google/protobuf/", "nghttp2/", "openssl/"}},
     {"client/guard", "holdfast_guard", {"base", "schema", "net"}, {"asio", "kj/"}},
-    {"lab", "holdfast_lab", {"base", "schema", "net", "client", "kv/types.h"}, {"kj/"}},
+    {"client/verdict",
+     "holdfast_verdict",
+     {"base", "health", "client/outcome.h", "client/heard_leader.h"},
+     kNoThirdParty},
+    {"lab", "holdfast_lab", {"base", "health", "schema", "net", "client", "kv/types.h"}, {"kj/"}},
     {"cli",
      "holdfast_ctl",
-     {"base", "schema", "net", "client", "client/guard", "lab", "etcd/source", "schema/dump",
-      "kv/types.h", "kv/pages.h"},
+     {"base", "health", "client/verdict", "schema", "net", "client", "client/guard", "lab",
+      "etcd/source", "schema/dump", "kv/types.h", "kv/pages.h"},
      {"asio", "capnp/", "kj/", "CLI/", "nlohmann/"}},
     {"cli/playground",
      "holdfast_playground",
-     {"base", "schema", "net", "client", "client/guard", "lab", "etcd/source", "schema/dump", "cli",
-      "kv/types.h"},
+     {"base", "health", "client/verdict", "schema", "net", "client", "client/guard", "lab",
+      "etcd/source", "schema/dump", "cli", "kv/types.h"},
      {"asio", "capnp/", "kj/", "CLI/", "nlohmann/"}},
     {"cli/main.cc",
      "",
@@ -110,8 +114,8 @@ const std::vector<Layer> kLayers = {
     {"jepsen/check", "holdfast_jepsen_check", {"base", "jepsen/history"}, kNoThirdParty},
     {"jepsen",
      "holdfast_jepsen",
-     {"base", "schema", "net", "client", "client/guard", "lab", "kv/types.h", "jepsen/history",
-      "jepsen/check", "etcd/source", "etcd/grpc_status.h", "etcd/rpc.pb.h"},
+     {"base", "health", "schema", "net", "client", "client/guard", "lab", "kv/types.h",
+      "jepsen/history", "jepsen/check", "etcd/source", "etcd/grpc_status.h", "etcd/rpc.pb.h"},
      {"*"}},
     {"sim",
      "holdfast_sim",
@@ -132,11 +136,15 @@ const std::vector<Layer> kLayers = {
       "server/offline",
       "schema/dump",
       "client",
+      "client/verdict",
       "lab",
       "jepsen/history",
       "jepsen/check"},
      {"CLI/"}},
-    {"page", "", {"base", "health", "raft", "lab", "sim"}, {"kj/", "nlohmann/"}},
+    {"page",
+     "",
+     {"base", "health", "raft", "lab", "sim", "cli/playground/page_verdict.h"},
+     {"kj/", "nlohmann/"}},
     {"tests", "", {"*"}, {"*"}},
 };
 
@@ -159,7 +167,8 @@ bool may_include(const Layer& layer, const std::string& path) {
 /// A pure folder may include only the C++ standard library, whose headers have no ending such as
 /// ".h".
 bool is_pure(const Layer& layer) {
-  return layer.folder == "raft" || layer.folder == "kv" || layer.folder == "health";
+  return layer.folder == "raft" || layer.folder == "kv" || layer.folder == "health" ||
+         layer.folder == "client/verdict";
 }
 
 /// The header that is installed. A program that includes it has none of the other headers, neither

@@ -1,11 +1,10 @@
-#include "cli/broken_links.h"
+#include "client/verdict/partition.h"
 
 #include <algorithm>
-#include <map>
 
 #include "base/natural_order.h"
 
-namespace client::ctl {
+namespace client {
 namespace {
 
 bool has_link_to(const MemberRow& from, const MemberRow& to) {
@@ -20,9 +19,9 @@ bool says_isolated(const MemberRow* row) {
 
 }  // namespace
 
-std::vector<std::vector<std::string>> partition_of(const ClusterStatus& cluster) {
+std::vector<std::vector<std::string>> partition_of(const std::vector<MemberRow>& rows) {
   std::vector<const MemberRow*> left;
-  for (const MemberRow& row : cluster.members) {
+  for (const MemberRow& row : rows) {
     if (row.belongs && row.reachable) left.push_back(&row);
   }
   std::vector<std::vector<std::string>> sides;
@@ -61,21 +60,4 @@ bool follows_from_partition(const Condition& condition) {
   return kind == "no-leader" || kind == "no-quorum" || kind == "isolated" || kind == "dead";
 }
 
-std::vector<std::string> describe_links(const std::vector<Condition>& links) {
-  std::map<std::string, std::vector<const Condition*>> kinds;
-  for (const Condition& each : links) kinds[each.kind].push_back(&each);
-  std::vector<std::string> texts;
-  for (const auto& [kind, all] : kinds) {
-    std::string list;
-    for (const Condition* each : all) {
-      if (all.size() <= 2) texts.push_back(describe(*each));
-      list += (list.empty() ? ": " : ", ") + each->member + "-" + each->other;
-    }
-    if (all.size() > 2)
-      texts.push_back(std::to_string(all.size()) + " links are " +
-                      (kind == "slow-link" ? "slow" : kind) + list);
-  }
-  return texts;
-}
-
-}  // namespace client::ctl
+}  // namespace client

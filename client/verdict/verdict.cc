@@ -1,0 +1,230 @@
+#include "client/verdict/verdict.h"
+
+#include <algorithm>
+#include <set>
+
+#include "base/natural_order.h"
+#include "client/heard_leader.h"
+#include "client/verdict/partition.h"
+#include "client/verdict/problems.h"
+#include "health/old_texts.h"
+
+namespace client {
+namespace {
+
+void add_condition(std::vector<FoundCondition>& all, const std::string& by, Condition condition) {
+  const auto known = std::find_if(all.begin(), all.end(), [&](const FoundCondition& each) {
+    return each.condition.kind == condition.kind && each.condition.member == condition.member &&
+           each.condition.other == condition.other;
+  });
+  if (known == all.end()) {
+    all.push_back({std::move(condition), {by}});
+  } else {
+    known->found_by.push_back(by);
+  }
+}
+
+std::vector<MemberRow> rows_of(const Answers& answers) {
+  const std::map<std::string, std::string> names = names_of(answers);
+  std::vector<MemberRow> rows;
+  std::set<std::uint64_t> seen;  // one member may answer at two addresses
+  for (const auto& [endpoint, answer] : answers) {
+    MemberRow row;
+    row.endpoint = endpoint;
+    row.reachable = answer.is_ok();
+    if (row.reachable) {
+      row.status = answer.value();
+      if (!seen.insert(row.status.header.member.value).second) continue;
+      for (Condition& each : row.status.conditions) {
+        if (each.stage.empty())
+          each.stage = name_of(health::stage_in_old_reason(each.kind, each.reason));
+      }
+      row.name = row.status.name;
+    } else {
+      row.error = why_silent(endpoint, answer.status());
+      const auto known = names.find(endpoint);
+      if (known != names.end()) row.name = known->second;
+    }
+    rows.push_back(std::move(row));
+  }
+  std::stable_sort(rows.begin(), rows.end(), [](const MemberRow& a, const MemberRow& b) {
+    return base::NaturalOrder()(a.name, b.name);
+  });
+  return rows;
+}
+
+MemberRow* leader_of(std::vector<MemberRow>& rows) {
+  MemberRow* leader = nullptr;
+  for (auto& row : rows)
+    if (row.reachable && row.status.leads() &&
+        (leader == nullptr || row.status.header.term > leader->status.header.term))
+      leader = &row;
+  return leader;
+}
+
+/// The member whose view of the whole cluster is used: the leader, or else the reachable member
+/// with the highest term. Null if nobody answers.
+const MemberRow* witness_of(const std::vector<MemberRow>& rows, const MemberRow* leader) {
+  if (leader != nullptr) return leader;
+  const MemberRow* best = nullptr;
+  for (const MemberRow& row : rows) {
+    const bool newer = best == nullptr || row.status.header.term > best->status.header.term;
+    if (row.reachable && newer) best = &row;
+  }
+  return best;
+}
+
+/// The leader that this follower hears, if this client cannot reach it. Otherwise empty.
+std::string unreached_leader(const std::vector<MemberRow>& rows, const MemberStatus& follower) {
+  const PeerStatus* heard = heard_leader(follower);
+  const auto answers = [&](const MemberRow& row) {
+    return row.reachable && row.name == heard->name;
+  };
+  return heard == nullptr || std::ranges::any_of(rows, answers) ? "" : heard->name;
+}
+
+/// Marks the members that are not in the witness's configuration. If an endpoint does not answer
+/// and has no name, it may belong to a member that was not found otherwise. So it is marked only if
+/// no member is missing.
+void mark_strangers(std::vector<MemberRow>& rows, const MemberStatus& witness) {
+  std::set<std::string> names = {witness.name};
+  for (const PeerStatus& peer : witness.peers) names.insert(peer.name);
+  std::set<std::string> missing = names;
+  for (const MemberRow& row : rows) missing.erase(row.name);
+  for (MemberRow& row : rows) {
+    row.belongs = row.name.empty() ? !missing.empty() : names.contains(row.name);
+  }
+}
+
+std::vector<PeerStatus> peers_without_row(const std::vector<MemberRow>& rows,
+                                          const MemberStatus& witness) {
+  std::vector<PeerStatus> peers = witness.peers;
+  std::erase_if(peers, [&](const PeerStatus& peer) {
+    return !peer.client_address.empty() ||
+           std::any_of(rows.begin(), rows.end(),
+                       [&](const MemberRow& row) { return row.name == peer.name; });
+  });
+  return peers;
+}
+
+/// All conditions that the members of the cluster report. What a member says about itself comes
+/// first, and then what others say about it.
+std::vector<FoundCondition> conditions_of(const std::vector<MemberRow>& rows) {
+  std::vector<FoundCondition> all;
+  for (const bool own : {true, false}) {
+    for (const MemberRow& row : rows) {
+      if (!row.reachable || !row.belongs) continue;
+      for (const Condition& each : row.status.conditions) {
+        if ((each.member == row.name) == own) add_condition(all, row.name, each);
+      }
+    }
+  }
+  return all;
+}
+
+/// Whether the leader refuses whatever stores something. Others may have room and take its place
+/// soon, but until then nobody can write.
+bool refuses_writes(const MemberStatus& leader) {
+  return std::any_of(leader.conditions.begin(), leader.conditions.end(), [&](const auto& each) {
+    return each.member == leader.name && each.kind == "full";
+  });
+}
+
+/// Fills in all that goes by the word of the witness.
+void ask_witness(ClusterStatus& cluster, const MemberStatus& witness) {
+  for (const MemberRow& row : cluster.members) {
+    if (cluster.leader.empty() && row.reachable && row.status.header.term == witness.header.term)
+      cluster.leader = unreached_leader(cluster.members, row.status);
+  }
+  cluster.size = witness.peers.size() + 1;
+  cluster.stops_to_outage = witness.stops_to_outage;
+  if (witness.leads() && refuses_writes(witness)) cluster.stops_to_outage = 0;
+  cluster.load_after_a_stop = witness.load_after_a_stop;
+  mark_strangers(cluster.members, witness);
+  cluster.unasked = peers_without_row(cluster.members, witness);
+}
+
+}  // namespace
+
+std::map<std::string, std::string> names_of(const Answers& answers) {
+  std::map<std::string, std::string> names;
+  for (const auto& [endpoint, answer] : answers) {
+    if (!answer.is_ok()) continue;
+    for (const auto& peer : answer.value().peers) {
+      if (!peer.client_address.empty()) names[peer.client_address] = peer.name;
+    }
+  }
+  return names;
+}
+
+/// A deposed leader has its successor in its configuration, or is not ready.
+std::optional<Condition> ClusterStatus::split_at(const MemberRow& row) const {
+  if (row.leader || !row.status.leads() || !row.status.ready) return std::nullopt;
+  const auto other = std::ranges::find_if(members, &MemberRow::leader);
+  if (other == members.end() ||
+      std::ranges::count(row.status.peers, other->status.header.member, &PeerStatus::member) > 0)
+    return std::nullopt;
+  return Condition{.kind = "split-brain",
+                   .member = row.name,
+                   .other = "",
+                   .reason = "it leads a cluster of its own at " + row.endpoint + ", without " +
+                             other->name + " at " + other->endpoint};
+}
+
+bool ClusterStatus::is_split() const {
+  return std::ranges::any_of(members,
+                             [this](const auto& row) { return split_at(row).has_value(); });
+}
+
+bool ClusterStatus::healthy() const {
+  return !is_split() && !leader.empty() && stops_to_outage != 0u && problems.empty();
+}
+
+std::optional<std::uint32_t> ClusterStatus::tolerates() const {
+  if (!stops_to_outage) return std::nullopt;
+  return *stops_to_outage == 0 ? 0 : *stops_to_outage - 1;
+}
+
+std::string why_silent(const std::string& endpoint, const base::Status& status) {
+  const std::string begin = endpoint + ": ";
+  const std::string& why = status.detail();
+  return why.starts_with(begin) ? why.substr(begin.size()) : why;
+}
+
+ClusterStatus combine(const Answers& answers) {
+  ClusterStatus cluster;
+  cluster.members = rows_of(answers);
+  cluster.size = answers.size();
+  MemberRow* leader = leader_of(cluster.members);
+  if (leader != nullptr) {
+    leader->leader = true;
+    cluster.leader = leader->name;
+  }
+  if (const MemberRow* witness = witness_of(cluster.members, leader))
+    ask_witness(cluster, witness->status);
+  cluster.conditions = conditions_of(cluster.members);
+  for (MemberRow& row : cluster.members) {
+    if (auto split = cluster.split_at(row))
+      add_condition(cluster.conditions, row.name, std::move(*split));
+    if (row.reachable) row.reason = reason_of(cluster, row);
+  }
+  cluster.sides = partition_of(cluster.members);
+  cluster.problems = problems_of(cluster);
+  return cluster;
+}
+
+std::vector<FoundCondition> shown_conditions(const ClusterStatus& cluster) {
+  std::vector<FoundCondition> all = cluster.conditions;
+  for (const MemberRow& row : cluster.members) {
+    for (FoundCondition& each : all) {
+      if (row.reachable && each.condition.member == row.name)
+        each.condition = of_one_that_answers(each.condition);
+    }
+    for (const Condition& each : row.status.conditions) {
+      if (!row.belongs && each.member == row.name) add_condition(all, row.name, each);
+    }
+  }
+  return all;
+}
+
+}  // namespace client
