@@ -149,11 +149,11 @@ const PROTECTIONS = {
 const ENDED = { is: "does not run", whose: "which does not run" };
 const REMOVED = { is: "removed", whose: "which was removed from the cluster" };
 /// The same for a condition that the cluster has found.
-function found_trouble({ condition, reason }) {
-  const stage = condition === "slow" ? ` (${reason.split(":")[0]})` : "";
+function found_trouble({ condition, stage }) {
+  const where = condition === "slow" && stage ? ` (${stage})` : "";
   const finding = FINDINGS[condition] ?? `has the condition “${condition}”`;
   const is = condition === "dead" ? "silent" : condition.replaceAll("-", " ");
-  return { is: is + stage, whose: `which ${finding}${stage}` };
+  return { is: is + where, whose: `which ${finding}${where}` };
 }
 
 /// `heal` ends everything that was done to a member. Two acts end only some of it.

@@ -5,17 +5,12 @@
 // - failed: there is no cluster, or not any more. A sentence that says why.
 "use strict";
 
-/// Reads a line of the simulator's trace, such as "12.345678 n1 became-leader term=2 index=7: why"
-/// or "12.345678 n1 finds n2 stalled: why". Returns null if no member has written it.
-function read_line(line) {
-  const [, seconds, who, what, rest] = line.match(/^(\S+) (n\d) (\S+) ?(.*)$/) ?? [];
-  if (!who) return null;
-  const [, facts, why = ""] = rest.match(/^([^:]*)(?:: (.*))?$/) ?? [];
-  const fact = (name) => facts.match(new RegExp(`\\b${name}=(\\d+)`))?.[1];
-  const [about, kind] = facts.split(" ");
-  const event = { at: Math.round(Number(seconds) * 1e6), who, what, why };
-  if (what === "finds") return { ...event, about, kind };
-  return { ...event, term: fact("term"), peer: `n${fact("peer")}` };
+/// An event of a member's journal, real or simulated.
+function read_event({ at_ms, by, what, term, peer, reason, took_ms, condition, stage, member }) {
+  const event = { at: Math.round(at_ms * 1000), who: by, what, why: reason };
+  if (what !== "condition") return { ...event, term, peer, took_ms };
+  const why = reason.slice(`${condition}: `.length);
+  return { ...event, what: "finds", about: member, kind: condition, stage, why };
 }
 
 class SimulatorSource {
@@ -28,8 +23,7 @@ class SimulatorSource {
     source.era = 0;
     const heard = {
       ...on,
-      frame: ({ lines, ...frame }) =>
-        on.frame({ ...frame, events: lines.map(read_line).filter(Boolean) }),
+      frame: (frame) => on.frame({ ...frame, events: frame.events.map(read_event) }),
     };
     source.worker.onmessage = ({ data: { era, ...told } }) => {
       if (era !== source.era) return; // it is about a run that has ended
@@ -63,15 +57,6 @@ class SimulatorSource {
     ++this.era;
     this.send({ go_back: { to, steps } });
   }
-}
-
-/// Reads an event of a member's journal, as `holdfast why` does.
-function read_event({ at_ms, by, what, term, peer, reason, took_ms }) {
-  const event = { at: at_ms * 1000, who: by, what, why: reason };
-  if (what !== "condition") return { ...event, term, peer, took_ms };
-  // "n2" or "n1 and n2"; "stalled: why"
-  const [, kind, why = ""] = reason.match(/^([^:]*)(?:: (.*))?$/s);
-  return { ...event, what: "finds", about: peer.split(" ")[0], kind, why };
 }
 
 /// Times are microseconds since 1970. The playground describes its frames in page_feed.h.

@@ -130,7 +130,7 @@ class Story {
   }
 
   /// An event of the member `who`; source.js reads it. `peer`: the other member in it.
-  heard({ at, who, what, why, term, peer, about, kind, took_ms }) {
+  heard({ at, who, what, why, term, peer, about, kind, stage, took_ms }) {
     if (what === "vote-granted" && !why)
       this.votes.set(term, [...(this.votes.get(term) ?? []), who]);
     if (this.begun === null) return;
@@ -185,7 +185,8 @@ class Story {
       }
       case "finds": {
         if (!FINDINGS[kind]) break;
-        const entry = this.once(`${about} ${kind}`, at, "found", `${about} ${FINDINGS[kind]}`, "");
+        const key = `${about} ${kind} ${stage}`;
+        const entry = this.once(key, at, "found", `${about} ${FINDINGS[kind]}`, "");
         entry.by = [...new Set([...(entry.by ?? []), who])].sort();
         const found_by =
           entry.by.length > 2

@@ -194,4 +194,10 @@ void Cluster::heal() {
   }
 }
 
+client::Answers Cluster::ask_members() const {
+  client::Answers answers;
+  for (const auto& each : nodes_) answers.emplace(member_name(each->id()), each->member_status());
+  return answers;
+}
+
 }  // namespace sim

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/verdict/verdict.h"
 #include "sim/network.h"
 #include "sim/node.h"
 #include "sim/workload.h"
@@ -27,6 +28,8 @@ class Cluster {
   std::size_t size() const { return nodes_.size(); }
   Network& network() { return network_; }
   const Options& options() const { return options_; }
+  /// What `holdfast status` would get from the nodes.
+  client::Answers ask_members() const;
 
   /// `noted` is called with the kind of each trace event of a node, and with "condition" when the
   /// node finds a condition that stands.

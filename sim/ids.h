@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <string>
 
 #include "base/ids.h"
 
@@ -22,6 +23,11 @@ constexpr base::MemberId next_id_after(base::MemberId before) {
 /// The number of the node to which this id belongs or once belonged.
 constexpr std::size_t number_of(base::MemberId id) {
   return (id.value - 1) % kIdStep;
+}
+
+/// As a playground names its members, from n1 on. The trace counts from n0. Empty for id zero.
+inline std::string member_name(base::MemberId id) {
+  return id ? "n" + std::to_string(number_of(id) + 1) : "";
 }
 
 }  // namespace sim

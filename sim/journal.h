@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 
+#include "client/verdict/episodes.h"
 #include "sim/event_queue.h"
 
 namespace sim {
@@ -29,6 +30,15 @@ class Journal {
   /// From now on the newest `lines` lines are kept for kept().
   void keep(std::size_t lines) { kept_lines_ = lines; }
   bool wants_lines() const { return sink_ || kept_lines_ > 0; }
+
+  /// From now on `sink` gets the events that real members write into their journals.
+  void send_events_to(std::function<void(client::JournalEvent)> sink) { events_ = std::move(sink); }
+  bool wants_events() const { return events_ != nullptr; }
+  /// Sets the time of the event. Requires: wants_events().
+  void event(client::JournalEvent event) {
+    event.at_ms = queue_.now() / kMillisecond;
+    events_(std::move(event));
+  }
 
   /// Adds these numbers and the present time to the trace hash.
   void mix(std::initializer_list<std::uint64_t> numbers);
@@ -54,6 +64,7 @@ class Journal {
 
   const EventQueue& queue_;
   Sink sink_;
+  std::function<void(client::JournalEvent)> events_;
   std::size_t kept_lines_ = 0;
   std::deque<std::string> kept_;
   std::uint64_t hash_ = 0;

@@ -106,6 +106,7 @@ void Node::start() {
   }
   if (options_.mistakes.ignore_quarantine) recovered->quarantined = false;
   journal.mix({1, number_, recovered->hard_state.term.value, recovered->applied.value});
+  if (journal.wants_events()) journal.event({.by = member_name(id()), .what = "started"});
   if (journal.wants_lines()) {
     journal.line("n" + std::to_string(number_) + " starts in term " +
                  std::to_string(recovered->hard_state.term.value) + ", applied " +

@@ -98,7 +98,8 @@ class Node : private server::Transport, private server::ClientPort, private serv
   bool leads() const;
   /// What its observer lists. Nothing if the process does not answer.
   std::vector<health::Condition> conditions() const;
-  std::optional<server::ObserverReport> health_report() const;
+  /// Its answer to `holdfast status`. Its client address is its name.
+  base::Result<schema::MemberStatus> member_status() const;
   /// The index of the newest configuration in the log. For a node that does not run: as it was when
   /// the process ended.
   base::Index configuration_index() const;

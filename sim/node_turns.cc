@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "kv/state_machine.h"
+#include "server/detector/member_status.h"
 #include "sim/node.h"
 #include "sim/node_process.h"
 #include "storage/codec.h"
@@ -439,9 +440,32 @@ std::vector<health::Condition> Node::conditions() const {
   return process_->observation->observer().conditions();
 }
 
-std::optional<server::ObserverReport> Node::health_report() const {
-  if (!running() || paused_ || process_->observation == nullptr) return std::nullopt;
-  return process_->observation->observer().report(boot_us());
+base::Result<schema::MemberStatus> Node::member_status() const {
+  if (!running() || paused_) return base::Status(base::Code::kUnavailable, "no answer");
+  const auto known = [](base::MemberId each) {
+    return server::KnownMember{member_name(each), member_name(each)};
+  };
+  const raft::CoreStatus core = status().core;
+  const std::uint64_t now_ms = boot_us() / 1000;
+  std::vector<health::Condition> found = conditions();
+  server::drop_outdated(found, id());
+  schema::MemberStatus answer = server::member_status({id(), now_ms, kTickMs, known}, core, found);
+  answer.header.member = id();
+  answer.header.term = core.term;
+  answer.name = member_name(id());
+  answer.role = server::role_name(core, id(), now_ms, now_ms, {});
+  if (process_->observation != nullptr)
+    answer.stops_to_outage = process_->observation->observer().stops_to_outage();
+  if (found.empty()) return answer;
+  // Real members close a link that is silent for so long (net/peer/links.h). Simulated ones do not.
+  constexpr std::uint32_t kSilentMs = 2000;
+  const server::ObserverReport report = process_->observation->observer().report(boot_us());
+  for (schema::PeerStatus& peer : answer.peers) {
+    const health::LinkView* link =
+        report.rows.empty() ? nullptr : report.rows[0].row.find(peer.member);
+    if (link != nullptr && link->silent_ms > kSilentMs) peer.link_up = false;
+  }
+  return answer;
 }
 
 void Node::condition_changed(const health::Condition& condition, bool stands) {
@@ -453,6 +477,14 @@ void Node::condition_changed(const health::Condition& condition, bool stands) {
   if (journal.wants_lines()) {
     journal.line("n" + std::to_string(number_) + (stands ? " finds n" : " no longer finds n") +
                  std::to_string(number_of(condition.subject)) + " " + health::to_string(condition));
+  }
+  if (journal.wants_events()) {
+    const health::ConditionKey key{kind, std::string(name_of(condition.stage)),
+                                   member_name(condition.subject), member_name(condition.other)};
+    journal.event({.by = member_name(id()),
+                   .what = stands ? "condition" : "condition-ended",
+                   .reason = health::to_string(condition),
+                   .condition = key});
   }
   if (stands) surroundings_.noted(number_, "condition");
 }
@@ -468,6 +500,13 @@ void Node::trace(const raft::TraceEvent& event) {
   if (event.kind == raft::TraceKind::kSnapshotInstalled) process_->installed = event.index;
   if (journal.wants_lines()) {
     journal.line("n" + std::to_string(number_) + " " + raft::to_string(event));
+  }
+  if (journal.wants_events() && event.kind != raft::TraceKind::kCommitted) {
+    journal.event({.by = member_name(id()),
+                   .what = std::string(raft::name_of(event.kind)),
+                   .term = event.term.value,
+                   .peer = member_name(event.peer),
+                   .reason = event.detail});
   }
   Checks& checks = *surroundings_.checks;
   checks.traced(place_, event);

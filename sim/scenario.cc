@@ -92,14 +92,10 @@ class Run {
     if (observed.leader.empty()) return;
     if (const auto now = reign(); std::exchange(reign_, now) != now)
       observed.changes.push_back({at_ms, now.first});
-    bool healthy = !reign_.first.empty();
-    for (const auto& node : simulation_.cluster().nodes()) {
-      const auto conditions = node->conditions();
-      healthy = healthy && node->running() && !node->paused() && conditions.empty();
-      for (const health::Condition& each : conditions)
-        observed.found_ms.emplace(name_of(each.kind), at_ms);
-    }
-    observed.note_health(scenario_, at_ms, healthy);
+    const client::ClusterStatus verdict = client::combine(simulation_.cluster().ask_members());
+    for (const client::FoundCondition& each : verdict.conditions)
+      observed.found_ms.emplace(each.condition.kind, at_ms);
+    observed.note_health(scenario_, at_ms, verdict.healthy());
   }
   void watch_until(Time time) {
     while (simulation_.now() + kTick <= time && !simulation_.journal().violation()) {

@@ -37,7 +37,9 @@ std::vector<ordered_json> NewEvents::take(const ordered_json& events, std::uint6
     while (first != events.end() && at_ms_of(*first) < after_ms) ++first;
   }
   if (!events.empty()) last_ = events.back();
-  return std::vector<ordered_json>(first, events.end());
+  std::vector<ordered_json> taken;
+  for (; first != events.end(); ++first) taken.push_back(ctl::json_of(event_of(*first)));
+  return taken;
 }
 
 }  // namespace client::ctl::playground

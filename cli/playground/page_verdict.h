@@ -6,7 +6,8 @@
 #include <nlohmann/json.hpp>
 #include <vector>
 
-#include "cli/cluster_status.h"
+#include "cli/conditions.h"
+#include "client/verdict/problems.h"
 
 namespace client::ctl::playground {
 
@@ -20,7 +21,7 @@ std::uint64_t at_ms_of(const nlohmann::ordered_json& event);
 class NewEvents {
  public:
   /// `events`: the whole journal, oldest first. The first time, only events from `from_ms` on are
-  /// new.
+  /// new. Those of an older release get the fields of this one.
   std::vector<nlohmann::ordered_json> take(const nlohmann::ordered_json& events,
                                            std::uint64_t from_ms);
 

@@ -14,13 +14,13 @@ if(HOLDFAST_CCACHE)
 endif()
 
 # The same program as `holdfast-sim`, without what needs a disk, a socket or a thread.
-set(folders base health kv raft server/replica server/pipeline sim)
+set(folders base health kv raft server/replica server/pipeline client/verdict sim)
 foreach(folder ${folders})
   file(GLOB found CONFIGURE_DEPENDS ${root}/${folder}/*.cc)
   list(APPEND sources ${found})
 endforeach()
 list(FILTER sources EXCLUDE REGEX "_test\\.cc$|/base/(clock|core_dumps|open_files|partial_file|fault_switch|system_random)\\.cc$")
-list(FILTER sources EXCLUDE REGEX "/sim/(main|campaign|totals|shrink|scenario|scenario_table|diagnosis|diagnosis_table)\\.cc$")
+list(FILTER sources EXCLUDE REGEX "/sim/(main|campaign|totals|shrink|scenario|scenario_table|diagnosis|diagnosis_table|verdict_check)\\.cc$")
 foreach(file schema/read_data schema/write_data storage/append_plan storage/codec storage/log_guard storage/log_rows storage/log_tail
              storage/memory_engine storage/memory_log storage/reconcile storage/snapshot storage/state_verdict
              storage/format1/rows
@@ -28,7 +28,8 @@ foreach(file schema/read_data schema/write_data storage/append_plan storage/code
              server/detector/own_conditions server/threads/snapshot_transfers server/offline/next_generation client/attempts
              net/address net/revocations lab/acts lab/order jepsen/check/search
              server/detector/observer_findings storage/snapshot_file server/detector/observer_pool
-             server/detector/observer_transfer server/detector/write_meter)
+             server/detector/observer_transfer server/detector/write_meter server/detector/member_status
+             cli/conditions cli/playground/page_verdict)
   list(APPEND sources ${root}/${file}.cc)
 endforeach()
 

@@ -13,7 +13,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "health/condition.h"
+#include "cli/playground/page_verdict.h"
 #include "lab/act.h"
 #include "sim/simulation.h"
 #include "sim/steps.h"
@@ -23,7 +23,7 @@
 
 namespace {
 
-using nlohmann::json;
+using json = nlohmann::ordered_json;
 using sim::Time;
 
 /// How long a write is watched. A client that never learns the outcome leaves it open for ever.
@@ -51,11 +51,10 @@ class Stage {
  public:
   Stage(std::uint64_t seed, const sim::Options& options)
       : simulation_(seed, options), steps_(simulation_) {
-    simulation_.journal().print_to([this](const std::string& line) {
-      // These come with every write, and say nothing about a failure.
-      const bool usual =
-          line.find(" committed ") != line.npos || line.find(" client ") != line.npos;
-      if (!usual) lines_.push_back(with_names(line));
+    simulation_.journal().send_events_to([this](client::JournalEvent event) {
+      event.reason = with_names(event.reason);
+      json& added = events_.emplace_back(client::ctl::json_of(event));
+      added["at_ms"] = static_cast<double>(simulation_.now()) / sim::kMillisecond;
     });
     simulation_.start();
   }
@@ -81,7 +80,7 @@ class Stage {
     return {{"at", simulation_.now()},
             {"members", std::move(members)},
             {"verdict", verdict()},
-            {"lines", std::exchange(lines_, json::array())},
+            {"events", std::exchange(events_, json::array())},
             {"writes", std::exchange(writes_, json::array())},
             {"refused", refused()},
             {"hash", std::to_string(simulation_.journal().hash())},
@@ -109,33 +108,14 @@ class Stage {
     return member;
   }
 
-  /// As cli/playground/page_verdict.h has it for real members, without the summary.
+  /// Without the summary, which the page shows only for real members.
   json verdict() {
-    json conditions = json::array(), stops;
-    const auto name = [](base::MemberId id) {
-      return id ? "n" + std::to_string(sim::number_of(id) + 1) : "";
-    };
-    const auto add = [&](std::string_view kind, const health::Condition& about, bool hinders) {
-      conditions.push_back({{"condition", kind},
-                            {"member", name(about.subject)},
-                            {"other", name(about.other)},
-                            {"reason", with_names(about.reason)},
-                            {"hinders_writes", hinders}});
-    };
-    const auto leader = simulation_.cluster().leader();
-    for (std::size_t i = 0; i < simulation_.cluster().size(); ++i) {
-      const sim::Node& node = simulation_.cluster().node(i);
-      if (!node.running()) add("unreachable", {{}, node.id(), {}, ""}, true);
-      const auto report = node.health_report();
-      if (!report) continue;
-      for (const health::Condition& each : report->conditions)
-        add(name_of(each.kind), each, hinders(each.kind, health::Purpose::kWrite));
-      if (report->stops_to_outage && (stops.is_null() || i == leader))
-        stops = *report->stops_to_outage;
-    }
-    return {{"healthy", leader && conditions.empty()},
-            {"stops_to_outage", stops},
-            {"conditions", conditions}};
+    client::ClusterStatus cluster = client::combine(simulation_.cluster().ask_members());
+    for (auto& [condition, found_by] : cluster.conditions)
+      condition.reason = with_names(condition.reason);
+    json verdict = client::ctl::playground::verdict_json(cluster);
+    verdict.erase("summary");
+    return verdict;
   }
 
   /// Notes when each write returned that has returned by now, and how long it took.
@@ -164,7 +144,7 @@ class Stage {
 
   sim::Simulation simulation_;
   sim::Steps steps_;
-  json lines_ = json::array();
+  json events_ = json::array();
   json writes_ = json::array();
   std::size_t refused_ = 0;        // calls, until the last look
   std::size_t seen_ = 0;           // operations of the history

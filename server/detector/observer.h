@@ -156,6 +156,7 @@ class Observer {
   ObserverReport report(std::uint64_t now_us) const;
   /// Those of report().
   std::vector<health::Condition> conditions() const;
+  std::optional<std::uint32_t> stops_to_outage() const { return stops_to_outage_; }
   /// The owner shows it all writes of the log, and all messages of Raft.
   WriteMeter& meter() { return meter_; }
   /// How long a successor may take to catch up. It follows what a write costs here.

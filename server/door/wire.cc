@@ -9,58 +9,6 @@
 #include "schema/members_codec.h"
 
 namespace server {
-namespace {
-
-schema::PeerStatus peer_status_of(const raft::PeerStatus& peer, const Shared& shared) {
-  KnownMember member = known_member(shared, peer.id);
-  return {.member = peer.id,
-          .name = std::move(member.name),
-          .link_up = peer.link_up,
-          .match = peer.match,
-          .silent_ms = std::uint64_t{peer.silent_ticks} * shared.limits.tick_ms,
-          .stalled = peer.progress.stalled,
-          .quarantined = peer.progress.quarantined,
-          .client_address = std::move(member.client_address)};
-}
-
-void tell_core(const raft::CoreStatus& core, const Shared& shared, schema::MemberStatus& to) {
-  to.leader = core.leader;
-  to.leader_name = known_member(shared, core.leader).name;
-  to.first = core.first;
-  to.last = core.last;
-  to.durable = core.durable;
-  to.commit = core.commit;
-  to.stalled = core.stalled;
-  to.quarantined = core.quarantined;
-  to.step_down_reason = core.step_down_reason;
-  to.leader_changes = core.leader_changes;
-  for (const raft::PeerStatus& peer : core.peers) {
-    to.peers.push_back(peer_status_of(peer, shared));
-  }
-}
-
-void tell_conditions(const std::vector<health::Condition>& conditions, const Shared& shared,
-                     schema::MemberStatus& to) {
-  const std::uint64_t now_ms = base::boot_ms();
-  for (const health::Condition& each : conditions) {
-    to.conditions.push_back({.kind = std::string(health::name_of(each.kind)),
-                             .member = known_member(shared, each.subject).name,
-                             .other = known_member(shared, each.other).name,
-                             .reason = each.reason,
-                             .for_ms = now_ms > each.since_ms ? now_ms - each.since_ms : 0,
-                             .hinders_writes = health::hinders(each.kind, health::Purpose::kWrite),
-                             .stage = std::string(health::name_of(each.stage))});
-  }
-  const auto hindering = health::hindering(conditions, shared.config.self, health::Purpose::kWrite);
-  to.ready = hindering.empty();
-  if (to.ready) return;
-  to.reason = health::to_string(hindering.front());
-  std::uint64_t since_ms = now_ms;
-  for (const health::Condition& each : hindering) since_ms = std::min(since_ms, each.since_ms);
-  to.unready_for_ms = std::max<std::uint64_t>(1, now_ms - since_ms);
-}
-
-}  // namespace
 
 void write_answer(const Answer& answer, const Shared& shared, schema::Outcome::Builder to) {
   schema::write(answer.header, to.initHeader());
@@ -98,9 +46,10 @@ schema::MemberStatus status_of(const Shared& shared, const std::string& http_add
   const std::uint64_t loop_ms = shared.activities.loop.at_ms.load(std::memory_order_acquire);
   const auto status = shared.board.read();
   const ReplicaStatus& replica = status->replica;
-  schema::MemberStatus to;
+  const MemberView view{shared.config.self, base::boot_ms(), shared.limits.tick_ms,
+                        [&](base::MemberId id) { return known_member(shared, id); }};
+  schema::MemberStatus to = member_status(view, replica.core, conditions_of(shared));
   to.header = header_of(shared);
-  tell_core(replica.core, shared, to);
   to.role = role_name(replica.core, shared.config.self, loop_ms, base::boot_ms(), shared.limits);
   const bool stuck = to.role == "stuck";
   // Otherwise clients would wait for the stuck leader until their deadline.
@@ -109,7 +58,6 @@ schema::MemberStatus status_of(const Shared& shared, const std::string& http_add
     to.leader_name.clear();
   }
   to.name = shared.config.name;
-  tell_conditions(conditions_of(shared), shared, to);
   if (!stuck) {
     to.stops_to_outage = status->observer.stops_to_outage;
     to.load_after_a_stop = status->observer.load_after_a_stop;

@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/metrics.h"
 #include "net/password.h"
+#include "server/detector/member_status.h"
 #include "server/detector/own_conditions.h"
 #include "server/process/config.h"
 #include "server/process/fault_plane.h"
@@ -71,10 +72,6 @@ struct Shared {
 
 /// Name and address of a member: from the Raft configuration in force, or else from the flags of
 /// this process. The flags also count for a member that has moved to where they have it.
-struct KnownMember {
-  std::string name;            // the id in hex digits if the name is unknown; empty for id zero
-  std::string client_address;  // empty if unknown
-};
 KnownMember known_member(const Shared& shared, base::MemberId id);
 /// The peer address at which this member reaches another one, if that is not the stored one.
 std::optional<net::Address> moved_to(const NodeStatus& status, base::MemberId id);
