@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "sim/steps.h"
+#include "sim/verdict_check.h"
 #include "storage/codec.h"
 
 namespace sim {
@@ -83,7 +84,8 @@ class DiagnosisRun {
     result_.about =
         std::to_string(nodes) + " members, " + std::to_string(options_.clients) + " clients, " +
         (options_.worlds.empty() ? "the fast world" : to_string(World{options_.slowest}));
-    note_background();
+    simulation_.journal().send_events_to(
+        [this](client::JournalEvent event) { verdicts_.add(std::move(event)); });
   }
 
   DiagnosisSeed run() {
@@ -101,17 +103,21 @@ class DiagnosisRun {
         (options_.clients == 0 ? kNamedWhenIdle : kNamedUnderLoad) + slack + 3 * delays_;
     watch(named + random_.between(kSecond, 4 * kSecond));
     steps_.heal_all();
-    if (random_.chance(3)) {
+    const bool load_ends = random_.chance(3);
+    if (load_ends) {
       simulation_.set_clients(0);
       result_.about += "; the load ends";
     }
     result_.about += "; heal at " + std::to_string(now_ms());
     for (jepsen::InjectedFault& fault : result_.run.faults) fault.until_ms = now_ms();
+    result_.run.has_narrow_links = options_.slowest.transmission(1'000'000) >= kSecond;  // 8 Mbit/s
     const Time clear = (result_.run.has_narrow_links ? 2 : 1) * kClear + slack;
+    note_background(now_ms() + clear / kMillisecond, load_ends ? 0 : options_.clients);
     watch(clear + 2 * kSecond);
     result_.run.named_within_ms = named / kMillisecond;
     result_.run.clear_within_ms = clear / kMillisecond;
     result_.violations = jepsen::check_diagnoses(result_.run);
+    if (!verdicts_.violation().empty()) result_.violations.push_back(verdicts_.violation());
     if (const auto& other = simulation_.journal().violation()) result_.violations = {*other};
     return std::move(result_);
   }
@@ -119,21 +125,31 @@ class DiagnosisRun {
  private:
   using Key = std::tuple<std::size_t, std::string, base::MemberId, base::MemberId>;
 
-  static std::string name(std::size_t number) { return "n" + std::to_string(number + 1); }
+  static std::string name(std::size_t number) { return member_name(first_id_of(number)); }
   std::uint64_t now_ms() const { return simulation_.now() / kMillisecond; }
 
-  /// `all-slow` names the largest of four stages that take 100 ms together.
-  void note_background() {
+  static bool is_hit(const jepsen::InjectedFault& fault, std::size_t number) {
+    return fault.member == name(number) || fault.other == name(number);
+  }
+  /// Long enough for a leadership transfer, or for a slow write to complete.
+  std::uint64_t brief_ms() const { return (kSecond + 3 * options_.write_time()) / kMillisecond; }
+
+  /// `all-slow` names the largest of four stages that take 100 ms together. It may outlast
+  /// `cleared_ms` only if the world and the remaining load take half of that.
+  void note_background(std::uint64_t cleared_ms, std::size_t clients_left) {
     constexpr Time kShare = 25 * kMillisecond;
     const Speeds& speeds = options_.slowest;
-    result_.run.has_narrow_links = speeds.transmission(1'000'000) >= kSecond;  // 8 Mbit/s
+    auto& background = result_.run.background;
     // Each leader finds its own links narrowest, and a transfer is the trial of that.
     if (speeds.transmission(options_.max_value_bytes) >= kMillisecond)
-      result_.run.background.insert("no-leader");
-    if (2 * speeds.fsync >= kShare) result_.run.background.insert("all-slow/disk");
-    if (speeds.round_trip + speeds.transmission(options_.clients * options_.max_value_bytes) >=
-        kShare)
-      result_.run.background.insert("all-slow/network");
+      background["no-leader"].longest_ms = brief_ms();
+    const auto network = [&](std::size_t clients) {
+      return speeds.round_trip + speeds.transmission(clients * options_.max_value_bytes);
+    };
+    const bool stays_slow = 2 * speeds.fsync + network(clients_left) >= 2 * kShare;
+    const jepsen::Background slow{.until_ms = stays_slow ? UINT64_MAX : cleared_ms};
+    if (2 * speeds.fsync >= kShare) background["all-slow/disk"] = slow;
+    if (network(options_.clients) >= kShare) background["all-slow/network"] = slow;
   }
 
   /// As in the server, a leader writes once a second.
@@ -152,7 +168,7 @@ class DiagnosisRun {
     const Time delay = strength * kMillisecond;
     // A successor whose links are as bad as its predecessor's cannot tell a fault from the load.
     const auto is_of_links = [](const jepsen::InjectedFault& each) {
-      return each.other.empty() && (each.kind == "lossy" || each.kind.ends_with("-link"));
+      return each.other.empty() && (each.kind.ends_with("lossy") || each.kind.ends_with("-link"));
     };
     if (fault.kind == "lossy" && std::ranges::any_of(result_.run.faults, is_of_links)) return false;
     if (fault.kind == "slow-link" && !fault.other.empty())
@@ -183,13 +199,15 @@ class DiagnosisRun {
             std::min(strength, (kLongestTrip - options_.slowest.round_trip) / 2 / kMillisecond);
       if (recipe.unit == "ms") delays_ += strength * kMillisecond;
       fault.above_threshold = is_above_threshold(fault, strength);
+      if (fault.kind == "lossy" && strength < 10) fault.kind = "slightly-lossy";
       text += std::to_string(strength) + std::string(recipe.unit);
     }
     // The limit of a stall follows the last writes. A new process has had none, and one that ends
     // during a pause seems fast.
     if ((fault.kind == "pause" || fault.kind == "kill") &&
         options_.slowest.fsync >= 300 * kMillisecond)
-      result_.run.background.insert("stalled/disk");
+      result_.run.background["stalled/disk"].longest_ms = brief_ms();
+    fault.hits_leader = !leader || is_hit(fault, *leader);
     const auto order = lab::parse_order(text);
     const base::Status taken = order.is_ok() ? steps_.take(order.value()) : order.status();
     CHECK(taken.is_ok(), taken.to_string());
@@ -204,10 +222,13 @@ class DiagnosisRun {
       simulation_.run_until(at);
       const auto before = std::exchange(listed_, {});
       for (std::size_t i = 0; i < options_.nodes; ++i) sample(i, before);
+      verdicts_.sample(simulation_.cluster().ask_members(), now_ms());
     }
   }
 
   void sample(std::size_t observer, const std::map<Key, std::size_t>& before) {
+    for (jepsen::InjectedFault& fault : result_.run.faults)
+      fault.hits_leader |= is_hit(fault, observer) && simulation_.cluster().node(observer).leads();
     std::vector<jepsen::Diagnosis>& all = result_.run.diagnoses;
     for (const health::Condition& each : simulation_.cluster().node(observer).conditions()) {
       const std::string cause =
@@ -215,8 +236,8 @@ class DiagnosisRun {
       const Key key{observer, cause, each.subject, each.other};
       const auto known = before.find(key);
       if (known == before.end()) {
-        all.push_back({name(observer), cause, name(number_of(each.subject)),
-                       each.other ? name(number_of(each.other)) : "", now_ms(), 0, each.reason});
+        all.push_back({name(observer), cause, member_name(each.subject), member_name(each.other),
+                       now_ms(), 0, each.reason});
       }
       const std::size_t place = listed_[key] =
           known == before.end() ? all.size() - 1 : known->second;
@@ -229,6 +250,7 @@ class DiagnosisRun {
   Simulation simulation_;
   Steps steps_;
   DiagnosisSeed result_;
+  VerdictCheck verdicts_{result_.run};
   Time delays_ = 0;                    // that faults add to a stage
   std::map<Key, std::size_t> listed_;  // in the last sample, with their places in the diagnoses
 };

@@ -10,37 +10,46 @@ namespace {
 
 using Causes = std::set<std::string_view>;
 
+/// What a fault hinders. That decides which consequences it may have (consequences_at()).
+enum class Hinders : std::uint8_t { kLeading, kApply, kLog, kMessages };
+
 /// What an operator would call true of the member or link that has a fault.
 struct Truth {
+  Hinders hinders = Hinders::kLeading;
   Causes must;  // one of these
   Causes may = {};
 };
 
 const Truth& truth_of(const InjectedFault& fault) {
+  using enum Hinders;
   // From outside, a member that nobody hears is dead. Links come back one direction at a time.
   static const std::map<std::string_view, Truth> table = {
-      {"kill", {{"dead"}}},
-      {"pause", {{"dead"}, {"stuck", "slow/cpu"}}},
-      {"starve", {{"slow/cpu"}, {"stuck"}}},
-      {"skew-clock", {{"clock"}}},
-      {"hang-disk", {{"stalled/disk"}, {"slow/disk"}}},
-      {"slow-disk", {{"slow/disk", "stalled/disk"}}},
-      {"fill-disk", {{"full"}}},
-      {"stall-apply", {{"stalled/apply"}, {"slow/apply"}}},
-      {"slow-apply", {{"slow/apply", "stalled/apply"}}},
-      {"isolate", {{"dead"}, {"partial", "one-way"}}},
-      {"one-way-out", {{"one-way", "dead"}}},
-      {"one-way-in", {{"one-way"}, {"gray"}}},
-      {"cut", {{"partial"}, {"one-way"}}},
-      {"slow-link", {{"slow/network", "slow-link"}}},
-      {"narrow-link", {{"slow/network", "slow-link", "gray"}}},
-      {"lossy", {{"slow/network", "slow-link", "gray", "one-way", "partial", "dead"}}},
+      {"kill", {kMessages, {"dead"}}},
+      {"pause", {kMessages, {"dead"}, {"stuck", "slow/cpu"}}},
+      {"starve", {kLog, {"slow/cpu"}, {"stuck"}}},
+      {"skew-clock", {kLeading, {"clock"}}},
+      {"hang-disk", {kLog, {"stalled/disk"}, {"slow/disk"}}},
+      {"slow-disk", {kLog, {"slow/disk", "stalled/disk"}}},
+      {"fill-disk", {kLog, {"full"}}},
+      {"stall-apply", {kApply, {"stalled/apply"}, {"slow/apply"}}},
+      {"slow-apply", {kApply, {"slow/apply", "stalled/apply"}}},
+      {"isolate", {kMessages, {"dead"}, {"partial", "one-way"}}},
+      {"one-way-out", {kMessages, {"one-way", "dead"}}},
+      {"one-way-in", {kMessages, {"one-way"}, {"gray"}}},
+      {"cut", {kMessages, {"partial"}, {"one-way"}}},
+      {"slow-link", {kLog, {"slow/network", "slow-link"}}},
+      {"narrow-link", {kLog, {"slow/network", "slow-link", "gray"}}},
+      // Below 10%, retransmissions may silence one connection for a second, but not all at once.
+      {"slightly-lossy", {kLog, {"slow/network", "slow-link"}, {"gray", "one-way"}}},
+      {"lossy", {kMessages, {"slow/network", "slow-link", "gray", "one-way", "partial", "dead"}}},
       // Faults from outside the process. Only `status` says "unreachable".
-      {"fail-volume", {{"log-failed", "dead", "unreachable"}}},
-      {"fill-volume", {{"full"}, {"stalled/disk", "slow/disk"}}},
-      {"no-descriptors", {{"unserved", "unreachable", "log-failed", "dead"}}},
+      {"fail-volume", {kMessages, {"log-failed", "dead", "unreachable"}}},
+      {"fill-volume", {kLog, {"full"}, {"stalled/disk", "slow/disk"}}},
+      {"no-descriptors", {kMessages, {"unserved", "unreachable", "log-failed", "dead"}}},
       {"unplug",
-       {{"dead", "unreachable", "slow/network"}, {"gray", "slow-link", "one-way", "partial"}}},
+       {kMessages,
+        {"dead", "unreachable", "slow/network"},
+        {"gray", "slow-link", "one-way", "partial"}}},
   };
   const auto row = table.find(fault.kind);
   CHECK(row != table.end(), fault.kind);
@@ -59,7 +68,35 @@ bool is_about(const Diagnosis& said, const InjectedFault& fault) {
                              : is_hit(said.member) && is_hit(said.other);
 }
 
-bool explains(const InjectedFault& fault, const Diagnosis& said) {
+/// Whether the faults together can leave this member without a majority that it hears.
+bool may_lack_majority(const DiagnosedRun& run, const Diagnosis& said) {
+  std::set<std::string> unheard;
+  for (const InjectedFault& each : run.faults) {
+    if (each.from_ms > said.from_ms || !can_silence(each)) continue;
+    if (each.other.empty() && each.member == said.member) return true;
+    if (each.other.empty() || is_about(said, each))
+      unheard.insert(each.member == said.member ? each.other : each.member);
+  }
+  return 2 * unheard.size() >= run.members;
+}
+
+/// The consequences that a fault may have at the member of which `said` speaks.
+Causes consequences_at(const DiagnosedRun& run, const InjectedFault& fault, const Diagnosis& said) {
+  const Hinders hinders = truth_of(fault).hinders;
+  const bool is_hit = is_about(said, fault);
+  Causes all;
+  // A sound leader with a sound majority stays, and serves.
+  if (is_hit || fault.hits_leader || 2 * run.faults.size() >= run.members)
+    all = {"no-leader", "unserved"};
+  if (is_hit && hinders >= Hinders::kApply) all.insert("apply-behind");
+  if ((is_hit || fault.hits_leader) && hinders >= Hinders::kLog) all.insert("catching-up");
+  if (hinders == Hinders::kMessages && may_lack_majority(run, said))
+    all.insert({"no-quorum", "isolated"});
+  if (fault.kind == "skew-clock" && run.faults.size() > 1) all.insert("no-agreed-time");
+  return all;
+}
+
+bool explains(const DiagnosedRun& run, const InjectedFault& fault, const Diagnosis& said) {
   if (said.from_ms < fault.from_ms) return false;
   const Truth& truth = truth_of(fault);
   const auto allows = [&](std::string_view cause) {
@@ -67,7 +104,8 @@ bool explains(const InjectedFault& fault, const Diagnosis& said) {
   };
   // It blames a stage, and no member.
   if (said.cause.starts_with("all-slow/")) return allows(said.cause.substr(sizeof("all")));
-  return is_consequence(said.cause) || (allows(said.cause) && is_about(said, fault));
+  return consequences_at(run, fault, said).contains(said.cause) ||
+         (allows(said.cause) && is_about(said, fault));
 }
 
 bool is_backlog(const InjectedFault& fault, const Diagnosis& said) {
@@ -126,16 +164,19 @@ std::string place_text(const std::string& member, const std::string& other) {
 }
 
 std::string why_untrue(const DiagnosedRun& run, const Diagnosis& said) {
-  if (run.background.contains(said.cause)) return "";
+  const auto usual = run.background.find(said.cause);
+  if (usual != run.background.end() && said.until_ms <= usual->second.until_ms &&
+      said.until_ms - said.from_ms <= usual->second.longest_ms)
+    return "";
   auto healed_ms = said.cause == "dead" ? unheard_until_ms(run, said) : std::nullopt;
   for (const InjectedFault& fault : run.faults) {
-    if (explains(fault, said) || is_half_of_cut(run, fault, said) ||
+    if (explains(run, fault, said) || is_half_of_cut(run, fault, said) ||
         (run.has_narrow_links && is_backlog(fault, said)))
       healed_ms = std::max(healed_ms.value_or(0), fault.until_ms);
   }
   if (healed_ms && said.until_ms <= *healed_ms + run.clear_within_ms) return "";
-  return (healed_ms ? "lingers " : "false ") + said.cause + " of " +
-         place_text(said.member, said.other) + ", said by " + said.observer + " from " +
+  return (healed_ms || usual != run.background.end() ? "lingers " : "false ") + said.cause +
+         " of " + place_text(said.member, said.other) + ", said by " + said.observer + " from " +
          std::to_string(said.from_ms) + " to " + std::to_string(said.until_ms) +
          " ms: " + said.reason;
 }
@@ -159,6 +200,10 @@ std::string why_missed(const DiagnosedRun& run, const InjectedFault& fault) {
 
 std::string cause_of(std::string_view condition, std::string_view stage) {
   return std::string(condition) + (stage.empty() ? "" : "/") + std::string(stage);
+}
+
+bool can_silence(const InjectedFault& fault) {
+  return truth_of(fault).hinders == Hinders::kMessages;
 }
 
 bool is_consequence(std::string_view cause) {

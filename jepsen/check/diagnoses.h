@@ -1,6 +1,7 @@
 // Checks what members said was wrong against the faults that were injected. Pure.
 //
-// - Accurate: no member, link or stage is blamed that has had no such fault.
+// - Accurate: no member, link or stage is blamed that has had no such fault. No member lists a
+//   consequence that these faults cannot have there.
 // - Complete: a fault that can be observed is named in time, and is still named when it is healed.
 // - It clears: nothing is said for long after the healing.
 //
@@ -8,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -17,7 +19,7 @@
 namespace jepsen {
 
 std::string cause_of(std::string_view condition, std::string_view stage);
-/// Whether it says what a member cannot do, and blames nobody. Any fault may lead to it.
+/// Whether it says what a member cannot do, and blames nobody.
 bool is_consequence(std::string_view cause);
 
 struct InjectedFault {
@@ -27,7 +29,10 @@ struct InjectedFault {
   std::uint64_t from_ms = 0, until_ms = 0;
   bool above_threshold = true;  // false: it may go unnoticed
   bool comes_and_goes = false;  // so it need not be named in the end
+  bool hits_leader = true;      // false: neither of its members has led while it lasted
 };
+/// Whether it can keep members from hearing each other.
+bool can_silence(const InjectedFault& fault);
 
 /// One member has listed one condition, without a break.
 struct Diagnosis {
@@ -39,12 +44,18 @@ struct Diagnosis {
   std::string reason = {};
 };
 
+/// For how long a cause is true of the world itself.
+struct Background {
+  std::uint64_t until_ms = UINT64_MAX;
+  std::uint64_t longest_ms = UINT64_MAX;  // at a time
+};
+
 struct DiagnosedRun {
   std::size_t members = 0;
   std::vector<InjectedFault> faults;
   std::vector<Diagnosis> diagnoses;
   /// The causes that are true without any fault, such as "all-slow/disk".
-  std::set<std::string> background;
+  std::map<std::string, Background> background;
   /// A member that catches up after its fault fills its links for seconds.
   bool has_narrow_links = false;
   std::uint64_t named_within_ms = 0, clear_within_ms = 0;

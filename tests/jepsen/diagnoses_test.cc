@@ -42,6 +42,37 @@ TEST(Diagnoses, AConsequenceNeedsAFault) {
   EXPECT_EQ(if_also_said({"n3", "no-leader", "n3", "", 5000, 5000}), "false");
 }
 
+TEST(Diagnoses, AConsequenceNeedsAFaultThatCanHaveItAtThatMember) {
+  DiagnosedRun run = truly_diagnosed();
+  const auto if_listed = [&](const char* cause, const char* member) {
+    return if_also_said({member, cause, member, "", 12'000, 12'000}, run);
+  };
+  EXPECT_EQ(if_listed("isolated", "n1"), "false") << "a slow disk silences nobody";
+  run.faults[0].hits_leader = false;
+  EXPECT_EQ(if_listed("no-leader", "n3"), "false");
+  EXPECT_EQ(if_listed("catching-up", "n3"), "false");
+  EXPECT_EQ(if_listed("catching-up", "n1"), "");
+  run.faults.push_back({"isolate", "n2", "", 11'000, 20'000});
+  EXPECT_EQ(if_listed("no-quorum", "n2"), "");
+  EXPECT_EQ(if_listed("no-quorum", "n3"), "false");
+  run.faults.push_back({"cut", "n1", "n3", 11'000, 20'000});
+  EXPECT_EQ(if_listed("no-quorum", "n3"), "");
+}
+
+TEST(Diagnoses, ABackgroundCauseMustClear) {
+  DiagnosedRun run = truly_diagnosed();
+  run.background["all-slow/network"] = {.until_ms = 30'000, .longest_ms = 5000};
+  EXPECT_EQ(if_also_said({"n3", "all-slow/network", "n3", "", 1000, 6000}, run), "");
+  EXPECT_EQ(if_also_said({"n3", "all-slow/network", "n3", "", 1000, 6001}, run), "lingers");
+  EXPECT_EQ(if_also_said({"n3", "all-slow/network", "n3", "", 29'000, 30'001}, run), "lingers");
+}
+
+TEST(Diagnoses, SlightLossMakesNobodyDead) {
+  DiagnosedRun run = truly_diagnosed();
+  run.faults.push_back({"slightly-lossy", "n2", "", 11'000, 20'000});
+  EXPECT_EQ(if_also_said({"n3", "dead", "n2", "", 12'000, 12'000}, run), "false");
+}
+
 TEST(Diagnoses, AnotherMemberMustNameAFaultInTimeAndUntilItEnds) {
   DiagnosedRun run = truly_diagnosed();
   run.diagnoses.clear();
