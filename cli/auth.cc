@@ -1,4 +1,4 @@
-// `holdfast auth …`: whether the cluster checks who its clients are.
+// `holdfast auth …`: turn authentication on or off.
 #include <algorithm>
 
 #include "cli/cluster_status.h"
@@ -59,7 +59,7 @@ class AuthStatusVerb final : public Verb {
 }  // namespace
 
 void add_auth(Verbs& to) {
-  Verbs auth = to.add_group("auth", "whether the cluster checks who its clients are");
+  Verbs auth = to.add_group("auth", "turn authentication on or off");
   auth.add<AuthVerb>("enable", "from now on each call needs a user who may make it",
                      RightsKind::kEnable);
   auth.add<AuthVerb>("disable", "everybody may do everything", RightsKind::kDisable);

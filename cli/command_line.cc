@@ -9,6 +9,7 @@
 #include <optional>
 #include <string_view>
 
+#include "base/command/help.h"
 #include "base/commit.h"
 #include "base/size.h"
 #include "base/suggestion.h"
@@ -92,7 +93,8 @@ void check_environment(CLI::App& app) {
 class CommandLine {
  public:
   CommandLine(const std::vector<AddVerb*>& more, Lists lists) {
-    app_.set_version_flag("--version", kVersion);
+    base::use_plain_help(app_);
+    app_.set_version_flag("--version", kVersion, "print the version");
     app_.require_subcommand(1);
     app_.fallthrough();
     app_.footer(
@@ -103,12 +105,12 @@ class CommandLine {
     add_verbs(verbs);
     for (AddVerb* add : more) add(verbs);
     tidy_values(app_, lists);
-    app_.add_subcommand("version", "print the version")->callback([] {
+    app_.add_subcommand("version", "print the version")->group("Other")->callback([] {
       throw CLI::CallForVersion(kVersion, kExitOk);
     });
-    app_.add_subcommand("help", "what a command does, as in `help put`")->callback([] {
-      throw CLI::CallForHelp();
-    });
+    app_.add_subcommand("help", "what a command does, as in `help put`")
+        ->group("Other")
+        ->callback([] { throw CLI::CallForHelp(); });
   }
 
   /// Returns nothing if the words stand for a command, or else what to print.

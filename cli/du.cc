@@ -90,7 +90,7 @@ class DuVerb final : public Verb {
 }  // namespace
 
 void add_du(Verbs& to) {
-  to.add<DuVerb>("du", "which prefixes take the room");
+  to.add<DuVerb>("du", "show how much space each prefix takes");
 }
 
 }  // namespace client::ctl

@@ -64,7 +64,8 @@ class FenceVerb final : public Verb {
 }  // namespace
 
 void add_fence(Verbs& to) {
-  to.add<FenceVerb>("fence", "like lock, but first turn off who lost it without giving it back");
+  to.add<FenceVerb>(
+      "fence", "take a lock, and power off the previous holder's machine if it never released it");
 }
 
 }  // namespace client::ctl

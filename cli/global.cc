@@ -29,7 +29,7 @@ GlobalFlags::GlobalFlags(CLI::App& app) : app_(app) {
   app.add_option("--password-file", password_file_, "the file with the password of --user")
       ->envname("HOLDFAST_PASSWORD_FILE");
   app.add_option("-w,--write-out", format_, "simple or json")->envname("HOLDFAST_WRITE_OUT");
-  app.add_option("--time-scale", time_scale_, "the value of the servers' flag of that name")
+  app.add_option("--time-scale", time_scale_, "the members' --time-scale, for slow builds")
       ->envname("HOLDFAST_TIME_SCALE")
       ->check(CLI::Range(1, 100));
   app.add_flag("--hex", hex_, "keys and values are written with \\xNN escapes");

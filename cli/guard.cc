@@ -168,7 +168,8 @@ class GuardShowVerb final : public GuardVerb {
 }  // namespace
 
 void add_guard(Verbs& to) {
-  Verbs guard = to.add_group("guard", "check lock tokens outside of the store");
+  Verbs guard =
+      to.add_group("guard", "check fencing tokens for files and services outside the store");
   guard.add<GuardWriteVerb>("write", "replace FILE by stdin, unless a higher token was seen");
   guard.add<GuardRunVerb>("run", "run what follows --, unless a higher token was seen");
   guard.add<GuardProxyVerb>("proxy",

@@ -81,7 +81,7 @@ class HealthVerb final : public Verb {
 }  // namespace
 
 void add_health(Verbs& to) {
-  to.add<HealthVerb>("health", "what members find wrong with themselves and others");
+  to.add<HealthVerb>("health", "check the members; exit with 1 if anything is wrong");
 }
 
 }  // namespace client::ctl

@@ -48,7 +48,7 @@ class HistoryVerb final : public Verb {
 }  // namespace
 
 void add_history(Verbs& to) {
-  to.add<HistoryVerb>("history", "every version of a key that is kept, newest first");
+  to.add<HistoryVerb>("history", "list the kept versions of a key, newest first");
 }
 
 }  // namespace client::ctl

@@ -203,7 +203,7 @@ class LeaseKeepAliveVerb final : public LeaseVerb {
 }  // namespace
 
 void add_lease(Verbs& to) {
-  Verbs lease = to.add_group("lease", "keys that are deleted once nobody renews their lease");
+  Verbs lease = to.add_group("lease", "grant, renew and revoke leases, with which keys expire");
   lease.add<LeaseGrantVerb>("grant", "a new lease; `put --lease` attaches keys to it");
   lease.add<LeaseRevokeVerb>("revoke", "end a lease and delete its keys");
   lease.add<LeaseTimeToLiveVerb>("timetolive", "how long a lease has left");

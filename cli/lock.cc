@@ -53,7 +53,7 @@ class LockVerb final : public Verb {
 }  // namespace
 
 void add_lock(Verbs& to) {
-  to.add<LockVerb>("lock", "take a lock, run a command under it, give it back");
+  to.add<LockVerb>("lock", "run a command while holding a lock");
 }
 
 }  // namespace client::ctl

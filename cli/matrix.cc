@@ -171,7 +171,7 @@ std::string simple_matrix(const std::vector<HealthAnswer>& answers, const Cluste
 }
 
 void add_matrix(Verbs& to) {
-  to.add<MatrixVerb>("matrix", "who hears whom, how fast, and what is wrong");
+  to.add<MatrixVerb>("matrix", "show the links between members, with round-trip times");
 }
 
 }  // namespace client::ctl

@@ -38,7 +38,7 @@ class MoveLeaderVerb final : public Verb {
 }  // namespace
 
 void add_move_leader(Verbs& to) {
-  to.add<MoveLeaderVerb>("move-leader", "hand the leadership to another member");
+  to.add<MoveLeaderVerb>("move-leader", "transfer leadership to another member");
 }
 
 }  // namespace client::ctl

@@ -50,7 +50,7 @@ class ResolveVerb final : public Verb {
 }  // namespace
 
 void add_resolve(Verbs& to) {
-  to.add<ResolveVerb>("resolve", "what became of a write whose outcome was unknown");
+  to.add<ResolveVerb>("resolve", "find out whether a write with an unknown outcome was applied");
 }
 
 }  // namespace client::ctl

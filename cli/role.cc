@@ -1,4 +1,4 @@
-// `holdfast role …`: what the users with a role may do.
+// `holdfast role …`: manage roles and their permissions.
 #include <nlohmann/json.hpp>
 
 #include "base/text.h"
@@ -106,7 +106,7 @@ class RoleShowVerb final : public Verb {
 }  // namespace
 
 void add_role(Verbs& to) {
-  Verbs role = to.add_group("role", "what the users with a role may do");
+  Verbs role = to.add_group("role", "manage roles and their permissions");
   role.add<RoleChangeVerb>("add", "add a role that allows nothing yet", RightsKind::kAddRole);
   role.add<RoleChangeVerb>("delete", "delete a role, and take it from all users",
                            RightsKind::kDeleteRole);

@@ -40,7 +40,7 @@ class StatusVerb final : public Verb {
 }  // namespace
 
 void add_status(Verbs& to) {
-  to.add<StatusVerb>("status", "what each member says of itself, and who leads");
+  to.add<StatusVerb>("status", "show the leader, the members and their problems");
 }
 
 }  // namespace client::ctl

@@ -195,7 +195,7 @@ class TraceVerb final : public Verb {
 }  // namespace
 
 void add_trace(Verbs& to) {
-  to.add<TraceVerb>("trace", "requests that were slow or failed, and where they waited");
+  to.add<TraceVerb>("trace", "show slow or failed requests, and where they waited");
 }
 
 }  // namespace client::ctl

@@ -119,7 +119,7 @@ class UpgradeVerb final : public Verb {
 }  // namespace
 
 void add_upgrade(Verbs& to) {
-  to.add<UpgradeVerb>("upgrade", "each member's program and cluster version, and what to do next");
+  to.add<UpgradeVerb>("upgrade", "show the progress of an upgrade, or finalize it");
 }
 
 }  // namespace client::ctl

@@ -115,7 +115,7 @@ class UserShowVerb final : public Verb {
 }  // namespace
 
 void add_user(Verbs& to) {
-  Verbs user = to.add_group("user", "who may use the cluster, and with which roles");
+  Verbs user = to.add_group("user", "manage users and their roles");
   user.add<UserPasswordVerb>("add", "add a user", RightsKind::kAddUser);
   user.add<UserPasswordVerb>("passwd", "give a user another password", RightsKind::kSetPassword);
   user.add<UserChangeVerb>("delete", "delete a user", RightsKind::kDeleteUser);

@@ -12,7 +12,8 @@
 //    …
 //   };
 //   void add_resolve(Verbs& to) {
-//     to.add<ResolveVerb>("resolve", "what became of a write whose outcome was unknown");
+//     to.add<ResolveVerb>("resolve", "find out whether a write with an unknown outcome was
+//     applied");
 //   }
 //
 // So a new command needs its file, its name in the list of verbs.cc, and a run of
@@ -57,17 +58,20 @@ class Verbs {
   /// `chosen` gets the verb that the user has typed.
   Verbs(CLI::App& app, std::shared_ptr<Verb>& chosen) : app_(app), chosen_(chosen) {}
 
+  /// The help lists the commands that are added from now on under this title.
+  void title(std::string text) { title_ = std::move(text); }
+
   /// Adds a command. `more` is passed on to the constructor of T.
   template <class T, class... More>
   void add(const std::string& name, const std::string& text, More&&... more) {
-    CLI::App& app = *app_.add_subcommand(name, text);
+    CLI::App& app = *app_.add_subcommand(name, text)->group(title_);
     auto verb = std::make_shared<T>(app, std::forward<More>(more)...);
     app.callback([&chosen = chosen_, verb] { chosen = verb; });
   }
 
   /// Adds a word that must be followed by one of the commands of its group.
   Verbs add_group(const std::string& name, const std::string& text) {
-    CLI::App& app = *app_.add_subcommand(name, text);
+    CLI::App& app = *app_.add_subcommand(name, text)->group(title_);
     app.require_subcommand(1);
     return {app, chosen_};
   }
@@ -75,6 +79,7 @@ class Verbs {
  private:
   CLI::App& app_;
   std::shared_ptr<Verb>& chosen_;
+  std::string title_ = app_.get_group();
 };
 
 /// A function that adds one command, or one group.

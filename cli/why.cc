@@ -27,7 +27,7 @@ class WhyVerb final : public Verb {
 }  // namespace
 
 void add_why(Verbs& to) {
-  to.add<WhyVerb>("why", "each change of leader and what was wrong in the last day, and why");
+  to.add<WhyVerb>("why", "explain the leader changes and conditions of the last day");
 }
 
 }  // namespace client::ctl

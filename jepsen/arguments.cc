@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <string_view>
 
+#include "base/command/help.h"
 #include "base/duration.h"
 #include "base/size.h"
 #include "base/text.h"
@@ -287,6 +288,7 @@ Parsed parse_arguments(int argc, char** argv) {
   Arguments arguments;
   Parsed parsed;
   CLI::App app("Jepsen-style testing of real Holdfast clusters.", "holdfast-jepsen");
+  base::use_plain_help(app);
   app.require_subcommand(1);
   app.footer("Exit codes: 0 valid; 1 not valid, or nothing was tested; 2 usage.");
   std::string duration, ports;
@@ -311,8 +313,7 @@ Parsed parse_arguments(int argc, char** argv) {
   try {
     app.parse(own_words, argv);
   } catch (const CLI::CallForHelp&) {
-    for (auto* sub : app.get_subcommands()) parsed.text = sub->help();
-    if (parsed.text.empty()) parsed.text = app.help();
+    parsed.text = app.help();
     return parsed;
   } catch (const CLI::ParseError& error) {
     refuse(error.what());

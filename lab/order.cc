@@ -186,7 +186,7 @@ base::Result<Order> parse_order(const std::vector<std::string>& words) {
   const std::string name = words.empty() ? "" : words.front();
   const Act* act = find_act(name);
   if (act == nullptr)
-    return bad("\"" + name + "\" is no act; `holdfast playground --help` lists them");
+    return bad("\"" + name + "\" is no fault; `holdfast playground --help` lists them");
   OrderParser parser(*act);
   for (std::size_t i = 1; i < words.size();) {
     const auto taken = parser.take(words[i], i + 1 < words.size() ? &words[i + 1] : nullptr);

@@ -8,6 +8,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "base/command/help.h"
 #include "sim/campaign.h"
 #include "sim/diagnosis_table.h"
 #include "sim/scenario_table.h"
@@ -60,7 +61,9 @@ int diagnose(const CLI::App& app, const sim::CampaignOptions& options) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  CLI::App app{"Runs whole clusters on one thread from one seed, and checks what they promise."};
+  CLI::App app{"Runs whole clusters on one thread from one seed, and checks what they promise.",
+               "holdfast-sim"};
+  base::use_plain_help(app);
   sim::CampaignOptions options;
   std::uint64_t seed = 0;
   std::string seeds;

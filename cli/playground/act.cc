@@ -11,7 +11,7 @@ namespace {
 class ActVerb final : public PlaygroundVerb {
  public:
   ActVerb(CLI::App& app, const lab::Act& act) : PlaygroundVerb(app), words_{act.name} {
-    app.group("Acts");
+    app.group("Inject and heal faults");
     for (const lab::Option& option : act.options()) add_option(app, option);
   }
 

@@ -101,7 +101,9 @@ int PlaygroundVerb::run(const Global& global) {
 }
 
 void add_playground(Verbs& to) {
+  to.title("Diagnose");
   add_page(to);
+  to.title("Try and test");
   Verbs playground =
       to.add_group("playground", "run a cluster on this machine, to try out failures");
   add_up(playground);

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "base/command/help.h"
 #include "base/excerpt.h"
 #include "base/status.h"
 #include "base/text.h"
@@ -42,6 +43,7 @@ inline int fail(const char* what, const base::Status& status) {
 class OfflineCommandLine {
  public:
   OfflineCommandLine(const char* name, const char* text) : app_(text, name) {
+    base::use_plain_help(app_);
     app_.add_option("-w,--write-out", format_, "simple or json")
         ->transform([](const std::string& typed) {
           return base::lower_case(typed.substr(typed.starts_with('=') ? 1 : 0));  // as in -w=json

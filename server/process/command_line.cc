@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <map>
 
+#include "base/command/help.h"
 #include "base/commit.h"
 #include "base/text.h"
 #include "server/process/config_file.h"
@@ -198,6 +199,7 @@ CommandLine parse_command_line(int argc, const char* const* argv,
   CLI::App app(
       "holdfastd: one member of a Holdfast cluster.\n"
       "Each flag is also read from the environment: --data-dir as HOLDFAST_DATA_DIR.");
+  base::use_plain_help(app);
   app.name("holdfastd");
   app.allow_extras(false);
   const auto add = [&](const char* name, const char* help) {

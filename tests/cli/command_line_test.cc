@@ -299,5 +299,14 @@ TEST(CommandLine, ASecondEndpointNeverBecomesAKey) {
   EXPECT_NE(parse({"del", "--endpoints", "a:1", "user:7"}).verb, nullptr);
 }
 
+TEST_F(CommandLineTest, HelpGroupsTheCommandsAndNamesTheValues) {
+  const Line line = {"holdfast", "--help"};
+  const std::string text = parse(2, line.data(), {}).text;
+  EXPECT_LT(text.find("\n Diagnose\n  status "), text.find("Options:")) << text;
+  for (const char* shown : {"--timeout DURATION", "--time-scale N", "1 to 100", "--hex  "})
+    EXPECT_NE(text.find(shown), std::string::npos) << shown;
+  for (const char* type : {"TEXT", "UINT"}) EXPECT_EQ(text.find(type), std::string::npos);
+}
+
 }  // namespace
 }  // namespace client::ctl

@@ -41,7 +41,7 @@ TEST(Completion, LeavesValuesAndOtherProgramsToTheShell) {
 
 TEST(Completion, ZshGetsDescriptionsToo) {
   EXPECT_EQ(completions({"resol"}, "zsh"),
-            "resolve:what became of a write whose outcome was unknown\n");
+            "resolve:find out whether a write with an unknown outcome was applied\n");
 }
 
 }  // namespace

@@ -83,7 +83,7 @@ TEST(Orders, ThatMakeNoSenseAreRefusedWithWhatToWrite) {
     return order.is_ok() ? "" : order.status().detail();
   };
   EXPECT_EQ(why_not("hang-dsik n1"),
-            "\"hang-dsik\" is no act; `holdfast playground --help` lists them");
+            "\"hang-dsik\" is no fault; `holdfast playground --help` lists them");
   EXPECT_EQ(why_not("kill"), "kill: write kill NODE");
   EXPECT_EQ(why_not("cut n1"), "cut: write cut NODE OTHER [--one-way]");
   EXPECT_EQ(why_not("kill n1 n2"), "kill: \"n2\" is one word too many; write kill NODE");

@@ -72,7 +72,7 @@ TEST(Scenario, NamesTheLineThatMakesNoSense) {
   EXPECT_EQ(why_not("# nothing\n"), "nothing is to happen: there is no line TIME ACT …");
   EXPECT_TRUE(why_not("1s heal\nsoon heal\n").starts_with("line 2: \"soon\" is not a duration"));
   EXPECT_EQ(why_not("2s heal\n1s heal\n"), "line 2: it is to happen before the line above it");
-  EXPECT_TRUE(why_not("2s up\n").starts_with("line 1: \"up\" is no act"));
+  EXPECT_TRUE(why_not("2s up\n").starts_with("line 1: \"up\" is no fault"));
   EXPECT_TRUE(why_not("2s cut n1\n").starts_with("line 1: cut: "));
   EXPECT_EQ(why_not("2s\n"), "line 1: write TIME ACT …");
   EXPECT_EQ(why_not("1s end\n2s heal\n"), "line 2: nothing happens after `end`");
