@@ -166,7 +166,10 @@ std::string format_moment(std::uint64_t ms) {
 }
 
 std::string format_duration(std::uint64_t ms, std::uint64_t seconds_from_ms) {
-  return ms < seconds_from_ms ? std::to_string(ms) + " ms" : std::to_string(ms / 1000) + " s";
+  const std::uint64_t minutes = ms / 60'000;
+  if (ms < seconds_from_ms) return std::to_string(ms) + " ms";
+  if (minutes < 60) return std::to_string(ms / 1000) + " s";
+  return std::to_string(minutes / 60) + " h " + std::to_string(minutes % 60) + " min";
 }
 
 }  // namespace base

@@ -21,7 +21,7 @@ Result<std::uint64_t> parse_age_ms(const std::string& text);
 Result<std::uint64_t> parse_moment_ms(const std::string& text, std::uint64_t now_ms);
 /// "2026-11-30T05:00:00.123Z".
 std::string format_moment(std::uint64_t ms);
-/// For people: "700 ms", or whole seconds from `seconds_from_ms` on: "12 s".
+/// For people: "700 ms", or whole seconds from `seconds_from_ms` on: "12 s", or "26 h 5 min".
 std::string format_duration(std::uint64_t ms, std::uint64_t seconds_from_ms = 10'000);
 
 }  // namespace base

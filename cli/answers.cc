@@ -119,7 +119,12 @@ int report_silence(const std::string& what, const std::vector<HealthAnswer>& ans
                    Format format) {
   for (const HealthAnswer& each : answers)
     if (!each.refusal.is_ok()) return fail(what, each.refusal, format);
-  return print(stderr, simple_health(answers, {}, ""), kExitUnavailable);
+  if (format != Format::kJson)
+    return print(stderr, simple_health(answers, {}, ""), kExitUnavailable);
+  std::string detail;
+  for (const HealthAnswer& each : answers)
+    detail += (detail.empty() ? "" : "; ") + each.endpoint + ": " + each.error;
+  return fail(what, {base::Code::kUnavailable, detail}, format);
 }
 
 std::string not_asked(const std::vector<HealthAnswer>& answers) {

@@ -23,7 +23,7 @@ class AuthVerb final : public Verb {
     const int exit_code = change_rights(
         global, "auth", changes,
         kind_ == RightsKind::kEnable ? "Authentication Enabled" : "Authentication Disabled");
-    if (exit_code == kExitFailure && kind_ == RightsKind::kEnable)
+    if (exit_code == kExitFailure && global.format != Format::kJson && kind_ == RightsKind::kEnable)
       print(stderr, "Make the user first who may do everything: `holdfast user add root`\n", 0);
     return exit_code;
   }

@@ -22,7 +22,7 @@ using base::Result;
 using base::Status;
 
 void add_folder(CLI::App& app, std::string& folder) {
-  app.add_option("--dir", folder, "where the authority's files are (default certs)");
+  app.add_option("--dir", folder, "where the CA's files are (default certs)");
 }
 
 void add_days(CLI::App& app, std::uint32_t& days) {
@@ -53,11 +53,11 @@ class CertAuthorityVerb final : public Verb {
                               {"key", folder_ + "/ca.key"}}),
                    kExitOk);
     }
-    return print(stdout,
-                 base::printable(folder_ + "/ca.crt and " + folder_ +
-                                 "/ca.key are the authority of '" + token_) +
-                     "'\nnext: holdfast cert member NAME, and holdfast cert client NAME\n",
-                 kExitOk);
+    return print(
+        stdout,
+        base::printable(folder_ + "/ca.crt and " + folder_ + "/ca.key are the CA of '" + token_) +
+            "'\nnext: holdfast cert member NAME, and holdfast cert client NAME\n",
+        kExitOk);
   }
 
  private:
@@ -80,7 +80,7 @@ class CertVerb final : public Verb {
     }
     app.add_option("--cluster-token", options_.cluster,
                    "the cluster that it is for (default: that of its last certificate, or the O "
-                   "of the authority)");
+                   "of the CA)");
     add_folder(app, folder_);
     add_days(app, options_.days);
     app.footer(
@@ -148,7 +148,7 @@ class CertVerb final : public Verb {
 class CertRevokeVerb final : public Verb {
  public:
   explicit CertRevokeVerb(CLI::App& app) {
-    app.add_option("WHO", who_, "a name that the authority knows, or the path of a certificate")
+    app.add_option("WHO", who_, "a name that the CA knows, or the path of a certificate")
         ->required();
     add_folder(app, folder_);
     app.add_flag("--force", force_, "even if the members that work are no majority afterwards");
@@ -197,8 +197,8 @@ class CertUnrevokeVerb final : public Verb {
     app.add_option("SERIAL", serials_, "serial numbers, as `cert revoke` has printed them")
         ->required();
     app.footer(
-        "Members accept such a certificate again, unless it has expired or its authority is no\n"
-        "longer trusted. The authority's file ca.issued has each number with its expiry.");
+        "Members accept such a certificate again, unless it has expired or its CA is no\n"
+        "longer trusted. The CA's file ca.issued has each number with its expiry.");
   }
 
   int run(const Global& global) override {
@@ -226,7 +226,7 @@ class CertUnrevokeVerb final : public Verb {
 
 void add_cert(Verbs& to) {
   Verbs group = to.add_group("cert", "make and revoke the certificates of a cluster");
-  group.add<CertAuthorityVerb>("ca", "the authority that signs all others");
+  group.add<CertAuthorityVerb>("ca", "the CA that signs all others");
   group.add<CertVerb>("member", "for a member, made anew each time", true);
   group.add<CertVerb>("client", "for a client, made anew each time", false);
   group.add<CertRevokeVerb>("revoke", "members refuse somebody's certificates from now on");

@@ -36,7 +36,8 @@ std::vector<char*> pointers_to(std::vector<std::string>& words) {
 }
 
 base::Status cannot_run(const std::vector<std::string>& command, int error) {
-  return {base::Code::kInvalidArgument, command.front() + ": " + std::strerror(error)};
+  return {base::Code::kInvalidArgument,
+          "cannot run \"" + command.front() + "\": " + std::strerror(error)};
 }
 
 }  // namespace

@@ -9,11 +9,14 @@
 #include <optional>
 #include <string_view>
 
+#include "base/command/failure.h"
 #include "base/command/help.h"
 #include "base/commit.h"
 #include "base/size.h"
 #include "base/suggestion.h"
 #include "base/text.h"
+#include "cli/bad_argument.h"
+#include "cli/print.h"
 #include "cli/verbs.h"
 #include "net/address.h"
 
@@ -48,8 +51,7 @@ std::string missing_command(const CLI::App& top) {
 
 Parsed refuse(const std::string& why) {
   Parsed parsed;
-  parsed.text = "holdfast: " + base::printable(why) +
-                "\nTry `holdfast --help` or `holdfast COMMAND --help`.\n";
+  parsed.text = why;  // parse() makes a message of it
   parsed.exit_code = kExitUsage;
   return parsed;
 }
@@ -198,11 +200,8 @@ Parsed read_words(const std::vector<const char*>& words, const std::vector<AddVe
   return no_command ? *no_command : line.finish();
 }
 
-}  // namespace
-
-Parsed parse(int argc, const char* const* argv, const std::vector<AddVerb*>& more) {
-  std::vector<const char*> words(argv, argv + argc);
-  if (argc > 1 && std::string_view(words[1]) == "help") {
+Parsed read_either_way(std::vector<const char*> words, const std::vector<AddVerb*>& more) {
+  if (words.size() > 1 && std::string_view(words[1]) == "help") {
     words.erase(words.begin() + 1);
     words.push_back("--help");
   }
@@ -223,6 +222,20 @@ Parsed parse(int argc, const char* const* argv, const std::vector<AddVerb*>& mor
                      : refuse("'" + stray +
                               "' may be an endpoint or a key. Part endpoints by commas, as in "
                               "--endpoints=A,B; the words after that form are never endpoints");
+}
+
+}  // namespace
+
+Parsed parse(int argc, const char* const* argv, const std::vector<AddVerb*>& more) {
+  const std::vector<const char*> words(argv, argv + argc);
+  Parsed parsed = read_either_way(words, more);
+  if (parsed.exit_code == kExitOk) return parsed;
+  const char* format = std::getenv("HOLDFAST_WRITE_OUT");
+  parsed.text = base::asks_for_json(words, format == nullptr ? "" : format)
+                    ? json_line(base::failure_json("holdfast", bad(parsed.text), kExitUsage))
+                    : "holdfast: " + base::printable(parsed.text) +
+                          "\nTry `holdfast --help` or `holdfast COMMAND --help`.\n";
+  return parsed;
 }
 
 }  // namespace client::ctl

@@ -63,12 +63,11 @@ class DelVerb final : public Verb {
 
   /// Deletes the keys in transactions that are short. Returns the last outcome, with the number
   /// of all keys that were deleted.
-  Outcome remove_in_parts(BlockingClient& client) const {
+  Outcome remove_in_parts(BlockingClient& client) {
     // Half of what every cluster version allows, because others may add keys between the read and
     // the deletion.
     constexpr std::uint64_t kAtOnce = kv::Limits{}.v2_deleted_keys / 2;
     kv::KeyRange left = keys_.range();
-    std::uint64_t deleted = 0;
     for (;;) {
       kv::Transaction read;
       read.then.push_back(kv::RangeOperation{
@@ -81,19 +80,25 @@ class DelVerb final : public Verb {
       if (outcome.status.is_ok()) outcome = remove(client, {left.begin, last});
       const auto* result = only<kv::DeleteResult>(outcome);
       if (!outcome.status.is_ok() || result == nullptr) {
-        std::fprintf(stderr, "holdfast: del: %llu keys were deleted before this:\n",
-                     static_cast<unsigned long long>(deleted));
+        if (!outcome.status.is_ok()) {
+          outcome.status = {outcome.status.code(), outcome.status.detail() + "; " +
+                                                       std::to_string(deleted_) +
+                                                       " keys were deleted before this"};
+        }
         return outcome;
       }
-      deleted += result->deleted;
+      deleted_ += result->deleted;
       left.begin = last;
       if (more) continue;
-      outcome.result.results.front() = kv::DeleteResult{deleted, {}};
+      outcome.result.results.front() = kv::DeleteResult{deleted_, {}};
       return outcome;
     }
   }
 
   int failed(const Outcome& outcome, Format format) const {
+    const base::Status& status = outcome.status;
+    if (format == Format::kJson && deleted_ > 0 && status.applied() == base::Applied::kNo)
+      return fail_with(base::traits(status.code()).exit_code, "del", status, format, "in part");
     const int exit_code = fail("del", outcome, format);
     const bool too_many = outcome.status.code() == base::Code::kTooLarge && keys_.is_range();
     if (!too_many || format == Format::kJson) return exit_code;
@@ -104,6 +109,7 @@ class DelVerb final : public Verb {
   std::optional<std::uint64_t> if_revision_;
   bool previous_ = false, in_parts_ = false;
   std::vector<kv::Fence> fences_;
+  std::uint64_t deleted_ = 0;  // by the parts so far
 };
 
 }  // namespace

@@ -23,7 +23,7 @@ class DuVerb final : public Verb {
     app.footer(
         "holdfast du /registry/ --depth 2\n"
         "Reads all keys and values of the prefix. Each counts in one row, that of its deepest\n"
-        "folder. Old versions take room, too, until `holdfast compact` removes them.");
+        "folder. Old versions take space, too, until `holdfast compact` removes them.");
   }
 
   base::Status prepare(const Global& global) override {

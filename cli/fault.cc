@@ -77,9 +77,9 @@ class FaultVerb final : public Verb {
   int run(const Global& global) override {
     const std::vector<std::string>& endpoints = global.client.endpoints;
     if (endpoints.size() != 1) {
-      return print(
-          stderr, "holdfast: fault: name the one member that is meant with --endpoints HOST:PORT\n",
-          kExitUsage);
+      return fail_with(kExitUsage, "fault",
+                       bad("name the one member that is meant with --endpoints HOST:PORT"),
+                       global.format);
     }
     const Faults faults = change_faults(endpoints.front(), change_, global.client);
     if (!faults.is_ok()) return fail("fault", faults.status(), global.format);

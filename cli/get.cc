@@ -1,4 +1,5 @@
 // `holdfast get`: prints the value of a key, or a range of keys and values.
+#include <optional>
 #include <utility>
 
 #include "base/clock.h"
@@ -23,8 +24,8 @@ class GetVerb final : public Verb {
     app.add_flag("--raw", is_raw_, "print the value of one key as it was put, without a line end");
     app.add_flag("--count-only", count_only_, "only how many keys there are");
     app.add_option("--rev", revision_, "show the state as it was after this revision");
-    app.add_option(
-        "--at-time", at_time_,
+    app.add_option_function<std::string>(
+        "--at-time", [this](const std::string& typed) { at_time_ = typed; },
         "show the state as it was then: 2026-11-30T05:00:00Z, -5m, or seconds since 1970");
     add_consistency(app, consistency_,
                     "l: linearizable (default); s: what the asked member has, perhaps stale");
@@ -43,9 +44,9 @@ class GetVerb final : public Verb {
       return bad("--print-value-only excludes --keys-only and --count-only");
     if (max_staleness_ms_ != 0 && consistency_ != Consistency::kSerializable)
       return bad("--max-staleness goes with --consistency s");
-    if (!at_time_.empty()) {
+    if (at_time_) {
       if (revision_ != 0) return bad("--rev and --at-time exclude each other");
-      const auto at = base::parse_moment_ms(at_time_, base::wall_ms());
+      const auto at = base::parse_moment_ms(*at_time_, base::wall_ms());
       if (!at.is_ok()) return bad("--at-time: " + at.status().detail());
       // The last timestamp of that millisecond, so that everything written in it is seen.
       time_ = base::HybridTime(at.value(), UINT16_MAX);
@@ -64,6 +65,8 @@ class GetVerb final : public Verb {
     const auto& range = std::get<kv::RangeResult>(outcome.result.results.front());
     const bool missing = !keys_.is_range() && !count_only_ && range.items.empty();
     const int exit_code = missing ? kExitNotFound : kExitOk;
+    if (missing && global.format != Format::kJson && keys_.range().begin.ends_with('/'))
+      note("get: no such key; for the keys that begin with it, add --prefix");
     if (is_raw_) return print(stdout, missing ? "" : range.items.front().value, exit_code);
     if (global.format == Format::kJson) return print(stdout, json_of_get(outcome), exit_code);
     const bool pairs = keys_.is_range() && !values_only_;
@@ -79,7 +82,7 @@ class GetVerb final : public Verb {
   bool keys_only_ = false, values_only_ = false, count_only_ = false, is_raw_ = false;
   std::uint64_t limit_ = 0;
   std::uint64_t revision_ = 0;  // 0: now
-  std::string at_time_;
+  std::optional<std::string> at_time_;
   base::HybridTime time_;  // what at_time_ stands for
   Consistency consistency_ = Consistency::kLinearizable;
   std::uint32_t max_staleness_ms_ = 0;  // 0: no bound

@@ -73,6 +73,7 @@ base::Result<Global> GlobalFlags::convert() const {
       global.client.endpoints.push_back(address->to_string());
     }
   }
+  global.has_default_endpoint = endpoints_.empty();
   if (endpoints_.empty()) global.client.endpoints = {"127.0.0.1:7400"};
   if (global.client.endpoints.empty()) return bad("--endpoints: the list has no HOST:PORT");
   return global;

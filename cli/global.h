@@ -27,6 +27,7 @@ inline constexpr int kExitUnknown = 5;
 
 struct Global {
   Options client;
+  bool has_default_endpoint = false;  // the user has named none
   Format format = Format::kSimple;
   /// -w json is on the command line, and not only in the environment. Output that scripts take as
   /// it is, such as that of `playground env`, is JSON only then.

@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include "cli/bad_argument.h"
 #include "cli/child.h"
 #include "cli/report.h"
 #include "cli/signals.h"
@@ -24,6 +25,7 @@ class GuardVerb : public Verb {
     app.add_option("--mark", mark_, "the file that keeps the highest token seen")->required();
   }
   bool needs_user() const override { return false; }
+  bool calls_endpoints() const override { return false; }
 
  protected:
   guard::Mark mark() const { return guard::Mark(mark_); }
@@ -50,10 +52,10 @@ class GuardWriteVerb final : public GuardVerb {
     if (!bytes.is_ok()) return fail("guard", bytes.status(), global.format);
     // Most likely the program that should have written the bytes has failed.
     if (bytes.value().empty() && !empty_) {
-      return print(stderr,
-                   "holdfast: guard write: standard input is empty, so " + file_ +
-                       " stays as it is; --empty replaces it by an empty file\n",
-                   kExitUsage);
+      return fail_with(kExitUsage, "guard write",
+                       bad("standard input is empty, so " + file_ +
+                           " stays as it is; --empty replaces it by an empty file"),
+                       global.format);
     }
     const base::Status status = guard::replace_file(mark(), token_, file_, bytes.value());
     if (!status.is_ok()) return fail("guard", status, global.format);

@@ -157,6 +157,10 @@ class Holder {
     const bool is_free = fencing_->use(next_) && goes_on();
     next_ = base::Revision();
     if (over_) return;
+    if (!is_free && global_.format == Format::kJson)
+      fail_with(kExitFailure, how_.verb,
+                {base::Code::kFenced, "the fencing did not complete, so the command was not run"},
+                global_.format, "in part");
     is_free ? hold() : end(kExitFailure);
   }
 
@@ -216,8 +220,10 @@ class Holder {
   void lost(const base::Status& why) {
     if (std::exchange(lost_, true)) return;
     lost_ms_ = base::boot_ms();
-    note(how_.verb + ": lock '" + how_.name +
-         "' is lost: " + (why.code() == base::Code::kFenced ? why.detail() : why.to_string()));
+    const std::string cause = why.code() == base::Code::kFenced ? why.detail() : why.to_string();
+    fail_with(kExitFailure, how_.verb,
+              {base::Code::kFenced, base::printable("lock '" + how_.name + "' is lost: " + cause)},
+              global_.format, "in part");
     if (how_.program.empty()) return end(kExitFailure);
     tell(SIGTERM);
   }

@@ -159,7 +159,7 @@ class ImportEtcdVerb final : public ImportVerb {
   explicit ImportEtcdVerb(CLI::App& app) : ImportVerb(app) {
     app.add_option("ETCD", address_, "one member of etcd, as HOST:PORT or https://HOST:PORT")
         ->required();
-    app.add_option("--etcd-cacert", endpoint_.ca_file, "the authority of etcd's certificate");
+    app.add_option("--etcd-cacert", endpoint_.ca_file, "the CA of etcd's certificate");
     CLI::Option* cert =
         app.add_option("--etcd-cert", endpoint_.cert_file, "the certificate to show to etcd");
     CLI::Option* key =

@@ -7,6 +7,7 @@
 
 #include "base/core_dumps.h"
 #include "base/variables.h"
+#include "cli/cluster_status.h"
 #include "cli/command_line.h"
 #include "cli/password.h"
 #include "cli/playground/playground.h"
@@ -51,6 +52,16 @@ void warn_of_slips() {
   }
 }
 
+/// A new user has no cluster yet, or has not said where it is.
+void hint_at_endpoints(const client::ctl::Global& global) {
+  if (!global.has_default_endpoint || global.format == client::ctl::Format::kJson) return;
+  net::Loop loop;
+  const std::string& address = global.client.endpoints.front();
+  if (client::ctl::ask_members(loop, {address}, global.client.dial_timeout_ms).at(address)) return;
+  client::ctl::note("no member answers at " + address +
+                    " (the default). Set --endpoints, or run: holdfast playground up");
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -78,9 +89,10 @@ int main(int argc, char** argv) {
   }
   Global global = parsed.global;
   global.client.identity = client::identity_of_environment();
-  if (!global.user.empty() && parsed.verb->needs_user()) {
-    const base::Status known = log_in(global);
-    if (!known.is_ok()) return fail("--user " + global.user, known, global.format);
-  }
-  return parsed.verb->run(global);
+  const base::Status known =
+      !global.user.empty() && parsed.verb->needs_user() ? log_in(global) : base::Status::ok();
+  const int exit_code = known.is_ok() ? parsed.verb->run(global)
+                                      : fail("--user " + global.user, known, global.format);
+  if (exit_code == kExitUnavailable && parsed.verb->calls_endpoints()) hint_at_endpoints(global);
+  return exit_code;
 }

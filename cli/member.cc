@@ -72,15 +72,14 @@ Outcome wait_for_vote(BlockingClient& client, const std::string& name, Outcome o
 
 /// The change was made, but the wait for its effect has failed. kExitUnavailable would say that
 /// nothing was done. `member` is null if somebody has removed it.
-int not_yet(const std::string& name, const Member* member) {
+int not_yet(const std::string& name, const Member* member, Format format) {
   const char* state = member == nullptr     ? "has been removed since"
                       : member->incarnation ? "does not vote yet"
                                             : "does not vote yet: it has not been heard from";
-  std::fprintf(
-      stderr,
-      "holdfast: member: the change is made, but %s %s. `holdfast member list` shows who votes.\n",
-      base::printable(name).c_str(), state);
-  return kExitUnknown;
+  return fail_with(kExitUnknown, "member",
+                   {base::Code::kTimeout, "the change is made, but " + base::printable(name) + " " +
+                                              state + ". `holdfast member list` shows who votes."},
+                   format, "yes");
 }
 
 /// `list` and all changes. Which options there are depends on the kind of change.
@@ -124,7 +123,7 @@ class MemberVerb final : public Verb {
     if (!outcome.status.is_ok()) return fail("member", outcome.status, format);
     const Member* changed = find_member(outcome.members, change_.name);
     const bool late = waits_ && (changed == nullptr || !has_arrived(*changed));
-    const int exit_code = late ? not_yet(change_.name, changed) : kExitOk;
+    const int exit_code = late ? not_yet(change_.name, changed, global.format) : kExitOk;
     if (format == Format::kJson) return print(stdout, json_members(outcome.members), exit_code);
     if (late) return exit_code;
     if (change_.kind != Kind::kList) {

@@ -65,10 +65,10 @@ class PutVerb final : public Verb {
       // An empty stdin mostly means that somebody forgot the value, as in a job that runs without a
       // terminal.
       if (value_.empty()) {
-        return print(stderr,
-                     "holdfast: put: standard input is empty, so nothing was stored; "
-                     "`holdfast put KEY ''` stores an empty value\n",
-                     kExitUsage);
+        return fail_with(kExitUsage, "put",
+                         bad("standard input is empty, so nothing was stored; "
+                             "`holdfast put KEY ''` stores an empty value"),
+                         global.format);
       }
     }
     return put(global);

@@ -4,8 +4,10 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/command/failure.h"
 #include "base/text.h"
 #include "cli/print.h"
+#include "net/address.h"
 
 namespace client::ctl {
 namespace {
@@ -19,6 +21,18 @@ const char* advice(base::Applied applied, bool retryable) {
 /// Whether `holdfast resolve` can say what became of the call.
 bool can_be_resolved(const Outcome& outcome) {
   return outcome.status.applied() == base::Applied::kUnknown && outcome.session;
+}
+
+/// A call's detail begins with the member that has answered. If any member would refuse the call,
+/// its address comes last.
+std::string cause_of(const Outcome& outcome) {
+  const base::Status& status = outcome.status;
+  const std::size_t end = status.detail().find(": ");
+  const std::string address = status.detail().substr(0, end);
+  if (outcome.trace == 0 || status.retryable() || end == std::string::npos ||
+      !net::parse_address(address))
+    return base::cause_of(status);
+  return base::cause_of({status.code(), status.detail().substr(end + 2)}) + " (at " + address + ")";
 }
 
 }  // namespace
@@ -52,6 +66,16 @@ int fail(const std::string& what, const base::Status& status, Format format) {
   return fail(what, outcome, format);
 }
 
+int fail_with(int exit_code, const std::string& what, const base::Status& status, Format format,
+              const std::string& applied) {
+  if (format != Format::kJson)
+    return print(stderr, "holdfast: " + what + ": " + status.detail() + "\n", exit_code);
+  nlohmann::ordered_json json = base::failure_json(what, status, exit_code);
+  if (!applied.empty()) json["error"]["applied"] = applied;
+  if (applied == "yes") json["error"]["retryable"] = false;
+  return print(stderr, json_line(json), exit_code);
+}
+
 int fail(const std::string& what, const Outcome& outcome, Format format) {
   const base::Code code = outcome.status.code();
   const int exit_code = print(stderr, failure(what, outcome, format), base::traits(code).exit_code);
@@ -74,21 +98,15 @@ std::string failure(const std::string& what, const Outcome& outcome, Format form
   const base::Status& status = outcome.status;
   const base::CodeTraits& traits = base::traits(status.code());
   if (format == Format::kJson) {
-    const char* applied = traits.applied == base::Applied::kUnknown ? "unknown" : "no";
-    nlohmann::ordered_json error = {{"command", what},
-                                    {"code", traits.name},
-                                    {"text", traits.text},
-                                    {"detail", status.detail()},
-                                    {"applied", applied},
-                                    {"retryable", traits.retryable},
-                                    {"exit_code", traits.exit_code}};
+    nlohmann::ordered_json json = base::failure_json(what, status, traits.exit_code);
+    nlohmann::ordered_json& error = json["error"];
     if (can_be_resolved(outcome)) {
       error["session"] = outcome.session.value;
       error["sequence"] = outcome.sequence;
     }
-    return json_line({{"error", std::move(error)}});
+    return json_line(json);
   }
-  std::string text = "holdfast: " + base::printable(what + ": " + status.to_string()) + "\n";
+  std::string text = "holdfast: " + base::printable(what + ": " + cause_of(outcome)) + "\n";
   const char* then = advice(traits.applied, traits.retryable);
   if (then != nullptr) text += std::string(then) + "\n";
   return text;

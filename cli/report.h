@@ -23,6 +23,10 @@ void warn_of_old_state(const std::string& what, const Header& header);
 
 /// Prints to stderr that the command `what` has failed, and returns the exit code of the error.
 int fail(const std::string& what, const base::Status& status, Format format);
+/// The same with an exit code of its own, and with a detail that is the whole message.
+/// `applied`: for JSON, if the command has had an effect: "yes" or "in part".
+int fail_with(int exit_code, const std::string& what, const base::Status& status, Format format,
+              const std::string& applied = "");
 /// The same for a call. This also prints the id of its trace.
 int fail(const std::string& what, const Outcome& outcome, Format format);
 

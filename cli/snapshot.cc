@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/partial_file.h"
 #include "base/text.h"
+#include "cli/bad_argument.h"
 #include "cli/flags.h"
 #include "cli/print.h"
 #include "cli/report.h"
@@ -177,16 +178,16 @@ class SnapshotSaveVerb final : public Verb {
     const Format format = global.format;
     const bool piped = path_ == "-";
     if (piped && isatty(STDOUT_FILENO) != 0) {
-      return print(stderr,
-                   "holdfast: snapshot save: standard output is a terminal; name a file, or send "
-                   "the output to one\n",
-                   kExitUsage);
+      return fail_with(kExitUsage, "snapshot save",
+                       bad("standard output is a terminal; name a file, or send "
+                           "the output to one"),
+                       global.format);
     }
     Destination file(path_);
     const auto saved = fetch_from_any(global, consistency_, file);
     if (!saved.is_ok()) {
       const int exit_code = fail("snapshot save", saved.status(), format);
-      if (!file.is_spoilt()) return exit_code;
+      if (!file.is_spoilt() || format == Format::kJson) return exit_code;
       return print(stderr, "what was written to standard output so far is no snapshot\n",
                    exit_code);
     }

@@ -261,7 +261,10 @@ std::string sentence(const Happening& one) {
     text += (i == 0 ? "" : ", ") + one.sources[i];
   if (one.ended_ms == 0) return text + "; ongoing)";
   if (one.ended_ms == one.at_ms) return text + "; duration unknown)";
-  return text + "; lasted " + base::format_duration(one.ended_ms - one.at_ms) + ")";
+  const std::uint64_t ms = one.ended_ms - one.at_ms;
+  if (ms < 1000 || ms >= 10'000) return text + "; lasted " + base::format_duration(ms) + ")";
+  return text + "; lasted " + std::to_string(ms / 1000) + "." + std::to_string(ms / 100 % 10) +
+         " s)";
 }
 
 /// "2024-05-31" in local time.

@@ -163,10 +163,11 @@ class TraceVerb final : public Verb {
     const auto requests = requests_of(answers, trace_);
     std::fputs(not_asked(answers).c_str(), stderr);
     if (!trace_.empty() && requests.empty()) {
-      return print(stderr,
-                   "holdfast: trace: no member that was asked keeps a request " + trace_ +
-                       ": it was neither slow nor did it fail there, or 256 newer ones were\n",
-                   kExitNotFound);
+      return fail_with(kExitNotFound, "trace",
+                       {base::Code::kKeyNotFound,
+                        "no member that was asked keeps a request " + trace_ +
+                            ": it was neither slow nor did it fail there, or 256 newer ones were"},
+                       global.format);
     }
     if (!chrome_.empty()) return write_chrome(requests, global.format);
     const bool json = global.format == Format::kJson;

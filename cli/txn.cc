@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "cli/bad_argument.h"
 #include "cli/blocking_client.h"
 #include "cli/flags.h"
 #include "cli/print.h"
@@ -38,14 +39,11 @@ class TxnVerb final : public Verb {
     if (!text.is_ok()) return fail("txn", text.status(), format);
     // Most likely the program that should have written the transaction has failed.
     if (base::plain_text(text.value()).empty()) {
-      return print(stderr, "holdfast: txn: standard input is empty, so nothing was done\n",
-                   kExitUsage);
+      return fail_with(kExitUsage, "txn", bad("standard input is empty, so nothing was done"),
+                       global.format);
     }
     auto parsed = parse_transaction(text.value());
-    if (!parsed.is_ok()) {
-      (void)fail("txn", parsed.status(), format);
-      return kExitUsage;
-    }
+    if (!parsed.is_ok()) return fail_with(kExitUsage, "txn", parsed.status(), format);
     if (!base::is_utf8(base::plain_text(text.value()))) {
       note(
           "txn: standard input is not UTF-8, so keys and values are taken byte by byte. If it is "

@@ -10,6 +10,7 @@
 #include <optional>
 
 #include "base/clock.h"
+#include "base/command/failure.h"
 #include "base/duration.h"
 #include "base/text.h"
 #include "cli/bad_argument.h"
@@ -287,8 +288,7 @@ class UndoVerb final : public Verb {
       if (resumable_ && !compacted) json["error"]["resume"] = resume_command();
       return print(stderr, json_line(json), exit_code);
     }
-    note("undo: " +
-         (status.code() == base::Code::kInvalidArgument ? status.detail() : status.to_string()));
+    note("undo: " + base::cause_of(status));
     std::string text = "This run has changed no key.\n";
     if (done_.writes() > 0 || unknown) {
       text = "The undo is incomplete. This run has changed " +

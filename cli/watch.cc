@@ -61,7 +61,8 @@ class WatchVerb final : public Verb {
     };
     const auto on_batch = [&](WatchBatch&& batch) -> kj::Promise<void> {
       if (!program_.empty() && !batch.events.empty()) {
-        return run_programs(loop, std::make_shared<const WatchBatch>(std::move(batch)), 0)
+        return run_programs(loop, std::make_shared<const WatchBatch>(std::move(batch)), 0,
+                            global.format)
             .then([&end](bool ran) -> kj::Promise<void> {
               if (ran) return kj::READY_NOW;
               end(kExitFailure);
@@ -118,16 +119,16 @@ class WatchVerb final : public Verb {
   /// be started each time. After each run the loop gets its turn, so that a signal ends the watch
   /// and not only the run that was under way.
   kj::Promise<bool> run_programs(net::Loop& loop, std::shared_ptr<const WatchBatch> batch,
-                                 std::size_t next) const {
+                                 std::size_t next, Format format) const {
     if (next == batch->events.size()) return true;
-    if (!run_program(batch->events[next])) return false;
-    return loop.timer().afterDelay(0 * kj::MILLISECONDS).then([this, &loop, batch, next] {
-      return run_programs(loop, batch, next + 1);
+    if (!run_program(batch->events[next], format)) return false;
+    return loop.timer().afterDelay(0 * kj::MILLISECONDS).then([this, &loop, batch, next, format] {
+      return run_programs(loop, batch, next + 1, format);
     });
   }
 
   /// Runs the program for one change, and waits for it. Returns whether it could be started.
-  bool run_program(const WatchEvent& event) const {
+  bool run_program(const WatchEvent& event, Format format) const {
     const kv::KeyValue& item = event.event.item;
     const bool fits = item.value.size() + sizeof "HOLDFAST_WATCH_VALUE=" <= kLongestVariable &&
                       item.value.find('\0') == std::string::npos;
@@ -138,7 +139,7 @@ class WatchVerb final : public Verb {
                    {"HOLDFAST_WATCH_KEY", item.key},
                    {"HOLDFAST_WATCH_VALUE", fits ? item.value : ""}});
     if (!started.is_ok()) {
-      note("watch: " + started.to_string());
+      fail_with(kExitFailure, "watch", started, format);
       return false;
     }
     if (const int code = child.wait(); code != 0) {

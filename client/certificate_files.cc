@@ -115,7 +115,7 @@ Status make_authority_files(const std::string& folder, const std::string& cluste
   const std::string key = folder + kAuthorityKey;
   if (std::filesystem::exists(key))
     return wrong(key +
-                 " exists. A new authority would make all certificates useless that the old one "
+                 " exists. A new CA would make all certificates useless that the old one "
                  "has signed; remove the file if you want that");
   if (status.is_ok()) status = write_file(key, made->key);
   return status.is_ok() ? write_authority(folder, made->certificate) : status;
@@ -140,8 +140,7 @@ Status make_certificate_files(const std::string& folder, const net::CertificateO
 Result<std::vector<std::string>> issued_certificates(const std::string& folder,
                                                      const std::string& name) {
   const auto all = read_file(folder + kIssued);
-  if (!all)
-    return wrong("cannot read " + folder + kIssued + ": --dir names the authority's folder");
+  if (!all) return wrong("cannot read " + folder + kIssued + ": --dir names the CA's folder");
   std::istringstream lines(all.value());
   std::vector<std::string> serials;
   for (std::string line; std::getline(lines, line);) {
@@ -153,7 +152,7 @@ Result<std::vector<std::string>> issued_certificates(const std::string& folder,
     if (owner == name && expires_s > base::wall_ms() / 1000) serials.push_back(serial);
   }
   if (serials.empty())
-    return wrong("the authority in " + folder + " has signed no certificate for '" + name +
+    return wrong("the CA in " + folder + " has signed no certificate for '" + name +
                  "' that is still valid");
   return serials;
 }

@@ -42,7 +42,7 @@ enum class ConditionKind : std::uint8_t {
   kNearlyFull,     // its state takes most of its quota
   kAtLimit,        // new leases, watches or revocations are refused, since there are too many
   kExposed,        // other machines reach it, and it has no certificates
-  kCertificate,    // its certificate ends soon
+  kCertificate,    // its certificate expires soon
   kAllSlow,        // it leads, a write takes 100 ms or more, and no other member would do better
   kSlow,           // its disk, its links, its apply or its CPU make writes cost more than elsewhere
   // Members find these from what all of them see of each other (matrix.h, swim.h).

@@ -80,7 +80,7 @@ void add_run_subjects(CLI::App& verb, RunArguments& run, TypedEndpoints& typed) 
   add_releases(verb, run.releases);
   verb.add_option("--endpoints", typed.list,
                   "test this running cluster by etcd's API: HOST:PORT or URLs, with commas");
-  verb.add_option("--cacert", typed.files.ca_file, "the authority of that cluster's certificates")
+  verb.add_option("--cacert", typed.files.ca_file, "the CA of that cluster's certificates")
       ->check(CLI::ExistingFile);
   verb.add_option("--cert", typed.files.cert_file, "the certificate to show to that cluster")
       ->check(CLI::ExistingFile);

@@ -90,7 +90,7 @@ Result<CertificateTexts> sign(Certificate certificate, EVP_PKEY* own, EVP_PKEY* 
   // Ed25519 and Ed448 take no separate digest.
   const bool edwards = EVP_PKEY_is_a(signer, "ED25519") == 1 || EVP_PKEY_is_a(signer, "ED448") == 1;
   if (X509_sign(certificate.get(), signer, edwards ? nullptr : EVP_sha256()) == 0)
-    return wrong("the authority's key does not sign");
+    return wrong("the CA's key does not sign");
   const Memory text(BIO_new(BIO_s_mem())), secret(BIO_new(BIO_s_mem()));
   PEM_write_bio_X509(text.get(), certificate.get());
   PEM_write_bio_PKCS8PrivateKey(secret.get(), own, nullptr, nullptr, 0, nullptr, nullptr);
@@ -143,7 +143,7 @@ Status write_subject(X509_NAME* subject, const CertificateOptions& options, cons
   }
   if (cluster.empty()) cluster = organization_of(issuer);
   if (cluster.empty()) {
-    return options.is_member ? unfit("the authority names no cluster: give --cluster-token")
+    return options.is_member ? unfit("the CA names no cluster: give --cluster-token")
                              : Status::ok();
   }
   const bool fits =
@@ -215,15 +215,13 @@ Result<CertificateTexts> make_certificate(const CertificateTexts& authority,
   const Key signer(
       PEM_read_bio_PrivateKey(memory_with(authority.key).get(), nullptr, nullptr, nullptr));
   if (issuer == nullptr)
-    return unfit("cannot use the authority's ca.crt: " + why_no_certificate(authority.certificate));
-  if (signer == nullptr)
-    return unfit("cannot use the authority's ca.key: " + why_no_key(authority.key));
+    return unfit("cannot use the CA's ca.crt: " + why_no_certificate(authority.certificate));
+  if (signer == nullptr) return unfit("cannot use the CA's ca.key: " + why_no_key(authority.key));
   while (issuer != nullptr && X509_check_private_key(issuer.get(), signer.get()) != 1)
     issuer = next_in(authorities.get());
   ERR_clear_error();
   if (issuer == nullptr)
-    return unfit(
-        "the authority's ca.key is not the key of its ca.crt; copy both files of the pair");
+    return unfit("the CA's ca.key is not the key of its ca.crt; copy both files of the pair");
   const auto names = alternative_names(options.hosts);
   if (!names) return names.status();
   const Key key(EVP_EC_gen("P-256"));
@@ -239,7 +237,7 @@ Result<CertificateTexts> make_certificate(const CertificateTexts& authority,
         extend(it, issuer.get(), NID_ext_key_usage, purposes));
   if (X509_get0_subject_key_id(issuer.get()) != nullptr &&
       !extend(it, issuer.get(), NID_authority_key_identifier, "keyid"))
-    return wrong("the key identifier of the authority cannot be used");
+    return wrong("the key identifier of the CA cannot be used");
   if (!options.hosts.empty() && !extend(it, issuer.get(), NID_subject_alt_name, names.value()))
     return wrong("a host cannot be used");
   auto made = sign(std::move(certificate), key.get(), signer.get());

@@ -57,7 +57,7 @@ std::string why_no_certificate(std::string_view text) {
   if (!mentions(text, " CERTIFICATE-----")) {
     if (mentions(text, "PRIVATE KEY-----")) return "it holds a private key, not a certificate";
     if (mentions(text, "CERTIFICATE REQUEST-----"))
-      return "it holds a signing request; use the certificate that the authority has made of it";
+      return "it holds a signing request; use the certificate that the CA has made of it";
   }
   return why_no_pem(text, "x509");
 }

@@ -31,7 +31,7 @@ constexpr int kRecordBytes = 16 << 10;      // the most that a TLS record holds
 constexpr std::uint64_t kDisputeMs = 5000;  // a dispute that is not repeated for so long is over
 constexpr char kHttpAnswer[] =
     "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\n"
-    "this port speaks TLS: use https://, and the authority in ca.crt\n";
+    "this port speaks TLS: use https://, and the CA in ca.crt\n";
 
 /// Where an SSL object keeps the pointer to its Tls.
 int slot_of_tls() {
@@ -270,8 +270,8 @@ std::string Tls::refusal_of_time() const {
            "' expired at " + text_of(own_.expires_s);
   if (const ChainEnd end = credentials_->chain_end();
       !end.authority.empty() && end.expires_s <= now_s) {
-    return "the other side refuses this connection: the authority '" + end.authority +
-           "' expired at " + text_of(end.expires_s);
+    return "the other side refuses this connection: the CA '" + end.authority + "' expired at " +
+           text_of(end.expires_s);
   }
   if (other_ != nullptr && other_->is_member) credentials_->note(Dispute::kTime, other_->name);
   return "one clock is wrong: " +

@@ -14,7 +14,7 @@ const LESSONS = [
   },
   {
     button: "Hang the leader’s disk",
-    about: "The leader still talks, but stores nothing any more. Who notices?",
+    about: "The leader still talks, but cannot store writes. Who notices?",
     victims: 1,
     verb: "hang-disk",
     taught:

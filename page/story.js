@@ -4,7 +4,7 @@
 
 /// What members find wrong with each other, by the names of health/condition.cc.
 const FINDINGS = {
-  stalled: "stores nothing any more",
+  stalled: "cannot store writes",
   dead: "is silent",
   unreachable: "does not answer",
   unserved: "serves no clients",
@@ -20,7 +20,7 @@ const FINDINGS = {
   "slow-link": "is at the end of a slow connection",
   "no-quorum": "hears too few others to decide anything",
   stuck: "stands still",
-  full: "has no room left on its disk",
+  full: "has no space left on its disk",
   clock: "has a wrong clock",
   quarantined: "has lost data, and does not count until it is repaired",
 };
@@ -140,7 +140,7 @@ class Story {
           `stalled ${who}`,
           at,
           "found",
-          `${who} notices that it stores nothing any more`,
+          `${who} notices that it cannot store writes`,
           `It says: ${quote(why)}`,
         );
         break;

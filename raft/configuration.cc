@@ -150,7 +150,7 @@ std::string check_next(const Configuration& next) {
     return "more than " + std::to_string(kMostMembers) + " members";
   }
   if (next.revoked.size() > kMostRevokedBytes) {
-    return "too many certificates are revoked: make a new authority, and new certificates for all";
+    return "too many certificates are revoked: make a new CA, and new certificates for all";
   }
   if (!sorted(next.voters) || !sorted(next.learners)) return "a member twice";
   for (const auto* members : {&next.voters, &next.learners}) {

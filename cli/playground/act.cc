@@ -45,8 +45,7 @@ class ActVerb final : public PlaygroundVerb {
   int run_at(const Global& global, const std::string& directory) override {
     const auto state = ask_state(tag(), directory);
     if (!state.is_ok()) {
-      (void)report("playground", state.status(), global.format);
-      return kExitFailure;
+      return fail_with(kExitFailure, "playground", state.status(), global.format);
     }
     std::string order;
     for (const std::string& word : words_) order += (order.empty() ? "" : " ") + word;

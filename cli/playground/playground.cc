@@ -26,8 +26,7 @@ class PlaygroundShowVerb : public PlaygroundVerb {
   int run_at(const Global& global, const std::string& directory) final {
     const auto state = ask_state(tag(), directory);
     if (state.is_ok()) return show(state.value(), global);
-    (void)report("playground", state.status(), global.format);
-    return kExitFailure;
+    return fail_with(kExitFailure, "playground", state.status(), global.format);
   }
   virtual int show(const State& state, const Global& global) = 0;
 };
@@ -170,9 +169,7 @@ base::Result<std::string> carry_out(const State& at, const std::string& order) {
 }
 
 int report(const std::string& what, const base::Status& status, Format format) {
-  if (format == Format::kJson) return fail(what, status, format);
-  return print(stderr, "holdfast: " + what + ": " + status.detail() + "\n",
-               base::traits(status.code()).exit_code);
+  return fail_with(base::traits(status.code()).exit_code, what, status, format);
 }
 
 int answer(const Global& global, const char* field, const std::string& text) {

@@ -25,6 +25,7 @@ class PlaygroundVerb : public Verb {
   /// The playground has a right of its own, so nobody has to log in.
   bool needs_user() const final { return false; }
   int run(const Global& global) final;
+  bool calls_endpoints() const override { return false; }
 
  protected:
   /// `directory` is that of the playground; see state.h.

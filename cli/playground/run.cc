@@ -207,8 +207,7 @@ class RunVerb final : public PlaygroundVerb {
  private:
   int run_at(const Global& global, const std::string& directory) override {
     const auto failed = [&](const base::Status& status, int exit_code) {
-      (void)report("playground run", status, global.format);
-      return exit_code;
+      return fail_with(exit_code, "playground run", status, global.format);
     };
     const std::string file = find_file();
     if (file.empty())

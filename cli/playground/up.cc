@@ -211,13 +211,14 @@ std::string wait_ready(const State& planned, std::uint32_t wait_ms, Signals& sig
 }
 
 /// Stops the processes but keeps the files, so that people can read the logs.
-int give_up(const State& state, const std::string& why) {
-  print(stderr, "holdfast: playground up: " + why + "\n", kExitFailure);
+int give_up(const State& state, const std::string& why, Format format) {
   (void)request(state.directory, "halt");
   const std::uint64_t end = base::boot_ms() + 10000;
   while (is_locked(state.directory) && base::boot_ms() < end) usleep(20'000);
-  return print(stderr, "Everything was stopped; the logs are in " + state.data + "/logs.\n",
-               kExitFailure);
+  return fail_with(kExitFailure, "playground up",
+                   {base::Code::kUnavailable,
+                    why + "\nEverything was stopped; the logs are in " + state.data + "/logs."},
+                   format);
 }
 
 /// The state of a playground is kept as JSON, which holds no other text.
@@ -317,7 +318,7 @@ class UpVerb final : public PlaygroundVerb {
       supervisor = started.value();
     }
     const std::string why = wait_ready(state, wait_ms_, signals);
-    if (!why.empty()) return give_up(state, why);
+    if (!why.empty()) return give_up(state, why, global.format);
     auto running = ask_state(state.tag, state.directory);
     if (running.is_ok()) state = std::move(running).value();
     net::Loop loop;
@@ -325,7 +326,7 @@ class UpVerb final : public PlaygroundVerb {
     std::string page;
     if (page_) {
       const auto address = request(state.directory, "page", kOrderSeconds);
-      if (!address.is_ok()) return give_up(state, address.status().detail());
+      if (!address.is_ok()) return give_up(state, address.status().detail(), global.format);
       page = address.value();
     }
     const bool json = format == Format::kJson;

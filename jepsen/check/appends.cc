@@ -269,8 +269,7 @@ Finding Appends::run() {
   connect_time();
   find_cycle();
   if (finding_.verdict == Verdict::kValid)
-    finding_.why =
-        "what " + std::to_string(reads) + " lists tell of what came before what has no cycle";
+    finding_.why = "no dependency cycle in " + std::to_string(reads) + " list reads";
   return finding_;
 }
 

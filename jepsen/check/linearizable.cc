@@ -185,9 +185,9 @@ Finding check_linearizable(const History& history, const CheckOptions& options) 
     all.verdict = Verdict::kEmpty;
     all.why = "no operation says anything";
   } else {
-    all.why = "an order explains every reply: of " + std::to_string(by_order) +
-              " keys by their unique values, of " + std::to_string(by_search) +
-              " by a search over " + std::to_string(states) + " states";
+    all.why = "a linearization exists; operations: " + std::to_string(all.checked) +
+              ", independent keys: " + std::to_string(by_order + by_search);
+    if (by_search > 0) all.why += ", states searched: " + std::to_string(states);
   }
   return all;
 }

@@ -325,7 +325,7 @@ std::optional<Finding> check_registers(const History& history,
   }
   Finding finding;
   finding.checker = "linearizable";
-  finding.why = "there is an order of the values that explains every call";
+  finding.why = "a linearization exists";
   finding.checked = operations.size();
   return finding;
 }

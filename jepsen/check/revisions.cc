@@ -306,8 +306,8 @@ Finding Replay::run() {
                {});
     return finding_;
   }
-  finding_.why = "the revisions are an order that explains every reply; the last one is " +
-                 std::to_string(revision_);
+  finding_.why =
+      "all replies fit the order of the revisions, up to revision " + std::to_string(revision_);
   return finding_;
 }
 

@@ -78,14 +78,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B left: only deletes are taken where it leads."
-          action: make room, or delete keys and compact
+          action: free some space, or delete keys and compact
       - alert: HoldfastDiskFillsUp
         expr: predict_linear(holdfast_disk_free_bytes[1h], 4 * 3600) < holdfast_disk_reserve_bytes
         for: 30m
         labels: {severity: warning}
         annotations:
           summary: "At the pace of the last hour, the disk of {{ $labels.instance }} is full within four hours."
-          action: make room, or delete keys and compact
+          action: free some space, or delete keys and compact
       - alert: HoldfastNearLimit
         expr: max by (job, limit) (holdfast_limit_used_ratio) >= 0.8
         for: 1m
@@ -110,14 +110,14 @@ groups:
         expr: holdfast_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
-          summary: "The certificate of {{ $labels.instance }}, or its authority, ends within 14 days."
-          action: holdfast health; renew the certificate, or rotate the authority
+          summary: "The certificate of {{ $labels.instance }}, or its CA, expires within 14 days."
+          action: holdfast health; renew the certificate, or rotate the CA
       - alert: HoldfastCertificateEndsNow
         expr: holdfast_certificate_expiry_timestamp_seconds - time() < 2 * 86400
         labels: {severity: critical}
         annotations:
-          summary: "The certificate of {{ $labels.instance }}, or its authority, ends within two days or has ended."
-          action: holdfast health; renew the certificate, or rotate the authority
+          summary: "The certificate of {{ $labels.instance }}, or its CA, expires within two days or has expired."
+          action: holdfast health; renew the certificate, or rotate the CA
       # Only codes for which the cluster is to blame.
       - alert: HoldfastCallsFail
         expr: >

@@ -27,7 +27,7 @@ std::string temporary_folder() {
 base::Status temporary_file_failed() {
   const std::string why = std::strerror(errno);
   return {base::Code::kInvalidArgument, "cannot sort the keys in " + temporary_folder() + ": " +
-                                            why + "; set TMPDIR to a folder with room for them"};
+                                            why + "; set TMPDIR to a folder with space for them"};
 }
 
 /// Only this user can read it, and it goes with the process. Null after an error.

@@ -185,7 +185,7 @@ std::string why_others_are_full(const raft::Configuration& configuration,
            !is(ConditionKind::kStopped, voter);
   };
   if (names.empty() || configuration.decides(takes_writes)) return "";
-  return "no room is left at " + base::list_of_names(std::move(names)) +
+  return "no space is left at " + base::list_of_names(std::move(names)) +
          ", and without them there is no majority: delete keys, " +
          "and then remove their old versions with `holdfast compact`";
 }

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "base/command/failure.h"
 #include "base/command/help.h"
 #include "base/excerpt.h"
 #include "base/status.h"
@@ -31,11 +32,16 @@ inline int print(const std::string& raw) {
   return written ? 0 : 1;
 }
 
-inline int fail(const char* what, const base::Status& status) {
-  // A missing file is no failure of a disk.
-  const std::string why = status.code() == base::Code::kIo ? status.detail() : status.to_string();
-  std::fprintf(stderr, "holdfast: %s: %s\n", what, base::printable(why).c_str());
-  return 1;  // a definite failure, since no command here leaves anything half done
+/// The failure is definite, since no command here leaves anything half done.
+inline int fail(bool json, const std::string& what, const base::Status& status, int exit_code = 1,
+                bool is_done = false) {
+  ordered_json failure = base::failure_json(what, status, exit_code);
+  failure["error"]["applied"] = is_done ? "yes" : "no";
+  const std::string text =
+      json ? text_of(failure)
+           : "holdfast: " + what + ": " + base::printable(cause_of(status)) + "\n";
+  std::fputs(text.c_str(), stderr);
+  return exit_code;
 }
 
 /// What the command lines of all these commands have in common: --write-out, --help, and how errors
@@ -62,10 +68,12 @@ class OfflineCommandLine {
     } catch (const CLI::CallForHelp&) {
       return print(app_.help());
     } catch (const CLI::ParseError& error) {
+      if (base::asks_for_json({argv, argv + argc})) format_ = "json";
       return refuse(error.what());
     }
   }
   int refuse(const std::string& why) const {
+    if (json()) return fail(true, app_.get_name(), {base::Code::kInvalidArgument, why}, kExitUsage);
     std::fprintf(stderr, "%s: %s\nTry `%s --help`.\n", app_.get_name().c_str(),
                  base::printable(why).c_str(), app_.get_name().c_str());
     return kExitUsage;

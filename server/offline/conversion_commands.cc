@@ -46,7 +46,7 @@ class ConversionLine : public OfflineCommandLine {
       : OfflineCommandLine(name, text) {
     app().add_option("FILE", in, input)->required();
     app()
-        .add_option("OUT", out, "the new file; as much room again is needed beside it")
+        .add_option("OUT", out, "the new file; as much space again is needed beside it")
         ->required();
   }
   template <class Convert>
@@ -64,10 +64,11 @@ class ConversionLine : public OfflineCommandLine {
 };
 
 /// The names of the codes speak of members, and here there are only files.
-int fail_to_convert(const char* what, const base::Status& status) {
-  return fail(what, status.code() == base::Code::kDiskFull
-                        ? status
-                        : base::Status(base::Code::kIo, status.detail()));
+int fail_to_convert(bool json, const char* what, const base::Status& status) {
+  return fail(json, what,
+              status.code() == base::Code::kDiskFull
+                  ? status
+                  : base::Status(base::Code::kIo, status.detail()));
 }
 
 std::string counted(std::uint64_t count, const std::string& thing) {
@@ -105,7 +106,7 @@ int snapshot_from_etcd(int argc, const char* const* argv) {
       "of `etcdctl snapshot save`, or the member/snap/db of a member that has ended");
   if (const auto ended = line.parse(argc, argv)) return *ended;
   const auto made = line.run(from_etcd);
-  if (!made) return fail_to_convert("snapshot from-etcd", made.status());
+  if (!made) return fail_to_convert(line.json(), "snapshot from-etcd", made.status());
   const kv::Position& position = made->state.position;
   if (line.json()) {
     ordered_json json = json_of_state(line.out, made->state);
@@ -141,7 +142,7 @@ int snapshot_to_etcd(int argc, const char* const* argv) {
       "of `holdfast snapshot save`");
   if (const auto ended = line.parse(argc, argv)) return *ended;
   const auto made = line.run(to_etcd);
-  if (!made) return fail_to_convert("snapshot to-etcd", made.status());
+  if (!made) return fail_to_convert(line.json(), "snapshot to-etcd", made.status());
   const std::uint64_t next = made->revision.value + kEtcdRevisionGap;
   if (line.json()) {
     return print(text_of({{"file", line.out},
@@ -194,7 +195,7 @@ int snapshot_rewind(int argc, const char* const* argv) {
   const auto made = line.run([&](const auto& in, const auto& out, const Progress& progress) {
     return rewind_snapshot(in, out, point, progress);
   });
-  if (!made) return fail_to_convert("snapshot rewind", made.status());
+  if (!made) return fail_to_convert(line.json(), "snapshot rewind", made.status());
   if (line.json()) {
     ordered_json json = json_of_state(line.out, made->state);
     json.update(ordered_json{{"keys_of_revision", made->to.value}, {"undone", made->undone}});

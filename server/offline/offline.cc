@@ -101,7 +101,7 @@ int snapshot_status(int argc, const char* const* argv) {
   line.app().add_option("FILE", file, "the file; -: standard input")->required();
   if (const auto ended = line.parse(argc, argv)) return *ended;
   auto summary = storage::summarize_snapshot_file(file == "-" ? "/dev/stdin" : file);
-  if (!summary) return fail("snapshot status", summary.status());
+  if (!summary) return fail(line.json(), "snapshot status", summary.status());
   return print(line.json() ? text_of(json_of(summary.value())) : simple_of(summary.value()));
 }
 
@@ -120,7 +120,7 @@ int snapshot_export(int argc, const char* const* argv) {
   const Status status =
       export_snapshot(file == "-" ? "/dev/stdin" : file, std::string(prefix.begin(), prefix.end()),
                       stdout, line.json() ? nullptr : stderr);
-  return status.is_ok() ? 0 : fail("export", status);
+  return status.is_ok() ? 0 : fail(line.json(), "export", status);
 }
 
 // ---- snapshot restore ----
@@ -177,7 +177,7 @@ int snapshot_restore(int argc, const char* const* argv, const Getenv& getenv) {
     return line.refuse("--initial-cluster does not name '" + options.name + "' (--name)");
   }
   auto restored = restore_snapshot(options);
-  if (!restored) return fail("snapshot restore", restored.status());
+  if (!restored) return fail(line.json(), "snapshot restore", restored.status());
   std::fputs(base::printable_lines(restored->audit).c_str(), stderr);
   std::fputs(warning_of_reuse(options.generation, restored->position.generation).c_str(), stderr);
   if (line.json()) return print(text_of(json_of(restored.value(), options)));
@@ -216,20 +216,20 @@ std::string simple_of(const Survivor& survivor, std::uint64_t generation) {
 }
 
 /// Prints what a recovery would do. It works on a copy, so that nothing in `data_dir` changes.
-int survey(const std::string& data_dir, std::uint64_t chosen) {
+int survey(const std::string& data_dir, std::uint64_t chosen, bool json) {
   auto copy = storage::ScratchCopy::make(data_dir);
-  if (!copy) return fail("recover", copy.status());
+  if (!copy) return fail(json, "recover", copy.status());
   auto recovery = Recovery::open(copy->path());
   if (!recovery) {
     // The error names the copy, which the user does not know. Name the user's directory instead.
     std::string why = recovery.status().detail();
     for (std::size_t at = 0; (at = why.find(copy->path(), at)) != std::string::npos;)
       why.replace(at, copy->path().size(), data_dir);
-    return fail("recover", {recovery.status().code(), why});
+    return fail(json, "recover", {recovery.status().code(), why});
   }
   const Survivor& survivor = recovery.value()->survivor();
   const auto generation = choose_generation(chosen, survivor.state.generation);
-  if (!generation) return fail("recover", generation.status());
+  if (!generation) return fail(json, "recover", generation.status());
   return print(simple_of(survivor, generation.value()) +
                warning_of_reuse(chosen, generation.value()));
 }
@@ -245,12 +245,12 @@ base::Status check_before_conversion(const std::string& data_dir, std::uint64_t 
 int carry_out(const std::string& data_dir, const std::string& reason, std::uint64_t chosen,
               bool json) {
   if (const auto status = check_before_conversion(data_dir, chosen); !status.is_ok())
-    return fail("recover", status);
+    return fail(json, "recover", status);
   auto recovery = Recovery::open(data_dir);
-  if (!recovery) return fail("recover", recovery.status());
+  if (!recovery) return fail(json, "recover", recovery.status());
   const Survivor survivor = recovery.value()->survivor();
   const auto generation = choose_generation(chosen, survivor.state.generation);
-  if (!generation) return fail("recover", generation.status());
+  if (!generation) return fail(json, "recover", generation.status());
   LogSink lines({.node = survivor.member.name});
   auto recovered = recovery.value()->run(reason, generation.value());
   lines.write(LogLevel::kInfo, LogSink::kAudit,
@@ -258,7 +258,7 @@ int carry_out(const std::string& data_dir, const std::string& reason, std::uint6
                {"from", std::string("this machine")},
                {"what", "recover " + data_dir + ": " + reason},
                {"outcome", std::string(base::traits(recovered.status().code()).name)}});
-  if (!recovered) return fail("recover", recovered.status());
+  if (!recovered) return fail(json, "recover", recovered.status());
   lines.write(LogLevel::kWarn, "recovered from the loss of a quorum",
               {{"path", data_dir},
                {"generation", recovered->position.generation},
@@ -291,7 +291,8 @@ int recover(int argc, const char* const* argv) {
   if (const auto ended = line.parse(argc, argv)) return *ended;
   if (consent && reason.empty()) return line.refuse("--reason is required: it is written down");
   if (!consent) {
-    if (const int exit_code = survey(data_dir, generation); exit_code != 0) return exit_code;
+    if (const int exit_code = survey(data_dir, generation, line.json()); exit_code != 0)
+      return exit_code;
     return line.refuse(std::string("nothing was changed: it is done only with --reason and ") +
                        kConsent);
   }
@@ -299,7 +300,7 @@ int recover(int argc, const char* const* argv) {
   // If root ran this command, the service's user could not open the files that it has written. So
   // they are given to the owner of the directory, also after a failure.
   const Status status = storage::match_owner(data_dir);
-  return status.is_ok() ? exit_code : fail("recover", status);
+  return status.is_ok() ? exit_code : fail(line.json(), "recover", status, 1, exit_code == 0);
 }
 
 }  // namespace

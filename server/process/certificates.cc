@@ -73,9 +73,9 @@ std::uint64_t warning_s(const net::ChainEnd& end) {
 }
 
 std::string ends_in(std::uint64_t left_s) {
-  if (left_s >= 2 * kDay) return "ends in " + std::to_string(left_s / kDay) + " days";
-  if (left_s >= 2 * 3600) return "ends in " + std::to_string(left_s / 3600) + " hours";
-  return "ends within two hours";
+  if (left_s >= 2 * kDay) return "expires in " + std::to_string(left_s / kDay) + " days";
+  if (left_s >= 2 * 3600) return "expires in " + std::to_string(left_s / 3600) + " hours";
+  return "expires within two hours";
 }
 }  // namespace
 
@@ -172,8 +172,8 @@ std::string certificate_warning() {
   if (end.expires_s > now_s + warning_s(end)) return "";
   const std::string when = end.expires_s <= now_s ? "has expired" : ends_in(end.expires_s - now_s);
   if (!end.authority.empty()) {
-    return "the authority '" + base::printable(end.authority) + "' of its certificate " + when +
-           ", and all connections need it: rotate the authority; no restart is needed";
+    return "the CA '" + base::printable(end.authority) + "' of its certificate " + when +
+           ", and all connections need it: rotate the CA; no restart is needed";
   }
   return "its certificate " + when +
          ": put a new one into the folder of --certs; no restart is needed";
@@ -184,7 +184,7 @@ std::string certificate_metrics() {
   if (credentials == nullptr) return "";
   base::MetricsText text;
   text.gauge("holdfast_certificate_expiry_timestamp_seconds",
-             "When this member's certificate or an authority above it ends, whichever is first.",
+             "When this member's certificate or a CA above it expires, whichever is first.",
              static_cast<double>(credentials->chain_end().expires_s));
   return text.text();
 }

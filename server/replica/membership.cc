@@ -174,7 +174,7 @@ Result<Configuration> revoke(Configuration next, const MemberChange& change) {
     return Status(
         Code::kTooLarge,
         "too many certificates are revoked: run `holdfast cert unrevoke` for those that have "
-        "expired, or make a new authority with `holdfast cert ca`, and new certificates for all");
+        "expired, or make a new CA with `holdfast cert ca`, and new certificates for all");
   }
   next.revoked = revoked.text();
   return next;

@@ -191,9 +191,10 @@ bool DiskThread::store_chunk(const raft::SnapshotStoreRequest& request) {
   const bool is_small = (request.chunk + 1) * storage::kChunkBytes <= space_.free_bytes() / 4;
   if (cancels || is_small || space_.free_bytes() >= space_.reserve_bytes() / 2)
     return transfers_.store(request);
-  transfers_.refuse({Code::kDiskFull, std::to_string(space_.free_bytes() >> 20) +
-                                          " MiB are free: make room on the disk, so that this "
-                                          "member can get its state"});
+  transfers_.refuse(
+      {Code::kDiskFull, std::to_string(space_.free_bytes() >> 20) +
+                            " MiB are free: free some space on the disk, so that this "
+                            "member can get its state"});
   return false;
 }
 

@@ -103,7 +103,7 @@ class OtherAuthorities(Desk):
         self.issue("ending", "/CN=Ending", "root", AUTHORITY, days=10)
         renew("ending", 400)
         self.assertEqual(days_left(), 10)
-        self.eventually("holdfast --certs n1 status || true", r"authority 'Ending' .* ends in (9|10) days")
+        self.eventually("holdfast --certs n1 status || true", r"CA 'Ending' .* expires in (9|10) days")
         renew("issuing", 20)
         self.assertEqual(days_left(), 20)
         self.eventually("holdfast --certs n1 status", "^healthy")

@@ -151,7 +151,7 @@ TEST_F(CommandLineTest, AMistypedCommandIsNamed) {
     return text.substr(0, text.find('\n'));
   };
   EXPECT_EQ(said({"gte", "a"}), "holdfast: \"gte\" is no command; did you mean `get`?");
-  EXPECT_EQ(said({"-w", "json", "frobnicate"}), "holdfast: \"frobnicate\" is no command");
+  EXPECT_EQ(said({"-w", "simple", "frobnicate"}), "holdfast: \"frobnicate\" is no command");
   EXPECT_EQ(said({"member", "remvoe", "n1"}),
             "holdfast: \"remvoe\" is no command of `member`; did you mean `remove`?");
   EXPECT_EQ(said({}), "holdfast: a command is missing");

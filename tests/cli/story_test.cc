@@ -170,7 +170,7 @@ TEST_F(Why, AConditionThatThreeFoundIsOneLine) {
   add("n2", 1010, "condition", 0, "n3", "stalled: no log write has completed for 910 ms");
   add("n2", 1020, "condition", 0, "n3", "slow: its loop stood still");
   add("n1", 4000, "condition-ended", 0, "n3", "stalled: no log write has completed for 3000 ms");
-  EXPECT_NE(simple_why(story()).find("found by n1, n2; it stands"), std::string::npos)
+  EXPECT_NE(simple_why(story()).find("found by n1, n2; ongoing"), std::string::npos)
       << "n2 still finds it: " << simple_why(story());
   add("n2", 4010, "condition-ended", 0, "n3", "stalled: no log write has completed for 3010 ms");
   const auto all = story();
@@ -178,8 +178,8 @@ TEST_F(Why, AConditionThatThreeFoundIsOneLine) {
   EXPECT_EQ(all[0].sources, (std::vector<std::string>{"n1", "n2"}));
   EXPECT_EQ(all[0].ended_ms, 4010u);
   const std::string text = simple_why(all);
-  EXPECT_NE(text.find("found by n1, n2; it stood for 3010 ms"), std::string::npos) << text;
-  EXPECT_NE(text.find("found by n2; it stands"), std::string::npos) << text;
+  EXPECT_NE(text.find("found by n1, n2; lasted 3.0 s"), std::string::npos) << text;
+  EXPECT_NE(text.find("found by n2; ongoing"), std::string::npos) << text;
 }
 
 /// The clock of n1 was an hour ahead, and then set right. So by its time stamps the end comes
@@ -191,11 +191,10 @@ TEST_F(Why, AnEndBelongsToTheBeginningBeforeItWhateverTheClockSays) {
   add("n2", 1000, "condition", 0, "n1", reason, 50'000);
   add("n2", 9100, "condition-ended", 0, "n1", reason, 58'100);
   const std::string text = simple_why(story());
-  EXPECT_NE(text.find("found by n2; it stood for 8100 ms"), std::string::npos) << text;
-  EXPECT_NE(text.find("found by n1; it stood for 8000 ms"), std::string::npos) << text;
+  EXPECT_NE(text.find("found by n2; lasted 8.1 s"), std::string::npos) << text;
+  EXPECT_NE(text.find("found by n1; lasted 8.0 s"), std::string::npos) << text;
   documents_["n1"]["events"][0].erase("ran_ms");  // as of an older version
-  EXPECT_NE(simple_why(story()).find("found by n1; nobody knows for how long it stood"),
-            std::string::npos)
+  EXPECT_NE(simple_why(story()).find("found by n1; duration unknown"), std::string::npos)
       << simple_why(story());
 }
 
@@ -203,14 +202,13 @@ TEST_F(Why, AnEndBelongsToTheBeginningBeforeItWhateverTheClockSays) {
 TEST_F(Why, ARestartEndsWhatTheMemberHadFound) {
   add("n1", 1000, "condition", 0, "n3", "dead: nobody hears it");
   add("n1", 90'000, "started", 0, "", "");
-  EXPECT_NE(simple_why(story()).find("found by n1; nobody knows for how long it stood"),
-            std::string::npos)
+  EXPECT_NE(simple_why(story()).find("found by n1; duration unknown"), std::string::npos)
       << simple_why(story());
   add("n2", 1010, "condition", 0, "n3", "dead: nobody hears it");
-  EXPECT_NE(simple_why(story()).find("found by n1, n2; it stands"), std::string::npos)
+  EXPECT_NE(simple_why(story()).find("found by n1, n2; ongoing"), std::string::npos)
       << simple_why(story());
   add("n2", 6000, "condition-ended", 0, "n3", "dead: nobody hears it");
-  EXPECT_NE(simple_why(story()).find("found by n1, n2; it stood for 5000 ms"), std::string::npos)
+  EXPECT_NE(simple_why(story()).find("found by n1, n2; lasted 5.0 s"), std::string::npos)
       << simple_why(story());
 }
 

@@ -224,7 +224,7 @@ TEST_F(FullDisk, ALeaderWithRoomSparesTheOthers) {
     if (ready.code == 503) status = nodes_->holdfast_in_vain({"status"});
   }
   EXPECT_EQ(ready.code, 503) << "the leader refuses writes, so it should say so";
-  EXPECT_NE(ready.body.find("no room is left at "), std::string::npos) << ready.body;
+  EXPECT_NE(ready.body.find("no space is left at "), std::string::npos) << ready.body;
   EXPECT_NE(status.out.find("nobody can write"), std::string::npos) << status.out;
   EXPECT_LT(heal("k/"), kHealsWithinMs * time_scale()) << kLate;
   expect_nobody_ended();

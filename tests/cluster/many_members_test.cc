@@ -68,7 +68,7 @@ TEST_F(ManyMembers, ADeadOneIsFoundAndAFalselySuspectedOneIsCleared) {
   std::string story;
   EXPECT_TRUE(wait_until([&] {
     story = nodes_.holdfast({"why"}).out;
-    return story.find("; it stood for") != std::string::npos;
+    return story.find("; lasted") != std::string::npos;
   })) << story;
   EXPECT_NE(story.find(nodes_.name(paused) + "  suspected: it answered no ping"), std::string::npos)
       << story;
@@ -76,7 +76,7 @@ TEST_F(ManyMembers, ADeadOneIsFoundAndAFalselySuspectedOneIsCleared) {
   for (auto at = story.find("no-member: "); at != std::string::npos;
        at = story.find("no-member: ", at + 1)) {
     const std::string line = story.substr(at, story.find('\n', at) - at);
-    EXPECT_EQ(line.find("it stands"), std::string::npos) << line;
+    EXPECT_EQ(line.find("ongoing"), std::string::npos) << line;
   }
 
   nodes_.kill(dead);

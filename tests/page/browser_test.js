@@ -47,10 +47,10 @@ test("the disk of the leader hangs, and another member takes over", async (t) =>
   await page.locator(".member.leads").click();
   await says(page, new RegExp(`Writes go on. n\\d took over from ${first}, whose disk hangs.`));
   await tells(page, `You made the disk of ${first} hang`);
-  await tells(page, `${first} notices that it stores nothing any more`);
+  await tells(page, `${first} notices that it cannot store writes`);
   await tells(page, /n\d leads now/);
   await tells(page, /The longest pause was \d+ ms/);
-  await tells(page, `${first} stores nothing any more`);
+  await tells(page, `${first} cannot store writes`);
   assert.notEqual(await leader(page), first);
   await picture(page, "disk-hangs");
   await page.getByRole("button", { name: "Heal everything" }).click();

@@ -62,7 +62,7 @@ test("a real disk hangs, and the page gives the times of `holdfast why`", async 
   const first = await page.locator(".member.leads").getAttribute("data-member");
   await page.locator(".member.leads").click();
   await says(page, new RegExp(`Writes go on. n\\d took over from ${first}, whose disk hangs.`));
-  await tells(page, `${first} notices that it stores nothing any more`);
+  await tells(page, `${first} notices that it cannot store writes`);
   await tells(page, /The longest pause was \d+ ms/);
   await picture(page, "live-disk-hangs");
 
@@ -273,9 +273,9 @@ test("`holdfast page` shows a fault that it was not told of, and changes nothing
   const order = { method: "POST", headers: { "Holdfast-Order": "kill all" } };
   assert.equal((await fetch(`${url}order`, order)).status, 405);
   holdfast("--endpoints", endpoint, "fault", "hang-log-sync");
-  await says(page, `Writes go on without ${name}, which stores nothing any more.`);
+  await says(page, `Writes go on without ${name}, which cannot store writes.`);
   await page.locator("#status").filter({ hasText: "tolerates 0 more failures" }).waitFor();
-  await tells(page, `${name} stores nothing any more`);
+  await tells(page, `${name} cannot store writes`);
   await picture(page, "any-cluster");
   holdfast("playground", "kill", name);
   await says(page, `Writes go on without ${name}, which does not answer.`);

@@ -163,7 +163,7 @@ test("what the cluster finds counts, although the page was not told of it", () =
   const model = new page.Model({ members: 3, clients: 16 });
   const three = members(FIVE.slice(0, 3), "n1");
   model.frame(frame(1e6, three, 1, found("stalled", "n2")));
-  assert.equal(sentence(model), "Writes go on without n2, which stores nothing any more.");
+  assert.equal(sentence(model), "Writes go on without n2, which cannot store writes.");
   assert.match(page.margin_of(model), /no more may fail/);
   model.frame(frame(2e6, three, 1, found("partial", "n2", { other: "n3", hinders_writes: false })));
   assert.equal(sentence(model), "Writes go on, although links are bad: n2–n3.");

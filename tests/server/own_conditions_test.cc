@@ -157,10 +157,10 @@ TEST(OwnConditions, WithoutAMajorityThatHasRoomNobodyHas) {
   };
   EXPECT_EQ(why({}), "");
   EXPECT_EQ(why({full(0)}), "");
-  EXPECT_TRUE(why({full(0), full(1)}).starts_with("no room is left at n2 and n3, "))
+  EXPECT_TRUE(why({full(0), full(1)}).starts_with("no space is left at n2 and n3, "))
       << why({full(0), full(1)});
   const health::Condition dead{health::ConditionKind::kDead, core.peers[1].id, {}, "", 0};
-  EXPECT_TRUE(why({full(0), dead}).starts_with("no room is left at n2, "))
+  EXPECT_TRUE(why({full(0), dead}).starts_with("no space is left at n2, "))
       << "without n3, the cluster needs n2";
   EXPECT_EQ(why({dead}), "");
   const health::Condition own{health::ConditionKind::kFull, kSelf, {}, "", 0};
