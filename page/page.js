@@ -202,6 +202,7 @@ function show_sentence() {
   write(element("margin"), failure ? "" : margin_of(model));
   const { summary } = model.verdict;
   write(element("status"), summary && !failure ? `holdfast status: ${summary}` : "");
+  write(element("addresses"), model.read_only && !failure ? member_lines(model.members) : "");
   const out = new Set(model.out());
   const pips = model.voters().map((name) => (out.has(name) ? "○" : "●"));
   write(element("pips"), failure ? "" : pips.join(""));

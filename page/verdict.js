@@ -134,6 +134,18 @@ function margin_of(model) {
   return `${some}${work}. ${needed} are needed, so ${more} may fail.`;
 }
 
+/// For an operator: the address, the lag and the size of each member.
+function member_lines(members) {
+  const committed = Math.max(...members.map(({ commit }) => commit ?? 0));
+  const line = ({ name, address = "an unknown address", applied, state_bytes }) => {
+    if (applied === undefined) return `${name} at ${address}: no answer`;
+    const lag = Math.max(0, committed - applied);
+    const size = (state_bytes / 2 ** 20).toFixed(1);
+    return `${name} at ${address}: ${lag} ${lag === 1 ? "entry" : "entries"} behind, ${size} MiB`;
+  };
+  return members.map(line).join("\n");
+}
+
 /// What the members of a playground are for: a title, and some sentences.
 function about_of(model) {
   const { names, needed } = model;

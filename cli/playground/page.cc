@@ -76,11 +76,14 @@ class ClusterFeed {
       const auto peer = std::ranges::find(cluster.unasked, name, &PeerStatus::name);
       member["runs"] = peer != cluster.unasked.end() && peer->link_up;
       for (const MemberRow& row : cluster.members) {
+        if (row.name == name) member["address"] = row.endpoint;
         if (row.name != name || !row.reachable) continue;
         member.update({{"runs", true},
                        {"role", row.status.role},
                        {"term", row.status.header.term.value},
-                       {"commit", row.status.commit.value}});
+                       {"commit", row.status.commit.value},
+                       {"applied", row.status.header.applied.value},
+                       {"state_bytes", row.status.state_bytes}});
       }
       members.push_back(std::move(member));
     }

@@ -269,6 +269,8 @@ test("`holdfast page` shows a fault that it was not told of, and changes nothing
   const url = String(await once(server.stdout, "data")).trim();
   await page.goto(url);
   await says(page, /All is well. n\d leads/);
+  const line = new RegExp(`${name} at ${endpoint}: \\d+ entr\\w+ behind, [\\d.]+ MiB`);
+  assert.match(await page.locator("#addresses").textContent(), line);
   assert.ok(await page.locator("#faults").isHidden());
   const order = { method: "POST", headers: { "Holdfast-Order": "kill all" } };
   assert.equal((await fetch(`${url}order`, order)).status, 405);
