@@ -7,6 +7,7 @@
 #include "cli/bad_argument.h"
 #include "cli/blocking_client.h"
 #include "cli/flags.h"
+#include "cli/hlc_text.h"
 #include "cli/listing.h"
 #include "cli/print.h"
 #include "cli/report.h"
@@ -26,7 +27,8 @@ class GetVerb final : public Verb {
     app.add_option("--rev", revision_, "show the state as it was after this revision");
     app.add_option_function<std::string>(
         "--at-time", [this](const std::string& typed) { at_time_ = typed; },
-        "show the state as it was then: 2026-11-30T05:00:00Z, -5m, or seconds since 1970");
+        "show the state as it was then: 2026-11-30T05:00:00Z, -5m, seconds since 1970, or the "
+        "`hlc` of a key");
     add_consistency(app, consistency_,
                     "l: linearizable (default); s: what the asked member has, perhaps stale");
     add_duration(
@@ -47,9 +49,10 @@ class GetVerb final : public Verb {
     if (at_time_) {
       if (revision_ != 0) return bad("--rev and --at-time exclude each other");
       const auto at = base::parse_moment_ms(*at_time_, base::wall_ms());
-      if (!at.is_ok()) return bad("--at-time: " + at.status().detail());
+      const auto exact = parse_hlc(*at_time_);
+      if (!exact && !at.is_ok()) return bad("--at-time: " + at.status().detail());
       // The last timestamp of that millisecond, so that everything written in it is seen.
-      time_ = base::HybridTime(at.value(), UINT16_MAX);
+      time_ = exact ? *exact : base::HybridTime(at.value(), UINT16_MAX);
     }
     return keys_.prepare(global);
   }

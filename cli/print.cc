@@ -7,6 +7,7 @@
 #include "base/duration.h"
 #include "base/text.h"
 #include "cli/escape.h"
+#include "cli/hlc_text.h"
 
 namespace client::ctl {
 namespace {
@@ -28,7 +29,9 @@ ordered_json key_value_json(const kv::KeyValue& item) {
           {"mod_revision", item.modify_revision.value},
           {"version", item.version},
           {"value", base64(item.value)},
-          {"lease", base::to_hex(item.lease.value)}};
+          {"lease", base::to_hex(item.lease.value)},
+          {"time_ms", item.time.milliseconds()},
+          {"hlc", format_hlc(item.time)}};
 }
 
 ordered_json range_json(const kv::RangeResult& range) {
@@ -41,7 +44,6 @@ ordered_json history_json(const kv::HistoryResult& history) {
   ordered_json events = ordered_json::array();
   for (const kv::Event& event : history.events) {
     ordered_json kv = key_value_json(event.item);
-    kv["time_ms"] = event.item.time.milliseconds();
     events.push_back({{"type", event.deleted ? "DELETE" : "PUT"}, {"kv", kv}});
   }
   return {{"events", events}, {"more", history.more}};
@@ -213,7 +215,6 @@ std::string json_of_watch(const WatchBatch& batch) {
   text.resize(text.size() - kEnd.size());
   for (const WatchEvent& each : batch.events) {
     ordered_json kv = key_value_json(each.event.item);
-    kv["time_ms"] = each.event.item.time.milliseconds();
     ordered_json event = {{"type", each.event.deleted ? "DELETE" : "PUT"}, {"kv", kv}};
     if (each.previous) event["prev_kv"] = key_value_json(*each.previous);
     text += (text.back() == '[' ? "" : ",") + event.dump();

@@ -1,6 +1,7 @@
 #include "holdfast/client.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "client/endpoint_metrics.h"
 #include "holdfast/conversion.h"
@@ -12,16 +13,19 @@ namespace {
 using Read = Result<TransactionResult>;
 using Write = Written<TransactionResult>;
 
-AnswerPtr<Read> ask_read(Worker& worker, kv::Transaction transaction, const ReadOptions& options) {
+/// `convert` makes the answer of an outcome, on the library's thread.
+template <class T>
+AnswerPtr<T> ask_read(Worker& worker, kv::Transaction transaction, const ReadOptions& options,
+                      T (*convert)(client::Outcome&&)) {
   const auto consistency = options.serializable ? client::Consistency::kSerializable
                                                 : client::Consistency::kLinearizable;
   const auto staleness_ms =
       static_cast<std::uint32_t>(std::min<std::uint64_t>(to_ms(options.max_staleness), UINT32_MAX));
-  return worker.ask<Read>([transaction = std::move(transaction), consistency, staleness_ms](
-                              Inside& inside, const AnswerPtr<Read>& answer) mutable {
+  return worker.ask<T>([transaction = std::move(transaction), consistency, staleness_ms, convert](
+                           Inside& inside, const AnswerPtr<T>& answer) mutable {
     inside.give(answer, inside.client->read(std::move(transaction), consistency, staleness_ms)
-                            .then([](client::Outcome&& outcome) {
-                              return read_result(std::move(outcome));
+                            .then([convert](client::Outcome&& outcome) {
+                              return convert(std::move(outcome));
                             }));
   });
 }
@@ -52,7 +56,69 @@ Transaction single(Operation operation, const WriteOptions& options) {
   return transaction;
 }
 
+struct RangeAtRevision {
+  kv::RangeResult range;
+  base::Revision revision;
+};
+
+Result<RangeAtRevision> page_of(client::Outcome&& outcome) {
+  if (!outcome.status.is_ok()) return read_result(std::move(outcome)).error();
+  auto& results = outcome.result.results;
+  auto* range = results.size() == 1 ? std::get_if<kv::RangeResult>(&results.front()) : nullptr;
+  if (range == nullptr) return malformed(Reason::kFailed);
+  return RangeAtRevision{std::move(*range), outcome.result.revision};
+}
+
+/// An answer holds about 1 MiB. The rest is read on, as it was at `time`, or else at the revision
+/// of the first answer.
+Result<RangeAtRevision> read_range(Worker& worker, KeyRange keys, ReadOptions options,
+                                   base::HybridTime time = {}) {
+  kv::RangeOperation operation{.range = to_kv(std::move(keys)),
+                               .limit = options.limit,
+                               .keys_only = options.keys_only,
+                               .revision = base::Revision(options.revision),
+                               .time = time};
+  RangeAtRevision all;
+  std::vector<kv::KeyValue>& items = all.range.items;
+  for (bool first = true;; first = false) {
+    kv::Transaction transaction;
+    transaction.then.push_back(operation);
+    auto answer = worker.wait(ask_read(worker, transaction, options, page_of));
+    if (!answer.ok() && !first && options.serializable) {
+      // Another member may not have applied the revision of the first answer yet. The leader has.
+      options.serializable = false;
+      answer = worker.wait(ask_read(worker, transaction, options, page_of));
+    }
+    if (!answer.ok()) return answer;
+    auto [part, revision] = std::move(answer).value();
+    if (first) all.range.count = part.count;
+    if (first) all.revision = operation.revision ? operation.revision : revision;
+    std::ranges::move(part.items, std::back_inserter(items));
+    if (!part.more || part.items.empty() || (options.limit != 0 && items.size() >= options.limit))
+      return all;
+    operation.range.begin = items.back().key + '\0';
+    if (time == base::HybridTime()) operation.revision = all.revision;
+    if (options.limit != 0) operation.limit = options.limit - items.size();
+  }
+}
+
+Result<TimedRange> with_times(Result<RangeAtRevision> read) {
+  if (!read.ok()) return read.error();
+  kv::RangeResult range = std::move(read).value().range;
+  TimedRange timed{{}, range.count};
+  for (kv::KeyValue& item : range.items) {
+    const Timestamp time{item.time.milliseconds(), item.time.counter()};
+    timed.items.push_back({from_kv(std::move(item)), time});
+  }
+  return timed;
+}
+
 }  // namespace
+
+Timestamp Timestamp::of(std::chrono::system_clock::time_point time) {
+  return {to_ms(std::chrono::floor<std::chrono::milliseconds>(time.time_since_epoch())),
+          UINT16_MAX};
+}
 
 Client::Client(const Options& options) : worker_(std::make_shared<Worker>(options)) {}
 
@@ -107,46 +173,35 @@ Result<std::optional<KeyValue>> Client::get(std::string key, const ReadOptions& 
   return std::optional<KeyValue>(std::move(items.front()));
 }
 
-/// An answer holds about 1 MiB. The rest is read on, as it was at the revision of the first answer.
 Result<Range> Client::get_range(KeyRange keys, const ReadOptions& options) {
-  kv::RangeOperation operation;
-  operation.range = to_kv(std::move(keys));
-  operation.limit = options.limit;
-  operation.keys_only = options.keys_only;
-  operation.revision = base::Revision(options.revision);
-  Range range;
-  ReadOptions how = options;
-  for (bool first = true;; first = false) {
-    kv::Transaction transaction;
-    transaction.then.push_back(operation);
-    Read answer = worker_->wait(ask_read(*worker_, transaction, how));
-    if (!answer.ok() && !first && how.serializable) {
-      // Another member may not have applied the revision of the first answer yet. The leader has.
-      how.serializable = false;
-      answer = worker_->wait(ask_read(*worker_, transaction, how));
-    }
-    if (!answer.ok()) return answer.error();
-    const TransactionResult page = std::move(answer).value();
-    if (page.results.size() != 1) return malformed(Reason::kFailed);
-    const OperationResult& part = page.results.front();
-    if (first) range.count = part.count;
-    if (first) range.revision = options.revision != 0 ? options.revision : page.revision;
-    range.items.insert(range.items.end(), part.items.begin(), part.items.end());
-    const std::uint64_t got = range.items.size();
-    if (!part.more || part.items.empty() || (options.limit != 0 && got >= options.limit))
-      return range;
-    operation.range.begin = range.items.back().key + '\0';
-    operation.revision = base::Revision(range.revision);
-    if (options.limit != 0) operation.limit = options.limit - got;
-  }
+  auto read = read_range(*worker_, std::move(keys), options);
+  if (!read.ok()) return read.error();
+  auto [found, revision] = std::move(read).value();
+  Range range{{}, found.count, revision.value};
+  for (kv::KeyValue& item : found.items) range.items.push_back(from_kv(std::move(item)));
+  return range;
+}
+
+Result<TimedRange> Client::get_timed(KeyRange keys, const ReadOptions& options) {
+  return with_times(read_range(*worker_, std::move(keys), options));
+}
+
+Result<TimedRange> Client::get_at(KeyRange keys, Timestamp time, const ReadOptions& options) {
+  const base::HybridTime at(time.milliseconds, time.counter);
+  if (time.milliseconds == 0 || at.milliseconds() != time.milliseconds)
+    return Error{Reason::kInvalid,
+                 "the time is zero or out of range; it counts milliseconds since 1970"};
+  if (options.revision != 0)
+    return Error{Reason::kInvalid, "a read is at a time or at a revision, not at both"};
+  return with_times(read_range(*worker_, std::move(keys), options, at));
 }
 
 Read Client::read(Transaction transaction, const ReadOptions& options) {
-  return worker_->wait(ask_read(*worker_, to_kv(std::move(transaction)), options));
+  return worker_->wait(ask_read(*worker_, to_kv(std::move(transaction)), options, read_result));
 }
 
 std::future<Read> Client::read_async(Transaction transaction, const ReadOptions& options) {
-  return ask_read(*worker_, to_kv(std::move(transaction)), options)->future();
+  return ask_read(*worker_, to_kv(std::move(transaction)), options, read_result)->future();
 }
 
 Result<std::vector<Endpoint>> Client::endpoints() {

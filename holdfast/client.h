@@ -23,6 +23,7 @@
 #pragma once
 
 #include <chrono>
+#include <compare>
 #include <cstdint>
 #include <functional>
 #include <future>
@@ -262,6 +263,27 @@ struct Range {
   Revision revision = 0;        // the items are as they were at this revision
 };
 
+/// A time of the cluster's hybrid logical clock. Each write gets a later one than all writes before
+/// it, also if wall clocks jump.
+struct Timestamp {
+  std::uint64_t milliseconds = 0;  // since 1970, UTC
+  std::uint16_t counter = 0;       // orders the writes of one millisecond
+  auto operator<=>(const Timestamp&) const = default;
+
+  /// The last timestamp in the millisecond of `time`.
+  static Timestamp of(std::chrono::system_clock::time_point time);
+};
+
+struct TimedKeyValue {
+  KeyValue item;
+  Timestamp time;  // of the write of this version
+};
+
+struct TimedRange {
+  std::vector<TimedKeyValue> items;  // in the order of their keys
+  std::uint64_t count = 0;           // keys in the range, whatever the limit
+};
+
 /// A key was put or deleted.
 struct Change {
   bool deleted = false;
@@ -425,6 +447,12 @@ class Client {
   /// All keys of the range, as they were at one moment. An answer of the cluster holds 1 MiB, so
   /// that many keys take several questions.
   Result<Range> get_range(KeyRange keys, const ReadOptions& options = {});
+  /// As get_range(), with the timestamp of each key. For one key, pass KeyRange::key().
+  Result<TimedRange> get_timed(KeyRange keys, const ReadOptions& options = {});
+  /// The same, as the keys were at `time`. The same time always gives the same answer. kCompacted:
+  /// that state is not kept. kInvalid: the time is zero or in the future, or `options` has a
+  /// revision.
+  Result<TimedRange> get_at(KeyRange keys, Timestamp time, const ReadOptions& options = {});
   /// A transaction without puts and dels. Of the options, `revision`, `limit` and `keys_only` do
   /// not count.
   Result<TransactionResult> read(Transaction transaction, const ReadOptions& options = {});

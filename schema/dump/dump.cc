@@ -169,8 +169,8 @@ class DumpLoader {
   }
 
   Status read_etcd(json& object, DumpedKey& item) {
-    Status status = check_fields(
-        object, {"key", "value", "create_revision", "mod_revision", "version", "lease"});
+    Status status = check_fields(object, {"key", "value", "create_revision", "mod_revision",
+                                          "version", "lease", "time_ms", "hlc"});
     if (status.is_ok()) status = read_base64(object, "key", item.key);
     if (status.is_ok()) status = read_foreign_value(object, item.value);
     ++listed_;

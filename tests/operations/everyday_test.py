@@ -41,6 +41,15 @@ class Everyday(Operated):
                      "put k v --if-rev ''", "del --prefix k --if-rev 2", "get --prefix k --raw"):
             self.hf(line, 2)
 
+    def test_the_timestamp_of_a_key_reads_that_version(self):
+        self.hf("put started again")
+        item = json.loads(self.hf("get started -w json"))["kvs"][0]
+        self.hf("del started")
+        self.assertRegex(item["hlc"], rf"^{item['time_ms']}-\d{{5}}$")
+        self.assertEqual(self.hf(f"get started --at-time {item['hlc']}"), "again\n")
+        for wrong in ("0-00000", f"{item['time_ms']}-65536", f"{item['time_ms']}000-00001"):
+            self.hf(f"get started --at-time {wrong}", 2)
+
     def test_a_refresh_renews_only_its_own_lease(self):
         def put(flags=""):
             return json.loads(self.hf(f"put k v -w json {flags or '--ttl 1h'}"))["lease"]

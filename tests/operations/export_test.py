@@ -60,6 +60,7 @@ class Export(Operated):
         self.assertEqual(self.hf("export --snapshot - --endpoints 127.0.0.1:1 <saved"), before)
         self.assertEqual(len(self.hf(r"export --hex 'app/\x00' --snapshot saved").splitlines()), 3)
         self.hf("export --prefix app/large/1 --snapshot saved | holdfast import file -")
+        self.hf("get --prefix app/large/ -w json | holdfast import file -")
         self.assertEqual(self.hf("ls app/large/"), "app/large/1\n")
         self.do("truncate", "-s", "-1", "saved")
         self.assertIn("truncated", self.hf("export --snapshot saved >out", 1))
