@@ -30,6 +30,7 @@ declare(operations.aging gate COST 60 RUN python3 tests/operations/aging_test.py
 declare(operations.one-member ci COST 60 RUN python3 tests/operations/one_member_test.py)
 declare(operations.everyday ci RUN python3 tests/operations/everyday_test.py)
 declare(operations.failures ci RUN python3 tests/operations/failures_test.py)
+declare(operations.safe-retry ci RUN python3 tests/operations/safe_retry_test.py)
 declare(operations.export ci COST 60 RUN python3 tests/operations/export_test.py)
 declare(operations.certificates all ALONE RUN python3 tests/certificates/certificates_test.py)
 declare(operations.heartbeats all ALONE RUN python3 tests/operations/heartbeats_test.py)
