@@ -112,7 +112,7 @@ class OtherAuthorities(Desk):
         self.issue("plain", "/CN=etcd-ca", "root", AUTHORITY, "subjectKeyIdentifier=none", key="ed25519")
         self.do("mkdir -m 700 pki; cat root/tls.crt plain/tls.crt >pki/ca.crt; cp plain/tls.key pki/ca.key")
         self.refused("holdfast cert member n1 --dir pki", "give --cluster-token")
-        self.do(*blocks_under("An existing authority"))
+        self.do(*blocks_under("An existing CA"))
         self.do("holdfast cert member n1 --dir pki; holdfast cert client app --dir pki")
         self.do("cp root/tls.crt pki/n1/ca.crt; cp root/tls.crt pki/app/ca.crt")
         self.start(1, self.member(1, certs="pki"))
@@ -153,7 +153,7 @@ class OwnAuthority(Desk):
         self.refused("holdfast get other", "'me' may not read")
         self.refused("holdfast --certs certs/bob get app/k", "was revoked")
 
-        make, *steps = blocks_under("Rotating the authority")
+        make, *steps = blocks_under("Rotating the CA")
         self.do(make)
         for step in steps:
             self.change_files(make.splitlines()[0] + "\n" + step)
