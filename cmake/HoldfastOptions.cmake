@@ -58,6 +58,18 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND memory_bytes GREATER needed_bytes AN
   add_compile_options(--param=ggc-min-heapsize=1048576)
 endif()
 
+# Ninja counts only the cores, but one compiler takes up to about 1.8 GiB.
+if(container_bytes LESS memory_bytes)
+  set(memory_bytes ${container_bytes})
+endif()
+math(EXPR jobs "${memory_bytes} / (1800 << 20)")
+if(jobs LESS 1)
+  set(jobs 1)
+endif()
+set_property(GLOBAL APPEND PROPERTY JOB_POOLS memory=${jobs})
+set(CMAKE_JOB_POOL_COMPILE memory)
+set(CMAKE_JOB_POOL_LINK memory)
+
 find_program(HOLDFAST_CCACHE ccache)
 if(HOLDFAST_CCACHE)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${HOLDFAST_CCACHE})
