@@ -38,9 +38,14 @@ if(NOT PROJECT_IS_TOP_LEVEL)
   return()
 endif()
 
-foreach(package RocksDB CLI11 spdlog nlohmann_json Protobuf)
+foreach(package RocksDB CLI11 spdlog nlohmann_json)
   find_package(${package} REQUIRED)
 endforeach()
+# Only the package's own file links Abseil, which newer versions need. Debian 12 has no such file.
+find_package(Protobuf CONFIG QUIET)
+if(NOT Protobuf_FOUND)
+  find_package(Protobuf MODULE REQUIRED)
+endif()
 holdfast_check_server_versions()
 # With jemalloc a member takes less CPU time than with the allocator of glibc. These two sanitizers bring their own.
 if(NOT HOLDFAST_SANITIZE MATCHES "address|thread")

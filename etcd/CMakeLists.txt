@@ -1,5 +1,4 @@
 # The API of etcd. protoc generates the messages from rpc.proto.
-find_package(Protobuf REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_package(ZLIB REQUIRED)
 find_library(NGHTTP2_LIBRARY nghttp2 REQUIRED)

@@ -202,7 +202,8 @@ void GrpcStream::send(const Message& message) {
   if (to == nullptr) return;
   const std::size_t begin = to->size();
   to->resize(begin + size);
-  message.SerializeWithCachedSizesToArray(reinterpret_cast<std::uint8_t*>(to->data() + begin));
+  (void)message.SerializeWithCachedSizesToArray(
+      reinterpret_cast<std::uint8_t*>(to->data() + begin));
   if (!later_.empty()) later_bytes_ += size;
   count();
   changed_();

@@ -50,8 +50,8 @@ std::string lost_in(const pb::Value& value, const pb::FieldDescriptor& field) {
   const pb::EnumDescriptor* type = field.enum_type();
   if (type == nullptr || is_value_of(*type, value.string_value())) return "";
   std::string lost = "'" + base::excerpt(value.string_value()) + "' is no value of the field '" +
-                     field.name() + "': use one of";
-  for (int i = 0; i < type->value_count(); ++i) lost += " " + type->value(i)->name();
+                     std::string(field.name()) + "': use one of";
+  for (int i = 0; i < type->value_count(); ++i) lost += " " + std::string(type->value(i)->name());
   return lost;
 }
 
@@ -66,7 +66,8 @@ std::string lost_in(const pb::Struct& object, const pb::Descriptor& type) {
         if (std::string lost = lost_in(value, field); !lost.empty()) return lost;
       } else if (plain == folded(field.name()) && !says_nothing(value) &&
                  !given.contains(field.name()) && !given.contains(field.json_name())) {
-        return "there is no field '" + base::excerpt(name) + "': write '" + field.name() + "'";
+        return "there is no field '" + base::excerpt(name) + "': write '" +
+               std::string(field.name()) + "'";
       }
     }
   }

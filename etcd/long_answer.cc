@@ -117,7 +117,7 @@ class Sender {
         bytes += (std::exchange(is_first_item_, false) ? "" : ",") + reply_.encode(message);
       } else {
         bytes += frame_.tags.at(next_) + varint(message.ByteSizeLong());
-        message.AppendToString(&bytes);
+        (void)message.AppendToString(&bytes);  // fails only above 2 GiB
       }
     }
     return bytes;

@@ -1,4 +1,3 @@
-find_package(Protobuf REQUIRED)
 find_package(OpenSSL REQUIRED)
 set(generated_dir ${PROJECT_BINARY_DIR}/generated/server/offline)
 file(MAKE_DIRECTORY ${generated_dir})

@@ -15,7 +15,7 @@ inline std::string gzipped(const std::string& bytes) {
   io::StringOutputStream to(&compressed);
   io::GzipOutputStream gzip(&to);
   io::CodedOutputStream(&gzip).WriteString(bytes);
-  gzip.Close();
+  (void)gzip.Close();
   return compressed;
 }
 
