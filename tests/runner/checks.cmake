@@ -56,6 +56,7 @@ set_tests_properties(style.lint mutants page.build PROPERTIES TIMEOUT 3600)
 
 declare(scripts.waits gate RUN python3 tests/bench/wake_chain_test.py)
 declare(scripts.resilience gate RUN python3 tests/resilience/resilience_test.py)
+declare(scripts.setup gate RUN python3 tests/scripts/setup_test.py)
 declare(scripts.runner gate RUN python3 tests/scripts/ci_test.py Runner)
 declare(scripts.lint ci COMPUTES RUN python3 tests/scripts/ci_test.py Lint)
 declare(scripts.page all RUN python3 tests/scripts/ci_test.py Page)

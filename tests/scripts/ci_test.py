@@ -43,7 +43,8 @@ class Runner(InScratch):
     def given(self, suites, checks="", gate="A.B"):
         """`suites` has a line of shell for each program."""
         shutil.rmtree(self.root / "build", ignore_errors=True)
-        self.copy("scripts/test", *(f"tests/runner/{file.name}" for file in (ROOT / "tests/runner").iterdir()))
+        self.copy("scripts/test", "scripts/toolchain")
+        self.copy(*(f"tests/runner/{file.name}" for file in (ROOT / "tests/runner").iterdir()))
         self.write("scripts/build", "#!/bin/sh\n")
         self.write("tests/cluster/gate.txt", f"# a comment\n{gate}\n")
         build = self.root / "build/release"
