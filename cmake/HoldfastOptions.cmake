@@ -24,6 +24,11 @@ if(NOT HOLDFAST_SANITIZE)
   set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g")
 endif()
 
+# A fused multiply-add rounds differently, so a seed of the simulator could give another run than on x86-64.
+if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+  add_compile_options(-ffp-contract=off -Wno-psabi)
+endif()
+
 if(HOLDFAST_SANITIZE)
   add_compile_options(-fsanitize=${HOLDFAST_SANITIZE} -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${HOLDFAST_SANITIZE})
