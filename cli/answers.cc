@@ -208,6 +208,10 @@ std::string simple_health(const std::vector<HealthAnswer>& answers, const Cluste
                            disk_of(document.value("speed", "unknown"), own_conditions(document))) +
             "\n";
   }
+  // Lost writes and an election may have no condition.
+  if (only.empty() && !cluster.healthy() && cluster.conditions.empty() &&
+      !nobody_answered(answers) && cluster.size > 0)
+    text += verdict_lines(cluster);
   return text + condition_lines(conditions_of(cluster, only)) +
          lines_of(unreached_of(answers, only));
 }

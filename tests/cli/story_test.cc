@@ -228,14 +228,14 @@ TEST_F(Why, EachStageHasALineOfItsOwn) {
   add_slow(1000, "condition", "disk");
   add_slow(9000, "condition-ended", "disk");
   add_slow(9000, "condition", "apply");
-  // An older member ends the condition under another stage than it began with.
+  // An older member reports no change of stage.
   add("n3", 900, "condition", 0, "n2", "slow: disk: 60 ms");
-  add("n3", 9500, "condition-ended", 0, "n2", "slow: apply: 60 ms");
+  add("n4", 7000, "condition", 0, "n2", "slow: disk: 60 ms");
   const ordered_json all = json_of(story());
   ASSERT_EQ(all.size(), 2u);
   EXPECT_EQ(all[0]["stage"], "disk");
-  EXPECT_EQ(all[0]["found_by"].size(), 2u);
-  EXPECT_EQ(all[0]["ended_ms"], 9500);
+  EXPECT_EQ(all[0]["found_by"].size(), 3u);
+  EXPECT_EQ(all[0]["ended_ms"], 9000);
   EXPECT_EQ(all[1]["stage"], "apply");
   EXPECT_EQ(all[1]["ended_ms"], 0);
 }

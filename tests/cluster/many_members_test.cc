@@ -28,10 +28,10 @@ class ManyMembers : public testing::Test {
       ASSERT_TRUE(wait_until([&] { return is_well(i); })) << summary();
     }
   }
-  /// The first line of `holdfast status`.
+  /// What `holdfast status` says above its table.
   std::string summary() {
     const std::string text = nodes_.holdfast({"status"}).out;
-    return text.substr(0, text.find('\n'));
+    return text.substr(0, text.find("\nNAME "));
   }
   /// Whether this member lists the condition about the other one.
   bool lists(std::size_t by, const std::string& kind, std::size_t about) {

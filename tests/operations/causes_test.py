@@ -76,7 +76,7 @@ class Causes(Operated):
         self.until(lambda: self.do("holdfast", "put", "k", "v") and
                    self.metrics("n1")["holdfast_raft_timestamp_ahead_seconds"] > 86400)
         self.do("holdfast", "fault", "clear")
-        self.says("status", r"^degraded.* time-ahead .* 720 h ahead of the clocks")
+        self.says("status", r"^  - n\d: time-ahead .* 720 h ahead of the clocks")
         refused = self.run_holdfast("get", "k", "--at-time", "-1s")
         self.assertEqual((refused.returncode, refused.stdout), (1, ""))
         self.assertIn("ahead of the clocks", refused.stderr)
@@ -102,7 +102,7 @@ class Causes(Operated):
         self.start_all()
         address = self.new_addresses()["peer"]
         self.do("holdfast", "-w", "json", "member", "add", "n4", "--learner", "--peer-address", address)
-        self.says("status", rf"(?s)\Adegraded[^\n]*n4 unreachable.*^n4 .*cannot reach n4 at {address}: Connection")
+        self.says("status", rf"(?s)\Adegraded.*^  - n4 unreachable.*^n4 .*cannot reach n4 at {address}: Connection")
 
     def test_metrics_count_what_has_happened(self) -> None:
         self.start_all()

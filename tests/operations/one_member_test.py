@@ -26,7 +26,7 @@ class OneMember(Operated):
         self.assertEqual(self.do("holdfast", "get", "k"), "v\n")
         self.assertIn(leader, self.do("holdfast", "member", "list"))
         self.do("holdfast", "lock", "job", "--ttl", "3s", "--", "sleep", "3.5")
-        self.says("status", r"led by n\d: .*unreachable")
+        self.says("status", r"led by n\d\n  - .*unreachable")
         self.environment["HOLDFAST_TIMEOUT"] = "30s"
         writers = [self.spawn("writer", "sh", "-ec", "for i in $(seq 25); do holdfast put count x; done")
                    for _ in range(4)]
