@@ -100,9 +100,9 @@ std::string why_no_quorum(const raft::CoreStatus& core, bool hears_leader,
     const raft::PeerStatus* peer = find(core, voter.id);
     if (peer == nullptr) return true;  // this member itself
     // Everybody answers the leader many times a second. Other members hardly write to each other,
-    // so their silence says nothing.
-    const bool answers =
-        peer->silent_ticks <= 2 * limits.election_ticks || core.role != raft::Role::kLeader;
+    // so their silence says nothing. Nor does that of followers who still sync a new term.
+    const bool answers = peer->silent_ticks <= 2 * limits.election_ticks ||
+                         core.role != raft::Role::kLeader || !core.can_read;
     return peer->link_up && answers;
   };
   for (const auto& voter : core.configuration.voters) reachable += reached(voter) ? 1 : 0;

@@ -106,6 +106,15 @@ TEST(OwnConditions, ALeaderNeedsAReachableMajority) {
   EXPECT_EQ(first(status), "no-quorum: only 1 of 3 members can be reached, 2 are needed");
 }
 
+TEST(OwnConditions, ANewLeaderCountsFollowersThatHaveNotAnsweredYet) {
+  ReplicaStatus status = healthy_leader();
+  status.core.can_read = false;
+  for (raft::PeerStatus& peer : status.core.peers) peer.silent_ticks = 300;
+  EXPECT_EQ(conditions(status).back().kind, health::ConditionKind::kNoLeader);
+  for (raft::PeerStatus& peer : status.core.peers) peer.link_up = false;
+  EXPECT_EQ(conditions(status).back().kind, health::ConditionKind::kNoQuorum);
+}
+
 /// In a new cluster, the first leader is elected only after all members have been heard. So the
 /// condition names the missing ones.
 TEST(OwnConditions, ANewClusterNamesWhomItAwaits) {
