@@ -124,7 +124,7 @@ class CommandLine {
       return say(app_.help());
     } catch (const CLI::CallForVersion&) {
       const std::string commit = base::commit();
-      if (!global_.json_is_typed()) return say(kVersion + (" (" + commit + ")\n"));
+      if (!base::asks_for_json({argv, argv + argc})) return say(kVersion + (" (" + commit + ")\n"));
       return say("{\"version\":\"" HOLDFAST_VERSION "\",\"commit\":\"" + commit + "\"}\n");
     } catch (const CLI::ParseError& error) {
       const std::string missing = missing_command(app_);

@@ -37,6 +37,10 @@ rocksdb::DBOptions database_options(const std::string& path, const LogDatabase::
   options.max_open_files = static_cast<int>(base::open_files().each_database);
   options.stats_dump_period_sec = 0;
   options.max_manifest_file_size = asked.manifest_bytes;
+  // Later versions of RocksDB 10 would raise that limit by themselves.
+  [](auto& any) {
+    if constexpr (requires { any.max_manifest_space_amp_pct; }) any.max_manifest_space_amp_pct = 0;
+  }(options);
   options.info_log = make_info_log(path);
   options.info_log_level = rocksdb::WARN_LEVEL;
   set_up_compaction_threads(options);

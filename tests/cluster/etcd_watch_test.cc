@@ -51,7 +51,7 @@ class WatchCall {
     };
     if (!is_whole() && !wait_until(kPatienceMs, arrives)) throw std::runtime_error("no answer");
     const std::size_t size = size_of(body_, 1, 5);
-    answer.ParseFromString(body_.substr(5, size));
+    (void)answer.ParseFromString(body_.substr(5, size));
     body_.erase(0, 5 + size);
     return answer;
   }

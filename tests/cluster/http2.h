@@ -56,7 +56,7 @@ std::vector<Response> answers_in(const std::string& bytes) {
     std::size_t size = 0;
     for (int i = 1; i < 5; ++i) size = size << 8 | static_cast<unsigned char>(body[at + i]);
     if (at + 5 + size > body.size()) break;
-    answers.emplace_back().ParseFromString(body.substr(at + 5, size));
+    (void)answers.emplace_back().ParseFromString(body.substr(at + 5, size));
     at += 5 + size;
   }
   return answers;
