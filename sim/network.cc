@@ -50,9 +50,10 @@ void Network::send_rows(std::size_t from, std::size_t to, std::string rows) {
   const Ends ends{from, to};
   if (!pair(from, to).up || link(from, to).cut) return;
   if (loss_one_in_ > 0 && random_.chance(loss_one_in_)) return;
-  if (swallowed(ends, raft::Lane::kLiveness, rows.size())) return;
+  const std::size_t bytes = rows.size();
+  if (swallowed(ends, raft::Lane::kLiveness, bytes)) return;
   put_on_the_wire(
-      ends, raft::Lane::kLiveness, rows.size(),
+      ends, raft::Lane::kLiveness, bytes,
       [this, ends, sent = stream_of(ends, raft::Lane::kLiveness), rows = std::move(rows)] {
         const bool whole = stream_of(ends, raft::Lane::kLiveness) == sent;
         if (!whole || link(ends.from, ends.to).cut || !running_[ends.to]) return;
