@@ -276,6 +276,8 @@ test("a saved run heals the member that it has broken", async (t) => {
   await tells(page, "You healed n");
   const hung = await page.locator("#story li").first().locator("b").innerText();
   await tells(page, `You healed ${hung.match(/n\d/)[0]}`);
+  // Its peers list its condition for a moment longer.
+  await page.locator(`[data-member=${hung.match(/n\d/)[0]}]:not(.trouble)`).waitFor();
   assert.equal(await page.locator(".member.trouble").count(), 1);
 });
 
