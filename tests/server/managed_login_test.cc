@@ -1,0 +1,59 @@
+// When a repeated login gets the same token again.
+#include "tests/server/managed_call.h"
+
+namespace server {
+namespace {
+
+class ManagedLogin : public ManagedCall {
+ protected:
+  /// Logs in at the leader. Its rights have the login before the answer comes, its position not.
+  ManagedLogin() {
+    member_.leads = kSelf;
+    member_.users->users["ada"].password = "#secret";
+    const Asked first = log_in();
+    serve(member_.take());  // for fresh rights
+    member_.run_work();
+    member_.users->users["ada"].logins.push_back({"#" + first.call->token, {}});
+    RequestOutcome applied;
+    applied.index = base::Index(13);
+    member_.answer(member_.take(), std::move(applied));
+    token_ = first.answers->at(0).secret;
+  }
+  Asked log_in() { return begin(LogInRequest{"ada", "secret"}); }
+
+  std::string token_;
+};
+
+TEST_F(ManagedLogin, GetsTheSameTokenAgainBeforeThePositionIsPublished) {
+  ASSERT_TRUE(token_.ends_with(".13")) << token_;
+  const Asked again = log_in();
+  ASSERT_EQ(again.code(), Code::kOk);
+  EXPECT_EQ(again.answers->front().secret, token_);
+  EXPECT_TRUE(member_.attempts.empty());
+}
+
+/// A password that was right before is known again quickly. Whoever guesses gets no such quick
+/// answers: after some wrong passwords it is forgotten.
+TEST_F(ManagedLogin, WrongPasswordsMakeTheRightOneForgotten) {
+  for (int i = 0; i < 20; ++i) {
+    EXPECT_EQ(log_in().code(), Code::kOk);
+    const Asked guess = begin(LogInRequest{"ada", std::to_string(i)});
+    serve(member_.take());
+    member_.run_work();
+    EXPECT_EQ(guess.code(), Code::kUnauthenticated);
+  }
+  EXPECT_TRUE(log_in().waits());
+}
+
+TEST_F(ManagedLogin, DoesNotGetATokenAgainThatWasRevoked) {
+  member_.users->users["ada"].logins.clear();
+  EXPECT_TRUE(log_in().waits());
+}
+
+TEST_F(ManagedLogin, DoesNotGetATokenAgainThatHasExpired) {
+  member_.state.time = base::HybridTime(kv::kLoginLastsMs + 1, 0);
+  EXPECT_TRUE(log_in().waits());
+}
+
+}  // namespace
+}  // namespace server
