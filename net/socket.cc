@@ -312,6 +312,7 @@ void Socket::send() {
       last_active_us_ = base::boot_us();
       return on_written();
     }
+    settle_drains();
   }
   asio::async_write(socket_, asio::buffer(writing_),
                     [self = shared_from_this()](const asio::error_code& error, std::size_t) {

@@ -12,6 +12,7 @@
 #include <capnp/rpc.capnp.h>
 #include <capnp/serialize.h>
 #include <gtest/gtest.h>
+#include <sys/socket.h>
 
 #include "base/random.h"
 #include "tests/net/echo.h"
@@ -262,6 +263,22 @@ TEST(Socket, FailsAboveItsHardLimitInsteadOfGrowing) {
     ASSERT_LE(taken->queued_bytes(), std::size_t{1} << 20);
   }
   EXPECT_FALSE(taken->open());
+}
+
+TEST(Socket, APartialWriteCountsAsDrained) {
+  constexpr std::size_t kBytes = 120'000;
+  Loop loop;
+  std::shared_ptr<Socket> taken;
+  auto listener = Listener::listen(loop, {"127.0.0.1", 0}, 1,
+                                   [&](std::shared_ptr<Socket> socket) { taken = socket; });
+  RawClient raw({"127.0.0.1", listener.value()->port()});
+  ASSERT_TRUE(run_until(loop, [&] { return taken != nullptr; }));
+  const int least = 1;
+  ASSERT_EQ(setsockopt(taken->descriptor(), SOL_SOCKET, SO_SNDBUF, &least, sizeof least), 0);
+  raw.socket.set_option(asio::socket_base::receive_buffer_size(least));
+  taken->write(std::string(kBytes, 'x').data(), kBytes);
+  EXPECT_TRUE(loop.wait(taken->drained_to(kBytes - 1), kPatienceMs));
+  EXPECT_GT(taken->queued_bytes(), 0u) << "the kernel has taken all of it";
 }
 
 }  // namespace
