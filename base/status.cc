@@ -43,7 +43,7 @@ constexpr std::array kTraits = {
     CodeTraits{Code::kWrongCluster, "wrong-cluster", false, Applied::kNo, 1, 421,
                "the other side belongs to another cluster"},
     CodeTraits{Code::kWrongMember, "wrong-member", false, Applied::kNo, 1, 421,
-               "the other side is not the member it was taken for"},
+               "the peer or the data directory is not the expected one"},
     CodeTraits{Code::kNewerFormat, "newer-format", false, Applied::kNo, 1, 500,
                "the data was written by a newer version"},
     CodeTraits{Code::kLocked, "locked", false, Applied::kNo, 1, 423,

@@ -17,6 +17,7 @@
 #include "server/status/journal_file.h"
 #include "server/status/shared.h"
 #include "server/threads/apply_thread.h"
+#include "server/threads/directory_probe.h"
 #include "server/threads/disk_thread.h"
 #include "server/threads/log_thread.h"
 #include "server/threads/loop_thread.h"
@@ -75,7 +76,8 @@ LoopOptions loop_options(const Config& config, const storage::LogStore& log,
   return options;
 }
 
-DoorOptions door_options(const Config& config, const ReplayPoint& rights) {
+DoorOptions door_options(const Shared& shared, const ReplayPoint& rights) {
+  const Config& config = shared.config;
   const Protections& protections = config.protections;
   DoorOptions options;
   options.pipeline.self = config.self;
@@ -83,7 +85,7 @@ DoorOptions door_options(const Config& config, const ReplayPoint& rights) {
   options.pipeline.election_ms = config.election_ms;
   options.pipeline.time_scale = config.time_scale;
   options.pipeline.managed_timeout_ms = config.etcd_timeout_ms();
-  options.pipeline.has_ack_flag = has_ack_flag(config.data_dir + "/member");
+  options.pipeline.has_ack_flag = has_ack_flag(shared.member_directory);
   options.pipeline.recovered_rights = rights;
   options.pipeline.admission.sheds = protections.shedding;
   if (!protections.ceiling) options.buffer_bytes = SIZE_MAX;
@@ -207,6 +209,7 @@ class Node::Impl {
   Shared shared_;
   JournalFile journal_file_;
   Watchdog watchdog_;
+  DirectoryProbe directory_probe_{*directory_, shared_};
   LogThread log_;
   ApplyThread apply_;
   DiskThread disk_;
@@ -239,7 +242,7 @@ Node::Impl::Impl(const Config& config, LogSink& lines, End end, FaultPlane& faul
                              storage::holds_only_usable_copy(core));
                    }),
       shared_(config, lines, faults, directory_->log(),
-              status_at_opening(config.self, recovered, position_)),
+              status_at_opening(config.self, recovered, position_), directory_->member_directory()),
       journal_file_(directory_->member_directory() + "/journal", shared_.journal, lines),
       watchdog_(watchdog_options(config, std::move(end)), shared_.activities),
       log_(
@@ -260,7 +263,7 @@ Node::Impl::Impl(const Config& config, LogSink& lines, End end, FaultPlane& faul
             {log_, disk_, apply_,
              [this](std::vector<ClientAnswer> answers) { door_.answer(std::move(answers)); },
              [this](base::MemberId from, auto socket) { door_.take(from, std::move(socket)); }}),
-      door_(door_options(config, recovered_rights_), shared_,
+      door_(door_options(shared_, recovered_rights_), shared_,
             {{apply_, disk_},
              [this](std::vector<ClientRequest>&& requests, std::size_t size_bytes) {
                return loop_.try_request(std::move(requests), size_bytes);
@@ -292,6 +295,8 @@ Node::Impl::Impl(const Config& config, LogSink& lines, End end, FaultPlane& faul
   shared_.journal.add(
       {base::wall_ms(), "started", shared_.board.read()->replica.core.term.value, "", ""});
   disk_.save_with([this] {
+    if (const Status status = directory_probe_.run_if_due(); !status.is_ok())
+      watchdog_.fatal(status);
     journal_file_.save();
     shared_.load.measure(shared_.activities, base::boot_ms());
   });
@@ -409,7 +414,7 @@ Result<std::unique_ptr<Node>> Node::open(const Config& config, LogSink& lines, F
   if (!state) return state.status();
   if (!state->set_aside_reason.empty()) {
     lines.write(LogLevel::kError, "the state cannot be used: it was set aside, and comes anew",
-                {{"path", directory.value()->member_directory() + "/discarded-state"},
+                {{"path", config.data_dir + "/member/discarded-state"},
                  {"reason", state->set_aside_reason}});
   }
   if (!state->damage.empty()) {

@@ -13,6 +13,7 @@
 #include "storage/files.h"
 #include "storage/identity.h"
 #include "storage/new_directory.h"
+#include "storage/pinned_directory.h"
 #include "storage/rocks_log.h"
 #include "storage/volume.h"
 
@@ -58,18 +59,17 @@ base::Result<base::Opening> raise_epoch(const std::string& directory, bool initi
 
 class OpenDirectory final : public DataDirectory {
  public:
-  OpenDirectory(File lock, std::unique_ptr<RocksLog> log, std::string member_directory)
-      : lock_(std::move(lock)),
-        log_(std::move(log)),
-        member_directory_(std::move(member_directory)) {}
+  OpenDirectory(std::unique_ptr<PinnedDirectory> pinned, File lock, std::unique_ptr<RocksLog> log)
+      : pinned_(std::move(pinned)), lock_(std::move(lock)), log_(std::move(log)) {}
 
   LogStore& log() override { return *log_; }
-  std::string member_directory() const override { return member_directory_; }
+  std::string member_directory() const override { return pinned_->path(); }
+  base::Result<bool> probe() override { return log_->probe(); }
 
  private:
-  const File lock_;  // the first member, so that it is released last
+  const std::unique_ptr<PinnedDirectory> pinned_;
+  const File lock_;  // released after the log is closed
   const std::unique_ptr<RocksLog> log_;
-  const std::string member_directory_;
 };
 
 /// Reads the directory's identity and checks it against the options. A new directory gets a new
@@ -112,6 +112,41 @@ Status check_not_being_restored(const std::string& path) {
   return {Code::kCorrupt, path + " is being restored, or a restore was cut short: run it again"};
 }
 
+/// Takes `pinned` only if it succeeds.
+base::Result<std::unique_ptr<DataDirectory>> open_pinned(std::unique_ptr<PinnedDirectory>& pinned,
+                                                         const DataDirectoryOptions& options) {
+  const std::string directory = pinned->path();
+  auto lock = lock_member_directory(directory);
+  if (!lock) return lock.status();
+  // A killed process leaves this file. On a full volume, the databases need its room to open.
+  Reserve(directory).give_back();
+  // Otherwise this would only show when a snapshot is to be installed, perhaps months later.
+  if (Status status = check_exchange(directory); !status.is_ok()) return status;
+
+  bool initialised = false;
+  auto identity = identify(directory, options, &initialised);
+  if (!identity) return identity.status();
+  const auto version = settle_format(directory, initialised);
+  if (!version) return version.status();
+  if (version.value() > options.max_cluster_version)
+    return above_max_cluster_version(version.value(), options.max_cluster_version);
+  auto opening = raise_epoch(directory, initialised);
+  if (!opening) return opening.status();
+
+  if (Status status = discard_marked_log(directory); !status.is_ok()) return status;
+  auto log =
+      RocksLog::open({directory, identity.value(), opening.value(), initialised,
+                      options.faults == nullptr ? nullptr : &options.faults->log, version.value()});
+  if (!log) return log.status();
+  // IDENTITY is written last. So a directory that has one also had a log and a watermark, and if
+  // either is missing now, it was lost.
+  if (!initialised) {
+    if (Status status = write_identity(directory, identity.value()); !status.is_ok()) return status;
+  }
+  return std::unique_ptr<DataDirectory>(std::make_unique<OpenDirectory>(
+      std::move(pinned), std::move(lock).value(), std::move(log).value()));
+}
+
 }  // namespace
 
 Status above_max_cluster_version(kv::ClusterVersion version, kv::ClusterVersion max) {
@@ -146,35 +181,11 @@ base::Result<std::unique_ptr<DataDirectory>> DataDirectory::open(
   if (Status status = check_not_being_restored(options.path); !status.is_ok()) return status;
   if (Status status = make_directory(options.path); !status.is_ok()) return status;
   if (Status status = make_directory(directory); !status.is_ok()) return status;
-  auto lock = lock_member_directory(directory);
-  if (!lock) return lock.status();
-  // A killed process leaves this file. On a full volume, the databases need its room to open.
-  Reserve(directory).give_back();
-  // Otherwise this would only show when a snapshot is to be installed, perhaps months later.
-  if (Status status = check_exchange(directory); !status.is_ok()) return status;
-
-  bool initialised = false;
-  auto identity = identify(directory, options, &initialised);
-  if (!identity) return identity.status();
-  const auto version = settle_format(directory, initialised);
-  if (!version) return version.status();
-  if (version.value() > options.max_cluster_version)
-    return above_max_cluster_version(version.value(), options.max_cluster_version);
-  auto opening = raise_epoch(directory, initialised);
-  if (!opening) return opening.status();
-
-  if (Status status = discard_marked_log(directory); !status.is_ok()) return status;
-  auto log =
-      RocksLog::open({directory, identity.value(), opening.value(), initialised,
-                      options.faults == nullptr ? nullptr : &options.faults->log, version.value()});
-  if (!log) return log.status();
-  // IDENTITY is written last. So a directory that has one also had a log and a watermark, and if
-  // either is missing now, it was lost.
-  if (!initialised) {
-    if (Status status = write_identity(directory, identity.value()); !status.is_ok()) return status;
-  }
-  return std::unique_ptr<DataDirectory>(
-      std::make_unique<OpenDirectory>(std::move(lock).value(), std::move(log).value(), directory));
+  auto pinned = PinnedDirectory::open(directory);
+  if (!pinned) return pinned.status();
+  auto opened = open_pinned(pinned.value(), options);
+  if (!opened) return with_given_paths(opened.status());
+  return opened;
 }
 
 }  // namespace storage

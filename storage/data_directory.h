@@ -64,8 +64,13 @@ class DataDirectory {
   virtual ~DataDirectory() = default;
 
   virtual LogStore& log() = 0;
-  /// DIR/member. open_state() (discard.h) opens the state in it, while this object exists.
+  /// The pinned path of DIR/member (pinned_directory.h), by which all its files must be reached. It
+  /// is valid while this object exists.
   virtual std::string member_directory() const = 0;
+  /// Looks for what other programs have done to the directory. True: the log's write-ahead file was
+  /// deleted or truncated, and its entries are on the disk again. Disk thread. After an error the
+  /// process must exit: kWrongMember and kLocked as EpochFence::check(); kIo, kDiskFull.
+  virtual base::Result<bool> probe() = 0;
 };
 
 /// Whether open() would refuse the directory as that of another cluster or member. Changes nothing,

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "storage/files.h"
+#include "storage/pinned_directory.h"
 #include "storage/rocks_engine.h"
 
 namespace storage {
@@ -43,7 +44,7 @@ Status discard_marked(const std::string& member_directory, const std::string& na
     }
     if (Status status = sync_directory(member_directory); !status.is_ok()) return status;
   } else if (error) {
-    return {Code::kIo, "cannot look at " + folder + ": " + error.message()};
+    return {Code::kIo, "cannot look at " + with_given_paths(folder) + ": " + error.message()};
   }
   if (std::filesystem::exists(aside, error)) {
     Status status = replace_file(aside + "/REASON", *reason.value());
@@ -75,9 +76,12 @@ Result<std::unique_ptr<kv::StateMachine>> open_machine(const std::string& member
   auto machine =
       kv::StateMachine::open(std::move(engine).value(), {}, kv::StateMachine::kPendingBytes,
                              memory.metadata_cache_bytes());
-  if (!machine) return Status(machine.status().code(), path + ": " + machine.status().detail());
+  if (!machine)
+    return Status(machine.status().code(),
+                  with_given_paths(path) + ": " + machine.status().detail());
   if (const auto why = why_impossible(machine.value()->position())) {
-    return Status(Code::kCorrupt, path + " is damaged, because it claims the impossible: " + *why);
+    return Status(Code::kCorrupt, with_given_paths(path) +
+                                      " is damaged, because it claims the impossible: " + *why);
   }
   return machine;
 }

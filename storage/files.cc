@@ -15,6 +15,8 @@
 #include <filesystem>
 #include <utility>
 
+#include "storage/pinned_directory.h"
+
 namespace storage {
 
 using base::Code;
@@ -23,7 +25,8 @@ using base::Status;
 Status file_error(std::string_view what, const std::string& path, int error_number) {
   const bool full = error_number == ENOSPC || error_number == EDQUOT;
   return {full ? Code::kDiskFull : Code::kIo,
-          "cannot " + std::string(what) + " " + path + ": " + std::strerror(error_number)};
+          with_given_paths("cannot " + std::string(what) + " " + path + ": ") +
+              std::strerror(error_number)};
 }
 
 File& File::operator=(File&& other) noexcept {

@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "storage/append_plan.h"
 #include "storage/files.h"
+#include "storage/pinned_directory.h"
 #include "storage/volume_gate.h"
 
 namespace storage {
@@ -134,19 +135,29 @@ Status write_format(const std::string& member_directory, kv::ClusterVersion vers
 }
 
 EpochFence::EpochFence(std::string member_directory, base::Opening opening)
-    : directory_(std::move(member_directory)), opening_(opening) {}
+    : directory_(std::move(member_directory)),
+      given_epoch_path_(path_of(with_given_paths(directory_), "EPOCH")),
+      opening_(opening) {}
 
 Status EpochFence::check() {
-  const std::string path = path_of(directory_, "EPOCH");
+  const std::string& path = given_epoch_path_;
   struct stat now {};
-  if (on_volume(path, Io::kMetadata, [&] { return ::stat(path.c_str(), &now); }) != 0)
-    return file_error("look at", path, errno);
-  const bool same = now.st_ino == seen_.st_ino && now.st_size == seen_.st_size &&
-                    now.st_mtim.tv_sec == seen_.st_mtim.tv_sec &&
+  const int error =
+      on_volume(path, Io::kMetadata, [&] { return ::stat(path.c_str(), &now) == 0 ? 0 : errno; });
+  const bool same = error == 0 && now.st_dev == seen_.st_dev && now.st_ino == seen_.st_ino &&
+                    now.st_size == seen_.st_size && now.st_mtim.tv_sec == seen_.st_mtim.tv_sec &&
                     now.st_mtim.tv_nsec == seen_.st_mtim.tv_nsec;
   if (same) return Status::ok();
+  if (is_displaced(directory_)) {
+    return {Code::kWrongMember,
+            with_given_paths(directory_) +
+                " is no longer the directory that this member has opened: a volume was mounted or "
+                "unmounted, or the directory was moved or deleted. Start the member again once its "
+                "data is at that path"};
+  }
+  if (error != 0) return file_error("look at", path, error);
   auto opening = read_opening(directory_);
-  if (!opening) return opening.status();
+  if (!opening) return with_given_paths(opening.status());
   if (!opening.value() || *opening.value() != opening_) {
     return opened_elsewhere(opening_.epoch, opening.value() ? opening.value()->epoch : 0);
   }

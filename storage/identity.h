@@ -1,7 +1,7 @@
 // Reads and writes the small text files of a data directory: FORMAT (the version of its layout),
 // IDENTITY (whose it is) and EPOCH (how often it was opened). IDENTITY and EPOCH end with a
-// checksum. All of this runs before the threads start, except EpochFence, which the log thread
-// uses. The type Identity is in log_store.h, since a log in memory has one, too.
+// checksum. All of this runs before the threads start, except EpochFence, which the log and the
+// disk thread use. The type Identity is in log_store.h, since a log in memory has one, too.
 #pragma once
 
 #include <cstdint>
@@ -34,15 +34,17 @@ base::Status write_format(const std::string& member_directory, kv::ClusterVersio
 /// Notices that another process has opened the directory. LOCK should prevent that; this is a
 /// second guard, which the log thread asks before each write. A check costs one stat(): each
 /// opening replaces the file EPOCH, so as long as it is the same file, nobody else has opened the
-/// directory.
+/// directory. It looks at the given path (pinned_directory.h), so it also notices a late mount.
 class EpochFence {
  public:
   EpochFence(std::string member_directory, base::Opening opening);
-  /// Errors: kLocked: somebody else has opened the directory; kIo, kCorrupt: EPOCH cannot be read.
+  /// Errors: kLocked: somebody else has opened the directory; kWrongMember: its path names another
+  /// one; kIo, kCorrupt: EPOCH cannot be read.
   base::Status check();
 
  private:
   const std::string directory_;
+  const std::string given_epoch_path_;
   const base::Opening opening_;
   struct stat seen_ {};
 };

@@ -149,6 +149,29 @@ rocksdb::Status LogDatabase::write(const std::vector<RowChange>& changes,
   return db_->Write(options, &batch);
 }
 
+bool LogDatabase::has_lost_wal() {
+  // Names the file if it is lost.
+  const auto look = [this]() -> std::string {
+    std::unique_ptr<rocksdb::LogFile> file;
+    const rocksdb::Status status = db_->GetCurrentWalFile(&file);
+    if (!status.ok()) return status.IsPathNotFound() ? status.ToString() : "";
+    if (file->LogNumber() == wal_number_ && file->SizeFileBytes() < wal_bytes_)
+      return file->PathName();
+    wal_number_ = file->LogNumber();
+    wal_bytes_ = file->SizeFileBytes();
+    return "";
+  };
+  // RocksDB may have rotated the file during the first look. Then the second names another one.
+  const std::string lost = look();
+  return !lost.empty() && look() == lost;
+}
+
+rocksdb::Status LogDatabase::rotate_wal() {
+  // RocksDB keeps a file that it has not written to. No row has the empty key.
+  const rocksdb::Status status = db_->Delete({}, families_[kSmallRows], "");
+  return status.ok() ? db_->Flush({}, families_) : status;
+}
+
 rocksdb::Status LogDatabase::drop_below(base::Index first) {
   const std::string begin = entry_key(base::Index()), end = entry_key(first);
   const rocksdb::Slice begin_slice(begin), end_slice(end);

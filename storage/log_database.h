@@ -46,6 +46,12 @@ class LogDatabase {
   rocksdb::Status write(const std::vector<RowChange>& changes, std::optional<Claim> claim);
   /// Drops the tables that hold nothing but entries below `first`.
   rocksdb::Status drop_below(base::Index first);
+  /// Whether another program has deleted or truncated the write-ahead file that is being written.
+  /// An I/O error proves nothing. One thread at a time.
+  bool has_lost_wal();
+  /// Goes on in a new write-ahead file, and waits until tables have all rows of the earlier ones.
+  /// Another thread may write meanwhile.
+  rocksdb::Status rotate_wal();
 
  private:
   LogDatabase() = default;
@@ -53,6 +59,7 @@ class LogDatabase {
 
   std::unique_ptr<rocksdb::DB> db_;
   std::vector<rocksdb::ColumnFamilyHandle*> families_;  // owned, closed before db_
+  std::uint64_t wal_number_ = 0, wal_bytes_ = 0;        // as has_lost_wal() last saw them
 };
 
 }  // namespace storage

@@ -21,6 +21,16 @@ RocksLog::RocksLog(const RocksLogOptions& options)
 RocksLog::~RocksLog() {
   // An error here can be ignored: a watermark that is too old never raises a false alarm.
   if (watermark_ && failure_.is_ok()) (void)watermark_->sync();
+  if (watermark_ && failure_.is_ok() && db_->has_lost_wal()) (void)db_->rotate_wal();
+}
+
+base::Result<bool> RocksLog::probe() {
+  const Status fenced = probe_fence_.check();
+  if (fenced.code() == Code::kWrongMember || fenced.code() == Code::kLocked) return fenced;
+  if (!db_->has_lost_wal()) return false;
+  const Status rotated = to_status(db_->rotate_wal(), "replace the deleted file of the log");
+  if (!rotated.is_ok()) return rotated;
+  return true;
 }
 
 Status RocksLog::append(std::span<const raft::PersistRequest> requests) {

@@ -66,6 +66,8 @@ class RocksLog final : public LogStore {
   kv::ClusterVersion cluster_version() const override { return cluster_version_.load(); }
   std::uint64_t syncs() const override { return syncs_.load(); }
   std::uint64_t size_bytes() const override { return size_bytes_.load(); }
+  /// As DataDirectory::probe().
+  base::Result<bool> probe();
 
  private:
   explicit RocksLog(const RocksLogOptions& options);
@@ -100,6 +102,7 @@ class RocksLog final : public LogStore {
   base::Status failure_;  // the first error; append() returns it from then on
 
   // Disk thread.
+  EpochFence probe_fence_ = fence_;
   // True until settle_evidence() has kept or removed the files that this opening has collected.
   bool evidence_undecided_ = false;
 

@@ -19,6 +19,7 @@
 #include "storage/fault_file_system.h"
 #include "storage/files.h"
 #include "storage/gated_file_system.h"
+#include "storage/pinned_directory.h"
 #include "storage/rocks_status.h"
 #include "storage/volume.h"
 #include "storage/volume_owner.h"
@@ -143,7 +144,7 @@ Status RocksLog::open_guarded() {
   const rocksdb::Status whole = opened.ok() ? read_twice([&] { return db_->verify(); }) : opened;
   if (!whole.ok() && !is_damage(whole)) return to_status(whole, "read " + log_directory());
   evidence->log_opened = opened.ok();
-  evidence->log_error = opened.ToString();
+  evidence->log_error = with_given_paths(opened.ToString());
   if (opened.ok()) readable = read_log(db_->rows());
   if (Status status = refuse_rollback(readable, evidence.value()); !status.is_ok()) return status;
 

@@ -4,6 +4,8 @@
 #include <cstring>
 #include <string>
 
+#include "storage/pinned_directory.h"
+
 namespace storage {
 
 base::Status to_status(const rocksdb::Status& status, std::string_view what) {
@@ -11,7 +13,7 @@ base::Status to_status(const rocksdb::Status& status, std::string_view what) {
   base::Code code = base::Code::kIo;
   if (status.IsNoSpace()) code = base::Code::kDiskFull;
   if (status.IsCorruption()) code = base::Code::kCorrupt;
-  return {code, "cannot " + std::string(what) + ": " + status.ToString()};
+  return {code, with_given_paths("cannot " + std::string(what) + ": " + status.ToString())};
 }
 
 /// RocksDB says InvalidArgument if there is no database, and NotSupported if a file seems to have

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "storage/faults.h"
+#include "storage/pinned_directory.h"
 
 namespace storage {
 namespace {
@@ -36,9 +37,10 @@ std::shared_ptr<VolumeGate> VolumeGate::open(const std::string& directory, Stora
 }
 
 std::shared_ptr<VolumeGate> VolumeGate::of(const std::string& path) {
+  const std::string given = with_given_paths(path);
   const std::lock_guard lock(gates().mutex);
   for (const auto& [directory, gate] : gates().newest_first) {
-    if (path == directory || (path.starts_with(directory) && path[directory.size()] == '/'))
+    if (given == directory || (given.starts_with(directory) && given[directory.size()] == '/'))
       return gate.lock();
   }
   return nullptr;

@@ -19,6 +19,7 @@
 
 #include "base/clock.h"
 #include "storage/files.h"
+#include "storage/pinned_directory.h"
 #include "storage/volume_gate.h"
 
 namespace storage {
@@ -37,7 +38,7 @@ struct Owners {
   /// Requires: `mutex` is held, also while a hook runs.
   VolumeOwner::Hooks of(const std::string& path) const {
     for (const Entry& each : newest_first) {
-      if (path.starts_with(each.prefix)) return each.hooks;
+      if (with_given_paths(path).starts_with(each.prefix)) return each.hooks;
     }
     return {};
   }
@@ -79,7 +80,8 @@ class InfoLog final : public rocksdb::Logger {
     std::array<char, 1024> text{};
     (void)std::vsnprintf(text.data(), text.size(), format, arguments);
     const std::lock_guard lock(owners().mutex);
-    if (const auto warn = owners().of(database_).warn) warn(database_, text.data());
+    if (const auto warn = owners().of(database_).warn)
+      warn(with_given_paths(database_), with_given_paths(text.data()));
   }
 
  private:
@@ -171,8 +173,8 @@ class WaitingFileSystem final : public rocksdb::FileSystemWrapper {
 VolumeOwner::VolumeOwner(const std::string& directory, Hooks hooks) {
   const std::lock_guard lock(owners().mutex);
   auto& all = owners().newest_first;
-  all.insert(all.begin(),
-             {this, directory.ends_with('/') ? directory : directory + '/', std::move(hooks)});
+  const std::string given = with_given_paths(directory);
+  all.insert(all.begin(), {this, given.ends_with('/') ? given : given + '/', std::move(hooks)});
 }
 
 VolumeOwner::~VolumeOwner() {

@@ -37,18 +37,20 @@ std::string why_no_member(const raft::CoreStatus& core, const SelfReading& readi
   if (is_outside && reading.auto_join && core.awaits_data && !has_own_removal) {
     if (!core.leader) {
       return "it has a new data directory, and needs a leader for its place (--auto-join). If most "
-             "members have lost theirs, none will come: run `holdfast recover` on a survivor, or "
+             "members have lost theirs, none will come: mount their volumes, run `holdfast "
+             "recover` on a survivor, or "
              "restore a snapshot. If a leader refuses it, `holdfast why` says why";
     }
     return "it has a new data directory, and asks the leader for its place (--auto-join). If it is "
            "refused, `holdfast why` says why";
   }
   if (core.configuration.voters.empty() && !core.unknown_directory) {
-    return "waiting to be added to a cluster: `holdfast member add`";
+    return "waiting to be added to a cluster. If it had data, mount its volume; else run `holdfast "
+           "member add`";
   }
   if (core.unknown_directory) {
-    return "the others know another data directory of this member. If that one is lost, `holdfast "
-           "member replace " +
+    return "the others know another data directory of this member: check that its volume is "
+           "mounted. If that one is lost, `holdfast member replace " +
            name + "` gives its place to this one";
   }
   if (!core.removed) return "";

@@ -89,7 +89,7 @@ void PipelineHost::store_ack_flag(bool raised, std::function<void(bool)> then) {
   const auto stored = std::make_shared<bool>();
   threads_.ack_flag(
       [&shared = shared_, raised, stored] {
-        const auto status = server::store_ack_flag(shared.config.data_dir + "/member", raised);
+        const auto status = server::store_ack_flag(shared.member_directory, raised);
         *stored = status.is_ok();
         if (raised && !*stored) warn_of_ack_flag(shared.lines, status.to_string());
       },

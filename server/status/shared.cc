@@ -18,16 +18,17 @@ ProbeOptions probe_options(const Config& config) {
 }  // namespace
 
 Shared::Shared(const Config& its_config, LogSink& its_lines, FaultPlane& its_faults,
-               storage::LogStore& its_log, NodeStatus at_opening)
+               storage::LogStore& its_log, NodeStatus at_opening, std::string its_directory)
     : config(its_config),
       lines(its_lines),
       faults(its_faults),
       log(its_log),
+      member_directory(std::move(its_directory)),
       limits(condition_limits(its_config)),
       probe(probe_options(its_config)),
-      diverged(read_divergence(its_config.data_dir + "/member")),
+      diverged(read_divergence(member_directory)),
       board(std::move(at_opening)),
-      space(its_config.data_dir, its_faults.process(), its_config.quota_bytes) {}
+      space(member_directory, its_faults.process(), its_config.quota_bytes) {}
 
 KnownMember known_member(const Shared& shared, base::MemberId id) {
   if (!id) return {};

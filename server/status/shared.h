@@ -35,13 +35,15 @@ namespace server {
 /// It is made before the threads, and outlives them.
 struct Shared {
   Shared(const Config& its_config, LogSink& its_lines, FaultPlane& its_faults,
-         storage::LogStore& its_log, NodeStatus at_opening);
+         storage::LogStore& its_log, NodeStatus at_opening, std::string its_directory);
 
   const Config& config;
   LogSink& lines;          // written by any
   FaultPlane& faults;      // written by the door
   storage::LogStore& log;  // only its methods for any thread may be used here
   const std::shared_ptr<storage::VolumeGate> volume = storage::VolumeGate::of(config.data_dir);
+  /// The way to all files of this member: config.data_dir may name another directory by now.
+  const std::string member_directory;
   const ConditionLimits limits;
   const ProbeOptions probe;
   const std::uint64_t started_ms = base::wall_ms();  // when the process started, about

@@ -24,8 +24,12 @@ namespace server {
 class SpaceProbe {
  public:
   /// `quota_bytes`: for the state on the disk; 0: none. `faults` outlives it.
-  SpaceProbe(const std::string& data_dir, ProcessFaults& faults, std::uint64_t quota_bytes = 0)
-      : path_(data_dir), faults_(faults), quota_bytes_(quota_bytes), file_(data_dir + "/member") {}
+  SpaceProbe(const std::string& member_directory, ProcessFaults& faults,
+             std::uint64_t quota_bytes = 0)
+      : path_(member_directory),
+        faults_(faults),
+        quota_bytes_(quota_bytes),
+        file_(member_directory) {}
 
   /// Asks the file system, and takes or removes the file. Disk thread, ten times a second.
   void measure();

@@ -438,7 +438,7 @@ class LoopThread::Host : private LogPort,
   void reopen(raft::Reopening reopening) override {
     shared_.lines.write(LogLevel::kError, "this member ends, and its next start repairs its data",
                         {{"reason", reopening.reason}});
-    ports_.disk.reopen(shared_.config.data_dir + "/member", std::move(reopening));
+    ports_.disk.reopen(shared_.member_directory, std::move(reopening));
   }
   std::uint64_t size_bytes() const override { return shared_.log.size_bytes(); }
 
@@ -529,7 +529,7 @@ class LoopThread::Host : private LogPort,
     shared_.lines.write(LogLevel::kError, "the own state is not trusted any more",
                         {{"reason", why}});
     const bool upgrading = shared_.log.cluster_version() < shared_.config.max_cluster_version;
-    ports_.disk.discard_state(shared_.config.data_dir + "/member", why, upgrading);
+    ports_.disk.discard_state(shared_.member_directory, why, upgrading);
   }
   void condition_changed(const health::Condition& condition, bool stands) override {
     changed_ = true;

@@ -76,7 +76,7 @@ class ScrubOfAFailingState : public ::testing::Test {
   Activity activity_;
   LogSink lines_{{.node = "n1", .level = LogLevel::kError, .fd = -1}};
   ProcessFaults faults_;
-  SpaceProbe space_{"/", faults_};
+  SpaceProbe space_{"/no/such/place", faults_};
   DiskThread disk_{*log_,
                    [this] { return machine_->begin_install(); },
                    [this](std::vector<LoopEvent> events) { posted(events); },

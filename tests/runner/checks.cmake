@@ -28,6 +28,7 @@ declare(operations.claims gate COST 60 RUN python3 tests/operations/copies_test.
 declare(operations.drill all ALONE RUN python3 tests/operations/copies_test.py Drill)
 declare(operations.aging gate COST 60 RUN python3 tests/operations/aging_test.py --days 0.05)
 declare(operations.one-member ci COST 60 RUN python3 tests/operations/one_member_test.py)
+declare(operations.directory ci RUN python3 tests/operations/directory_test.py)
 declare(operations.everyday ci RUN python3 tests/operations/everyday_test.py)
 declare(operations.failures ci RUN python3 tests/operations/failures_test.py)
 declare(operations.safe-retry ci RUN python3 tests/operations/safe_retry_test.py)

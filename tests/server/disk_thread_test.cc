@@ -5,6 +5,7 @@
 
 #include <thread>
 
+#include "tests/conformance/scratch.h"
 #include "tests/server/thread_fixtures.h"
 
 namespace server {
@@ -20,7 +21,8 @@ struct DiskFixture {
   Activity activity;
   LogSink lines{{.node = "n1", .level = LogLevel::kError, .fd = -1}};
   ProcessFaults faults;
-  SpaceProbe space{"/", faults};
+  conformance::ScratchDirectory scratch;
+  SpaceProbe space{scratch.path(), faults};
   /// The state into which snapshots are installed.
   std::unique_ptr<kv::StateMachine> machine =
       kv::StateMachine::open(std::make_unique<storage::MemoryEngine>()).value();
@@ -50,7 +52,8 @@ struct SnapshotReceiver {
   Activity activity;
   LogSink lines{{.node = "n2", .level = LogLevel::kError, .fd = -1}};
   ProcessFaults faults;
-  SpaceProbe space{"/", faults};
+  conformance::ScratchDirectory scratch;
+  SpaceProbe space{scratch.path(), faults};
   DiskThread disk;
   std::thread thread;
 

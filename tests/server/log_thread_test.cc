@@ -6,6 +6,7 @@
 #include <chrono>
 #include <thread>
 
+#include "tests/conformance/scratch.h"
 #include "tests/server/thread_fixtures.h"
 
 namespace server {
@@ -28,7 +29,8 @@ struct LogFixture {
   Activity activity;
   base::DurationHistogram times;
   ProcessFaults faults;
-  SpaceProbe space{"/", faults};
+  conformance::ScratchDirectory scratch;
+  SpaceProbe space{scratch.path(), faults};
   LogThread log{store, posts.post(), posts.fatal(), activity, times, faults, space};
   std::thread thread;
 

@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/conformance/scratch.h"
+
 namespace server {
 namespace {
 
@@ -11,7 +13,8 @@ constexpr std::uint64_t kMiB = 1 << 20;
 
 TEST(SpaceProbe, IsFullBelowTheReserveUntilThereIsAQuarterMore) {
   ProcessFaults faults;
-  SpaceProbe space("/", faults);
+  const conformance::ScratchDirectory scratch;
+  SpaceProbe space(scratch.path(), faults);
   EXPECT_FALSE(space.full()) << "the disk should not count as full before the first measurement";
   faults.fill_disk.set(0, kUntilHealed);
   space.measure();
@@ -40,7 +43,7 @@ TEST(SpaceProbe, AVolumeThatDoesNotSayHasRoom) {
 
 TEST(SpaceProbe, AQuotaWarnsAtFourFifthsAndEndsAtAllOfIt) {
   ProcessFaults faults;
-  SpaceProbe space("/", faults, 100 * kMiB);
+  SpaceProbe space("/no/such/place", faults, 100 * kMiB);
   space.note_state(79 * kMiB);
   EXPECT_EQ(space.warning(), "");
   space.note_state(80 * kMiB);
@@ -53,7 +56,7 @@ TEST(SpaceProbe, AQuotaWarnsAtFourFifthsAndEndsAtAllOfIt) {
   EXPECT_EQ(space.warning(), "") << "one condition is enough";
   EXPECT_NE(space.reason().find("raise the quota"), std::string::npos) << space.reason();
 
-  SpaceProbe without("/", faults);
+  SpaceProbe without("/no/such/place", faults);
   without.note_state(UINT64_MAX);
   EXPECT_FALSE(without.full());
   EXPECT_EQ(without.warning(), "");

@@ -176,7 +176,7 @@ class WatchHubTest : public ::testing::Test {
   std::unique_ptr<storage::MemoryLog> log_ =
       storage::MemoryLog::open(std::make_shared<storage::MemoryLogDisk>(storage::Identity{}), 1)
           .value();
-  Shared shared_{config_, lines_, faults_, *log_, NodeStatus()};
+  Shared shared_{config_, lines_, faults_, *log_, NodeStatus(), "/no/such/place"};
   kv::Position position_;
   std::vector<kv::Event> history_;
   std::deque<ChangesPull> asked_;

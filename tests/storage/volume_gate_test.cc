@@ -7,6 +7,7 @@
 #include <functional>
 #include <future>
 
+#include "storage/pinned_directory.h"
 #include "storage/rocks_engine.h"
 #include "storage/volume.h"
 #include "tests/conformance/scratch.h"
@@ -42,9 +43,10 @@ class GatedVolume : public ::testing::Test {
   void get() { EXPECT_EQ(engine_->get(kv::Space::kLatest, "k").value(), "v"); }
 
   const conformance::ScratchDirectory scratch_;
-  const std::string path_ = scratch_.path();
+  const std::unique_ptr<PinnedDirectory> pinned_ = PinnedDirectory::open(scratch_.path()).value();
+  const std::string path_ = pinned_->path();
   StorageFaults faults_;
-  const std::shared_ptr<VolumeGate> gate_ = VolumeGate::open(path_ + "/", faults_);
+  const std::shared_ptr<VolumeGate> gate_ = VolumeGate::open(scratch_.path() + "/", faults_);
   std::unique_ptr<RocksEngine> engine_;
 };
 
@@ -54,6 +56,7 @@ TEST_F(GatedVolume, HoldsReadsAndMetadataOfItsDirectoryOnly) {
   EXPECT_EQ(held_at([&] { EXPECT_EQ(read_file(path_ + "/missing").value(), std::nullopt); }),
             Io::kMetadata);
   EXPECT_EQ(held_at([&] { measure_volume(path_ + "2"); }), std::nullopt);
+  EXPECT_EQ(held_at([&] { measure_volume(scratch_.path() + "2"); }), std::nullopt);
 }
 
 TEST_F(GatedVolume, HoldsNothingThatTheApplyThreadDoesEachSecond) {
