@@ -23,7 +23,8 @@ class CompactVerb final : public Verb {
     app.footer(
         "The bounds are part of the cluster's state; `holdfast -w json status` shows them.\n"
         "Each call sets both bounds: one that is not given is removed. Without bounds every\n"
-        "version is kept until somebody compacts. A new cluster keeps 1000000 revisions.");
+        "version is kept until somebody compacts. A new cluster keeps 1000000 revisions,\n"
+        "or fewer if they would fill the volume.");
   }
 
   base::Status prepare(const Global& /*global*/) override {

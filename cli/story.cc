@@ -244,7 +244,7 @@ std::optional<Happening> line_of(const Event& event) {
              event.what == "diverged" || event.what == "transfer-aborted") {
     happening.text = event.what + (event.peer.empty() ? "" : " (" + event.peer + ")") +
                      (event.reason.empty() ? "" : ": " + event.reason);
-  } else if (event.what == "log-file-lost") {
+  } else if (event.what == "log-file-lost" || event.what == "history-compacted") {
     happening.text = event.reason;
   } else if (event.what == "auto-join") {
     happening.text = "--auto-join: " + event.reason;

@@ -114,6 +114,8 @@ class Host {
   virtual bool checks_rights() const = 0;  // whether the cluster does
   /// Why writes do not reach the leader. Empty: they do, or there is none.
   virtual std::string forwarding_error() const = 0;
+  /// Frees the room of all compacted history, in the background.
+  virtual void defragment() = 0;
   /// One of those that the member serves at its HTTP port.
   virtual Page page(const std::string& url) const = 0;
   /// Stands for a new connection of a client. Connections get equal shares.

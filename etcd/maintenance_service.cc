@@ -113,6 +113,7 @@ kj::Promise<Answer> alarm(Backend& backend, std::unique_ptr<rpc::AlarmRequest> r
 }
 
 kj::Promise<Answer> defragmented(Backend& backend) {
+  backend.port.host.defragment();
   return await_room(backend).then(
       [&backend] { return answer_at<rpc::DefragmentResponse>(backend, backend.now()).first; });
 }

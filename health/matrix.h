@@ -23,6 +23,7 @@
 #include "health/delay.h"
 #include "health/headroom.h"
 #include "health/slow_score.h"
+#include "health/space.h"
 
 namespace health {
 
@@ -79,6 +80,7 @@ struct Row {
   std::vector<LinkView> links;
   std::optional<OwnDelays> delays;  // nothing from members of 0.1.0
   std::optional<Transfer> transfer;
+  std::optional<LowSpace> low_space;
 
   const LinkView* find(base::MemberId peer) const;
   bool has(ConditionKind kind) const;

@@ -87,6 +87,10 @@ class EngineSnapshot : public RowReader {
   /// again. Errors: kIo, kCorrupt; kUnavailable: another state was installed in the meantime.
   virtual base::Result<EnginePage> read(const EngineCursor& from, std::size_t limit_bytes) = 0;
   // get() and scan() have the same errors as read().
+
+  /// About how much of the disk the rows before `end` take, with removed ones that are still in
+  /// files. An engine without files returns 0.
+  virtual std::uint64_t bytes_before(Space /*space*/, std::string_view /*end*/) { return 0; }
 };
 
 /// A new database that is built beside the engine's, from a snapshot, to replace it. If it is

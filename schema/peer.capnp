@@ -321,6 +321,12 @@ struct ObserverRow {
   apply @22 :Delay;
   cpu @23 :Delay;
   transfer @24 :LeadershipTransfer;  # the last one that it began; missing: none
+  lowSpace @25 :LowSpace;   # missing if its volume has room, and before 0.6.0
+}
+struct LowSpace {
+  # See health/space.h.
+  compacted @0 :UInt64;
+  compactTo @1 :UInt64;
 }
 struct Delay {
   # How long a stage of a write takes (health/delay.h).

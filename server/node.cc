@@ -205,6 +205,7 @@ class Node::Impl {
   std::unique_ptr<storage::DataDirectory> directory_;
   const kv::Position position_;  // of the state when the directory was opened
   const ReplayPoint recovered_rights_;
+  const base::Index recovered_last_;
   storage::StateGuard state_guard_;
   Shared shared_;
   JournalFile journal_file_;
@@ -232,6 +233,7 @@ Node::Impl::Impl(const Config& config, LogSink& lines, End end, FaultPlane& faul
     : directory_(std::move(directory)),
       position_(machine->position()),
       recovered_rights_(recovered.entries, changes_permissions),
+      recovered_last_(recovered.marker.index.value + recovered.metas.size()),
       state_guard_(directory_->member_directory(),
                    config.allow_faults ? &faults.storage().state : nullptr,
                    [this, self = config.self] {
@@ -280,7 +282,7 @@ Node::Impl::Impl(const Config& config, LogSink& lines, End end, FaultPlane& faul
                   storage::VolumeOwner::Hooks{rocksdb_warnings(lines), [this](std::uint64_t bytes) {
                                                 return shared_.space.make_room(bytes);
                                               }});
-  apply_.watch_space(shared_.space);
+  apply_.watch_space(shared_.space, recovered_last_);
   apply_.show_rights_on(shared_.rights);
   if (!config.protections.slices) apply_.report_rarely();
   shared_.sessions = [this] { return apply_.sessions(); };

@@ -386,6 +386,14 @@ class RocksSnapshot final : public kv::EngineSnapshot {
     scans_ = is_nested;
     return status;
   }
+  std::uint64_t bytes_before(kv::Space space, std::string_view end) override {
+    const std::shared_lock lock(instance_->in_use);
+    const rocksdb::Range range("", end);
+    std::uint64_t bytes = 0;
+    if (instance_->db != nullptr)
+      (void)instance_->db->GetApproximateSizes(instance_->family(space), &range, 1, &bytes);
+    return bytes;
+  }
 
  private:
   static Status gone() {

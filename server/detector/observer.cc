@@ -140,6 +140,7 @@ health::Row Observer::own_row(std::uint64_t now_us, const raft::CoreStatus& core
   row.starved = now_us < starved_until_us_;
   row.leads = core.role == raft::Role::kLeader;
   row.load = own_.load;
+  row.low_space = own_.low_space;
   row.clock = clock_state_;
   row.clock_off_ms = clock().off_us / 1000;
   row.conditions = own_conditions_;

@@ -86,6 +86,7 @@ struct OwnReading {
   std::uint64_t unserved_since_ms = 0;      // when the first of these calls began; boot-time clock
   std::vector<health::Condition> of_links;  // kMoved and kCopied
   std::string original;                     // not empty: it is a copy of the member at this address
+  std::optional<health::LowSpace> low_space;
 };
 
 /// The newest row of a member, and how old it is.
@@ -129,7 +130,8 @@ struct ObserverReport {
 ///   because the cost grows with the square of their number. Then SWIM finds out who is alive
 ///   (health/swim.h). Among each other, voters go by their rows all the same.
 /// - A leader hands over if writes would cost clearly less elsewhere (health/leadership.h), if its
-///   disk is full, or if it does not serve clients.
+///   disk is full, or if it does not serve clients. It also does if that saves the history from a
+///   compaction.
 class Observer {
  public:
   static constexpr std::uint32_t kEveryMs = 100;
@@ -157,6 +159,13 @@ class Observer {
   /// Those of report().
   std::vector<health::Condition> conditions() const;
   std::optional<std::uint32_t> stops_to_outage() const { return stops_to_outage_; }
+  /// The compaction that this leader should propose, since the voters with room are no majority.
+  struct Compaction {
+    base::MemberId asked_by;
+    base::Revision to;
+  };
+  std::optional<Compaction> needed_compaction(std::uint64_t now_us,
+                                              const ReplicaStatus& status) const;
   /// The owner shows it all writes of the log, and all messages of Raft.
   WriteMeter& meter() { return meter_; }
   /// How long a successor may take to catch up. It follows what a write costs here.
@@ -240,6 +249,7 @@ class Observer {
   void judge_cost(std::uint64_t now_us, const raft::CoreStatus& core);
   void consider_moving(std::uint64_t now_us, const raft::CoreStatus& core,
                        std::vector<health::Candidate> candidates);
+  bool majority_has_room(std::uint64_t now_us, const raft::CoreStatus& core) const;
   const health::Condition* why_hand_over(std::uint64_t now_us) const;
   const health::Condition* standing(health::ConditionKind kind, base::MemberId subject) const;
   std::vector<health::Candidate> candidates(const raft::CoreStatus& core,

@@ -94,6 +94,10 @@ void write_row(const SentRow& sent, schema::ObserverRow::Builder to) {
   to.setScore(bounded<std::uint8_t>(row.score));
   to.setSyncUs(row.sync_ms ? bounded<std::uint32_t>(std::max(1.0, *row.sync_ms * 1000)) : 0);
   write_cost(row, to);
+  if (row.low_space) {
+    to.initLowSpace().setCompacted(row.low_space->compacted.value);
+    to.getLowSpace().setCompactTo(row.low_space->compact_to.value);
+  }
   to.setStarved(row.starved);
   to.setLeads(row.leads);
   to.setLoadKnown(row.load.has_value());
@@ -183,6 +187,8 @@ base::Result<SentRow> read_row(schema::ObserverRow::Reader from) {
   row.score = from.getScore();
   if (from.getSyncUs() != 0) row.sync_ms = from.getSyncUs() / 1000.0;
   read_cost(from, row);
+  if (const auto low = from.getLowSpace(); from.hasLowSpace())
+    row.low_space = {base::Revision(low.getCompacted()), base::Revision(low.getCompactTo())};
   row.starved = from.getStarved();
   row.leads = from.getLeads();
   if (from.getLoadKnown()) {

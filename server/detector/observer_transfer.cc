@@ -74,6 +74,13 @@ void Observer::consider_moving(std::uint64_t now_us, const raft::CoreStatus& cor
       move = {best->id, to_string(*why) + "; " + port_.name_of(best->id) + " is healthy"};
     }
   }
+  if (!move && own_.low_space && own_.low_space->compact_to && majority_has_room(now_us, core)) {
+    std::erase_if(candidates, [&](const Candidate& each) {
+      return matrix_.rows().at(each.id).row.low_space.has_value();
+    });
+    if (const Candidate* best = health::cheapest(candidates))
+      move = {best->id, "its volume is nearly full; " + port_.name_of(best->id) + " has room"};
+  }
   if (!move) return;
   // The first attempt may be refused at once, so the second does not wait for its end.
   const std::uint32_t patience = patience_ms(move->cost_ms);
@@ -102,7 +109,7 @@ const Condition* Observer::why_hand_over(std::uint64_t now_us) const {
 /// The other voters that can lead. Some count only if there is no other: those whose probes fail,
 /// which may be this leader's fault, after them those that are slower than this one or were slow
 /// leaders lately, and last those behind a full link, since writes stop while the target catches
-/// up.
+/// up, and those that would hand over again for room.
 std::vector<Candidate> Observer::candidates(const raft::CoreStatus& core,
                                             const health::WriteCosts& costs) const {
   std::vector<Candidate> proven, unserved, relapsing, backlogged;
@@ -119,7 +126,7 @@ std::vector<Candidate> Observer::candidates(const raft::CoreStatus& core,
     const health::Row& row = known.row;
     const bool was_slow_leader = row.transfer && row.transfer->stage;
     const bool is_slower = cost->usual.total_ms() > kTimesSlower * leadership_.cost().total_ms();
-    if (costs.is_backlogged(peer.id)) {
+    if (costs.is_backlogged(peer.id) || (row.low_space && row.low_space->compact_to)) {
       backlogged.push_back({peer.id, *cost});
     } else if ((row.has(ConditionKind::kSlow) && (was_slow_leader || is_slower)) ||
                !row.moves_ms.empty()) {

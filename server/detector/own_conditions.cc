@@ -179,8 +179,14 @@ std::string why_others_are_full(const raft::Configuration& configuration,
            });
   };
   std::vector<std::string> names;
+  std::string example;  // only that member knows what takes its space
   for (const raft::Member& voter : configuration.voters) {
-    if (is(ConditionKind::kFull, voter)) names.push_back(voter.name);
+    if (!is(ConditionKind::kFull, voter)) continue;
+    names.push_back(voter.name);
+    for (const Condition& each : conditions) {
+      if (each.kind == ConditionKind::kFull && each.subject == voter.id)
+        example = "At " + voter.name + ", " + each.reason;
+    }
   }
   const auto takes_writes = [&](const raft::Member& voter) {
     return !is(ConditionKind::kFull, voter) && !is(ConditionKind::kDead, voter) &&
@@ -188,8 +194,7 @@ std::string why_others_are_full(const raft::Configuration& configuration,
   };
   if (names.empty() || configuration.decides(takes_writes)) return "";
   return "no space is left at " + base::list_of_names(std::move(names)) +
-         ", and without them there is no majority: delete keys, " +
-         "and then remove their old versions with `holdfast compact`";
+         ", and without them there is no majority. " + example;
 }
 
 std::optional<Condition> stuck(base::MemberId self, std::uint64_t loop_ms, std::uint64_t now_ms,

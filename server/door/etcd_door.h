@@ -26,6 +26,7 @@ class EtcdDoor final : private etcd::Host {
     const std::string error = parts_.host.forwarder().error();
     return error.empty() ? parts_.host.pipeline().why_writes_hang() : error;
   }
+  void defragment() override { parts_.shared.space.defragment(); }
   etcd::Page page(const std::string& url) const override;
   std::shared_ptr<void> connect() override { return std::make_shared<Connection>(); }
   std::unique_ptr<etcd::Store> open(const etcd::Login& login,

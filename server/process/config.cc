@@ -279,6 +279,8 @@ Result<Config> understand(const Texts& texts) {
   if (status.is_ok()) status = read_stall_reactions(texts, &config);
   if (status.is_ok()) status = read_protections(texts, &config);
   if (status.is_ok())
+    status = read_bool("compact-when-full", texts.compact_when_full, &config.compact_when_full);
+  if (status.is_ok())
     status = read_bool("client-cert-auth", texts.client_cert_auth, &config.client_cert_auth);
   if (status.is_ok()) status = read_bool(kJoin, texts.join, &config.join);
   if (status.is_ok()) status = read_auto_join(texts, &config);

@@ -61,6 +61,8 @@ struct Config {
   std::string root_token;
   /// A leader whose log or apply hangs steps down; false only with allow_faults.
   bool stall_reactions = true;
+  /// Under the default retention policy, old versions go before they fill the volume.
+  bool compact_when_full = true;
   /// Some are off only with allow_faults.
   Protections protections;
   /// 1 … 100: all ticks, and with them heartbeats and election timeouts, are so many times longer.

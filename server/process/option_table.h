@@ -30,6 +30,7 @@ struct Texts {
   std::string time_scale = "1";
   std::string log_bytes_max = std::to_string(64 << 20);
   std::string quota_bytes = "0";
+  std::string compact_when_full = "true";
   std::string memory_bytes = "0";
   std::string probe_ms = "1000";
   std::string scrub_ms = "3600000";
@@ -85,6 +86,9 @@ inline constexpr OptionRow kOptions[] = {
     {"quota-bytes", &Texts::quota_bytes,
      "what the state may take on the disk (at least 16777216; 0: no quota); above\n"
      "it, only deletes are accepted"},
+    {"compact-when-full", &Texts::compact_when_full,
+     "false: keep the default million revisions even if they fill the volume;\nputs are then "
+     "refused"},
     {"memory-bytes", &Texts::memory_bytes,
      "for the state's memtables and caches (at least 33554432; 0: 128 MiB, or an\n"
      "eighth of the machine's or the cgroup's memory if that is less)"},

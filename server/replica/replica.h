@@ -204,6 +204,9 @@ class Replica {
   /// not lead.
   void yield_leadership(base::MemberId to, std::string reason, std::uint32_t patience_ms = 0);
 
+  /// Proposes a compaction, as a client would. Nobody learns if that fails.
+  void compact(base::Revision revision);
+
   /// Prepares the end of the process, after SIGTERM. New requests are refused. Once no request is
   /// pending, but after half a second at the latest, this member gives up leadership and does not
   /// campaign again.
@@ -286,6 +289,7 @@ class Replica {
 
   // Requests (replica_requests.cc).
   void propose_first_rules();
+  void propose_in_session(base::SessionId session, const kv::Transaction& transaction);
   base::Status admit(Kind kind, std::size_t bytes) const;
   Pending& add(Request request, Kind kind, std::size_t bytes);
   Pending* take_in(Request request, Kind kind, std::size_t bytes);

@@ -236,12 +236,21 @@ void Replica::propose_first_rules() {
   proposed_rules_ = true;
   founding_ = began_empty_;
   if (options_.first_retention == kv::Retention()) return;
-  const base::SessionId session(1);
-  kv::Write write{.session = session, .sequence = 1};
-  write.transaction.then.push_back(kv::RetainOperation{options_.first_retention});
+  propose_in_session(base::SessionId(1), {.then = {kv::RetainOperation{options_.first_retention}}});
+}
+
+/// Clients draw the ids of their sessions from 64 bits, so an index is none of them.
+void Replica::compact(base::Revision revision) {
+  if (failed_) return;
+  propose_in_session(base::SessionId(core_.summary().last.value),
+                     {.then = {kv::CompactOperation{revision}}, .by = {.own = true}});
+}
+
+void Replica::propose_in_session(base::SessionId session, const kv::Transaction& transaction) {
+  kv::Write write{.session = session, .sequence = 1, .transaction = transaction};
   for (const kv::Command& each :
-       {kv::Command(kv::OpenSession{session}), kv::Command(std::move(write)),
-        kv::Command(kv::CloseSession{session})}) {
+       {kv::Command(kv::OpenSession{session, transaction.by}), kv::Command(std::move(write)),
+        kv::Command(kv::CloseSession{session, transaction.by})}) {
     queued_writes_.push_back({kOwnRequest, {}, storage::encode(each)});
   }
 }

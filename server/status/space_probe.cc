@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
+#include "base/clock.h"
+
 namespace server {
 namespace {
 
-constexpr const char* kMakeRoom =
-    "delete keys, and then remove their old versions with `holdfast compact`";
 /// The file exists while less than so many times the reserve is free. On an emptier volume nobody
 /// can use up the room before the next measurement.
 constexpr std::uint64_t kWatchedReserves = 4;
@@ -24,6 +24,12 @@ std::optional<storage::Volume> SpaceProbe::room() {
   auto volume = storage::measure_volume(path_);
   if (!volume) return std::nullopt;
   volume->free_bytes += file_.held_bytes();
+  if (is_installed_.exchange(false)) fill_ = {};
+  fill_.add({volume->total_bytes, volume->free_bytes,
+             storage::shares_of(volume->total_bytes).reserve_bytes, put_bytes_.exchange(0)});
+  used_bytes_ = volume->total_bytes - std::min(volume->total_bytes, volume->free_bytes);
+  is_low_ = fill_.is_low();
+  is_filled_by_puts_ = fill_.is_filled_by_puts();
   if (faults_.fill_disk.on()) {
     faults_.fill_disk.hit();
     volume->free_bytes = std::min(volume->free_bytes, faults_.fill_disk.strength());
@@ -74,24 +80,42 @@ bool SpaceProbe::make_room(std::uint64_t bytes) {
   return file_.shrink_to(file_.held_bytes() - std::min(file_.held_bytes(), bytes + kSlackBytes));
 }
 
+void SpaceProbe::defragment() {
+  constexpr std::uint64_t kForMs = 10'000;  // a follower may have yet to apply the compaction
+  defragments_until_ms_ = base::boot_ms() + kForMs;
+}
+
+bool SpaceProbe::defragments() const {
+  return base::boot_ms() < defragments_until_ms_;
+}
+
+std::string SpaceProbe::advice(std::uint64_t of_bytes) const {
+  const std::uint64_t old_bytes = old_bytes_;
+  if (old_bytes <= of_bytes / 4)
+    return "delete keys, and then remove their old versions with `holdfast compact`";
+  return "old versions take about " + megabytes(old_bytes) +
+         ": remove that history with `holdfast compact`";
+}
+
 std::string SpaceProbe::usage() const {
   return "the state takes " + megabytes(state_bytes()) + " of its quota of " +
          megabytes(quota_bytes_) + " (--quota-bytes)";
 }
 
 std::string SpaceProbe::reason() const {
-  if (beyond_quota()) return usage() + ": " + kMakeRoom + ", or raise the quota";
+  if (beyond_quota()) return usage() + ": " + advice(state_bytes()) + ", or raise the quota";
   // XFS and ZFS have no free inodes once they have no free blocks.
   if (lacks_inodes_ && free_bytes() >= reserve_bytes())
     return "the volume is out of inodes, although " + megabytes(free_bytes()) +
            " are free: remove files of other programs (`df -i`)";
   return "the disk is nearly full: " + megabytes(free_bytes()) + " are free, " +
-         megabytes(reserve_bytes()) + " are kept for deletes: " + kMakeRoom;
+         megabytes(reserve_bytes()) + " are kept for deletes: " + advice(used_bytes());
 }
 
 std::string SpaceProbe::warning() const {
   if (beyond_quota() || state_bytes() < quota_bytes_ / 5 * 4 || quota_bytes_ == 0) return "";
-  return usage() + ". At the quota, writes are refused: " + kMakeRoom + ", or raise the quota";
+  return usage() + ". At the quota, writes are refused: " + advice(state_bytes()) +
+         ", or raise the quota";
 }
 
 }  // namespace server

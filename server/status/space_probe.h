@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 
+#include "health/space.h"
 #include "server/process/process_faults.h"
 #include "storage/volume.h"
 
@@ -42,6 +43,27 @@ class SpaceProbe {
   bool make_room(std::uint64_t bytes);
   /// Tells how large the state is on the disk. Apply thread.
   void note_state(std::uint64_t bytes) { state_bytes_.store(bytes, std::memory_order_relaxed); }
+  /// Entries of so many bytes have stored something. Apply thread.
+  void note_puts(std::uint64_t bytes) { put_bytes_.fetch_add(bytes, std::memory_order_relaxed); }
+  /// A snapshot has replaced the state, so what that takes is no file of another program.
+  void note_install() { is_installed_ = true; }
+  /// How much of the state are old versions, for the advice. `awaits_space`: see is_urgent(). Loop
+  /// thread.
+  void note_history(std::uint64_t old_bytes, bool awaits_space) {
+    old_bytes_ = old_bytes;
+    awaits_space_ = awaits_space;
+  }
+  /// An operator wants the room of all compacted history back. Any thread.
+  void defragment();
+  bool defragments() const;
+  /// Whether puts are refused, or soon will be, unless compacted history goes at once.
+  bool is_urgent() const { return full() || awaits_space_; }
+
+  // As health::FillWatch. Neither an injected fault nor a quota makes these true.
+  bool is_low() const { return is_low_; }
+  bool is_filled_by_puts() const { return is_filled_by_puts_ && !beyond_quota(); }
+  /// Of the volume, by all programs.
+  std::uint64_t used_bytes() const { return used_bytes_; }
 
   /// Whether writes that store something must be refused.
   bool full() const { return low_.load(std::memory_order_relaxed) || beyond_quota(); }
@@ -61,6 +83,7 @@ class SpaceProbe {
   void note(std::uint64_t free, std::uint64_t reserve, bool low);
   bool beyond_quota() const { return quota_bytes_ != 0 && state_bytes() >= quota_bytes_; }
   std::string usage() const;
+  std::string advice(std::uint64_t of_bytes) const;
 
   const std::string path_;
   ProcessFaults& faults_;
@@ -72,6 +95,10 @@ class SpaceProbe {
   std::atomic<std::uint64_t> free_bytes_{UINT64_MAX};
   std::atomic<std::uint64_t> reserve_bytes_{0};
   std::atomic<std::uint64_t> state_bytes_{0};
+  health::FillWatch fill_;  // guarded by mutex_
+  std::atomic<bool> is_low_{false}, is_filled_by_puts_{false}, awaits_space_{false},
+      is_installed_{false};
+  std::atomic<std::uint64_t> used_bytes_{0}, put_bytes_{0}, old_bytes_{0}, defragments_until_ms_{0};
 };
 
 }  // namespace server

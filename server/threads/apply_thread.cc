@@ -150,7 +150,7 @@ void ApplyThread::run() {
       const Busy busy(activity_, base::boot_ms());
       next_learning_ms_ = base::boot_ms() + kLearnEveryMs;
       learn_durable_position();
-      if (space_ != nullptr) space_->note_state(machine_->reclaim(space_->full()));
+      if (space_ != nullptr) space_->note_state(machine_->reclaim(is_full() || defragments()));
       status = flush_for_restart();
     }
     if (!status.is_ok()) return end(std::move(status));
@@ -243,6 +243,7 @@ Status ApplyThread::serve_install(InstallWork& work) {
   // The other state may have compacted history that was removed in this one.
   swept_for_ = base::Revision();
   sweep_pace_ = SweepPace();
+  if (space_ != nullptr) space_->note_install();
   learn_durable_position();
   report_leases();
   show_rights();
@@ -300,6 +301,10 @@ Status ApplyThread::apply_slice(std::vector<raft::EntryPtr> entries, base::Ordin
     if (one->command && changes_data(*one->command)) {
       last_write_ = one->index;
       quiet_flush_ms_ = std::max(quiet_flush_ms_, began_us / 1000 + kQuietMs);
+      const auto* write = std::get_if<kv::Write>(&*one->command);
+      if (space_ != nullptr && one->index > replayed_ && write != nullptr &&
+          kv::stores(write->transaction))
+        space_->note_puts(entry->size_bytes());
     }
     applied.push_back(std::move(one).value());
   }
@@ -343,12 +348,13 @@ Status ApplyThread::serve_read(ReadWork& work) {
 /// Up to which revision compacted history may go now. While anybody watches, it stays for kSpareMs
 /// at least: what was compacted at the last look may go, and what is compacted now is noted for the
 /// next one. Clients of etcd may begin a watch at the compacted revision itself. So its changes
-/// stay until the next compaction; if they hold much room, until the next write.
+/// stay until the next compaction; if they hold much room, until the next write or a defrag.
 base::Revision ApplyThread::may_sweep_through(bool full) {
   const kv::Position& position = machine_->position();
   const std::uint64_t now_ms = base::boot_ms();
   if (full) return position.compacted;
-  const bool stays = position.compacted == position.revision || is_small(position.compacted);
+  const bool stays =
+      (position.compacted == position.revision && !defragments()) || is_small(position.compacted);
   const base::Revision compacted(position.compacted.value - (stays ? 1 : 0));
   if (!watched()) return compacted;
   if (now_ms < next_spare_ms_) return swept_for_;

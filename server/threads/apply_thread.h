@@ -84,7 +84,11 @@ class ApplyThread : public ApplyPort {
 
   /// Tells `space` how large the state is. When that is full, removed rows are given back to the
   /// disk at once. `space` outlives this thread. Set it before run().
-  void watch_space(SpaceProbe& space) { space_ = &space; }
+  /// `replayed`: the puts up to this entry came before the start.
+  void watch_space(SpaceProbe& space, base::Index replayed = {}) {
+    space_ = &space;
+    replayed_ = replayed;
+  }
 
   /// From now on `board` has the users and roles of the state. It outlives this thread. Set it
   /// before run().
@@ -179,7 +183,8 @@ class ApplyThread : public ApplyPort {
   base::Status apply_slice(std::vector<raft::EntryPtr> entries, base::Ordinal log_ordinal);
   void size_next_slice(std::size_t entries, std::uint64_t took_us);
   base::Status serve_read(ReadWork& work);
-  bool is_full() const { return space_ != nullptr && space_->full(); }
+  bool is_full() const { return space_ != nullptr && space_->is_urgent(); }
+  bool defragments() const { return space_ != nullptr && space_->defragments(); }
   void look_for_compacted();
   base::Status continue_sweep();
   base::Revision may_sweep_through(bool full);
@@ -219,6 +224,7 @@ class ApplyThread : public ApplyPort {
   std::function<void(kv::StateSnapshot)> scrub_;
   std::function<base::Status(const base::Status&)> judge_;
   SpaceProbe* space_ = nullptr;
+  base::Index replayed_;
   RightsBoard* board_ = nullptr;
   RightsBoard::Copy shown_rights_;
   /// The failure is about an entry of the log, so the state is not to blame.

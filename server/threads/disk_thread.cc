@@ -77,7 +77,20 @@ Status DiskThread::serve(Work& work) {
     key_counter_.begin(std::move(count->frozen), base::boot_ms());
     return Status::ok();
   }
+  if (auto* sampler = std::get_if<kv::HistorySampler>(&work)) {
+    serve_sample(*sampler);
+    return Status::ok();
+  }
   return serve_snapshot(work);
+}
+
+/// Other work comes between two samples. Errors are left to the reads that matter.
+void DiskThread::serve_sample(kv::HistorySampler& sampler) {
+  const auto more = sampler.advance();
+  if (more.is_ok() && more.value()) return queue_.push(std::move(sampler));
+  std::vector<LoopEvent> events;
+  events.emplace_back(more.is_ok() ? sampler.usage() : kv::HistoryUsage());
+  post_(std::move(events));
 }
 
 /// Returns the error with which the member must end. If it is ok, the member goes on.

@@ -75,6 +75,10 @@ class DiskThread {
   void scrub(kv::StateSnapshot frozen) { queue_.push(ScrubWork{std::move(frozen)}); }
   /// Call this if key_counter() says that a count is due.
   void count_keys(kv::StateSnapshot frozen) { queue_.push(CountWork{std::move(frozen)}); }
+  /// Posts a kv::HistoryUsage; after an error an empty one.
+  void sample_history(kv::StateSnapshot frozen) {
+    queue_.push(kv::HistorySampler(std::move(frozen)));
+  }
   KeyCounter& key_counter() { return key_counter_; }
   /// How many snapshots read_part() has read to their end.
   std::uint64_t saved_snapshots() const { return saved_.load(std::memory_order_relaxed); }
@@ -131,7 +135,7 @@ class DiskThread {
   };
   using Work = std::variant<raft::LoadRequest, CutWork, OpenWork, raft::SnapshotReadRequest,
                             DropWork, raft::SnapshotStoreRequest, TakeWork, PartWork, ScrubWork,
-                            CountWork, DiscardWork, ReopenWork>;
+                            CountWork, DiscardWork, ReopenWork, kv::HistorySampler>;
 
   base::Status serve(Work& work);
   base::Status serve_load(const raft::LoadRequest& request);
@@ -141,6 +145,7 @@ class DiskThread {
   base::Status serve_discard(const DiscardWork& work);
   base::Status serve_reopen(const ReopenWork& work);
   base::Status continue_scrub();
+  void serve_sample(kv::HistorySampler& sampler);
   base::Status judge_reading(const base::Status& failure);
   base::Status tell(raft::SnapshotRead read);
   base::Status sync_if_due();

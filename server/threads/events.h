@@ -13,6 +13,7 @@
 
 #include "base/ids.h"
 #include "base/status.h"
+#include "kv/history_sampler.h"
 #include "kv/scrub.h"
 #include "kv/state_machine.h"
 #include "kv/types.h"
@@ -35,7 +36,7 @@ struct ScrubbedEvent {
 };
 /// The process is about to end: Replica::drain().
 struct DrainEvent {};
-using LoopEvent = std::variant<Completion, ScrubbedEvent, DrainEvent>;
+using LoopEvent = std::variant<Completion, ScrubbedEvent, kv::HistoryUsage, DrainEvent>;
 /// Sends events to the loop thread, and wakes it once for all of them. Any thread.
 using PostToLoop = std::function<void(std::vector<LoopEvent>)>;
 /// Reports that the member cannot go on, and why. The watchdog then ends the process within a

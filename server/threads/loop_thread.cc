@@ -20,6 +20,7 @@
 #include "server/threads/claim_checks.h"
 #include "server/threads/contacts.h"
 #include "server/threads/cpu_wait.h"
+#include "server/threads/history_pressure.h"
 #include "server/threads/long_work.h"
 #include "server/threads/reach_record.h"
 #include "server/threads/refusal_lines.h"
@@ -282,7 +283,10 @@ class LoopThread::Host : private LogPort,
     follow_revocations(status.replica.core);
     if (observes) {
       publish_lease_use();
-      observer_.observe(now_us_, status.replica, read_self());
+      OwnReading own = read_self();
+      own.low_space = pressure_.judge(status.replica.position);
+      observer_.observe(now_us_, status.replica, std::move(own));
+      relieve_pressure(status.replica);
     } else {
       observer_.look_at_self(now_us_, status.replica);
     }
@@ -313,6 +317,20 @@ class LoopThread::Host : private LogPort,
     status.refused_peer_connections = links_ ? links_->refused_connections() : 0;
     status.refused_from_strangers = links_ ? links_->refused_from_strangers() : 0;
     shared_.board.publish(std::move(status));
+  }
+
+  void relieve_pressure(const ReplicaStatus& status) {
+    const std::uint64_t now_ms = now_us_ / 1000;
+    if (pressure_.begins_sample(status.position, now_ms)) {
+      ports_.apply.freeze([&disk = ports_.disk](kv::StateSnapshot frozen) {
+        disk.sample_history(std::move(frozen));
+      });
+    }
+    const auto needed = observer_.needed_compaction(now_us_, status);
+    if (!needed) return;
+    if (const auto to = pressure_.propose(status.position.compacted, needed->to,
+                                          name_of(needed->asked_by), now_ms))
+      replica_.compact(*to);
   }
 
   void follow_revocations(const raft::CoreStatus& core) {
@@ -382,6 +400,8 @@ class LoopThread::Host : private LogPort,
       replica_.complete(std::move(*completion));
     } else if (const auto* scrubbed = std::get_if<ScrubbedEvent>(&event)) {
       take_scrub(*scrubbed);
+    } else if (const auto* usage = std::get_if<kv::HistoryUsage>(&event)) {
+      pressure_.sampled(*usage, now_us_ / 1000);
     } else {
       replica_.drain();
       drains_ = says_farewell_ = true;
@@ -563,6 +583,7 @@ class LoopThread::Host : private LogPort,
   std::uint64_t applied_ms_ = 0;  // when the apply thread last reported applied entries
   base::Revision compacted_;      // as it was then
   Intake intake_;
+  HistoryPressure pressure_{shared_};
   std::optional<std::string> revoked_;  // the list that was last given to refuse_certificates()
   std::uint64_t revoked_since_ms_ = 0;  // when a list that differs from it was committed
   Observer observer_;

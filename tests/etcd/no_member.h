@@ -25,6 +25,7 @@ class NoMember final : private Host, private kj::TaskSet::ErrorHandler {
   std::string removed_member_at(const client::Member&) const override { return ""; }
   bool checks_rights() const override { return false; }
   std::string forwarding_error() const override { return ""; }
+  void defragment() override {}
   Page page(const std::string&) const override { return {}; }
   std::shared_ptr<void> connect() override { return nullptr; }
   std::unique_ptr<Store> open(const Login&, const std::shared_ptr<void>&) override {
