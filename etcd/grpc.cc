@@ -71,9 +71,8 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
     nghttp2_session_set_local_window_size(session_, NGHTTP2_FLAG_NONE, 0, kConnectionWindowBytes);
     plan_send();
     look_later();
-    tasks_.add(allow_pauses(state.timer, *socket_, peer_.memory, [this] {
-      return std::ranges::any_of(streams_, [](const auto& each) { return each.second->streams(); });
-    }));
+    tasks_.add(
+        allow_pauses(state.timer, *socket_, peer_.memory, [this] { return !streams_.empty(); }));
   }
   ~Impl() noexcept(false) {
     streams_.clear();

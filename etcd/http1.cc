@@ -40,6 +40,7 @@ class Exchange final : public HttpResponse {
         .then([this, head = std::move(head)](bool whole) {
           if (!whole)
             return send_page(*this, failure_page(grpc_status_of({base::Code::kOverloaded, ""})));
+          pauses_ = allow_pauses(state_.timer, socket_, state_.memory, [] { return true; });
           return answer_http(state_, head, body_, origin_, *this);
         })
         .catch_([this](kj::Exception&& exception) -> kj::Promise<void> {
@@ -67,7 +68,7 @@ class Exchange final : public HttpResponse {
       unsent_head_ = "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Type: " + type + "\r\n\r\n";
     }
     streams_ = !size;
-    if (!size) pauses_ = allow_pauses(state_.timer, socket_, state_.memory, [] { return true; });
+    if (size) pauses_ = nullptr;
   }
   kj::Promise<void> write(std::string text) override {
     text_ = std::move(text.insert(0, std::exchange(unsent_head_, "")));

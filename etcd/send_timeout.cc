@@ -12,11 +12,8 @@ namespace {
 /// Errors are ignored: the socket may be closed by now.
 class SendTimeout {
  public:
-  SendTimeout(net::Socket& socket, const Memory& memory, std::function<bool()> streams)
-      : socket_(socket), memory_(memory), streams_(std::move(streams)) {
-    socklen_t size = sizeof usual_ms_;
-    ::getsockopt(socket_.descriptor(), IPPROTO_TCP, TCP_USER_TIMEOUT, &usual_ms_, &size);
-  }
+  SendTimeout(net::Socket& socket, const Memory& memory, std::function<bool()> waits)
+      : socket_(socket), memory_(memory), waits_(std::move(waits)) {}
   ~SendTimeout() { lift(false); }
   SendTimeout(const SendTimeout&) = delete;
   SendTimeout& operator=(const SendTimeout&) = delete;
@@ -24,7 +21,7 @@ class SendTimeout {
   kj::Promise<void> follow(kj::Timer& timer) {
     constexpr kj::Duration kEvery = 5 * kj::SECONDS;
     return timer.afterDelay(kEvery).then([this, &timer] {
-      lift(streams_() && !memory_.is_short());
+      lift(waits_() && !memory_.is_short());
       return follow(timer);
     });
   }
@@ -32,13 +29,20 @@ class SendTimeout {
  private:
   void lift(bool lifted) {
     if (std::exchange(lifted_, lifted) == lifted) return;
+    if (lifted) {
+      socklen_t size = sizeof usual_ms_;
+      ::getsockopt(socket_.descriptor(), IPPROTO_TCP, TCP_USER_TIMEOUT, &usual_ms_, &size);
+      // Without the timeout, the kernel counts keep-alive probes, of which it sends one in 5 s.
+      constexpr int kProbes = 120;
+      ::setsockopt(socket_.descriptor(), IPPROTO_TCP, TCP_KEEPCNT, &kProbes, sizeof kProbes);
+    }
     const int ms = lifted ? 0 : usual_ms_;
     ::setsockopt(socket_.descriptor(), IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof ms);
   }
 
   net::Socket& socket_;
   const Memory& memory_;
-  const std::function<bool()> streams_;
+  const std::function<bool()> waits_;
   int usual_ms_ = 0;
   bool lifted_ = false;
 };
@@ -46,8 +50,8 @@ class SendTimeout {
 }  // namespace
 
 kj::Promise<void> allow_pauses(kj::Timer& timer, net::Socket& socket, const Memory& memory,
-                               std::function<bool()> streams) {
-  auto timeout = kj::heap<SendTimeout>(socket, memory, std::move(streams));
+                               std::function<bool()> waits) {
+  auto timeout = kj::heap<SendTimeout>(socket, memory, std::move(waits));
   auto followed = timeout->follow(timer);
   return followed.attach(kj::mv(timeout)).eagerlyEvaluate(nullptr);
 }
