@@ -44,8 +44,16 @@ std::optional<std::string> Passwords::known_token(const LogInRequest& login) {
   return std::nullopt;
 }
 
-void Passwords::remember(const LogInRequest& login, std::string token) {
-  proofs_[login.user] = {quick_hash(login), std::move(token), ports_.scheduler.now_ms() + kProofMs};
+std::vector<CallPtr> Passwords::remember(const LogInRequest& login, std::string token) {
+  const std::string hash = quick_hash(login);
+  proofs_[login.user] = {hash, std::move(token), ports_.scheduler.now_ms() + kProofMs};
+  std::vector<CallPtr> same;
+  for (const auto& [id, call] : calls_) {
+    const auto* other = std::get_if<LogInRequest>(&call->body);
+    if (other != nullptr && other->user == login.user && quick_hash(*other) == hash)
+      same.push_back(call);
+  }
+  return same;
 }
 
 void Passwords::add(const CallPtr& call) {

@@ -7,7 +7,7 @@
 #include <map>
 #include <optional>
 #include <string>
-#include <unordered_map>
+#include <vector>
 
 #include "server/pipeline/call.h"
 #include "server/pipeline/password_turns.h"
@@ -34,7 +34,8 @@ class Passwords {
   /// The token that this password has got before, if it is still valid. So whoever logs in again
   /// and again needs no turn and no entry in the log.
   std::optional<std::string> known_token(const LogInRequest& login);
-  void remember(const LogInRequest& login, std::string token);
+  /// Returns the logins that wait with the same name and password. They need no hash any more.
+  std::vector<CallPtr> remember(const LogInRequest& login, std::string token);
 
  private:
   /// What is remembered of a password that was right.
@@ -55,7 +56,7 @@ class Passwords {
   const Fresh fresh_;
   const Done done_;
   PasswordTurns turns_;
-  std::unordered_map<std::uint64_t, CallPtr> calls_;  // by the numbers that turns_ has
+  std::map<std::uint64_t, CallPtr> calls_;  // by the numbers that turns_ has
   std::uint64_t last_id_ = 0;
   std::map<std::string, Proof> proofs_;  // by user
 };

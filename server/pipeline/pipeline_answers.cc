@@ -57,7 +57,12 @@ void Pipeline::answered(std::uint64_t attempt, Answer&& answer,
   if (const auto* login = std::get_if<LogInRequest>(&call->body);
       login != nullptr && call->stage == Stage::kLoop && answer.status.is_ok()) {
     answer.secret = call->token + "." + std::to_string(answer.index.value);
-    passwords_.remember(*login, answer.secret);
+    for (const CallPtr& same : passwords_.remember(*login, answer.secret)) {
+      if (same->stage != Stage::kPassword) continue;
+      Answer shared = answer_of(Status::ok(), ports_.status);
+      shared.secret = answer.secret;
+      end(same, std::move(shared));
+    }
   }
   settle(call, std::move(answer));
 }

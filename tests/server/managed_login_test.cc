@@ -55,5 +55,25 @@ TEST_F(ManagedLogin, DoesNotGetATokenAgainThatHasExpired) {
   EXPECT_TRUE(log_in().waits());
 }
 
+TEST_F(ManagedLogin, AnswersThoseThatWaitWithTheSameNameAndPassword) {
+  member_.users->users["ada"].logins.clear();
+  const Asked first = log_in();
+  serve(member_.take());
+  member_.run_work();
+  const Attempt entry = member_.take();
+  std::vector<Asked> same(30);
+  for (Asked& each : same) each = log_in();
+  const Asked wrong = begin(LogInRequest{"ada", "guess"}),
+              other = begin(LogInRequest{"bob", "secret"});
+  EXPECT_TRUE(same[0].waits()) << "the token is not committed yet";
+  member_.answer(entry, RequestOutcome());
+  for (const Asked& each : same) {
+    ASSERT_EQ(each.code(), Code::kOk);
+    EXPECT_EQ(each.answers->front().secret, first.answers->at(0).secret);
+  }
+  EXPECT_TRUE(wrong.waits());
+  EXPECT_TRUE(other.waits());
+}
+
 }  // namespace
 }  // namespace server
