@@ -17,4 +17,9 @@ Result<std::uint64_t> system_random() {
   return number;
 }
 
+LeaseId random_lease_id() {
+  const auto number = system_random();
+  return LeaseId(number ? number.value() >> 1 | 1 : 0);  // etcd's ids have a sign
+}
+
 }  // namespace base

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/system_random.h"
 #include "cli/blocking_client.h"
 #include "cli/escape.h"
 #include "cli/flags.h"
@@ -63,13 +64,14 @@ class LeaseGrantVerb final : public LeaseVerb {
   explicit LeaseGrantVerb(CLI::App& app) {
     add_age(app, "TTL", ttl_ms_, "how long it lives unless it is renewed: 60, 60s, 500ms")
         ->required();
-    add_lease_id(app, "--id", id_, "in hex digits (default: one never used before)");
+    add_lease_id(app, "--id", id_, "in hex digits (default: a random one)");
   }
 
  private:
   int call(Format format, BlockingClient& client) override {
     kv::Transaction transaction;
-    transaction.then.push_back(kv::GrantOperation{id_, ttl_ms_, false});
+    transaction.then.push_back(
+        kv::GrantOperation{id_ ? id_ : base::random_lease_id(), ttl_ms_, false});
     const Outcome outcome = client.write(std::move(transaction));
     if (!outcome.status.is_ok()) return fail("lease grant", outcome, format);
     const auto* result = only<kv::GrantResult>(outcome);

@@ -80,9 +80,14 @@ class PutVerb final : public Verb {
     return client.write(std::move(transaction));
   }
 
-  Outcome write_with_ttl(BlockingClient& client, kv::Transaction transaction) {
+  Outcome write_with_ttl(BlockingClient& client, kv::Transaction transaction,
+                         const Global& global) {
+    // Whoever is shown a lease may revoke it, so no other put must get it.
+    const bool is_reusable =
+        global.format != Format::kJson && outlasts_a_write(ttl_ms_, global.client.timeout_ms);
     Outcome outcome;
-    auto lease = if_absent_ ? base::LeaseId() : renew_ttl_lease(client, key_, ttl_ms_, transaction);
+    auto lease = if_absent_ || !is_reusable ? base::LeaseId()
+                                            : renew_ttl_lease(client, key_, ttl_ms_, transaction);
     if (lease.is_ok() && lease.value()) {
       lease_ = lease.value();
       outcome = write(client, transaction);
@@ -91,7 +96,7 @@ class PutVerb final : public Verb {
         (void)client.lease_times({lease_}, true);
       if (outcome.status.code() != base::Code::kLeaseNotFound) return outcome;
     }
-    if (lease.is_ok()) lease = draw_ttl_lease(key_, ttl_ms_);
+    if (lease.is_ok()) lease = is_reusable ? draw_ttl_lease(key_, ttl_ms_) : draw_private_lease();
     outcome.status = lease.status();
     if (!lease.is_ok()) return outcome;
     // One transaction grants and puts, so no lease is left without its key.
@@ -106,7 +111,7 @@ class PutVerb final : public Verb {
     kv::Transaction transaction;
     require_revision(transaction, key_, if_revision_);
     transaction.fences = std::move(fences_);
-    Outcome outcome = ttl_ms_ != 0 ? write_with_ttl(*client.value(), std::move(transaction))
+    Outcome outcome = ttl_ms_ != 0 ? write_with_ttl(*client.value(), std::move(transaction), global)
                                    : write(*client.value(), std::move(transaction));
     if (!outcome.status.is_ok()) return fail("put", outcome, global.format);
     if (!outcome.result.succeeded) return report_unmet("put", outcome, global.format);

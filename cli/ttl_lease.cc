@@ -27,6 +27,17 @@ base::Result<base::LeaseId> draw_ttl_lease(const std::string& key, std::uint64_t
   return base::LeaseId(ttl_tag(key, ttl_ms) << 32 | drawn.value() >> 32);
 }
 
+base::Result<base::LeaseId> draw_private_lease() {
+  const auto drawn = base::system_random();
+  if (!drawn) return drawn.status();
+  return base::LeaseId(drawn.value() >> 2 | 1);  // below every tag
+}
+
+bool outlasts_a_write(std::uint64_t ttl_ms, std::uint64_t timeout_ms) {
+  constexpr std::uint64_t kCalls = 4;  // a renewal, the session, the write, and a renewal again
+  return ttl_ms >= kCalls * timeout_ms;
+}
+
 base::Result<base::LeaseId> renew_ttl_lease(BlockingClient& client, const std::string& key,
                                             std::uint64_t ttl_ms, const kv::Transaction& put) {
   const Outcome outcome =

@@ -11,8 +11,14 @@
 
 namespace client::ctl {
 
+/// Whether a lease that is renewed before a write is still there after it. Shorter ones are not
+/// reused: they expire too soon to pile up.
+bool outlasts_a_write(std::uint64_t ttl_ms, std::uint64_t timeout_ms);
+
 /// The id for a new lease. Errors: as base::system_random().
 base::Result<base::LeaseId> draw_ttl_lease(const std::string& key, std::uint64_t ttl_ms);
+/// The same for one that no later put renews.
+base::Result<base::LeaseId> draw_private_lease();
 
 /// Renews and returns the lease of the key, if it has such an id and no other key. Zero: the put
 /// needs a new one. Renews nothing unless the compares and fences of `put` hold.

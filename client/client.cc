@@ -1,5 +1,6 @@
 #include "client/client.h"
 
+#include "base/system_random.h"
 #include "client/dispatcher.h"
 #include "net/connection.h"
 
@@ -96,7 +97,7 @@ kj::Promise<Outcome> Client::cas(std::string key, base::Revision modify_revision
 
 kj::Promise<Outcome> Client::grant(std::uint64_t ttl_ms, bool of_session) {
   kv::Transaction transaction;
-  transaction.then.push_back(kv::GrantOperation{{}, ttl_ms, of_session});
+  transaction.then.push_back(kv::GrantOperation{base::random_lease_id(), ttl_ms, of_session});
   return write(std::move(transaction));
 }
 

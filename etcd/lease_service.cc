@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/system_random.h"
 #include "etcd/backend.h"
 #include "etcd/read_pages.h"
 
@@ -33,7 +34,8 @@ kj::Promise<Answer> grant(Backend& backend, std::unique_ptr<rpc::LeaseGrantReque
   const std::int64_t seconds = std::max<std::int64_t>(request->ttl(), 1);
   const std::uint64_t ttl_ms =
       std::min(static_cast<std::uint64_t>(seconds) * 1000, kv::Limits().lease_ttl_max_ms);
-  return backend.store->write(single(kv::GrantOperation{lease_of(request->id()), ttl_ms}))
+  const base::LeaseId id = request->id() != 0 ? lease_of(request->id()) : base::random_lease_id();
+  return backend.store->write(single(kv::GrantOperation{id, ttl_ms}))
       .then([&backend, ttl_ms](Outcome&& outcome) {
         GrpcStatus status = backend.judge(outcome);
         // etcd has no such limit, and "request is too large" would point elsewhere.

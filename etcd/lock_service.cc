@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/system_random.h"
 #include "etcd/backend.h"
 #include "etcd/place.h"
 #include "etcd/translate.h"
@@ -28,7 +29,7 @@ kj::Promise<std::pair<GrpcStatus, std::shared_ptr<Place>>> place_for(Backend& ba
     const base::LeaseId owner(static_cast<std::uint64_t>(lease));
     return Made({}, std::make_shared<Place>(backend, std::move(name), owner, std::move(value)));
   }
-  return backend.store->write({.then = {kv::GrantOperation{.ttl_ms = kOwnLeaseMs}}})
+  return backend.store->write({.then = {kv::GrantOperation{base::random_lease_id(), kOwnLeaseMs}}})
       .then([&backend, name = std::move(name), value = std::move(value)](Outcome&& outcome) {
         GrpcStatus status = backend.judge(outcome);
         if (!status.is_ok()) return Made(std::move(status), nullptr);

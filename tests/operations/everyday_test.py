@@ -52,7 +52,8 @@ class Everyday(Operated):
 
     def test_a_refresh_renews_only_its_own_lease(self):
         def put(flags=""):
-            return json.loads(self.hf(f"put k v -w json {flags or '--ttl 1h'}"))["lease"]
+            self.hf(f"put k v {flags or '--ttl 1h'}")
+            return json.loads(self.hf("get k -w json"))["kvs"][0]["lease"]
 
         def left(lease):
             return int(re.search(r"remaining\((\d+)", self.hf(f"lease timetolive {lease}"))[1])
@@ -71,6 +72,11 @@ class Everyday(Operated):
         self.hf(f"put k v --lease {foreign}")
         self.assertEqual(len(leases | {put()}), 5)
         self.hf("get guest")
+        for first, second in (("1h -w json", "1h -w json"), ("1h -w json", "1h"), ("1h", "1h -w json"), ("1m", "1m")):
+            old = put(f"--ttl {first}")
+            self.assertNotEqual(put(f"--ttl {second}"), old, "it is printed, or may expire within --timeout")
+            self.hf(f"lease revoke {old}")
+            self.hf("get k")
 
     def test_a_lease_without_an_owner_is_renewed_only_by_writers_of_its_keys(self):
         lease = json.loads(self.hf("put k v --ttl 1h -w json"))["lease"]
