@@ -209,8 +209,7 @@ class Holder {
   /// while.
   void look() {
     if (over_) return;
-    if (!lost_ && lock_->token() && !lock_->held())
-      lost({base::Code::kTimeout, "it was not renewed in time"});
+    if (!lost_ && lock_->token() && !lock_->held()) lost(lock_->why_late());
     if (how_.program.empty()) return;
     const int code = child_.poll();
     if (code >= 0 && !(told_ && child_.group_runs())) return end(lost_ ? kExitFailure : code);
@@ -243,11 +242,11 @@ class Holder {
   void limit_wait() {
     const std::uint64_t waited_ms = base::boot_ms() - began_ms_;
     if (over_ || has_turn_ || waited_ms < how_.wait_ms) return;
-    if (noticed_ms_ != 0) {
+    if (noticed_ms_ != 0 && !lock_->is_cut_off()) {
       note(how_.verb + ": '" + how_.name + "' is still held by another, and --wait is over");
       const std::string json = json_line({{"name", how_.name}, {"acquired", false}});
       end(print(stdout, global_.format == Format::kJson ? json : "", kExitNotFound));
-    } else if (waited_ms > global_.client.timeout_ms) {
+    } else if (noticed_ms_ != 0 || waited_ms > global_.client.timeout_ms) {
       end(fail(how_.verb,
                {base::Code::kUnavailable, "'" + how_.name + "' was not acquired within --wait"},
                global_.format));

@@ -189,7 +189,13 @@ class LeaseKeepAliveVerb final : public LeaseVerb {
         if (code != kExitOk || once_) return code;
       } else {
         const int code = fail("lease keep-alive", times.status(), format);
-        if (once_ || base::boot_ms() - last_ms > ttl_ms) return code;
+        if (once_) return code;
+        if (base::boot_ms() - last_ms > ttl_ms) {
+          if (format != Format::kJson)
+            note("lease keep-alive: lease " + name_of(id_) +
+                 " was not renewed in time, and may have expired");
+          return code;
+        }
       }
       // After a failure the lease runs out. So this must not sleep when the members are back.
       const std::uint64_t most_ms = times.is_ok() ? 60'000 : 500;

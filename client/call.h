@@ -50,6 +50,7 @@ struct Call {
   std::uint64_t attempt = 0;                 // the attempt that is awaited; 0: none
   std::uint32_t retries = 0;                 // how often it was sent again, or is about to be
   std::uint32_t other_history_refusals = 0;  // how often it was refused with kOtherHistory
+  std::uint32_t login_refusals = 0;          // the same for kUnauthenticated
   bool unawaited = false;                    // kCloseSession: as in schema/client.capnp
   bool alone = false;  // sent by itself, since a submit with other calls failed as a whole
   bool done = false;

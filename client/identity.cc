@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "base/clock.h"
 #include "client/client.h"
 #include "client/member_api.h"
 
@@ -51,9 +52,25 @@ kj::Promise<base::Status> log_in(net::Loop& loop, IdentityPtr identity) {
   return asked
       .then([identity](Outcome&& outcome) {
         if (outcome.status.is_ok()) identity->token = outcome.secret;
+        identity->refused_ms =
+            outcome.status.code() == base::Code::kUnauthenticated ? base::boot_ms() : 0;
         return outcome.status;
       })
       .attach(std::move(client).value());
+}
+
+bool may_log_in_again(const IdentityPtr& identity, const base::Status& refusal) {
+  constexpr std::uint64_t kPauseMs = 5000;  // each wrong password costs the leader a hash
+  return refusal.code() == base::Code::kUnauthenticated && identity != nullptr &&
+         !identity->password.empty() &&
+         (identity->refused_ms == 0 || base::boot_ms() >= identity->refused_ms + kPauseMs);
+}
+
+base::Status with_login_failure(const IdentityPtr& identity, base::Status refusal) {
+  if (refusal.code() != base::Code::kUnauthenticated || identity == nullptr ||
+      identity->refused_ms == 0)
+    return refusal;
+  return {refusal.code(), "'" + identity->user + "' is no user any more, or has another password"};
 }
 
 kj::Promise<Known> introduce(net::Loop& loop, Known member, IdentityPtr identity) {

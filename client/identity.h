@@ -3,6 +3,7 @@
 // the thread of a net::Loop.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <vector>
@@ -19,10 +20,11 @@ namespace client {
 struct Identity {
   std::vector<std::string> endpoints{};  // whom to ask for a token
   std::string user{};
-  std::string password{};    // empty: there is only the token
-  std::string token{};       // empty: none yet
-  std::string speaks_for{};  // only of a member: the user who has asked it to make the calls
-  Options times{};           // a login waits as long as these say; their endpoints do not count
+  std::string password{};        // empty: there is only the token
+  std::string token{};           // empty: none yet
+  std::string speaks_for{};      // only of a member: the user who has asked it to make the calls
+  Options times{};               // a login waits as long as these say; their endpoints do not count
+  std::uint64_t refused_ms = 0;  // when the last login was refused; 0: it was not
 };
 using IdentityPtr = std::shared_ptr<Identity>;
 
@@ -34,5 +36,10 @@ IdentityPtr identity_of_environment();
 
 /// Gets a token. Errors: kUnauthenticated: the name or the password is wrong; those of calls.
 kj::Promise<base::Status> log_in(net::Loop& loop, IdentityPtr identity);
+/// Whether a new connection, which logs in again, may get past this refusal. `identity` may be
+/// null.
+bool may_log_in_again(const IdentityPtr& identity, const base::Status& refusal);
+/// After a refused login, members say only that a call names no user. This gives the cause instead.
+base::Status with_login_failure(const IdentityPtr& identity, base::Status refusal);
 
 }  // namespace client

@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "client/channel.h"
+#include "client/identity.h"
 #include "client/member_connector.h"
 #include "schema/members_codec.h"
 
@@ -40,7 +41,10 @@ struct LeaseCaller::Told {
 };
 
 LeaseCaller::LeaseCaller(net::Loop& loop, const Options& options)
-    : loop_(loop), connector_(std::make_unique<MemberConnector>(loop, options)), tasks_(*this) {}
+    : loop_(loop),
+      connector_(std::make_unique<MemberConnector>(loop, options)),
+      identity_(options.identity),
+      tasks_(*this) {}
 LeaseCaller::~LeaseCaller() noexcept(false) = default;
 
 kj::Promise<LeaseCaller::Answer> LeaseCaller::ask(std::vector<LeaseId> leases, bool renew,
@@ -149,7 +153,7 @@ kj::Promise<LeaseCaller::Answer> LeaseCaller::settle(std::shared_ptr<Question> q
   question->sent = false;
   const bool was_relayed = redirected_by_.contains(connection->address());
   // As in Dispatcher::refused().
-  const bool needs_login = was_relayed && told.status.code() == Code::kUnauthenticated;
+  const bool needs_login = may_log_in_again(identity_, told.status);
   if (needs_login || (told.status.is_ok() && !was_relayed)) redirected_by_.clear();
   if (told.status.code() == Code::kNotLeader && !connector_->is_pinned())
     redirected_by_.insert(connection->address());
@@ -163,7 +167,7 @@ kj::Promise<LeaseCaller::Answer> LeaseCaller::settle(std::shared_ptr<Question> q
   // been renewed since.
   if (why.applied() != base::Applied::kNo || why.code() == Code::kTimeoutBeforeSend)
     question->unknown = true;
-  if (!why.retryable() && !needs_login) return Answer(why);
+  if (!why.retryable() && !needs_login) return Answer(with_login_failure(identity_, why));
   connector_->follow(connection, told.leader);
   // The first hint is followed at once. Later ones may go round in circles during an election.
   if (why.code() != Code::kNotLeader || !question->last.is_ok())
@@ -193,6 +197,14 @@ bool LeaseKeeper::holds(LeaseId lease) const {
   return at != leases_.end() && base::boot_ms() < at->second.held_until_ms();
 }
 
+Status LeaseKeeper::why_late(LeaseId lease) const {
+  const auto at = leases_.find(lease);
+  const Kept kept = at != leases_.end() ? at->second : Kept();
+  if (kept.unhealthy) return {Code::kStalled, "the check said no"};
+  const std::string last = kept.trouble.is_ok() ? "" : ": " + kept.trouble.to_string();
+  return {Code::kTimeout, "it was not renewed in time" + last};
+}
+
 void LeaseKeeper::tick() {
   ticking_ = !leases_.empty();
   if (!ticking_) return;
@@ -203,10 +215,7 @@ void LeaseKeeper::tick() {
   std::vector<LeaseId> due;
   for (const auto& [lease, kept] : leases_) {
     if (now_ms >= kept.held_until_ms()) {
-      const std::string last = kept.trouble.is_ok() ? "" : ": " + kept.trouble.to_string();
-      over.emplace_back(lease, kept.unhealthy
-                                   ? Status(Code::kStalled, "the check said no")
-                                   : Status(Code::kTimeout, "it was not renewed in time" + last));
+      over.emplace_back(lease, why_late(lease));
     } else if (kept.asked_ms == 0 && now_ms >= kept.renewed_ms + kept.ttl_ms / 4) {
       // Renewing after a quarter of the time leaves room for attempts that fail.
       due.push_back(lease);
@@ -260,7 +269,9 @@ void LeaseKeeper::renewed(const std::vector<LeaseId>& leases, std::uint64_t aske
     if (!answer.is_ok()) {
       at->second.trouble = answer.status();
     } else if (answer.value()[i].ttl_ms == 0) {
-      lose(leases[i], Status(Code::kLeaseNotFound, "lease " + base::to_hex(leases[i].value)));
+      // If its time was over, it has expired for that reason, which the next tick() reports.
+      if (holds(leases[i]))
+        lose(leases[i], Status(Code::kLeaseNotFound, "lease " + base::to_hex(leases[i].value)));
     } else {
       at->second.renewed_ms = asked_ms;
       at->second.trouble = Status();

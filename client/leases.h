@@ -58,6 +58,7 @@ class LeaseCaller final : private kj::TaskSet::ErrorHandler {
 
   net::Loop& loop_;
   const std::unique_ptr<MemberConnector> connector_;
+  const std::shared_ptr<Identity> identity_;
   std::uint64_t answer_ms_ = 0;
   /// Followers that have named a leader which has not answered since. If the search comes back to
   /// one of them, it is asked to forward.
@@ -93,6 +94,8 @@ class LeaseKeeper final : private kj::TaskSet::ErrorHandler {
   void release(base::LeaseId lease) { leases_.erase(lease); }
   /// Whether the members surely have not ended the lease yet.
   bool holds(base::LeaseId lease) const;
+  /// What Lost will be told of a lease whose time is over.
+  base::Status why_late(base::LeaseId lease) const;
   std::size_t size() const { return leases_.size(); }
   std::uint64_t renewals() const { return renewals_; }
 

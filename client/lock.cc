@@ -76,17 +76,16 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
       return Token(Status(Code::kInvalidArgument, "acquire() may be called once"));
     auto paf = kj::newPromiseAndFulfiller<Token>();
     waiting_ = kj::mv(paf.fulfiller);
-    const std::uint64_t asked_ms = base::boot_ms();
-    auto granted =
-        client_->grant(lock_.ttl_ms)
-            .then([this, asked_ms](Outcome&& outcome) { lease_granted(outcome, asked_ms); })
-            .fork();
-    tasks_.add(granted.addBranch());
-    granted_ = kj::mv(granted);
+    grant();
     return kj::mv(paf.promise);
   }
 
+  bool is_cut_off() const {
+    return waiting_ != nullptr &&
+           (!keeper_.holds(lease_) || watcher_.silent_ms() >= 2 * kVerifyEveryMs);
+  }
   bool held() const { return token_ && keeper_.holds(lease_); }
+  Status why_late() const { return keeper_.why_late(lease_); }
   Revision token() const { return token_; }
   LeaseId lease() const { return lease_; }
 
@@ -149,9 +148,46 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
     }
   }
 
-  /// After a failure. What may pass ends acquire() only if it lasts longer than the lease.
+  /// Runs the next step of acquire(), unless its lease was given up meanwhile. A take() that
+  /// succeeds so late holds nothing.
+  template <class T>
+  void step(kj::Promise<T> after, auto next) {
+    tasks_.add(after.then([this, round = round_, next](T&& result) {
+      if (round == round_ && waiting_ != nullptr) next(std::move(result));
+    }));
+  }
+  void step_later(void (Impl::*next)()) {
+    step(loop_.timer().afterDelay(kLookAgainMs * kj::MILLISECONDS).then([] { return true; }),
+         [this, next](bool) { (this->*next)(); });
+  }
+
+  void grant() {
+    const std::uint64_t asked_ms = base::boot_ms();
+    auto granted =
+        client_->grant(lock_.ttl_ms)
+            .then([this, asked_ms](Outcome&& outcome) { lease_granted(outcome, asked_ms); })
+            .fork();
+    tasks_.add(granted.addBranch());
+    granted_ = kj::mv(granted);
+  }
+
+  /// A new leader gives the old lease its whole time again, and its key would hold up the line.
+  void queue_again() {
+    ++round_;
+    if (watch_ != 0) watcher_.cancel(std::exchange(watch_, 0));
+    keeper_.release(lease_);
+    step(client_->revoke(lease_), [this](Outcome&& outcome) {
+      const Code code = outcome.status.code();
+      if (code == Code::kOk || code == Code::kLeaseNotFound) return grant();
+      may_pass(code) ? step_later(&Impl::queue_again) : finish(outcome.status);
+    });
+  }
+
   void failed(const Status& status) {
     if (may_pass(status.code())) return look_again();
+    // After a pause of this process, the members may say so before the keeper does.
+    if (status.code() == Code::kLeaseNotFound && has_waited_ && !keeper_.holds(lease_))
+      return queue_again();
     finish(status);
   }
 
@@ -170,6 +206,8 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
   }
 
   void lease_granted(const Outcome& outcome, std::uint64_t asked_ms) {
+    if (has_waited_ && !outcome.status.is_ok() && may_pass(outcome.status.code()))
+      return step_later(&Impl::grant);
     if (!outcome.status.is_ok()) return finish(outcome.status);
     const auto* grant = result_of<kv::GrantResult>(outcome, 0);
     if (grant == nullptr || !grant->lease)
@@ -225,6 +263,7 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
   }
 
   void lose(const Status& why) {
+    if (waiting_ != nullptr && has_waited_ && why.code() == Code::kTimeout) return queue_again();
     finish(why);
     if (!std::exchange(token_, Revision())) return;
     keeper_.release(lease_);
@@ -240,19 +279,17 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
   void enqueue() {
     kv::Transaction transaction;
     transaction.then.push_back(kv::PutOperation{own_key(), lock_.value, false, lease_});
-    tasks_.add(client_->write(std::move(transaction)).then([this](Outcome&& outcome) {
+    step(client_->write(std::move(transaction)), [this](Outcome&& outcome) {
       if (!outcome.status.is_ok()) return failed(outcome.status);
       look();
-    }));
+    });
   }
 
   void look() {
     if (waiting_ != nullptr) read_line(std::make_shared<Line>(), lock_.name + "/");
   }
 
-  void look_again() {
-    tasks_.add(loop_.timer().afterDelay(kLookAgainMs * kj::MILLISECONDS).then([this] { look(); }));
-  }
+  void look_again() { step_later(&Impl::look); }
 
   /// Reads the line from the key `from` on. It ends before NAME0, since the byte after '/' is '0'.
   /// A reply has up to Limits::range_bytes of keys, so a long line takes several, all of the
@@ -266,8 +303,7 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
       keys.revision = line->revision;
       transaction.then.push_back(std::move(keys));
     }
-    tasks_.add(client_->read(std::move(transaction)).then([this, line](Outcome&& outcome) {
-      if (waiting_ == nullptr) return;
+    step(client_->read(std::move(transaction)), [this, line](Outcome&& outcome) {
       if (!outcome.status.is_ok()) return failed(outcome.status);
       const auto* holder = result_of<kv::RangeResult>(outcome, 0);
       const auto* waiters = result_of<kv::RangeResult>(outcome, 1);
@@ -279,7 +315,7 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
         if (is_waiter(each.key, lock_.name)) line->waiters.push_back(each);
       if (waiters->more) return read_line(line, waiters->items.back().key + '\0');
       decide(*line);
-    }));
+    });
   }
 
   /// Waits for the last one in the line who came earlier, or else for the holder, or else takes the
@@ -312,6 +348,7 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
   }
 
   void wait_for(const std::string& key, Revision seen) {
+    has_waited_ = true;
     WatchOptions options;
     options.range = {key, ""};
     options.from = seen.next();
@@ -346,12 +383,12 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
     }
     transaction.then.push_back(kv::PutOperation{lock_.name, lock_.value, false, lease_});
     transaction.then.push_back(kv::DeleteOperation{{own_key(), ""}});
-    tasks_.add(client_->write(std::move(transaction)).then([this](Outcome&& outcome) {
+    step(client_->write(std::move(transaction)), [this](Outcome&& outcome) {
       if (!outcome.status.is_ok()) return failed(outcome.status);
       if (outcome.result.succeeded) return finish(outcome.result.revision);
       const auto* holder = result_of<kv::RangeResult>(outcome, 0);
       holder != nullptr && !holder->items.empty() ? look() : look_again();
-    }));
+    });
   }
 
   /// A callback has thrown.
@@ -370,6 +407,8 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
   kj::Maybe<kj::ForkedPromise<void>> granted_;  // set by acquire(); done once the lease is known
   std::shared_ptr<bool> unknown_ = std::make_shared<bool>(false);  // a proclaim() ended so
   bool released_ = false;
+  bool has_waited_ = false;  // for another holder or waiter
+  std::uint64_t round_ = 0;  // rises when a waiter gives up its lease
   LeaseId lease_;
   Revision token_;
   std::uint64_t watch_ = 0;
@@ -397,8 +436,14 @@ Result<std::unique_ptr<Lock>> Lock::make(net::Loop& loop, Options options, LockO
 kj::Promise<Token> Lock::acquire() {
   return impl_->acquire();
 }
+bool Lock::is_cut_off() const {
+  return impl_->is_cut_off();
+}
 bool Lock::held() const {
   return impl_->held();
+}
+Status Lock::why_late() const {
+  return impl_->why_late();
 }
 Revision Lock::token() const {
   return impl_->token();

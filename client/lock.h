@@ -55,13 +55,18 @@ class Lock {
   Lock& operator=(const Lock&) = delete;
 
   /// Waits until it is this one's turn, however long that takes, and returns the token. May be
-  /// called once. If the members do not answer, it goes on for as long as the lease lives. Errors:
+  /// called once. A waiter that cannot renew its lease gets a new one once the members answer, at
+  /// the end of the line. Errors:
   /// - kLeaseNotFound: release() was called meanwhile, or the members have ended the lease.
-  /// - kTimeout, kStalled: the lease was lost, as with LeaseKeeper::Lost.
+  /// - kStalled: as with LeaseKeeper::Lost. kTimeout: the same, before it had to wait for anybody.
   /// - those of Client::write. Without a leader, no lease is granted and this fails.
   /// Call release() after an error, too: until then this one keeps its place in the line.
   kj::Promise<base::Result<base::Revision>> acquire();
+  /// Whether acquire() waits, and hears from no member who holds the lock.
+  bool is_cut_off() const;
   bool held() const;
+  /// Why held() is false although there is a token. `lost` hears that a moment later.
+  base::Status why_late() const;
   base::Revision token() const;
   base::LeaseId lease() const;
   /// Changes the value of the key. kFenced if the lock is no longer held with this token.

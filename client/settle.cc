@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "client/dispatcher.h"
+#include "client/identity.h"
 #include "client/wire.h"
 #include "schema/members_codec.h"
 
@@ -96,7 +97,7 @@ void Dispatcher::settle(const Attempt& attempt, const CallPtr& call, Answer&& an
   call->attempt = 0;
   const base::Status status(outcome.status.code(),
                             attempt.address + ": " + outcome.status.detail());
-  refused(attempt, call, status, answer);
+  refused(attempt, call, with_login_failure(options_.identity, status), answer);
 }
 
 /// If the opening of a session was repeated, both attempts may have opened one. The members need
@@ -143,9 +144,11 @@ void Dispatcher::refused(const Attempt& attempt, const CallPtr& call, const base
     session_shared(call, status);
     return;
   }
-  // The leader may no longer know the token of this connection. A new connection logs in again.
-  if (status.code() == base::Code::kUnauthenticated && attempt.relayed &&
-      options_.identity != nullptr && call->attempts.refusal().code() != status.code()) {
+  // The login of this connection has ended, and perhaps that of each other. A new one logs in
+  // again.
+  if (call->kind != Call::Kind::kLogIn && call->kind != Call::Kind::kCloseSession &&
+      may_log_in_again(options_.identity, status) &&
+      call->login_refusals++ < endpoints_.addresses().size()) {
     call->attempts.note(status);
     eject(attempt.address, status.to_string());
     return retry(call, 0);

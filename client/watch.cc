@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "client/channel.h"
+#include "client/identity.h"
 #include "client/member_connector.h"
 #include "client/wire.h"
 #include "schema/codec.h"
@@ -85,6 +86,7 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
   Impl(net::Loop& loop, const Options& options, OnTrouble on_trouble)
       : loop_(loop),
         connector_(loop, options),
+        identity_(options.identity),
         silent_ms_(options.silence_ms * kSilentFactor),
         on_trouble_(std::move(on_trouble)),
         self_(std::make_shared<Impl*>(this)),
@@ -207,7 +209,7 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
                                          reply.getDetail().cStr());
                      if (status.code() == Code::kUnauthenticated) {
                        ++denials_;
-                       denial_ = status;
+                       denial_ = with_login_failure(identity_, status);
                      }
                      if (!status.is_ok()) return failed(number, connection, status.to_string());
                      began(number, connection, reply.getStream());
@@ -384,11 +386,12 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
   /// The member cannot go on with this watch. If the reason lies with the member, all watches move
   /// to another one. If it lies with the watch, the watch ends.
   void refused(std::uint64_t id, const Status& status, Revision resume) {
-    if (status.retryable() || status.code() == Code::kQuarantined)
+    if (status.retryable() || status.code() == Code::kQuarantined ||
+        may_log_in_again(identity_, status))
       return leave(stream_->connection, status);
     Watch& watch = watches_.at(id);
     wires_.erase(std::exchange(watch.wire, 0));
-    watch.end.emplace(status, resume);
+    watch.end.emplace(with_login_failure(identity_, status), resume);
     if (!watch.busy) end(id);
   }
 
@@ -526,6 +529,7 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
 
   net::Loop& loop_;
   MemberConnector connector_;
+  const IdentityPtr identity_;
   const std::uint64_t silent_ms_;
   const OnTrouble on_trouble_;
   std::map<std::uint64_t, Watch> watches_;

@@ -280,8 +280,10 @@ class WatchCall final : public Call, private WatchSink, private kj::TaskSet::Err
     const base::Code why = batch.end.code();
     numbers_.erase(id);
     // The login has expired, which ends no open watch in etcd. A client that has to begin a new
-    // call logs in anew, and its watches go on. Nor may the end overtake events of the watch.
-    if (why == base::Code::kUnauthenticated || writer_.holds(id)) return writer_.interrupt();
+    // call logs in anew, and its watches go on.
+    if (why == base::Code::kUnauthenticated)
+      return reply_.finish({kUnavailable, "holdfast: invalid auth token: log in, and watch again"});
+    if (writer_.holds(id)) return writer_.interrupt();  // the end must not overtake its events
     rpc::WatchResponse last = response(id, backend_.state.revision);
     last.set_canceled(true);
     // With any revision here, a client hears "compacted".

@@ -467,7 +467,8 @@ class Client {
   /// error kUnknownOutcome there may be a lease that nobody knows. It ends by itself.
   Result<Lease> grant(std::chrono::milliseconds ttl);
   /// Waits until the lock is free. Callers get it in the order in which they asked for it. If
-  /// nobody leads the cluster, this fails within Options::timeout, whatever the patience.
+  /// nobody leads the cluster, this fails within Options::timeout, whatever the patience. A caller
+  /// that already waits for another outlasts an outage, but may lose its place.
   ///
   /// Each lock has connections of its own, and a member takes 1,024 from all its clients. To hold
   /// hundreds of keys at once, put them with one lease, each by write() with Compare::missing().

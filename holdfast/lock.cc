@@ -107,7 +107,7 @@ Result<Lock> Client::lock(std::string name, const LockOptions& options) {
   wanted.value = options.value;
   wanted.ttl_ms = to_ms(options.ttl);
   wanted.healthy = guarded(options.healthy);
-  const Error late{Reason::kTimedOut, "the lock '" + name + "' was not free in time"};
+  const Error late{Reason::kTimedOut, "the lock '" + name + "' was not acquired in time"};
   // If there is no lock to return, the end of `state` gives up the place in the line.
   auto state = std::make_shared<Lock::State>(worker_, std::move(name));
   const auto answer = worker_->ask<Token>(
