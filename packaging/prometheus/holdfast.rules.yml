@@ -142,11 +142,16 @@ groups:
         annotations:
           summary: No snapshot of {{ $labels.job }} was saved for more than a day.
           action: holdfast snapshot save FILE
+      - alert: HoldfastScrubFails
+        expr: increase(holdfast_scrubs_failed_total[2h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A scrub at {{ $labels.instance }} did not complete, so its state was not compared."
       - alert: HoldfastLogLinesDropped
         expr: increase(holdfast_log_lines_dropped_total[5m]) > 0
         labels: {severity: info}
         annotations:
-          summary: "Nobody reads the log of {{ $labels.instance }} fast enough."
+          summary: "The log output of {{ $labels.instance }} cannot be written, or nobody reads it fast enough."
       - alert: HoldfastFaultInjected
         expr: max by (job, instance, fault) (holdfast_fault_active) == 1
         labels: {severity: info}

@@ -58,7 +58,10 @@ class FdSink : public spdlog::sinks::base_sink<std::mutex> {
       const auto wrote =
           ::write(fd_, line.data() + done, std::min(kPipeBuffer, line.size() - done));
       // This is the log, so the error cannot be logged.
-      if (wrote < 0 && errno != EINTR && errno != EAGAIN) return;
+      if (wrote < 0 && errno != EINTR && errno != EAGAIN) {
+        dropped_.fetch_add(1, std::memory_order_relaxed);
+        return;
+      }
       if (wrote > 0) done += static_cast<std::size_t>(wrote);
     }
   }

@@ -71,7 +71,7 @@ class LogSink {
   /// process that is about to end without the destructor.
   void wait_until_written(std::uint32_t timeout_ms) const;
   bool enabled(LogLevel level) const { return level >= level_; }
-  /// Lines that were dropped because the reader was slow.
+  /// Lines that were dropped because the reader was slow, or the write failed.
   std::uint64_t dropped() const;
   /// Lines that were left out as repeats.
   std::uint64_t suppressed() const;

@@ -30,8 +30,11 @@ void raft_metrics(base::MetricsText& text, const Shared& shared, const ReplicaSt
   text.gauge("holdfast_server_is_leader", "1 if this member leads.", leads ? 1 : 0);
   text.counter("holdfast_server_leader_changes_seen_total", "Changes of leader seen.",
                number(core.leader_changes));
+  const bool is_stalled = std::ranges::any_of(conditions_of(shared), [&](const auto& each) {
+    return each.kind == health::ConditionKind::kStalled && each.subject == shared.config.self;
+  });
   text.gauge("holdfast_server_stalled", "1 if work is pending here and does not complete.",
-             core.stalled ? 1 : 0);
+             is_stalled ? 1 : 0);
   text.gauge("holdfast_server_quarantined", "1 if this member lost synced data.",
              core.quarantined ? 1 : 0);
   text.gauge("holdfast_raft_term", "Current term.", number(core.term.value));
@@ -70,6 +73,9 @@ void store_metrics(base::MetricsText& text, const Shared& shared, const NodeStat
   text.histogram("holdfast_server_apply_duration_seconds",
                  "From the commit of entries until the state has applied them.",
                  shared.apply_backlog.waits());
+  text.counter("holdfast_scrubs_failed_total",
+               "Scrubs that could not read the state, or took longer than --scrub-ms.",
+               number(status.failed_scrubs));
   text.counter("holdfast_snapshots_sent_total", "Snapshots sent whole to other members.",
                number(status.sent_snapshots));
   text.counter("holdfast_snapshots_installed_total", "Snapshots that have replaced the state here.",

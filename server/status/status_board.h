@@ -31,6 +31,7 @@ struct NodeStatus {
   bool is_copy = false;
   std::optional<std::uint64_t> keys;  // by the last count; nothing: there is none
   std::uint64_t sent_snapshots = 0, installed_snapshots = 0, saved_snapshots = 0;
+  std::uint64_t failed_scrubs = 0;
   // What the peer port has refused since the process started: see net/peer/links.h.
   std::uint64_t refused_peer_connections = 0;
   std::uint64_t refused_from_strangers = 0;

@@ -70,6 +70,14 @@ Status DiskThread::serve(Work& work) {
   if (const auto* discard = std::get_if<DiscardWork>(&work)) return serve_discard(*discard);
   if (const auto* reopen = std::get_if<ReopenWork>(&work)) return serve_reopen(*reopen);
   if (auto* scrub = std::get_if<ScrubWork>(&work)) {
+    // A member that catches up applies many scrubs at once. None of those has taken too long.
+    const std::uint64_t due_ms = scrub->frozen.position.time.milliseconds();
+    const std::uint64_t interval_ms = due_ms - std::exchange(scrub_due_ms_, due_ms);
+    const std::uint64_t now_ms = base::boot_ms();
+    const std::uint64_t had_ms = now_ms - std::exchange(scrub_began_ms_, now_ms);
+    if (scrub_ && had_ms >= interval_ms / 2)
+      end_scrub({Code::kOverloaded,
+                 "the next scrub is due before this one has read the state: raise --scrub-ms"});
     scrub_.emplace(std::move(scrub->frozen));
     return Status::ok();
   }
@@ -108,13 +116,17 @@ Status DiskThread::continue_scrub() {
   if (const Status verdict = judge_reading(more.status()); !verdict.is_ok()) {
     return {verdict.code(), "its state cannot be read whole: " + verdict.detail()};
   }
-  ScrubbedEvent event{scrub_->index(), more.status(), {}};
-  if (more.is_ok()) event.digests = scrub_->digests();
+  end_scrub(more.status());
+  return Status::ok();
+}
+
+void DiskThread::end_scrub(const Status& status) {
+  ScrubbedEvent event{scrub_->index(), status, {}};
+  if (status.is_ok()) event.digests = scrub_->digests();
   scrub_.reset();
   std::vector<LoopEvent> events;
   events.emplace_back(std::move(event));
   post_(std::move(events));
-  return Status::ok();
 }
 
 Status DiskThread::serve_discard(const DiscardWork& work) {

@@ -71,7 +71,7 @@ class DiskThread {
   }
 
   /// Computes the digests of a frozen state, slowly, and reports them by a ScrubbedEvent. If an
-  /// earlier scrub has not ended, it is dropped.
+  /// earlier scrub has not ended, it is dropped, and fails if it has had its time.
   void scrub(kv::StateSnapshot frozen) { queue_.push(ScrubWork{std::move(frozen)}); }
   /// Call this if key_counter() says that a count is due.
   void count_keys(kv::StateSnapshot frozen) { queue_.push(CountWork{std::move(frozen)}); }
@@ -145,6 +145,7 @@ class DiskThread {
   base::Status serve_discard(const DiscardWork& work);
   base::Status serve_reopen(const ReopenWork& work);
   base::Status continue_scrub();
+  void end_scrub(const base::Status& status);
   void serve_sample(kv::HistorySampler& sampler);
   base::Status judge_reading(const base::Status& failure);
   base::Status tell(raft::SnapshotRead read);
@@ -162,6 +163,7 @@ class DiskThread {
   std::function<void()> save_;
   std::optional<kv::ScrubReading> scrub_;
   std::uint64_t next_scrub_ms_ = 0;
+  std::uint64_t scrub_due_ms_ = 0, scrub_began_ms_ = 0;  // by its entry, and by the boot-time clock
   KeyCounter key_counter_;
   std::atomic<std::uint64_t> saved_{0};
   WorkQueue<Work> queue_;

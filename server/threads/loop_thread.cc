@@ -311,6 +311,7 @@ class LoopThread::Host : private LogPort,
     }
     if (wants_key_count(now_us_ / 1000)) status.keys = ports_.disk.key_counter().keys();
     status.is_copy = links_ && !links_->original().empty();
+    status.failed_scrubs = failed_scrubs_;
     status.sent_snapshots = sent_snapshots_;
     status.installed_snapshots = installed_snapshots_;
     status.saved_snapshots = ports_.disk.saved_snapshots();
@@ -421,9 +422,9 @@ class LoopThread::Host : private LogPort,
     if (scrubbed.status.is_ok()) {
       observer_.scrubbed(scrubbed.index, {scrubbed.digests.begin(), scrubbed.digests.end()});
     } else {
-      shared_.lines.write(
-          LogLevel::kWarn, "a scrub did not end",
-          {{"index", scrubbed.index.value}, {"reason", scrubbed.status.to_string()}});
+      failed_scrubs_ += scrubbed.status.code() != base::Code::kUnavailable;  // else a snapshot came
+      shared_.lines.write(LogLevel::kWarn, "a scrub did not end",
+                          {{"index", scrubbed.index.value}, {"reason", scrubbed.status.detail()}});
     }
   }
 
@@ -577,7 +578,7 @@ class LoopThread::Host : private LogPort,
   Contacts contacts_;
   RefusalLines refusals_;
   ReachRecord reach_;
-  std::uint64_t sent_snapshots_ = 0, installed_snapshots_ = 0;
+  std::uint64_t sent_snapshots_ = 0, installed_snapshots_ = 0, failed_scrubs_ = 0;
   LongWork long_work_;
   CpuWait cpu_wait_;
   std::uint64_t applied_ms_ = 0;  // when the apply thread last reported applied entries
