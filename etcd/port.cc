@@ -162,8 +162,11 @@ class Port::Impl final : private kj::TaskSet::ErrorHandler {
       if (path == check) return host_.page(path);
     }
     if (path == "/metrics") return metrics();
-    if (path == "/v2" || path.starts_with("/v2/"))
-      return Page{404, R"({"error":"etcd's v2 API is not served; set the client to use v3"})"};
+    if (path == "/v2" || path.starts_with("/v2/")) {
+      // Clients of v2 show only `message`.
+      const std::string advice = R"("etcd's v2 API is not served; set the client to use v3")";
+      return Page{404, R"({"error":)" + advice + R"(,"message":)" + advice + "}"};
+    }
     return Page{404,
                 "{\"error\":\"no such page; there are /version, /health, /livez, /readyz and "
                 "/metrics\"}"};
