@@ -60,7 +60,7 @@ class Pod:
         sh(f"cp -al {kubelet.folder}/image {self.root}; mkdir -p {self.root}/etc {self.root}/proc {self.root}/dev")
         (self.root / "etc/hosts").touch()
         binds = [("/proc", "/proc", "rw"), ("/dev", "/dev", "rw"), (kubelet.hosts, "/etc/hosts", "ro")]
-        for mount in self.container["volumeMounts"]:
+        for mount in self.container.get("volumeMounts", []):
             (self.root / mount["mountPath"][1:]).mkdir(parents=True, exist_ok=True)
             binds.append((self.volume(mount["name"]), mount["mountPath"], "ro" if mount.get("readOnly") else "rw"))
         sh(shlex.join([*self.inside, "sh", "-ec", "; ".join([
@@ -98,7 +98,7 @@ class Pod:
     def start(self) -> None:
         image, user = self.kubelet.image, self.spec["securityContext"]
         variables = dict(each.split("=", 1) for each in image["Env"])
-        variables |= {each["name"]: each.get("value", self.name) for each in self.container["env"]}
+        variables |= {each["name"]: each.get("value", self.name) for each in self.container.get("env", [])}
         words = [*self.container.get("command", image["Entrypoint"]), *self.container.get("args", [])]
         words = [re.sub(r"\$\((\w+)\)", lambda found: variables[found[1]], each) for each in words]
         with (self.kubelet.folder / f"{self.name}.log").open("a") as log:
@@ -191,7 +191,7 @@ class Kubelet:
             claims = {each["metadata"]["name"] for each in self.items("persistentvolumeclaims")
                       if "deletionTimestamp" not in each["metadata"]}
             if all(each["persistentVolumeClaim"]["claimName"] in claims
-                   for each in spec["spec"]["volumes"] if "persistentVolumeClaim" in each):
+                   for each in spec["spec"].get("volumes", []) if "persistentVolumeClaim" in each):
                 self.call("POST", f"{path}/binding", {"metadata": {"name": meta["name"]}, "target": {"name": "node"}})
             return
         if pod is None:

@@ -39,7 +39,13 @@ Run this once: kubectl --namespace {{ .Release.Namespace }} patch statefulset {{
   {{- end }}
 {{- end }}
 {{- if and $set (not (dig "spec" "replicas" 0 $set)) (not (.Values.restore).file) }}
-  {{- with lookup "batch/v1" "Job" .Release.Namespace (printf "%s-restore-%d" (trunc 48 .Release.Name) (sub .Release.Revision 1)) }}
+  {{- $last := dict }}
+  {{- range (lookup "batch/v1" "Job" .Release.Namespace "").items }}
+    {{- $labels := dig "spec" "template" "metadata" "labels" dict . }}
+    {{- if and (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) (eq (get $labels "app.kubernetes.io/component") "restore")
+          (ge .metadata.creationTimestamp (dig "metadata" "creationTimestamp" "" $last)) }}{{ $last = . }}{{ end }}
+  {{- end }}
+  {{- with $last }}
     {{- if not (dig "status" "succeeded" 0 .) }}{{ $why = printf "the restore has not succeeded: see `kubectl logs job/%s`" .metadata.name }}{{ end }}
   {{- end }}
 {{- end }}

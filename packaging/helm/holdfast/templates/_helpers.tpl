@@ -21,6 +21,11 @@
 {{ include "holdfast.text" .Values.clusterToken | required "clusterToken is required: the word that `holdfast cert ca` was given" }}
 {{- end }}
 
+{{/* Changes with anything that a Job is made of. */}}
+{{- define "holdfast.hash" -}}
+{{ toJson (list .Release.Name .Chart.Version .Values) | sha256sum | trunc 6 }}
+{{- end }}
+
 {{- define "holdfast.labels" -}}
 app.kubernetes.io/name: holdfast
 app.kubernetes.io/instance: {{ quote .Release.Name }}

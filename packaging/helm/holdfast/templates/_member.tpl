@@ -1,3 +1,15 @@
+{{/* The flags of `config`, as items of a list. */}}
+{{- define "holdfast.flags" -}}
+{{- range $key, $value := .Values.config }}
+{{- $flag := lower $key | replace "_" "-" | trimPrefix "--" | trimPrefix "holdfast-" }}
+{{- if has $flag (list "name" "data-dir" "config-file" "cluster-token" "initial-cluster" "auto-join" "join" "certs" "listen-client" "listen-peer" "listen-http" "listen-etcd") }}
+{{- fail (printf "config.%s: the chart sets that itself" $key) }}{{ end }}
+{{- with include "holdfast.text" $value | trimAll "\"' " }}
+- {{ printf "--%s=%s" $flag . | quote }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{/* The pod of a member. Any change of it restarts all members in turn. */}}
 {{- define "holdfast.member" -}}
 metadata: {{- include "holdfast.metadata" (list . "member") | nindent 2 }}
@@ -24,14 +36,7 @@ spec:
       {{- /* In the ConfigMap, a wrong setting would also reach the pods that still work. */}}
       args:
         - --config-file=/etc/holdfast/holdfast.conf
-        {{- range $key, $value := .Values.config }}
-        {{- $flag := lower $key | replace "_" "-" | trimPrefix "--" | trimPrefix "holdfast-" }}
-        {{- if has $flag (list "name" "data-dir" "config-file" "cluster-token" "initial-cluster" "auto-join" "join" "certs" "listen-client" "listen-peer" "listen-http" "listen-etcd") }}
-        {{- fail (printf "config.%s: the chart sets that itself" $key) }}{{ end }}
-        {{- with include "holdfast.text" $value | trimAll "\"' " }}
-        - {{ printf "--%s=%s" $flag . | quote }}
-        {{- end }}
-        {{- end }}
+        {{- with include "holdfast.flags" . | trim }}{{ nindent 8 . }}{{ end }}
       env:
         - name: HOLDFAST_NAME
           valueFrom: {fieldRef: {fieldPath: metadata.name}}

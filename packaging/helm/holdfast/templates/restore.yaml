@@ -28,8 +28,8 @@ spec: {{- include "holdfast.volume" . | nindent 2 }}
 apiVersion: batch/v1
 kind: Job
 metadata:
-  # A Job cannot be changed, so each attempt has its own.
-  name: {{ trunc 48 .Release.Name }}-restore-{{ .Release.Revision }}
+  # A Job cannot be changed, so each attempt has its own. Under `helm template` the revision is always 1.
+  name: {{ trunc 42 .Release.Name }}-restore-{{ .Release.Revision }}-{{ include "holdfast.hash" . }}
   labels: {{- include "holdfast.labels" . | nindent 4 }}
 spec:
   backoffLimit: 0
