@@ -241,7 +241,8 @@ void door_metrics(base::MetricsText& text, const Shared& shared, const DoorCount
   text.gauge("holdfast_server_unflushed_work_seconds",
              "How long the entries took to apply that a restart would apply again.",
              number(shared.unflushed_us()) / 1e6);
-  text.counter("holdfast_log_lines_dropped_total", "Log lines dropped for a slow reader.",
+  text.counter("holdfast_log_lines_dropped_total",
+               "Log lines dropped for a slow reader or a failed write.",
                number(shared.lines.dropped()));
   text.counter("holdfast_log_lines_suppressed_total", "Log lines left out as repeats.",
                number(shared.lines.suppressed()));

@@ -192,12 +192,13 @@ class Connection : public testing::Test {
     send(grpc_head(id, "/echo") + message_frame(id, put_bytes("echo"), kEndStream));
     return first(kData, id).ends_with("echo");
   }
-  int send_timeout_ms() {
-    int ms = -1;
-    socklen_t size = sizeof ms;
-    ::getsockopt(served_->descriptor(), IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, &size);
-    return ms;
+  int tcp_option(int name) {
+    int value = -1;
+    socklen_t size = sizeof value;
+    ::getsockopt(served_->descriptor(), IPPROTO_TCP, name, &value, &size);
+    return value;
   }
+  int send_timeout_ms() { return tcp_option(TCP_USER_TIMEOUT); }
 
   net::Loop loop_;
   kj::TimerImpl timer_{kj::origin<kj::TimePoint>()};
@@ -340,6 +341,19 @@ TEST_F(Connection, APausedClientKeepsItsStreamsUntilMemoryIsShort) {
   others.set(PortState::kHeldBytes / 2);
   pass(11);
   EXPECT_EQ(reset_code(1), kRefusedStream);
+  EXPECT_GT(send_timeout_ms(), 0);
+}
+
+TEST_F(Connection, AWaitingCallHasTenMinutesOfSilence) {
+  connect(true);
+  send(grpc_head(1, "/slow") + message_frame(1, "", kEndStream));
+  ASSERT_TRUE(serves(3));
+  pass(6);
+  EXPECT_EQ(send_timeout_ms(), 0);
+  EXPECT_EQ(tcp_option(TCP_KEEPCNT) * tcp_option(TCP_KEEPINTVL), 600);
+  send(cancel_frame(1));
+  ASSERT_TRUE(serves(5));
+  pass(6);
   EXPECT_GT(send_timeout_ms(), 0);
 }
 

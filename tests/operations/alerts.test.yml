@@ -266,6 +266,16 @@ tests:
         eval_time: 8m
         exp_samples:
           - {labels: '{alertname="HoldfastLogLinesDropped"}', value: 1}
+  - name: A scrub does not complete
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_scrubs_failed_total{job="holdfast",instance="a"}', values: '0x5 1x5'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 5m}
+      - expr: *firing
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="HoldfastScrubFails"}', value: 1}
   - name: A fault is injected
     interval: 5s
     input_series:
