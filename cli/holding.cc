@@ -183,13 +183,15 @@ class Holder {
       if (!started.is_ok()) return end(fail(how_.verb, started, global_.format));
       orphan_guard_.guard(child_.target());
       look_at_exit();
-    } else if (global_.format == Format::kJson) {
-      const std::string json =
-          json_line({{"name", how_.name}, {"token", lock_->token().value}, {"lease", lease}});
-      (void)print(stdout, json, kExitOk);
     } else {
       const std::string value = how_.is_election ? how_.value + "\n" : "";
-      (void)print(stdout, how_.name + "\ntoken " + token + "\n" + value, kExitOk);
+      const std::string text =
+          global_.format == Format::kJson
+              ? json_line({{"name", how_.name}, {"token", lock_->token().value}, {"lease", lease}})
+              : how_.name + "\ntoken " + token + "\n" + value;
+      // Nobody could use a lock whose token is lost.
+      (void)print(stdout, text, kExitFailure);
+      if (std::ferror(stdout) != 0) return end(kExitFailure);
     }
     loop_.every(kLookEveryMs, [this] { look(); });
   }
@@ -261,7 +263,9 @@ class Holder {
   }
 
   void signalled(int signal) {
-    if (child_.group_runs()) return tell(signal);
+    if (over_) return;
+    // The program's exit code counts, also if ctrl-C has ended it before this process woke.
+    if (holds_ && !how_.program.empty()) return tell(signal);
     end(holds_ ? kExitOk : 128 + signal);
   }
 

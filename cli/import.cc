@@ -17,6 +17,7 @@
 #include "cli/password.h"
 #include "cli/print.h"
 #include "cli/report.h"
+#include "cli/standard_input.h"
 #include "cli/verb.h"
 #include "etcd/source/reader.h"
 #include "net/address.h"
@@ -334,6 +335,7 @@ class ImportFileVerb final : public ImportVerb {
 
  private:
   base::Status load(schema::Dump& dump, Format format) const {
+    if (path_ == "-") prompt_for("the keys, as lines of JSON");
     std::FILE* file = path_ == "-" ? stdin : std::fopen(path_.c_str(), "rb");
     if (file == nullptr) return bad(std::string("it cannot be opened: ") + std::strerror(errno));
     base::Status status = dump.load(file, prefix(), format == Format::kJson ? nullptr : stderr);

@@ -175,7 +175,8 @@ class LeaseKeepAliveVerb final : public LeaseVerb {
     for (;;) {
       const std::uint64_t asked_ms = base::boot_ms();
       const auto times = client.lease_times({id_}, true);
-      if (signals.caught() != 0) return kExitOk;  // ctrl-C ends the wait without an answer
+      // Ctrl-C ends the wait without an answer.
+      if (signals.caught() != 0) return once_ ? 128 + signals.caught() : kExitOk;
       if (times.is_ok() && times.value().front().ttl_ms == 0) {
         return fail("lease keep-alive", {base::Code::kLeaseNotFound, "lease " + name_of(id_)},
                     format);

@@ -3,6 +3,7 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <fstream>
@@ -36,7 +37,7 @@ base::Result<Passwords> first_line(std::istream& from, const std::string& name) 
   return both_forms(plain, raw);
 }
 
-/// Shows nothing of what is typed.
+/// Shows nothing of what is typed. Ctrl-C takes effect only once the echo is on again.
 base::Result<std::string> ask(const std::string& question) {
   std::FILE* terminal = std::fopen("/dev/tty", "r+");
   if (terminal == nullptr) return bad("there is no terminal to ask for a password");
@@ -45,14 +46,21 @@ base::Result<std::string> ask(const std::string& question) {
   const bool known = ::tcgetattr(descriptor, &before) == 0;
   termios silent = before;
   silent.c_lflag &= ~static_cast<tcflag_t>(ECHO);
+  static volatile std::sig_atomic_t interrupted = 0;
+  struct sigaction interrupt {
+  }, usual{};
+  interrupt.sa_handler = [](int) { interrupted = 1; };  // without SA_RESTART, this ends the read
+  ::sigaction(SIGINT, &interrupt, &usual);
   if (known) ::tcsetattr(descriptor, TCSAFLUSH, &silent);
   std::fprintf(terminal, "%s: ", base::printable(question).c_str());
   std::fflush(terminal);
   char typed[1024] = "";
-  const bool read = std::fgets(typed, sizeof typed, terminal) != nullptr;
+  const bool read = interrupted == 0 && std::fgets(typed, sizeof typed, terminal) != nullptr;
   if (known) ::tcsetattr(descriptor, TCSAFLUSH, &before);
   std::fputs("\n", terminal);
   std::fclose(terminal);
+  ::sigaction(SIGINT, &usual, nullptr);
+  if (interrupted != 0) std::raise(SIGINT);
   std::string line(read ? typed : "");
   while (!line.empty() && (line.back() == '\n' || line.back() == '\r')) line.pop_back();
   if (line.empty()) return bad("no password was given");

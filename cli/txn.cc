@@ -34,7 +34,8 @@ class TxnVerb final : public Verb {
   int run(const Global& global) override {
     const Format format = global.format;
     if (isatty(STDIN_FILENO) != 0)
-      std::fprintf(stderr, "compares, empty line, then, empty line, otherwise; end with ctrl-D:\n");
+      std::fprintf(stderr,
+                   "A transaction is: compares, empty line, then, empty line, otherwise.\n");
     const auto text = read_stdin(4 * kv::Limits{}.transaction_bytes, "the transaction");
     if (!text.is_ok()) return fail("txn", text.status(), format);
     // Most likely the program that should have written the transaction has failed.

@@ -3,6 +3,7 @@
 #include <cstdio>
 #include <string_view>
 
+#include "base/command/output.h"
 #include "jepsen/arguments.h"
 #include "jepsen/check_command.h"
 #include "jepsen/generate_command.h"
@@ -10,7 +11,9 @@
 #include "jepsen/suite.h"
 #include "lab/process.h"
 
-int main(int argc, char** argv) {
+namespace {
+
+int run_command_line(int argc, char** argv) {
   using namespace jepsen;
   std::signal(SIGPIPE, SIG_IGN);
   // The lab starts members through this verb, so that they die with this program. No user types it.
@@ -35,4 +38,10 @@ int main(int argc, char** argv) {
       return run_list();
   }
   return 1;
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  return base::flush_output("holdfast-jepsen", run_command_line(argc, argv));
 }

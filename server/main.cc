@@ -16,6 +16,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/command/output.h"
 #include "base/commit.h"
 #include "base/core_dumps.h"
 #include "base/open_files.h"
@@ -317,7 +318,8 @@ int main(int argc, char** argv) {
   const server::CommandLine line = server::parse_command_line(argc, argv, getenv);
   if (!line.config) {
     std::fputs(line.text.c_str(), line.exit_code == 0 ? stdout : stderr);
-    return line.printed ? check_printed(*line.printed) : line.exit_code;
+    return base::flush_output("holdfastd",
+                              line.printed ? check_printed(*line.printed) : line.exit_code);
   }
   if (!line.config->certs.empty()) base::forbid_core_dumps();
   return run(*line.config, signals);

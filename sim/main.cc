@@ -9,6 +9,7 @@
 #include <CLI/CLI.hpp>
 
 #include "base/command/help.h"
+#include "base/command/output.h"
 #include "sim/campaign.h"
 #include "sim/diagnosis_table.h"
 #include "sim/scenario_table.h"
@@ -58,9 +59,7 @@ int diagnose(const CLI::App& app, const sim::CampaignOptions& options) {
   return sim::run_diagnoses(options);
 }
 
-}  // namespace
-
-int main(int argc, char** argv) {
+int simulate(int argc, char** argv) {
   CLI::App app{"Runs whole clusters on one thread from one seed, and checks what they promise.",
                "holdfast-sim"};
   base::use_plain_help(app);
@@ -124,4 +123,10 @@ int main(int argc, char** argv) {
   std::signal(SIGABRT, print_last_words);
   if (!scenarios.empty()) return sim::run_scenarios(scenarios, options);
   return sim::run_campaign(options);
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  return base::flush_output("holdfast-sim", simulate(argc, argv));
 }

@@ -31,8 +31,7 @@ std::string seconds(std::uint64_t ms) {
 }
 
 void say(const std::string& text) {
-  (void)print(stdout, text + "\n", kExitOk);
-  std::fflush(stdout);
+  if (std::ferror(stdout) == 0) (void)print(stdout, text + "\n", kExitFailure);
 }
 
 /// Runs `holdfast bench put` as a process of its own, so that the load goes on while a step is
@@ -181,7 +180,7 @@ class ScenarioRun {
       say("expected: " + each.expected + ": " + (each.met ? "yes, " : "no: ") + each.seen);
       met = met && each.met;
     }
-    return met ? kExitOk : kExitFailure;
+    return met && std::ferror(stdout) == 0 ? kExitOk : kExitFailure;
   }
 
   const Global& global_;

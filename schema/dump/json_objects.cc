@@ -69,7 +69,7 @@ class TextInput {
   }
   std::string read(std::size_t size) {
     std::string bytes(size, '\0');
-    bytes.resize(std::fread(bytes.data(), 1, size, file_));
+    bytes.resize(std::feof(file_) != 0 ? 0 : std::fread(bytes.data(), 1, size, file_));
     if (std::ferror(file_) != 0) fail(std::string("it cannot be read: ") + std::strerror(errno));
     return bytes;
   }
