@@ -5,15 +5,14 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <map>
 #include <optional>
 #include <string_view>
 
 #include "base/command/failure.h"
 #include "base/command/help.h"
+#include "base/command/usage.h"
 #include "base/commit.h"
 #include "base/size.h"
-#include "base/suggestion.h"
 #include "base/text.h"
 #include "cli/bad_argument.h"
 #include "cli/print.h"
@@ -25,32 +24,9 @@ namespace {
 
 constexpr char kVersion[] = "holdfast " HOLDFAST_VERSION;
 
-/// Says what is wrong with a command line that has no command, or an unknown one. Empty: something
-/// else is wrong with it.
-std::string missing_command(const CLI::App& top) {
-  const CLI::App* app = &top;
-  while (!app->get_subcommands().empty()) app = app->get_subcommands().front();
-  if (app->get_require_subcommand_min() == 0) return "";
-  const std::string of = app == &top ? "" : " of `" + app->get_name() + "`";
-  const std::vector<std::string> words = top.remaining(true);
-  if (words.empty()) return "a command" + of + " is missing";
-  if (words.front().starts_with('-')) return "";
-  std::vector<std::string> names;
-  for (const CLI::App* each : app->get_subcommands([](const CLI::App*) { return true; }))
-    names.push_back(each->get_name());
-  static const std::map<std::string, std::string> synonyms = {{"set", "put"}, {"delete", "del"},
-                                                              {"rm", "del"},  {"list", "ls"},
-                                                              {"keys", "ls"}, {"ls", "list"}};
-  const auto synonym = synonyms.find(words.front());
-  const bool is_synonym =
-      synonym != synonyms.end() && std::ranges::count(names, synonym->second) > 0;
-  const std::string meant = is_synonym ? synonym->second : base::closest(words.front(), names);
-  return "\"" + words.front() + "\" is no command" + of +
-         (meant.empty() ? "" : "; did you mean `" + meant + "`?");
-}
-
-Parsed refuse(const std::string& why) {
+Parsed refuse(const std::string& why, const std::string& hint = "") {
   Parsed parsed;
+  parsed.hint = hint;
   parsed.text = why;  // parse() makes a message of it
   parsed.exit_code = kExitUsage;
   return parsed;
@@ -118,7 +94,7 @@ class CommandLine {
   /// Returns nothing if the words stand for a command, or else what to print.
   std::optional<Parsed> read(int argc, const char* const* argv) {
     try {
-      app_.parse(argc, argv);
+      base::parse_words(app_, argc, argv);
       check_environment(app_);
     } catch (const CLI::CallForHelp&) {
       return say(app_.help());
@@ -127,14 +103,7 @@ class CommandLine {
       if (!base::asks_for_json({argv, argv + argc})) return say(kVersion + (" (" + commit + ")\n"));
       return say("{\"version\":\"" HOLDFAST_VERSION "\",\"commit\":\"" + commit + "\"}\n");
     } catch (const CLI::ParseError& error) {
-      const std::string missing = missing_command(app_);
-      if (!missing.empty()) return refuse(missing);
-      const std::vector<std::string> extras = app_.remaining(true);
-      if (dynamic_cast<const CLI::ExtrasError*>(&error) == nullptr) return refuse(error.what());
-      // CLI11 lists them backwards.
-      return refuse(extras.size() < 2 ? error.what()
-                                      : "The following arguments were not expected: " +
-                                            CLI::detail::join(extras, " "));
+      return refuse(error.what(), base::usage_hint(app_));
     }
     return std::nullopt;
   }
@@ -143,9 +112,9 @@ class CommandLine {
   Verb& chosen() { return *chosen_; }
   Parsed finish() {
     auto global = global_.convert();
-    if (!global.is_ok()) return refuse(global.status().detail());
+    if (!global.is_ok()) return refuse(global.status().detail(), base::usage_hint(app_));
     const base::Status prepared = chosen_->prepare(global.value());
-    if (!prepared.is_ok()) return refuse(prepared.detail());
+    if (!prepared.is_ok()) return refuse(prepared.detail(), base::usage_hint(app_));
     return {chosen_, std::move(global).value(), "", kExitOk};
   }
 
@@ -233,8 +202,7 @@ Parsed parse(int argc, const char* const* argv, const std::vector<AddVerb*>& mor
   const char* format = std::getenv("HOLDFAST_WRITE_OUT");
   parsed.text = base::asks_for_json(words, format == nullptr ? "" : format)
                     ? json_line(base::failure_json("holdfast", bad(parsed.text), kExitUsage))
-                    : "holdfast: " + base::printable(parsed.text) +
-                          "\nTry `holdfast --help` or `holdfast COMMAND --help`.\n";
+                    : "holdfast: " + base::printable(parsed.text) + "\n" + parsed.hint;
   return parsed;
 }
 

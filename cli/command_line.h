@@ -16,6 +16,7 @@ struct Parsed {
   Global global;
   std::string text;
   int exit_code = kExitOk;
+  std::string hint = {};  // the end of the text of a usage error
 };
 
 /// `more` adds the commands that are not in the list of verbs.cc.

@@ -73,6 +73,7 @@ class GuardRunVerb final : public GuardVerb {
   explicit GuardRunVerb(CLI::App& app) : GuardVerb(app) {
     add_token(app, token_);
     app.footer(
+        "holdfast guard run --mark FILE --token N -- CMD ARG…\n"
         "Nobody else is admitted while it runs, or something that it has started. That does not\n"
         "hold for `-- sudo …`, since sudo closes what it inherits: write sudo before holdfast.");
   }

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "base/command/help.h"
+#include "base/command/usage.h"
 #include "base/duration.h"
 #include "base/size.h"
 #include "base/text.h"
@@ -307,11 +308,11 @@ Parsed parse_arguments(int argc, char** argv) {
   add_generate(app, arguments);
   tidy_flags(app, argc, argv);
   const auto refuse = [&](const std::string& why) {
-    parsed.text = "holdfast-jepsen: " + why + "\nTry `holdfast-jepsen --help`.\n";
+    parsed.text = "holdfast-jepsen: " + why + "\n" + base::usage_hint(app);
     parsed.exit_code = kExitUsage;
   };
   try {
-    app.parse(own_words, argv);
+    base::parse_words(app, own_words, argv);
   } catch (const CLI::CallForHelp&) {
     parsed.text = app.help();
     return parsed;

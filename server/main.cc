@@ -287,6 +287,8 @@ int run(const server::Config& config, const sigset_t& signals) {
   };
   if (const base::Status status = server::check_ports_and_paths(config); !status.is_ok())
     return refuse(status);
+  if (const base::Status status = server::check_parent_directory(config); !status.is_ok())
+    return refuse(status);
   if (const base::Status status = server::use_certificates(config, *faults); !status.is_ok())
     return refuse(status);
   auto opened = [&] {

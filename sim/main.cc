@@ -10,6 +10,7 @@
 
 #include "base/command/help.h"
 #include "base/command/output.h"
+#include "base/command/usage.h"
 #include "sim/campaign.h"
 #include "sim/diagnosis_table.h"
 #include "sim/scenario_table.h"
@@ -47,7 +48,7 @@ bool parse_faults(const std::string& text, sim::CampaignOptions& options) {
 }
 
 int usage(const char* option, const char* expected, const std::string& found) {
-  std::fprintf(stderr, "%s: expected %s, not %s\n", option, expected, found.c_str());
+  std::fprintf(stderr, "holdfast-sim: %s: expected %s, not %s\n", option, expected, found.c_str());
   return 2;
 }
 
@@ -102,9 +103,11 @@ int simulate(int argc, char** argv) {
                "Prints at the end how often each thing happened");
   app.add_flag("--diagnoses", diagnoses, "Checks each diagnosis against the injected faults");
   try {
-    app.parse(argc, argv);
+    base::parse_words(app, argc, argv);
   } catch (const CLI::ParseError& error) {
-    return app.exit(error) == 0 ? 0 : 2;
+    if (error.get_exit_code() == 0) return app.exit(error);
+    std::fprintf(stderr, "holdfast-sim: %s\n%s", error.what(), base::usage_hint(app).c_str());
+    return 2;
   }
   options.length = shorter ? sim::Length::kShort : sim::Length::kWhole;
   if (worlds == "mixed") options.worlds = sim::Worlds::kMixed;

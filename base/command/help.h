@@ -43,18 +43,27 @@ inline std::string value_name(const CLI::Option& flag) {
   return word;
 }
 
+/// CLI11 tells the limits of an option only in the name of its type, between brackets.
+inline std::string in_type_name(const CLI::Option& option, char open, char close) {
+  const std::string type = option.get_type_name();
+  const std::size_t at = type.find(open);
+  return at == std::string::npos ? "" : type.substr(at + 1, type.find(close, at) - at - 1);
+}
+
+inline std::string range_of(const CLI::Option& option) {
+  return CLI::detail::find_and_replace(in_type_name(option, '[', ']'), " - ", " to ");
+}
+
+inline std::vector<std::string> choices_of(const CLI::Option& option) {
+  return CLI::detail::split(in_type_name(option, '{', '}'), ',');
+}
+
 /// The description of an option, with its range or its choices, and its variable.
 inline std::string text_of(const CLI::Option& option) {
-  const std::string type = option.get_type_name();
   std::string text = option.get_description();
-  const auto between = [&](char open, char close) {
-    const std::size_t at = type.find(open);
-    return at == std::string::npos ? "" : type.substr(at + 1, type.find(close, at) - at - 1);
-  };
   std::vector<std::string> notes;
-  if (const std::string range = between('[', ']'); !range.empty())
-    notes.push_back(CLI::detail::find_and_replace(range, " - ", " to "));
-  const std::vector<std::string> choices = CLI::detail::split(between('{', '}'), ',');
+  if (const std::string range = range_of(option); !range.empty()) notes.push_back(range);
+  const std::vector<std::string> choices = choices_of(option);
   const auto is_missing = [&](const std::string& each) { return text.find(each) == text.npos; };
   if (std::ranges::any_of(choices, is_missing)) notes.push_back(CLI::detail::join(choices, ", "));
   if (option.get_expected_max() > 1) notes.emplace_back("repeatable");
@@ -105,22 +114,53 @@ inline std::string commands_of(const CLI::App& app) {
   return text;
 }
 
-inline std::string page(const CLI::App* app, const std::string& name, CLI::AppFormatMode /*mode*/) {
-  std::string usage = "Usage: " + name + " [OPTIONS]", arguments, flags;
-  for (const CLI::Option* option : app->get_options()) {
+/// Whether the words after `--` are a program. Such a command shows that in its footer.
+inline bool runs_a_program(const CLI::App& app) {
+  const std::string footer = app.get_footer();
+  return footer.find("-- CMD") != footer.npos || footer.find("-- COMMAND") != footer.npos;
+}
+
+inline std::string usage_line(const CLI::App& app, const std::string& name) {
+  std::string usage = "Usage: " + name + " [OPTIONS]";
+  for (const CLI::Option* option : app.get_options()) {
     if (option->get_group().empty()) continue;
-    (option->nonpositional() ? flags : arguments) += entry(*option);
-    if (option->nonpositional()) continue;
+    if (option->nonpositional()) {
+      if (option->get_required()) usage += " " + option->get_name() + " " + value_name(*option);
+      continue;
+    }
     const std::string word = option->get_name(true) + (option->get_expected_max() > 1 ? "..." : "");
     usage += option->get_required() ? " " + word : " [" + word + "]";
   }
+  if (!commands_of(app).empty())
+    usage += app.get_require_subcommand_min() > 0 ? " SUBCOMMAND" : " [SUBCOMMAND]";
+  return usage + (runs_a_program(app) ? " [-- CMD ARG...]\n" : "\n");
+}
+
+/// Names the flags of the whole program that this command takes, too.
+inline std::string global_flags_of(const CLI::App& app) {
+  const CLI::App* top = &app;
+  while (top->get_fallthrough() && top->get_parent() != nullptr) top = top->get_parent();
+  if (top == &app) return "";
+  std::string names;
+  for (const CLI::Option* option : top->get_options()) {
+    if (option != top->get_help_ptr() && option != top->get_version_ptr())
+      names += option->get_name() + " ";
+  }
+  return "\nGlobal options:\n" + entry("see " + top->get_name() + " --help", names);
+}
+
+inline std::string page(const CLI::App* app, const std::string& name, CLI::AppFormatMode /*mode*/) {
+  std::string arguments, flags;
+  for (const CLI::Option* option : app->get_options()) {
+    if (!option->get_group().empty())
+      (option->nonpositional() ? flags : arguments) += entry(*option);
+  }
   const std::string commands = commands_of(*app), footer = app->get_footer();
-  if (!commands.empty())
-    usage += app->get_require_subcommand_min() > 0 ? " SUBCOMMAND" : " [SUBCOMMAND]";
-  std::string text = app->get_description() + "\n" + usage + "\n";
+  std::string text = app->get_description() + "\n" + usage_line(*app, name);
   if (!commands.empty()) text += "\nSubcommands:\n" + commands;
   if (!arguments.empty()) text += "\nPositionals:\n" + arguments;
   if (!flags.empty()) text += "\nOptions:\n" + flags;
+  text += global_flags_of(*app);
   return footer.empty() ? text : text + "\n" + footer + "\n";
 }
 

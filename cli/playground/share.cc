@@ -53,7 +53,7 @@ class ShareVerb final : public PlaygroundVerb {
     app.footer(
         "Runs `holdfast fence` for NODE, until ctrl-C. It loses the disk when NODE hangs. Whoever\n"
         "gets the disk next then kills NODE first. To see that, let two members share the disk,\n"
-        "and pause the one that has it.");
+        "and pause the one that has it. With -- CMD ARG… it has the disk while CMD runs.");
   }
 
   std::vector<std::string>* program() override { return &holding_.program; }

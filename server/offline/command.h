@@ -9,6 +9,7 @@
 
 #include "base/command/failure.h"
 #include "base/command/help.h"
+#include "base/command/usage.h"
 #include "base/excerpt.h"
 #include "base/status.h"
 #include "base/text.h"
@@ -63,7 +64,7 @@ class OfflineCommandLine {
   /// returns the exit code.
   std::optional<int> parse(int argc, const char* const* argv) {
     try {
-      app_.parse(argc, argv);
+      base::parse_words(app_, argc, argv);
       return std::nullopt;
     } catch (const CLI::CallForHelp&) {
       return print(app_.help());
@@ -74,8 +75,8 @@ class OfflineCommandLine {
   }
   int refuse(const std::string& why) const {
     if (json()) return fail(true, app_.get_name(), {base::Code::kInvalidArgument, why}, kExitUsage);
-    std::fprintf(stderr, "%s: %s\nTry `%s --help`.\n", app_.get_name().c_str(),
-                 base::printable(why).c_str(), app_.get_name().c_str());
+    std::fprintf(stderr, "%s: %s\n%s", app_.get_name().c_str(), base::printable(why).c_str(),
+                 base::usage_hint(app_).c_str());
     return kExitUsage;
   }
 

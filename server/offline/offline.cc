@@ -158,6 +158,7 @@ int snapshot_restore(int argc, const char* const* argv, const Getenv& getenv) {
   app.add_option("--generation", options.generation, kGenerationHelp)
       ->transform(CLI::Validator(base::tidy_unsigned, ""));
   if (const auto ended = line.parse(argc, argv)) return *ended;
+  std::string missing;
   for (const auto& [name, to] : texts) {
     const char* value = getenv(environment_name(name).c_str());
     if (to.first->empty() && value != nullptr) *to.first = value;
@@ -166,8 +167,10 @@ int snapshot_restore(int argc, const char* const* argv, const Getenv& getenv) {
       if (!settings) return line.refuse(settings.status().detail());
       *to.first = settings.value()[name];
     }
-    if (to.first->empty()) return line.refuse(std::string("--") + name + " is required");
+    if (to.first->empty()) missing += (missing.empty() ? "--" : ", --") + std::string(name);
   }
+  if (!missing.empty())
+    return line.refuse(missing + ": required, with the values that the member will get");
   auto members = parse_members(initial_cluster, options.cluster_token, options.name);
   if (!members) return line.refuse("--initial-cluster: " + members.status().detail());
   options.members = std::move(members).value();

@@ -8,6 +8,7 @@
 #include <map>
 
 #include "base/command/help.h"
+#include "base/command/usage.h"
 #include "base/commit.h"
 #include "base/text.h"
 #include "server/process/config_file.h"
@@ -149,13 +150,14 @@ std::string example_config() {
   return text;
 }
 
-std::string advice_on_flags(const std::vector<std::string>& unknown) {
+/// A flag of etcd is no slip of the pen.
+std::string advice_on_flags(const std::vector<std::string>& unknown, const char* otherwise) {
   for (const std::string& word : unknown) {
     if (!word.starts_with("--")) continue;
     const std::string advice = advice_on_etcd_setting(word.substr(2, word.find('=') - 2));
-    if (!advice.empty()) return "; " + advice;
+    if (!advice.empty()) return "unknown flag " + word.substr(0, word.find('=')) + "; " + advice;
   }
-  return "";
+  return otherwise;
 }
 
 CommandLine ended(std::string text, int exit_code) {
@@ -166,7 +168,9 @@ CommandLine ended(std::string text, int exit_code) {
 }
 
 CommandLine refused(const std::string& why) {
-  return ended("holdfastd: " + base::printable(why) + "\nTry holdfastd --help.\n", 2);
+  return ended("holdfastd: " + base::printable(why) +
+                   "\nUsage: holdfastd [OPTIONS]\nTry `holdfastd --help`.\n",
+               2);
 }
 
 }  // namespace
@@ -217,7 +221,7 @@ CommandLine parse_command_line(int argc, const char* const* argv,
   app.add_flag("--version", version, "print the version and the commit, and end");
   Settings settings;
   try {
-    app.parse(argc, argv);
+    base::parse_words(app, argc, argv);
     if (version)
       return ended(std::string("holdfastd " HOLDFAST_VERSION " (") + base::commit() + ")\n", 0);
     if (example) return ended(example_config(), 0);
@@ -227,7 +231,7 @@ CommandLine parse_command_line(int argc, const char* const* argv,
   } catch (const CLI::CallForHelp&) {
     return ended(app.help(), 0);
   } catch (const CLI::Error& error) {
-    return refused(error.what() + advice_on_flags(app.remaining()));
+    return refused(advice_on_flags(app.remaining(), error.what()));
   }
   auto config = understand(settings.texts);
   if (!config) {

@@ -144,11 +144,17 @@ Status read_logging(const Texts& texts, Config* config) {
 }
 
 Status read_identity(const Texts& texts, Config* config) {
+  std::string missing;
   for (const auto& [option, text] :
        {std::pair{"name", &texts.name}, std::pair{"data-dir", &texts.data_dir},
         std::pair{"cluster-token", &texts.cluster_token},
         std::pair{"initial-cluster", &texts.initial_cluster}}) {
-    if (text->empty()) return wrong(option, "is required");
+    if (text->empty()) missing += (missing.empty() ? "" : ", --") + std::string(option);
+  }
+  if (!missing.empty()) {
+    return wrong(missing,
+                 "required, as in: holdfastd --name n1 --data-dir n1 --cluster-token A-RANDOM-WORD "
+                 "--initial-cluster n1=127.0.0.1:7401");
   }
   config->name = texts.name;
   config->data_dir = texts.data_dir;

@@ -54,7 +54,8 @@ inline constexpr const char* kAdvertiseEtcd = "advertise-etcd";
 
 inline constexpr OptionRow kOptions[] = {
     {"name", &Texts::name, "this member's name; required"},
-    {"data-dir", &Texts::data_dir, "where its data lives; created if missing; required"},
+    {"data-dir", &Texts::data_dir,
+     "where its data lives; created if missing, but its parent is not; required"},
     {"cluster-token", &Texts::cluster_token,
      "a random word that all members share and no other cluster has; it is no secret; required"},
     {"initial-cluster", &Texts::initial_cluster,

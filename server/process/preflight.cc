@@ -48,14 +48,22 @@ Status check_ports_and_paths(const Config& config) {
   return Status::ok();
 }
 
+Status check_parent_directory(const Config& config) {
+  if (::access(config.data_dir.c_str(), F_OK) == 0) return Status::ok();
+  const auto above = (std::filesystem::path(config.data_dir) / "..").lexically_normal();
+  if (::access(above.c_str(), F_OK) == 0 || errno != ENOENT) return Status::ok();
+  return {Code::kInvalidArgument,
+          "--data-dir: its parent " + above.string() +
+              " does not exist: create or mount it before the member starts"};
+}
+
 Status preflight(const Config& config, std::vector<std::string>& warnings) {
   if (Status status = check_ports_and_paths(config); !status.is_ok()) return status;
   Status owner = storage::check_directory_owner({config.data_dir, config.cluster, config.self});
   if (is_wrong_setting(owner)) return owner;
   if (!owner.is_ok()) warnings.push_back("the data directory was not checked: " + owner.detail());
-  const auto above = (std::filesystem::path(config.data_dir) / "..").lexically_normal();
-  if (::access(above.c_str(), F_OK) != 0 && errno == ENOENT)
-    warnings.push_back(above.string() + " does not exist: make it before the member starts");
+  if (const Status parent = check_parent_directory(config); !parent.is_ok())
+    warnings.push_back(parent.detail());
   if (config.certs.empty()) return Status::ok();
   const std::string key = certificates_folder(config) + "/tls.key";
   if (::access(key.c_str(), R_OK) != 0 && errno == EACCES) {

@@ -14,6 +14,9 @@ bool is_wrong_setting(const base::Status& status);
 
 /// Errors: kInvalidArgument: two ports have one address, or the data directory is a file.
 base::Status check_ports_and_paths(const Config& config);
+/// A member creates its data directory, but not the parent, which may be a volume that is not
+/// mounted yet. Errors: kInvalidArgument.
+base::Status check_parent_directory(const Config& config);
 
 /// For --print-config. It also reads the certificates and the owner of the data directory, and
 /// changes no file. `warnings` gets what it could not check, and what may be mended before a start.
