@@ -13,6 +13,7 @@
 #include "cli/print.h"
 #include "cli/upgrade_status.h"
 #include "client/client.h"
+#include "health/condition.h"
 
 namespace client::ctl {
 namespace {
@@ -98,7 +99,15 @@ std::string size_for_people(std::uint64_t bytes) {
   return text;
 }
 
-std::vector<std::string> cells_of(const MemberRow& row) {
+/// Only its name, if the lines above the table have the rest.
+std::string condition_cell(const ClusterStatus& cluster, const MemberRow& row) {
+  if (row.reason.empty()) return "ok";
+  const std::string name = row.reason.substr(0, row.reason.find(':'));
+  const bool is_told = !cluster.is_split() && (row.belongs || !cluster.leader.empty());
+  return is_told && health::kind_of(name) ? name : row.reason;
+}
+
+std::vector<std::string> cells_of(const ClusterStatus& cluster, const MemberRow& row) {
   const std::string name = row.name.empty() ? "?" : row.name;
   if (!row.reachable)
     return {name, row.endpoint, "unreachable", "-", "-", "-", "-", "-", "-", "-", row.error};
@@ -113,7 +122,7 @@ std::vector<std::string> cells_of(const MemberRow& row) {
           std::to_string(s.header.applied.value),
           s.version,
           size_for_people(s.state_bytes),
-          row.reason.empty() ? "ok" : row.reason};
+          condition_cell(cluster, row)};
 }
 
 }  // namespace
@@ -236,7 +245,7 @@ std::string simple_of(const ClusterStatus& cluster) {
   std::vector<std::vector<std::string>> rows = {{"NAME", "ENDPOINT", "ROLE", "TERM", "LAST",
                                                  "DURABLE", "COMMIT", "APPLIED", "VERSION", "SIZE",
                                                  "CONDITION"}};
-  for (const auto& row : cluster.members) rows.push_back(cells_of(row));
+  for (const auto& row : cluster.members) rows.push_back(cells_of(cluster, row));
   for (const PeerStatus& peer : cluster.unasked) {
     rows.push_back({peer.name, "-", peer.link_up ? "connected" : "unreachable", "-", "-", "-", "-",
                     "-", "-", "-", kNoClientAddress});

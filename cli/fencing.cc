@@ -13,6 +13,7 @@
 #include <random>
 #include <utility>
 
+#include "base/cause.h"
 #include "base/duration.h"
 #include "base/hash.h"
 #include "cli/cluster_status.h"
@@ -54,7 +55,8 @@ std::optional<Fencing::Look> Fencing::look() {
   const Outcome outcome = client_.read(std::move(transaction), Consistency::kLinearizable);
   const auto& results = outcome.result.results;
   if (!outcome.status.is_ok() || results.size() != 2) {
-    if (goes_on_()) note_fencing(record_key() + " cannot be read: " + outcome.status.to_string());
+    if (goes_on_())
+      note_fencing(record_key() + " cannot be read: " + base::cause_of(outcome.status));
     return std::nullopt;
   }
   Look look;
@@ -96,7 +98,8 @@ std::optional<base::Revision> Fencing::write(const FenceRecord& before, FenceSta
   const Outcome outcome = client_.write(std::move(transaction));
   if (outcome.status.is_ok())
     return outcome.result.succeeded ? outcome.result.revision : base::Revision();
-  if (goes_on_()) note_fencing(record_key() + " cannot be written: " + outcome.status.to_string());
+  if (goes_on_())
+    note_fencing(record_key() + " cannot be written: " + base::cause_of(outcome.status));
   return std::nullopt;
 }
 

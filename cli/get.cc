@@ -68,8 +68,11 @@ class GetVerb final : public Verb {
     const auto& range = std::get<kv::RangeResult>(outcome.result.results.front());
     const bool missing = !keys_.is_range() && !count_only_ && range.items.empty();
     const int exit_code = missing ? kExitNotFound : kExitOk;
-    if (missing && global.format != Format::kJson && keys_.range().begin.ends_with('/'))
+    if (missing && global.format != Format::kJson && keys_.range().begin.ends_with('/')) {
       note("get: no such key; for the keys that begin with it, add --prefix");
+    } else if (missing) {
+      hint("get: no such key: " + keys_.range().begin, global.format);
+    }
     if (is_raw_) return print(stdout, missing ? "" : range.items.front().value, exit_code);
     if (global.format == Format::kJson) return print(stdout, json_of_get(outcome), exit_code);
     const bool pairs = keys_.is_range() && !values_only_;

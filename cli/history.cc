@@ -33,6 +33,7 @@ class HistoryVerb final : public Verb {
                    : read_history(client.value()->reader(Consistency::kLinearizable), asked);
     if (!outcome.status.is_ok()) return fail("history", outcome, global.format);
     const auto& history = std::get<kv::HistoryResult>(outcome.result.results.front());
+    if (history.events.empty()) hint("history: no such version is kept of " + key_, global.format);
     const bool json = global.format == Format::kJson;
     return print(stdout, json ? json_of_history(outcome) : simple_history(history, is_prefix_),
                  history.events.empty() ? kExitNotFound : kExitOk);

@@ -14,6 +14,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/cause.h"
 #include "base/clock.h"
 #include "cli/blocking_client.h"
 #include "cli/child.h"
@@ -221,7 +222,9 @@ class Holder {
   void lost(const base::Status& why) {
     if (std::exchange(lost_, true)) return;
     lost_ms_ = base::boot_ms();
-    const std::string cause = why.code() == base::Code::kFenced ? why.detail() : why.to_string();
+    // The texts of these two codes are about a write and about a member.
+    const bool is_own = why.code() == base::Code::kFenced || why.code() == base::Code::kStalled;
+    const std::string cause = is_own ? why.detail() : base::cause_of(why);
     fail_with(kExitFailure, how_.verb,
               {base::Code::kFenced, base::printable("lock '" + how_.name + "' is lost: " + cause)},
               global_.format, "in part");

@@ -12,10 +12,12 @@
 namespace client::ctl {
 namespace {
 
-const char* advice(base::Applied applied, bool retryable) {
-  if (applied == base::Applied::kUnknown)
+const char* advice(const base::CodeTraits& code) {
+  if (code.applied == base::Applied::kUnknown)
     return "It may or may not have been done, and may still be. A read cannot rule that out.";
-  return retryable ? "It is safe to try again." : nullptr;
+  if (code.code == base::Code::kNoLeader)
+    return "`holdfast status` shows what the members lack. It is safe to try again.";
+  return code.retryable ? "It is safe to try again." : nullptr;
 }
 
 /// Whether `holdfast resolve` can say what became of the call.
@@ -58,6 +60,10 @@ void warn_of_old_state(const std::string& what, const Header& header) {
 
 void note(const std::string& text) {
   std::fprintf(stderr, "holdfast: %s\n", base::printable(text).c_str());
+}
+
+void hint(const std::string& text, Format format) {
+  if (format != Format::kJson && ::isatty(STDERR_FILENO) != 0) note(text);
 }
 
 int fail(const std::string& what, const base::Status& status, Format format) {
@@ -107,7 +113,7 @@ std::string failure(const std::string& what, const Outcome& outcome, Format form
     return json_line(json);
   }
   std::string text = "holdfast: " + base::printable(what + ": " + cause_of(outcome)) + "\n";
-  const char* then = advice(traits.applied, traits.retryable);
+  const char* then = advice(traits);
   if (then != nullptr) text += std::string(then) + "\n";
   return text;
 }

@@ -18,6 +18,8 @@ int print(std::FILE* to, const std::string& text, int exit_code);
 
 /// Writes "holdfast: " and the text to stderr, on one line.
 void note(const std::string& text);
+/// The same for people only: if stderr is a terminal, and no JSON is asked for.
+void hint(const std::string& text, Format format);
 /// Warns on stderr if the command `what` has read a state that a restart has set back.
 void warn_of_old_state(const std::string& what, const Header& header);
 

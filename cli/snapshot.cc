@@ -10,6 +10,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/cause.h"
 #include "base/clock.h"
 #include "base/partial_file.h"
 #include "base/text.h"
@@ -136,7 +137,7 @@ Result<Saved> fetch_from_any(const Global& global, Consistency consistency, Dest
   Status failure(Code::kInvalidArgument, "no endpoint given");
   for (const std::string& endpoint : global.client.endpoints) {
     if (failure.code() != Code::kInvalidArgument) {
-      note("snapshot save: " + failure.to_string() + "; trying " + endpoint);
+      note("snapshot save: " + base::cause_of(failure) + "; trying " + endpoint);
     }
     auto saved = fetch(loop, global, consistency, endpoint, file);
     if (saved.is_ok() || !saved.status().retryable() || file.is_spoilt()) return saved;

@@ -287,7 +287,9 @@ std::string time_of(std::uint64_t at_ms) {
   char text[48];
   const std::size_t length = std::strftime(text, sizeof text, "%H:%M:%S", &parts);
   std::snprintf(text + length, sizeof text - length, ".%03u", static_cast<unsigned>(at_ms % 1000));
-  return text;
+  char zone[8] = "";
+  (void)std::strftime(zone, sizeof zone, "%z", &parts);
+  return text + (parts.tm_gmtoff == 0 ? "Z" : std::string(zone).insert(3, ":"));
 }
 
 std::vector<Happening> story_of(const std::vector<HealthAnswer>& answers) {

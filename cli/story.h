@@ -30,7 +30,7 @@ struct Happening {
   health::ConditionKey condition = {};
 };
 
-/// "23:08:47.646" in local time.
+/// Local time with its zone: "23:08:47.646+01:00", or "22:08:47.646Z".
 std::string time_of(std::uint64_t at_ms);
 
 /// Oldest first.

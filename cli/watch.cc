@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/cause.h"
 #include "base/clock.h"
 #include "base/excerpt.h"
 #include "cli/child.h"
@@ -52,7 +53,7 @@ class WatchVerb final : public Verb {
       // While no member answers, this is called many times a second.
       if (base::boot_ms() < quiet_until_ms) return;
       quiet_until_ms = base::boot_ms() + kTroubleEveryMs;
-      note("watch: goes on elsewhere: " + why.to_string());
+      note("watch: goes on elsewhere: " + base::cause_of(why));
     });
     int exit_code = kExitOk;
     const auto end = [&](int code) {

@@ -1,5 +1,7 @@
 #include "client/attempts.h"
 
+#include "base/cause.h"
+
 namespace client {
 
 bool is_recorded_outcome(base::Code code) {
@@ -27,12 +29,12 @@ base::Status Attempts::conclude(const base::Status& last, bool has_effect, bool 
   if (last.is_ok()) return last;
   if (!has_effect) {
     if (last.applied() == base::Applied::kNo) return last;
-    return {base::Code::kUnavailable, "the read got no answer (" + last.to_string() + ")"};
+    return {base::Code::kUnavailable, "the read got no answer (" + base::cause_of(last) + ")"};
   }
   if (recorded || is_recorded_outcome(last.code())) return last;
   if (last.applied() != base::Applied::kNo || !is_in_doubt()) return last;
   return {unknown_.code(), "an earlier attempt may have been applied (" + unknown_.detail() +
-                               "); the last one: " + last.to_string()};
+                               "); the last one: " + base::cause_of(last)};
 }
 
 base::Code Attempts::at_deadline(bool is_under_way) const {

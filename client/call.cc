@@ -1,5 +1,7 @@
 #include "client/call.h"
 
+#include "base/cause.h"
+
 namespace client {
 
 base::Status conclusion(const Call& call, const base::Status& last, bool recorded) {
@@ -11,7 +13,7 @@ base::Status at_deadline(const Call& call, std::uint32_t timeout_ms) {
   std::string detail = "not done within " + std::to_string(timeout_ms) + " ms";
   const base::Status& last = call.attempts.gravest();
   if (!last.is_ok() && (!is_under_way || call.attempts.is_in_doubt()))
-    detail += "; the last attempt: " + last.to_string();
+    detail += "; the last attempt: " + base::cause_of(last);
   return conclusion(call, {call.attempts.at_deadline(is_under_way), detail});
 }
 

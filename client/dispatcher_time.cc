@@ -4,6 +4,7 @@
 
 #include "client/dispatcher.h"
 #include "client/heard_leader.h"
+#include "client/refusal.h"
 #include "client/wire.h"
 #include "net/tls.h"
 #include "schema/members_codec.h"
@@ -85,7 +86,7 @@ void Dispatcher::end_unanswered(const CallPtr& call, std::uint64_t now) {
     if (call->attempt != 0) call->attempts.note({base::Code::kTimeout, "an attempt got no answer"});
     status = conclusion(*call, base::Status(why_hopeless(now), endpoints_.describe()));
   } else if (!endpoints_.confirmed()) {
-    status = {status.code(), status.detail() + "; " + endpoints_.describe()};
+    status = {status.code(), endpoints_.describe() + "; " + status.detail()};
   }
   finish(call, status);
 }
@@ -223,8 +224,7 @@ void Dispatcher::told(Channel& channel, schema::Holdfast::StatusResults::Reader 
     endpoints_.claims(address, status.header.term, now);
     endpoints_.forget_all_but(members);
   } else {
-    endpoints_.denies(
-        address, status.reason.empty() ? status.role : status.role + ", " + status.reason, now);
+    endpoints_.denies(address, why_no_leader(status), now);
     if (const PeerStatus* leader = heard_leader(status); leader != nullptr && !options_.pinned)
       endpoints_.follows(address, leader->client_address);
   }

@@ -203,12 +203,27 @@ std::vector<std::string> Endpoints::addresses() const {
 }
 
 std::string Endpoints::describe() const {
-  std::string text;
+  std::vector<std::pair<std::string, std::string>>
+      groups;  // a note, and the addresses that have it
   for (const auto& endpoint : endpoints_) {
-    if (!text.empty()) text += "; ";
-    text += endpoint.address + ": " + endpoint.note;
+    std::string note = endpoint.note;
+    if (note.starts_with(endpoint.address + ": ")) note.erase(0, endpoint.address.size() + 2);
+    const auto same = std::ranges::find(groups, note, &decltype(groups)::value_type::first);
+    if (same == groups.end()) {
+      groups.emplace_back(note, endpoint.address);
+    } else {
+      same->second += ", " + endpoint.address;
+    }
   }
-  return text;
+  std::string causes, others;
+  for (const auto& [note, addresses] : groups) {
+    if (note.starts_with("no quorum")) {
+      causes += "; " + note + " (found by " + addresses + ")";
+    } else {
+      others += "; " + addresses + ": " + note;
+    }
+  }
+  return (causes + others).erase(0, 2);
 }
 
 }  // namespace client

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/cause.h"
 #include "base/clock.h"
 #include "client/channel.h"
 #include "client/identity.h"
@@ -70,7 +71,7 @@ kj::Promise<LeaseCaller::Answer> LeaseCaller::ask(std::vector<LeaseId> leases, b
 /// What the caller is told when the question ends without an answer.
 Status LeaseCaller::failure(const Question& question) {
   const std::string last =
-      question.last.is_ok() ? "" : "; the last attempt: " + question.last.to_string();
+      question.last.is_ok() ? "" : "; the last attempt: " + base::cause_of(question.last);
   if (question.renew && (question.unknown || question.sent))
     return Status(Code::kTimeout, "the leases may have been renewed" + last);
   // A question that renews nothing has no effect, whatever became of it.
@@ -201,7 +202,7 @@ Status LeaseKeeper::why_late(LeaseId lease) const {
   const auto at = leases_.find(lease);
   const Kept kept = at != leases_.end() ? at->second : Kept();
   if (kept.unhealthy) return {Code::kStalled, "the check said no"};
-  const std::string last = kept.trouble.is_ok() ? "" : ": " + kept.trouble.to_string();
+  const std::string last = kept.trouble.is_ok() ? "" : ": " + base::cause_of(kept.trouble);
   return {Code::kTimeout, "it was not renewed in time" + last};
 }
 

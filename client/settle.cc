@@ -2,6 +2,7 @@
 // write keeps its session and sequence for that, unless none of its attempts was applied.
 #include <algorithm>
 
+#include "base/cause.h"
 #include "client/dispatcher.h"
 #include "client/identity.h"
 #include "client/wire.h"
@@ -150,7 +151,7 @@ void Dispatcher::refused(const Attempt& attempt, const CallPtr& call, const base
       may_log_in_again(options_.identity, status) &&
       call->login_refusals++ < endpoints_.addresses().size()) {
     call->attempts.note(status);
-    eject(attempt.address, status.to_string());
+    eject(attempt.address, base::cause_of(status));
     return retry(call, 0);
   }
   // Perhaps only this member was left behind. So as many are asked as there are, before the call
@@ -158,7 +159,7 @@ void Dispatcher::refused(const Attempt& attempt, const CallPtr& call, const base
   if (status.code() == base::Code::kOtherHistory &&
       ++call->other_history_refusals < endpoints_.addresses().size()) {
     call->attempts.note(status);
-    endpoints_.failed(attempt.address, status.to_string(), now_ms());
+    endpoints_.failed(attempt.address, base::cause_of(status), now_ms());
     return retry(call, backoff_ms(*call, 10, 50));
   }
   call->attempts.note(status);
@@ -173,9 +174,9 @@ void Dispatcher::refused(const Attempt& attempt, const CallPtr& call, const base
   if (call->anywhere()) {
     // The member works, but it cannot answer this read. It is set aside, so that another one is
     // tried.
-    endpoints_.failed(attempt.address, status.to_string(), now_ms());
+    endpoints_.failed(attempt.address, base::cause_of(status), now_ms());
   } else {
-    endpoints_.denies(attempt.address, status.to_string(), now_ms());
+    endpoints_.denies(attempt.address, base::cause_of(status), now_ms());
     const bool elsewhere = leader != attempt.address && !options_.pinned;
     if (elsewhere && endpoints_.hint(leader) && call->retries < kFreeHops) {
       retry(call, kNextHopMs);

@@ -8,6 +8,7 @@
 
 #include <kj/vector.h>
 
+#include "base/cause.h"
 #include "base/clock.h"
 #include "client/channel.h"
 #include "client/identity.h"
@@ -211,7 +212,7 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
                        ++denials_;
                        denial_ = with_login_failure(identity_, status);
                      }
-                     if (!status.is_ok()) return failed(number, connection, status.to_string());
+                     if (!status.is_ok()) return failed(number, connection, base::cause_of(status));
                      began(number, connection, reply.getStream());
                    })
                    .catch_([this, number, connection](kj::Exception&& exception) {

@@ -16,6 +16,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/cause.h"
 #include "base/command/output.h"
 #include "base/commit.h"
 #include "base/core_dumps.h"
@@ -230,7 +231,7 @@ int serve(const server::Config& config, server::Node& node, server::LogSink& lin
   const base::Status status = node.wait_until_listening();
   if (!status.is_ok()) {
     lines.write(server::LogLevel::kError, "cannot listen",
-                {{"reason", status.to_string()},
+                {{"reason", base::cause_of(status)},
                  {"advice", server::listening_advice(config, status.detail())}});
     return 1;
   }
@@ -282,7 +283,7 @@ int run(const server::Config& config, const sigset_t& signals) {
   if (!check_open_files(*lines)) return 1;
   const auto refuse = [&](const base::Status& status) {
     lines->write(server::LogLevel::kError, "cannot start",
-                 {{"reason", status.to_string()}, {"note", config.overridden}});
+                 {{"reason", base::cause_of(status)}, {"note", config.overridden}});
     return server::is_wrong_setting(status) ? kExitWrongSetting : 1;
   };
   if (const base::Status status = server::check_ports_and_paths(config); !status.is_ok())

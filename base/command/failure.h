@@ -6,31 +6,11 @@
 #include <string>
 #include <string_view>
 
+#include "base/cause.h"
 #include "base/status.h"
 #include "base/text.h"
 
 namespace base {
-
-/// Begins with the cause. The text of most codes is one; that of these is only a category.
-inline std::string cause_of(const Status& status) {
-  if (status.detail().empty()) return status.to_string();
-  switch (status.code()) {
-    case Code::kInvalidArgument:
-    case Code::kUnavailable:
-    case Code::kIo:
-      return status.detail();
-    case Code::kTooLarge:
-      return "too large: " + status.detail();
-    case Code::kFenced:
-      return "stale fencing token: " + status.detail();
-    case Code::kUnauthenticated:
-      return "not authenticated: " + status.detail();
-    case Code::kPermissionDenied:
-      return "permission denied: " + status.detail();
-    default:
-      return status.to_string();
-  }
-}
 
 /// {"error": {…}}, which `-w json` prints to stderr.
 inline nlohmann::ordered_json failure_json(const std::string& command, const Status& status,

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "base/cause.h"
 #include "base/clock.h"
 #include "cli/playground/playground.h"
 #include "client/identity.h"
@@ -78,7 +79,8 @@ std::string Witness::read_back(net::Loop& loop, Client& client) const {
     read.then.emplace_back(
         kv::RangeOperation{.range = rest, .limit = kKeysOfPage, .uncounted = true});
     const Outcome outcome = outcome_of(loop, client.read(std::move(read)));
-    if (!outcome.status.is_ok()) return "they cannot be read back: " + outcome.status.to_string();
+    if (!outcome.status.is_ok())
+      return "they cannot be read back: " + base::cause_of(outcome.status);
     const auto& items = std::get<kv::RangeResult>(outcome.result.results.at(0)).items;
     if (items.empty()) break;
     for (const kv::KeyValue& item : items) missing.erase(item.key);

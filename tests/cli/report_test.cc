@@ -49,5 +49,21 @@ TEST(Report, OutputThatCannotBeWrittenDoesNotHideASuccess) {
   std::fclose(full);
 }
 
+TEST(Report, NamesTheCauseOnce) {
+  using enum base::Code;
+  const auto cause = [](base::Code code, const char* detail) {
+    const std::string text = failure("put", ended_with(code, detail), Format::kSimple);
+    return text.substr(0, text.find('\n')).substr(sizeof "holdfast: put:");
+  };
+  for (const auto& [code, detail] : {std::pair{kDiskFull, "a:1: the disk is nearly full"},
+                                     {kTimeout, "it was not renewed in time"},
+                                     {kNoLeader, "a:1: no leader is known"},
+                                     {kNoLeader, "no quorum: only 1 of 3"},
+                                     {kTimeoutBeforeSend, "not done within 5 ms"}})
+    EXPECT_EQ(cause(code, detail), detail);
+  EXPECT_EQ(cause(kNoLeader, "a:1: follower"), "no leader is known: a:1: follower");
+  EXPECT_EQ(cause(kDiskFull, "a:1: "), "a:1: the disk is full");
+}
+
 }  // namespace
 }  // namespace client::ctl

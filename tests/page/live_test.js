@@ -71,7 +71,7 @@ test("a real disk hangs, and the page gives the times of `holdfast why`", async 
     page.locator("#story li").filter({ hasText: words }).locator("time small").textContent();
   const line_of = (kind) => {
     const at = told.json.findLastIndex((each) => each.kind === kind);
-    return { ...told.json[at], time: told.text.split("\n")[at].split("  ")[0] };
+    return { ...told.json[at], time: told.text.split("\n")[at].match(/^[\d:.]+/)[0] };
   };
   const fault = line_of("fault"),
     change = line_of("leader-change");
