@@ -96,6 +96,8 @@ struct Act {
   /// member. 0: they may fail for as long as the act lasts.
   std::uint32_t bound_ms;
   Deed deed;
+  const char* summary = "";  // for a list of commands: "kill a member"
+  const char* group = "";    // its title in that list
 
   bool is(const char* other) const { return std::string(name) == other; }
   bool ends_others() const { return !deed.fault && !deed.inject && !deed.make; }

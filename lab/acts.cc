@@ -92,127 +92,169 @@ std::vector<Injection> any_fault(const Order& order, const Aim& aim) {
 
 using enum Reach;
 
-/// Makes a row. As a function call, a row fits on two lines.
-Act row(const char* name, const char* what, Reach reach, std::vector<Option> more,
-        std::uint32_t bound_ms, Deed deed) {
-  return {name, what, reach, std::move(more), bound_ms, deed};
+/// Makes a row. As a function call, a row takes few lines.
+Act row(const char* name, const char* summary, const char* what, Reach reach,
+        std::vector<Option> more, std::uint32_t bound_ms, Deed deed) {
+  return {name, what, reach, std::move(more), bound_ms, deed, summary};
 }
 
-const std::vector<Act> kActs = {
-    // Processes and machines
-    row("kill", "its process is killed (SIGKILL)", kMember, {}, kBoundMs, make_kill),
-    row("kill-all", "all processes are killed at the same moment", kCluster, {}, 0, make_kill),
-    row("stop", "it is told to end (SIGTERM): it hands over, drains and ends", kMember, {},
-        kBoundMs, make_stop),
-    row("pause", "its process stands still (SIGSTOP)", kMember, {}, kBoundMs, make_pause),
-    row("starve", "its process gets little CPU time", kMember,
+const std::vector<Act> kProcessActs = {
+    row("kill", "kill a member (SIGKILL)", "its process is killed (SIGKILL)", kMember, {}, kBoundMs,
+        make_kill),
+    row("kill-all", "kill all members at once", "all processes are killed at the same moment",
+        kCluster, {}, 0, make_kill),
+    row("stop", "stop a member (SIGTERM)", "it transfers leadership, drains and exits (SIGTERM)",
+        kMember, {}, kBoundMs, make_stop),
+    row("pause", "pause a member (SIGSTOP)", "its process stands still (SIGSTOP)", kMember, {},
+        kBoundMs, make_pause),
+    row("starve", "starve a member of CPU time", "its process gets little CPU time", kMember,
         {{"--share", "percent of a CPU (default 5)", "5"}}, 0, make_starve),
-    row("stall", "one of its threads stands still", kMember,
+    row("stall", "stall one thread of a member", "one of its threads stands still", kMember,
         {{"--thread", "loop (default), log or apply", "loop", {"loop", "log", "apply"}, true}},
         kBoundMs, stall_thread),
-    row("block-logs", "nobody reads its log lines", kMember, {}, kBoundMs, "block-log-lines"),
-    row("skew-clock", "its wall clock is wrong", kMember,
+    row("block-logs", "stop reading a member's log output", "nobody reads its log lines", kMember,
+        {}, kBoundMs, "block-log-lines"),
+    row("skew-clock", "set a member's wall clock wrong", "its wall clock is wrong", kMember,
         {{"--by", "how far ahead, such as 5s, 1h or -5s (default 5s)", "5s", {"10s", "-10s"}}}, 0,
         skew_clock),
-    row("clock-drift", "its wall clock gains a tenth", kMember, {}, 0, "clock-fast drift=10%"),
-    row("clock-jump", "its wall clock jumps by an hour, to and fro", kMember, {}, 0,
-        make_clock_jumps),
+    row("clock-drift", "let a member's wall clock run fast", "its wall clock gains a tenth",
+        kMember, {}, 0, "clock-fast drift=10%"),
+    row("clock-jump", "let a member's wall clock jump",
+        "its wall clock jumps by an hour, to and fro", kMember, {}, 0, make_clock_jumps),
+};
 
-    // Links
-    row("cut", "nothing passes on the link, and nobody is told", kLink,
-        {{"OTHER", "the other end of the link"}, kOneWay}, 0, "cut-link"),
-    row("isolate", "nothing passes between it and the other members", kMember, {}, kBoundMs,
+const std::vector<Act> kLinkActs = {
+    row("cut", "cut the link between two members", "nothing passes on the link, and nobody is told",
+        kLink, {{"OTHER", "the other end of the link"}, kOneWay}, 0, "cut-link"),
+    row("isolate", "cut a member off from its peers",
+        "nothing passes between it and the other members", kMember, {}, kBoundMs,
         "cut-link peer=all"),
-    row("one-way-out", "no other member hears it", kMember, {}, kBoundMs,
-        "cut-link peer=all direction=out"),
-    row("one-way-in", "it hears no other member", kMember, {}, kBoundMs,
-        "cut-link peer=all direction=in"),
-    row("partition", "the groups do not hear each other", kGroups, {}, 0, part_groups),
-    row("halves", "the cluster is parted in two, and it is in the smaller part", kMember, {},
-        kBoundMs, part_halves),
-    row("ring", "each member hears two neighbours only; of three members, two hear only the third",
-        kMember, {}, kBoundMs, make_ring),
-    row("bridge", "one member hears everybody, and the others are parted in two", kMember, {},
-        kBoundMs, make_bridge),
-    row("chained", "each member hears only the one before it and the one after it", kMember, {},
-        kBoundMs, make_chain),
-    row("slow-link", "what passes its links takes longer", kLink,
+    row("one-way-out", "drop what a member sends to its peers", "no other member hears it", kMember,
+        {}, kBoundMs, "cut-link peer=all direction=out"),
+    row("one-way-in", "drop what its peers send to a member", "it hears no other member", kMember,
+        {}, kBoundMs, "cut-link peer=all direction=in"),
+    row("partition", "partition the cluster into groups", "the groups do not hear each other",
+        kGroups, {}, 0, part_groups),
+    row("halves", "put a member into a minority partition",
+        "the cluster is parted in two, and it is in the smaller part", kMember, {}, kBoundMs,
+        part_halves),
+    row("ring", "keep only the links of a ring",
+        "each member hears two neighbours only; of three members, two hear only the third", kMember,
+        {}, kBoundMs, make_ring),
+    row("bridge", "split the cluster, but for one member",
+        "one member hears everybody, and the others are parted in two", kMember, {}, kBoundMs,
+        make_bridge),
+    row("chained", "keep only the links of a chain",
+        "each member hears only the one before it and the one after it", kMember, {}, kBoundMs,
+        make_chain),
+    row("slow-link", "delay a member's links", "what passes its links takes longer", kLink,
         {kOther, kOneWay, {"--delay", "each way (default 100ms)", "100ms"}}, 0, "slow-link"),
-    row("narrow-link", "its links let few bytes pass in a second", kLink,
+    row("narrow-link", "limit the bandwidth of a member's links",
+        "its links let few bytes pass in a second", kLink,
         {kOther, kOneWay, {"--rate", "how much passes (default 100kB/s)", "100kB/s"}}, 0,
         "narrow-link"),
-    row("lossy", "its links lose packets", kLink,
+    row("lossy", "lose packets on a member's links", "its links lose packets", kLink,
         {kOther, kOneWay, {"--loss", "the share that is lost (default 30%)", "30%"}}, 0,
         "lossy-link"),
-    row("corrupt-link", "bits flip on its links", kLink, {kOther, kOneWay}, 0, "corrupt-link"),
-    row("reset-link", "its connections to other members break", kLink, {kOther, kOneWay}, kBoundMs,
-        "reset-link"),
-    row("flaky-handshakes", "TLS handshakes at its ports fail now and then", kMember,
+    row("corrupt-link", "flip bits on a member's links", "bits flip on its links", kLink,
+        {kOther, kOneWay}, 0, "corrupt-link"),
+    row("reset-link", "reset a member's peer connections", "its connections to other members break",
+        kLink, {kOther, kOneWay}, kBoundMs, "reset-link"),
+    row("flaky-handshakes", "fail some TLS handshakes of a member",
+        "TLS handshakes at its ports fail now and then", kMember,
         {{"--share", "how many of them fail (default 50%)", "50%"}}, 0, "fail-handshakes"),
-    row("client-cut", "nothing passes between it and its clients", kMember, {}, 0,
-        "cut-link peer=clients"),
-    row("client-loss", "a fifth of the packets between it and its clients is lost", kMember, {}, 0,
+    row("client-cut", "cut a member off from its clients",
+        "nothing passes between it and its clients", kMember, {}, 0, "cut-link peer=clients"),
+    row("client-loss", "lose packets of a member's clients",
+        "a fifth of the packets between it and its clients is lost", kMember, {}, 0,
         "lossy-link peer=clients loss=20%"),
-    row("client-reset", "its connections to clients break", kMember, {}, 0,
-        "reset-link peer=clients"),
+    row("client-reset", "reset a member's client connections", "its connections to clients break",
+        kMember, {}, 0, "reset-link peer=clients"),
+};
 
-    // Disks
-    row("hang-disk", "log syncs hang", kMember, {}, kBoundMs, "hang-log-sync"),
-    row("slow-disk", "log syncs take longer", kMember,
+const std::vector<Act> kDiskActs = {
+    row("hang-disk", "hang a member's log syncs", "log syncs hang", kMember, {}, kBoundMs,
+        "hang-log-sync"),
+    row("slow-disk", "delay a member's log syncs", "log syncs take longer", kMember,
         {{"--delay", "how much longer (default 100ms)", "100ms"}}, 0, "slow-log-sync"),
-    row("hang-volume", "each call to its volume hangs, also reads", kMember, {}, kBoundMs,
-        "hang-volume"),
-    row("slow-volume", "each call to its volume takes longer", kMember,
+    row("hang-volume", "hang each call to a member's volume",
+        "each call to its volume hangs, also reads", kMember, {}, kBoundMs, "hang-volume"),
+    row("slow-volume", "delay each call to a member's volume",
+        "each call to its volume takes longer", kMember,
         {{"--delay", "how much longer (default 100ms)", "100ms"}}, 0, "slow-volume"),
-    row("fail-disk", "log syncs fail, so that its process ends", kMember, {}, kBoundMs,
-        {"fail-log-sync", make_failing_disk}),
-    row("fill-disk", "its disk seems full, so that it takes only deletes and reads", kFollower, {},
-        0, "fill-disk"),
-    row("power-loss", "its process is killed, and what was not synced is lost", kMember, {},
-        kBoundMs, make_power_loss),
-    row("power-loss-all", "all processes are killed, and what was not synced is lost", kCluster, {},
-        0, make_power_loss),
-    row("torn-write", "its process is killed in the middle of a log sync", kMember, {}, kBoundMs,
+    row("fail-disk", "fail a member's log syncs", "log syncs fail, so that its process ends",
+        kMember, {}, kBoundMs, {"fail-log-sync", make_failing_disk}),
+    row("fill-disk", "make a member's disk seem full",
+        "its disk seems full, so that it takes only deletes and reads", kFollower, {}, 0,
+        "fill-disk"),
+    row("power-loss", "cut the power of a member",
+        "its process is killed, and what was not synced is lost", kMember, {}, kBoundMs,
+        make_power_loss),
+    row("power-loss-all", "cut the power of all members",
+        "all processes are killed, and what was not synced is lost", kCluster, {}, 0,
+        make_power_loss),
+    row("torn-write", "kill a member within a log sync",
+        "its process is killed in the middle of a log sync", kMember, {}, kBoundMs,
         make_torn_write),
-    row("bit-flip", "a bit of its log flips while it is down", kFollower, {}, kBoundMs,
-        make_bit_flip),
-    row("truncate", "half of its newest log file is lost while it is down", kFollower, {}, kBoundMs,
+    row("bit-flip", "flip a bit in a member's log", "a bit of its log flips while it is down",
+        kFollower, {}, kBoundMs, make_bit_flip),
+    row("truncate", "truncate a member's newest log file",
+        "half of its newest log file is lost while it is down", kFollower, {}, kBoundMs,
         make_truncation),
-    row("wipe", "its data directory is lost, and a new one replaces it", kFollower, {}, kBoundMs,
+    row("wipe", "wipe a member's data directory",
+        "its data directory is lost, and a new one replaces it", kFollower, {}, kBoundMs,
         make_wipe),
-    row("lose-volume", "its data directory is lost, and it returns with --auto-join", kFollower, {},
-        kBoundMs, make_lost_volume),
-    row("old-copy", "an old copy of its data directory is put back", kFollower, {}, kBoundMs,
-        make_old_copy),
+    row("lose-volume", "wipe a member, and let it --auto-join",
+        "its data directory is lost, and it returns with --auto-join", kFollower, {}, kBoundMs,
+        make_lost_volume),
+    row("old-copy", "roll a member's data directory back",
+        "an old copy of its data directory is put back", kFollower, {}, kBoundMs, make_old_copy),
+};
 
-    // What operators do
-    row("transfer", "leadership is handed over, again and again", kCluster, {}, kBoundMs,
-        make_transfer),
-    row("membership", "it is removed from the cluster, and added again in the end", kFollower, {},
-        kBoundMs, make_membership),
-    row("compact", "old versions are compacted, again and again", kCluster, {}, kBoundMs,
-        make_compaction),
-    row("lag", "it is down until it needs a snapshot", kFollower, {}, kBoundMs, make_lag),
-
-    // Everything else
-    row("fault", "it has a fault that `holdfast fault` lists", kMember,
+const std::vector<Act> kOtherActs = {
+    row("transfer", "keep transferring leadership", "leadership is handed over, again and again",
+        kCluster, {}, kBoundMs, make_transfer),
+    row("membership", "remove a member, until `heal` adds it",
+        "it is removed from the cluster, and added again in the end", kFollower, {}, kBoundMs,
+        make_membership),
+    row("compact", "keep compacting the history", "old versions are compacted, again and again",
+        kCluster, {}, kBoundMs, make_compaction),
+    row("lag", "keep a member down until it needs a snapshot",
+        "it is down until it needs a snapshot", kFollower, {}, kBoundMs, make_lag),
+    row("fault", "inject any fault that `holdfast fault` lists",
+        "it has a fault that `holdfast fault` lists", kMember,
         {{"NAME", "such as drop-large"},
          {"PARAMETER", "such as peer=all", "", {}, false, Option::Kind::kMany}},
         0, any_fault),
-    row("heal", "everything that was done to it ends", kAnybody, {}, 0, {}),
-    row("restart", "it is started again; if it runs, it ends first", kMember, {}, 0, {}),
-    row("resume", "it goes on after `pause` or `starve`", kMember, {}, 0, {}),
+};
+
+const std::vector<Act> kHealingActs = {
+    row("heal", "end the faults of a member, or of all", "all its faults end", kAnybody, {}, 0, {}),
+    row("restart", "start a member again", "it starts again; if it runs, it stops first", kMember,
+        {}, 0, {}),
+    row("resume", "resume a paused or starved member", "it goes on after `pause` or `starve`",
+        kMember, {}, 0, {}),
 };
 
 }  // namespace
 
 const std::vector<Act>& acts() {
+  static const std::vector<Act> kActs = [] {
+    std::vector<Act> all;
+    for (const auto& [group, rows] : {std::pair{"Break processes and clocks", &kProcessActs},
+                                      {"Break the network", &kLinkActs},
+                                      {"Break disks", &kDiskActs},
+                                      {"Disturb in other ways", &kOtherActs},
+                                      {"Heal", &kHealingActs}})
+      for (const Act& act : *rows) all.emplace_back(act).group = group;
+    return all;
+  }();
   return kActs;
 }
 
 const Act& load_act() {
-  static const Act kLoad = row("clients", "so many clients write", Reach::kCluster,
-                               {{"COUNT", "how many, from 1 to 4096"}}, 0, {});
+  static const Act kLoad = row("clients", "set the number of clients", "so many clients write",
+                               Reach::kCluster, {{"COUNT", "how many, from 1 to 4096"}}, 0, {});
   return kLoad;
 }
 

@@ -11,7 +11,7 @@ namespace {
 class ActVerb final : public PlaygroundVerb {
  public:
   ActVerb(CLI::App& app, const lab::Act& act) : PlaygroundVerb(app), words_{act.name} {
-    app.group("Inject and heal faults");
+    app.group(act.group);
     for (const lab::Option& option : act.options()) add_option(app, option);
   }
 
@@ -61,7 +61,7 @@ class ActVerb final : public PlaygroundVerb {
 
 /// Makes each act of the lab a command.
 void add_acts(Verbs& to) {
-  for (const lab::Act& act : lab::acts()) to.add<ActVerb>(act.name, act.what, act);
+  for (const lab::Act& act : lab::acts()) to.add<ActVerb>(act.name, act.summary, act);
 }
 
 }  // namespace client::ctl::playground

@@ -105,6 +105,7 @@ void add_playground(Verbs& to) {
   to.title("Try and test");
   Verbs playground =
       to.add_group("playground", "run a cluster on this machine, to try out failures");
+  playground.title("Run the cluster");
   add_up(playground);
   playground.add<PlaygroundStatusVerb>("status", "processes, roles and endpoints");
   playground.add<PlaygroundEnvVerb>("env",
