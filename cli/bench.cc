@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/random.h"
+#include "base/text.h"
 #include "cli/bad_argument.h"
 #include "cli/bench_report.h"
 #include "cli/cluster_status.h"
@@ -28,7 +29,7 @@ constexpr std::uint32_t kStatusMs = 1000;
 /// Numbers have a fixed width, so that keys sort as the numbers do.
 std::string key_of(std::uint64_t number) {
   char key[32];
-  std::snprintf(key, sizeof key, "bench/%012llu", static_cast<unsigned long long>(number));
+  std::snprintf(key, sizeof key, "%012llu", static_cast<unsigned long long>(number));
   return key;
 }
 
@@ -96,7 +97,7 @@ class BenchRun final : private kj::TaskSet::ErrorHandler {
   }
 
   kj::Promise<Outcome> call(Client& client) {
-    std::string key = key_of(random_.below(how_.key_space));
+    std::string key = how_.prefix + key_of(random_.below(how_.key_space));
     if (!how_.writes) {
       return client.get(std::move(key),
                         how_.stale ? Consistency::kSerializable : Consistency::kLinearizable);
@@ -225,16 +226,18 @@ class BenchVerb final : public Verb {
                    "calls a second, each timed from when it was due; --clients bounds how many "
                    "are under way (default: each client calls again once it was answered)")
         ->check(CLI::Range(1, 1000000));
+    app.add_option("--prefix", how_.prefix, "what its keys begin with (default bench/)");
     app.add_option("--seed", how_.seed, "decides which keys are used");
     app.add_flag("--stale", how_.stale,
                  "get: read what the first of --endpoints has, without asking the leader");
     app.footer(
-        "`bench put` leaves its keys in the store; all of them begin with bench/.\n"
+        "`bench put` leaves its keys in the store; all of them begin with --prefix.\n"
         "holdfast del bench/ --prefix --in-parts deletes them.");
   }
 
   base::Status prepare(const Global& /*global*/) override {
     how_.writes = what_ == "put";
+    if (how_.prefix.empty()) return bad("--prefix may not be empty");
     if (what_ == "put" || what_ == "get") return {};
     return bad("bench: \"" + what_ + "\" is not put or get");
   }
@@ -258,9 +261,8 @@ class BenchVerb final : public Verb {
     count_syncs(before, log_syncs(loop, options.endpoints), report);
     const bool json = global.format == Format::kJson;
     if (how_.writes && report.operations > 0 && !json) {
-      std::fprintf(stderr,
-                   "holdfast: bench: its keys stay in the store; `holdfast del bench/ --prefix "
-                   "--in-parts` deletes them\n");
+      note("bench: its keys stay in the store; `holdfast del " + base::shell_word(how_.prefix) +
+           " --prefix --in-parts` deletes all keys with that prefix");
     }
     return print(stdout, json ? json_of(report, how_) : simple_of(report, how_),
                  exit_code_of(report));

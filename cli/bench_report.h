@@ -14,6 +14,7 @@ namespace client::ctl {
 /// What is measured.
 struct Benchmark {
   bool writes = true;
+  std::string prefix = "bench/";
   bool stale = false;  // gets: each client reads what the first endpoint has
   std::uint32_t clients = 64;
   std::uint32_t duration_ms = 10'000;

@@ -13,6 +13,9 @@ namespace client::ctl {
 GlobalFlags::GlobalFlags(CLI::App& app) : app_(app) {
   app.add_option("--endpoints", endpoints_, "members to ask first, HOST:PORT[,HOST:PORT…]")
       ->envname("HOLDFAST_ENDPOINTS");
+  app.add_flag("--playground", playground_, "call the cluster of `holdfast playground up`")
+      ->disable_flag_override();
+  app.add_option("--playground-tag", tag_, "call the playground that has this --tag");
   app.add_option("--timeout", timeout_,
                  "how long a command may take, with all attempts (default 5s)")
       ->envname("HOLDFAST_TIMEOUT");
@@ -35,9 +38,12 @@ GlobalFlags::GlobalFlags(CLI::App& app) : app_(app) {
   app.add_flag("--hex", hex_, "keys and values are written with \\xNN escapes");
 }
 
+bool GlobalFlags::is_typed(const std::string& flag) const {
+  return std::ranges::count(app_.parse_order(), app_.get_option(flag)) > 0;
+}
+
 bool GlobalFlags::json_is_typed() const {
-  const CLI::Option* flag = app_.get_option("-w");
-  return std::ranges::count(app_.parse_order(), flag) > 0 && base::lower_case(format_) == "json";
+  return is_typed("-w") && base::lower_case(format_) == "json";
 }
 
 base::Result<Global> GlobalFlags::convert() const {
@@ -58,7 +64,6 @@ base::Result<Global> GlobalFlags::convert() const {
   global.format = format == "json" ? Format::kJson : Format::kSimple;
   global.json_is_typed = json_is_typed();
   global.hex = hex_;
-  global.certs = certs_;
   if (user_.find(':') != std::string::npos)
     return bad(
         "--user: everybody on this machine can read a password that is an argument: give only "
@@ -66,6 +71,28 @@ base::Result<Global> GlobalFlags::convert() const {
         "--password-file");
   global.user = user_;
   global.password_file = password_file_;
+  if (base::Status status = convert_cluster(global); !status.is_ok()) return status;
+  if (playground_) global.words = " --playground";
+  for (const CLI::Option* option : app_.get_options()) {
+    const std::string name = option->get_name();
+    const bool is_replaced = !global.playground.empty() &&
+                             (name == "--endpoints" || name == "--certs") && !is_typed(name);
+    if (option->get_expected_min() == 0 || is_replaced) continue;
+    for (const std::string& value : option->results())
+      global.words += " " + name + " " + base::shell_word(value);
+  }
+  return global;
+}
+
+base::Status GlobalFlags::convert_cluster(Global& global) const {
+  if (playground_ || is_typed("--playground-tag")) {
+    if (is_typed("--endpoints")) return bad("--endpoints and --playground exclude each other");
+    if (tag_.empty()) return bad("--playground-tag is empty");
+    global.playground = tag_;
+    if (is_typed("--certs")) global.certs = certs_;
+    return {};
+  }
+  global.certs = certs_;
   for (const std::string& list : endpoints_) {
     for (const std::string& endpoint : base::split_list(list)) {
       const auto address = net::parse_typed_address(endpoint, !certs_.empty());
@@ -76,7 +103,7 @@ base::Result<Global> GlobalFlags::convert() const {
   global.has_default_endpoint = endpoints_.empty();
   if (endpoints_.empty()) global.client.endpoints = {"127.0.0.1:7400"};
   if (global.client.endpoints.empty()) return bad("--endpoints: the list has no HOST:PORT");
-  return global;
+  return {};
 }
 
 }  // namespace client::ctl

@@ -28,6 +28,10 @@ inline constexpr int kExitUnknown = 5;
 struct Global {
   Options client;
   bool has_default_endpoint = false;  // the user has named none
+  std::string playground;             // the tag of the one to call; empty: the endpoints count
+  /// The global flags that were given, also by the environment, as words for a shell. With them a
+  /// command reaches the same cluster from another terminal.
+  std::string words;
   Format format = Format::kSimple;
   /// -w json is on the command line, and not only in the environment. Output that scripts take as
   /// it is, such as that of `playground env`, is JSON only then.
@@ -52,12 +56,16 @@ class GlobalFlags {
   bool json_is_typed() const;
 
  private:
+  /// On the command line, and not only in the environment.
+  bool is_typed(const std::string& flag) const;
+  base::Status convert_cluster(Global& global) const;
+
   const CLI::App& app_;
   std::vector<std::string> endpoints_;
   std::string timeout_ = "5s", dial_timeout_ = "500ms", format_ = "simple";
-  std::string certs_, user_, password_file_;
+  std::string certs_, user_, password_file_, tag_ = "default";
   std::uint32_t time_scale_ = 1;
-  bool hex_ = false;
+  bool hex_ = false, playground_ = false;
 };
 
 }  // namespace client::ctl

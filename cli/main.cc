@@ -1,16 +1,19 @@
 // The `holdfast` binary: parses its command line and runs one command.
 #include <unistd.h>
 
+#include <algorithm>
 #include <csignal>
 #include <cstdio>
 #include <string_view>
 
 #include "base/core_dumps.h"
 #include "base/variables.h"
+#include "cli/bad_argument.h"
 #include "cli/cluster_status.h"
 #include "cli/command_line.h"
 #include "cli/password.h"
 #include "cli/playground/playground.h"
+#include "cli/playground/reach.h"
 #include "cli/playground/supervisor.h"
 #include "cli/report.h"
 #include "client/identity.h"
@@ -18,6 +21,8 @@
 #include "net/tls.h"
 
 namespace {
+
+using namespace client::ctl;
 
 /// Gets a token for the user, which all calls of this command then show.
 base::Status log_in(client::ctl::Global& global) {
@@ -58,14 +63,44 @@ void hint_at_endpoints(const client::ctl::Global& global) {
   net::Loop loop;
   const std::string& address = global.client.endpoints.front();
   if (client::ctl::ask_members(loop, {address}, global.client.dial_timeout_ms).at(address)) return;
-  client::ctl::note("no member answers at " + address +
-                    " (the default). Set --endpoints, or run: holdfast playground up");
+  const std::string silent = "no member answers at " + address + " (the default). Set --endpoints";
+  const std::vector<std::string> tags = playground::running_tags();
+  note(silent +
+       (tags.empty() ? ", or run: holdfast playground up" : ", or use a playground that is up."));
+  for (const std::string& tag : tags) {
+    note("for \"" + tag + "\", add " + playground::flag_for(tag) +
+         " to the command, or run: eval \"$(" + playground::command_for("env", tag) + ")\"");
+  }
+}
+
+/// In `del --playground dev KEY`, the tag would begin a range in another playground.
+base::Status check_for_stray_tag(int argc, char** argv) {
+  for (int i = 1; i + 1 < argc && std::string_view(argv[i]) != "--"; ++i) {
+    const std::string next = argv[i + 1];
+    if (std::string_view(argv[i]) == "--playground" &&
+        std::ranges::count(playground::running_tags(), next) > 0)
+      return bad("it takes no value. Write --playground-tag " + next +
+                 "; if that word is no tag here, move --playground to the end");
+  }
+  return {};
+}
+
+/// Finds the playground, and loads the certificates. Returns an exit code.
+int prepare_calls(Global& global) {
+  const base::Status found = global.playground.empty() ? base::Status() : playground::reach(global);
+  if (!found.is_ok())
+    return fail_with(base::traits(found.code()).exit_code, "--playground", found, global.format);
+  if (global.certs.empty()) return kExitOk;
+  auto credentials = net::Credentials::load(global.certs, !global.user.empty());
+  if (!credentials) return fail("--certs", credentials.status(), global.format);
+  credentials.value()->refresh_by_itself();  // `lock` and `watch` may run for years
+  net::set_process_credentials(std::move(credentials).value());
+  return kExitOk;
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
-  using namespace client::ctl;
   std::signal(SIGPIPE, SIG_IGN);
   // The first process of a container gets only the signals that it handles.
   if (getpid() == 1)
@@ -81,13 +116,11 @@ int main(int argc, char** argv) {
     return print(parsed.exit_code == kExitOk ? stdout : stderr, parsed.text, parsed.exit_code);
   if (parsed.global.format != Format::kJson) warn_of_slips();
   base::forbid_core_dumps();  // many commands read a private key or a password
-  if (!parsed.global.certs.empty()) {
-    auto credentials = net::Credentials::load(parsed.global.certs, !parsed.global.user.empty());
-    if (!credentials) return fail("--certs", credentials.status(), parsed.global.format);
-    credentials.value()->refresh_by_itself();  // `lock` and `watch` may run for years
-    net::set_process_credentials(std::move(credentials).value());
-  }
   Global global = parsed.global;
+  if (const base::Status stray = check_for_stray_tag(argc, argv); !stray.is_ok())
+    return fail_with(kExitUsage, "--playground", stray, global.format);
+  if (const int code = parsed.verb->calls_endpoints() ? prepare_calls(global) : kExitOk)
+    return code;
   global.client.identity = client::identity_of_environment();
   const base::Status known =
       !global.user.empty() && parsed.verb->needs_user() ? log_in(global) : base::Status::ok();

@@ -19,6 +19,7 @@ class ServerProgramVerb final : public Verb {
   /// `words` are the first words for holdfastd.
   ServerProgramVerb(CLI::App& app, std::vector<std::string> words);
   bool needs_user() const override { return false; }
+  bool calls_endpoints() const override { return false; }
   base::Status prepare(const Global& global) override;
   /// Returns only if holdfastd cannot be run.
   int run(const Global& global) override;

@@ -40,18 +40,6 @@ std::optional<std::string> read_answer() {
   return base::lower_case(base::trimmed(line));
 }
 
-/// The global flags that were given, also by the environment, as words for a shell. With them a
-/// command reaches the same cluster from another terminal.
-std::string global_words(const CLI::App& top) {
-  std::string words;
-  for (const CLI::Option* option : top.get_options()) {
-    if (option->get_expected_min() == 0) continue;
-    for (const std::string& value : option->results())
-      words += " " + option->get_name() + " " + base::shell_word(value);
-  }
-  return words;
-}
-
 class UndoVerb final : public Verb {
  public:
   explicit UndoVerb(CLI::App& app) : app_(app) {
@@ -78,7 +66,7 @@ class UndoVerb final : public Verb {
 
   base::Status prepare(const Global& global) override {
     json_ = global.format == Format::kJson;
-    global_words_ = global_words(*app_.get_parent());
+    global_words_ = global.words;
     if (!prefix_.empty()) {
       if (base::Status status = prepare_key(global, prefix_); !status.is_ok()) return status;
     }

@@ -41,7 +41,7 @@ class Verb {
   /// Whether it makes calls that members answer only to a user with the right to them. Otherwise
   /// nobody logs in, which takes a leader: `status` must work without one.
   virtual bool needs_user() const { return true; }
-  /// Whether its exit code 4 means that the members at --endpoints are unavailable.
+  /// Whether it calls the members at --endpoints. Otherwise it needs no certificates.
   virtual bool calls_endpoints() const { return true; }
   /// Whether the command line has no value for it, so that it will read one from stdin.
   virtual bool takes_value_from_stdin() const { return false; }

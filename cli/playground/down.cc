@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <filesystem>
 
+#include "cli/bad_argument.h"
 #include "cli/playground/control.h"
 #include "cli/playground/playground.h"
 #include "cli/report.h"
@@ -24,7 +25,10 @@ bool has_processes(const base::Result<State>& state) {
 
 class DownVerb final : public PlaygroundVerb {
  public:
-  using PlaygroundVerb::PlaygroundVerb;
+  explicit DownVerb(CLI::App& app) : PlaygroundVerb(app) {
+    app.add_flag("--delete", deletes_,
+                 "also delete what `up --keep` has kept; never a folder named by --data");
+  }
 
  private:
   int run_at(const Global& global, const std::string& directory) override {
@@ -41,26 +45,42 @@ class DownVerb final : public PlaygroundVerb {
                                                  "/state.json names its processes"},
                       global.format);
     } else if (!state.is_ok()) {
-      std::fprintf(stderr, "holdfast: there is no playground \"%s\"\n", tag().c_str());
-      return kExitOk;
-    }
-    if (std::filesystem::exists(directory + "/state.json")) {
-      auto lock = Lock::take(directory);
-      if (lock.is_ok() && lock.value().has_value()) {
-        clear_stale(directory);
-        remove_if_empty(directory);
+      const auto kept = load_kept(directory + "/data");
+      if (!kept.is_ok()) return report("playground down", kept.status(), global.format);
+      if (!kept->has_value()) {
+        std::fprintf(stderr, "holdfast: there is no playground \"%s\"\n", tag().c_str());
+        return kExitOk;
       }
+      state = *kept.value();
     }
-    const bool kept = state.is_ok() && state.value().keep_data;
-    return answer(global, "done",
-                  tag() + " is down" + (kept ? "; its data is kept in " + state.value().data : ""));
+    const base::Status removed =
+        state.is_ok() ? remove_files(state.value(), directory) : state.status();
+    if (!removed.is_ok()) return fail_with(kExitFailure, "playground down", removed, global.format);
+    return answer(global, "done", farewell(state.value()));
   }
+
+  base::Status remove_files(State& state, const std::string& directory) const {
+    if (deletes_ && !state.is_users_folder) state.keep_data = false;
+    const auto lock = Lock::take(directory);
+    if (!lock.is_ok()) return lock.status();
+    if (!lock->has_value()) return bad("\"" + tag() + "\" was started again meanwhile");
+    // If this is interrupted, the next command finds that file, and deletes the rest.
+    if (deletes_) (void)write_file(directory + "/state.json", to_json(state));
+    std::error_code error;
+    if (!state.keep_data) std::filesystem::remove_all(directory + "/data", error);
+    if (error) return {base::Code::kIo, state.data + " cannot be deleted: " + error.message()};
+    clear_stale(directory);
+    remove_if_empty(directory);
+    return {};
+  }
+
+  bool deletes_ = false;
 };
 
 }  // namespace
 
 void add_down(Verbs& to) {
-  to.add<DownVerb>("down", "stop everything");
+  to.add<DownVerb>("down", "stop the cluster, and delete its data unless that is kept");
 }
 
 }  // namespace client::ctl::playground

@@ -6,6 +6,7 @@
 #include <kj/encoding.h>
 
 #include "base/clock.h"
+#include "cli/playground/state.h"
 
 namespace client::ctl::playground {
 namespace {
@@ -37,7 +38,7 @@ kj::Promise<void> EtcdLoad::write(std::size_t client) {
   if (writer.connection == nullptr)
     writer.connection = std::make_unique<EtcdConnection>(loop_, ports_[writer.member]);
   const std::uint64_t begin_us = base::boot_us();
-  const std::string key = base64("page/" + std::to_string(client + 1));
+  const std::string key = base64(kOwnPrefix + "page/" + std::to_string(client + 1));
   const std::string body =
       R"({"key":")" + key + R"(","value":")" + base64(std::to_string(begin_us)) + R"("})";
   return writer.connection->post("/v3/kv/put", body, kPatienceMs)

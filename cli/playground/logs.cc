@@ -48,10 +48,7 @@ class LogsVerb final : public PlaygroundVerb {
   int run_at(const Global& global, const std::string& directory) override {
     const auto state = load(directory);
     if (!state.is_ok()) {
-      return report("playground",
-                    bad("there is no playground \"" + tag() + "\"; `holdfast playground up --tag " +
-                        tag() + "` starts one"),
-                    global.format);
+      return report("playground", bad(not_up(tag(), directory).detail()), global.format);
     }
     const auto name =
         node_ == "supervisor" ? base::Result<std::string>(node_) : resolve(state.value(), node_);

@@ -5,13 +5,14 @@
 #include <variant>
 
 #include "base/clock.h"
+#include "cli/playground/state.h"
 #include "client/identity.h"
 
 namespace client::ctl::playground {
 namespace {
 
 std::string key_of(std::size_t client) {
-  return "page/" + std::to_string(client + 1);
+  return kOwnPrefix + "page/" + std::to_string(client + 1);
 }
 
 /// What stood in the key before the write. Empty if there was nothing.

@@ -4,12 +4,14 @@
 #include <unistd.h>
 
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 #include <nlohmann/json.hpp>
 
 #include "base/clock.h"
 #include "base/text.h"
 #include "cli/playground/control.h"
+#include "cli/playground/reach.h"
 #include "cli/print.h"
 #include "cli/report.h"
 #include "client/client.h"
@@ -50,25 +52,20 @@ class PlaygroundEnvVerb final : public PlaygroundShowVerb {
 
  private:
   int show(const State& state, const Global& global) override {
-    std::string ours, etcd;  // etcdctl reads the second one
-    for (const auto& node : state.nodes) {
-      ours += (ours.empty() ? "" : ",") + node.endpoint();
-      etcd += (etcd.empty() ? "" : ",") + node.etcd_endpoint();
-    }
-    nlohmann::ordered_json variables = {{"HOLDFAST_ENDPOINTS", ours}, {"ETCDCTL_ENDPOINTS", etcd}};
-    if (!state.certs.empty()) {
-      const std::string own = lab::certificates_of_user(state.certs);
-      variables.update({{"HOLDFAST_CERTS", own},
-                        {"ETCDCTL_CACERT", own + "/ca.crt"},
-                        {"ETCDCTL_CERT", own + "/tls.crt"},
-                        {"ETCDCTL_KEY", own + "/tls.key"}});
-    }
-    if (global.json_is_typed) return print(stdout, json_line(variables), kExitOk);
+    nlohmann::ordered_json json;
     std::string text;
-    for (const auto& [name, value] : variables.items())
-      text += "export " + name + "=" + base::shell_word(value.get<std::string>()) + "\n";
-    return print(stdout, text, kExitOk);
+    for (const auto& [name, value] : variables_of(state)) {
+      if (!value.empty()) {
+        json[name] = value;
+        text += "export " + name + "=" + base::shell_word(value) + "\n";
+      } else if (had_certs_ || std::getenv(name.c_str()) != nullptr) {
+        text += "unset " + name + "\n";
+      }
+    }
+    return print(stdout, global.json_is_typed ? json_line(json) : text, kExitOk);
   }
+
+  const bool had_certs_ = std::getenv("HOLDFAST_CERTS") != nullptr;  // before take_control()
 };
 
 class PlaygroundPageVerb final : public PlaygroundShowVerb {
@@ -76,7 +73,8 @@ class PlaygroundPageVerb final : public PlaygroundShowVerb {
   explicit PlaygroundPageVerb(CLI::App& app) : PlaygroundShowVerb(app) {
     app.footer(
         "Whoever has the address can break the cluster. No other web page can.\n"
-        "While the page is open, 16 clients write to the keys page/1 to page/16.");
+        "While the page is open, 16 clients write to keys below " +
+        kOwnPrefix + ".");
   }
 
  private:
@@ -94,6 +92,7 @@ PlaygroundVerb::PlaygroundVerb(CLI::App& app) {
 }
 
 int PlaygroundVerb::run(const Global& global) {
+  if (!global.playground.empty() && tag_ == "default") tag_ = global.playground;
   const auto directory = directory_of(tag_);
   if (!directory.is_ok()) return report("playground", directory.status(), global.format);
   return run_at(global, directory.value());
@@ -128,6 +127,25 @@ bool wait_until(std::uint32_t timeout_ms, const std::function<bool()>& holds) {
   return true;
 }
 
+base::Status not_up(const std::string& tag, const std::string& directory) {
+  const auto kept = load_kept(directory + "/data");
+  const std::string up = "`" + command_for("up", tag) + "` starts ";
+  std::string text = kept.is_ok() && kept->value_or(State()).keep_data
+                         ? "the playground \"" + tag + "\" is down; " + up + "it with its kept data"
+                         : "there is no playground \"" + tag + "\"; " + up + "one";
+  if (const auto others = running_tags(); !others.empty())
+    text += ". Tags that are up: " + CLI::detail::join(others, ", ");
+  return {base::Code::kUnavailable, text};
+}
+
+std::string farewell(const State& state) {
+  const std::string text = state.tag + " is down; its data ";
+  if (!state.keep_data) return text + "and logs in " + state.data + " were deleted";
+  return text + "is kept in " + state.data +
+         (state.is_users_folder ? ", and only you can delete that folder"
+                                : ", until `" + command_for("down --delete", state.tag) + "`");
+}
+
 base::Result<State> ask_state(const std::string& tag, const std::string& directory) {
   auto answer = request(directory, "list");
   if (answer.is_ok()) {
@@ -136,13 +154,9 @@ base::Result<State> ask_state(const std::string& tag, const std::string& directo
     const base::Status controls = take_control(state.value());
     return controls.is_ok() ? state : base::Result<State>(controls);
   }
-  if (!std::filesystem::exists(directory + "/state.json"))
-    return base::Status(base::Code::kUnavailable, "there is no playground \"" + tag +
-                                                      "\"; `holdfast playground up --tag " + tag +
-                                                      "` starts one");
-  return base::Status(
-      base::Code::kUnavailable,
-      answer.status().detail() + "; `holdfast playground down --tag " + tag + "` cleans up");
+  if (!std::filesystem::exists(directory + "/state.json")) return not_up(tag, directory);
+  return base::Status(base::Code::kUnavailable,
+                      answer.status().detail() + "; `" + command_for("down", tag) + "` cleans up");
 }
 
 base::Result<std::string> carry_out(const State& at, const std::string& order) {

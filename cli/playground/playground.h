@@ -41,6 +41,11 @@ AddVerb add_up, add_down, add_run, add_share, add_logs, add_acts, add_page;
 /// How long a member may take to answer a call of the playground.
 inline constexpr std::uint32_t kMemberMs = 1000;
 
+/// kUnavailable, which says how to start the playground.
+base::Status not_up(const std::string& tag, const std::string& directory);
+/// Says that the playground is down, and what has become of its data.
+std::string farewell(const State& state);
+
 /// Asks the supervisor for the playground's state, and takes control of it (state.h). Errors:
 /// kUnavailable, which says what to do.
 base::Result<State> ask_state(const std::string& tag, const std::string& directory);

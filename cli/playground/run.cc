@@ -11,10 +11,14 @@
 
 #include "base/clock.h"
 #include "cli/bad_argument.h"
+#include "cli/blocking_client.h"
+#include "cli/flags.h"
 #include "cli/playground/playground.h"
 #include "cli/playground/witness.h"
 #include "cli/report.h"
+#include "cli/scenarios.h"
 #include "cli/story.h"
+#include "client/identity.h"
 #include "lab/scenario.h"
 
 namespace client::ctl::playground {
@@ -22,6 +26,10 @@ namespace {
 
 /// How long the last calls of the load may take after its end.
 constexpr std::uint32_t kLoadEndsMs = 10'000;
+
+std::string load_prefix() {
+  return kOwnPrefix + "load/";
+}
 
 /// "  3.5 s". All lines of the story begin with such a time, so it has a fixed width.
 std::string seconds(std::uint64_t ms) {
@@ -44,10 +52,10 @@ class Load {
     unlink(path_.c_str());
     std::string endpoints;
     for (const auto& each : state.endpoints()) endpoints += (endpoints.empty() ? "" : ",") + each;
-    process_ = lab::spawn(
-        {{lab::self_path(), "--endpoints", endpoints, "-w", "json", "bench", "put", "--clients",
-          std::to_string(clients), "--duration", std::to_string(end_ms - begin_ms) + "ms"},
-         path_});
+    process_ = lab::spawn({{lab::self_path(), "--endpoints", endpoints, "-w", "json", "bench",
+                            "put", "--prefix", load_prefix(), "--clients", std::to_string(clients),
+                            "--duration", std::to_string(end_ms - begin_ms) + "ms"},
+                           path_});
   }
   base::Status started() const { return process_.status(); }
   /// Waits for the last calls and returns one line for people.
@@ -118,10 +126,22 @@ class ScenarioRun {
         written += (written.empty() ? "" : "\n") + std::to_string(clients) + " clients: ";
       written += load->end();
     }
-    return conclude(written, std::move(observed));
+    const int exit_code = conclude(written, std::move(observed));
+    delete_load();
+    return exit_code;
   }
 
  private:
+  /// Without a quorum the keys stay, until the next run deletes them.
+  void delete_load() const {
+    Global global;
+    global.client.endpoints = state_.endpoints();
+    global.client.identity = identity_of_environment();
+    const auto client = BlockingClient::open(global);
+    if (client.is_ok())
+      (void)client.value()->write({.then = {kv::DeleteOperation{range_of_prefix(load_prefix())}}});
+  }
+
   /// So many clients write from `begin_ms` on, until the load changes again.
   base::Status begin_load(std::uint32_t clients, std::uint32_t begin_ms) {
     std::uint32_t end_ms = scenario_.end_ms;
@@ -197,10 +217,17 @@ class ScenarioRun {
 class RunVerb final : public PlaygroundVerb {
  public:
   explicit RunVerb(CLI::App& app) : PlaygroundVerb(app) {
-    app.add_option("SCENARIO", path_, "the file; docs/failures.md describes its format")
+    app.add_option("SCENARIO", path_,
+                   "a file, whose format is in docs/playground.md, or a shipped one's name")
         ->required();
     app.add_option("--clients", clients_, "how many clients write in the meantime (default 64)")
         ->check(CLI::Range(1, 4096));
+    app.footer("");
+    app.footer([] {
+      std::string text = "Shipped scenarios:";
+      for (const auto& [name, path] : shipped_scenarios()) text += "\n  " + name;
+      return text;
+    });
   }
 
  private:
@@ -210,7 +237,8 @@ class RunVerb final : public PlaygroundVerb {
     };
     const std::string file = find_file();
     if (file.empty())
-      return failed(bad(path_ + " cannot be read: it is no file, and no shipped scenario"),
+      return failed(bad(path_ + " cannot be read: it is no file, and no shipped scenario; "
+                                "`holdfast playground run --help` lists those"),
                     kExitUsage);
     auto scenario = lab::read_scenario(file);
     if (!scenario.is_ok()) return failed(scenario.status(), kExitUsage);
@@ -224,16 +252,10 @@ class RunVerb final : public PlaygroundVerb {
         .run();
   }
 
-  /// A name may also be that of a scenario in the installation, or in the checkout of this build.
   std::string find_file() const {
     std::error_code error;
     if (std::filesystem::exists(path_, error) || error) return path_;
-    const auto programs = std::filesystem::path(lab::self_path()).parent_path();
-    for (const char* folder : {"../share/holdfast/scenarios", "../../../tests/scenarios"}) {
-      const auto shipped = (programs / folder / path_).replace_extension(".scenario");
-      if (std::filesystem::exists(shipped, error)) return shipped;
-    }
-    return "";
+    return shipped_scenarios()[std::filesystem::path(path_).replace_extension()];
   }
 
   std::string path_;

@@ -92,12 +92,17 @@ base::Result<std::string> directory_of(const std::string& tag) {
   return root + "/holdfast/playground/" + tag;
 }
 
+std::string command_for(const std::string& verb, const std::string& tag) {
+  return "holdfast playground " + verb + (tag == "default" ? "" : " --tag " + tag);
+}
+
 base::Status take_control(const State& state) {
   // Only once, since another thread may read the environment by now.
   static std::optional<std::string> controlled;
   if (controlled == state.root_token + state.certs) return base::Status::ok();
   ::setenv(kRootTokenVariable, state.root_token.c_str(), 1);
   ::unsetenv("HOLDFAST_USER");
+  ::unsetenv("HOLDFAST_CERTS");  // members would take a client's for their own
   base::Status status =
       state.certs.empty() ? base::Status::ok() : lab::use_certificates(state.certs, state.token);
   if (status.is_ok()) controlled = state.root_token + state.certs;
@@ -112,6 +117,8 @@ std::string to_json(const State& state) {
                              {"directory", state.directory},
                              {"data", state.data},
                              {"keep_data", state.keep_data},
+                             {"is_users_folder", state.is_users_folder},
+                             {"serves_page", state.serves_page},
                              {"certs", state.certs},
                              {"root_token", state.root_token},
                              {"server", state.server},
@@ -133,6 +140,8 @@ base::Result<State> from_json(const std::string& text) {
     json.at("directory").get_to(state.directory);
     json.at("data").get_to(state.data);
     json.at("keep_data").get_to(state.keep_data);
+    state.is_users_folder = json.value("is_users_folder", state.data != state.directory + "/data");
+    state.serves_page = json.value("serves_page", false);
     state.certs = json.value("certs", "");  // older versions did not write these two
     state.root_token = json.value("root_token", "");
     json.at("server").get_to(state.server);
@@ -155,6 +164,19 @@ base::Result<State> load(const std::string& directory) {
   auto text = lab::read_file(directory + "/state.json");
   if (!text.is_ok()) return text.status();
   return from_json(text.value());
+}
+
+base::Result<std::optional<State>> load_kept(const std::string& data) {
+  const std::string path = data + "/cluster.json";
+  if (access(path.c_str(), F_OK) != 0) return std::optional<State>();
+  const auto text = lab::read_file(path);
+  if (!text.is_ok()) return text.status();
+  auto state = from_json(text.value());
+  if (!state.is_ok())
+    return base::Status(base::Code::kCorrupt,
+                        path + " is damaged. Restore it, or remove its folder to begin anew");
+  state->data = data;  // the folder may have been moved
+  return std::optional<State>(std::move(state).value());
 }
 
 base::Result<std::optional<Lock>> Lock::take(const std::string& directory) {

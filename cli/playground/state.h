@@ -6,7 +6,7 @@
 //   <state root>/<tag>/control.sock  the supervisor listens here
 //   <data>/n1, n2, …                 data of the nodes; <data>: <state root>/<tag>/data, or --data
 //   <data>/logs/n1.log, …            logs of the nodes, and supervisor.log
-//   <data>/cluster.json              token and ports, for the next `up` on the same data
+//   <data>/cluster.json              token, ports and settings, for the next `up` on the same data
 //   <data>/certs                     the certificates, with `up --secure`
 #pragma once
 
@@ -20,13 +20,18 @@
 
 namespace client::ctl::playground {
 
+/// All keys that the playground writes by itself begin with this.
+inline const std::string kOwnPrefix = "holdfast-playground/";
+
 struct State {
   std::string tag;
   std::string token;
   std::string directory;  // <state root>/<tag>
   std::string data;
   bool keep_data = false;
-  std::string certs;  // the folder with the certificates of all; empty: no TLS
+  bool is_users_folder = false;  // `data` was named by --data, so it is never deleted
+  bool serves_page = false;      // from its start
+  std::string certs;             // the folder with the certificates of all; empty: no TLS
   /// With it the playground is the user `root`. So it goes on working after `auth enable`.
   std::string root_token;
   std::string server;  // path of holdfastd
@@ -48,6 +53,9 @@ struct State {
 /// the user has no home directory.
 base::Result<std::string> directory_of(const std::string& tag);
 
+/// "holdfast playground VERB", with --tag unless that is the default.
+std::string command_for(const std::string& verb, const std::string& tag);
+
 /// From now on, this process and those that it starts may do everything in the playground, whoever
 /// else the user of the shell is. Call it before any net::Loop is made. Errors: those of
 /// lab::use_certificates().
@@ -62,6 +70,10 @@ base::Result<State> from_json(const std::string& text);
 base::Status write_file(const std::string& path, const std::string& text);
 /// Reads the state from a directory. Errors: kIo, kCorrupt.
 base::Result<State> load(const std::string& directory);
+
+/// What the last `up` has left in a folder of data. Nothing: no cluster is there. Errors: kIo,
+/// kCorrupt.
+base::Result<std::optional<State>> load_kept(const std::string& data);
 
 /// The lock of a playground's directory. `up` takes it, and the supervisor inherits it.
 class Lock {

@@ -101,6 +101,9 @@ void Supervisor::run() {
   const auto started = cluster_.start_all();
   if (!started.is_ok()) note(started.to_string());
   if (!state_.etcd.empty()) {
+    // Its members get new ports, and hold only the keys of the page.
+    std::error_code ignored;
+    if (!state_.is_users_folder) std::filesystem::remove_all(state_.data + "/etcd", ignored);
     auto etcd = EtcdBeside::start(loop_, state_.etcd, state_.data + "/etcd", cluster_.size());
     if (etcd.is_ok()) {
       etcd_ = std::move(etcd).value();
@@ -162,9 +165,33 @@ std::string Supervisor::not_ready() {
   const std::string adding = add_learner(statuses);
   if (!adding.empty()) return adding;
   const std::string missing = lab::missing(cluster_.nodes(), statuses, lab::Well::kLed);
-  if (!missing.empty() || state_.etcd.empty()) return missing;
+  if (!missing.empty()) return missing;
+  const std::string moving = store_addresses();
+  if (!moving.empty() || state_.etcd.empty()) return moving;
   return etcd_ != nullptr && etcd_->leader() ? ""
                                              : "etcd, which is to run beside it, has no leader";
+}
+
+/// Kept data has the old ports of a member that had to take others. Returns what it did; empty: all
+/// addresses are right.
+std::string Supervisor::store_addresses() {
+  lab::Caller caller(cluster_);
+  const auto listed = caller.wait(caller.client().members({}));
+  for (const auto& member : listed.members) {
+    const auto node = std::ranges::find(cluster_.nodes(), member.name, &lab::Node::name);
+    if (node == cluster_.nodes().end() ||
+        (member.peer_address == node->peer_address() && member.client_address == node->endpoint()))
+      continue;
+    client::MemberChange change;
+    change.kind = client::MemberChange::Kind::kUpdate;
+    change.name = node->name;
+    change.peer_address = node->peer_address();
+    change.client_address = node->endpoint();
+    change.force = true;  // all members run, and know the new addresses from their flags
+    const base::Status status = caller.wait(caller.client().members(change)).status;
+    return change.name + " moves to new ports" + (status.is_ok() ? "" : ": " + status.to_string());
+  }
+  return listed.status.is_ok() ? "" : listed.status.to_string();
 }
 
 /// Adds the first learner that the cluster does not have yet. Returns what it did; empty: there is

@@ -7,6 +7,7 @@
 #include <thread>
 #include <vector>
 
+#include "cli/playground/state.h"
 #include "client/client.h"
 #include "lab/expectations.h"
 
@@ -40,7 +41,7 @@ class Witness {
 
   const std::vector<std::string> endpoints_;
   const std::uint64_t start_ms_;
-  const std::string prefix_ = "scenario/" + std::to_string(start_ms_);
+  const std::string prefix_ = kOwnPrefix + "scenario/" + std::to_string(start_ms_);
   // These belong to the thread until it has ended.
   std::vector<Sample> samples_;
   std::vector<Acknowledged> acknowledged_;

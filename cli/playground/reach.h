@@ -1,0 +1,26 @@
+// Leads clients to a playground: by the variables of `playground env`, or by --playground.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cli/child.h"
+#include "cli/global.h"
+#include "cli/playground/state.h"
+
+namespace client::ctl::playground {
+
+/// For `holdfast` and `etcdctl`. One with an empty value must not be set.
+Variables variables_of(const State& state);
+
+/// The global flag that reaches this playground.
+std::string flag_for(const std::string& tag);
+
+/// The tags of this user's playgrounds that are up.
+std::vector<std::string> running_tags();
+
+/// Lets this command, and the programs that it runs, call the playground that `global` names.
+/// Errors: kUnavailable if that is not up; those of directory_of().
+base::Status reach(Global& global);
+
+}  // namespace client::ctl::playground
