@@ -8,6 +8,7 @@
 #include "cli/precondition.h"
 #include "cli/print.h"
 #include "cli/report.h"
+#include "cli/undo_report.h"
 #include "cli/verb.h"
 
 namespace client::ctl {
@@ -33,6 +34,18 @@ class DelVerb final : public Verb {
   }
 
   int run(const Global& global) override {
+    const int exit_code = delete_keys(global);
+    if (keys_.prefix() == nullptr || spans_.empty()) return exit_code;
+    std::string commands;
+    for (const auto& [to, from] : spans_)
+      commands +=
+          (commands.empty() ? "" : " && ") + undo_command(*keys_.prefix(), to, from) + global.words;
+    hint("del: to get the keys back, except those with a lease: " + commands, global.format);
+    return exit_code;
+  }
+
+ private:
+  int delete_keys(const Global& global) {
     auto client = BlockingClient::open(global);
     if (!client.is_ok()) return fail("del", client.status(), global.format);
     const Outcome outcome =
@@ -52,13 +65,19 @@ class DelVerb final : public Verb {
     return print(stdout, text, missing ? kExitNotFound : kExitOk);
   }
 
- private:
-  Outcome remove(BlockingClient& client, kv::KeyRange range) const {
+  Outcome remove(BlockingClient& client, kv::KeyRange range) {
     kv::Transaction transaction;
     require_revision(transaction, range.begin, if_revision_);
     transaction.then.push_back(kv::DeleteOperation{std::move(range), previous_});
     transaction.fences = fences_;
-    return client.write(std::move(transaction));
+    Outcome outcome = client.write(std::move(transaction));
+    if (const auto* result = only<kv::DeleteResult>(outcome);
+        result != nullptr && result->deleted > 0) {
+      const base::Revision before(outcome.result.revision.value - 1);
+      if (spans_.empty() || spans_.back().second != before) spans_.emplace_back(before, before);
+      spans_.back().second = outcome.result.revision;
+    }
+    return outcome;
   }
 
   /// Deletes the keys in transactions that are short. Returns the last outcome, with the number
@@ -109,6 +128,8 @@ class DelVerb final : public Verb {
   std::optional<std::uint64_t> if_revision_;
   bool previous_ = false, in_parts_ = false;
   std::vector<kv::Fence> fences_;
+  /// The revisions before and after each run of deletes between which nobody else wrote.
+  std::vector<std::pair<base::Revision, base::Revision>> spans_;
   std::uint64_t deleted_ = 0;  // by the parts so far
 };
 

@@ -49,6 +49,8 @@ class KeyFlags {
   base::Status prepare(const Global& global);
   bool is_range() const { return prefix_ || from_key_ || !end_.empty(); }
   kv::KeyRange range() const;
+  /// Null without --prefix.
+  const std::string* prefix() const { return prefix_ ? &key_ : nullptr; }
 
  private:
   std::string key_, end_;

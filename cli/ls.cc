@@ -1,4 +1,5 @@
 // `holdfast ls`: lists one level of keys.
+#include <map>
 #include <nlohmann/json.hpp>
 
 #include "cli/blocking_client.h"
@@ -17,10 +18,12 @@ class LsVerb final : public Verb {
   explicit LsVerb(CLI::App& app) {
     app.add_option("PREFIX", prefix_, "the folder, with its last slash (default: the top)");
     app.add_flag("-l,--long", is_long_, "also the size, revision and lease of each key");
+    app.add_flag("--ttl", shows_ttl_, "as -l, and also the time until each key's lease expires");
     app.footer("holdfast ls -l app/\nA name that ends with a slash stands for all keys below it.");
   }
 
   base::Status prepare(const Global& global) override {
+    is_long_ = is_long_ || shows_ttl_;
     return prefix_.empty() ? base::Status() : prepare_key(global, prefix_);
   }
 
@@ -35,6 +38,9 @@ class LsVerb final : public Verb {
                       return base::Status();
                     });
     if (!revision) return fail("ls", revision.status(), global.format);
+    if (const base::Status status = shows_ttl_ ? add_ttls(*client.value()) : base::Status();
+        !status.is_ok())
+      return fail("ls", status, global.format);
     if (global.format == Format::kJson)
       return print(stdout,
                    json_line({{"revision", revision->value}, {"entries", std::move(entries_)}}),
@@ -43,9 +49,33 @@ class LsVerb final : public Verb {
   }
 
  private:
+  base::Status add_ttls(BlockingClient& client) {
+    std::map<base::LeaseId, std::uint64_t> left_ms;  // 0: it has ended since the keys were read
+    for (const base::LeaseId lease : leases_)
+      if (lease) left_ms[lease] = 0;
+    for (auto next = left_ms.begin(); next != left_ms.end();) {
+      std::vector<base::LeaseId> asked;
+      for (; next != left_ms.end() && asked.size() < LeaseCaller::kMaxLeases; ++next)
+        asked.push_back(next->first);
+      const auto times = client.lease_times(asked, /*renew=*/false);
+      if (!times.is_ok()) return times.status();
+      for (std::size_t i = 0; i < asked.size(); ++i) left_ms[asked[i]] = times.value()[i].left_ms;
+    }
+    for (std::size_t i = 0; i < entries_.size(); ++i)
+      if (leases_[i]) entries_[i]["remaining_ms"] = left_ms[leases_[i]];
+    rows_[0].insert(rows_[0].end() - 1, "TTL");
+    for (std::size_t i = 1; i < rows_.size(); ++i) {
+      const base::LeaseId lease = leases_[i - 1];
+      rows_[i].insert(rows_[i].end() - 1,
+                      lease ? std::to_string(left_ms[lease] / 1000) + "s" : "-");
+    }
+    return {};
+  }
+
   void add(const kv::KeyValue& item, const Global& global) {
     const std::string folder(folder_of(item.key, prefix_.size()));
     const bool is_folder = folder != prefix_;
+    if (shows_ttl_) leases_.push_back(is_folder ? base::LeaseId() : item.lease);
     const std::string& name = is_folder ? folder : item.key;
     const std::string shown = global.hex ? escape(name) : name,
                       lease = base::to_hex(item.lease.value);
@@ -67,7 +97,8 @@ class LsVerb final : public Verb {
   }
 
   std::string prefix_;
-  bool is_long_ = false;
+  bool is_long_ = false, shows_ttl_ = false;
+  std::vector<base::LeaseId> leases_;  // of each entry or row
   // The output, in one of three forms.
   std::string names_;
   std::vector<std::vector<std::string>> rows_ = {{"BYTES", "REVISION", "LEASE", "KEY"}};

@@ -216,10 +216,7 @@ class UndoVerb final : public Verb {
   static base::Status unwritable() { return bad("the plan cannot be printed"); }
 
   std::string resume_command() const {
-    const bool plain = base::printable(prefix_) == prefix_;
-    return "holdfast undo " + std::string(plain ? "" : "--hex ") + "--prefix " +
-           base::shell_word(plain ? prefix_ : escape(prefix_)) + " --to " +
-           std::to_string(plan_.to.value) + " --from " + std::to_string(plan_.from.value) +
+    return undo_command(prefix_, plan_.to, plan_.from) +
            (plan_.delete_newer ? " --delete-newer" : "") + " --yes" + global_words_;
   }
 

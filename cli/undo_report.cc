@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/excerpt.h"
+#include "base/text.h"
 #include "cli/escape.h"
 #include "cli/print.h"
 
@@ -59,6 +60,13 @@ nlohmann::ordered_json UndoReport::json() const {
 std::string undo_line(UndoFate fate, const std::string& key, bool json) {
   const std::string name = kFateWords[static_cast<std::size_t>(fate)].name;
   return json ? json_line({{"fate", name}, {"key", base64(key)}}) : name + " " + escape(key) + "\n";
+}
+
+std::string undo_command(const std::string& prefix, base::Revision to, base::Revision from) {
+  const bool plain = base::printable(prefix) == prefix;
+  return "holdfast undo " + std::string(plain ? "" : "--hex ") + "--prefix " +
+         base::shell_word(plain ? prefix : escape(prefix)) + " --to " + std::to_string(to.value) +
+         " --from " + std::to_string(from.value);
 }
 
 }  // namespace client::ctl

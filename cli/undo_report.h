@@ -32,4 +32,7 @@ class UndoReport {
 /// One line of `--list`.
 std::string undo_line(UndoFate fate, const std::string& key, bool json);
 
+/// The command that takes a prefix from one revision back to another, as words for a shell.
+std::string undo_command(const std::string& prefix, base::Revision to, base::Revision from);
+
 }  // namespace client::ctl

@@ -5,6 +5,7 @@
   title("Read and write keys");    \
   add(put);                        \
   add(get);                        \
+  add(edit);                       \
   add(del);                        \
   add(ls);                         \
   add(du);                         \

@@ -1,4 +1,8 @@
 // `holdfast watch`: prints the changes of keys as they happen, or runs a program for each.
+#include <kj/io.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <cstdio>
 #include <memory>
@@ -7,6 +11,8 @@
 #include "base/cause.h"
 #include "base/clock.h"
 #include "base/excerpt.h"
+#include "cli/bad_argument.h"
+#include "cli/blocking_client.h"
 #include "cli/child.h"
 #include "cli/flags.h"
 #include "cli/print.h"
@@ -26,6 +32,7 @@ class WatchVerb final : public Verb {
  public:
   explicit WatchVerb(CLI::App& app) : keys_(app) {
     app.add_option("--rev", revision_, "from this revision on (default: from now on)");
+    app.add_flag("--initial", initial_, "begin with a PUT for each key that exists now");
     app.add_flag("--prev-kv", previous_, "also print what was there before");
     app.add_flag("--progress-notify", progress_,
                  "also print up to which revision nothing has changed");
@@ -36,25 +43,27 @@ class WatchVerb final : public Verb {
         "holdfast watch KEY -- CMD ARG… runs CMD for each change, which it finds in\n"
         "HOLDFAST_WATCH_REVISION, HOLDFAST_WATCH_EVENT, HOLDFAST_WATCH_KEY and "
         "HOLDFAST_WATCH_VALUE.\n"
-        "The last one is empty if the value has 128 KiB, or a zero byte, since no variable can "
-        "hold\n"
-        "that. `holdfast get KEY --rev REVISION` prints it.");
+        "The last one is empty if the value has 128 KiB, or a zero byte. The file that\n"
+        "HOLDFAST_WATCH_VALUE_FILE names has any value. This keeps a config file current:\n"
+        "holdfast watch app/config --initial --filter delete -- \\\n"
+        "  sh -c 'cat \"$HOLDFAST_WATCH_VALUE_FILE\" > new.toml && mv new.toml config.toml'");
   }
 
-  base::Status prepare(const Global& global) override { return keys_.prepare(global); }
+  base::Status prepare(const Global& global) override {
+    if (initial_ && (revision_ != 0 || filter_ == "put"))
+      return bad("--initial excludes --rev and --filter put");
+    return keys_.prepare(global);
+  }
   std::vector<std::string>* program() override { return &program_; }
 
   /// Goes on until ctrl-C, or until the watch cannot go on.
   int run(const Global& global) override {
     net::Loop loop;
     const Signals signals(loop);
-    std::uint64_t quiet_until_ms = 0;
-    Watcher watcher(loop, global.client, [&quiet_until_ms](const base::Status& why) {
-      // While no member answers, this is called many times a second.
-      if (base::boot_ms() < quiet_until_ms) return;
-      quiet_until_ms = base::boot_ms() + kTroubleEveryMs;
-      note("watch: goes on elsewhere: " + base::cause_of(why));
-    });
+    auto initial = initial_ ? read_initial(loop, signals, global) : WatchBatch();
+    if (signals.caught() != 0) return 128 + signals.caught();
+    if (!initial.is_ok()) return fail("watch", initial.status(), global.format);
+    Watcher watcher(loop, global.client, [this](const base::Status& why) { note_trouble(why); });
     int exit_code = kExitOk;
     const auto end = [&](int code) {
       exit_code = code;
@@ -71,7 +80,8 @@ class WatchVerb final : public Verb {
             });
       }
       if (!show(batch, global)) end(kExitFailure);
-      if (previous_ && global.format == Format::kSimple) note_missing_previous(batch);
+      if (previous_ && watcher.size() > 0 && global.format == Format::kSimple)
+        note_missing_previous(batch);
       return kj::READY_NOW;
     };
     const auto on_end = [&](const base::Status& why, base::Revision resume) {
@@ -82,16 +92,48 @@ class WatchVerb final : public Verb {
     };
     WatchOptions options;
     options.range = keys_.range();
-    options.from = base::Revision(revision_);
+    options.from = initial_ ? initial->revision.next() : base::Revision(revision_);
     options.previous = previous_;
     options.no_puts = filter_ == "put";
     options.no_deletes = filter_ == "delete";
-    watcher.watch(std::move(options), on_batch, on_end);
+    const auto begun = kj::evalLater([&]() -> kj::Promise<void> {
+                         return initial_ ? on_batch(std::move(initial).value()) : kj::READY_NOW;
+                       }).then([&] {
+                           watcher.watch(std::move(options), on_batch, on_end);
+                         }).eagerlyEvaluate(nullptr);
     loop.run();
     return signals.caught() == 0 || exit_code != kExitOk ? exit_code : 128 + signals.caught();
   }
 
  private:
+  /// While no member answers, this is called many times a second.
+  void note_trouble(const base::Status& why) {
+    if (base::boot_ms() < quiet_until_ms_) return;
+    quiet_until_ms_ = base::boot_ms() + kTroubleEveryMs;
+    note("watch: trying again: " + base::cause_of(why));
+  }
+
+  /// The keys at one revision, as puts. Like the watch, this outlasts an outage.
+  base::Result<WatchBatch> read_initial(net::Loop& loop, const Signals& signals,
+                                        const Global& global) {
+    const auto client = BlockingClient::open(global, loop);
+    if (!client.is_ok()) return client.status();
+    Outcome outcome;
+    do {
+      outcome = read_range(client.value()->reader(Consistency::kLinearizable),
+                           {.range = keys_.range(), .uncounted = true});
+      // A compaction may come between two pages.
+      if (!outcome.status.retryable() && outcome.status.code() != base::Code::kCompacted) break;
+      note_trouble(outcome.status);
+      client.value()->sleep_ms(250);
+    } while (signals.caught() == 0);
+    if (!outcome.status.is_ok()) return outcome.status;
+    WatchBatch batch{{}, outcome.result.revision, {}, outcome.header};
+    for (kv::KeyValue& item : std::get<kv::RangeResult>(outcome.result.results.front()).items)
+      batch.events.push_back({{.item = std::move(item)}, std::nullopt});
+    return batch;
+  }
+
   /// Prints a batch. Returns whether the watch should go on.
   bool show(const WatchBatch& batch, const Global& global) const {
     if (batch.events.empty() && !progress_) return true;
@@ -133,11 +175,18 @@ class WatchVerb final : public Verb {
     const kv::KeyValue& item = event.event.item;
     const bool fits = item.value.size() + sizeof "HOLDFAST_WATCH_VALUE=" <= kLongestVariable &&
                       item.value.find('\0') == std::string::npos;
+    const kj::AutoCloseFd value(::memfd_create("value", 0));  // the program inherits it
+    if (::write(value.get(), item.value.data(), item.value.size()) != std::ssize(item.value)) {
+      fail_with(kExitFailure, "watch",
+                {base::Code::kIo, "the value cannot be put into a file in memory"}, format);
+      return false;
+    }
     Child child;
     const base::Status started = child.start(
         program_, {{"HOLDFAST_WATCH_REVISION", std::to_string(item.modify_revision.value)},
                    {"HOLDFAST_WATCH_EVENT", event.event.deleted ? "DELETE" : "PUT"},
                    {"HOLDFAST_WATCH_KEY", item.key},
+                   {"HOLDFAST_WATCH_VALUE_FILE", "/proc/self/fd/" + std::to_string(value.get())},
                    {"HOLDFAST_WATCH_VALUE", fits ? item.value : ""}});
     if (!started.is_ok()) {
       fail_with(kExitFailure, "watch", started, format);
@@ -153,7 +202,8 @@ class WatchVerb final : public Verb {
 
   KeyFlags keys_;
   std::uint64_t revision_ = 0;  // the first revision to show; 0: only what happens from now on
-  bool previous_ = false, progress_ = false;
+  std::uint64_t quiet_until_ms_ = 0;
+  bool initial_ = false, previous_ = false, progress_ = false;
   std::string filter_;  // "put" or "delete": changes that are not shown
   std::vector<std::string> program_;
 };
