@@ -11,7 +11,7 @@
 #include "cli/bad_argument.h"
 #include "cli/cluster_status.h"
 #include "cli/command_line.h"
-#include "cli/password.h"
+#include "cli/login.h"
 #include "cli/playground/playground.h"
 #include "cli/playground/reach.h"
 #include "cli/playground/supervisor.h"
@@ -23,32 +23,6 @@
 namespace {
 
 using namespace client::ctl;
-
-/// Gets a token for the user, which all calls of this command then show.
-base::Status log_in(client::ctl::Global& global) {
-  const auto forms = client::ctl::read_password("Password of " + global.user, global.password_file,
-                                                "HOLDFAST_PASSWORD");
-  if (!forms.is_ok()) return forms.status();
-  auto identity = std::make_shared<client::Identity>();
-  identity->endpoints = global.client.endpoints;
-  identity->user = global.user;
-  identity->times = global.client;
-  global.client.identity = identity;
-  net::Loop loop;
-  auto told = std::make_shared<base::Status>();
-  for (const std::string& password : forms.value()) {
-    identity->password = password;
-    *told = base::Status(base::Code::kUnavailable, "no member answers");
-    (void)loop.wait(client::log_in(loop, identity).then([told](base::Status&& status) {
-      *told = std::move(status);
-    }),
-                    global.client.timeout_ms + 1000);
-    if (told->code() != base::Code::kUnauthenticated) return *told;
-  }
-  const std::string odd = client::ctl::oddity_of(forms->front());
-  if (odd.empty()) return *told;
-  return {told->code(), told->detail() + "; the password that was given " + odd};
-}
 
 /// Other programs may use variables HOLDFAST_…, so only those that look like a slip are named.
 void warn_of_slips() {
@@ -116,14 +90,14 @@ int main(int argc, char** argv) {
     return print(parsed.exit_code == kExitOk ? stdout : stderr, parsed.text, parsed.exit_code);
   if (parsed.global.format != Format::kJson) warn_of_slips();
   base::forbid_core_dumps();  // many commands read a private key or a password
-  Global global = parsed.global;
+  Global global = parsed.verb->global_flags(parsed.global);
   if (const base::Status stray = check_for_stray_tag(argc, argv); !stray.is_ok())
     return fail_with(kExitUsage, "--playground", stray, global.format);
   if (const int code = parsed.verb->calls_endpoints() ? prepare_calls(global) : kExitOk)
     return code;
   global.client.identity = client::identity_of_environment();
   const base::Status known =
-      !global.user.empty() && parsed.verb->needs_user() ? log_in(global) : base::Status::ok();
+      !global.user.empty() && parsed.verb->needs_user() ? log_in_user(global) : base::Status::ok();
   const int exit_code = known.is_ok() ? parsed.verb->run(global)
                                       : fail("--user " + global.user, known, global.format);
   if (exit_code == kExitUnavailable && parsed.verb->calls_endpoints()) hint_at_endpoints(global);

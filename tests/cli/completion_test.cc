@@ -35,7 +35,7 @@ TEST(Completion, OffersTheFlagsOfTheCommandAndTheGlobalOnes) {
 
 TEST(Completion, LeavesValuesAndOtherProgramsToTheShell) {
   EXPECT_EQ(completions({"get", "--limit", "g"}), "");
-  EXPECT_EQ(completions({"get", "g"}), "");
+  EXPECT_EQ(completions({"put", "key", "g"}), "");
   EXPECT_EQ(completions({"lock", "name", "--", "ge"}), "");
 }
 
