@@ -256,6 +256,17 @@ std::optional<Happening> line_of(const Event& event) {
   return happening;
 }
 
+/// "2024-05-31" in local time.
+std::string day_of(std::uint64_t at_ms) {
+  const auto seconds = static_cast<std::time_t>(at_ms / 1000);
+  std::tm parts{};
+  localtime_r(&seconds, &parts);
+  char text[16];
+  return {text, std::strftime(text, sizeof text, "%Y-%m-%d", &parts)};
+}
+
+}  // namespace
+
 std::string sentence(const Happening& one) {
   if (one.kind != Happening::Kind::kCondition) return one.text;
   std::string text = one.text + " (found by ";
@@ -268,17 +279,6 @@ std::string sentence(const Happening& one) {
   return text + "; lasted " + std::to_string(ms / 1000) + "." + std::to_string(ms / 100 % 10) +
          " s)";
 }
-
-/// "2024-05-31" in local time.
-std::string day_of(std::uint64_t at_ms) {
-  const auto seconds = static_cast<std::time_t>(at_ms / 1000);
-  std::tm parts{};
-  localtime_r(&seconds, &parts);
-  char text[16];
-  return {text, std::strftime(text, sizeof text, "%Y-%m-%d", &parts)};
-}
-
-}  // namespace
 
 std::string time_of(std::uint64_t at_ms) {
   const auto seconds = static_cast<std::time_t>(at_ms / 1000);

@@ -35,6 +35,8 @@ std::string time_of(std::uint64_t at_ms);
 
 /// Oldest first.
 std::vector<Happening> story_of(const std::vector<HealthAnswer>& answers);
+/// Its line, after the time and the member.
+std::string sentence(const Happening& one);
 std::string simple_why(const std::vector<Happening>& story);
 nlohmann::ordered_json json_of(const std::vector<Happening>& story);
 

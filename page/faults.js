@@ -151,9 +151,8 @@ const REMOVED = { is: "removed", whose: "which was removed from the cluster" };
 /// The same for a condition that the cluster has found.
 function found_trouble({ condition, stage }) {
   const where = condition === "slow" && stage ? ` (${stage})` : "";
-  const finding = FINDINGS[condition] ?? `has the condition “${condition}”`;
   const is = condition === "dead" ? "silent" : condition.replaceAll("-", " ");
-  return { is: is + where, whose: `which ${finding}${where}` };
+  return { is: is + where, whose: `which ${finding_of(condition)}${where}` };
 }
 
 /// `heal` ends everything that was done to a member. Two acts end only some of it.

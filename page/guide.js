@@ -18,7 +18,7 @@ const LESSONS = [
     victims: 1,
     verb: "hang-disk",
     taught:
-      "Three others stored each write, so nobody had to wait. The leader noticed that its disk " +
+      "The others stored each write, so nobody had to wait. The leader noticed that its disk " +
       "hangs, and handed over to a member that can store.",
   },
   {

@@ -24,6 +24,7 @@ class Model {
     this.verdict = { healthy: false, stops_to_outage: null, conditions: [] };
     this.revision = 0; // of the store, if the frames have no writes
     this.story = new Story();
+    this.last_day = []; // what `holdfast why` tells, as entries of a story
     this.faults = new Map(); // what was done to a member, and lasts: {verb, at, led}
     /// Links that are cut now, by the order that cut them: {links, leader, end}. They heal together
     /// with the member `end`.
@@ -61,6 +62,7 @@ class Model {
     this.begun ??= frame.at;
     this.last_write ||= frame.at;
     this.members = frame.members;
+    if (frame.why?.length) this.last_day = frame.why.map(entry_of_why);
     this.wrong = frame.wrong;
     this.trace = frame.hash;
     const leaders = frame.members.filter((member) => member.role === "leader");

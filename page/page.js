@@ -40,6 +40,7 @@ let moments = []; // where one may step back to: {at, model}
 let source = null; // until the cluster can be reached
 let failure = ""; // why it cannot be reached, or not any more
 let first_end = null; // of the link that the visitor is about to cut
+let wants_last_day = false; // in the place of the newest incident
 const strengths = new Map(); // what the visitor has set, by fault
 
 // ---- What the visitor does ----
@@ -200,8 +201,9 @@ function show_sentence() {
     );
   }
   write(element("margin"), failure ? "" : margin_of(model));
-  const { summary } = model.verdict;
-  write(element("status"), summary && !failure ? `holdfast status: ${summary}` : "");
+  const { summary, headline, details = [] } = model.verdict;
+  const lines = [headline, ...details].join("\n- ");
+  write(element("status"), summary && !failure ? `holdfast status: ${lines}` : "");
   write(element("addresses"), model.read_only && !failure ? member_lines(model.members) : "");
   const out = new Set(model.out());
   const pips = model.voters().map((name) => (out.has(name) ? "○" : "●"));
@@ -224,11 +226,18 @@ function show_story() {
   const title = record.is_again ? `The same again, ${without}` : "What happened, and why";
   write(element("story-title"), title);
   const begun = model.story.begun ?? 0;
-  const shown = model.story.newest(MOST_ENTRIES);
-  const stamp = shown.map((entry) => entry.text + entry.more).join("\n");
+  // The first election is no news.
+  const is_calm = !model.story.entries.length;
+  const is_day = model.read_only || (is_calm ? model.last_day.length > 1 : wants_last_day);
+  element("last-day").hidden = model.read_only || is_calm || !model.last_day.length;
+  write(element("last-day"), is_day ? "Newest incident" : "Last day");
+  element("story").classList.toggle("last-day", is_day);
+  const shown = is_day ? model.last_day : model.story.newest(MOST_ENTRIES);
+  const stamp = shown.map((entry) => entry.at + entry.text + entry.more).join("\n");
   if (element("story").dataset.stamp === stamp) return;
   element("story").dataset.stamp = stamp;
-  const time = (at) => (at === begun ? "0 ms" : `+${in_words((at - begun) / 1000)}`);
+  const since = (at) => (at === begun ? "0 ms" : `+${in_words((at - begun) / 1000)}`);
+  const time = is_day ? (at) => new Date(at / 1000).toDateString().slice(4, 10) : since;
   const clock = (at) => (IS_REAL ? [make("small", {}, clock_time(at))] : []);
   element("story").replaceChildren(
     ...shown.map((entry) =>
@@ -351,6 +360,10 @@ function build_controls() {
     show();
   };
   element("heal").onclick = heal_everything;
+  element("last-day").onclick = () => {
+    wants_last_day = !wants_last_day;
+    show();
+  };
   element("back").onclick = step_back;
   element("save").onclick = save;
   element("open").onclick = () => element("file").click();

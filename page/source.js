@@ -85,7 +85,9 @@ class PlaygroundSource {
     this.names = frame.members.map(({ name }) => name);
     // The newest fault of a member counts. Several orders may cut links.
     this.compare(new Map(faults.map((fault) => [this.place_of(fault), fault])), at);
-    this.on.frame({ ...frame, at, writes, events: events.map(read_event) });
+    const why = events.filter(({ what }) => what === "why");
+    const news = events.filter(({ what }) => what !== "why");
+    this.on.frame({ ...frame, at, writes, why, events: news.map(read_event) });
   }
   place_of({ order, member }) {
     return links_cut_by(order, this.names) ? order : member;

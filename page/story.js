@@ -23,7 +23,38 @@ const FINDINGS = {
   full: "has no space left on its disk",
   clock: "has a wrong clock",
   quarantined: "has lost data, and does not count until it is repaired",
+  draining: "is shutting down",
+  "no-member": "is no member of the cluster",
+  "needs-snapshot": "waits for a snapshot",
+  "log-failed": "could not write its log",
+  "no-leader": "has no leader that serves",
+  "apply-behind": "applies writes late",
+  "no-agreed-time": "finds no time that most clocks agree on",
+  "nearly-full": "has nearly used up its quota",
+  "at-limit": "has reached a limit",
+  exposed: "is open to other machines, without TLS",
+  certificate: "has a certificate that expires soon",
+  suspected: "answers no ping",
+  moved: "runs at a new address",
+  copied: "has a copy that runs beside it",
+  diverged: "has another state than the majority",
+  "states-differ": "finds that the states differ",
+  unheard: "answers clients, but no member hears it",
+  "split-brain": "leads a second cluster",
 };
+/// A newer member may know more of them.
+const finding_of = (condition) => FINDINGS[condition] ?? `has the condition “${condition}”`;
+
+/// A line of `holdfast why` as an entry of a story.
+function entry_of_why({ at_ms, kind, member, condition, reason }) {
+  const at = at_ms * 1000;
+  if (kind === "condition")
+    return { at, kind: "found", text: `${member} ${finding_of(condition)}`, more: reason };
+  const sign = reason.startsWith("fault injected") ? "fault" : "step";
+  if (kind !== "leader-change") return { at, kind: sign, text: member, more: reason };
+  const [first, ...rest] = reason.split(". ");
+  return { at, kind: "good", text: `${member} ${first}`, more: rest.join(". ") };
+}
 
 const list = (names) =>
   names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`;
@@ -184,9 +215,8 @@ class Story {
         break;
       }
       case "finds": {
-        if (!FINDINGS[kind]) break;
         const key = `${about} ${kind} ${stage}`;
-        const entry = this.once(key, at, "found", `${about} ${FINDINGS[kind]}`, "");
+        const entry = this.once(key, at, "found", `${about} ${finding_of(kind)}`, "");
         entry.by = [...new Set([...(entry.by ?? []), who])].sort();
         const found_by =
           entry.by.length > 2

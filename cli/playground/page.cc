@@ -1,7 +1,6 @@
 // `holdfast page`: serves the page for any cluster. It only asks, and only while somebody watches.
 #include <algorithm>
 #include <cstdio>
-#include <map>
 #include <set>
 
 #include "base/clock.h"
@@ -32,13 +31,15 @@ class ClusterFeed {
     const ClusterStatus cluster = combine(answers);
     const bool answered = std::ranges::any_of(cluster.members, &MemberRow::reachable);
     if (answered) follow_members(cluster);
+    if (const auto journals = ask_health(loop_, global_, answers); !nobody_answered(journals))
+      frames_.set_why(story_of(journals));
     base::Revision revision;
     for (const MemberRow& row : cluster.members) {
       if (row.belongs) revision = std::max(revision, row.status.header.revision);
     }
     frames_.add(json_line({{"members", members_json(cluster)},
                            {"verdict", verdict_json(cluster)},
-                           {"events", events_json(answers)},
+                           {"events", ordered_json::array()},
                            {"revision", revision.value},
                            {"at_ms", base::wall_ms()}}));
     if (answered) return base::Status::ok();
@@ -90,25 +91,11 @@ class ClusterFeed {
     return members;
   }
 
-  ordered_json events_json(const Answers& answers) {
-    ordered_json events = ordered_json::array();
-    for (const HealthAnswer& answer : ask_health(loop_, global_, answers)) {
-      if (!answer.document.contains("events")) continue;
-      for (ordered_json& event : journals_[answer.name].take(answer.document["events"], from_ms_)) {
-        event["by"] = answer.name;
-        events.push_back(std::move(event));
-      }
-    }
-    return events;
-  }
-
   net::Loop& loop_;
   const Global& global_;
-  const std::uint64_t from_ms_ = base::wall_ms();
   std::vector<std::string> names_;
   std::vector<std::string> learned_;  // the endpoints of the members
   std::set<std::string> learners_;    // whoever is down stays what it was
-  std::map<std::string, NewEvents> journals_;
   FrameLog frames_;
 };
 

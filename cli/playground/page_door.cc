@@ -112,6 +112,7 @@ class PageDoor::Impl final : public kj::HttpService, private kj::TaskSet::ErrorH
     kj::Own<kj::AsyncOutputStream> stream;
     std::uint64_t next = 0;  // the number of the next frame
     std::string text = {};   // on its way
+    std::uint64_t why_version = 0;
   };
 
   static std::string value_of(const kj::HttpHeaders& headers, kj::HttpHeaderId id) {
@@ -201,8 +202,12 @@ class PageDoor::Impl final : public kj::HttpService, private kj::TaskSet::ErrorH
     viewer.next = std::max(viewer.next, frames.begin());
     viewer.text.clear();
     // Each frame ends with its line. An empty line ends the event.
-    for (; viewer.next < frames.end(); ++viewer.next)
-      viewer.text += "data: " + frames.at(viewer.next) + "\n";
+    for (; viewer.next < frames.end(); ++viewer.next) {
+      const bool knows_why =
+          std::exchange(viewer.why_version, frames.why_version()) == frames.why_version();
+      viewer.text +=
+          "data: " + (knows_why ? frames.at(viewer.next) : frames.with_why(viewer.next)) + "\n";
+    }
     auto written = viewer.text.empty()
                        ? kj::Promise<void>(kj::READY_NOW)
                        : viewer.stream->write(viewer.text.data(), viewer.text.size());

@@ -46,12 +46,27 @@ void FrameLog::clear() {
   frames_.clear();
 }
 
+void FrameLog::set_why(const std::vector<Happening>& story) {
+  ordered_json events = ctl::json_of(story);
+  for (std::size_t i = 0; i < story.size(); ++i)
+    events[i].update({{"what", "why"}, {"by", story[i].member}, {"reason", sentence(story[i])}});
+  if (events != why_) ++why_version_;
+  why_ = std::move(events);
+}
+
+std::string FrameLog::with_why(std::uint64_t number) const {
+  ordered_json frame = ordered_json::parse(at(number));
+  for (const ordered_json& event : why_) frame["events"].push_back(event);
+  return json_line(frame);
+}
+
 /// Everything that exists only while somebody watches.
 class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
  public:
   Watch(net::Loop& loop, const lab::Cluster& cluster, const lab::Troubles& troubles,
-        std::size_t clients, const std::vector<std::uint16_t>& etcd_ports)
+        std::size_t clients, const std::vector<std::uint16_t>& etcd_ports, FrameLog& frames)
       : loop_(loop),
+        frames_(frames),
         cluster_(cluster),
         troubles_(troubles),
         from_ms_(base::wall_ms()),
@@ -168,23 +183,24 @@ class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
       events_.push_back({due_ms, std::move(event)});
       is_story_old_ = true;
     }
+    is_story_old_ = is_story_old_ || !member.health.answered();
     member.health.error = "";
     member.health.document = std::move(document);
   }
 
-  /// The changes of leader, as `holdfast why` tells them.
-  const std::vector<Happening>& changes() {
-    if (!std::exchange(is_story_old_, false)) return changes_;
+  void renew_story() {
+    if (!std::exchange(is_story_old_, false)) return;
     std::vector<HealthAnswer> answers;
     for (const Member& each : members_) answers.push_back(each.health);
     changes_ = story_of(answers);
+    frames_.set_why(changes_);
     std::erase_if(changes_, [](const Happening& each) {
       return each.kind != Happening::Kind::kLeaderChange;
     });
-    return changes_;
   }
 
   std::string frame(std::uint64_t at_ms) {
+    renew_story();
     ordered_json now = ordered_json::array();
     for (std::size_t i = 0; i < members_.size(); ++i) now.push_back(member_json(i));
     seen_.emplace_back(base::wall_ms(), ordered_json{{"members", std::move(now)},
@@ -260,7 +276,7 @@ class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
     const auto at_ms = beginning_of(standing);
     if (!at_ms) return std::nullopt;
     std::string leader;
-    for (const Happening& change : changes())
+    for (const Happening& change : changes_)
       if (change.at_ms <= *at_ms) leader = change.member;
     return Fault{standing, *at_ms, leader == cluster_.name(standing.member)};
   }
@@ -287,7 +303,7 @@ class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
     ordered_json json = ordered_json::array();
     for (auto at = events_.begin(); at != later; ++at) {
       ordered_json& event = at->event;
-      for (const Happening& change : changes()) {
+      for (const Happening& change : changes_) {
         const bool is_it = event.value("what", "") == "became-leader" && change.took_ms &&
                            change.member == event.value("by", "") &&
                            change.at_ms == at_ms_of(event);
@@ -303,6 +319,7 @@ class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
   void taskFailed(kj::Exception&&) override {}
 
   net::Loop& loop_;
+  FrameLog& frames_;
   const lab::Cluster& cluster_;
   const lab::Troubles& troubles_;
   std::uint64_t from_ms_;  // older events are not shown
@@ -318,7 +335,7 @@ class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
   std::vector<Event> events_;              // read, and not shown yet
   std::deque<PageLoad::Written> written_;  // the same for writes
   std::deque<PageLoad::Written> written_beside_;
-  std::vector<Happening> changes_;  // see changes()
+  std::vector<Happening> changes_;  // of leader, as `holdfast why` tells them
   bool is_story_old_ = false;       // events have come since changes_ was made
   std::size_t clients_;
   PageLoad load_;
@@ -344,7 +361,7 @@ void PageFeed::turn() {
 void PageFeed::watched() {
   watched_ms_ = base::boot_ms();
   if (watch_ == nullptr)
-    watch_ = std::make_unique<Watch>(loop_, cluster_, troubles_, clients_, etcd_ports_);
+    watch_ = std::make_unique<Watch>(loop_, cluster_, troubles_, clients_, etcd_ports_, frames_);
 }
 
 void PageFeed::set_clients(std::size_t count) {

@@ -6,11 +6,13 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <nlohmann/json.hpp>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "cli/playground/page_load.h"
+#include "cli/story.h"
 #include "lab/troubles.h"
 #include "net/loop.h"
 
@@ -30,7 +32,17 @@ class FrameLog {
   /// Requires: begin() <= number < end().
   const std::string& at(std::uint64_t number) const { return frames_[number - begin_]; }
 
+  /// What `holdfast why` tells outlives the frames. Each viewer gets all of it among the events of
+  /// its first frame, and again when it changes. Such an event has `what`: "why", the fields of
+  /// `why -w json`, `by`, and its whole sentence as `reason`.
+  void set_why(const std::vector<Happening>& story);
+  /// Counts those changes.
+  std::uint64_t why_version() const { return why_version_; }
+  std::string with_why(std::uint64_t number) const;
+
  private:
+  nlohmann::ordered_json why_ = nlohmann::ordered_json::array();
+  std::uint64_t why_version_ = 0;
   std::uint64_t begin_ = 0;
   std::deque<std::string> frames_;
 };

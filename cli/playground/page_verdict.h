@@ -11,8 +11,9 @@
 
 namespace client::ctl::playground {
 
-/// What `holdfast status` says: summary, healthy, stops_to_outage (null: not known), and
-/// conditions. A member that does not answer has the condition "unreachable".
+/// What `holdfast status` says: summary, the same as a headline and details, healthy,
+/// stops_to_outage (null: not known), and conditions. A member that does not answer has the
+/// condition "unreachable".
 nlohmann::ordered_json verdict_json(const ClusterStatus& cluster);
 
 std::uint64_t at_ms_of(const nlohmann::ordered_json& event);

@@ -114,7 +114,7 @@ class Stage {
     for (auto& [condition, found_by] : cluster.conditions)
       condition.reason = with_names(condition.reason);
     json verdict = client::ctl::playground::verdict_json(cluster);
-    verdict.erase("summary");
+    for (const char* words : {"summary", "headline", "details"}) verdict.erase(words);
     return verdict;
   }
 

@@ -278,7 +278,29 @@ test("`holdfast page` shows a fault that it was not told of, and changes nothing
   await says(page, `Writes go on without ${name}, which cannot store writes.`);
   await page.locator("#status").filter({ hasText: "tolerates 0 more failures" }).waitFor();
   await tells(page, `${name} cannot store writes`);
+  assert.match(await page.locator("#status").innerText(), new RegExp(`\n- ${name}: stalled`));
   await picture(page, "any-cluster");
   holdfast("playground", "kill", name);
   await says(page, `Writes go on without ${name}, which does not answer.`);
+});
+
+test("both pages tell each line of `holdfast why`, also from before they were opened", async (t) => {
+  const [own, any] = [await open(t), await watch(t, browser)];
+  await says(own, "All is well");
+  holdfast("playground", "hang-disk", "leader");
+  await says(own, "took over");
+  holdfast("playground", "heal");
+  await says(own, "All is well again.");
+  await own.getByRole("button", { name: "Last day" }).click();
+  const env = { ...process.env, XDG_STATE_HOME: home };
+  const server = spawn(HOLDFAST, ["page", "--playground"], { env });
+  t.after(() => server.kill());
+  await any.goto(String(await once(server.stdout, "data")).trim());
+  await tells(any, "cannot store writes");
+  await any.reload();
+  const lines = why().json;
+  assert.ok(lines.some(({ condition }) => condition === "stalled"));
+  for (const page of [own, any])
+    for (const { text } of lines) await tells(page, text.split(". ").at(-1));
+  await picture(any, "last-day");
 });

@@ -284,3 +284,15 @@ test("the times of a saved run never go back", () => {
   const times = page.write_scenario({ cluster: { members: 3 }, steps }).match(/^\d+(?=ms)/gm);
   assert.deepEqual(plain(times), ["500", "4500", "4500", "7500"]);
 });
+
+test("each condition is told, and in words", () => {
+  const source = readFileSync(join(__dirname, "../../health/condition.cc"), "utf8");
+  const kinds = source.match(/kTraits\[\].*?^};/ms)[0].match(/(?<=\{")[a-z-]+/g);
+  assert.ok(kinds.includes("stalled"));
+  for (const kind of [...kinds, "of-a-newer-release"]) {
+    const { story } = new page.Model(CLUSTER);
+    story.begun = 0;
+    story.heard({ at: 1, who: "n1", what: "finds", about: "n2", kind, why: "so" });
+    assert.equal(story.entries[0].text.includes("has the condition"), !kinds.includes(kind), kind);
+  }
+});
