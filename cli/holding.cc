@@ -125,7 +125,7 @@ class Holder {
     }
     orphan_guard_.dismiss();
     // A further signal would stop the loop, and so end the calls that give everything back.
-    for (const int each : {SIGINT, SIGTERM, SIGHUP}) (void)std::signal(each, SIG_IGN);
+    signals_.ignore();
     check_.end();  // the lock no longer depends on it, and give_back() would take it for a leftover
     if (fencing_ != nullptr && lock_->held()) fencing_->give_back();
     (void)loop_.wait(lock_->release().ignoreResult(), kReleaseMs);

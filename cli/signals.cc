@@ -16,7 +16,7 @@ Signals::Signals(net::Loop& loop, std::function<void(int signal)> on_signal)
 
 void Signals::wait() {
   set_.async_wait([this](const asio::error_code& error, int signal) {
-    if (error) return;
+    if (error || is_ignoring_) return;
     if (caught_ == 0) caught_ = signal;
     if (on_signal_) on_signal_(signal);
     loop_.stop();

@@ -18,6 +18,9 @@ class Signals {
   /// The first signal that came; 0 if none has come.
   int caught() const { return caught_; }
 
+  /// From now on no signal ends a wait, not even one that has come and was not handled yet.
+  void ignore() { is_ignoring_ = true; }
+
  private:
   void wait();
 
@@ -25,6 +28,7 @@ class Signals {
   const std::function<void(int)> on_signal_;
   asio::signal_set set_;
   int caught_ = 0;
+  bool is_ignoring_ = false;
 };
 
 }  // namespace client::ctl

@@ -193,7 +193,7 @@ class Output(OneMember):
         self.addCleanup(self.call, "holdfast playground down")
         playground = [f"holdfast playground {each}" for each in (
             "up --nodes 1 --detach", "status", "env", "page", "logs n1", "heal", "run s.scenario", "share n1", "down")]
-        refused = ("holdfast auth enable", "holdfast cert unrevoke 1f", "holdfast cert revoke c")  # need root, or TLS
+        refused = ("holdfast auth enable", "holdfast cert unrevoke 1f")  # need root, or TLS
         with open("/dev/full", "w") as full:
             for line in NEED_QUORUM + NEED_A_MEMBER + WAIT_FOR_A_CLUSTER + NEED_NO_CLUSTER + playground:
                 with self.subTest(line):
@@ -215,9 +215,10 @@ class Keyboard(OneMember):
                 self.assertEqual(Terminal(self, *self.words(line)).shows(text).type(CTRL_C).exit_code(), code)
 
     def test_a_holder_that_wakes_late_has_the_code_of_its_interrupted_program(self):
-        for line in lines("lock a; elect b me; fence c --device true") * 3:
+        for line in lines("lock a; elect b me; fence c --device true") * 3:  # each must also release its lock
             with self.subTest(line):
-                terminal = Terminal(self, *self.words(line), "--", "sh", "-c", "echo pid $$ runs; exec sleep 60")
+                terminal = Terminal(self, *self.words(line), "--ttl=10m", "--", "sh", "-c",
+                                    "echo pid $$ runs; exec sleep 60")
                 child = re.search(r"pid (\d+)", terminal.shows(" runs").seen)[1]
                 terminal.process.send_signal(signal.SIGSTOP)
                 os.waitpid(terminal.process.pid, os.WUNTRACED)
