@@ -1,6 +1,6 @@
 // The list of everything that can be done to a cluster: faults, restarts, and what operators do.
 // The verbs of `holdfast playground`, the steps of a scenario file, the faults of a Jepsen run and
-// the table in docs/failures.md are all made from this list. Its rows stand in acts.cc.
+// the table in docs/playground.md are all made from this list. Its rows stand in acts.cc.
 //
 // The types in the order in which they are needed: an Act is a row of the list, such as
 // `slow-disk`. An Order is an act with the options that somebody gave. Its Aim is the members that

@@ -46,19 +46,19 @@ TEST(Acts, HaveNamesOfTheirOwnAndSayWhatTheyDo) {
   EXPECT_EQ(find_act("dance"), nullptr);
 }
 
-/// A row of the table in docs/failures.md.
+/// A row of the table in docs/playground.md.
 std::string row_of(const Act& act) {
   const std::string bound = act.bound_ms == 0 ? "–" : std::to_string(act.bound_ms) + " ms";
   return "| `" + act.usage() + "` | " + act.what + " | " + (act.suits_runs() ? bound : "") + " |\n";
 }
 
 TEST(Acts, AreTheTableOfTheDocumentation) {
-  const auto document = read_file(SOURCE_ROOT "/docs/failures.md");
+  const auto document = read_file(SOURCE_ROOT "/docs/playground.md");
   ASSERT_TRUE(document.is_ok()) << document.status().to_string();
   std::string table;
   for (const Act& act : acts()) table += row_of(act);
   EXPECT_NE(document.value().find("\n|---|---|---|\n" + table), std::string::npos)
-      << "docs/failures.md needs this table:\n"
+      << "docs/playground.md needs this table:\n"
       << table;
 }
 
