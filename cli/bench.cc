@@ -262,7 +262,7 @@ class BenchVerb final : public Verb {
     const bool json = global.format == Format::kJson;
     if (how_.writes && report.operations > 0 && !json) {
       note("bench: its keys stay in the store; `holdfast del " + base::shell_word(how_.prefix) +
-           " --prefix --in-parts` deletes all keys with that prefix");
+           " --prefix --in-parts" + global.words + "` deletes all keys with that prefix");
     }
     return print(stdout, json ? json_of(report, how_) : simple_of(report, how_),
                  exit_code_of(report));

@@ -174,7 +174,7 @@ class CertRevokeVerb final : public Verb {
       const bool json = global.format == Format::kJson;
       print(stdout, json ? json_line({{"revoked", serial}}) : "revoked: " + serial + "\n", kExitOk);
     }
-    return kExitOk;
+    return std::ferror(stdout) == 0 ? kExitOk : kExitFailure;
   }
 
  private:
@@ -215,7 +215,7 @@ class CertUnrevokeVerb final : public Verb {
             json ? json_line({{"unrevoked", serial}}) : "not on the list now: " + serial + "\n",
             kExitOk);
     }
-    return kExitOk;
+    return std::ferror(stdout) == 0 ? kExitOk : kExitFailure;
   }
 
  private:

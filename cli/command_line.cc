@@ -108,6 +108,15 @@ class CommandLine {
     return std::nullopt;
   }
 
+  /// Whether what follows `--` can only be a program. In `lock -- -name` it is an argument.
+  bool lacks_only_a_program() const {
+    const CLI::App& app = base::usage::typed_command(app_);
+    return base::help::runs_a_program(app) &&
+           std::ranges::none_of(app.get_options(), [](const CLI::Option* each) {
+             return each->get_positional() && each->get_required() && each->count() == 0;
+           });
+  }
+
   // Both require that read() has found a command.
   Verb& chosen() { return *chosen_; }
   Parsed finish() {
@@ -158,6 +167,7 @@ Parsed read_words(const std::vector<const char*>& words, const std::vector<AddVe
     // If the verb runs a program, everything that follows `--` is that program, word for word.
     CommandLine line(more, lists);
     const auto no_command = line.read(static_cast<int>(dashes - words.begin()), words.data());
+    if (no_command && line.lacks_only_a_program()) return *no_command;
     std::vector<std::string>* program = no_command ? nullptr : line.chosen().program();
     if (program != nullptr) {
       program->assign(dashes + 1, words.end());

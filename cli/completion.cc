@@ -20,7 +20,8 @@ _holdfast() {
   local word
   COMPREPLY=()
   while IFS= read -r word; do
-    [[ -z $word ]] || printf -v word %q "$word"
+    [[ -z $word || ${COMP_WORDS[COMP_CWORD]} == [\"\']* && $word != *[\"\'\$\`\\!]* ]] ||
+      printf -v word %q "$word"
     COMPREPLY+=("$word")
   done < <("${COMP_WORDS[0]}" completion bash -- "${COMP_WORDS[@]:1:COMP_CWORD}" 2>/dev/null)
   if [[ ${COMPREPLY[0]-} == */ ]]; then compopt -o nospace 2>/dev/null || :; fi

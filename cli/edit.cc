@@ -97,11 +97,26 @@ class EditVerb final : public Verb {
     if (value == item_.value) {
       ::unlink(path_.c_str());
       if (!outcome.status.is_ok()) return fail("edit", outcome, global.format);
+      hint(
+          "edit: the file was not changed. An editor with a window must wait, as `code --wait` "
+          "does",
+          global.format);
       return print(stdout, global.format == Format::kJson ? "{\"changed\":false}\n" : "unchanged\n",
                    kExitOk);
     }
+    if (value.empty()) {
+      ::unlink(path_.c_str());
+      return fail("edit",
+                  bad("the file is empty, so nothing was stored; `holdfast put KEY ''` stores an "
+                      "empty value"),
+                  global.format);
+    }
     if (outcome.status.is_ok()) outcome = write(value, global);
-    if (!outcome.status.is_ok() || !outcome.result.succeeded) return keep_draft(outcome, global);
+    if (!outcome.status.is_ok() || !outcome.result.succeeded) {
+      std::error_code ignored;
+      std::filesystem::resize_file(path_, value.size(), ignored);  // as it would have been stored
+      return keep_draft(outcome, global);
+    }
     ::unlink(path_.c_str());
     const std::string json =
         json_line({{"changed", true}, {"revision", outcome.result.revision.value}});
@@ -150,8 +165,7 @@ class EditVerb final : public Verb {
       fail("edit", outcome, global.format);
     }
     const bool plain = base::printable(item_.key) == item_.key;
-    const std::string lease =
-        item_.lease && !is_conflict ? " --lease " + base::to_hex(item_.lease.value) : "";
+    const std::string lease = item_.lease ? " --lease " + base::to_hex(item_.lease.value) : "";
     return print(stderr,
                  "Your text is in " + path_ +
                      "\nTo store it in place of the present value: holdfast" + global.words +

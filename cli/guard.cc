@@ -25,7 +25,7 @@ class GuardVerb : public Verb {
     app.add_option("--mark", mark_, "the file that keeps the highest token seen")->required();
   }
   bool needs_user() const override { return false; }
-  bool calls_endpoints() const override { return false; }
+  bool calls_endpoints() const override { return needs_user(); }
 
  protected:
   guard::Mark mark() const { return guard::Mark(mark_); }

@@ -49,9 +49,15 @@ void hint_at_endpoints(const client::ctl::Global& global) {
 
 /// In `del --playground dev KEY`, the tag would begin a range in another playground.
 base::Status check_for_stray_tag(int argc, char** argv) {
+  const auto is_plain = [&](int i) {
+    return i < argc && argv[i][0] != '-' && std::string_view(argv[i]) != "del";
+  };
+  bool deletes = false;
   for (int i = 1; i + 1 < argc && std::string_view(argv[i]) != "--"; ++i) {
-    const std::string next = argv[i + 1];
-    if (std::string_view(argv[i]) == "--playground" &&
+    const std::string word = argv[i], next = argv[i + 1];
+    deletes = deletes || word == "del";
+    if (word != "--playground" || !is_plain(i + 1)) continue;
+    if ((deletes && (is_plain(i - 1) || is_plain(i + 2))) ||
         std::ranges::count(playground::running_tags(), next) > 0)
       return bad("it takes no value. Write --playground-tag " + next +
                  "; if that word is no tag here, move --playground to the end");
@@ -60,11 +66,12 @@ base::Status check_for_stray_tag(int argc, char** argv) {
 }
 
 /// Finds the playground, and loads the certificates. Returns an exit code.
-int prepare_calls(Global& global) {
+int prepare_calls(Verb& verb, Global& global) {
+  if (!verb.calls_endpoints() && verb.program() == nullptr) return kExitOk;
   const base::Status found = global.playground.empty() ? base::Status() : playground::reach(global);
   if (!found.is_ok())
     return fail_with(base::traits(found.code()).exit_code, "--playground", found, global.format);
-  if (global.certs.empty()) return kExitOk;
+  if (global.certs.empty() || !verb.calls_endpoints()) return kExitOk;
   auto credentials = net::Credentials::load(global.certs, !global.user.empty());
   if (!credentials) return fail("--certs", credentials.status(), global.format);
   credentials.value()->refresh_by_itself();  // `lock` and `watch` may run for years
@@ -93,9 +100,9 @@ int main(int argc, char** argv) {
   Global global = parsed.verb->global_flags(parsed.global);
   if (const base::Status stray = check_for_stray_tag(argc, argv); !stray.is_ok())
     return fail_with(kExitUsage, "--playground", stray, global.format);
-  if (const int code = parsed.verb->calls_endpoints() ? prepare_calls(global) : kExitOk)
-    return code;
+  if (const int code = prepare_calls(*parsed.verb, global)) return code;
   global.client.identity = client::identity_of_environment();
+  if (parsed.verb->waits_for_members()) hint_at_endpoints(global);
   const base::Status known =
       !global.user.empty() && parsed.verb->needs_user() ? log_in_user(global) : base::Status::ok();
   const int exit_code = known.is_ok() ? parsed.verb->run(global)

@@ -24,6 +24,7 @@ class StatusVerb final : public Verb {
   explicit StatusVerb(CLI::App& app) {
     app.add_flag("--watch", watches_, "show it anew each second, until ctrl-C");
   }
+  bool waits_for_members() const override { return watches_; }
   bool needs_user() const override { return false; }
 
   /// The exit code is 0 if somebody leads, 1 for a split brain, and 4 otherwise. Whoever is refused

@@ -43,6 +43,8 @@ class Verb {
   virtual bool needs_user() const { return true; }
   /// Whether it calls the members at --endpoints. Otherwise it needs no certificates.
   virtual bool calls_endpoints() const { return true; }
+  /// Whether it goes on while no member answers, and so never has an error to add advice to.
+  virtual bool waits_for_members() const { return false; }
   /// The global flags that it runs with, if these are not the `typed` ones.
   virtual Global global_flags(const Global& typed) const { return typed; }
   /// Whether the command line has no value for it, so that it will read one from stdin.

@@ -54,6 +54,7 @@ class WatchVerb final : public Verb {
       return bad("--initial excludes --rev and --filter put");
     return keys_.prepare(global);
   }
+  bool waits_for_members() const override { return true; }
   std::vector<std::string>* program() override { return &program_; }
 
   /// Goes on until ctrl-C, or until the watch cannot go on.

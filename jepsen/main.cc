@@ -19,12 +19,13 @@ int run_command_line(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);
   // The lab starts members through this verb, so that they die with this program. No user types it.
   if (argc > 1 && std::string_view(argv[1]) == lab::kChildVerb) return lab::run_child(argc, argv);
-  ::unsetenv("HOLDFAST_CERTS");  // of another cluster; the members would take them for their own
   const Parsed parsed = parse_arguments(argc, argv);
   if (!parsed.arguments) {
     std::fputs(parsed.text.c_str(), parsed.exit_code == 0 ? stdout : stderr);
     return parsed.exit_code;
   }
+  // They are of another cluster, and new members would take them for their own.
+  if (parsed.arguments->run.external.endpoints.empty()) ::unsetenv("HOLDFAST_CERTS");
   switch (parsed.arguments->verb) {
     case Verb::kRun:
       return run_one(parsed.arguments->run);

@@ -117,6 +117,7 @@ inline std::string wrong_value(const CLI::App& app, const CLI::ParseError& error
   const auto found = std::ranges::find_if(options, [&](const CLI::Option* each) {
     return text.starts_with(each->get_name() + ": ") || has("convert: " + each->get_name() + " = ");
   });
+  if (has("flag override")) return "--" + text.substr(0, text.find(' ')) + " takes no value";
   if (found == options.end()) return text;
   const CLI::Option& option = **found;
   const std::string name = option.get_name();
@@ -148,6 +149,8 @@ inline std::string false_success(const CLI::App& top, std::span<const char* cons
     return each->get_positional() && each->count() > 0;
   });
   for (const std::string_view word : words) {
+    if (word == "-h" || word == "--help") break;
+    if (word == "--") return "too many words follow --";
     // CLI11 reads -hello as -h -ello.
     const bool begins_like_help = word.starts_with("-h") && word != "-h" && word != "-help";
     if (begins_like_help || (has_arguments && word == "--version"))

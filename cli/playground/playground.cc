@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <nlohmann/json.hpp>
+#include <utility>
 
 #include "base/clock.h"
 #include "base/text.h"
@@ -58,7 +59,7 @@ class PlaygroundEnvVerb final : public PlaygroundShowVerb {
       if (!value.empty()) {
         json[name] = value;
         text += "export " + name + "=" + base::shell_word(value) + "\n";
-      } else if (had_certs_ || std::getenv(name.c_str()) != nullptr) {
+      } else if (had_certs_) {
         text += "unset " + name + "\n";
       }
     }
@@ -88,11 +89,21 @@ class PlaygroundPageVerb final : public PlaygroundShowVerb {
 }  // namespace
 
 PlaygroundVerb::PlaygroundVerb(CLI::App& app) {
-  app.add_option("--tag", tag_, "which playground (default: default)");
+  app.add_option_function<std::string>(
+      "--tag",
+      [this](const std::string& tag) {
+        tag_ = tag;
+        is_tagged_ = true;
+      },
+      "which playground (default: default)");
 }
 
 int PlaygroundVerb::run(const Global& global) {
-  if (!global.playground.empty() && tag_ == "default") tag_ = global.playground;
+  if (!global.playground.empty() && std::exchange(tag_, global.playground) != global.playground &&
+      is_tagged_)
+    return fail_with(kExitUsage, "playground",
+                     {base::Code::kInvalidArgument, "two playgrounds are named: give only --tag"},
+                     global.format);
   const auto directory = directory_of(tag_);
   if (!directory.is_ok()) return report("playground", directory.status(), global.format);
   return run_at(global, directory.value());
@@ -142,7 +153,7 @@ std::string farewell(const State& state) {
   const std::string text = state.tag + " is down; its data ";
   if (!state.keep_data) return text + "and logs in " + state.data + " were deleted";
   return text + "is kept in " + state.data +
-         (state.is_users_folder ? ", and only you can delete that folder"
+         (state.is_users_folder ? ", for an `up` with that --data; only you can delete it"
                                 : ", until `" + command_for("down --delete", state.tag) + "`");
 }
 

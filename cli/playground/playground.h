@@ -34,6 +34,7 @@ class PlaygroundVerb : public Verb {
 
  private:
   std::string tag_ = "default";
+  bool is_tagged_ = false;  // by --tag
 };
 
 AddVerb add_up, add_down, add_run, add_share, add_logs, add_acts, add_page;

@@ -37,12 +37,11 @@ base::Status write_plan(const State& state) {
   std::error_code error;
   std::filesystem::create_directories(state.data + "/logs", error);
   if (error) return {base::Code::kIo, state.data + ": " + error.message()};
-  // New flags are kept only once the members have started with them.
-  State proven = state;
+  // New settings are kept only once the members have started with them.
   const auto before = load_kept(state.data);
-  proven.server_flags =
-      before.is_ok() ? before->value_or(State()).server_flags : state.server_flags;
-  auto status = remember(proven);
+  State first = state;
+  first.server_flags.clear();
+  auto status = before.is_ok() && !before->has_value() ? remember(first) : before.status();
   if (status.is_ok()) status = take_control(state);
   return status.is_ok() ? write_file(state.state_path(), to_json(state)) : status;
 }

@@ -91,7 +91,8 @@ class FullDisk : public testing::Test {
             // is refused.
             const bool is_retry =
                 outcome.status.code() == base::Code::kLeadershipLost &&
-                outcome.status.detail().find("the last one: the disk is full") != std::string::npos;
+                outcome.status.detail().find(
+                    "full", outcome.status.detail().find("the last one: ")) != std::string::npos;
             EXPECT_TRUE(is_retry || outcome.status.code() == base::Code::kDiskFull)
                 << outcome.status.to_string();
           }

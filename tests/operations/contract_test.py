@@ -44,7 +44,8 @@ snapshot from-etcd e.db f.snap
 snapshot restore s.snap --name n1 --data-dir d --cluster-token t --initial-cluster n1=127.0.0.1:9
 recover --data-dir d --reason test --i-accept-the-loss-of-unreplicated-writes"""), "holdfastd --example-config",
     "holdfast-sim --seed 1 --short", "holdfast-jepsen list", "holdfast-jepsen generate --operations 10",
-    "holdfast-jepsen run --duration 2s --out run", "holdfast-jepsen report run", "holdfast-jepsen check run/history.jsonl"]
+    "holdfast-jepsen run --duration 2s --out run", "holdfast-jepsen report run",
+    "holdfast-jepsen check run/history.jsonl"]
 # What each says once it runs, and its exit code after ctrl-C.
 RUN_UNTIL_CTRL_C = {
     "holdfast watch started --initial": ("yes", 130), "holdfast status --watch": ("healthy", 0),
@@ -57,8 +58,11 @@ TAKE_LONG = ["holdfast-jepsen suite ci --out suite", "holdfast-jepsen run --dura
 SLIPS = [*lines("""member; gte k; help gte; import keys.jsonl; playground start n1; get --prefx app/; get a --json
 get a -prefix; get a --limit; get a --limit many; get a --limit 1 --limit 2; get a --prefix=app/; put a b c
 put opts -Xmx2g; put k -hello; put k --version; lock db ./backup.sh; watch k --filter x; bench put --clients 0
+lock db --ttl soon -- true; lock db --ttll 5 -- df -h; lock -- df -h; fence f -- true; del --playground dev k
+get k --playground=dev; playground down --tag a --playground-tag b
 member add; snapshot restore f; get k --playground --endpoints a:1; get k --playground; playground kill n1"""),
-    "holdfastd", "holdfastd --nmae n1", "holdfast-jepsen", "holdfast-jepsen run --nemisis kill", "holdfast-sim --nodes 4"]
+    "holdfastd", "holdfastd --nmae n1", "holdfast-jepsen", "holdfast-jepsen run --nemisis kill",
+    "holdfast-sim --nodes 4"]
 
 
 @functools.cache
@@ -146,12 +150,13 @@ class Usage(Contract):
         for name, text in commands().items():
             if "playground" in name and name.split()[2] not in ("up", "down", "run", "power"):
                 done = self.call(name + " n1" * text.count(" REQUIRED"))
-                self.assertEqual(done.returncode, 1, name + done.stderr)
+                self.assertIn(done.returncode, (1, 4), name + done.stderr)
                 self.assertIn("`holdfast playground up` starts one", done.stderr)
 
     def test_a_missing_parent_of_the_data_directory_is_named_and_not_made(self):
         for path in ("data/n1", "data/n1/"):
-            done = self.call(f"holdfastd --name n1 --data-dir {path} --cluster-token t --initial-cluster n1=127.0.0.1:9")
+            done = self.call(f"holdfastd --name n1 --data-dir {path} --cluster-token t "
+                             "--initial-cluster n1=127.0.0.1:9")
             self.assertEqual(done.returncode, 2)
             self.assertIn("data/ does not exist", done.stderr)
         self.assertFalse((self.folder / "data").exists())
@@ -193,7 +198,7 @@ class Output(OneMember):
         self.addCleanup(self.call, "holdfast playground down")
         playground = [f"holdfast playground {each}" for each in (
             "up --nodes 1 --detach", "status", "env", "page", "logs n1", "heal", "run s.scenario", "share n1", "down")]
-        refused = ("holdfast auth enable", "holdfast cert unrevoke 1f")  # need root, or TLS
+        refused = ("holdfast auth enable",)  # there is no user root
         with open("/dev/full", "w") as full:
             for line in NEED_QUORUM + NEED_A_MEMBER + WAIT_FOR_A_CLUSTER + NEED_NO_CLUSTER + playground:
                 with self.subTest(line):

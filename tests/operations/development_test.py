@@ -86,6 +86,7 @@ class Typed(Developer):
         terminal = Terminal(self, "holdfast", "get", "k").shows("add --playground").shows("playground env")
         self.assertEqual(terminal.exit_code(), 4)
         self.assertNotIn("playground up", terminal.seen)
+        Terminal(self, "holdfast", "watch", "k").shows("add --playground")
 
     def test_a_scenario_writes_below_its_own_prefix_and_leaves_nothing(self):
         self.sh("printf '500ms heal\\n' >s; holdfast playground run s --clients 2")
@@ -108,7 +109,8 @@ class Typed(Developer):
     def test_an_initial_watch_keeps_a_file_current(self):
         put = "head -c 300000 /dev/urandom >value; holdfast put k <value"
         self.sh(f"{put}; holdfast put other v; holdfast compact 3")
-        self.spawn("watch", "holdfast", "watch", "k", "--initial", "--", "sh", "-c", "cat $HOLDFAST_WATCH_VALUE_FILE >f")
+        self.spawn("watch", "holdfast", "watch", "k", "--initial", "--",
+                   "sh", "-c", "cat $HOLDFAST_WATCH_VALUE_FILE >f")
         for _ in range(2):
             self.until(lambda: (self.folder / "f").read_bytes() == (self.folder / "value").read_bytes())
             self.sh(put)
@@ -128,13 +130,14 @@ class Typed(Developer):
         self.assertEqual(list(self.folder.glob("holdfast-edit-*")), [])
 
     def test_edit_never_loses_the_text(self):
-        for script, code, left in (("holdfast put k theirs", 3, "theirs"), ("holdfast del k", 3, ""), ("false", 1, "old"),
-                                   ("head -c 2000000 /dev/zero >>$0", 1, "old"), ("holdfast playground down", 4, "")):
+        for script, code, left in (("holdfast put k theirs", 3, "theirs"), ("holdfast del k", 3, ""),
+                                   ("false", 1, "old"), ("head -c 2000000 /dev/zero >>$0", 1, "old"),
+                                   ("holdfast playground down", 4, "")):
             with self.subTest(script):
                 self.sh("holdfast put k old")
                 done = self.edit(f"echo mine >$0; {script}")
                 self.assertEqual(done.returncode, code, done.stderr)
-                self.assertTrue(Path(re.search(r"Your text is in (\S+)", done.stderr)[1]).read_text().startswith("mine"))
+                self.assertEqual(Path(re.search(r"Your text is in (\S+)", done.stderr)[1]).read_text()[:4], "mine")
                 self.assertEqual(self.run_holdfast("get", "k", "--raw", "--playground").stdout, left)
 
     def test_ctrl_c_belongs_to_the_editor(self):

@@ -112,7 +112,7 @@ class Everyday(Operated):
                            ("playground run missing", 2)):
             self.assertNotIn("disk or socket", self.hf(line, code))
         self.assertIn("`put`", self.hf("set k v", 2))
-        self.assertIn(": c d", self.hf("put a b c d", 2))
+        self.assertIn('unexpected argument "c"', self.hf("put a b c d", 2))
 
     def test_certificates_that_are_made_side_by_side_are_all_recorded(self):
         self.hf("cert ca --cluster-token t")
