@@ -29,7 +29,7 @@ foreach(file schema/read_data schema/write_data storage/append_plan storage/code
              net/address net/revocations lab/acts lab/order jepsen/check/search
              server/detector/observer_findings storage/snapshot_file server/detector/observer_pool
              server/detector/observer_transfer server/detector/write_meter server/detector/member_status
-             cli/conditions cli/playground/page_verdict)
+             server/detector/observer_space cli/conditions cli/playground/page_verdict)
   list(APPEND sources ${root}/${file}.cc)
 endforeach()
 
