@@ -56,7 +56,7 @@ kj::Promise<base::Result<T>> ask(net::Loop& loop, const std::string& endpoint,
         const std::uint64_t wait_ms =
             timeout_ms + 2 * std::min(base::boot_ms() - began_ms, kMaxRoundTripMs);
         return promise.attach(kj::mv(connection))
-            .exclusiveJoin(loop.timer().afterDelay(wait_ms * kj::MILLISECONDS).then(late));
+            .exclusiveJoin(loop.timer().afterDelay(wait_ms * kj::MILLISECONDS).then(kj::cp(late)));
       })
       .catch_([=](kj::Exception&& e) -> base::Result<T> {
         if (base::boot_ms() >= began_ms + timeout_ms) return late();

@@ -55,6 +55,7 @@ declare(docs.readme all ALONE RUN tests/runner/may-be-late docs.readme scripts/c
 
 declare(style.format ci COMPUTES RUN
         bash -o pipefail -c "git ls-files -z '*.h' '*.cc' | xargs -0 clang-format --dry-run -Werror")
+declare(style.continuations ci RUN tests/tidy/continuations)
 declare(style.lint ci ALONE RUN scripts/lint --last 6)
 declare(mutants all ALONE RUN tests/mutants/run --check)
 
