@@ -120,7 +120,10 @@ int report_silence(const std::string& what, const std::vector<HealthAnswer>& ans
   for (const HealthAnswer& each : answers)
     if (!each.refusal.is_ok()) return fail(what, each.refusal, format);
   if (format != Format::kJson)
-    return print(stderr, simple_health(answers, {}, ""), kExitUnavailable);
+    return print(stderr,
+                 simple_health(answers, {}, "") +
+                     "No member answers. Check the endpoints, and that the members run.\n",
+                 kExitUnavailable);
   std::string detail;
   for (const HealthAnswer& each : answers)
     detail += (detail.empty() ? "" : "; ") + each.endpoint + ": " + each.error;

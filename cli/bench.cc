@@ -69,6 +69,8 @@ class BenchRun final : private kj::TaskSet::ErrorHandler {
     return report_;
   }
 
+  const base::Status& last_failure() const { return last_failure_; }
+
  private:
   kj::Promise<void> chain(Client& client) {
     if (base::boot_us() >= end_us_) return kj::READY_NOW;
@@ -112,6 +114,7 @@ class BenchRun final : private kj::TaskSet::ErrorHandler {
   void count(const Outcome& outcome, std::uint64_t us) {
     if (!outcome.status.is_ok()) {
       ++report_.errors[std::string(base::traits(outcome.status.code()).name)];
+      last_failure_ = outcome.status;
       return;
     }
     ++report_.operations;
@@ -163,6 +166,7 @@ class BenchRun final : private kj::TaskSet::ErrorHandler {
   std::string value_;
   std::uint64_t start_us_ = 0, end_us_ = 0;
   BenchReport report_;
+  base::Status last_failure_;
   std::uint64_t last_operations_ = 0;
   double last_success_ = 0;      // in seconds since the start
   std::uint64_t started_ = 0;    // how many calls were started; only used with a rate
@@ -257,9 +261,12 @@ class BenchVerb final : public Verb {
       clients.push_back(std::move(client).value());
     }
     const auto before = log_syncs(loop, options.endpoints);
-    BenchReport report = BenchRun(loop, how_, clients).run(options.timeout_ms);
+    BenchRun bench(loop, how_, clients);
+    BenchReport report = bench.run(options.timeout_ms);
     count_syncs(before, log_syncs(loop, options.endpoints), report);
     const bool json = global.format == Format::kJson;
+    if (!json && exit_code_of(report) != kExitOk)
+      fail("bench", bench.last_failure(), global.format);
     if (how_.writes && report.operations > 0 && !json) {
       note("bench: its keys stay in the store; `holdfast del " + base::shell_word(how_.prefix) +
            " --prefix --in-parts" + global.words + "` deletes all keys with that prefix");

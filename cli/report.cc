@@ -12,11 +12,15 @@
 namespace client::ctl {
 namespace {
 
-const char* advice(const base::CodeTraits& code) {
+const char* advice(const base::Status& status) {
+  const base::CodeTraits& code = base::traits(status.code());
   if (code.applied == base::Applied::kUnknown)
     return "It may or may not have been done, and may still be. A read cannot rule that out.";
   if (code.code == base::Code::kNoLeader)
     return "`holdfast status` shows what the members lack. It is safe to try again.";
+  if (code.code == base::Code::kUnavailable &&
+      status.detail().find("cannot connect") != std::string::npos)
+    return "Check the endpoints, and that the members run. It is safe to try again.";
   return code.retryable ? "It is safe to try again." : nullptr;
 }
 
@@ -113,7 +117,7 @@ std::string failure(const std::string& what, const Outcome& outcome, Format form
     return json_line(json);
   }
   std::string text = "holdfast: " + base::printable(what + ": " + cause_of(outcome)) + "\n";
-  const char* then = advice(traits);
+  const char* then = advice(status);
   if (then != nullptr) text += std::string(then) + "\n";
   return text;
 }

@@ -79,6 +79,7 @@ inline std::string unknown_flag(const CLI::App& app, const std::string& word) {
   if (means_format && std::ranges::count(names, "write-out") > 0)
     return text + "; for JSON, write -w json";
   const std::string meant = nearest(name, names);
+  if (flag == "-h" || flag == "--help") return "too many words follow --";
   if (!meant.empty() && "--" + meant != flag && (flag.starts_with("--") || meant == name))
     return text + "; did you mean --" + meant + "?";
   return text + (has_room ? "; if it is an argument, put -- before it" : "");

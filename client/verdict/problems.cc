@@ -223,6 +223,8 @@ std::string headline_of(const ClusterStatus& cluster) {
            " lead separate clusters: check --endpoints. If they are meant to be one, stop the "
            "writers and all clusters but one";
   }
+  if (std::ranges::none_of(cluster.members, &MemberRow::reachable))
+    return "unavailable, no member answers";
   if (cluster.leader.empty()) return "unavailable, nobody leads" + lost_quorum_of(cluster);
   return (cluster.healthy() ? "healthy, " : "degraded, ") + tolerance_of(cluster) + ", led by " +
          cluster.leader;

@@ -223,7 +223,7 @@ TEST(ClusterStatus, TheTableHasVersionAndSize) {
 
 TEST(ClusterStatus, NobodyAnswers) {
   EXPECT_EQ(summary_of(combine({{"h:1", refused()}, {"h:2", refused()}})),
-            "unavailable, nobody leads: h:1 unreachable; h:2 unreachable");
+            "unavailable, no member answers: h:1 unreachable; h:2 unreachable");
 }
 
 TEST(ClusterStatus, OfTwoLeadersTheHigherTermLeads) {
