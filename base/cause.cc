@@ -31,7 +31,7 @@ std::string cause_of(const Status& status) {
       break;
     case Code::kTimeout:
     case Code::kTimeoutBeforeSend:
-      is_whole = is_whole || says(" within ") || says(" in time");
+      is_whole = is_whole || says(" within ") || says(" in time") || says("the last attempt: ");
       break;
     default:
       break;

@@ -38,6 +38,7 @@ _holdfast() {
   others=(${found:#*/})
   if [[ -n "${found[1]}" ]]; then _describe holdfast others -- folders -S ''; else _files; fi
 }
+(( $+functions[compdef] )) || { autoload -U compinit && compinit }
 if [[ "${funcstack[1]}" == _holdfast ]]; then _holdfast "$@"; else compdef _holdfast holdfast; fi
 )";
 

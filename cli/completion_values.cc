@@ -49,7 +49,7 @@ std::vector<std::string> complete_values(Completions::Values kind, const std::st
   if (kind == kKeys) names = keys_to_offer(typed, global);
   if (kind == kScenarios)
     for (const auto& [name, path] : shipped_scenarios()) names.push_back(name);
-  if (kind == kNodes) names = {"leader", "follower"};
+  if (kind == kNodes) names = {"leader", "follower", "healthy", "broken"};
   if (kind == kMembers || kind == kNodes) {
     net::Loop loop;
     const ClusterStatus cluster =

@@ -58,6 +58,8 @@ class DelVerb final : public Verb {
                   global.format);
     }
     const bool missing = !keys_.is_range() && deleted->deleted == 0;
+    if (missing && keys_.range().begin.ends_with('/'))
+      hint("del: no such key; for the keys that begin with it, add --prefix", global.format);
     const std::string text =
         global.format == Format::kJson
             ? json_of_del(outcome)

@@ -225,9 +225,11 @@ class Holder {
     // The texts of these two codes are about a write and about a member.
     const bool is_own = why.code() == base::Code::kFenced || why.code() == base::Code::kStalled;
     const std::string cause = is_own ? why.detail() : base::cause_of(why);
-    fail_with(kExitFailure, how_.verb,
-              {base::Code::kFenced, base::printable("lock '" + how_.name + "' is lost: " + cause)},
-              global_.format, "in part");
+    fail_with(
+        kExitFailure, how_.verb,
+        {base::Code::kFenced, base::printable("lock '" + how_.name + "' is lost: " + cause +
+                                              (child_.runs() ? ". Its program gets SIGTERM" : ""))},
+        global_.format, "in part");
     if (how_.program.empty()) return end(kExitFailure);
     tell(SIGTERM);
   }

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "base/core_dumps.h"
+#include "base/text.h"
 #include "base/variables.h"
 #include "cli/bad_argument.h"
 #include "cli/cluster_status.h"
@@ -31,9 +32,26 @@ void warn_of_slips() {
   }
 }
 
+/// A shell keeps the variables of a playground that is gone, and the next one has other ports.
+void hint_at_stale_variables(const Global& global) {
+  const char* endpoints = std::getenv("HOLDFAST_ENDPOINTS");
+  const std::vector<std::string> tags = playground::running_tags();
+  if (endpoints == nullptr || base::split_list(endpoints) != global.client.endpoints ||
+      tags.size() != 1)
+    return;
+  const auto directory = playground::directory_of(tags[0]);
+  const auto state = directory.is_ok() ? playground::load(directory.value()) : directory.status();
+  if (!state.is_ok() || std::ranges::count(state->endpoints(), global.client.endpoints.front()) > 0)
+    return;
+  hint("HOLDFAST_ENDPOINTS does not name the playground that is up. For that one, run: eval \"$(" +
+           playground::command_for("env", tags[0]) + ")\"",
+       global.format);
+}
+
 /// A new user has no cluster yet, or has not said where it is.
 void hint_at_endpoints(const client::ctl::Global& global) {
-  if (!global.has_default_endpoint || global.format == client::ctl::Format::kJson) return;
+  if (global.format == client::ctl::Format::kJson || !global.playground.empty()) return;
+  if (!global.has_default_endpoint) return hint_at_stale_variables(global);
   net::Loop loop;
   const std::string& address = global.client.endpoints.front();
   if (client::ctl::ask_members(loop, {address}, global.client.dial_timeout_ms).at(address)) return;
@@ -73,7 +91,12 @@ int prepare_calls(Verb& verb, Global& global) {
     return fail_with(base::traits(found.code()).exit_code, "--playground", found, global.format);
   if (global.certs.empty() || !verb.calls_endpoints()) return kExitOk;
   auto credentials = net::Credentials::load(global.certs, !global.user.empty());
-  if (!credentials) return fail("--certs", credentials.status(), global.format);
+  if (!credentials) {
+    const int exit_code = fail("--certs", credentials.status(), global.format);
+    if (const char* set = std::getenv("HOLDFAST_CERTS"); set != nullptr && global.certs == set)
+      hint("HOLDFAST_CERTS names that folder; unset it for a cluster without TLS", global.format);
+    return exit_code;
+  }
   credentials.value()->refresh_by_itself();  // `lock` and `watch` may run for years
   net::set_process_credentials(std::move(credentials).value());
   return kExitOk;
@@ -102,7 +125,7 @@ int main(int argc, char** argv) {
     return fail_with(kExitUsage, "--playground", stray, global.format);
   if (const int code = prepare_calls(*parsed.verb, global)) return code;
   global.client.identity = client::identity_of_environment();
-  if (parsed.verb->waits_for_members()) hint_at_endpoints(global);
+  if (parsed.verb->waits_for_members() && global.has_default_endpoint) hint_at_endpoints(global);
   const base::Status known =
       !global.user.empty() && parsed.verb->needs_user() ? log_in_user(global) : base::Status::ok();
   const int exit_code = known.is_ok() ? parsed.verb->run(global)

@@ -59,6 +59,10 @@ class WatchVerb final : public Verb {
 
   /// Goes on until ctrl-C, or until the watch cannot go on.
   int run(const Global& global) override {
+    if (const kv::KeyRange range = keys_.range();
+        range.end > std::string(1, '\0') && range.end <= range.begin)
+      note("watch: the range is empty, since its END \"" + range.end +
+           "\" is not after its KEY; if that is a program to run, put -- before it");
     net::Loop loop;
     const Signals signals(loop);
     auto initial = initial_ ? read_initial(loop, signals, global) : WatchBatch();

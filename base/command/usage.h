@@ -43,10 +43,15 @@ inline std::vector<const CLI::Option*> options_of(const CLI::App& command) {
 /// What other tools call `typed`, or else a name that is nearly the same, or begins with it.
 inline std::string nearest(const std::string& typed, const std::vector<std::string>& names) {
   static const std::multimap<std::string, std::string> synonyms = {
-      {"set", "put"},       {"delete", "del"},       {"rm", "del"},        {"rm", "remove"},
-      {"rm", "delete"},     {"delete", "remove"},    {"remove", "delete"}, {"list", "ls"},
-      {"keys", "ls"},       {"ls", "list"},          {"create", "add"},    {"create", "grant"},
-      {"start", "restart"}, {"recursive", "prefix"}, {"members", "nodes"}, {"revision", "rev"}};
+      {"set", "put"},       {"delete", "del"},
+      {"rm", "del"},        {"rm", "remove"},
+      {"rm", "delete"},     {"delete", "remove"},
+      {"remove", "delete"}, {"list", "ls"},
+      {"keys", "ls"},       {"ls", "list"},
+      {"create", "add"},    {"create", "grant"},
+      {"start", "restart"}, {"recursive", "prefix"},
+      {"members", "nodes"}, {"tag", "playground-tag"},
+      {"revision", "rev"}};
   for (auto [at, end] = synonyms.equal_range(typed); at != end; ++at)
     if (std::ranges::count(names, at->second) > 0) return at->second;
   if (std::string meant = closest(typed, names); !meant.empty() || typed.size() < 3) return meant;
@@ -59,7 +64,12 @@ inline std::string unknown_command(const CLI::App& app, const std::string& word)
   std::vector<std::string> names;
   for (const CLI::App* each : app.get_subcommands([](const CLI::App*) { return true; }))
     names.push_back(each->get_name());
-  const std::string meant = nearest(word, names);
+  std::vector<std::string> below;  // as `playground heal` for `heal`
+  for (const CLI::App* group : app.get_subcommands([](const CLI::App*) { return true; }))
+    if (!group->get_subcommands([&](const CLI::App* each) { return each->get_name() == word; })
+             .empty())
+      below.push_back(group->get_name() + " " + word);
+  const std::string meant = below.size() == 1 ? below.front() : nearest(word, names);
   return "\"" + word + "\" is no command" +
          (app.get_parent() == nullptr ? "" : " of `" + app.get_name() + "`") +
          (meant.empty() ? "" : "; did you mean `" + meant + "`?");

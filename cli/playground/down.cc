@@ -33,6 +33,9 @@ class DownVerb final : public PlaygroundVerb {
  private:
   int run_at(const Global& global, const std::string& directory) override {
     constexpr std::uint32_t kDownMs = 15000, kKilledMs = 5000;
+    if (const std::string doubt = doubt_of_tag(global); deletes_ && !doubt.empty())
+      return fail_with(kExitUsage, "playground down",
+                       bad("nothing was deleted; give --tag, since " + doubt), global.format);
     auto state = load(directory);
     const auto gone = [&] { return !is_locked(directory) && !has_processes(state); };
     if (!gone()) {
@@ -45,10 +48,10 @@ class DownVerb final : public PlaygroundVerb {
                                                  "/state.json names its processes"},
                       global.format);
     } else if (!state.is_ok()) {
-      const auto kept = load_kept(directory + "/data");
+      const auto kept = load_kept(data_of(directory));
       if (!kept.is_ok()) return report("playground down", kept.status(), global.format);
       if (!kept->has_value()) {
-        std::fprintf(stderr, "holdfast: there is no playground \"%s\"\n", tag().c_str());
+        ctl::note(not_up(tag(), directory).detail());
         return kExitOk;
       }
       state = *kept.value();
@@ -69,6 +72,7 @@ class DownVerb final : public PlaygroundVerb {
     std::error_code error;
     if (!state.keep_data) std::filesystem::remove_all(directory + "/data", error);
     if (error) return {base::Code::kIo, state.data + " cannot be deleted: " + error.message()};
+    if (deletes_ && state.is_users_folder) std::filesystem::remove(directory + "/kept-in", error);
     clear_stale(directory);
     remove_if_empty(directory);
     return {};

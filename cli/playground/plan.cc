@@ -131,7 +131,7 @@ base::Result<State> plan(const Wanted& wanted, const std::string& tag,
   state.tag = tag;
   state.directory = directory;
   const bool is_named = !wanted.data.empty();
-  state.data = is_named ? std::filesystem::absolute(wanted.data).string() : directory + "/data";
+  state.data = is_named ? std::filesystem::absolute(wanted.data).string() : data_of(directory);
   const auto loaded = load_kept(state.data);
   if (!loaded.is_ok()) return loaded.status();
   const std::optional<State>& before = loaded.value();

@@ -98,6 +98,17 @@ PlaygroundVerb::PlaygroundVerb(CLI::App& app) {
       "which playground (default: default)");
 }
 
+std::string PlaygroundVerb::doubt_of_tag(const Global& global) const {
+  if (is_tagged_ || global.has_default_endpoint) return "";
+  for (const std::string& other : running_tags()) {
+    const auto directory = directory_of(other);
+    const auto state = directory.is_ok() ? load(directory.value()) : directory.status();
+    if (other != tag_ && state.is_ok() && state->endpoints() == global.client.endpoints)
+      return "this shell's endpoints are those of --tag " + other;
+  }
+  return "";
+}
+
 int PlaygroundVerb::run(const Global& global) {
   if (!global.playground.empty() && std::exchange(tag_, global.playground) != global.playground &&
       is_tagged_)
@@ -106,6 +117,8 @@ int PlaygroundVerb::run(const Global& global) {
                      global.format);
   const auto directory = directory_of(tag_);
   if (!directory.is_ok()) return report("playground", directory.status(), global.format);
+  if (const std::string doubt = doubt_of_tag(global); !doubt.empty())
+    hint("playground: without --tag this means \"default\", but " + doubt, global.format);
   return run_at(global, directory.value());
 }
 
@@ -139,7 +152,7 @@ bool wait_until(std::uint32_t timeout_ms, const std::function<bool()>& holds) {
 }
 
 base::Status not_up(const std::string& tag, const std::string& directory) {
-  const auto kept = load_kept(directory + "/data");
+  const auto kept = load_kept(data_of(directory));
   const std::string up = "`" + command_for("up", tag) + "` starts ";
   std::string text = kept.is_ok() && kept->value_or(State()).keep_data
                          ? "the playground \"" + tag + "\" is down; " + up + "it with its kept data"

@@ -30,6 +30,8 @@ class PlaygroundVerb : public Verb {
  protected:
   /// `directory` is that of the playground; see state.h.
   virtual int run_at(const Global& global, const std::string& directory) = 0;
+  /// Why the user may mean another playground than the default. Empty: nothing suggests that.
+  std::string doubt_of_tag(const Global& global) const;
   const std::string& tag() const { return tag_; }
 
  private:

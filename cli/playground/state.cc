@@ -166,6 +166,16 @@ base::Result<State> load(const std::string& directory) {
   return from_json(text.value());
 }
 
+std::string data_of(const std::string& directory) {
+  const auto named = lab::read_file(directory + "/kept-in");
+  const auto has_cluster = [](const std::string& data) {
+    return access((data + "/cluster.json").c_str(), F_OK) == 0;
+  };
+  return named.is_ok() && has_cluster(named.value()) && !has_cluster(directory + "/data")
+             ? named.value()
+             : directory + "/data";
+}
+
 base::Result<std::optional<State>> load_kept(const std::string& data) {
   const std::string path = data + "/cluster.json";
   if (access(path.c_str(), F_OK) != 0) return std::optional<State>();

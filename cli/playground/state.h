@@ -4,6 +4,7 @@
 //   <state root>/<tag>/lock          held as long as the supervisor lives
 //   <state root>/<tag>/state.json    the struct State
 //   <state root>/<tag>/control.sock  the supervisor listens here
+//   <state root>/<tag>/kept-in       the path of the data, after `up --keep --data`
 //   <data>/n1, n2, …                 data of the nodes; <data>: <state root>/<tag>/data, or --data
 //   <data>/logs/n1.log, …            logs of the nodes, and supervisor.log
 //   <data>/cluster.json              token, ports and settings, for the next `up` on the same data
@@ -71,6 +72,8 @@ base::Status write_file(const std::string& path, const std::string& text);
 /// Reads the state from a directory. Errors: kIo, kCorrupt.
 base::Result<State> load(const std::string& directory);
 
+/// The folder of data that a plain `up` uses.
+std::string data_of(const std::string& directory);
 /// What the last `up` has left in a folder of data. Nothing: no cluster is there. Errors: kIo,
 /// kCorrupt.
 base::Result<std::optional<State>> load_kept(const std::string& data);

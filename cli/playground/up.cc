@@ -194,6 +194,8 @@ class UpVerb final : public PlaygroundVerb {
       }
       state = std::move(planned).value();
       auto written = write_plan(state);
+      if (written.is_ok() && wanted_.keep && state.is_users_folder)
+        written = base::write_file(directory + "/kept-in", state.data);
       if (!written.is_ok()) return report(what, written, format);
       lock.value()->inherit();
       auto started = lab::spawn({{lab::self_path(), kSuperviseVerb, state.directory},

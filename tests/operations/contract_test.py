@@ -59,7 +59,7 @@ SLIPS = [*lines("""member; gte k; help gte; import keys.jsonl; playground start 
 get a -prefix; get a --limit; get a --limit many; get a --limit 1 --limit 2; get a --prefix=app/; put a b c
 put opts -Xmx2g; put k -hello; put k --version; lock db ./backup.sh; watch k --filter x; bench put --clients 0
 lock db --ttl soon -- true; lock db --ttll 5 -- df -h; lock -- df -h; fence f -- true; del --playground dev k
-get k --playground=dev; playground down --tag a --playground-tag b
+heal; get k --tag dev; get k --playground=dev; playground down --tag a --playground-tag b
 member add; snapshot restore f; get k --playground --endpoints a:1; get k --playground; playground kill n1"""),
     "holdfastd", "holdfastd --nmae n1", "holdfast-jepsen", "holdfast-jepsen run --nemisis kill",
     "holdfast-sim --nodes 4"]

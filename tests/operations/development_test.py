@@ -65,6 +65,24 @@ class Kept(Developer):
             self.assertIn("is kept", self.sh("holdfast playground down --delete; holdfast playground down --delete"))
             self.assertTrue((folder / "n1/member").is_dir())
 
+    def test_a_named_folder_that_is_kept_comes_back_until_it_is_forgotten(self):
+        self.up("--nodes 1 --keep --data mine")
+        self.sh("holdfast put k v --playground")
+        for flag, keys in (("", "k\n"), ("--delete", "")):
+            self.sh(f"holdfast playground down; holdfast playground down {flag}")
+            self.up("--nodes 1")
+            self.assertEqual(self.sh("holdfast ls --playground"), keys)
+        self.assertTrue((self.folder / "mine/n1/member").is_dir())
+
+    def test_a_shell_that_uses_another_playground_must_name_the_one_to_delete(self):
+        self.addCleanup(self.sh, "holdfast playground down --tag other")
+        self.up("--nodes 1 --keep")
+        self.environment["HOLDFAST_ENDPOINTS"] = self.up("--nodes 1 --tag other")[0]["endpoint"]
+        self.assertEqual(self.run_holdfast("playground", "down", "--delete").returncode, 2)
+        self.assertTrue(self.data.exists())
+        self.sh("holdfast playground down --tag other")
+        Terminal(self, "holdfast", "get", "k").shows("HOLDFAST_ENDPOINTS does not name")
+
     def test_a_plain_one_follows_a_secure_one_in_one_shell(self):
         self.sh("""for flag in --secure ''; do holdfast playground up --nodes 1 --detach $flag
             holdfast put a 1 --playground; eval "$(holdfast playground env)"; holdfast put a 2
