@@ -180,7 +180,7 @@ class OwnAuthority(Desk):
         self.do("holdfast snapshot restore s.snap --name n1 --data-dir data/n1 --cluster-token second "
                 "--initial-cluster $CLUSTER")
         self.start(1, self.member(1, token="second"))
-        self.refused("holdfast --timeout 2s put k new", "leader")
+        self.refused("holdfast --timeout 2s put k new", "no quorum|no leader")
         self.lose_disks(2)
         self.do("holdfast snapshot restore s.snap --name n2 --data-dir data/n2 --cluster-token second "
                 "--initial-cluster $CLUSTER")
