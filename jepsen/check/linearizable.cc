@@ -128,6 +128,16 @@ bool begins_with_initial(const History& history, const Part& part, std::int64_t 
          first.count == 1 && micro.kind == Micro::Kind::kWrite && micro.value == initial;
 }
 
+/// An element that nobody has seen explains no reply. The search would try each subset of them.
+void drop_unseen_elements(const History& history, const std::vector<bool>& confirmed, Part& part) {
+  std::erase_if(part, [&](std::uint32_t number) {
+    return !confirmed[number] &&
+           std::ranges::all_of(
+               history.micros_of(history.operations[number]),
+               [](const Micro& each) { return each.adds() || each.kind == Micro::Kind::kUnread; });
+  });
+}
+
 }  // namespace
 
 Finding check_linearizable(const History& history, const CheckOptions& options) {
@@ -140,7 +150,10 @@ Finding check_linearizable(const History& history, const CheckOptions& options) 
   const bool fed =
       std::ranges::any_of(history.notes, [](const Event& note) { return note.f == "feed"; });
   std::string undecided;
-  for (const Part& part : independent_parts(history)) {
+  const std::vector<bool> confirmed = find_confirmed(history, options.initial);
+  for (Part& part : independent_parts(history)) {
+    drop_unseen_elements(history, confirmed, part);
+    if (part.empty()) continue;
     if (history.doubted_keys.contains(history.micros_of(history.operations[part[0]])[0].key))
       continue;
     all.checked += part.size();

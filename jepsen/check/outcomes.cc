@@ -103,4 +103,26 @@ Outcomes resolve_unknown(History& history, std::int64_t initial) {
   return outcomes;
 }
 
+std::vector<bool> find_confirmed(const History& history, std::int64_t initial) {
+  Sights sights;
+  for (const Operation& operation : history.operations) {
+    if (operation.end != End::kUnknown) continue;
+    for (const Micro& micro : history.micros_of(operation))
+      if (micro.adds() || (micro.writes() && micro.value != initial))
+        sights[{micro.key, micro.value}];
+  }
+  if (!sights.empty()) look(history, sights);
+  const auto is_seen = [&](const Micro& micro) {
+    const auto found = sights.find({micro.key, micro.value});
+    return micro.writes() && found != sights.end() && found->second.place != kOpen;
+  };
+  std::vector<bool> confirmed;
+  confirmed.reserve(history.size());
+  for (const Operation& each : history.operations)
+    confirmed.push_back(each.end == End::kUnknown
+                            ? std::ranges::any_of(history.micros_of(each), is_seen)
+                            : each.end == End::kOk);
+  return confirmed;
+}
+
 }  // namespace jepsen

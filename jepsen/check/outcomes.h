@@ -21,4 +21,8 @@ struct Outcomes {
 /// first.
 Outcomes resolve_unknown(History& history, std::int64_t initial = kAbsent);
 
+/// For each operation: whether it was acknowledged, or has an unknown outcome and writes a value
+/// that somebody has read. Another write may have had the same value.
+std::vector<bool> find_confirmed(const History& history, std::int64_t initial);
+
 }  // namespace jepsen

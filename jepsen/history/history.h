@@ -76,6 +76,7 @@ struct Micro {
   Micro() : expected(0) {}
   bool reads() const;
   bool writes() const;
+  bool adds() const { return kind == Kind::kAppend || kind == Kind::kAdd; }
   bool has_list() const;
 };
 
