@@ -24,5 +24,7 @@ std::unique_ptr<Driver> drive_command(Harness& harness, System& system, std::uin
 
 /// Calls go on for so long after the last fault. They show whether the cluster is right then.
 inline constexpr std::uint64_t kAfterFaultsMs = 1500;
+/// The user's command gets longer, since client libraries back off before they reconnect.
+inline constexpr std::uint64_t kCommandAfterFaultsMs = 10'000;
 
 }  // namespace jepsen

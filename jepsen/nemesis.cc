@@ -150,7 +150,8 @@ std::vector<Strike> make_plan(const std::string& nemesis, const std::string& tar
     at_ms += strike.calm_ms + strike.for_ms;
     // The first entries are the acts in the order in which they were named. So each of them happens
     // at least once, however short the run is.
-    if (at_ms > duration_ms && i >= acts.size()) break;
+    strike.is_repetition = i >= acts.size();
+    if (at_ms > duration_ms && strike.is_repetition) break;
     plan.push_back(strike);
   }
   if (swaps_programs(nemesis)) {

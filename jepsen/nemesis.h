@@ -32,6 +32,7 @@ struct Strike {
   std::uint64_t calm_ms = 0;   // how long nothing happens before the act
   std::uint64_t for_ms = 0;    // how long the act lasts once it has begun
   std::uint64_t bound_ms = 0;  // how long writes may fail; 0: for as long as the act lasts
+  bool is_repetition = false;  // the plan has had this act before
 };
 /// Makes a plan of acts with calm times between them. The same arguments always give the same plan,
 /// but not the same history. `target` is that of all acts, or "mixed". `bound_ms` replaces the

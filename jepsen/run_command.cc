@@ -71,17 +71,26 @@ void call_and_break(Harness& harness, System& system) {
   std::uint64_t planned_ms = 0;
   for (const Strike& strike : plan) planned_ms += strike.calm_ms + strike.for_ms;
   planned_ms = std::max<std::uint64_t>(planned_ms, how.duration_ms);
-  const auto driver =
-      how.command.empty()
-          ? drive_workload(harness, system)
-          : drive_command(harness, system, (planned_ms + kAfterFaultsMs) * how.time_scale);
+  const std::uint64_t after_ms = plan.empty() ? kAfterFaultsMs : kCommandAfterFaultsMs;
+  const auto driver = how.command.empty() ? drive_workload(harness, system)
+                                          : drive_command(harness, system,
+                                                          (planned_ms + after_ms) * how.time_scale);
   const std::uint64_t began_ms = base::boot_ms();
+  const auto passed_ms = [&] { return (base::boot_ms() - began_ms) / how.time_scale; };
+  // Recoveries delay the plan, and a command does not wait for it.
+  const auto is_too_late = [&](const Strike& strike, std::uint64_t calm_ms) {
+    return !how.command.empty() && strike.is_repetition &&
+           passed_ms() + calm_ms + strike.for_ms > planned_ms;
+  };
   std::uint64_t number = 0;
   const bool goes_on = std::ranges::all_of(plan, [&](const Strike& strike) {
-    return harness.let_run(strike.calm_ms) && system.strike(strike, ++number);
+    if (is_too_late(strike, strike.calm_ms)) return true;
+    if (!harness.let_run(strike.calm_ms) || !system.await_members()) return false;
+    if (!is_too_late(strike, 0)) system.strike(strike, ++number);
+    return true;
   });
-  const std::uint64_t passed_ms = (base::boot_ms() - began_ms) / how.time_scale;
-  if (goes_on && passed_ms < how.duration_ms) (void)harness.let_run(how.duration_ms - passed_ms);
+  if (const std::uint64_t ms = passed_ms(); goes_on && ms < how.duration_ms)
+    (void)harness.let_run(how.duration_ms - ms);
   system.recover();
   driver->end();
   harness.progress = [last = harness.progress()] { return last; };

@@ -26,9 +26,10 @@ class System {
   virtual std::vector<std::string> variables() const = 0;
   virtual std::vector<std::unique_ptr<Actor>> actors() { return {}; }
 
-  /// Waits until all members serve, and then begins and ends a fault. `number` counts from 1.
-  /// Returns false if no more faults can follow.
-  virtual bool strike(const Strike& strike, std::uint64_t number) = 0;
+  /// Waits until all members serve. Returns false if no more faults can follow.
+  virtual bool await_members() = 0;
+  /// Begins and ends a fault. `number` counts from 1.
+  virtual void strike(const Strike& strike, std::uint64_t number) = 0;
   /// Waits until all members serve again, after the last fault.
   virtual void recover() = 0;
   /// After the last call. Returns a revision that each watch must reach.

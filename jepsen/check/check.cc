@@ -118,6 +118,8 @@ void note_limits(const History& history, Judgement& judgement) {
   if (history.about.contains("command"))
     remarks.emplace_back(
         "not checked: exactly-once, watch, lock and lease, which need a built-in workload");
+  if (std::string early = remark_on_early_exit(history); !early.empty())
+    remarks.push_back(std::move(early));
   if (history.about.contains("endpoints"))
     remarks.emplace_back(
         "not checked in an external cluster: digests, the members' logs, gaps in revisions, and "
@@ -166,7 +168,7 @@ class Judge {
     if (!observed.anything) withhold_passes(advice_on_empty(history_, observed, counts_nil));
     take(check_availability(history_, judgement_.episodes, options_.time_scale));
     take(check_coverage(
-        history_, judgement_.episodes,
+        history_, judgement_.episodes, observed,
         judgement_.outcomes.seen + judgement_.outcomes.resolved + judgement_.outcomes.open));
     take(check_digests(history_));
     Finding run = check_run(history_);
@@ -178,6 +180,10 @@ class Judge {
       judgement_.remarks.push_back("not checked: " + std::to_string(observed.unobserved_keys) +
                                    " of " + std::to_string(observed.written_keys) +
                                    " written keys, which nobody read afterwards");
+    if (judgement_.verdict == Verdict::kValid && observed.last_acquire_ns &&
+        !observed.last_contention_ns)
+      judgement_.remarks.emplace_back(
+          "not tested: mutual exclusion, since no acquire met a held lock");
     note_limits(history_, judgement_);
     return std::move(judgement_);
   }
@@ -260,9 +266,9 @@ void order_by_times(History& history) {
 /// Judges another way to read the same file. If that is not valid, neither is `judgement`.
 void doubt_unless_valid(History other, const CheckOptions& options, const std::string& why,
                         Judgement& judgement) {
-  if (judgement.verdict != Verdict::kValid) return;
+  if (judgement.verdict != Verdict::kValid && judgement.verdict != Verdict::kEmpty) return;
   const Judgement second = Judge(other, options).run();
-  if (second.verdict == Verdict::kValid) return;
+  if (second.verdict == Verdict::kValid || second.verdict == judgement.verdict) return;
   Finding finding = doubt_about_file(
       second.verdict == Verdict::kInvalid ? why : "it is not decided whether " + why);
   finding.words.push_back(second.why);
@@ -287,7 +293,14 @@ Judgement check(History& history, const CheckOptions& asked) {
   const bool nil_is_open = !history.nil_reads.empty() && options.nil_reads == NilReads::kEither;
   const bool two_clocks = history.times_go_back && history.resolutions.empty();
   const bool two_absents = !history.with_minus_one.empty();
-  History as_read = nil_is_open || two_clocks || two_absents || owner_is_open ? history : History();
+  const auto has_lease = [](const Micro& each) {
+    return each.kind == Kind::kAcquire && each.expected != 0;
+  };
+  const bool expiry_is_open =
+      history.has_untimed_acquire && std::ranges::any_of(history.micros, has_lease);
+  History as_read = nil_is_open || expiry_is_open || two_clocks || two_absents || owner_is_open
+                        ? history
+                        : History();
   Judgement judgement = Judge(history, options).run();
   if (nil_is_open) {
     take_nil_as_absent(as_read);
@@ -304,6 +317,14 @@ Judgement check(History& history, const CheckOptions& asked) {
     doubt_unless_valid(as_read, options,
                        "it is valid only if a process may release the lock of another. If so, give "
                        "--releases anyone; if not, --releases owner",
+                       judgement);
+  }
+  if (expiry_is_open) {
+    for (Micro& micro : as_read.micros)
+      if (has_lease(micro)) micro.expected = 0;
+    doubt_unless_valid(as_read, options,
+                       "it is valid only if a lease has expired, which takes times to check. Give "
+                       "each line a `time` in whole nanoseconds",
                        judgement);
   }
   if (two_absents) {

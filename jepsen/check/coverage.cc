@@ -63,9 +63,63 @@ std::string percent(std::uint64_t permille) {
   return std::to_string(permille / 10) + "." + std::to_string(permille % 10) + "%";
 }
 
+std::uint64_t load_ended_ns(const History& history) {
+  const auto note = std::ranges::find(history.notes, "load-ended", &Event::f);
+  return note == history.notes.end() ? UINT64_MAX : note->time_ns;
+}
+
+/// Lines without a time get that of their arrival. If the first to arrive after `at_ns` have two
+/// calls of one process, they have waited in a buffer and may be older. Returns their time then.
+std::uint64_t past_buffered_lines(const History& history, std::uint64_t at_ns) {
+  std::uint64_t first_ns = 0;
+  std::set<std::uint32_t> processes;
+  for (const Operation& call : history.operations) {
+    if (call.invoked_ns <= at_ns) continue;
+    if (first_ns == 0) first_ns = call.invoked_ns;
+    if (call.invoked_ns != first_ns) break;
+    if (!processes.insert(call.process).second) return first_ns;
+  }
+  return at_ns;
+}
+
+/// Why a store that the last fault has broken would pass, too. Empty: it need not.
+std::string why_blind(const History& history, const std::vector<Episode>& episodes,
+                      const Observed& observed) {
+  if (episodes.empty()) return "";
+  const Episode& last = episodes.back();
+  const std::string healed =
+      " the last fault (" + last.fault + ") was healed at " + seconds(last.end_ns);
+  if (observed.first_effect_ns > last.end_ns)
+    return "no write or acquire succeeded before" + healed;
+  if (const std::uint64_t ended_ns = load_ended_ns(history); ended_ns <= last.end_ns)
+    return "the calls ended at " + seconds(ended_ns) + ", before" + healed +
+           "; handle errors, and call for $JEPSEN_SECONDS, which grows with --duration";
+  const auto succeeds_after = [&](std::uint64_t at_ns) {
+    return std::ranges::any_of(history.operations, [&](const Operation& each) {
+      return each.end == End::kOk && each.invoked_ns > at_ns;
+    });
+  };
+  const std::uint64_t from_ns = past_buffered_lines(history, last.end_ns);
+  if (!succeeds_after(last.end_ns))
+    return "no call succeeded after" + healed +
+           "; give calls a timeout, and reconnect after an error";
+  if (!succeeds_after(from_ns))
+    return "buffered lines do not show that a call succeeded after" + healed +
+           "; flush each line, or give it a `time`";
+  const bool tests_lock =
+      observed.last_acquire_ns && (observed.last_contention_ns || !observed.last_read_ns);
+  if (tests_lock && observed.last_acquire_ns <= from_ns)
+    return "no acquire succeeded after" + healed;
+  if (tests_lock && observed.last_contention_ns <= from_ns)
+    return "no process contended for a held lock after" + healed;
+  if (!tests_lock && observed.last_read_ns <= from_ns)
+    return "no call read a written key after" + healed;
+  return "";
+}
+
 /// The user's program chooses its own rate, keys and members. But it must have met the faults.
 Finding coverage_of_command(const History& history, const std::vector<Episode>& episodes,
-                            Finding finding) {
+                            const Observed& observed, Finding finding) {
   const auto answered = std::ranges::count_if(history.operations, [](const Operation& each) {
     return each.end == End::kOk && each.count > 0 && !each.stale;
   });
@@ -82,6 +136,8 @@ Finding coverage_of_command(const History& history, const std::vector<Episode>& 
         "$JEPSEN_HISTORY";
   } else if (const std::string missing = missing_fault(history, episodes); !missing.empty()) {
     finding.why = "the command ended before " + missing + " began; let it call for $JEPSEN_SECONDS";
+  } else if (const std::string blind = why_blind(history, episodes, observed); !blind.empty()) {
+    finding.why = blind + ". Read command.log and command.jsonl";
   } else if (faulted == 0 && !episodes.empty()) {
     finding.why =
         "no call was recorded during a fault; flush each line, or give each event a `time` in "
@@ -97,11 +153,12 @@ Finding coverage_of_command(const History& history, const std::vector<Episode>& 
 }  // namespace
 
 Finding check_coverage(const History& history, const std::vector<Episode>& episodes,
-                       std::uint64_t unknown) {
+                       const Observed& observed, std::uint64_t unknown) {
   Finding finding;
   finding.checker = "coverage";
   finding.checked = history.size();
-  if (history.about.contains("command")) return coverage_of_command(history, episodes, finding);
+  if (history.about.contains("command"))
+    return coverage_of_command(history, episodes, observed, finding);
   const double rate = number(history, "rate");
   if (rate == 0 || history.size() == 0) {
     finding.verdict = Verdict::kEmpty;
@@ -147,11 +204,21 @@ Finding check_coverage(const History& history, const std::vector<Episode>& episo
     return weak(missing + " was asked for, and never happened");
   if (const std::string idle = idle_fault(episodes); !idle.empty())
     return weak("nothing was written during any " + idle);
+  if (std::string blind = why_blind(history, episodes, observed); !blind.empty())
+    return weak(std::move(blind));
   finding.why =
       std::to_string(static_cast<int>(calm_rate)) + " calls a second before the first fault, " +
       percent(contended) + " of the writes met another of their key, " + percent(unknown_permille) +
       " of all had an unknown end, " + std::to_string(answered.size()) + " members answered";
   return finding;
+}
+
+std::string remark_on_early_exit(const History& history) {
+  const std::uint64_t ended_ns = load_ended_ns(history);
+  if (!history.about.contains("command") ||
+      static_cast<double>(ended_ns) >= number(history, "duration_ms") * 1e6)
+    return "";
+  return "the command exited at " + seconds(ended_ns) + ", so the run was shorter than --duration";
 }
 
 }  // namespace jepsen

@@ -3,6 +3,7 @@
 
 #include "jepsen/check/availability.h"
 #include "jepsen/check/finding.h"
+#include "jepsen/check/observed.h"
 #include "jepsen/history/history.h"
 
 namespace jepsen {
@@ -15,8 +16,12 @@ namespace jepsen {
 /// - Fewer than a twentieth of the writes overlapped with another write of the same key.
 /// - A fault was asked for and never injected.
 /// - Nothing was ever written during a fault that has a bound.
+/// - Nothing was written before the last fault was healed, or nothing observed after that.
 /// kEmpty: the history does not say what was asked for, because it is not one of our runs.
 Finding check_coverage(const History& history, const std::vector<Episode>& episodes,
-                       std::uint64_t unknown);
+                       const Observed& observed, std::uint64_t unknown);
+
+/// That the user's command has ended the run before --duration. Empty: it has not.
+std::string remark_on_early_exit(const History& history);
 
 }  // namespace jepsen

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/excerpt.h"
+#include "jepsen/check/outcomes.h"
 
 namespace jepsen {
 namespace {
@@ -13,9 +14,8 @@ bool has_effect(const Micro& micro) {
   return micro.writes() || micro.kind == Kind::kAcquire;
 }
 
-bool observes(const Micro& micro, bool counts_nil) {
-  return micro.reads() || micro.kind == Kind::kCas || micro.kind == Kind::kAcquire ||
-         micro.kind == Kind::kRelease || (counts_nil && micro.kind == Kind::kUnread);
+bool reads_value(const Micro& micro, bool counts_nil) {
+  return micro.reads() || micro.kind == Kind::kCas || (counts_nil && micro.kind == Kind::kUnread);
 }
 
 /// Where the first two calls began that may have written. A call does not observe itself.
@@ -31,17 +31,58 @@ struct FirstWrites {
   }
 };
 
+void keep_latest(std::optional<std::uint64_t>& latest_ns, const Operation& call) {
+  latest_ns = std::max(latest_ns.value_or(0), call.invoked_ns);
+}
+
+/// The calls of one lock, in the order of their invocations.
+struct LockCalls {
+  std::vector<const Operation*> answered_acquires, holders, releases;
+};
+
+void observe_lock(const History& history, LockCalls lock, Observed& observed) {
+  std::ranges::sort(lock.holders, {}, &Operation::returned);
+  for (const Operation* call : lock.answered_acquires) {
+    if (call->end == End::kOk) keep_latest(observed.last_acquire_ns, *call);
+    const auto next =
+        std::ranges::lower_bound(lock.holders, call->returned, {}, &Operation::returned);
+    if (next == lock.holders.begin()) continue;
+    const Operation& holder = **(next - 1);
+    const auto release =
+        std::ranges::lower_bound(lock.releases, holder.returned, {}, &Operation::invoked);
+    const bool is_released = release != lock.releases.end() && (*release)->invoked < call->invoked;
+    if (!is_released && call->invoked_ns < history.earliest_expiry_ns(holder))
+      keep_latest(observed.last_contention_ns, *call);
+  }
+}
+
+void observe_locks(const History& history, Observed& observed) {
+  std::map<std::uint32_t, LockCalls> locks;
+  for (const Operation& call : history.operations) {
+    for (const Micro& micro : history.micros_of(call)) {
+      if (micro.kind == Kind::kRelease && call.end != End::kFail)
+        locks[micro.key].releases.push_back(&call);
+      if (micro.kind != Kind::kAcquire || call.end == End::kUnknown) continue;
+      locks[micro.key].answered_acquires.push_back(&call);
+      if (call.end == End::kOk) locks[micro.key].holders.push_back(&call);
+    }
+  }
+  for (auto& [key, lock] : locks) observe_lock(history, std::move(lock), observed);
+}
+
 }  // namespace
 
 Observed find_observed(const History& history, std::int64_t initial, bool counts_nil) {
+  Observed observed;
   std::vector<FirstWrites> writes(history.keys.size());
   FirstWrites with_revision;
-  bool nobody_writes = true;
-  for (const Operation& call : history.operations) {
+  const std::vector<bool> confirmed = find_confirmed(history, initial);
+  for (std::size_t i = 0; i < history.size(); ++i) {
+    const Operation& call = history.operations[i];
     for (const Micro& micro : history.micros_of(call)) {
-      nobody_writes = nobody_writes && !has_effect(micro);
-      if (call.end == End::kFail || !has_effect(micro)) continue;
+      if (!confirmed[i] || !has_effect(micro)) continue;
       writes[micro.key].add(call);
+      observed.first_effect_ns = std::min(observed.first_effect_ns, call.invoked_ns);
       if (call.end == End::kOk && call.revision != 0) with_revision.add(call);
     }
   }
@@ -52,20 +93,23 @@ Observed find_observed(const History& history, std::int64_t initial, bool counts
     if (call.end != End::kOk || (call.stale && call.revision == 0)) continue;
     by_revision = by_revision || (call.revision != 0 && with_revision.may_precede(call));
     for (const Micro& micro : history.micros_of(call)) {
-      const bool follows_write = writes[micro.key].may_precede(call) ||
-                                 writer[micro.key] == call.invoked ||
-                                 (nobody_writes && initial != kAbsent);
-      if (follows_write && observes(micro, counts_nil)) is_observed[micro.key] = true;
+      const bool is_own = writer[micro.key] == call.invoked;
       if (has_effect(micro)) writer[micro.key] = call.invoked;
+      if (!is_own && !writes[micro.key].may_precede(call)) continue;
+      const bool reads = reads_value(micro, counts_nil);
+      if (reads || micro.kind == Kind::kAcquire || micro.kind == Kind::kRelease)
+        is_observed[micro.key] = true;
+      if (reads && !is_own && !call.stale) keep_latest(observed.last_read_ns, call);
     }
   }
-  Observed observed{by_revision};
+  observed.anything = by_revision;
   for (std::size_t key = 0; key < writes.size(); ++key) {
     observed.anything = observed.anything || is_observed[key];
     if (writes[key].first == kOpen) continue;
     ++observed.written_keys;
     if (!is_observed[key] && !by_revision) ++observed.unobserved_keys;
   }
+  observe_locks(history, observed);
   return observed;
 }
 
@@ -74,7 +118,7 @@ std::string advice_on_empty(const History& history, const Observed& observed, bo
   for (const auto& [f, tally] : history.tallies)
     if (tally.ok == 0)
       return "no " + f + " ended ok; look at how the program makes and records these calls";
-  if (observed.written_keys == 0) return "no write took effect; write, and then read";
+  if (observed.written_keys == 0) return "no write was acknowledged or seen; write, and then read";
   if (!counts_nil && !history.nil_reads.empty())
     return "its reads of nil are not checked; give --nil-reads absent";
   return "no call could have shown the effect of a write; read the same keys after the writes";

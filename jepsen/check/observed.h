@@ -2,6 +2,7 @@
 // any thread.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -10,14 +11,19 @@
 namespace jepsen {
 
 struct Observed {
-  /// A call that has ended could have shown the effect of a write: by what it read or compared, by
-  /// taking or releasing a lock, or by its revision.
+  /// A call that has ended could have shown the effect of a write that was acknowledged or seen: by
+  /// what it read or compared, by taking or releasing a lock, or by its revision.
   bool anything = false;
   std::size_t written_keys = 0;
-  std::size_t unobserved_keys = 0;  // of these
+  std::size_t unobserved_keys = 0;             // of these
+  std::uint64_t first_effect_ns = UINT64_MAX;  // when the first such write or acquire began
+  /// When the last call began that has read or compared what another one may have written.
+  std::optional<std::uint64_t> last_read_ns{};
+  std::optional<std::uint64_t> last_acquire_ns{};     // likewise, that has got a lock
+  std::optional<std::uint64_t> last_contention_ns{};  // likewise, that has met a held lock
 };
 
-/// If nobody writes, an `initial` value stands for a write. `counts_nil`: History::nil_reads will
+/// `counts_nil`: History::nil_reads will
 /// be checked. Requires: resolve_unknown() has not changed the history yet.
 Observed find_observed(const History& history, std::int64_t initial, bool counts_nil);
 

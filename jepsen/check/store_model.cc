@@ -108,10 +108,9 @@ bool StoreModel::apply_to_mutex(const Operation& operation, const Micro& micro,
     if (token != history_.tokens.end() &&
         std::exchange(mutex[kToken], token->second) >= token->second)
       return false;
-    const auto ttl_ns = static_cast<std::uint64_t>(micro.expected) * kNsPerMs;
     mutex.push_back(owner);
-    mutex.push_back(ttl_ns == 0 ? kNoExpiry
-                                : static_cast<std::int64_t>(operation.invoked_ns + ttl_ns));
+    mutex.push_back(static_cast<std::int64_t>(
+        std::min<std::uint64_t>(history_.earliest_expiry_ns(operation), kNoExpiry)));
   }
   cell = number_of(std::move(mutex));
   return true;

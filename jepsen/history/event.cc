@@ -40,7 +40,7 @@ base::Result<Event> to_event(Value value) {
   if (!value.is_map()) return base::Status(base::Code::kCorrupt, "an event is no map");
   Event event;
   bool typed = false, known = false;
-  event.has_value = false;
+  event.has_value = event.has_time = false;
   for (std::size_t i = 0; i + 1 < value.items.size(); i += 2) {
     const std::string& key = value.items[i].text;
     Value& of = value.items[i + 1];
@@ -65,6 +65,7 @@ base::Result<Event> to_event(Value value) {
       event.has_value = true;
     } else if (key == "time" && (of.is_int() || of.is_nil())) {
       event.time_ns = number(of);
+      event.has_time = of.is_int();
     } else if (key == "error") {
       event.error = of.is_name() ? std::move(of.text) : "error";
     } else if (key == "node") {

@@ -44,6 +44,7 @@ struct Event {
   std::uint64_t term = 0;
   Value more{};             // a map of everything else that is known; nil: nothing
   bool has_value = true;    // false: the file has no field `value` for it
+  bool has_time = true;     // likewise
   std::int64_t index = -1;  // the number that the file gives it; -1: none
 
   bool of_client() const { return process >= 0; }

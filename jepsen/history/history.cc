@@ -121,6 +121,11 @@ std::string History::process_name(std::uint32_t process) const {
                                       : processes[process - kFirstNamedProcess];
 }
 
+std::uint64_t History::earliest_expiry_ns(const Operation& acquire) const {
+  const auto ttl_ms = static_cast<std::uint64_t>(micros[acquire.first].expected);
+  return ttl_ms == 0 ? UINT64_MAX : acquire.invoked_ns + ttl_ms * kNsPerMs;
+}
+
 bool Micro::reads() const {
   return kind == Kind::kRead || kind == Kind::kMiss || kind == Kind::kList ||
          kind == Kind::kMembers || kind == Kind::kVersions;
@@ -350,6 +355,7 @@ Status HistoryBuilder::read_value(const Event& event, Operation& operation) {
 /// Reads `ttl_ms`, notes the fields that nobody reads, and returns the fencing token.
 std::optional<std::int64_t> HistoryBuilder::read_fields(const Event& event,
                                                         const Operation& operation) {
+  if (event.f == "acquire" && !event.has_time) history_.has_untimed_acquire = true;
   std::optional<std::int64_t> token;
   for (std::size_t i = 0; i + 1 < event.more.items.size(); i += 2) {
     const std::string& field = event.more.items[i].text;

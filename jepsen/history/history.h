@@ -124,6 +124,8 @@ class History {
   }
   const std::string& key_name(std::uint32_t key) const { return keys[key]; }
   std::string process_name(std::uint32_t process) const;
+  /// Of the lock that this acquire asks for. UINT64_MAX: it has no lease.
+  std::uint64_t earliest_expiry_ns(const Operation& acquire) const;
   std::size_t size() const { return operations.size(); }
   /// Whether this is a run whose own clients were the only writers of the store.
   bool has_all_writes() const {
@@ -151,7 +153,8 @@ class History {
   std::vector<std::pair<std::uint32_t, Micro>> with_minus_one;
   /// The fencing tokens of acquires and writes that ended ok, by Operation::first.
   std::unordered_map<std::uint32_t, std::int64_t> tokens;
-  bool times_go_back = false;  // the times of the calls are not in the order of the events
+  bool has_untimed_acquire = false;  // its invocation or its `ok` has no time
+  bool times_go_back = false;        // the times of the calls are not in the order of the events
   /// What could not be read or understood. A history with a doubt is never valid.
   std::vector<std::string> doubts;
   /// Keys whose calls may mean something else, as a doubt says. They refute nothing.

@@ -51,9 +51,12 @@ class ExternalSystem final : public System {
     return all;
   }
 
-  bool strike(const Strike& strike, std::uint64_t number) override {
+  bool await_members() override {
     recover();
-    if (!harness_.goes_on()) return false;
+    return harness_.goes_on();
+  }
+
+  void strike(const Strike& strike, std::uint64_t number) override {
     // Every second strike hits the leader, and each fault should get its turn at that.
     const std::size_t count = how_.faults.size(), turn = number - 1;
     const std::size_t fault = (turn + (count % 2 == 0 ? turn / count : 0)) % count;
@@ -83,7 +86,6 @@ class ExternalSystem final : public System {
       harness_.abandon(names_[victim] + " may still have " + name +
                        ", so heal it by hand: --heal " + unhealed);
     if (failure.empty() && unhealed.empty()) note("end", about);
-    return true;
   }
 
   void recover() override {

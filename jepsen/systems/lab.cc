@@ -63,8 +63,9 @@ class LabSystem final : public System {
     return all;
   }
 
-  bool strike(const Strike& strike, std::uint64_t number) override {
-    if (!becomes(lab::Well::kWhole, "it does not recover: ")) return false;
+  bool await_members() override { return becomes(lab::Well::kWhole, "it does not recover: "); }
+
+  void strike(const Strike& strike, std::uint64_t number) override {
     harness_.say(strike.order.text() + " of " + name_of(strike.target) + ", " +
                  harness_.progress());
     const std::size_t victims = strike.target == Target::kAll ? cluster_.size() : 1;
@@ -72,7 +73,6 @@ class LabSystem final : public System {
     lab::Scene scene{cluster_, random_, harness_.compactable};
     carry_out(scene, harness_.recorder, strike, number);
     ends_expected_ = 0;
-    return true;
   }
 
   void recover() override {
@@ -80,7 +80,7 @@ class LabSystem final : public System {
       const base::Status healed = cluster_.heal(i);
       if (!healed.is_ok()) harness_.wrong("cluster", "it cannot be healed: " + healed.to_string());
     }
-    (void)becomes(lab::Well::kWhole, "it does not recover: ");
+    (void)await_members();
   }
 
   /// All members must hold the same data.

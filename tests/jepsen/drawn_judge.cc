@@ -155,12 +155,19 @@ bool has_order(const Calls& calls, const Rules& rules) {
 }
 
 bool has_observed(const Calls& calls) {
+  const auto is_seen = [&](const Step& write) {
+    return !write.written.empty() && any_step(calls, [&](const Call& by, const Step& each) {
+      return by.ended == Ended::kOk && each.looks() && each.key == write.key &&
+             holds(each.found, write.written[0]);
+    });
+  };
   return any_step(calls, [&](const Call& call, const Step& step) {
     if (call.ended != Ended::kOk) return false;
     return any_step(calls, [&](const Call& by, const Step& write) {
       if (by.ended == Ended::kFail || !write.changes() ||
           !Suspect{calls, call, step}.is_in_time(by, write))
         return false;
+      if (by.ended == Ended::kInfo && std::ranges::none_of(by.steps, is_seen)) return false;
       if (&by != &call && by.revision != 0 && call.revision != 0) return true;
       return write.key == step.key && (step.looks() || calls.model == Model::kLock);
     });

@@ -183,7 +183,7 @@ TEST(ForeignHistories, WhatIsNotUnderstoodDoesNotPass) {
        })
     EXPECT_EQ(verdict_on(text), "unknown") << text;
   EXPECT_EQ(verdict_on(does("acquire", ":a") + does("release", ":b"), true), "invalid");
-  EXPECT_EQ(verdict_on(does("acquire", ":a") + does("release", ":b"), false), "valid");
+  EXPECT_EQ(verdict_on(does("acquire", ":a") + does("release", ":b"), false), "valid+");
   EXPECT_EQ(verdict_on(does("write", "1", ":success false") + reads("1")), "valid+");
   EXPECT_EQ(verdict_on(does("write", "1", ":time \"noon\"") + reads("1")), "valid+");
   EXPECT_EQ(verdict_on(reads("-1")), "empty+");
@@ -228,12 +228,12 @@ TEST(ForeignHistories, LocksHaveOwnersLeasesAndTokens) {
   const auto by = [](const char* process, const char* f, const std::string& more = "") {
     return edn_event("invoke", f, "nil", more, process) + edn_event("ok", f, "nil", more, process);
   };
-  EXPECT_EQ(verdict_on(by("0", "acquire") + by("1", "release") + by("1", "acquire")), "unknown");
+  EXPECT_EQ(verdict_on(by("0", "acquire") + by("1", "release") + by("1", "acquire")), "unknown+");
   EXPECT_EQ(verdict_on(does("write", "1", ":token \"10\"") + does("write", "2", ":token 9.0")),
             "invalid");
   const std::string leased = by("0", "acquire", ":time 1 :ttl_ms 2");
   EXPECT_EQ(verdict_on(leased + by("1", "acquire", ":time 2000000")), "invalid");
-  EXPECT_EQ(verdict_on(leased + by("1", "acquire", ":time 2000001")), "valid");
+  EXPECT_EQ(verdict_on(leased + by("1", "acquire", ":time 2000001")), "valid+");
   const std::string unanswered = edn_event("invoke", "acquire", "nil", ":time 1 :ttl_ms 1", "2") +
                                  edn_event("info", "acquire", "nil", ":time 1", "2");
   EXPECT_EQ(verdict_on(unanswered + leased + by("1", "acquire", ":time 2000000")), "invalid");
@@ -268,7 +268,7 @@ TEST(ForeignHistories, ManyAcquiresWithoutAnAnswerLeaveALockDecided) {
   }
   CheckOptions options;
   options.states_max = 200'000;
-  EXPECT_EQ(verdict_on(text, {}, options), "valid");
+  EXPECT_EQ(verdict_on(text, {}, options), "valid+");
   EXPECT_EQ(verdict_on(text + does("acquire", "nil") + does("acquire", "nil"), {}, options),
             "invalid");
 }
@@ -309,9 +309,14 @@ int exit_code_through_a_pipe(const std::string& text, std::vector<const char*> f
 
 TEST(ForeignHistories, ComeThroughAPipeWithAnyInitialValue) {
   const std::string text = json_call("read", "null", "\"a\"");
-  EXPECT_EQ(exit_code_through_a_pipe(text, {"--initial", "a"}), 0);
+  EXPECT_EQ(
+      exit_code_through_a_pipe(text + json_call("write", "1", "1") + json_call("read", "null", "1"),
+                               {"--initial", "a"}),
+      0);
   EXPECT_EQ(exit_code_through_a_pipe(text, {"--initial", "b"}), 1);
-  EXPECT_EQ(exit_code_through_a_pipe(reads("nil") + reads("0"), {"--initial", "0"}), 0);
+  EXPECT_EQ(exit_code_through_a_pipe(reads("nil") + does("cas", "[0 1]") + reads("1"),
+                                     {"--initial", "0"}),
+            0);
   EXPECT_EQ(exit_code_through_a_pipe(reads("nil"), {"--initial", "0", "--nil-reads", "absent"}), 1);
 }
 

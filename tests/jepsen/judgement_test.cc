@@ -44,7 +44,8 @@ std::string coverage(const std::string& edn) {
   std::uint64_t unknown = 0;
   for (const Operation& operation : history.operations)
     unknown += operation.end == End::kUnknown ? 1 : 0;
-  const Finding finding = check_coverage(history, episodes_of(history), unknown);
+  const Finding finding =
+      check_coverage(history, episodes_of(history), find_observed(history, kAbsent, true), unknown);
   return finding.verdict == Verdict::kUnknown ? finding.why : name_of(finding.verdict);
 }
 
@@ -70,7 +71,11 @@ TEST(Coverage, ATimeScaleLeavesMoreTimeForTheSameCalls) {
 TEST(Coverage, EachFaultThatWasAskedForMustHaveHappened) {
   const std::string run = pairs(50, "ok") + kill_at(510, "begin") + kill_at(520, "proof") +
                           pairs(10, "ok", 530) + kill_at(700, "end");
-  EXPECT_EQ(coverage(about("kill") + run), "valid");
+  const std::string read = "{:process 0 :f :read :time 800000000 :type ";
+  EXPECT_EQ(coverage(about("kill") + run + read + ":invoke :value [1 nil]}" + read +
+                     ":ok :value [1 530019]}"),
+            "valid");
+  EXPECT_TRUE(coverage(about("kill") + run).starts_with("no call succeeded after the last fault"));
   EXPECT_EQ(coverage(about("kill+isolate") + run), "isolate was asked for, and never happened");
   EXPECT_EQ(coverage(about("kill") + pairs(50, "ok") + kill_at(510, "begin") + kill_at(700, "end")),
             "nothing was written during any kill");

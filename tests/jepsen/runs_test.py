@@ -76,6 +76,13 @@ class Commands(Runs):
                             (writes("fine"), r"command\.jsonl:2: ")):
             self.expect("unknown", why, "--", "sh", "-c", script)
 
+    def test_one_that_does_not_outlive_the_fault_is_not_valid(self):
+        script = """record() { printf '{"process":0,"type":"%s","f":"%s","value":%s}\\n' "$@" >>$JEPSEN_HISTORY; }
+            record invoke write 1; holdfast put k 1; record ok write 1
+            while record invoke read null; v=$(holdfast get k --timeout 1s); do record ok read $v; done"""
+        self.expect("unknown", r"before the last fault \(kill-all\) was healed.*command\.log",
+                    "--nemesis", "kill-all", "--", "sh", "-c", script)
+
 
 class Files(Runs):
     def test_each_export_can_be_checked_again(self):
