@@ -33,10 +33,14 @@ void add_run(CLI::App& app, Arguments& to, std::string& duration, std::string& p
   verb->callback([&to] { to.verb = Verb::kRun; });
   verb->add_option("--nodes", run.nodes, "3 (default) or 5")->check(CLI::IsMember({3, 5}));
   verb->add_option("--workload", run.workload, "see `list` (default: register)");
-  verb->add_option("--nemesis", run.nemesis, "see `list`; several with + (default: none)");
+  verb->add_option("--nemesis", run.nemesis,
+                   "see `list`; several with + or commas (default: none)");
   verb->add_option("--seed", run.seed, "decides what is done when, and to which member");
+  verb->add_option("--runs", run.runs, "try so many seeds, and stop at the first that is not valid")
+      ->check(CLI::Range(1, 1'000'000));
   verb->add_option("--duration", duration, "how long the load runs under faults (default 20s)");
-  verb->add_option("--out", run.out, "a folder for history, logs and report (default: runs/NAME)");
+  verb->add_option("--out", run.out,
+                   "a folder for history, logs and report (default: a new one in runs/)");
   verb->add_option("--target", run.target,
                    "who is hit: leader, follower, random, all; mixed (default): each in turn")
       ->check(CLI::IsMember({"leader", "follower", "random", "all", "mixed"}));
@@ -152,11 +156,13 @@ int take_command(int argc, char** argv, RunArguments& run) {
   if (argc < 2 || std::string_view(argv[1]) != "run") return argc;
   const auto own = static_cast<int>(std::find(argv, argv + argc, std::string_view("--")) - argv);
   if (own < argc) run.command.assign(argv + own + 1, argv + argc);
-  for (int i = 1; i < argc; ++i) {
-    const std::string_view word = argv[i];
-    const bool is_out =
-        word == "--out" || word.starts_with("--out=") || argv[i - 1] == std::string_view("--out");
-    if (!is_out || i > own) run.typed += " " + base::shell_word(word);
+  for (int i = 2; i < argc; ++i) {
+    const std::string_view word = argv[i], flag = word.substr(0, word.find('='));
+    if (i > own || (flag != "--out" && flag != "--seed" && flag != "--runs")) {
+      run.typed += " " + base::shell_word(word);
+    } else if (flag == word) {
+      ++i;
+    }
   }
   return own;
 }
@@ -332,6 +338,7 @@ Parsed parse_arguments(int argc, char** argv) {
     refuse("--ports: two numbers are wanted, as in 12000-12999, and not \"" + ports + "\"");
     return parsed;
   }
+  std::ranges::replace(arguments.run.nemesis, ',', '+');
   std::string wrong = read_external(run, endpoints, arguments.run);
   if (wrong.empty() && own_words < argc) wrong = read_command(run, arguments.run);
   if (!wrong.empty()) {

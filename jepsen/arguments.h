@@ -31,6 +31,7 @@ struct RunArguments {
   std::string releases;  // as in CheckArguments
   std::string nemesis = "none";
   std::uint64_t seed = 1;
+  std::uint32_t runs = 0;  // so many seeds, each with a folder below `out`; 0: not given
   std::uint32_t duration_ms = 20'000;  // how long the load goes on under faults
   std::string out;                     // a folder without a history; empty: runs/NAME
   std::string target = "mixed";        // what faults hit: leader, follower, random, all or mixed
@@ -50,7 +51,7 @@ struct RunArguments {
   bool serializable_reads = false;  // all reads are, and the checkers demand linearizability
   ExternalArguments external;
   std::vector<std::string> command;  // the user's program, in place of a workload
-  std::string typed;                 // the command line, without --out
+  std::string typed;                 // the words after `run`, without --out, --seed and --runs
 };
 
 struct CheckArguments {

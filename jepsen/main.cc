@@ -28,7 +28,7 @@ int run_command_line(int argc, char** argv) {
   if (parsed.arguments->run.external.endpoints.empty()) ::unsetenv("HOLDFAST_CERTS");
   switch (parsed.arguments->verb) {
     case Verb::kRun:
-      return run_one(parsed.arguments->run);
+      return run_seeds(parsed.arguments->run);
     case Verb::kCheck:
       return run_check(parsed.arguments->check);
     case Verb::kGenerate:

@@ -59,6 +59,18 @@ lab::Order draw_order(const lab::Act& act, base::Random& random) {
   return order;
 }
 
+/// In a playground `partition` takes groups. A run chooses them, as `halves` does.
+const lab::Act* find_nemesis(const std::string& name) {
+  static const lab::Act kPartition = [] {
+    lab::Act act = *lab::find_act("halves");
+    act.name = "partition";
+    return act;
+  }();
+  for (const lab::Act& each : lab::upgrade_acts())
+    if (name == each.name) return &each;
+  return name == kPartition.name ? &kPartition : lab::find_act(name);
+}
+
 Value about(std::uint64_t number) {
   Value value = Value::map();
   value.set("number", Value::of(static_cast<std::int64_t>(number)));
@@ -105,9 +117,7 @@ base::Result<std::vector<const lab::Act*>> acts_of(const std::string& nemesis) {
   std::istringstream stream(nemesis);
   for (std::string name; std::getline(stream, name, '+');) {
     if (name == "none") continue;
-    const lab::Act* act = lab::find_act(name);
-    for (const lab::Act& each : lab::upgrade_acts())
-      if (name == each.name) act = &each;
+    const lab::Act* act = find_nemesis(name);
     if (act == nullptr || !act->suits_runs())
       return Status(base::Code::kInvalidArgument,
                     "there is no nemesis \"" + name + "\"; `holdfast-jepsen list` names them");

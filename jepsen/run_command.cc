@@ -14,6 +14,7 @@
 #include "jepsen/nemesis.h"
 #include "jepsen/report/report.h"
 #include "jepsen/result.h"
+#include "jepsen/run_folder.h"
 #include "jepsen/workload.h"
 #include "lab/cluster.h"
 
@@ -26,6 +27,10 @@ using base::Result;
 using base::Status;
 
 constexpr std::uint32_t kSearchSeconds = 60;
+
+std::string typed_with_seed(const RunArguments& how) {
+  return " run --seed " + std::to_string(how.seed) + how.typed;
+}
 
 /// The first line of the history.
 Value about_run(const RunArguments& how) {
@@ -46,7 +51,7 @@ Value about_run(const RunArguments& how) {
       .set("time_scale", number(how.time_scale))
       .set("started_wall_ms", number(base::wall_ms()))
       .set("api", Value::text_of(how.api))
-      .set("typed", Value::text_of(how.typed));
+      .set("typed", Value::text_of(typed_with_seed(how)));
   if (!how.releases.empty()) about.set("releases", Value::text_of(how.releases));
   if (how.serializable_reads) about.set("serializable_reads", number(1));
   if (!how.command.empty()) about.set("command", Value::text_of(how.command.front()));
@@ -170,18 +175,10 @@ Result<Judgement> judge_folder(const std::string& folder, History& history) {
 
 namespace {
 
-/// Fills in what the arguments leave open: the folder, the server, and how many clients there are.
+/// Fills in what the arguments leave open: the server, and how many clients there are.
 Status complete(RunArguments& how) {
   const Status understood = understand(how);
   if (!understood.is_ok()) return understood;
-  if (how.out.empty()) how.out = "runs/" + name_of(how);
-  std::error_code error;
-  if (fs::exists(how.out + "/history.jsonl", error))
-    return {Code::kInvalidArgument,
-            how.out + " holds a run already: name another folder with --out, or remove it"};
-  how.out = fs::absolute(how.out).string();
-  fs::create_directories(how.out, error);
-  if (error) return {Code::kIo, how.out + ": " + error.message()};
   if (how.server.empty() && how.external.endpoints.empty()) {
     auto found = lab::find_server_program();
     if (!found.is_ok()) return found.status();
@@ -194,11 +191,8 @@ Status complete(RunArguments& how) {
   return Status::ok();
 }
 
-Status run_and_judge(const RunArguments& arguments, History& history, Judgement& judgement) {
-  RunArguments how = arguments;
+Status run_and_judge(const RunArguments& how, History& history, Judgement& judgement) {
   const std::uint64_t start_ms = base::boot_ms();
-  const Status completed = complete(how);
-  if (!completed.is_ok()) return completed;
   if (Status recorded = record_run(how); !recorded.is_ok()) return recorded;
   std::error_code error;
   if (how.external.endpoints.empty()) fs::remove_all(how.out + "/data", error);
@@ -212,26 +206,55 @@ Status run_and_judge(const RunArguments& arguments, History& history, Judgement&
   }
   const Status reported = write_report(how.out, history, judgement);
   if (!reported.is_ok()) return reported;
-  CellResult result = result_of(name_of(arguments), history, judgement);
+  CellResult result = result_of(name_of(how), history, judgement);
   result.took_ms = base::boot_ms() - start_ms;
   return write_result(how.out, result);
 }
 
-}  // namespace
+int refuse_run(const Status& why) {
+  std::fprintf(stderr, "holdfast-jepsen: %s\n", why.detail().c_str());
+  return why.code() == Code::kInvalidArgument ? 2 : 1;
+}
 
-int run_one(const RunArguments& arguments) {
+Result<std::string> claim_folder_of(const RunArguments& how) {
+  if (how.out.empty() || how.runs != 0)
+    return claim_numbered_folder(how.out.empty() ? "runs" : how.out, name_of(how));
+  if (Status claimed = claim_folder(how.out); !claimed.is_ok()) return claimed;
+  return how.out;
+}
+
+int run_one(RunArguments how) {
+  const auto folder = claim_folder_of(how);
+  if (!folder.is_ok()) return refuse_run(folder.status());
+  how.out = fs::absolute(folder.value()).string();
   History history;
   Judgement judgement;
-  const Status ran = run_and_judge(arguments, history, judgement);
-  if (!ran.is_ok()) {
-    std::fprintf(stderr, "holdfast-jepsen: %s\n", ran.detail().c_str());
-    return ran.code() == Code::kInvalidArgument ? 2 : 1;
-  }
-  const std::string out = arguments.out.empty() ? "runs/" + name_of(arguments) : arguments.out;
+  if (const Status ran = run_and_judge(how, history, judgement); !ran.is_ok())
+    return refuse_run(ran);
   std::printf("%s%s: %s (%zu operations)\nread %s/index.html\n", words_of(judgement).c_str(),
               name_of(judgement.verdict), base::printable(judgement.why).c_str(), history.size(),
-              out.c_str());
+              folder->c_str());
+  std::fflush(stdout);
   return judgement.verdict == Verdict::kValid ? 0 : 1;
+}
+
+}  // namespace
+
+int run_seeds(const RunArguments& arguments) {
+  RunArguments how = arguments;
+  if (const Status completed = complete(how); !completed.is_ok()) return refuse_run(completed);
+  if (how.runs == 0) return run_one(how);
+  for (std::uint32_t done = 0; done < how.runs; ++done, ++how.seed) {
+    std::fprintf(stderr, "run %u of %u, seed %s\n", done + 1, how.runs,
+                 std::to_string(how.seed).c_str());
+    const int exit_code = run_one(how);
+    if (exit_code == 0) continue;
+    std::printf("stopped at run %u of %u; repeat its faults with\n  holdfast-jepsen%s\n", done + 1,
+                how.runs, typed_with_seed(how).c_str());
+    return exit_code;
+  }
+  std::printf("%u of %u runs valid\n", how.runs, how.runs);
+  return 0;
 }
 
 }  // namespace jepsen

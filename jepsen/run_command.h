@@ -9,10 +9,10 @@
 
 namespace jepsen {
 
-/// Makes one run and judges it. The folder then holds history.jsonl, history.edn, keys/,
-/// calls.jsonl, logs/, index.html and result.json. Exit code 0 if the history is valid; 2 if the
-/// arguments do not describe a run.
-int run_one(const RunArguments& arguments);
+/// Makes one run, or one for each seed of --runs, and judges it. Its folder then holds
+/// history.jsonl, history.edn, keys/, calls.jsonl, logs/, index.html and result.json. Exit code 0
+/// if the history is valid; 2 if the arguments do not describe a run.
+int run_seeds(const RunArguments& arguments);
 
 /// The name of a run, such as "register-kill-3-1".
 std::string name_of(const RunArguments& arguments);

@@ -14,6 +14,7 @@
 #include "jepsen/report/suite_index.h"
 #include "jepsen/result.h"
 #include "jepsen/run_command.h"
+#include "jepsen/run_folder.h"
 #include "jepsen/workload.h"
 #include "lab/act.h"
 #include "lab/ports.h"
@@ -199,7 +200,10 @@ Result<CellResult> judge_again(const std::string& folder) {
   if (!judgement.is_ok()) return judgement.status();
   const Status written = write_report(folder, history, judgement.value());
   if (!written.is_ok()) return written;
-  CellResult result = result_of(fs::path(folder).filename().string(), history, judgement.value());
+  std::error_code error;
+  fs::path name = fs::path(folder).filename();
+  if (name.empty() || name == kLatestRun) name = fs::canonical(folder, error).filename();
+  CellResult result = result_of(name.string(), history, judgement.value());
   if (auto before = read_result(folder); before.is_ok()) {
     result.took_ms = before->took_ms;
     const Status rewritten = write_result(folder, result);
@@ -292,7 +296,8 @@ int run_report(const std::string& folder) {
   const bool single = fs::exists(folder + "/history.jsonl", error);
   if (single) folders.push_back(folder);
   for (const auto& entry : fs::directory_iterator(folder, error))
-    if (!single && fs::exists(entry.path() / "history.jsonl", error))
+    if (!single && fs::exists(entry.path() / "history.jsonl", error) &&
+        !(entry.is_symlink(error) && entry.path().filename() == kLatestRun))
       folders.push_back(entry.path().string());
   std::sort(folders.begin(), folders.end());
   if (folders.empty()) {
@@ -331,6 +336,7 @@ int run_list() {
   for (const lab::Act& act : lab::acts())
     if (act.suits_runs())
       std::printf("  %-16s %s %s\n", act.name, act.bound_ms != 0 ? "*" : " ", act.what);
+  std::printf("  %-16s * the same as halves\n", "partition");
   for (const lab::Act& act : lab::upgrade_acts()) std::printf("  %-16s * %s\n", act.name, act.what);
   for (const char* const suite : {"ci", "nightly"}) {
     const auto cells = cells_of(suite);

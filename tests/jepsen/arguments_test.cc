@@ -27,5 +27,14 @@ TEST(TypedArguments, TheCellsLeaveTheNameOfTheSuite) {
   EXPECT_EQ(arguments_of({"suite", "ci", "--only", "a", "b"}).suite.only.size(), 2U);
 }
 
+TEST(TypedArguments, TheCommandForOneSeedKeepsTheWordsOfTheProgram) {
+  const RunArguments run =
+      arguments_of({"run", "--runs=3", "--seed", "7", "--nemesis", "kill,partition", "--out", "x",
+                    "--", "p", "--seed", "a b"})
+          .run;
+  EXPECT_EQ(run.typed, " --nemesis kill,partition -- p --seed 'a b'");
+  EXPECT_EQ(run.nemesis, "kill+partition");
+}
+
 }  // namespace
 }  // namespace jepsen

@@ -103,8 +103,9 @@ TEST(Plans, DrawWhatAnActLeavesOpen) {
 }
 
 TEST(Plans, AreMadeOfActsThatNeedNoMoreThanAVictim) {
-  for (const char* const name : {"flood", "heal", "partition", "cut", "fault", "kill+flood"})
+  for (const char* const name : {"flood", "heal", "cut", "fault", "kill+flood"})
     EXPECT_EQ(acts_of(name).status().code(), base::Code::kInvalidArgument) << name;
+  EXPECT_EQ(acts_of("partition").value().at(0)->deed.inject, lab::find_act("halves")->deed.inject);
   EXPECT_EQ(acts_of("none+kill").value().size(), 1u);
 }
 

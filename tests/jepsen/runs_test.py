@@ -85,6 +85,17 @@ class Commands(Runs):
 
 
 class Files(Runs):
+    def test_each_run_gets_a_folder_and_a_series_stops_at_the_first_failure(self):
+        self.assertIn("2 of 2 runs valid", self.do(*RUN, "--runs", "2", "--secure"))
+        self.assertIn("read runs/register-none-3-1.2/", self.do(*RUN))
+        self.assertEqual(self.do("holdfast-jepsen", "report", "runs").count("digests: valid"), 3)
+        self.assertEqual(self.run_program(*RUN, "--out", "runs/latest").returncode, 2)
+        done = self.run_program(*RUN, "--runs", "9", "--seed", "5", "--nemesis", "partition", "--serializable-reads")
+        self.assertEqual(done.returncode, 1)
+        self.assertRegex(self.run_program(*shlex.split(done.stdout.splitlines()[-1])).stdout, r"\ninvalid: ")
+        self.assertEqual(str((self.folder / "runs/latest").readlink()), "register-partition-3-5-serializable.2")
+        self.assertEqual(len(list(self.folder.glob("runs/register-*"))), 5)
+
     def test_each_export_can_be_checked_again(self):
         for words in (("--workload", "mixed"), ("--api", "etcd", "--secure")):
             out = self.expect("valid", "digests: valid", "--nemesis", "kill", "--bound-ms", "2500", *words)
