@@ -24,6 +24,10 @@ void add_releases(CLI::App& verb, std::string& releases) {
       ->check(CLI::IsMember({"owner", "anyone"}));
 }
 
+void add_ignore_tokens(CLI::App& verb, bool& ignores) {
+  verb.add_flag("--ignore-tokens", ignores, "the field `token` in the history is no fencing token");
+}
+
 constexpr int kExitUsage = 2;
 
 void add_run(CLI::App& app, Arguments& to, std::string& duration, std::string& ports) {
@@ -83,6 +87,7 @@ void add_run_subjects(CLI::App& verb, RunArguments& run, TypedEndpoints& typed) 
   verb.add_flag("--serializable-reads", run.serializable_reads,
                 "read with serializable consistency, so that the checkers find a stale read");
   add_releases(verb, run.releases);
+  add_ignore_tokens(verb, run.ignores_tokens);
   verb.add_option("--endpoints", typed.list,
                   "test this running cluster by etcd's API: HOST:PORT or URLs, with commas");
   verb.add_option("--cacert", typed.files.ca_file, "the CA of that cluster's certificates")
@@ -206,6 +211,7 @@ void add_check(CLI::App& app, Arguments& to) {
           "what a read of nil has seen (default: both must be valid; with --initial, anything)")
       ->check(CLI::IsMember({"absent", "anything"}));
   add_releases(*verb, check.releases);
+  add_ignore_tokens(*verb, check.ignores_tokens);
   verb->add_option("--seconds", check.seconds_max, "how long each search may take (default 60)");
   verb->add_option("--states", check.states_max,
                    "how many states each search may visit (default 32000000)");

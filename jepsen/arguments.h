@@ -29,6 +29,7 @@ struct RunArguments {
   std::uint32_t nodes = 3;
   std::string workload = "register";
   std::string releases;  // as in CheckArguments
+  bool ignores_tokens = false;
   std::string nemesis = "none";
   std::uint64_t seed = 1;
   std::uint32_t runs = 0;  // so many seeds, each with a folder below `out`; 0: not given
@@ -60,6 +61,7 @@ struct CheckArguments {
   std::optional<bool> keyed;          // whether values are [key value]; not set: the history tells
   std::optional<bool> nil_is_absent;  // false: a read of nil may have seen anything
   std::string releases;               // who may release a lock: owner or anyone; empty: not said
+  bool ignores_tokens = false;
   std::uint32_t seconds_max = 60;
   std::size_t states_max = 32'000'000;
   bool expect = false;  // a file in a folder "good" or "bad" must get that verdict

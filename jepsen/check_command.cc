@@ -43,6 +43,7 @@ bool check_file(const std::string& path, const CheckArguments& how) {
     options.nil_reads =
         *how.nil_is_absent ? CheckOptions::NilReads::kNoValue : CheckOptions::NilReads::kAnything;
   if (!how.releases.empty()) options.only_owners_release = how.releases == "owner";
+  options.ignores_tokens = how.ignores_tokens;
   options.states_max = how.states_max;
   options.expired = expires_after(how.seconds_max);
   const std::uint64_t read_us = base::boot_us();

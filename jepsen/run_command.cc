@@ -53,6 +53,7 @@ Value about_run(const RunArguments& how) {
       .set("api", Value::text_of(how.api))
       .set("typed", Value::text_of(typed_with_seed(how)));
   if (!how.releases.empty()) about.set("releases", Value::text_of(how.releases));
+  if (how.ignores_tokens) about.set("ignore_tokens", number(1));
   if (how.serializable_reads) about.set("serializable_reads", number(1));
   if (!how.command.empty()) about.set("command", Value::text_of(how.command.front()));
   if (!how.external.endpoints.empty()) about.set("endpoints", number(how.nodes));
@@ -139,6 +140,8 @@ Status understand(const RunArguments& how) {
                workload->needs + "; `holdfast-jepsen list` names the others");
   if (!how.releases.empty() && how.command.empty())
     return bad("--releases needs a command, whose history has locks");
+  if (how.ignores_tokens && how.command.empty())
+    return bad("--ignore-tokens needs a command, whose history has tokens");
   if (!how.external.endpoints.empty()) return Status::ok();
   if (const auto acts = acts_of(how.nemesis); !acts.is_ok()) return acts.status();
   if (!how.old_server.empty() && !swaps_programs(how.nemesis))

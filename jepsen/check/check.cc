@@ -132,6 +132,16 @@ bool is_about_safety(const Finding& finding) {
   return finding.checker != "availability" && finding.checker != "coverage";
 }
 
+/// Beside check_fencing(), the search reads the tokens of acquires.
+bool may_rest_on_tokens(const History& history, const Finding& finding) {
+  return std::ranges::any_of(finding.witness, [&](std::uint32_t number) {
+    const std::uint32_t first = history.operations[number].first;
+    return history.tokens.contains(first) &&
+           (finding.checker == "fencing" || (history.micros[first].kind == Kind::kAcquire &&
+                                             finding.why.starts_with("not linearizable")));
+  });
+}
+
 class Judge {
  public:
   Judge(History& history, const CheckOptions& options) : history_(history), options_(options) {}
@@ -198,6 +208,9 @@ class Judge {
     for (const std::uint32_t number : finding.witness)
       for (const Micro& micro : history_.micros_of(history_.operations[number]))
         if (history_.doubted_keys.contains(micro.key)) return;
+    if (may_rest_on_tokens(history_, finding))
+      finding.words.emplace_back(
+          "the field `token` was read as a fencing token; if it is none, give --ignore-tokens");
     judgement_.findings.push_back(std::move(finding));
   }
   /// No call has observed anything. A feed, watches, holders and tokens may have.
@@ -281,6 +294,10 @@ void doubt_unless_valid(History other, const CheckOptions& options, const std::s
 
 Judgement check(History& history, const CheckOptions& asked) {
   CheckOptions options = asked;
+  if (options.ignores_tokens || history.about.contains("ignore_tokens")) {
+    history.tokens.clear();
+    history.remarks.emplace_back("not checked: fencing tokens, because of --ignore-tokens");
+  }
   if (!options.only_owners_release && history.about.contains("releases"))
     options.only_owners_release = history.about["releases"] == "owner";
   const bool owner_is_open = !options.only_owners_release &&

@@ -28,6 +28,7 @@ struct CheckOptions {
   /// false: any process may release a lock, as in Knossos. Not set: a history that is valid only
   /// then is unknown.
   std::optional<bool> only_owners_release;
+  bool ignores_tokens = false;
   std::size_t states_max = 32'000'000;
   std::function<bool()> expired;  // returns true when a search must give up
   std::uint32_t time_scale = 1;   // multiplies the bounds on times

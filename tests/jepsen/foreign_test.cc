@@ -410,5 +410,16 @@ TEST(ForeignHistories, ThatAreDamagedAreNeverValidWithoutAWord) {
   }
 }
 
+TEST(ForeignHistories, ATokenMayBeNoFencingToken) {
+  const std::string text = does("write", "1", ":token 5") + does("write", "2", ":token 4");
+  std::istringstream file(text + reads("2"));
+  History history = read_history("file", file).value();
+  EXPECT_NE(words_of(check(history)).find("--ignore-tokens"), std::string::npos);
+  CheckOptions options;
+  options.ignores_tokens = true;
+  EXPECT_EQ(verdict_on(text + reads("2"), {}, options), "valid+");
+  EXPECT_EQ(verdict_on(text + reads("1"), {}, options), "invalid+");
+}
+
 }  // namespace
 }  // namespace jepsen
