@@ -95,9 +95,9 @@ std::string words_of(const Judgement& judgement) {
     text += "  calls of " + base::printable(calls) + "\n";
   const Outcomes& outcomes = judgement.outcomes;
   if (outcomes.resolved + outcomes.seen + outcomes.open > 0)
-    text += "  unknown outcomes: " + std::to_string(outcomes.seen) + " seen later, " +
-            std::to_string(outcomes.resolved) + " told by the store, " +
-            std::to_string(outcomes.open) + " left open\n";
+    text += "  indeterminate writes: " + std::to_string(outcomes.seen) + " read later, " +
+            std::to_string(outcomes.resolved) + " resolved by the store, " +
+            std::to_string(outcomes.open) + " unresolved\n";
   for (const std::string& remark : judgement.remarks)
     text += "  note: " + base::printable(remark) + "\n";
   return text;

@@ -101,6 +101,28 @@ class Observation {
   bool writes_it_later_ = false;
 };
 
+/// Another acquire that ended ok, with no release or expiry that could part the two.
+std::optional<std::uint32_t> other_holder(const History& history, const Operation& acquire) {
+  std::optional<std::uint32_t> holder;
+  std::uint32_t released = 0;  // the latest end of a release that began in time
+  for (std::uint32_t i = 0; i < history.size(); ++i) {
+    const Operation& other = history.operations[i];
+    if (other.end == End::kFail || other.invoked > acquire.returned) continue;
+    for (const Micro& micro : history.micros_of(other)) {
+      if (micro.key != history.micros[acquire.first].key) continue;
+      if (micro.kind == Kind::kRelease) released = std::max(released, other.returned);
+      if (micro.kind == Kind::kAcquire && other.returned < acquire.returned) holder = i;
+    }
+  }
+  if (!holder) return holder;
+  const Operation& first = history.operations[*holder];
+  const std::uint64_t expiry_ns =
+      std::min(history.earliest_expiry_ns(first), history.earliest_expiry_ns(acquire));
+  const bool may_expire =
+      expiry_ns != UINT64_MAX && (history.has_untimed_acquire || expiry_ns <= acquire.returned_ns);
+  return may_expire || released > std::min(first.invoked, acquire.invoked) ? std::nullopt : holder;
+}
+
 }  // namespace
 
 Finding name_anomaly(const History& history, std::int64_t initial, Finding finding) {
@@ -112,6 +134,14 @@ Finding name_anomaly(const History& history, std::int64_t initial, Finding findi
     if (operation.end != End::kOk) continue;
     std::set<std::uint32_t> touched;  // a transaction may read its own write
     for (const Micro& micro : history.micros_of(operation)) {
+      if (const auto holder =
+              micro.kind == Kind::kAcquire ? other_holder(history, operation) : std::nullopt) {
+        (void)contradict(
+            history, named,
+            "mutual exclusion violated: a lock was acquired twice, with no release in between",
+            {*holder, number});
+        return named;
+      }
       const auto value = value_found(micro);
       if (touched.insert(micro.key).second && value &&
           !Observation(history, number, micro, *value).is_possible(initial, named))

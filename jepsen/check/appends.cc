@@ -107,14 +107,14 @@ bool Appends::check(const Key& key, const std::string& name) {
   for (const Read& read : key.reads) {
     if (!std::equal(read.elements.begin(), read.elements.end(), key.order.begin()))
       return fail("incompatible order: two lists of the key " + name +
-                      " were read of which neither begins with the other",
+                      " were read of which neither is a prefix of the other",
                   {read.operation, longest});
     if (read.elements.empty()) continue;
     const auto last = key.appends.find(read.elements.back());
     if (last != key.appends.end() && last->second.operation == read.operation)
       return fail("internal: an operation read an element before it appended it", {read.operation});
     if (last != key.appends.end() && !last->second.last)
-      return fail("G1b: a list was read that an operation had not finished",
+      return fail("G1b: intermediate read: a list was read between two appends of one transaction",
                   {last->second.operation, read.operation});
   }
   std::unordered_map<std::int64_t, int> times;
@@ -132,7 +132,7 @@ bool Appends::check(const Key& key, const std::string& name) {
                       " was appended by nobody",
                   {longest});
     if (appender->end == End::kFail)
-      return fail("G1a: an element was read whose append surely did not happen",
+      return fail("G1a: aborted read: an element was read whose append had failed",
                   {found->second.operation, longest});
   }
   return true;
@@ -239,8 +239,8 @@ void Appends::find_cycle() {
     for (const auto& step : steps)
       if (step.node < history_.size()) known.push_back(step);
     finding_.verdict = Verdict::kInvalid;
-    finding_.why = std::string(anomaly.name) + ": " + std::to_string(known.size()) +
-                   " operations each came before the next, and the last before the first";
+    finding_.why = std::string(anomaly.name) + ": a dependency cycle of " +
+                   count_of(known.size(), "transaction");
     for (std::size_t i = 0; i < known.size(); ++i) {
       finding_.witness.push_back(known[i].node);
       finding_.words.push_back(why(known[i], known[(i + 1) % known.size()].node));
@@ -269,7 +269,7 @@ Finding Appends::run() {
   connect_time();
   find_cycle();
   if (finding_.verdict == Verdict::kValid)
-    finding_.why = "no dependency cycle in " + std::to_string(reads) + " list reads";
+    finding_.why = "no dependency cycle in " + count_of(reads, "list read");
   return finding_;
 }
 

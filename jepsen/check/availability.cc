@@ -49,6 +49,12 @@ void measure(const std::vector<std::uint64_t>& writes, std::uint64_t until_ns, E
   episode.recovery_ms = (std::max(recovered_ns, episode.end_ns) - episode.end_ns) / kNsPerMs;
 }
 
+std::string pause_of(const Episode& episode, std::uint32_t scale) {
+  return span_text(episode.longest_ms) +
+         (episode.bound_ms == 0 ? " (no limit)"
+                                : " (limit " + span_text(episode.bound_ms * scale) + ")");
+}
+
 }  // namespace
 
 std::vector<Episode> episodes_of(const History& history) {
@@ -118,25 +124,20 @@ Finding check_availability(const History& history, const std::vector<Episode>& e
                   (starved.empty() ? "" : ". But " + starved);
     return starved.empty();
   };
-  std::uint64_t longest_ms = 0, bounded = 0;
   for (const Episode& episode : episodes) {
     if (!episode.ended) {
       finding.verdict = Verdict::kUnknown;
-      finding.why = "the run did not outlive " + episode.fault + " of " + episode.targets;
+      finding.why = "the run ended during " + episode.fault + " of " + episode.targets;
       continue;
     }
     if (episode.proofs.empty() && !episode.skipped &&
-        fails("ineffective fault: ", episode, "nothing at its victim shows that it took effect",
+        fails("ineffective fault: ", episode, "the member shows no sign of it",
               why_starved(history, episode.begin_ns, episode.end_ns, UINT64_MAX)))
       return finding;
     if (episode.bound_ms == 0) continue;
-    ++bounded;
-    longest_ms = std::max(longest_ms, episode.longest_ms);
     const std::uint64_t bound_ms = episode.bound_ms * scale, from_ns = episode.longest_from_ns;
     if (episode.longest_ms > bound_ms &&
-        fails("late failover: ", episode,
-              "no write went through for " + std::to_string(episode.longest_ms) + " ms, and " +
-                  std::to_string(bound_ms) + " ms is the bound",
+        fails("late failover: ", episode, "writes paused for " + pause_of(episode, scale),
               why_starved(history, from_ns, from_ns + episode.longest_ms * kNsPerMs,
                           episode.longest_ms - bound_ms)))
       return finding;
@@ -154,12 +155,14 @@ Finding check_availability(const History& history, const std::vector<Episode>& e
     finding.why = "there was no fault";
     return finding;
   }
-  finding.why = std::to_string(episodes.size()) + (history.about.contains("endpoints")
-                                                       ? " faults by the given commands; "
-                                                       : " faults, each seen at its victim; ");
-  finding.why += bounded == 0 ? "none of them has a bound"
-                              : "the longest time without a write in " + std::to_string(bounded) +
-                                    " that have a bound was " + std::to_string(longest_ms) + " ms";
+  const Episode& longest = *std::ranges::max_element(episodes, {}, &Episode::longest_ms);
+  const Episode& limited = *std::ranges::max_element(episodes, {}, [](const Episode& each) {
+    return std::pair(each.bound_ms != 0, each.longest_ms);
+  });
+  finding.why =
+      count_of(episodes.size(), "fault") + "; longest write pause " + pause_of(limited, scale);
+  if (longest.longest_ms > limited.longest_ms)
+    finding.why += ", and under " + longest.fault + " " + pause_of(longest, scale);
   return finding;
 }
 

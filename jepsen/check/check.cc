@@ -1,6 +1,7 @@
 #include "jepsen/check/check.h"
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <tuple>
 
@@ -50,9 +51,8 @@ void compare(const Value& told, Finding& finding) {
   // What is wrong counts more than what cannot be compared.
   if (same && finding.verdict == Verdict::kInvalid) return;
   finding.verdict = same ? Verdict::kUnknown : Verdict::kInvalid;
-  finding.why =
-      same ? "members had not applied the same when they were compared"
-           : "divergence: members that have applied the same do not hold the same at the end";
+  finding.why = same ? "the members were at different log indexes when they were compared"
+                     : "divergence: members have different data at the same log index";
   finding.words = std::move(words);
 }
 
@@ -68,7 +68,7 @@ Finding check_digests(const History& history) {
     if (finding.verdict == Verdict::kEmpty) {
       finding.verdict = Verdict::kValid;
       finding.checked = note.value.items.size() / 2;
-      finding.why = std::to_string(finding.checked) + " members hold the same at the end";
+      finding.why = std::to_string(finding.checked) + " members have identical data at the end";
     }
     compare(note.value, finding);
   }
@@ -88,10 +88,10 @@ Finding check_run(const History& history) {
     return finding;
   }
   finding.verdict = history.ended ? Verdict::kValid : Verdict::kUnknown;
-  finding.why = history.ended ? "it came to its end, healed, and no member complained"
-                              : "it did not come to its end";
+  finding.why = history.ended ? "completed; all members recovered, and none exited unexpectedly"
+                              : "the run did not complete";
   if (history.ended && history.about.contains("endpoints"))
-    finding.why = "it came to its end, healed, and removed its keys";
+    finding.why = "completed; all members recovered, and the test keys were removed";
   std::string reasons;
   for (const Event& note : history.notes)
     if (note.f == "abandoned") reasons += (reasons.empty() ? "" : "; ") + note.value.text;
@@ -117,7 +117,7 @@ void note_limits(const History& history, Judgement& judgement) {
   if (history.about.empty() || history.has_all_writes()) return;
   if (history.about.contains("command"))
     remarks.emplace_back(
-        "not checked: exactly-once, watch, lock and lease, which need a built-in workload");
+        "not checked: watches and exactly-once writes, which need a built-in workload");
   if (std::string early = remark_on_early_exit(history); !early.empty())
     remarks.push_back(std::move(early));
   if (history.about.contains("endpoints"))
@@ -125,7 +125,7 @@ void note_limits(const History& history, Judgement& judgement) {
         "not checked in an external cluster: digests, the members' logs, gaps in revisions, and "
         "whether a fault took effect");
   if (!judgement.episodes.empty() && judgement.episodes.front().bound_ms == 0)
-    remarks.emplace_back("not checked: how long writes failed; --bound-ms sets a bound");
+    remarks.emplace_back("not checked: the length of write pauses; --bound-ms sets a limit");
 }
 
 bool is_about_safety(const Finding& finding) {
@@ -140,6 +140,18 @@ bool may_rest_on_tokens(const History& history, const Finding& finding) {
            (finding.checker == "fencing" || (history.micros[first].kind == Kind::kAcquire &&
                                              finding.why.starts_with("not linearizable")));
   });
+}
+
+/// Proofs come first, the simplest at the top: a named anomaly, on few keys, by values and not by
+/// revisions, in few operations.
+std::array<std::size_t, 5> difficulty_of(const History& history, const Finding& finding) {
+  if (finding.verdict != Verdict::kInvalid) return {2};
+  if (finding.witness.empty()) return {1};
+  std::set<std::uint32_t> keys;
+  for (const std::uint32_t number : finding.witness)
+    for (const Micro& micro : history.micros_of(history.operations[number])) keys.insert(micro.key);
+  return {0, finding.why.starts_with("not linearizable"), keys.size(),
+          finding.checker == "revisions", finding.witness.size()};
 }
 
 class Judge {
@@ -227,6 +239,8 @@ class Judge {
     finding.why = "nothing was tested: " + advice;
   }
   void conclude() {
+    std::ranges::stable_sort(judgement_.findings, {},
+                             [this](const Finding& each) { return difficulty_of(history_, each); });
     const Finding* worst = nullptr;
     for (const Finding& finding : judgement_.findings) {
       // Among equal verdicts safety is named first. Coverage is named last, because a suite repeats
@@ -245,8 +259,7 @@ class Judge {
     if (judgement_.verdict == Verdict::kInvalid && is_safe)
       judgement_.why += ". No breach of safety was found";
     if (judgement_.verdict == Verdict::kValid)
-      judgement_.why =
-          "nothing contradicts it, in " + std::to_string(judgement_.findings.size()) + " checks";
+      judgement_.why = "no anomalies found by " + count_of(judgement_.findings.size(), "checker");
   }
 
   History& history_;

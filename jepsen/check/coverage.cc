@@ -144,8 +144,8 @@ Finding coverage_of_command(const History& history, const std::vector<Episode>& 
         "nanoseconds";
   } else {
     finding.verdict = Verdict::kValid;
-    finding.why = std::to_string(answered) + " calls ended ok, and " + std::to_string(faulted) +
-                  " calls met a fault";
+    finding.why = count_of(answered, "call") + " ended ok";
+    if (!episodes.empty()) finding.why += "; " + count_of(faulted, "call") + " ran during a fault";
   }
   return finding;
 }
@@ -190,26 +190,25 @@ Finding check_coverage(const History& history, const std::vector<Episode>& episo
   // A time scale stretches the calm, so a slower machine makes as many calls in it.
   if (calm_rate * std::max(1.0, number(history, "time_scale")) < rate * kCalmPart)
     return weak("only " + std::to_string(static_cast<int>(calm_rate)) +
-                " calls a second went well before the first fault, of " +
+                " calls a second succeeded before the first fault, of " +
                 std::to_string(static_cast<int>(rate)) +
                 "; a slow or distant store needs a lower --rate");
   if (unknown_permille >= kUnknownPermille)
-    return weak(percent(unknown_permille) + " of the calls had an unknown end");
+    return weak(percent(unknown_permille) + " of the calls were indeterminate (info)");
   if (static_cast<double>(answered.size()) < number(history, "nodes"))
-    return weak("only " + std::to_string(answered.size()) + " members answered anybody");
+    return weak("only " + count_of(answered.size(), "member") + " served calls");
   const bool shared_keys = history.keys.size() * 20 < history.size();
   if (shared_keys && contended < kContendedPermille)
-    return weak("only " + percent(contended) + " of the writes met another one of their key");
+    return weak("only " + percent(contended) + " of the writes were contended");
   if (const std::string missing = missing_fault(history, episodes); !missing.empty())
     return weak(missing + " was asked for, and never happened");
   if (const std::string idle = idle_fault(episodes); !idle.empty())
     return weak("nothing was written during any " + idle);
   if (std::string blind = why_blind(history, episodes, observed); !blind.empty())
     return weak(std::move(blind));
-  finding.why =
-      std::to_string(static_cast<int>(calm_rate)) + " calls a second before the first fault, " +
-      percent(contended) + " of the writes met another of their key, " + percent(unknown_permille) +
-      " of all had an unknown end, " + std::to_string(answered.size()) + " members answered";
+  finding.why = std::to_string(static_cast<int>(calm_rate)) + " calls a second without faults; " +
+                percent(contended) + " of writes contended; " + percent(unknown_permille) +
+                " of calls indeterminate";
   return finding;
 }
 

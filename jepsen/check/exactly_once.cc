@@ -31,7 +31,7 @@ Finding check_exactly_once(const History& history, const Feed& feed) {
   finding.checker = "exactly-once";
   if (!feed.known) {
     finding.verdict = Verdict::kEmpty;
-    finding.why = "the run has no account of all changes";
+    finding.why = "the run has no change feed";
     return finding;
   }
   Fates fates;
@@ -57,15 +57,13 @@ Finding check_exactly_once(const History& history, const Feed& feed) {
     Fate& fate = found->second;
     if (fate.revision != 0)
       return wrong(history,
-                   "duplicate write: a write happened twice, " + at(fate.revision) + " and " +
+                   "duplicate write: a write was applied twice, " + at(fate.revision) + " and " +
                        at(change.revision),
                    {fate.operation});
     fate.revision = change.revision;
     if (history.operations[fate.operation].end == End::kFail)
-      return wrong(
-          history,
-          "unexpected write: a write that surely did not happen did, " + at(change.revision),
-          {fate.operation});
+      return wrong(history, "unexpected write: a failed write was applied " + at(change.revision),
+                   {fate.operation});
   }
   for (const auto& [written, fate] : fates) {
     const Operation& operation = history.operations[fate.operation];
@@ -75,8 +73,7 @@ Finding check_exactly_once(const History& history, const Feed& feed) {
     const bool is_covered = operation.revision != 0 ? operation.revision <= feed.end
                                                     : history.ended || history.about.empty();
     if (fate.revision == 0 && is_covered)
-      return wrong(history, "lost write: it was acknowledged, and no revision tells of it",
-                   {fate.operation});
+      return wrong(history, "lost write: it was acknowledged, but never applied", {fate.operation});
     if (fate.revision != 0 && operation.revision != 0 && operation.revision != fate.revision)
       return wrong(history,
                    "wrong revision: a write was acknowledged with another revision than it has, " +
@@ -85,7 +82,7 @@ Finding check_exactly_once(const History& history, const Feed& feed) {
   }
   finding.verdict = finding.checked == 0 ? Verdict::kEmpty : Verdict::kValid;
   finding.why = finding.checked == 0 ? "nothing was written"
-                                     : "each acknowledged write is in the store's account once";
+                                     : "each acknowledged write was applied exactly once";
   return finding;
 }
 

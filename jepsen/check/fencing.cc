@@ -41,7 +41,7 @@ Finding check_fencing(const History& history) {
     }
   }
   finding.verdict = finding.checked == 0 ? Verdict::kEmpty : Verdict::kValid;
-  finding.why = "no token went back in " + std::to_string(finding.checked) + " calls";
+  finding.why = "no stale token in " + count_of(finding.checked, "call");
   return finding;
 }
 

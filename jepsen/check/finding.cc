@@ -73,6 +73,17 @@ Verdict worse(Verdict a, Verdict b) {
   return rank(a) >= rank(b) ? a : b;
 }
 
+std::string count_of(std::uint64_t count, const std::string& noun) {
+  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
+}
+
+std::string span_text(std::uint64_t ms) {
+  if (ms < 1000) return std::to_string(ms) + " ms";
+  char text[32];
+  std::snprintf(text, sizeof text, "%g s", static_cast<double>(ms) / 1000);
+  return text;
+}
+
 std::string seconds(std::uint64_t ns) {
   char text[32];
   std::snprintf(text, sizeof text, "%.4f s", static_cast<double>(ns) / 1e9);
@@ -102,9 +113,10 @@ std::string describe(const History& history, const Operation& operation) {
   if (operation.invoked_ns == 0 && operation.returned_ns == 0)
     return text + ", events " + std::to_string(operation.invoked) + " to " +
            (operation.returned == kOpen ? "…" : std::to_string(operation.returned));
-  text += ", from " + seconds(operation.invoked_ns) + " to ";
-  if (operation.end == End::kUnknown || operation.returned == kOpen) return text + "an unknown end";
-  return text + seconds(operation.returned_ns);
+  text += ", from " + seconds(operation.invoked_ns);
+  if (operation.end == End::kUnknown || operation.returned == kOpen)
+    return text + " on, indeterminate";
+  return text + " to " + seconds(operation.returned_ns);
 }
 
 bool contradict(const History& history, Finding& finding, std::string why,

@@ -25,6 +25,10 @@ struct Finding {
   std::uint64_t checked = 0;           // how many operations
 };
 
+/// "1 fault", "2 faults".
+std::string count_of(std::uint64_t count, const std::string& noun);
+/// "127 ms", "1.5 s".
+std::string span_text(std::uint64_t ms);
 /// "2.5031 s".
 std::string seconds(std::uint64_t ns);
 /// "read 101 from key 7 (n2, revision 17)".

@@ -186,9 +186,10 @@ Finding check_linearizable(const History& history, const CheckOptions& options) 
       all.checked -= part.size();
       --by_search;
     } else {
-      undecided = "after " + std::to_string(result.states) +
-                  " states nothing is decided about the key " +
-                  history.key_name(history.micros_of(history.operations[part[0]])[0].key);
+      undecided =
+          "the search gave up after " + std::to_string(result.states) +
+          " states; raise --seconds and --states of `check`, or use fewer calls of the key " +
+          history.key_name(history.micros_of(history.operations[part[0]])[0].key);
     }
   }
   if (!undecided.empty()) {
@@ -196,11 +197,11 @@ Finding check_linearizable(const History& history, const CheckOptions& options) 
     all.why = undecided;
   } else if (all.checked == 0) {
     all.verdict = Verdict::kEmpty;
-    all.why = "no operation says anything";
+    all.why = "no operation to check";
   } else {
-    all.why = "a linearization exists; operations: " + std::to_string(all.checked) +
-              ", independent keys: " + std::to_string(by_order + by_search);
-    if (by_search > 0) all.why += ", states searched: " + std::to_string(states);
+    all.why = "a linearization exists for " + count_of(all.checked, "operation") + " on " +
+              count_of(by_order + by_search, "independent key");
+    if (by_search > 0) all.why += " (" + count_of(states, "state") + " searched)";
   }
   return all;
 }

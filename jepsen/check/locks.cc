@@ -60,10 +60,9 @@ class Locks final : private Notes {
       finding_.why = "nobody acquired a lock";
       return finding_;
     }
-    finding_.why = std::to_string(acquired_) + " acquisitions, one at a time; " +
-                   std::to_string(resources_) + " visits of the resource, of which " +
-                   std::to_string(refused_) + " came too late and were refused; " +
-                   std::to_string(fenced_) + " writes under a fence";
+    finding_.why = count_of(acquired_, "acquire") + " with one holder at a time; " +
+                   count_of(fenced_, "fenced write") + "; the resource refused " +
+                   std::to_string(refused_) + " of " + count_of(resources_, "token") + " as stale";
     return finding_;
   }
 
@@ -95,7 +94,8 @@ class Locks final : private Notes {
     ++acquired_;
     const std::uint64_t token = number(history_.notes[i], "token");
     if (lock.holder)
-      return fail("mutual exclusion violated: two hold one lock at once", {*lock.holder, i});
+      return fail("mutual exclusion violated: two processes hold one lock at once",
+                  {*lock.holder, i});
     if (!lock.tokens.empty() && lock.tokens.rbegin()->first >= token)
       return fail("fencing violated: a later acquisition has no higher token",
                   {lock.tokens.rbegin()->second, i});
@@ -120,7 +120,7 @@ class Locks final : private Notes {
       return true;
     }
     if (lock.visitor && number(history_.notes[*lock.visitor], "token") > token)
-      return fail("fencing violated: somebody was let in after a higher token", {*lock.visitor, i});
+      return fail("fencing violated: the resource accepted a stale token", {*lock.visitor, i});
     lock.visitor = i;
     return true;
   }
@@ -151,20 +151,19 @@ class Leases final : private Notes {
       if (!take(i)) return finding_;
     for (const auto& [id, lease] : leases_) {
       if (!lease.dropped || !lease.there || lease.looked_ns < lease.gone_by_ns) continue;
-      (void)fail("missed expiry: the lease " + id +
-                     " was kept by nobody any more, and its key is still there",
-                 {*lease.dropped});
+      (void)fail(
+          "missed expiry: the lease " + id + " was no longer renewed, and its key is still there",
+          {*lease.dropped});
       return finding_;
     }
     finding_.checked = looks_;
     if (looks_ == 0) {
       finding_.verdict = Verdict::kEmpty;
-      finding_.why = "no lease was looked at";
+      finding_.why = "no lease was read";
       return finding_;
     }
-    finding_.why = std::to_string(leases_.size()) + " leases were looked at " +
-                   std::to_string(looks_) + " times: all that were kept were there, and " +
-                   std::to_string(gone_) + " looks found one gone that nobody kept";
+    finding_.why = "no early or missed expiry of " + count_of(leases_.size(), "lease") + "; " +
+                   std::to_string(gone_) + " of " + count_of(looks_, "read") + " found one expired";
     return finding_;
   }
 

@@ -221,7 +221,7 @@ std::optional<Finding> Register::walk(std::uint32_t first) {
   const auto follows = [&](const Access& one) -> std::optional<Finding> {
     if (!latest || one.returned >= latest->invoked) return std::nullopt;
     return wrong(name(one.operation) + " — but that had ended before " + name(latest->operation) +
-                     " began, of which it must come after",
+                     " began, which must precede it",
                  {one.operation, latest->operation},
                  {name(one.operation), name(latest->operation)});
   };

@@ -156,7 +156,7 @@ bool Replay::gaps(std::uint64_t from, std::uint64_t to) {
        revision < to && revision <= feed_.end; ++revision)
     if (!feed_.explains(revision))
       return fail("revision gap: nobody wrote revision " + std::to_string(revision) +
-                      ": the feed does not tell of it either",
+                      ", and the change feed lacks it",
                   {});
   return catch_up(to - 1);
 }
@@ -175,16 +175,16 @@ bool Replay::told(Number number) {
   if (asked == found) return true;
   std::vector<std::string> words;
   for (const auto& [key, value] : found)
-    words.push_back("the feed: revision " + std::to_string(at(number).revision) + " wrote " +
+    words.push_back("the change feed: revision " + std::to_string(at(number).revision) + " wrote " +
                     std::to_string(value) + " to key " + history_.key_name(key));
-  if (found.empty()) words.push_back("the feed tells of no write at that revision");
+  if (found.empty()) words.push_back("the change feed has no write at that revision");
   const bool is_lost = std::ranges::any_of(asked, [&](const auto& write) {
     return std::ranges::none_of(feed_.changes, [&](const Change& each) {
       return std::pair(each.key, each.value) == write;
     });
   });
   return fail(std::string(is_lost ? "lost write" : "wrong revision") +
-                  ": an acknowledged write is not what the store says it did at its revision",
+                  ": an acknowledged write differs from the change feed at its revision",
               {number}, std::move(words));
 }
 
@@ -302,12 +302,12 @@ Finding Replay::run() {
   if (history_.has_all_writes() && unexplained_ > unknown_) {
     (void)fail("revision gap: nobody wrote " + std::to_string(unexplained_) +
                    " of the revisions, and only " + std::to_string(unknown_) +
-                   " writes have an unknown end",
+                   " writes are indeterminate",
                {});
     return finding_;
   }
-  finding_.why =
-      "all replies fit the order of the revisions, up to revision " + std::to_string(revision_);
+  finding_.why = "all replies agree with revision order and real time, up to revision " +
+                 std::to_string(revision_);
   return finding_;
 }
 

@@ -78,7 +78,7 @@ bool Sets::reads_what_was_added() {
       if (adder.end == End::kFail && operation.returned < adder.invoked)
         return fail("garbage read: " + name() + " was read and added by nobody", {read});
       if (adder.end == End::kFail)
-        return fail("aborted read: " + name() + " was read, though adding it surely did not happen",
+        return fail("aborted read: " + name() + " was read, though its add had failed",
                     {element.adder, read});
       if (operation.returned < adder.invoked)
         return fail("future read: " + name() + " was read before anybody added it",
@@ -103,7 +103,7 @@ bool Sets::reads_all() {
       const bool returns = std::ranges::binary_search(sorted(reads_.back()), value);
       return fail(std::string(returns ? "stale read" : "lost write") + ": the element " +
                       history_.values.name(value) + " was " + (seen ? "seen" : "acknowledged") +
-                      ", and then not there",
+                      ", and a later read lacks it",
                   std::move(witness));
     }
   }
@@ -134,7 +134,7 @@ Finding Sets::run() {
     return finding_;
   }
   if (!reads_what_was_added() || !reads_all() || !reads_are_nested()) return finding_;
-  finding_.why = std::to_string(reads_.size()) + " reads found all that was added before";
+  finding_.why = "no lost or unexpected element in " + count_of(reads_.size(), "read");
   return finding_;
 }
 

@@ -53,15 +53,15 @@ bool Watches::fail(const std::string& what, std::size_t place, const char* anoma
   const Event& note = history_.notes[place];
   finding_.verdict = Verdict::kInvalid;
   finding_.why = anomaly + (": " + note.actor) + ": " + what;
-  finding_.words.push_back(note.actor + (note.node.empty() ? "" : ", at " + note.node) +
-                           ", was told at " + seconds(note.time_ns) + ": " + what);
+  finding_.words.push_back(note.actor + (note.node.empty() ? "" : ", at " + note.node) + ", at " +
+                           seconds(note.time_ns) + ": " + what);
   return false;
 }
 
 bool Watches::begin(Watch& watch, std::size_t place) {
   const std::uint64_t from = number(history_.notes[place].value.find("from"));
   if (watch.begun && from <= watch.told && from != 0)
-    return fail("it begins anew at revision " + std::to_string(from) + ", which it was told of",
+    return fail("it begins anew at revision " + std::to_string(from) + ", which it had received",
                 place);
   watch.begun = true;
   watch.told = from == 0 ? 0 : from - 1;
@@ -80,8 +80,7 @@ bool Watches::take_event(Watch& watch, const Told& told, std::size_t place) {
       "revision " + std::to_string(told.revision) + ", " + told.key + " = " + text(told.value);
   // If the run died, the feed may end before the watch.
   if (told.revision > feed_.end && !history_.ended) return true;
-  if (watch.fed >= feed_.changes.size())
-    return fail(what + " is no change that the feed knows", place);
+  if (watch.fed >= feed_.changes.size()) return fail(what + " is not in the change feed", place);
   const Change& change = feed_.changes[watch.fed];
   const std::string& key = history_.key_name(change.key);
   if (change.revision != told.revision || key != told.key || change.value != told.value)
@@ -92,9 +91,9 @@ bool Watches::take_event(Watch& watch, const Told& told, std::size_t place) {
   const std::int64_t old = before == watch.values.end() ? kAbsent : before->second;
   // Elements of a set have no key name here, and each held nothing before it was added.
   if (!key.empty() && told.old != nullptr && told.old->is_int() && told.old->number != old)
-    return fail(
-        what + ": before it there was " + text(old) + ", and it was told " + text(told.old->number),
-        place);
+    return fail(what + ": the previous value was " + text(old) + ", and the event has " +
+                    text(told.old->number),
+                place);
   watch.values[key] = told.value;
   ++watch.fed;
   ++watch.events;
@@ -104,7 +103,7 @@ bool Watches::take_event(Watch& watch, const Told& told, std::size_t place) {
 bool Watches::nothing_left_out(Watch& watch, std::uint64_t to, std::size_t place) {
   if (watch.fed < feed_.changes.size() && feed_.changes[watch.fed].revision <= to &&
       to <= feed_.end)
-    return fail("it was told of all up to revision " + std::to_string(to) + ", and not of " +
+    return fail("it reached revision " + std::to_string(to) + " without the event of " +
                     history_.key_name(feed_.changes[watch.fed].key) + " at revision " +
                     std::to_string(feed_.changes[watch.fed].revision),
                 place, "lost event");
@@ -151,7 +150,7 @@ bool Watches::reaches_the_end() {
     std::size_t last = 0;
     for (std::size_t i = 0; i < history_.notes.size(); ++i)
       if (history_.notes[i].actor == name) last = i;
-    return fail("it was never told of " + std::to_string(feed_.changes.size() - watch.fed) +
+    return fail("it never received " + std::to_string(feed_.changes.size() - watch.fed) +
                     " changes after revision " + std::to_string(watch.told),
                 last, "lost event");
   }
@@ -171,15 +170,14 @@ Finding Watches::run() {
   finding_.checked = events;
   if (events == 0 || !feed_.known) {
     finding_.verdict = Verdict::kEmpty;
-    finding_.why =
-        events == 0 ? "no watch was told of anything" : "there is no feed to compare with";
+    finding_.why = events == 0 ? "no watch received an event" : "there is no feed to compare with";
     return finding_;
   }
   // If the run died, it did not wait until the watches had caught up.
   if (history_.ended && !reaches_the_end()) return finding_;
-  finding_.why = std::to_string(watches_.size()) + " watches were told of " +
-                 std::to_string(events) + " changes in " + std::to_string(batches) +
-                 " batches, each once, in order, whole";
+  finding_.why = std::to_string(watches_.size()) + " watches received " + std::to_string(events) +
+                 " events in " + std::to_string(batches) +
+                 " batches; none lost, duplicated or reordered";
   return finding_;
 }
 

@@ -56,8 +56,8 @@ std::string html_of(const std::vector<LogLine>& lines) {
   constexpr std::size_t kLines = 800;
   if (lines.empty()) return "";
   std::string html =
-      "<h2>What the members said</h2>\n<details><summary>" + std::to_string(lines.size()) +
-      " lines" + (lines.size() > kLines ? ", the last " + std::to_string(kLines) + " here" : "") +
+      "<h2>Member logs</h2>\n<details><summary>" + std::to_string(lines.size()) + " lines" +
+      (lines.size() > kLines ? ", the last " + std::to_string(kLines) + " here" : "") +
       "</summary><div class=wide><table class=logs>\n";
   for (std::size_t i = lines.size() - std::min(lines.size(), kLines); i < lines.size(); ++i) {
     const LogLine& line = lines[i];

@@ -87,7 +87,7 @@ const char* colour_of(End end) {
 
 void legend(Drawing& drawing, double y) {
   constexpr std::array<std::pair<End, const char*>, 3> kEnds = {
-      {{End::kOk, "ok"}, {End::kFail, "surely not"}, {End::kUnknown, "unknown"}}};
+      {{End::kOk, "ok"}, {End::kFail, "fail"}, {End::kUnknown, "info"}}};
   double at = kWidth - 230;
   for (const auto& [end, name] : kEnds) {
     drawing.rect(at, y - 8, 9, 9, colour_of(end));

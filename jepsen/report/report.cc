@@ -44,8 +44,8 @@ std::string rerun(const History& history) {
   command += " --duration " + about(history, "duration_ms") + "ms";
   if (!about(history, "typed").empty()) command = "holdfast-jepsen" + about(history, "typed");
   return "<h2>Run it again</h2><pre>" + escaped(command) +
-         "</pre><p class=faint>The seed gives the same plan of faults and calls; what becomes of "
-         "them is decided anew each time.</p>\n";
+         "</pre><p class=faint>The seed gives the same plan of faults and calls; their timing "
+         "differs each time.</p>\n";
 }
 
 std::string name_of_call(const History& history, const Operation& operation) {
@@ -55,7 +55,7 @@ std::string name_of_call(const History& history, const Operation& operation) {
   switch (history.micros_of(operation).front().kind) {
     case Kind::kRead:
     case Kind::kUnread:
-      return operation.stale ? "read at one member" : "read";
+      return operation.stale ? "serializable read" : "read";
     case Kind::kWrite:
       return "write";
     case Kind::kCas:
@@ -64,11 +64,11 @@ std::string name_of_call(const History& history, const Operation& operation) {
     case Kind::kAppend:
       return "append";
     case Kind::kList:
-      return operation.stale ? "read of a list at one member" : "read of a list";
+      return operation.stale ? "serializable read of a list" : "read of a list";
     case Kind::kAdd:
       return "add";
     case Kind::kMembers:
-      return operation.stale ? "read of the set at one member" : "read of the set";
+      return operation.stale ? "serializable read of the set" : "read of the set";
     case Kind::kVersions:
       return "read of all versions";
     case Kind::kAcquire:
@@ -92,7 +92,7 @@ std::string calls(const History& history, const Outcomes& outcomes) {
       count.took_ms.push_back(static_cast<double>(operation.returned_ns - operation.invoked_ns) /
                               1e6);
   }
-  TableRows rows = {{"call", "ok", "surely not", "unknown", "median ms", "99th ms", "longest ms"}};
+  TableRows rows = {{"call", "ok", "fail", "info", "median ms", "p99 ms", "max ms"}};
   for (auto& [name, count] : kinds) {
     std::sort(count.took_ms.begin(), count.took_ms.end());
     const auto at = [&took = count.took_ms](double part) {
@@ -104,11 +104,10 @@ std::string calls(const History& history, const Outcomes& outcomes) {
                     std::to_string(count.ends[2]), at(0.5), at(0.99), at(1)});
   }
   return "<h2>Calls</h2>\n" + html_table(rows) +
-         "<p class=faint>Of those whose end was unknown at first, " +
-         std::to_string(outcomes.seen) + " were seen by somebody later, of " +
-         std::to_string(outcomes.resolved) + " the store said what became of them, and " +
+         "<p class=faint>Indeterminate writes: " + std::to_string(outcomes.seen) + " read later, " +
+         std::to_string(outcomes.resolved) + " resolved by the store, " +
          std::to_string(outcomes.open) +
-         " stay open; those that are no longer unknown count as what they were. A compare-and-swap "
+         " unresolved. Only the last count as info here. A compare-and-swap "
          "that found another value counts as ok: it is an observation.</p>\n";
 }
 
@@ -118,10 +117,10 @@ std::string wide(const std::string& html) {
 }
 
 std::string findings(const History& history, const Judgement& judgement) {
-  TableRows rows = {{"check", "verdict", "why"}};
+  TableRows rows = {{"checker", "verdict", "why"}};
   for (const Finding& finding : judgement.findings)
     rows.push_back({finding.checker, Html{badge(name_of(finding.verdict))}, finding.why});
-  std::string html = "<h2>Checks</h2>\n" + html_table(rows);
+  std::string html = "<h2>Checkers</h2>\n" + html_table(rows);
   for (const std::string& calls : judgement.calls)
     html += "<p class=faint>Calls of " + escaped(calls) + "</p>\n";
   for (const std::string& remark : judgement.remarks)
@@ -130,9 +129,8 @@ std::string findings(const History& history, const Judgement& judgement) {
     if (finding.words.empty()) continue;
     const std::vector last(finding.witness.end() - (finding.witness.empty() ? 0 : 1),
                            finding.witness.end());
-    html += "<h2>The contradiction: " + finding.checker + "</h2>\n<p>" + escaped(finding.why) +
-            "</p>\n" + wide(draw_timeline(history, finding.witness, last, "the contradiction")) +
-            "<pre>";
+    html += "<h2>Anomaly: " + finding.checker + "</h2>\n<p>" + escaped(finding.why) + "</p>\n" +
+            wide(draw_timeline(history, finding.witness, last, "the anomaly")) + "<pre>";
     for (const std::string& words : finding.words) html += escaped(words) + "\n";
     html += "</pre>\n";
   }
@@ -141,8 +139,8 @@ std::string findings(const History& history, const Judgement& judgement) {
 
 std::string faults(const Judgement& judgement) {
   if (judgement.episodes.empty()) return "";
-  TableRows rows = {{"from s", "to s", "fault", "of", "longest time without a write", "its bound",
-                     "next write after it", "seen at the victim"}};
+  TableRows rows = {{"from s", "to s", "fault", "target", "longest write pause", "limit",
+                     "first write after healing", "evidence"}};
   for (const Episode& episode : judgement.episodes) {
     std::string proofs;
     for (const std::string& proof : episode.proofs) proofs += escaped(proof) + "<br>";
@@ -204,10 +202,10 @@ std::string body_of(const std::string& title, const History& history, const Judg
   body += findings(history, judgement);
   const auto episodes = judgement.episodes.empty() ? foreign_episodes(history) : judgement.episodes;
   if (took_ns > 0) {
-    body += "<h2>Calls a second</h2>\n" + wide(draw_rate(history, episodes));
-    body += "<h2>How long they took</h2>\n" + wide(draw_latency(history, episodes));
+    body += "<h2>Throughput</h2>\n" + wide(draw_rate(history, episodes));
+    body += "<h2>Latency</h2>\n" + wide(draw_latency(history, episodes));
   }
-  if (!reigns.empty()) body += "<h2>Who led</h2>\n" + wide(draw_leaders(history, episodes, reigns));
+  if (!reigns.empty()) body += "<h2>Leaders</h2>\n" + wide(draw_leaders(history, episodes, reigns));
   return body + faults(judgement) + timeline(history, judgement) +
          calls(history, judgement.outcomes);
 }

@@ -8,8 +8,7 @@ namespace jepsen {
 
 base::Status write_suite_index(const std::string& folder, const std::string& title,
                                const std::vector<CellResult>& results) {
-  TableRows rows = {
-      {"run", "verdict", "calls", "unknown", "faults", "longest time without a write", "took s"}};
+  TableRows rows = {{"run", "verdict", "calls", "info", "faults", "longest write pause", "took s"}};
   CellResult sum;
   std::size_t valid = 0;
   for (const CellResult& result : results) {

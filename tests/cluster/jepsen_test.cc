@@ -66,7 +66,7 @@ void kill_when(const std::string& nemesis, const std::function<bool(const std::s
   EXPECT_TRUE(wait_until([&] { return processes_of(out).empty(); })) << processes_of(out).front();
   const Ended checked = run({jepsen_path(), "check", out + "/history.jsonl"});
   EXPECT_EQ(checked.exit_code, 1) << checked.out << checked.err;
-  EXPECT_NE(checked.out.find("it did not come to its end"), std::string::npos) << checked.out;
+  EXPECT_NE(checked.out.find("the run did not complete"), std::string::npos) << checked.out;
   EXPECT_EQ(checked.out.find("invalid"), std::string::npos) << checked.out;
 }
 

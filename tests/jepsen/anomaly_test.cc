@@ -21,7 +21,7 @@ std::string whole_call(const std::string& f, const std::string& value,
 
 std::string anomaly_in(const std::string& edn) {
   History history = history_of(edn);
-  const Finding finding = check(history).findings.back();
+  const Finding finding = check(history).findings.front();
   return finding.why.substr(0, finding.why.find(':'));
 }
 

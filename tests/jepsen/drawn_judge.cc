@@ -177,6 +177,18 @@ bool has_observed(const Calls& calls) {
 bool fits(const std::string& anomaly, const Calls& calls,
           const std::vector<std::uint32_t>& witness) {
   if (anomaly == "not linearizable" || anomaly.ends_with("-realtime")) return !has_order(calls, {});
+  if (anomaly == "mutual exclusion violated") {
+    // No release, by whomever, can part the two.
+    Calls few = calls;
+    for (std::uint32_t i = 0; i < few.all.size(); ++i) {
+      Call& call = few.all[i];
+      call.steps[0].written.clear();
+      if (call.steps[0].does == Does::kAcquire && call.ended == Ended::kOk &&
+          std::ranges::count(witness, i) == 0)
+        call.ended = Ended::kInfo;
+    }
+    return witness.size() == 2 && !has_order(few, {.owners = false});
+  }
   if (std::set<std::string>{"G0", "G1c", "G-single", "G2"}.contains(anomaly))
     return witness.size() > 1 && !has_order(calls, {.real_time = false});
   return std::ranges::any_of(witness, [&](std::uint32_t number) {

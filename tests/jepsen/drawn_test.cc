@@ -55,7 +55,7 @@ TEST(DrawnHistories, GetTheVerdictOfTheJudge) {
   EXPECT_GT(std::min(counts["valid"], counts["invalid"]), seeds / 10);
   for (const char* each :
        {"stale read", "aborted read", "future read", "garbage read", "lost update", "lost write",
-        "stale token", "G1a", "G1b", "G-single", "internal"})
+        "stale token", "G1a", "G1b", "G-single", "internal", "mutual exclusion violated"})
     EXPECT_GT(counts[each], 0u) << each;
 }
 

@@ -421,5 +421,16 @@ TEST(ForeignHistories, ATokenMayBeNoFencingToken) {
   EXPECT_EQ(verdict_on(text + reads("1"), {}, options), "invalid+");
 }
 
+TEST(ForeignHistories, TheSimplestProofComesFirst) {
+  std::istringstream file(
+      does("write", "1", ":key :a :revision 2") + does("write", "1", ":key :b :revision 3") +
+      does("write", "2", ":key :a :revision 4") + reads("1", ":key :a :revision 2"));
+  History history = read_history("file", file).value();
+  const Judgement judgement = check(history);
+  EXPECT_TRUE(judgement.why.starts_with("linearizable: stale read: ")) << judgement.why;
+  EXPECT_EQ(judgement.findings.at(1).checker, "revisions");
+  EXPECT_EQ(judgement.findings.at(1).verdict, Verdict::kInvalid);
+}
+
 }  // namespace
 }  // namespace jepsen

@@ -52,7 +52,7 @@ std::string coverage(const std::string& edn) {
 TEST(Coverage, ARunThatLookedTooLittleIsNoPass) {
   EXPECT_EQ(coverage(about("none") + pairs(50, "ok")), "valid");
   EXPECT_EQ(coverage(pairs(50, "ok")), "empty");
-  EXPECT_EQ(coverage(about("none", 3) + pairs(50, "ok")), "only 1 members answered anybody");
+  EXPECT_EQ(coverage(about("none", 3) + pairs(50, "ok")), "only 1 member served calls");
   EXPECT_EQ(coverage(about("none", 1, 1000) + pairs(50, "ok")).substr(0, 5), "only ");
   EXPECT_EQ(coverage(about("none") + pairs(50, "ok") + pairs(30, "info", 600)).substr(0, 5),
             "37.5%");
@@ -87,7 +87,7 @@ TEST(Coverage, CallsThatNeverMeetTellNothing) {
     for (const char* const type : {"invoke", "ok"})
       alone += "{:process 0, :f :write, :value [1 " + std::to_string(i) + "], :type :" + type +
                ", :node \"n1\", :time " + std::to_string((i * 5 + 1) * 1'000'000LL) + "}";
-  EXPECT_EQ(coverage(alone), "only 0.0% of the writes met another one of their key");
+  EXPECT_EQ(coverage(alone), "only 0.0% of the writes were contended");
 }
 
 std::string judged(const std::string& edn, std::vector<std::string> required = {}) {
@@ -101,7 +101,7 @@ std::string judged(const std::string& edn, std::vector<std::string> required = {
 TEST(Judgement, ARunMustComeToItsEndWithoutAComplaint) {
   const std::string run = about("none") + pairs(50, "ok");
   EXPECT_EQ(judged(run + kEnd).substr(0, 6), "valid:");
-  EXPECT_EQ(judged(run), "unknown: run: it did not come to its end");
+  EXPECT_EQ(judged(run), "unknown: run: the run did not complete");
   EXPECT_EQ(judged(run + "{:process :n1, :type :info, :f :wrong, :value \"CHECK failed\"}" + kEnd),
             "invalid: run: n1: CHECK failed");
 }
@@ -147,9 +147,8 @@ TEST(Judgement, AWriteWithoutAnAnswerEndsNoOutage) {
   const std::string applied = "{:process :resolver, :type :info, :f :resolve, :value {:invoke " +
                               std::to_string(1 + 200 + 2) + ", :applied 1}, :revision 0}";
   EXPECT_EQ(judged(run + applied + kEnd),
-            "invalid: availability: late failover: kill of n1 at 0.5100 s: no write went through "
-            "for 6491 ms, and "
-            "5000 ms is the bound. No breach of safety was found");
+            "invalid: availability: late failover: kill of n1 at 0.5100 s: writes paused for 6.491 "
+            "s (limit 5 s). No breach of safety was found");
 }
 
 TEST(Judgement, WhatIsRequiredMustHaveHadSomethingToCheck) {

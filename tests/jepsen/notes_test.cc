@@ -31,15 +31,15 @@ TEST(Sets, WhatIsRightPasses) {
 TEST(Sets, WhatIsWrongIsTold) {
   const auto why = [](const std::string& edn) { return told(check_sets(history_of(edn))); };
   EXPECT_EQ(why(call(0, "add", "1") + call(0, "members", "[]")),
-            "lost write: the element 1 was acknowledged, and then not there");
+            "lost write: the element 1 was acknowledged, and a later read lacks it");
   EXPECT_EQ(why(call(0, "add", "1", "info") + call(1, "members", "[1]") + call(1, "members", "[]")),
-            "lost write: the element 1 was seen, and then not there");
+            "lost write: the element 1 was seen, and a later read lacks it");
   EXPECT_EQ(why(call(0, "members", "[1]")),
             "garbage read: the element 1 was read and added by nobody");
   EXPECT_EQ(why(call(0, "members", "[1]") + call(0, "add", "1")),
             "future read: the element 1 was read before anybody added it");
   EXPECT_EQ(why(call(0, "add", "1", "fail") + call(0, "members", "[1]")),
-            "aborted read: the element 1 was read, though adding it surely did not happen");
+            "aborted read: the element 1 was read, though its add had failed");
   const std::string both =
       "{:process 0, :type :invoke, :f :members}"
       "{:process 1, :type :invoke, :f :members}"
@@ -78,9 +78,12 @@ TEST(Watches, WhatIsWrongIsTold) {
   const std::string first = batch(0, 1, "[1 0 7 5 -1]");
   EXPECT_EQ(watch(first + batch(1, 3, "[3 0 8 -1 1]")), "wrong event: watch-1: revision 3");
   EXPECT_EQ(watch(first + batch(1, 3, "[2 0 7 6 5] [2 1 8 1 -1]")),
-            "lost event: watch-1: it was told of all up to revision 3");
-  EXPECT_EQ(watch(first + batch(1, 2, "[2 0 7 6 5]")),
-            "lost event: watch-1: it was told of all up to revision 2");  // half of a revision
+            "lost event: watch-1: it reached revision 3 without the event of 8 at revision 3");
+  EXPECT_EQ(
+      watch(first + batch(1, 2, "[2 0 7 6 5]")),
+      "lost event: watch-1: it reached revision 2 without the event of 8 at revision 2");  // half
+                                                                                           // of a
+                                                                                           // revision
   EXPECT_EQ(watch(first + batch(1, 2, "[2 0 7 6 4] [2 1 8 1 -1]")),
             "wrong event: watch-1: revision 2");
   EXPECT_EQ(watch(first + batch(0, 3, "[2 0 7 6 5] [2 1 8 1 -1] [3 0 8 -1 1]")),
@@ -88,7 +91,7 @@ TEST(Watches, WhatIsWrongIsTold) {
   EXPECT_EQ(watch(first + first), "wrong event: watch-1: a batch follows revision 0");
   EXPECT_EQ(watch(first + batch(1, 2, "[2 1 8 1 -1] [2 0 7 6 5]")),
             "wrong event: watch-1: revision 2");
-  EXPECT_EQ(watch(first), "lost event: watch-1: it was never told of 3 changes after revision 1");
+  EXPECT_EQ(watch(first), "lost event: watch-1: it never received 3 changes after revision 1");
 }
 
 std::string holder(int number, const std::string& f, const std::string& more,
@@ -106,7 +109,7 @@ TEST(Locks, OneAtATimeByTheirOwnAccount) {
   EXPECT_EQ(locks(one + holder(1, "lost", ":token 3") + holder(2, "acquired", ":token 9")),
             "valid");
   EXPECT_EQ(locks(one + holder(2, "acquired", ":token 9")),
-            "mutual exclusion violated: two hold one lock at once");
+            "mutual exclusion violated: two processes hold one lock at once");
   EXPECT_EQ(locks(one + holder(1, "released", ":token 3") + holder(2, "acquired", ":token 2")),
             "fencing violated: a later acquisition has no higher token");
   EXPECT_EQ(locks(""), "empty");
@@ -128,7 +131,7 @@ TEST(Locks, TokensAreCheckedWhereTheyCount) {
                           holder(2, "resource", ":token 9, :admitted 1");
   EXPECT_EQ(locks(two + holder(1, "resource", ":token 3, :admitted 0")), "valid");
   EXPECT_EQ(locks(two + holder(1, "resource", ":token 3, :admitted 1")),
-            "fencing violated: somebody was let in after a higher token");
+            "fencing violated: the resource accepted a stale token");
   EXPECT_EQ(locks(two + holder(1, "fenced", ":token 3, :applied 1", "7")), "valid");
   EXPECT_EQ(locks(two + holder(1, "fenced", ":token 3, :applied 1", "10")),
             "fencing violated: a write under a token took place at revision 10, after the lock had "
@@ -158,7 +161,7 @@ TEST(Leases, NeitherTooEarlyNorForEver) {
   const std::string dropped = kept + lease(1000, "dropped", ":gone_within_ms 3000");
   EXPECT_EQ(leases(dropped + lease(3000, "looked", ":there 1, :begun_ns 2990000000")), "valid");
   EXPECT_EQ(leases(dropped + lease(4500, "looked", ":there 1, :begun_ns 4490000000")),
-            "missed expiry: the lease 4 was kept by nobody any more, and its key is still there");
+            "missed expiry: the lease 4 was no longer renewed, and its key is still there");
   EXPECT_EQ(leases(kept), "empty");
 }
 
@@ -198,9 +201,8 @@ TEST(Availability, HowLongWritesStayAway) {
   const std::string proof = nemesis(520, "proof", ":text \"its process is gone\"");
   const std::string rest = often + nemesis(4000, "end", "") + write_at(4010, 4);
   EXPECT_EQ(availability(begin + proof + rest).verdict, Verdict::kValid);
-  EXPECT_EQ(
-      availability(begin + rest).why,
-      "ineffective fault: kill of n1 at 0.5100 s: nothing at its victim shows that it took effect");
+  EXPECT_EQ(availability(begin + rest).why,
+            "ineffective fault: kill of n1 at 0.5100 s: the member shows no sign of it");
   EXPECT_EQ(availability(begin + proof + rest +
                          nemesis(4100, "skipped", ":fault \"hang-disk\", :text \"no answer\""))
                 .verdict,
@@ -225,8 +227,7 @@ TEST(Availability, IsJudgedUntilTheNextFaultBegins) {
   };
   EXPECT_EQ(availability(run(300)).verdict, Verdict::kValid);
   EXPECT_EQ(availability(run(2000)).why,
-            "late failover: kill of n1 at 0.1100 s: no write went through for 1790 ms, and 1500 ms "
-            "is the bound");
+            "late failover: kill of n1 at 0.1100 s: writes paused for 1.79 s (limit 1.5 s)");
 }
 
 }  // namespace

@@ -59,7 +59,7 @@ TEST_F(Report, HasVerdictFaultsContradictionAndLogs) {
   const std::string html = page();
   for (const char* const part :
        {"register × kill, 3 nodes", "class=\"badge invalid\"", "garbage read: ",
-        "The contradiction: linearizable", "aria-label=\"the contradiction\"", "&lt;script&gt;gone",
+        "Anomaly: linearizable", "aria-label=\"the anomaly\"", "&lt;script&gt;gone",
         "holdfast-jepsen run --workload register --nemesis kill --nodes 3 --seed 7", "--no-retries",
         "&lt;b&gt;listening", "</html>"})
     EXPECT_NE(html.find(part), std::string::npos) << part;

@@ -152,11 +152,11 @@ TEST(ExactlyOnce, TwiceNeverAndLost) {
   };
   EXPECT_EQ(exactly_once(history("ok", "[1 1 5]")).verdict, Verdict::kValid);
   EXPECT_EQ(exactly_once(history("ok", "")).why,
-            "lost write: it was acknowledged, and no revision tells of it");
+            "lost write: it was acknowledged, but never applied");
   EXPECT_EQ(exactly_once(history("ok", "[1 1 5] [4 1 5]")).why,
-            "duplicate write: a write happened twice, at revision 1 and at revision 4");
+            "duplicate write: a write was applied twice, at revision 1 and at revision 4");
   EXPECT_EQ(exactly_once(history("fail", "[1 1 5]")).why,
-            "unexpected write: a write that surely did not happen did, at revision 1");
+            "unexpected write: a failed write was applied at revision 1");
   EXPECT_EQ(exactly_once(history("info", "[1 1 5]")).verdict, Verdict::kEmpty);
   EXPECT_EQ(exactly_once(history("info", "[1 1 5] [4 1 5]")).verdict, Verdict::kInvalid);
   EXPECT_EQ(exactly_once(history("ok", "[1 1 5] [4 1 6]")).why,

@@ -41,7 +41,7 @@ class Example(Runs):
         words = ("--nemesis", "kill", "--", sys.executable, ROOT / "examples/jepsen/counter.py")
         out = self.expect("invalid", "lost update: ", *words, "racy")
         self.assertIn("<title>kill of n", (out / "index.html").read_text())
-        self.expect("valid", "calls met a fault", *words, "safe")
+        self.expect("valid", "calls ran during a fault", *words, "safe")
 
     def test_flags_that_would_be_ignored_are_refused(self):
         for words, why in (("--api etcd --workload lock", '"lock"'), ("--fault true --heal true", "needs --endpoints"),
@@ -55,7 +55,7 @@ class Example(Runs):
 class Lock(Runs):
     def test_a_holder_that_pauses_is_caught_unless_it_fences(self):
         words = ("--nemesis", "kill", "--", "/usr/bin/python3", ROOT / "examples/jepsen/lock.py")
-        self.expect("invalid", "stale token: a write", *words, "unfenced")
+        self.expect("invalid", "invalid: fencing: stale token: a write", *words, "unfenced")
         out = self.expect("valid", "fencing: valid", *words, "fenced")
         self.assertRegex((out / "command.jsonl").read_text(), '"cas".*"fail"')
 
@@ -104,7 +104,7 @@ class Files(Runs):
             self.assertEqual(len(re.findall(r"\.edn: (valid|empty),", self.check(*keys))), len(keys))
 
     def test_a_stale_read_shows_in_each_export_and_is_drawn(self):
-        out = self.expect("invalid", "linearizable: invalid: stale read: ", "--nemesis", "isolate",
+        out = self.expect("invalid", "\ninvalid: linearizable: stale read: ", "--nemesis", "isolate",
                           "--serializable-reads")
         for name in ("history.edn", "calls.jsonl"):
             self.assertIn("stale read: ", self.check("--html", "page.html", out / name))
