@@ -126,6 +126,8 @@ struct Order {
   std::string value(const std::string& option) const;
   /// The order as one line, which parse_order() understands.
   std::string text() const;
+  /// The --share of `starve`, in percent. Errors: kInvalidArgument.
+  base::Result<std::uint32_t> cpu_share() const;
   /// How many clients write from now on. 0: this order does not change the load.
   std::uint32_t clients() const;
 };

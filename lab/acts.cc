@@ -1,5 +1,5 @@
 // The list of acts (act.h). A new act is a row here. It names a fault that members can inject into
-// themselves (`holdfast fault` lists them, server/process/fault_plane.cc has them). If no such
+// themselves (`holdfast fault` lists them, base/fault_kinds.cc has them). If no such
 // fault does it, the row names a function that makes an Effect (effect.h). The act also needs its
 // row in the table of docs/playground.md, and a place in the nightly suite (jepsen/suite.cc). Tests
 // fail until it has both.

@@ -175,6 +175,14 @@ std::string Order::text() const {
   return text;
 }
 
+base::Result<std::uint32_t> Order::cpu_share() const {
+  const std::string share = value("--share");
+  std::uint32_t percent = 0;
+  std::from_chars(share.data(), share.data() + share.size(), percent);
+  if (percent < 1 || percent > 99) return bad("--share: \"" + share + "\" is not within 1 and 99");
+  return percent;
+}
+
 std::uint32_t Order::clients() const {
   const std::string count = act == &load_act() ? value("COUNT") : "";
   std::uint32_t clients = 0;

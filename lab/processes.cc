@@ -229,19 +229,16 @@ class Pause final : public Held {
 
 class Starve final : public Held {
  public:
-  Starve(std::vector<std::size_t> victims, std::string share)
+  Starve(std::vector<std::size_t> victims, base::Result<std::uint32_t> share)
       : Held(std::move(victims)), share_(std::move(share)) {}
 
  protected:
   Status hold(Cluster& cluster, std::size_t i) override {
-    const int percent = std::atoi(share_.c_str());
-    if (percent < 1 || percent > 99)
-      return {base::Code::kInvalidArgument, "--share: \"" + share_ + "\" is not within 1 and 99"};
-    return cluster.starve(i, static_cast<std::uint32_t>(percent));
+    return share_.is_ok() ? cluster.starve(i, share_.value()) : share_.status();
   }
 
  private:
-  const std::string share_;
+  const base::Result<std::uint32_t> share_;
 };
 
 }  // namespace
@@ -256,7 +253,7 @@ std::unique_ptr<Effect> make_pause(const Order&, const Aim& aim) {
   return std::make_unique<Pause>(aim.victims);
 }
 std::unique_ptr<Effect> make_starve(const Order& order, const Aim& aim) {
-  return std::make_unique<Starve>(aim.victims, order.value("--share"));
+  return std::make_unique<Starve>(aim.victims, order.cpu_share());
 }
 std::unique_ptr<Effect> make_power_loss(const Order&, const Aim& aim) {
   return std::make_unique<PowerLoss>(aim.victims);

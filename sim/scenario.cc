@@ -45,7 +45,11 @@ class Run {
         run_.observed.leader = reign_.first;
       }
       const base::Status taken = steps_.take(step.order);
-      CHECK(taken.is_ok(), taken.to_string());
+      if (!taken.is_ok()) {
+        run_.wrong = "`" + step.order.text() + "` is refused: " + taken.detail();
+        run_.is_refused = true;
+        return run_;
+      }
       observe(step.at_ms);
     }
     watch_until(std::max(end_, begin + scenario_.end_ms * kMillisecond));

@@ -23,6 +23,7 @@ struct ScenarioRun {
   std::uint64_t changes = 0;  // how often a member became leader
   std::map<std::string, std::uint64_t> conditions;  // how often each kind was found
   std::string wrong;                                // the first violation; empty: none
+  bool is_refused = false;                          // a step could not be taken, as `wrong` says
   lab::Observed observed;
 };
 

@@ -5,6 +5,8 @@
 #include <filesystem>
 #include <set>
 
+#include "base/text.h"
+
 namespace sim {
 namespace {
 
@@ -24,6 +26,11 @@ std::size_t run_row(const std::string& name, const Scenario& scenario, std::size
   std::size_t failed = 0;
   for (std::uint64_t seed = options.first; seed <= options.last; ++seed) {
     const ScenarioRun run = run_scenario(scenario, nodes, seed, {.trace = options.trace});
+    if (run.is_refused) {
+      std::fprintf(stderr, "holdfast-sim: %s, %zu members, seed %llu: %s\n", name.c_str(), nodes,
+                   static_cast<unsigned long long>(seed), base::printable(run.wrong).c_str());
+      return failed + 1;
+    }
     detected.push_back(run.detected_ms);
     leader.push_back(run.leader_ms);
     gap.push_back(run.gap_ms);

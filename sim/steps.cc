@@ -2,16 +2,12 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdlib>
 
 #include "base/check.h"
-#include "base/duration.h"
-#include "base/size.h"
+#include "base/fault_kinds.h"
 
 namespace sim {
 namespace {
-
-using Parameters = std::vector<std::pair<std::string, std::string>>;
 
 /// A killed node stays down until the scenario says `restart`.
 constexpr Time kForEver = 3600 * kSecond;
@@ -31,64 +27,19 @@ bool is_one_of(const std::string& name, const Names& names) {
   return std::find(names.begin(), names.end(), name) != names.end();
 }
 
-/// The time that a parameter of a fault sets. `otherwise` is the default, the same as in the server
-/// (FaultPlane).
-Time time_in(const Parameters& parameters, const std::string& name, Time otherwise) {
-  for (const auto& [key, value] : parameters) {
-    if (key != name) continue;
-    const auto ms = base::parse_duration_ms(value);
-    CHECK(ms.is_ok(), ms.status().to_string());
-    return ms.value() * kMillisecond;
-  }
-  return otherwise;
-}
-/// The bytes a second in "10kB/s" or "1MB"; 0: it is no rate.
-std::uint64_t rate_in(std::string_view value) {
-  if (value.ends_with("/s")) value.remove_suffix(2);
-  const auto bytes = base::parse_size(value);
-  return bytes.is_ok() && !value.ends_with('b') ? bytes.value() : 0;
-}
-/// The number in a parameter such as "30%" or "10kB/s".
-std::uint64_t number_in(const Parameters& parameters, const std::string& name,
-                        std::uint64_t otherwise) {
-  for (const auto& [key, value] : parameters) {
-    if (key != name) continue;
-    return name == "rate" ? rate_in(value) : std::strtoull(value.c_str(), nullptr, 10);
-  }
-  return otherwise;
-}
-std::string word_in(const Parameters& parameters, const std::string& name) {
-  for (const auto& [key, value] : parameters) {
-    if (key == name) return value;
-  }
-  return "";
-}
-
-/// A value that makes no sense here, such as "delay=soon"; empty: all of them do.
-std::string senseless(const Parameters& parameters) {
-  for (const auto& [name, value] : parameters) {
-    const std::uint64_t number = std::strtoull(value.c_str(), nullptr, 10);
-    const bool is_time = name == "delay" || name == "by";
-    const bool is_percent = name == "loss" || name == "share";
-    const bool is_wrong = is_time ? !base::parse_duration_ms(value).is_ok()
-                                  : is_percent && (number < 1 || number > 99);
-    if (is_wrong || (name == "rate" && rate_in(value) == 0)) return name + "=" + value;
-  }
-  return "";
-}
-
 }  // namespace
 
 std::string not_simulated(const lab::Order& order) {
-  if (order.act->is("starve")) return senseless({{"share", order.value("--share")}});
   // Whom it reaches makes no difference to what is injected.
   const auto injections = lab::injections(order, {{"n1", "n2"}, {0}, "all", {0, 1}});
   if (injections.empty() && !is_one_of(order.act->name, kActs)) return order.act->name;
   for (const auto& [member, change] : injections) {
     const bool is_known =
         is_one_of(change.name, kLinkFaults) || is_one_of(change.name, kNodeFaults);
-    if (!is_known || word_in(change.parameters, "peer") == "clients") return change.name;
-    if (std::string value = senseless(change.parameters); !value.empty()) return value;
+    const bool hits_clients =
+        std::ranges::count(change.parameters, base::FaultParameter("peer", "clients")) > 0;
+    if ((!is_known || hits_clients) && base::find_fault_kind(change.name).is_ok())
+      return change.name;
   }
   return "";
 }
@@ -108,9 +59,10 @@ base::Status Steps::take(const lab::Order& said) {
   const auto aim = lab::aim(order, names_, leader);
   if (!aim.is_ok()) return aim.status();
   const std::vector<std::size_t>& victims = aim.value().victims;
-  note(order, victims);
+  if (order.act->is("starve") && !order.cpu_share().is_ok()) return order.cpu_share().status();
   const auto injections = lab::injections(order, aim.value());
-  for (const lab::Injection& each : injections) inject(each);
+  if (base::Status status = inject(injections); !status.is_ok()) return status;
+  note(order, victims);
   if (injections.empty() && order.act->is("heal") && victims.size() == names_.size()) {
     heal_all();
   } else if (injections.empty()) {
@@ -136,28 +88,40 @@ void Steps::heal_all() {
   cluster().heal();
 }
 
-void Steps::inject(const lab::Injection& injection) {
-  const auto& [kind, fault, parameters, for_ms] = injection.change;
-  if (is_one_of(fault, kLinkFaults)) {
-    at_links(injection.member, fault, parameters);
-  } else {
-    at_node(cluster().node(injection.member), fault, parameters);
+base::Status Steps::inject(const std::vector<lab::Injection>& injections) {
+  std::vector<std::pair<std::size_t, base::ParsedFault>> faults;
+  for (const auto& [member, change] : injections) {
+    std::vector<base::FaultPeer> peers;
+    for (const std::string& name : names_)
+      if (name != names_[member]) peers.push_back({name});
+    auto fault = base::parse_fault(change.name, change.parameters, peers);
+    if (!fault.is_ok()) return fault.status();
+    faults.emplace_back(member, std::move(fault).value());
   }
+  for (const auto& [member, fault] : faults) {
+    if (!fault.kind->is_of_links) at_node(cluster().node(member), fault.kind->name, fault.strength);
+    for (const std::size_t peer : fault.peers) {
+      const std::size_t other = peer < member ? peer : peer + 1;
+      if (fault.out) at_link(member, other, fault.kind->name, fault.strength);
+      if (fault.in) at_link(other, member, fault.kind->name, fault.strength);
+    }
+  }
+  return base::Status::ok();
 }
 
-void Steps::at_node(Node& node, const std::string& fault, const Parameters& parameters) {
+void Steps::at_node(Node& node, std::string_view fault, std::uint64_t strength) {
   if (fault == "hang-log-sync" || fault == "stall-log") {
     node.disk().hangs = true;
   } else if (fault == "slow-log-sync") {
-    const Time delay = time_in(parameters, "delay", 100 * kMillisecond);
+    const Time delay = strength * kMillisecond;
     node.disk().sync_delay.low += delay;
     node.disk().sync_delay.high += delay;
   } else if (fault == "hang-volume") {
-    for (const char* part : {"hang-log-sync", "stall-apply"}) at_node(node, part, parameters);
+    for (const char* part : {"hang-log-sync", "stall-apply"}) at_node(node, part, strength);
   } else if (fault == "slow-volume") {
     // A log write is three calls.
     for (const char* part : {"slow-log-sync", "slow-log-sync", "slow-log-sync", "slow-apply"})
-      at_node(node, part, parameters);
+      at_node(node, part, strength);
   } else if (fault == "fail-log-sync") {
     node.disk().fails = true;
   } else if (fault == "fill-disk") {
@@ -167,43 +131,32 @@ void Steps::at_node(Node& node, const std::string& fault, const Parameters& para
   } else if (fault == "stall-apply") {
     node.engine().hangs = true;
   } else if (fault == "slow-apply") {
-    const Time delay = time_in(parameters, "delay", 100 * kMillisecond);
+    const Time delay = strength * kMillisecond;
     node.engine().delay = {delay, delay};
   } else {
-    const auto by = static_cast<std::int64_t>(time_in(parameters, "by", 5 * kSecond));
-    CHECK(fault == "clock-ahead" || fault == "clock-behind", fault);
-    node.set_clock_offset((fault == "clock-ahead" ? by : -by) /
-                          static_cast<std::int64_t>(kMillisecond));
+    const auto by = static_cast<std::int64_t>(strength);
+    CHECK(fault == "clock-ahead" || fault == "clock-behind", std::string(fault));
+    node.set_clock_offset(fault == "clock-ahead" ? by : -by);
   }
 }
 
-void Steps::at_links(std::size_t i, const std::string& fault, const Parameters& parameters) {
-  const std::string peer = word_in(parameters, "peer");
-  const std::string direction = word_in(parameters, "direction");
-  for (std::size_t other = 0; other < names_.size(); ++other) {
-    if (other == i || (peer != "all" && peer != names_[other])) continue;
-    if (direction != "in") at_link(i, other, fault, parameters);
-    if (direction != "out") at_link(other, i, fault, parameters);
-  }
-}
-
-void Steps::at_link(std::size_t from, std::size_t to, const std::string& fault,
-                    const Parameters& parameters) {
+void Steps::at_link(std::size_t from, std::size_t to, std::string_view fault,
+                    std::uint64_t strength) {
   Network& network = cluster().network();
   if (fault == "cut-link") {
     network.cut(from, to, true);
   } else if (fault == "slow-link") {
-    network.delay(from, to, time_in(parameters, "delay", 100 * kMillisecond));
+    network.delay(from, to, strength * kMillisecond);
   } else if (fault == "lossy-link") {
-    network.lose_packets(from, to, number_in(parameters, "loss", 30));
+    network.lose_packets(from, to, strength);
   } else if (fault == "narrow-link") {
-    network.narrow(from, to, number_in(parameters, "rate", 100'000));
+    network.narrow(from, to, strength);
   } else if (fault == "drop-large") {
     network.drop_large(from, to);
   } else if (fault == "corrupt-link") {
     network.corrupt(from, to);
   } else {
-    CHECK(fault == "reset-link", fault);
+    CHECK(fault == "reset-link", std::string(fault));
     network.reset(from, to);
   }
 }
@@ -220,7 +173,7 @@ void Steps::act(const lab::Order& order, std::size_t i) {
     return cluster().heal(i);
   }
   if (order.act->is("starve")) {
-    starved_.insert_or_assign(i, std::strtoull(order.value("--share").c_str(), nullptr, 10));
+    starved_.insert_or_assign(i, order.cpu_share().value());
     return starve(i);
   }
   if (order.act->is("kill")) return cluster().crash(i, Crash::kKill, kForEver);

@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
-#include <utility>
+#include <string_view>
 #include <vector>
 
 #include "base/status.h"
@@ -15,27 +15,24 @@
 
 namespace sim {
 
-/// What of the order the simulator cannot do: an act, a fault, or a value such as "delay=soon".
-/// Empty: it can do all of it.
+/// What of the order the simulator cannot do: an act or a fault. Empty: it can do all of it, or a
+/// real member could not either.
 std::string not_simulated(const lab::Order& order);
 
 class Steps {
  public:
   explicit Steps(Simulation& simulation);
 
-  /// Requires: not_simulated(order) is empty. Errors: those of lab::aim().
+  /// Requires: not_simulated(order) is empty. Errors: those of lab::aim() and base::parse_fault();
+  /// nothing is done then.
   base::Status take(const lab::Order& order);
   void heal_all();
 
  private:
-  using Parameters = std::vector<std::pair<std::string, std::string>>;
-
   Cluster& cluster() { return simulation_.cluster(); }
-  void inject(const lab::Injection& injection);
-  void at_node(Node& node, const std::string& fault, const Parameters& parameters);
-  void at_links(std::size_t i, const std::string& fault, const Parameters& parameters);
-  void at_link(std::size_t from, std::size_t to, const std::string& fault,
-               const Parameters& parameters);
+  base::Status inject(const std::vector<lab::Injection>& injections);
+  void at_node(Node& node, std::string_view fault, std::uint64_t strength);
+  void at_link(std::size_t from, std::size_t to, std::string_view fault, std::uint64_t strength);
   void act(const lab::Order& order, std::size_t i);
   void note(const lab::Order& order, const std::vector<std::size_t>& victims);
   void starve(std::size_t i);

@@ -225,7 +225,7 @@ test("a scenario may mean all members, and have acts without a button", async (t
   const text = [...lines, "1s skew-clock 2", "2s heal all"].join("\n");
   const file = { name: "a.scenario", mimeType: "text/plain", buffer: Buffer.from(text) };
   await page.locator("#file").setInputFiles(file);
-  await tells(page, "delay=soon cannot be simulated");
+  await tells(page, "delay=soon is not understood");
   await tells(page, "You slowed the disk of n1, n2, n3, n4 and n5");
   await tells(page, "“skew-clock” was done to n2: its wall clock is wrong");
   await says(page, "All is well again.");

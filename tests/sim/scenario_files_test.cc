@@ -83,6 +83,14 @@ TEST(AnExpectation, MayNameEachCondition) {
   }
 }
 
+TEST(AStep, ThatCannotBeTakenFailsTheRun) {
+  for (const char* text : {"0s kill n9", "0s kill all\n1s pause leader", "0s fault n1 cut-link"}) {
+    const Scenario what = lab::parse_scenario(text).value();
+    EXPECT_NE(unmet(what, run_scenario(what, 3, 1, {.clients = 2})).find("is refused"),
+              std::string::npos);
+  }
+}
+
 TEST(ScenariosThatAreNotSimulated, DoNotPassAlone) {
   EXPECT_EQ(run_scenarios({HOLDFAST_SCENARIOS "/log-lines-blocked.scenario"}, {}), 1);
 }

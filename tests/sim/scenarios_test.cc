@@ -176,15 +176,29 @@ TEST(Steps, HealTheMemberThatWasBrokenFirst) {
 }
 
 /// Orders come from files and links of strangers, and the page passes them on.
-TEST(Steps, AValueWithoutSenseIsRefusedAndNotSimulated) {
-  const auto refused = [](const std::string& order) {
-    return not_simulated(lab::parse_order(order).value());
+TEST(Steps, ASlipIsRefusedAsByARealMember) {
+  Simulation simulation(1, Options());
+  Steps steps(simulation);
+  simulation.start();
+  const auto refused = [&](const std::string& text) {
+    const lab::Order order = lab::parse_order(text).value();
+    EXPECT_EQ(not_simulated(order), "") << "the file would only be skipped";
+    return steps.take(order).detail();
   };
-  EXPECT_EQ(refused("slow-disk n1 --delay soon"), "delay=soon");
-  EXPECT_EQ(refused("skew-clock n1 --by -1x"), "by=1x");
-  EXPECT_EQ(refused("starve n1 --share 200"), "share=200");
-  EXPECT_EQ(refused("starve n1 --share 0"), "share=0");
-  EXPECT_EQ(refused("lossy n1 --loss 100%"), "loss=100%") << "no packet would ever arrive";
+  for (const auto& [order, why] : std::map<std::string, std::string>{
+           {"slow-disk n1 --delay soon", "delay=soon"},
+           {"slow-disk n1 --delay 2h", "is not within"},
+           {"skew-clock n1 --by -1x", "by=1x"},
+           {"starve n1 --share 200", "200"},
+           {"starve n1 --share 0", "within 1"},
+           {"lossy n1 --loss 100%", "loss=100%"},
+           {"fault n1 cut-link", "needs peer="},
+           {"fault n1 cut-link peer=n1", "no peer"},
+           {"fault n1 cut-link peer=n2 peer=n9", "no peer"},
+           {"fault n1 cut-link peer=all direction=up", "direction=up"},
+           {"fault n1 slow-log-sync dealy=2s", "dealy"},
+           {"fault n1 cut-lnk", "no fault"}})
+    EXPECT_NE(refused(order).find(why), std::string::npos) << order;
   for (const char* good : {"slow-disk n1 --delay 1.5s", "skew-clock n1 --by -1h", "starve n1",
                            "lossy all --one-way", "narrow-link n1 --rate 10kB/s"})
     EXPECT_EQ(refused(good), "") << good;
