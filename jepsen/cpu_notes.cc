@@ -1,7 +1,8 @@
 #include "jepsen/cpu_notes.h"
 
-#include <fstream>
 #include <utility>
+
+#include "base/scheduler_times.h"
 
 namespace jepsen {
 
@@ -12,8 +13,8 @@ void CpuNotes::tick(Recorder& recorder) {
   const std::uint64_t gap_ns = now_ns - std::exchange(ticked_ns_, now_ns);
   if (gap_ns > 2 * kTickNs) stalled_ns_ += gap_ns - kTickNs;
   if (now_ns < noted_ns_ + 5 * kTickNs) return;
-  std::uint64_t ran_ns = ran_ns_, waited_ns = waited_ns_;
-  std::ifstream("/proc/thread-self/schedstat") >> ran_ns >> waited_ns;
+  const auto [now_ms, ran_ns, waited_ns] =
+      base::read_scheduler_times().value_or(base::SchedulerTimes{0, ran_ns_, waited_ns_});
   const auto ms = [](std::uint64_t ns) {
     return Value::of(static_cast<std::int64_t>((ns + kNsPerMs / 2) / kNsPerMs));
   };

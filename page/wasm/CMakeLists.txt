@@ -19,7 +19,7 @@ foreach(folder ${folders})
   file(GLOB found CONFIGURE_DEPENDS ${root}/${folder}/*.cc)
   list(APPEND sources ${found})
 endforeach()
-list(FILTER sources EXCLUDE REGEX "_test\\.cc$|/base/(clock|core_dumps|open_files|partial_file|fault_switch|system_random)\\.cc$")
+list(FILTER sources EXCLUDE REGEX "_test\\.cc$|/base/(clock|core_dumps|open_files|partial_file|fault_switch|scheduler_times|system_random)\\.cc$")
 list(FILTER sources EXCLUDE REGEX "/sim/(main|campaign|totals|shrink|scenario|scenario_table|diagnosis|diagnosis_table|verdict_check)\\.cc$")
 foreach(file schema/read_data schema/write_data storage/append_plan storage/codec storage/log_guard storage/log_rows storage/log_tail
              storage/memory_engine storage/memory_log storage/reconcile storage/snapshot storage/state_verdict

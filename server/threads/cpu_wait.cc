@@ -1,9 +1,6 @@
 #include "server/threads/cpu_wait.h"
 
 #include <algorithm>
-#include <fstream>
-
-#include "base/clock.h"
 
 namespace server {
 namespace {
@@ -17,21 +14,10 @@ constexpr double kBurstMs = 200, kMaxWaitMs = 6000;
 
 }  // namespace
 
-std::optional<SchedulerTimes> read_scheduler_times() {
-  SchedulerTimes times{base::boot_ms()};
-  // Opening the file costs several times as much as reading it.
-  thread_local std::ifstream file;
-  if (!file.is_open()) file.open("/proc/thread-self/schedstat");
-  file.clear();
-  file.seekg(0);
-  if (!(file >> times.ran_ns >> times.waited_ns)) return std::nullopt;
-  return times;
-}
-
-std::uint32_t CpuWait::add(const SchedulerTimes& times) {
+std::uint32_t CpuWait::add(const base::SchedulerTimes& times) {
   past_.push_back(times);
   while (past_.size() > 2 && past_.front().now_ms + kWindowMs < times.now_ms) past_.pop_front();
-  const SchedulerTimes& from = past_.front();
+  const base::SchedulerTimes& from = past_.front();
   if (times.ran_ns <= from.ran_ns) return 0;
   const double rivals = static_cast<double>(times.waited_ns - from.waited_ns) /
                         static_cast<double>(times.ran_ns - from.ran_ns);

@@ -5,27 +5,19 @@
 
 #include <cstdint>
 #include <deque>
-#include <optional>
+
+#include "base/scheduler_times.h"
 
 namespace server {
-
-/// Of one thread, since it began.
-struct SchedulerTimes {
-  std::uint64_t now_ms = 0;  // boot-time clock
-  std::uint64_t ran_ns = 0;
-  std::uint64_t waited_ns = 0;  // on a run queue
-};
-/// Of the calling thread. Nothing if the kernel does not tell.
-std::optional<SchedulerTimes> read_scheduler_times();
 
 class CpuWait {
  public:
   /// Takes a measurement, and returns the longest wait to expect, in milliseconds. It is zero while
   /// the thread competes with no more than a cluster's own threads and clients.
-  std::uint32_t add(const SchedulerTimes& times);
+  std::uint32_t add(const base::SchedulerTimes& times);
 
  private:
-  std::deque<SchedulerTimes> past_;  // oldest first
+  std::deque<base::SchedulerTimes> past_;  // oldest first
 };
 
 }  // namespace server

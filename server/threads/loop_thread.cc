@@ -158,7 +158,7 @@ class LoopThread::Host : private LogPort,
       note_long_work();
       reach_.note(*links_, contacts_, now);
       count_keys(now);
-      if (const auto times = read_scheduler_times())
+      if (const auto times = base::read_scheduler_times())
         replica_.expect_cpu_waits(cpu_wait_.add(*times));
     }
     work();

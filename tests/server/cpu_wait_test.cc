@@ -7,7 +7,7 @@ namespace {
 
 struct Thread {
   CpuWait wait;
-  SchedulerTimes times;
+  base::SchedulerTimes times;
 
   /// Runs 5 ms in each 100 ms, and waits `rivals` times as long.
   std::uint32_t run(int seconds, std::uint64_t rivals) {
@@ -32,11 +32,11 @@ TEST(CpuWait, GrowsWithTheRivalsAndEndsWithThem) {
 }
 
 TEST(CpuWait, TheKernelTellsTheTimesOfThisThread) {
-  const auto before = read_scheduler_times();
+  const auto before = base::read_scheduler_times();
   ASSERT_TRUE(before);
   auto now = before;
   while (now && now->now_ms < before->now_ms + 5000 && now->ran_ns == before->ran_ns)
-    now = read_scheduler_times();
+    now = base::read_scheduler_times();
   ASSERT_TRUE(now);
   EXPECT_GT(now->ran_ns, before->ran_ns);
 }

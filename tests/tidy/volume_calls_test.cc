@@ -60,7 +60,6 @@ TEST(VolumeCalls, OfARunningMemberPassTheGate) {
       // /proc, and standard error.
       {"server/status/load_meter.cc", "ifstream ifstream "},
       {"server/status/node_metrics.cc", "opendir ifstream "},
-      {"server/threads/cpu_wait.cc", "ifstream "},
       {"server/threads/watchdog.cc", "write "},
       // Behind the gate, and the default for tests.
       {"storage/gated_file_system.cc", "Default "},
