@@ -37,7 +37,7 @@ bool is_healed_at(const Scenario& scenario, std::uint64_t at_ms) {
 Expectation judge_leader(const Scenario& scenario, const Observed& observed) {
   const bool stays = scenario.leadership == Leadership::kStays;
   Expectation result{stays ? "leader stays" : "leader moves within " + ms_text(scenario.within_ms),
-                     stays, observed.leader + " stayed"};
+                     stays, observed.leader + " stayed", !stays};
   if (observed.leader.empty()) return {result.expected, false, "nobody led before the fault"};
   for (const auto& [at_ms, leader] : observed.changes) {
     if (at_ms > scenario.end_ms || (stays && !result.met && is_healed_at(scenario, at_ms))) break;
@@ -58,9 +58,9 @@ Expectation judge_leader(const Scenario& scenario, const Observed& observed) {
 Expectation judge_time(const std::string& what, std::uint32_t within_ms, std::uint64_t from_ms,
                        std::optional<std::uint64_t> at_ms) {
   const std::string expected = what + " within " + ms_text(within_ms);
-  if (!at_ms) return {expected, false, "not by then"};
+  if (!at_ms) return {expected, false, "not by then", true};
   const std::uint64_t after_ms = ms_from(from_ms, *at_ms);
-  return {expected, after_ms <= within_ms, "after " + ms_text(after_ms)};
+  return {expected, after_ms <= within_ms, "after " + ms_text(after_ms), true};
 }
 
 }  // namespace
@@ -68,6 +68,18 @@ Expectation judge_time(const std::string& what, std::uint32_t within_ms, std::ui
 void Observed::note_health(const Scenario& scenario, std::uint64_t at_ms, bool healthy) {
   if (at_ms > scenario.watched_ms()) return;
   healthy_ms = healthy ? std::optional(healthy_ms.value_or(at_ms)) : std::nullopt;
+}
+
+void Observed::note_conditions(const Scenario& scenario, std::uint64_t at_ms,
+                               const std::vector<client::Condition>& conditions) {
+  for (const client::Condition& each : conditions) {
+    const std::string place = each.member + " " + each.other;
+    if (at_ms < scenario.first_fault_ms() + each.for_ms) found_too_early[each.kind].insert(place);
+    const auto early = found_too_early.find(each.kind);
+    if (early != found_too_early.end() && early->second.contains(place)) continue;
+    std::uint64_t& first_ms = found_ms.emplace(each.kind, at_ms).first->second;
+    first_ms = std::min(first_ms, at_ms);
+  }
 }
 
 std::vector<Expectation> judge(const Scenario& scenario, const Observed& observed) {
@@ -78,11 +90,13 @@ std::vector<Expectation> judge(const Scenario& scenario, const Observed& observe
     all.push_back(
         judge_time(condition, within_ms, scenario.first_fault_ms(),
                    found == observed.found_ms.end() ? std::nullopt : std::optional(found->second)));
+    if (found == observed.found_ms.end() && observed.found_too_early.contains(condition))
+      all.back() = {all.back().expected, false, "it stood before the first fault already"};
   }
   if (scenario.pause_ms) {
     all.push_back({"writes pause at most " + ms_text(*scenario.pause_ms),
                    observed.pause_ms <= *scenario.pause_ms,
-                   "they paused for " + ms_text(observed.pause_ms)});
+                   "they paused for " + ms_text(observed.pause_ms), true});
   }
   if (scenario.healthy_ms)
     all.push_back(judge_time("healthy", *scenario.healthy_ms, scenario.steps.back().at_ms,

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -25,16 +26,22 @@ struct Observed {
   std::string lost;  // why it is not sure that all acknowledged writes are there
   std::map<std::string, std::uint64_t>
       found_ms;  // when each condition first stood, since the first fault
+  /// Conditions that arose before the first fault, with the members or links that they are about.
+  std::map<std::string, std::set<std::string>> found_too_early;
   std::optional<std::uint64_t> healthy_ms;  // since when, at the deadline of `expect healthy`
 
   /// To be called again and again, up to Scenario::watched_ms().
   void note_health(const Scenario& scenario, std::uint64_t at_ms, bool healthy);
+  /// Likewise. `at_ms`: when the answer arrived that has them.
+  void note_conditions(const Scenario& scenario, std::uint64_t at_ms,
+                       const std::vector<client::Condition>& conditions);
 };
 
 struct Expectation {
   std::string expected;  // "leader stays"
   bool met = false;
-  std::string seen;  // "n2 led after 640 ms"
+  std::string seen;       // "n2 led after 640 ms"
+  bool is_timed = false;  // a slower machine alone can fail it
 };
 
 /// One for each expectation. The steps must have the times at which they were really taken.

@@ -48,12 +48,6 @@ base::Result<std::uint32_t> time_of(const std::string& word) {
   return base::parse_duration_ms(word);
 }
 
-/// Whether members can find it.
-bool is_condition(const std::string& word) {
-  const auto kind = health::kind_of(word);
-  return kind && *kind < health::ConditionKind::kUnreachable;
-}
-
 class ScenarioParser {
  public:
   base::Status take(const std::string& line) {
@@ -111,7 +105,7 @@ class ScenarioParser {
       limit_ms = std::min(limit_ms.value_or(ms.value()), ms.value());
       return base::Status::ok();
     }
-    if (!is_condition(said[0]))
+    if (!health::kind_of(said[0]))
       return wrong("expect: " + said[0] + " is no condition; docs/reference.md lists them");
     std::uint32_t& within_ms = scenario_.conditions_ms.emplace(said[0], ms.value()).first->second;
     within_ms = std::min(within_ms, ms.value());

@@ -97,8 +97,7 @@ class Run {
     if (const auto now = reign(); std::exchange(reign_, now) != now)
       observed.changes.push_back({at_ms, now.first});
     const client::ClusterStatus verdict = client::combine(simulation_.cluster().ask_members());
-    for (const client::FoundCondition& each : verdict.conditions)
-      observed.found_ms.emplace(each.condition.kind, at_ms);
+    observed.note_conditions(scenario_, at_ms, client::all_conditions(verdict));
     observed.note_health(scenario_, at_ms, verdict.healthy());
   }
   void watch_until(Time time) {

@@ -126,7 +126,7 @@ class ScenarioRun {
         written += (written.empty() ? "" : "\n") + std::to_string(clients) + " clients: ";
       written += load->end();
     }
-    const int exit_code = conclude(written, std::move(observed));
+    const int exit_code = conclude(written, std::move(observed), witness.why_starved());
     delete_load();
     return exit_code;
   }
@@ -180,7 +180,7 @@ class ScenarioRun {
     return false;
   }
 
-  int conclude(const std::string& written, lab::Observed observed) {
+  int conclude(const std::string& written, lab::Observed observed, const std::string& starved) {
     Global global = global_;
     global.client.endpoints = state_.endpoints();
     std::vector<Happening> story = story_of(ask_health(global));
@@ -195,11 +195,15 @@ class ScenarioRun {
     std::ranges::stable_sort(observed.changes, {}, &lab::Observed::LeaderChange::at_ms);
     if (exited_ms_ && (observed.changes.empty() || observed.changes.front().at_ms > *exited_ms_))
       observed.changes.insert(observed.changes.begin(), {*exited_ms_, ""});
-    bool met = true;
+    bool met = true, misses_only_times = true;
     for (const lab::Expectation& each : lab::judge(played_, observed)) {
       say("expected: " + each.expected + ": " + (each.met ? "yes, " : "no: ") + each.seen);
       met = met && each.met;
+      misses_only_times = misses_only_times && (each.met || each.is_timed);
     }
+    if (!met && misses_only_times && !starved.empty())
+      say("note: each expectation that failed has a time limit, and this machine was busy: " +
+          starved + ". Try a quiet machine, or fewer --clients");
     return met && std::ferror(stdout) == 0 ? kExitOk : kExitFailure;
   }
 

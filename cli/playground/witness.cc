@@ -6,6 +6,7 @@
 
 #include "base/cause.h"
 #include "base/clock.h"
+#include "base/scheduler_times.h"
 #include "cli/playground/playground.h"
 #include "client/identity.h"
 
@@ -21,6 +22,17 @@ Outcome outcome_of(net::Loop& loop, kj::Promise<Outcome> call) {
   (void)loop.wait(call.then([outcome](Outcome&& got) { *outcome = std::move(got); }),
                   kBeyondItsTimeoutMs);
   return std::move(*outcome);
+}
+
+/// Of the calling thread, which began `span_ms` ago.
+std::string lack_of_cpu(std::uint64_t span_ms) {
+  // The playground's own members and clients compete with it, too.
+  constexpr std::uint64_t kOwnRivals = 3;
+  const auto times = base::read_scheduler_times().value_or(base::SchedulerTimes());
+  const std::uint64_t waited_ms = times.waited_ns / 1'000'000;
+  if (times.waited_ns <= kOwnRivals * times.ran_ns || waited_ms * 20 <= span_ms) return "";
+  return "the run itself waited for the CPU for " + std::to_string(waited_ms) + " of " +
+         std::to_string(span_ms) + " ms";
 }
 
 }  // namespace
@@ -42,21 +54,40 @@ void Witness::watch(const std::stop_token& stop, bool writes) {
   const auto client = Client::make(loop, options).value();
   kj::Promise<void> writing = nullptr;
   if (writes) writing = write(loop, *client, 0).eagerlyEvaluate(nullptr);
+  std::vector<kj::Promise<void>> polls;
+  polls.reserve(endpoints_.size());
+  for (const std::string& each : endpoints_)
+    polls.push_back(poll(loop, each).eagerlyEvaluate(nullptr));
   for (bool is_last = false; !is_last;) {
     is_last = stop.stop_requested();
     Sample& sample = samples_.emplace_back();
-    sample.at_ms = now_ms();
+    sample.asked_ms = now_ms();
     const ClusterStatus cluster = combine(ask_members(loop, endpoints_, kMemberMs));
+    sample.answered_ms = now_ms();
     // A leader that does not answer clients may still lead.
     sample.is_led = std::ranges::any_of(
         cluster.members, [](const MemberRow& row) { return bool(row.status.leader); });
     sample.healthy = cluster.healthy();
-    for (const FoundCondition& each : cluster.conditions)
-      sample.conditions.push_back(each.condition);
+    sample.conditions = all_conditions(cluster);
     (void)loop.wait(kj::NEVER_DONE, kSampleMs);
   }
+  polls.clear();
+  starved_ = lack_of_cpu(now_ms());
   writing = nullptr;
   if (writes) lost_ = read_back(loop, *client);
+}
+
+/// A sample waits for a silent member. What the others find must not.
+kj::Promise<void> Witness::poll(net::Loop& loop, const std::string& endpoint) {
+  return status(loop, endpoint, kMemberMs)
+      .then([this, &loop, &endpoint](base::Result<MemberStatus>&& answer) {
+        polled_.insert_or_assign(endpoint, std::move(answer));
+        const ClusterStatus cluster = combine(polled_);
+        for (const FoundCondition& each : cluster.conditions)
+          found_.emplace_back(now_ms(), each.condition);
+        return loop.timer().afterDelay(kSampleMs * kj::MILLISECONDS);
+      })
+      .then([this, &loop, &endpoint] { return poll(loop, endpoint); });
 }
 
 kj::Promise<void> Witness::write(net::Loop& loop, Client& client, std::uint64_t number) {
@@ -99,17 +130,21 @@ lab::Observed Witness::end(const lab::Scenario& played) {
   lab::Observed observed;
   observed.lost = lost_;
   const std::uint64_t from_ms = played.first_fault_ms(), until_ms = played.end_ms;
+  for (const auto& [at_ms, condition] : found_)
+    observed.note_conditions(played, at_ms, {condition});
   bool was_led = true;
   std::uint64_t before_ms = 0;
   for (const Sample& sample : samples_) {
-    observed.note_health(played, sample.at_ms, sample.healthy);
-    if (sample.at_ms < from_ms) continue;
+    // A silent member makes a sample long, and that must never help to meet a bound.
+    if (sample.asked_ms > played.steps.back().at_ms)
+      observed.note_health(played, sample.healthy ? sample.answered_ms : sample.asked_ms,
+                           sample.healthy);
+    observed.note_conditions(played, sample.answered_ms, sample.conditions);
+    if (sample.answered_ms < from_ms) continue;
     // The first sample after the end shows what the last step has left.
     if (std::exchange(was_led, sample.is_led) && !sample.is_led && before_ms <= until_ms)
-      observed.changes.push_back({std::min(sample.at_ms, until_ms), ""});
-    before_ms = sample.at_ms;
-    for (const Condition& each : sample.conditions)
-      observed.found_ms.emplace(each.kind, sample.at_ms - std::min(sample.at_ms, each.for_ms));
+      observed.changes.push_back({std::clamp(sample.asked_ms, from_ms, until_ms), ""});
+    before_ms = sample.asked_ms;
   }
   std::uint64_t last_ms = from_ms;
   acknowledged_.push_back({until_ms, ""});

@@ -227,4 +227,17 @@ std::vector<FoundCondition> shown_conditions(const ClusterStatus& cluster) {
   return all;
 }
 
+std::vector<Condition> all_conditions(const ClusterStatus& cluster) {
+  std::vector<Condition> all;
+  for (const FoundCondition& each : shown_conditions(cluster)) {
+    all.push_back(each.condition);
+    if (each.condition.kind == "unheard") all.emplace_back(each.condition).kind = "dead";
+  }
+  for (const MemberRow& row : cluster.members) {
+    if (row.belongs && !row.reachable) all.push_back({"unreachable", row.name, "", row.error});
+    if (const auto split = cluster.split_at(row)) all.push_back(*split);
+  }
+  return all;
+}
+
 }  // namespace client

@@ -81,6 +81,8 @@ ClusterStatus combine(const Answers& answers);
 /// All conditions, for people: also those of processes that are no members. A member that answers
 /// is `unheard` here, and not `dead`.
 std::vector<FoundCondition> shown_conditions(const ClusterStatus& cluster);
+/// What the members find, and what only a client finds: `unreachable`, `unheard` and `split-brain`.
+std::vector<Condition> all_conditions(const ClusterStatus& cluster);
 
 /// The name of each client address, as the members that answer know it.
 std::map<std::string, std::string> names_of(const Answers& answers);

@@ -68,5 +68,15 @@ TEST(Expectations, ASlipIsRefused) {
     EXPECT_FALSE(parse_scenario(std::string("1s heal\nexpect ") + line).is_ok()) << line;
 }
 
+TEST(Expectations, AConditionCountsWhenItIsSeenAndOnlyAfterTheFault) {
+  const std::string line = "dead within 100ms";
+  Observed observed;
+  observed.note_conditions(expecting(line), 1050, {{"dead", "n3", "", "", 60}});
+  observed.note_conditions(expecting(line), 1080, {{"dead", "n3", "", "", 0}});
+  EXPECT_EQ(judged(line, observed), "no: it stood before the first fault already");
+  observed.note_conditions(expecting(line), 1870, {{"dead", "n2", "", "", 800}});
+  EXPECT_EQ(judged(line, observed), "no: after 870 ms");
+}
+
 }  // namespace
 }  // namespace lab

@@ -69,15 +69,37 @@ TEST(AnExpectation, FailsIfTheClusterDoesNotMeetIt) {
                            "500ms kill follower\n1s heal\n2s kill leader\nexpect leader stays",
                            "500ms pause leader\nexpect writes pause at most 100ms",
                            "500ms hang-disk follower\nexpect healthy within 2s",
-                           "500ms hang-disk follower\nexpect dead within 2s"}) {
+                           "500ms hang-disk follower\nexpect dead within 2s",
+                           "500ms kill all\nexpect writes pause at most 1s",
+                           "500ms pause leader\nexpect dead within 100ms",
+                           "500ms pause leader\nexpect leader moves within 10ms",
+                           "500ms kill follower\nexpect leader moves within 2s",
+                           "500ms kill follower\nexpect unheard within 2s",
+                           "500ms isolate follower\nexpect unreachable within 2s",
+                           "500ms isolate leader\nexpect split-brain within 2s"}) {
     const Scenario what = lab::parse_scenario(std::string(text) + "\n3s end").value();
     const std::string why = unmet(what, run_scenario(what, 3, 1, {.clients = 2}));
     EXPECT_TRUE(why.starts_with("expected: ")) << text << ": " << why;
   }
 }
 
+TEST(AnExpectation, FailsIfAWriteIsLost) {
+  const Scenario what = lab::parse_scenario("1s heal\nexpect no write is lost").value();
+  const auto skip = [](Options& options) { options.mistakes.skip_entry = true; };
+  EXPECT_FALSE(
+      lab::judge(what, run_scenario(what, 3, 1, {.clients = 2, .tune = skip}).observed).at(0).met);
+}
+
+TEST(AnExpectation, MayNameWhatOnlyAClientFinds) {
+  const Scenario what = lab::parse_scenario(
+                            "0s isolate follower\n0s kill follower2\nexpect unheard within "
+                            "3s\nexpect unreachable within 1s")
+                            .value();
+  EXPECT_EQ(unmet(what, run_scenario(what, 5, 1, {.clients = 2})), "");
+}
+
 TEST(AnExpectation, MayNameEachCondition) {
-  for (int kind = 0; kind <= static_cast<int>(health::ConditionKind::kStatesDiffer); ++kind) {
+  for (int kind = 0; kind <= static_cast<int>(health::ConditionKind::kSplitBrain); ++kind) {
     const std::string name(health::name_of(static_cast<health::ConditionKind>(kind)));
     EXPECT_TRUE(lab::parse_scenario("1s heal\nexpect " + name + " within 1s").is_ok()) << name;
   }

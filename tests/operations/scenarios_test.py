@@ -1,0 +1,54 @@
+"""Each kind of `expect` fails in a playground when it should. The programs are those in PATH."""
+import os
+import re
+import sys
+import unittest
+
+sys.dont_write_bytecode = True
+from development_test import Developer
+
+RUN = ("holdfast", "playground", "run", "a.scenario", "--clients", "2")
+
+
+class Expectations(Developer):
+    def setUp(self):
+        super().setUp()
+        self.up()
+
+    def write(self, steps, *expected):
+        (self.folder / "a.scenario").write_text("\n".join([*steps.split("; "), *(f"expect {e}" for e in expected)]))
+
+    def play(self, answer, steps, *expected, under=()):
+        self.write(steps, *expected)
+        done = self.run_program(*under, *RUN)
+        self.assertEqual(re.findall(r"(?m)^expected: .*?: (yes|no)\b", done.stdout), [answer] * len(expected), done)
+        self.assertEqual(done.returncode, int(answer == "no"))
+        return done.stdout
+
+    def test_bounds_that_are_missed(self):
+        self.play("no", "500ms pause leader; 3s end", "leader moves within 10ms", "dead within 100ms",
+                  "writes pause at most 10ms", "healthy within 500ms", "unheard within 2s", "split-brain within 2s")
+
+    def test_a_condition_counts_only_if_the_scenario_brought_it_about(self):
+        self.play("yes", "500ms isolate follower", "unheard within 6s", "dead within 6s")
+        self.assertIn("before the first fault", self.play("no", "500ms skew-clock leader", "dead within 1s"))
+
+    def test_a_write_that_vanishes(self):
+        self.write("1s heal; 3s end", "no write is lost")
+        run = self.spawn("run", *RUN)
+        while run.poll() is None:
+            self.sh("holdfast del --prefix holdfast-playground/scenario/ --playground")
+        self.assertRegex(self.log("run"), r"no write is lost: no: \d+ of \d+ are gone")
+        self.assertEqual(run.returncode, 1)
+
+    def test_a_busy_machine_explains_only_a_missed_time(self):
+        core = ("taskset", "-c", str(min(os.sched_getaffinity(0))))
+        for _ in range(4):
+            self.spawn("hog", *core, "sh", "-c", "while :; do :; done")
+        starved = (*core, "nice", "-n", "15")
+        self.assertIn("was busy", self.play("no", "1s heal; 3s end", "writes pause at most 1ms", under=starved))
+        self.assertNotIn("was busy", self.play("no", "1s kill leader; 3s end", "leader stays", under=starved))
+
+
+if __name__ == "__main__":
+    unittest.main()
