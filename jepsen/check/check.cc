@@ -128,6 +128,23 @@ void note_limits(const History& history, Judgement& judgement) {
     remarks.emplace_back("not checked: the length of write pauses; --bound-ms sets a limit");
 }
 
+void note_untested(const Observed& observed, Judgement& judgement) {
+  auto& remarks = judgement.remarks;
+  if (observed.anything && observed.unobserved_keys > 0)
+    remarks.push_back("not checked: " + std::to_string(observed.unobserved_keys) + " of " +
+                      std::to_string(observed.written_keys) +
+                      " written keys, which nobody read afterwards");
+  if (observed.last_holder_ns && !observed.last_contention_ns)
+    remarks.emplace_back("not tested: mutual exclusion, since no acquire met a held lock");
+  if (judgement.episodes.empty() || !observed.last_read_ns) return;
+  const auto outlives_fault = [healed_ns = judgement.episodes.back().end_ns](const auto& span) {
+    return span.first <= healed_ns && healed_ns < span.second;
+  };
+  if (std::ranges::none_of(observed.spans_ns, outlives_fault))
+    remarks.emplace_back(
+        "not tested: durability, since only new keys were read after the last fault");
+}
+
 bool is_about_safety(const Finding& finding) {
   return finding.checker != "availability" && finding.checker != "coverage";
 }
@@ -198,14 +215,7 @@ class Judge {
     for (const std::string& doubt : history_.doubts) take(doubt_about_file(doubt));
     conclude();
     judgement_.remarks = history_.remarks;
-    if (judgement_.verdict == Verdict::kValid && observed.anything && observed.unobserved_keys > 0)
-      judgement_.remarks.push_back("not checked: " + std::to_string(observed.unobserved_keys) +
-                                   " of " + std::to_string(observed.written_keys) +
-                                   " written keys, which nobody read afterwards");
-    if (judgement_.verdict == Verdict::kValid && observed.last_acquire_ns &&
-        !observed.last_contention_ns)
-      judgement_.remarks.emplace_back(
-          "not tested: mutual exclusion, since no acquire met a held lock");
+    if (judgement_.verdict == Verdict::kValid) note_untested(observed, judgement_);
     note_limits(history_, judgement_);
     return std::move(judgement_);
   }

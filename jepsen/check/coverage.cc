@@ -106,13 +106,12 @@ std::string why_blind(const History& history, const std::vector<Episode>& episod
   if (!succeeds_after(from_ns))
     return "buffered lines do not show that a call succeeded after" + healed +
            "; flush each line, or give it a `time`";
-  const bool tests_lock =
-      observed.last_acquire_ns && (observed.last_contention_ns || !observed.last_read_ns);
-  if (tests_lock && observed.last_acquire_ns <= from_ns)
-    return "no acquire succeeded after" + healed;
+  const bool tests_lock = observed.last_holder_ns.has_value();
+  if (tests_lock && observed.last_holder_ns <= from_ns)
+    return "no acquire or release succeeded after" + healed;
   if (tests_lock && observed.last_contention_ns <= from_ns)
     return "no process contended for a held lock after" + healed;
-  if (!tests_lock && observed.last_read_ns <= from_ns)
+  if ((!tests_lock || observed.last_read_ns) && observed.last_read_ns <= from_ns)
     return "no call read a written key after" + healed;
   return "";
 }

@@ -42,8 +42,10 @@ struct LockCalls {
 
 void observe_lock(const History& history, LockCalls lock, Observed& observed) {
   std::ranges::sort(lock.holders, {}, &Operation::returned);
+  for (const auto* calls : {&lock.holders, &lock.releases})
+    for (const Operation* call : *calls)
+      if (call->end == End::kOk) keep_latest(observed.last_holder_ns, *call);
   for (const Operation* call : lock.answered_acquires) {
-    if (call->end == End::kOk) keep_latest(observed.last_acquire_ns, *call);
     const auto next =
         std::ranges::lower_bound(lock.holders, call->returned, {}, &Operation::returned);
     if (next == lock.holders.begin()) continue;
@@ -75,6 +77,7 @@ void observe_locks(const History& history, Observed& observed) {
 Observed find_observed(const History& history, std::int64_t initial, bool counts_nil) {
   Observed observed;
   std::vector<FirstWrites> writes(history.keys.size());
+  observed.spans_ns.assign(writes.size(), {UINT64_MAX, 0});
   FirstWrites with_revision;
   const std::vector<bool> confirmed = find_confirmed(history, initial);
   for (std::size_t i = 0; i < history.size(); ++i) {
@@ -82,7 +85,9 @@ Observed find_observed(const History& history, std::int64_t initial, bool counts
     for (const Micro& micro : history.micros_of(call)) {
       if (!confirmed[i] || !has_effect(micro)) continue;
       writes[micro.key].add(call);
-      observed.first_effect_ns = std::min(observed.first_effect_ns, call.invoked_ns);
+      std::uint64_t& first_ns = observed.spans_ns[micro.key].first;
+      first_ns = std::min(first_ns, std::max(call.invoked_ns, call.returned_ns));
+      observed.first_effect_ns = std::min(observed.first_effect_ns, first_ns);
       if (call.end == End::kOk && call.revision != 0) with_revision.add(call);
     }
   }
@@ -99,7 +104,9 @@ Observed find_observed(const History& history, std::int64_t initial, bool counts
       const bool reads = reads_value(micro, counts_nil);
       if (reads || micro.kind == Kind::kAcquire || micro.kind == Kind::kRelease)
         is_observed[micro.key] = true;
-      if (reads && !is_own && !call.stale) keep_latest(observed.last_read_ns, call);
+      if (!reads || is_own || call.stale) continue;
+      keep_latest(observed.last_read_ns, call);
+      observed.spans_ns[micro.key].second = call.invoked_ns;
     }
   }
   observed.anything = by_revision;

@@ -16,11 +16,13 @@ struct Observed {
   bool anything = false;
   std::size_t written_keys = 0;
   std::size_t unobserved_keys = 0;             // of these
-  std::uint64_t first_effect_ns = UINT64_MAX;  // when the first such write or acquire began
+  std::uint64_t first_effect_ns = UINT64_MAX;  // when the first such write or acquire ended
   /// When the last call began that has read or compared what another one may have written.
   std::optional<std::uint64_t> last_read_ns{};
-  std::optional<std::uint64_t> last_acquire_ns{};     // likewise, that has got a lock
+  std::optional<std::uint64_t> last_holder_ns{};      // likewise, that has got or released a lock
   std::optional<std::uint64_t> last_contention_ns{};  // likewise, that has met a held lock
+  /// For each key: its first_effect_ns and its last_read_ns.
+  std::vector<std::pair<std::uint64_t, std::uint64_t>> spans_ns{};
 };
 
 /// `counts_nil`: History::nil_reads will
