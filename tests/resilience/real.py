@@ -21,7 +21,7 @@ MAX_PAUSE_S, MAX_NAMING_S, MAX_CLEARING_S = 1.5, 2, 20
 MAX_WATCH_PAUSE_S = 4
 AFTER_S, RESTART_S = 4, 2
 RATE, COLD_KEYS = 25, 600
-LAYOUT = "{:38} {:>7} {:>7} {:>7} {:>7} {:>7}  {:22} {}"
+LAYOUT = "{:38} {:>7} {:>7} {:>7} {:>7} {:>7} {:>7}  {:22} {}"
 
 
 @dataclass
@@ -102,6 +102,7 @@ class Trial:
             self.wait(AFTER_S)
             self.wait(MAX_CLEARING_S - AFTER_S, lambda: all(told.get("healthy") for _, told in self.statuses[-4:]))
             self.ended = now()
+        self.wait(MAX_CLEARING_S, lambda: not any(each["pending"] for each in self.clients.ask("stop")))
         self.seen = dict(zip(cluster.members, self.clients.ask("stop")))
         self.native = json.loads(bench.communicate()[0]) if self.is_holdfast else {}
 
@@ -118,6 +119,7 @@ class Trial:
         others = [i for i in self.seen if i != self.victim]
         serving = list(self.seen) if serves else others
         add("puts at other members", pause("puts", others))
+        self.verdict.cells.append(str(sum(self.seen[i]["failed"] for i in others)))
         add(f"puts at n{self.victim} (last error: {self.seen[self.victim]['error'] or 'none'})",
             pause("puts", [self.victim]), is_judged=serves)
         add("gets", pause("gets", serving))
@@ -185,8 +187,8 @@ def real(sandboxes: Sandboxes, stores: list[Store], names: list[str], places: li
     rows = list(itertools.product(names, places, stores))
     trials = [(f"{name}/{place} {store.name}", partial(play, store, name, place, judge)) for name, place, store in rows]
     print("The longest pauses in seconds: of puts at the other members and at the sick one, of gets, of watches, and",
-          "of Holdfast's own client. In brackets: that member cannot serve.", sep="\n")
-    print(LAYOUT.format("", "others", "sick", "gets", "watches", "own", "named as, after", ""), flush=True)
+          "of Holdfast's own client. In brackets: that member cannot serve. Failed: puts at the others.", sep="\n")
+    print(LAYOUT.format("", "others", "failed", "sick", "gets", "watches", "own", "named as, after", ""), flush=True)
     failed = 0
     for (*_, store), (title, result) in zip(rows, sandboxes.run_all(trials, jobs)):
         if isinstance(result, Failed):

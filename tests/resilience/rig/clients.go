@@ -27,6 +27,8 @@ type sightings struct {
 	Events    []float64        `json:"events"`
 	Revisions map[string]int64 `json:"revisions"` // of each acknowledged put
 	Watched   []int64          `json:"watched"`   // the revision of each event
+	Failed    int              `json:"failed"`    // puts
+	Pending   int              `json:"pending"`   // puts
 	LostLock  bool             `json:"lost_lock"`
 	Error     string           `json:"error"` // of the last put that failed
 }
@@ -36,8 +38,8 @@ type sightings struct {
 func clients(args []string) {
 	flags := flag.NewFlagSet("clients", flag.ExitOnError)
 	certs := flags.String("certs", "", "the folder with ca.crt, tls.crt and tls.key")
-	putRate := flags.Int("puts", 25, "a second at each member, one at a time")
-	getRate := flags.Int("gets", 5, "the same")
+	putRate := flags.Int("puts", 25, "begin in a second at each member, whatever became of the earlier ones")
+	getRate := flags.Int("gets", 5, "a second at each member, one at a time")
 	size := flags.Int("bytes", 100, "of a value")
 	readKeys := flags.Int("keys", 1, "gets go down from this key, and puts up from the first")
 	flags.Parse(args)
@@ -69,20 +71,22 @@ func clients(args []string) {
 				}
 			}
 		}()
-		go repeat(*getRate, func(ctx context.Context, number int) {
+		go repeat(*getRate, false, func(ctx context.Context, number int) {
 			if _, err := client.Get(ctx, key(*readKeys-1-number%*readKeys)); err == nil {
 				locked(func() { seen.Gets = append(seen.Gets, monotonic()) })
 			}
 		})
-		go repeat(*putRate, func(ctx context.Context, number int) {
+		go repeat(*putRate, true, func(ctx context.Context, number int) {
 			var isDue bool
 			if locked(func() { isDue = writes }); !isDue {
 				return
 			}
+			locked(func() { seen.Pending++ })
+			defer locked(func() { seen.Pending-- })
 			value := make([]byte, *size)
 			crand.Read(value)
 			if reply, err := client.Put(ctx, key(number), string(value)); err != nil {
-				locked(func() { seen.Error = err.Error() })
+				locked(func() { seen.Error, seen.Failed = err.Error(), seen.Failed+1 })
 			} else {
 				locked(func() { seen.Puts, seen.Revisions[key(number)] = append(seen.Puts, monotonic()), reply.Header.Revision })
 			}
@@ -96,13 +100,20 @@ func clients(args []string) {
 	}
 }
 
-func repeat(rate int, call func(ctx context.Context, number int)) {
+func repeat(rate int, overlaps bool, call func(ctx context.Context, number int)) {
 	ticks := time.Tick(time.Second / time.Duration(rate))
 	for number := 0; ; number++ {
 		<-ticks
-		ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
-		call(ctx, number)
-		cancel()
+		once := func(number int) {
+			ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
+			defer cancel()
+			call(ctx, number)
+		}
+		if overlaps {
+			go once(number)
+		} else {
+			once(number)
+		}
 	}
 }
 
