@@ -1,7 +1,7 @@
 // faulty_volume FOLDER MOUNTPOINT: shows FOLDER at MOUNTPOINT, with the faults that stdin orders.
 //
 // An order is a line "KINDS DELAY_MS ERRNO". KINDS is a sum of `enum kind`. A delay of -1 lasts until the next order.
-// The mount and each order are answered with the line "0". The program ends with its stdin.
+// The mount and each order are answered with the number of calls that were hit. The program ends with its stdin.
 // The kernel caches names, but no data and no attributes. So one system call is mostly one call here.
 #define _GNU_SOURCE
 #define FUSE_USE_VERSION 312
@@ -14,12 +14,13 @@
 #include <string.h>
 #include <unistd.h>
 
-enum kind { READ = 1, CHANGE = 2, LOOK = 4 };
+enum kind { READ = 1, CHANGE = 2, LOOK = 4, SYNC = 8, TABLE_SYNC = 16 };
 typedef struct fuse_file_info file;
 
-static _Atomic int kinds, delay_ms, failure;
+static _Atomic int kinds, delay_ms, failure, hits;
 
-static int suffer(enum kind kind) {
+static int suffer(int kind) {
+  if (kinds & kind) ++hits;
   while ((kinds & kind) && delay_ms < 0) usleep(5000);
   const int ms = delay_ms;
   if ((kinds & kind) && ms > 0) usleep(1000 * ms);
@@ -67,7 +68,12 @@ static int on_chmod(const char *p, mode_t mode, file *f) {
 }
 static int on_open(const char *p, file *f) { return on_create(p, 0, f); }
 static int on_release(const char *p, file *f) { return result(close(f->fh)); }
-static int on_fsync(const char *p, int only_data, file *f) { return PASS(CHANGE, fsync(f->fh)); }
+static int on_fsync(const char *p, int only_data, file *f) {
+  char link[64], path[4096] = "";
+  snprintf(link, sizeof link, "/proc/self/fd/%d", (int)f->fh);
+  const int is_table = readlink(link, path, sizeof path - 1) > 0 && strstr(path, ".sst");
+  return PASS(CHANGE | SYNC | (is_table ? TABLE_SYNC : 0), fsync(f->fh));
+}
 static int on_statfs(const char *p, struct statvfs *s) { return PASS(LOOK, statvfs(".", s)); }
 static int on_mkdir(const char *p, mode_t mode) { return PASS(CHANGE, mkdir(here(p), mode)); }
 static int on_rmdir(const char *p) { return PASS(CHANGE, rmdir(here(p))); }
@@ -82,7 +88,7 @@ static void *on_init(struct fuse_conn_info *connection, struct fuse_config *conf
 }
 
 static void *obey(void *unused) {
-  for (int k, d, e; write(STDOUT_FILENO, "0\n", 2) == 2 && scanf("%d %d %d", &k, &d, &e) == 3;) {
+  for (int k, d, e; dprintf(STDOUT_FILENO, "%d\n", hits) > 0 && scanf("%d %d %d", &k, &d, &e) == 3;) {
     failure = e;
     delay_ms = d;
     kinds = k;

@@ -13,6 +13,7 @@ from pathlib import Path
 import calm
 import gaps
 import real
+import shared
 import worlds
 from cluster import MAX_MEMBERS, Store, make_certs
 from curves import ETCD, FAULTS, HEADER, HOLDFAST, PLACES, Point, Results, plan, read_runs, whole_map
@@ -25,7 +26,7 @@ OUT = ROOT / "build/resilience"
 # For each mode: the names that stand alone, and those that take a strength, as in `rtt:280`.
 NAMES = {"map": (list(FAULTS), list(FAULTS)), "worlds": ([], ["fsync", "rtt", "mbit"]),
          "calm": (["quiet", *calm.HEAVY], list(FAULTS)), "gaps": (list(gaps.GAPS), []), "draw": ([], []),
-         "real": (list(real.FAULTS), [])}
+         "real": ([*real.FAULTS, *shared.FAULTS], [])}
 
 
 def positive(text: str) -> float:
@@ -72,8 +73,6 @@ def parse(usage: str) -> argparse.Namespace:
             parser.error(f"there is no {name}; {options.mode} takes {known}")
     if options.mode == "draw" and not (options.results and options.results.exists()):
         parser.error("draw needs --results with a file that exists")
-    if options.mode == "real" and "all" in (options.at or []):
-        parser.error("real takes --at leader or follower")
     return options
 
 
@@ -153,6 +152,18 @@ def run_map(options: argparse.Namespace, sandboxes: Sandboxes, stores: list[Stor
     return holds and is_complete
 
 
+def run_real(options: argparse.Namespace, sandboxes: Sandboxes, stores: list[Store]) -> bool:
+    names, places = options.only or NAMES["real"][0], options.at or list(PLACES)
+    victims = [each for each in places if each != "all"]
+    of_one = [each for each in names if each in real.FAULTS and victims]
+    of_all = [each for each in names if each in shared.FAULTS and "all" in places]
+    if not of_one and not of_all:
+        raise Failed("none of these faults has a row at this place; leave out --at")
+    real.build_volume(stores[0].rig)
+    holds = not of_one or real.real(sandboxes, stores, of_one, victims, PROGRAMS / "judge_diagnoses", options.jobs)
+    return shared.shared(sandboxes, stores, of_all) and holds
+
+
 def run(options: argparse.Namespace, folder: Path) -> bool:
     stores = stores_of(options, folder)
     sandboxes = Sandboxes(folder, OUT / f"{options.mode}-{time.strftime('%Y%m%d-%H%M%S')}")
@@ -162,8 +173,7 @@ def run(options: argparse.Namespace, folder: Path) -> bool:
     if options.mode == "calm":
         return calm.calm(sandboxes, stores, options.only or calm.TRIALS, options.seconds)
     if options.mode == "real":
-        return real.real(sandboxes, stores, options.only or list(real.FAULTS), options.at or ["leader", "follower"],
-                         PROGRAMS / "judge_diagnoses", options.jobs)
+        return run_real(options, sandboxes, stores)
     if options.mode == "gaps":
         return gaps.gaps(sandboxes, stores, options.only or list(gaps.GAPS), options.seconds or 2, options.runs or 7)
     return run_map(options, sandboxes, stores)

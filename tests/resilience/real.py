@@ -35,6 +35,19 @@ def longest_pause(times: list[float], began: float, ended: float) -> float:
     return max(later - earlier for earlier, later in itertools.pairwise(moments))
 
 
+def make_cold_keys(cluster: Cluster) -> None:
+    """Writes the keys that clients will use, each a block large, and empties the caches by a restart."""
+    for i, first in itertools.product(cluster.members, range(0, COLD_KEYS, 50)):
+        puts = [{"request_put": {"key": encoded(b"port/%d/%06d" % (i, number)), "value": encoded(bytes(4096))}}
+                for number in range(first, first + 50)]
+        cluster.until("no keys were written", 30, partial(cluster.call, 1, "kv/txn", {"success": puts}))
+    for i in cluster.members:
+        cluster.signal(i, signal.SIGTERM)
+        cluster.running[i].popen.wait()
+        cluster.start(i)
+        cluster.until(f"n{i} has not returned", 30, partial(cluster.put, i, b"ready"))
+
+
 class Trial:
     def __init__(self, store: Store, name: str) -> None:
         self.fault, self.cluster, self.is_holdfast = FAULTS[name], Cluster(store), not store.is_etcd
@@ -46,20 +59,7 @@ class Trial:
         self.verdict = Verdict()
         self.cluster.form()
         if self.fault.cold:
-            self.make_cold_keys()
-
-    def make_cold_keys(self) -> None:
-        """Writes the keys that clients will use, each a block large, and empties the caches by a restart."""
-        cluster = self.cluster
-        for i, first in itertools.product(cluster.members, range(0, COLD_KEYS, 50)):
-            puts = [{"request_put": {"key": encoded(b"port/%d/%06d" % (i, number)), "value": encoded(bytes(4096))}}
-                    for number in range(first, first + 50)]
-            cluster.until("no keys were written", 30, partial(cluster.call, 1, "kv/txn", {"success": puts}))
-        for i in cluster.members:
-            cluster.signal(i, signal.SIGTERM)
-            cluster.running[i].popen.wait()
-            cluster.start(i)
-            cluster.until(f"n{i} has not returned", 30, partial(cluster.put, i, b"ready"))
+            make_cold_keys(self.cluster)
 
     def wait(self, seconds: float, done: Callable[[], bool] = lambda: False) -> None:
         """Meanwhile a member that exits is started again, as by a service manager."""
@@ -177,13 +177,16 @@ def play(store: Store, name: str, place: str, judge: Path) -> Verdict:
     return trial.verdict
 
 
+def build_volume(rig: Path) -> None:
+    run("cc", "-O2", Path(__file__).with_name("faulty_volume.c"), "-o", rig.with_name("faulty_volume"),
+        *run("pkg-config", "--cflags", "--libs", "fuse3").split())
+
+
 def real(sandboxes: Sandboxes, stores: list[Store], names: list[str], places: list[str], judge: Path,
          jobs: int) -> bool:
     """Returns whether each row was played, and the first store has kept the promises in all."""
     if not judge.exists():
         raise Failed(f"{judge} is missing; run: scripts/build release {judge.name}")
-    run("cc", "-O2", Path(__file__).with_name("faulty_volume.c"), "-o", stores[0].rig.with_name("faulty_volume"),
-        *run("pkg-config", "--cflags", "--libs", "fuse3").split())
     rows = list(itertools.product(names, places, stores))
     trials = [(f"{name}/{place} {store.name}", partial(play, store, name, place, judge)) for name, place, store in rows]
     print("The longest pauses in seconds: of puts at the other members and at the sick one, of gets, of watches, and",
