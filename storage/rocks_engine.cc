@@ -14,6 +14,7 @@
 #include "storage/rocks_status.h"
 #include "storage/sorted_tables.h"
 #include "storage/state_options.h"
+#include "storage/unlocked_syncs.h"
 #include "storage/volume.h"
 #include "storage/volume_owner.h"
 
@@ -51,7 +52,8 @@ constexpr int kQuietCalls = 10;
 std::unique_ptr<rocksdb::Env> make_env(const std::string& path, VolumeFaults* faults) {
   auto system = make_gated_file_system(path);
   // A snapshot that does not fit is given up, which frees its room.
-  if (!path.ends_with(RocksEngine::kIncoming)) system = make_waiting_file_system(system);
+  if (!path.ends_with(RocksEngine::kIncoming))
+    system = with_unlocked_syncs(make_waiting_file_system(system));
   return rocksdb::NewCompositeEnv(faults == nullptr ? system
                                                     : make_fault_file_system(system, faults));
 }
