@@ -77,15 +77,25 @@ void ApplyThread::learn_durable_position() {
   unflushed_us_.store(unflushed_.us(), std::memory_order_relaxed);
 }
 
-/// Flushes in the background if a restart would repeat too much work. One flush at a time: it may
-/// take long on a busy disk, and each makes new files.
+/// Flushes in the background if a restart would repeat too much work.
 Status ApplyThread::bound_unflushed_work() {
   const std::uint64_t now_ms = base::boot_ms();
   if (unflushed_.us() < repeated_ms_ * 1000 || now_ms < next_flush_ms_) return Status::ok();
   next_flush_ms_ = now_ms + kLearnEveryMs;
   learn_durable_position();
-  if (unflushed_.us() < repeated_ms_ * 1000 || durable_applied() < flushes_through_)
-    return Status::ok();
+  return unflushed_.us() < repeated_ms_ * 1000 ? Status::ok() : begin_flush();
+}
+
+/// The replica asks again and again, until durable_applied() has risen.
+Status ApplyThread::flush_for_cut() {
+  const base::Index known = durable_applied();
+  learn_durable_position();
+  return durable_applied() > known ? Status::ok() : begin_flush();
+}
+
+/// One flush at a time: it may take long on a busy disk, and each makes new files.
+Status ApplyThread::begin_flush() {
+  if (is_flushing()) return Status::ok();
   flushes_through_ = machine_->position().applied;
   return machine_->begin_flush();
 }
@@ -103,10 +113,9 @@ Status ApplyThread::flush_for_restart() {
   const std::uint64_t now_ms = base::boot_ms();
   const bool is_quiet = last_write_ > durable_applied() && now_ms >= quiet_flush_ms_;
   const bool is_due = is_quiet || machine_->rights()->changed > durable_applied();
-  if (!is_due || durable_applied() < flushes_through_) return Status::ok();
+  if (!is_due || is_flushing()) return Status::ok();
   quiet_flush_ms_ = now_ms + quiet_flush_every_ms(space_ != nullptr ? space_->state_bytes() : 0);
-  flushes_through_ = machine_->position().applied;
-  return machine_->begin_flush();
+  return begin_flush();
 }
 
 /// Queues the event about changed leases. It must come before the event of the entry that changed
@@ -140,6 +149,7 @@ void ApplyThread::run() {
     if (status.is_ok()) status = serve_pulls_that_wait();
     if (status.is_ok()) {
       const Busy busy(activity_, base::boot_ms());
+      if (is_flushing()) learn_durable_position();
       look_for_compacted();
       status = continue_sweep();
     }
@@ -194,7 +204,7 @@ Status ApplyThread::serve(Work& work) {
   if (auto* pull_work = std::get_if<PullWork>(&work)) return serve_pull(*pull_work);
   if (const auto* failed = std::get_if<FailedRead>(&work))
     return is_answer(failed->status.code()) ? Status::ok() : failed->status;
-  return flush_state();
+  return flush_for_cut();
 }
 
 Status ApplyThread::serve_pull(PullWork& work) {

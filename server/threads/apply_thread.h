@@ -182,6 +182,9 @@ class ApplyThread : public ApplyPort {
   base::Status begin_scrub();
   base::Status apply_slice(std::vector<raft::EntryPtr> entries, base::Ordinal log_ordinal);
   void size_next_slice(std::size_t entries, std::uint64_t took_us);
+  base::Status flush_for_cut();
+  base::Status begin_flush();
+  bool is_flushing() const { return durable_applied() < flushes_through_; }
   base::Status serve_read(ReadWork& work);
   bool is_full() const { return space_ != nullptr && space_->is_urgent(); }
   bool defragments() const { return space_ != nullptr && space_->defragments(); }
