@@ -1,5 +1,5 @@
 // What the calls of a member to its volume have taken: storage/volume_gate.h counts it, and the
-// failure detector judges it. Plain data.
+// failure detector judges it.
 #pragma once
 
 #include <cstdint>
@@ -20,6 +20,20 @@ struct DiskReads {
   /// A slow read takes longer than the seek of a spinning disk, plus its bytes at 25 MB/s.
   static constexpr std::uint64_t kSlowUs = 20'000, kBytesPerUs = 25;
   std::uint64_t all = 0, slow = 0, slow_us = 0;
+};
+
+/// For how long the calling thread has waited for reads in the foreground.
+inline thread_local std::uint64_t thread_read_us = 0;
+
+/// Tells whether this thread has waited so long for reads, since this was made, that others should
+/// get their turn. It asks no clock, and a read from a cache does not count.
+class ReadPatience {
+ public:
+  bool operator()() const { return waited_us() >= DiskReads::kSlowUs; }
+  std::uint64_t waited_us() const { return thread_read_us - began_us_; }
+
+ private:
+  std::uint64_t began_us_ = thread_read_us;
 };
 
 struct DiskCalls {

@@ -68,6 +68,7 @@ bool ReplyRoom::take_bytes(std::size_t size_bytes) {
 bool ReadBudget::take(std::string_view key, std::string_view value, bool on_all_members) {
   if (replicated && !on_all_members) return true;
   if (moved && (bytes == 0 || (on_all_members && rows == 0))) return false;
+  if (moved && is_late && is_late()) return false;
   moved = true;
   spend(key.size() + value.size() + kItemBytes);
   if (on_all_members) rows -= std::min<std::uint64_t>(rows, 1);
@@ -366,9 +367,9 @@ Reading::Reading(std::vector<Operation> operations, TransactionResult result, co
   }
 }
 
-Status Reading::begin(RowReader& rows, std::size_t slice_bytes) {
+Status Reading::begin(RowReader& rows, std::size_t slice_bytes, const IsLate& is_late) {
   CHECK(running_ == 0 && !range_ && !history_ && !snapshot_, "a reading begins once");
-  return slice(rows, slice_bytes);
+  return slice(rows, slice_bytes, is_late);
 }
 
 void Reading::freeze(std::unique_ptr<EngineSnapshot> snapshot) {
@@ -376,9 +377,9 @@ void Reading::freeze(std::unique_ptr<EngineSnapshot> snapshot) {
   snapshot_ = std::move(snapshot);
 }
 
-Status Reading::advance(std::size_t slice_bytes) {
+Status Reading::advance(std::size_t slice_bytes, const IsLate& is_late) {
   CHECK(snapshot_ && !done(), "a reading goes on over a frozen state");
-  return slice(*snapshot_, slice_bytes);
+  return slice(*snapshot_, slice_bytes, is_late);
 }
 
 TransactionResult Reading::take() {
@@ -388,8 +389,8 @@ TransactionResult Reading::take() {
   return std::move(result_);
 }
 
-Status Reading::slice(RowReader& rows, std::size_t slice_bytes) {
-  ReadBudget budget{.bytes = slice_bytes};
+Status Reading::slice(RowReader& rows, std::size_t slice_bytes, const IsLate& is_late) {
+  ReadBudget budget{.bytes = slice_bytes, .is_late = is_late};
   while (!done()) {
     const std::size_t before = running_;
     Status status;
@@ -408,6 +409,7 @@ Status Reading::slice(RowReader& rows, std::size_t slice_bytes) {
 }
 
 Status Reading::slice_range(RowReader& rows, ReadBudget& budget) {
+  if (budget.is_late && budget.is_late()) return Status::ok();
   const auto& operation = std::get<RangeOperation>(operations_[running_]);
   if (!range_) {
     const Result<Revision> revision = revision_of_read(operation, past_, rows);

@@ -31,6 +31,9 @@ class ReplyRoom {
   std::size_t taken_bytes_ = 0;
 };
 
+/// Ends a slice early, between two rows. Null: never.
+using IsLate = std::function<bool()>;
+
 /// How much may still be read: in one slice of a read, or by all ranges of a write. Bytes are those
 /// of keys and values, and kItemBytes for each row. The first row may always be read, so that each
 /// slice gets further.
@@ -40,6 +43,7 @@ struct ReadBudget {
   bool moved = false;               // a row was read
   /// That of a write: every member must use it up at the same row.
   bool replicated = false;
+  IsLate is_late = nullptr;  // never that of a write
 
   /// Returns true and counts the row if it may still be read. `on_all_members`: false for a row
   /// that other members may have swept (compaction.h) already.
@@ -174,19 +178,19 @@ class Reading {
   Reading& operator=(const Reading&) = delete;
 
   /// Runs the first slice. Errors: kIo, kCorrupt, kNewerFormat, kCompacted, kFutureRevision.
-  base::Status begin(RowReader& rows, std::size_t slice_bytes);
+  base::Status begin(RowReader& rows, std::size_t slice_bytes, const IsLate& is_late = nullptr);
   /// Sets the snapshot for the later slices. Requires: begin() was called, !done(), and nothing was
   /// applied since begin().
   void freeze(std::unique_ptr<EngineSnapshot> snapshot);
   /// Runs one more slice of about `slice_bytes`. Requires: freeze() was called. Errors: as begin();
   /// kUnavailable: another state was installed in the meantime.
-  base::Status advance(std::size_t slice_bytes);
+  base::Status advance(std::size_t slice_bytes, const IsLate& is_late = nullptr);
   bool done() const { return running_ == operations_.size(); }
   /// Returns the result. Call it once. Requires: done().
   TransactionResult take();
 
  private:
-  base::Status slice(RowReader& rows, std::size_t slice_bytes);
+  base::Status slice(RowReader& rows, std::size_t slice_bytes, const IsLate& is_late);
   base::Status slice_range(RowReader& rows, ReadBudget& budget);
   base::Status slice_history(RowReader& rows, ReadBudget& budget);
   base::Status list(RowReader& rows);

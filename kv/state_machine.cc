@@ -56,7 +56,8 @@ class Machine final : public StateMachine {
   Result<std::vector<Reply>> apply(std::span<const AppliedEntry> entries,
                                    base::Ordinal log_ordinal) override;
   Result<std::unique_ptr<Reading>> begin_read(const Transaction& transaction,
-                                              std::size_t slice_bytes) override;
+                                              std::size_t slice_bytes,
+                                              const IsLate& is_late) override;
   Result<Changes> changes(Revision after, bool previous, std::size_t slice_bytes,
                           const std::vector<KeyRange>& ranges,
                           std::optional<std::uint32_t> fragment_from) override;
@@ -496,7 +497,8 @@ Result<UsersResult> Machine::users_for(const std::vector<Operation>& operations,
 }
 
 Result<std::unique_ptr<Reading>> Machine::begin_read(const Transaction& transaction,
-                                                     std::size_t slice_bytes) {
+                                                     std::size_t slice_bytes,
+                                                     const IsLate& is_late) {
   if (!failure_.is_ok()) return failure_;
   if (writes(transaction))
     return Status(Code::kInvalidArgument, "a read holds an operation that writes");
@@ -514,7 +516,7 @@ Result<std::unique_ptr<Reading>> Machine::begin_read(const Transaction& transact
   if (!users.is_ok()) return users.status();
   auto reading = std::make_unique<Reading>(std::move(operations), std::move(chosen->result), past(),
                                            limits_, std::move(users).value());
-  status = reading->begin(overlay_, slice_bytes);
+  status = reading->begin(overlay_, slice_bytes, is_late);
   if (!status.is_ok()) return status;
   if (reading->done()) return reading;
   status = commit_pending();

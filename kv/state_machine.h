@@ -98,7 +98,8 @@ class StateMachine {
   /// Errors: kInvalidArgument, kTooLarge, kFenced, kCompacted, kFutureRevision, kUnauthenticated,
   /// kPermissionDenied, kIo, kCorrupt.
   virtual base::Result<std::unique_ptr<Reading>> begin_read(const Transaction& transaction,
-                                                            std::size_t slice_bytes) = 0;
+                                                            std::size_t slice_bytes,
+                                                            const IsLate& is_late = nullptr) = 0;
   /// The whole read at once.
   base::Result<TransactionResult> read(const Transaction& transaction);
   /// The changes after a revision, as kv::changes() reads them from the latest state. Compacted

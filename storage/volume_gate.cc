@@ -82,6 +82,7 @@ VolumeGate::Passage::~Passage() {
   const int error = errno;
   const bool counts = call_.kind == Io::kRead && call_.is_foreground;
   const std::uint64_t took_us = counts ? base::boot_us() - call_.began_us : 0;
+  base::thread_read_us += took_us;
   const std::lock_guard lock(gate_->mutex_);
   auto& [pending, reads] = gate_->calls_;
   pending.erase(std::ranges::find(pending, call_));

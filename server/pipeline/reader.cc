@@ -4,6 +4,8 @@
 #include <optional>
 #include <utility>
 
+#include "base/disk_calls.h"
+
 namespace server {
 namespace {
 
@@ -17,7 +19,7 @@ class RangeReading {
       : state_(std::move(state)), ranges_(std::move(ranges)), sizes_(std::move(sizes)) {}
 
   base::Result<bool> advance(kv::TransactionResult& result) {
-    kv::ReadBudget budget{.bytes = 2 * Reader::kSliceBytes};
+    kv::ReadBudget budget{.bytes = 2 * Reader::kSliceBytes, .is_late = base::ReadPatience()};
     const kv::Position& now = state_->position;
     result.revision = now.revision;
     while (result.results.size() < ranges_.size()) {
@@ -53,7 +55,8 @@ void Reader::finish(std::unique_ptr<kv::Reading> reading, Receiver receiver) {
   add(
       [rest = std::shared_ptr(std::move(reading))](
           kv::TransactionResult& result) -> base::Result<bool> {
-        if (base::Status status = rest->advance(kSliceBytes); !status.is_ok()) return status;
+        if (base::Status status = rest->advance(kSliceBytes, base::ReadPatience()); !status.is_ok())
+          return status;
         if (!rest->done()) return false;
         result = rest->take();
         return true;

@@ -142,6 +142,7 @@ void ApplyThread::run() {
   for (;;) {
     std::vector<Work> batch = queue_.wait(idle_ms());
     if (batch.empty() && queue_.finished()) break;
+    patience_ = {};
     Status status;
     for (auto work = batch.begin(); work != batch.end() && status.is_ok(); ++work) {
       if (work + 1 == batch.end() || !merge(*work, work[1])) status = serve(*work);
@@ -196,6 +197,7 @@ Status ApplyThread::serve(Work& work) {
     const std::uint64_t due_us = began_us + processor_us(activity_).value_or(0) - used_us;
     activity_.waited_us += std::max(base::boot_us(), due_us) - due_us;
     ++activity_.batches;
+    if (std::exchange(patience_, {})()) send_events();
     return status;
   }
   if (auto* read_work = std::get_if<ReadWork>(&work)) return serve_read(*read_work);
@@ -338,7 +340,12 @@ Status ApplyThread::serve_read(ReadWork& work) {
                 machine_->position());
     return Status::ok();
   }
-  auto begun = machine_->begin_read(work.transaction, kSliceBytes);
+  // Many short reads in a row keep entries waiting, too.
+  constexpr std::uint64_t kAllReadsUs = 200'000;
+  const auto is_late = [this, own = base::ReadPatience()] {
+    return own() || patience_.waited_us() >= kAllReadsUs;
+  };
+  auto begun = machine_->begin_read(work.transaction, kSliceBytes, is_late);
   if (!begun.is_ok()) {
     if (!is_answer(begun.status().code())) return begun.status();
     answer_read(work.request, begun.status(), machine_->position());

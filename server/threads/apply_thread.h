@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/disk_calls.h"
 #include "kv/state_machine.h"
 #include "server/process/process_faults.h"
 #include "server/replica/ports.h"
@@ -42,8 +43,8 @@ struct PulledChanges {
 
 /// Invariants:
 /// - calls are begun in the order in which they came. So a read sees every entry that was handed
-///   over before it, and none that came later. After kSliceBytes a read is returned
-///   unfinished, with a snapshot of that state;
+///   over before it, and none that came later. After kSliceBytes, or once the disk has
+///   kept it waiting, a read is returned unfinished, with a snapshot of that state;
 /// - the results of reads that are not sent yet have little more than kUnsentBytes together;
 /// - entries are applied in slices of about kAppliedBytes, which take about kSliceMs. The results
 ///   of a slice are sent before the next one begins;
@@ -241,6 +242,8 @@ class ApplyThread : public ApplyPort {
   WorkQueue<Work> queue_;
   /// Whether compacted history may be left to remove. An earlier process may have left some, too.
   bool sweeps_ = true;
+  base::ReadPatience patience_;     // since the last entries, or the last wait for work
+  std::uint64_t core_wait_ns_ = 0;  // the kernel's total, when it was last asked
   SweepPace sweep_pace_;
   base::Revision swept_for_;  // the compaction whose history is being removed, or was removed last
   base::Revision spared_;     // the compaction that comes next, from next_spare_ms_ on

@@ -7,6 +7,7 @@
 #include <functional>
 #include <future>
 
+#include "kv/state_machine.h"
 #include "storage/pinned_directory.h"
 #include "storage/rocks_engine.h"
 #include "storage/volume.h"
@@ -69,6 +70,41 @@ TEST_F(GatedVolume, CountsOnlyTheSlowReadsThatClientsWaitFor) {
   EXPECT_EQ(gate_->calls().reads.slow, 0u);
   held_at([&] { get(); });
   EXPECT_EQ(gate_->calls().reads.slow, 1u);
+}
+
+TEST_F(GatedVolume, ASlowReadEndsItsSliceAndACachedOneDoesNot) {
+  const auto open = [&] {
+    return kv::StateMachine::open(RocksEngine::open(path_ + "/cold").value()).value();
+  };
+  kv::Write write{.session = base::SessionId(1), .sequence = 1};
+  for (const char* key : {"a", "b", "c", "d"})
+    write.transaction.then.emplace_back(kv::PutOperation{key, std::string(8192, 'v')});
+  std::vector<kv::AppliedEntry> entries(2);
+  entries[0].command = kv::OpenSession{};
+  entries[1].command = write;
+  for (const std::uint64_t i : {1, 2}) {
+    entries[i - 1].index = base::Index(i);
+    entries[i - 1].time = base::HybridTime(i, 0);
+  }
+  auto machine = open();
+  ASSERT_TRUE(machine->apply(entries, {1, 1}).is_ok() && machine->flush().is_ok());
+  machine = nullptr;
+  machine = open();
+  faults_.slow_volume.set(25, base::FaultSwitch::kForever);
+  std::async(std::launch::async, [&] {
+    VolumeGate::enter_foreground();
+    const kv::Transaction list{.then = {kv::RangeOperation{{"a", "z"}}}};
+    const auto cold = machine->begin_read(list, SIZE_MAX, base::ReadPatience()).value();
+    int slices = 1;
+    for (; !cold->done(); ++slices)
+      ASSERT_TRUE(cold->advance(SIZE_MAX, base::ReadPatience()).is_ok());
+    EXPECT_GT(slices, 2);
+    EXPECT_EQ(cold->take(), machine->read(list).value());
+    const kv::Transaction gets{
+        .then = {kv::RangeOperation{{"a", ""}}, kv::RangeOperation{{"d", ""}}}};
+    EXPECT_TRUE(machine->begin_read(gets, SIZE_MAX, base::ReadPatience()).value()->done());
+  }).get();
+  faults_.slow_volume.clear();
 }
 
 }  // namespace
