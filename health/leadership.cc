@@ -203,13 +203,21 @@ void Leadership::judge_all(const WriteCosts& costs, const LeadershipRound& round
   if (all_slow_.bad_rounds() < needed) {
     why_all_slow_.clear();
   } else if (bad) {
-    const Stage stage = all_slow_stage_ = cost.worst_beside(WriteCost());
+    Stage stage = cost.worst_beside(WriteCost());
+    std::string cause = stage == Stage::kDisk ? "disk: a majority needs " + in_ms(cost[stage]) +
+                                                    " for a log sync or a read"
+                                              : describe(cost, stage);
+    // A process that stands still is late in every stage.
+    if (const double still_ms = costs.majority_standstill_ms();
+        kStandstills * still_ms >= cost[stage]) {
+      stage = Stage::kCpu;
+      cause = "cpu: a majority needs a member whose loop stands still for " + in_ms(still_ms);
+    }
+    all_slow_stage_ = stage;
     why_all_slow_ = "a write takes " + in_ms(cost.total_ms()) +
                     (is_on_trial(stage, round.now_ms) ? ", and the last leader was slow, too; "
                                                       : ", and no member would do better; ") +
-                    (stage == Stage::kDisk ? "disk: a majority needs " + in_ms(cost[stage]) +
-                                                 " for a log sync or a read"
-                                           : describe(cost, stage));
+                    cause;
   }
 }
 

@@ -267,6 +267,18 @@ double WriteCosts::majority_disk_ms() const {
   return disks_ms.size() > voters_.size() / 2 ? disks_ms[voters_.size() / 2] : 0;
 }
 
+double WriteCosts::majority_standstill_ms() const {
+  std::vector<double> all_ms;
+  for (const MemberId id : voters_) {
+    const Row* row = row_of(id);
+    const LinkView* link = own_.find(id);
+    if (row != nullptr && (link == nullptr || link->silent_ms <= options_.silent_ms))
+      all_ms.push_back(delays_of(*row).cpu.peak_ms);
+  }
+  std::ranges::sort(all_ms);
+  return all_ms.size() > voters_.size() / 2 ? all_ms[voters_.size() / 2] : 0;
+}
+
 bool WriteCosts::are_complete() const {
   return std::all_of(voters_.begin(), voters_.end(), [&](MemberId id) {
     const Row* row = row_of(id);

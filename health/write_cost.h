@@ -70,6 +70,8 @@ class WriteCosts {
   bool is_backlogged(base::MemberId id) const;
   /// How long a majority of the voters needs for its fsyncs.
   double majority_disk_ms() const;
+  /// Each majority has a member whose loop stands still for so long at times.
+  double majority_standstill_ms() const;
   /// Whether all voters measure their delays. Those of 0.1.0 do not.
   bool are_complete() const;
 

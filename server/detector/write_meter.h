@@ -15,7 +15,7 @@ namespace server {
 /// What other threads have counted since the process began.
 struct ThreadTimes {
   std::uint64_t apply_batches = 0;
-  std::uint64_t apply_waited_us = 0;  // within those batches, off the CPU
+  std::uint64_t apply_waited_us = 0;  // within those batches, neither on a core nor waiting for one
   std::uint64_t loop_cpu_us = 0;
 };
 

@@ -18,7 +18,7 @@ struct Activity {
   std::atomic<std::uint64_t> at_ms{0};
   /// Tells how much processor time the thread has used; 0: it does not run.
   std::atomic<clockid_t> processor_clock{0};
-  /// Of the apply thread: its batches of entries, and how long it was off the CPU within them.
+  /// Of the apply thread: its batches of entries, and how long it was blocked within them.
   std::atomic<std::uint64_t> batches{0}, waited_us{0};
 };
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/scheduler_times.h"
 #include "kv/size.h"
 #include "server/replica/applied_entry.h"
 #include "server/replica/replay_point.h"
@@ -160,6 +161,7 @@ void ApplyThread::run() {
     if (status.is_ok() && base::boot_ms() >= next_learning_ms_) {
       const Busy busy(activity_, base::boot_ms());
       next_learning_ms_ = base::boot_ms() + kLearnEveryMs;
+      (void)take_core_wait_us();
       learn_durable_position();
       if (space_ != nullptr) space_->note_state(machine_->reclaim(is_full() || defragments()));
       status = flush_for_restart();
@@ -195,7 +197,7 @@ Status ApplyThread::serve(Work& work) {
     const std::uint64_t used_us = processor_us(activity_).value_or(0);
     Status status = apply_all(*apply_work);
     const std::uint64_t due_us = began_us + processor_us(activity_).value_or(0) - used_us;
-    activity_.waited_us += std::max(base::boot_us(), due_us) - due_us;
+    activity_.waited_us += blocked_us(std::max(base::boot_us(), due_us) - due_us);
     ++activity_.batches;
     if (std::exchange(patience_, {})()) send_events();
     return status;
@@ -207,6 +209,19 @@ Status ApplyThread::serve(Work& work) {
   if (const auto* failed = std::get_if<FailedRead>(&work))
     return is_answer(failed->status.code()) ? Status::ok() : failed->status;
   return flush_for_cut();
+}
+
+/// How much of a time off the CPU this thread has not waited for a core. To ask the kernel takes
+/// longer than to apply a put. So all its waits since the last question count, up to a second.
+std::uint64_t ApplyThread::blocked_us(std::uint64_t off_cpu_us) {
+  constexpr std::uint64_t kNegligibleUs = 200;
+  if (off_cpu_us < kNegligibleUs) return off_cpu_us;
+  return off_cpu_us - std::min(off_cpu_us, take_core_wait_us());
+}
+
+std::uint64_t ApplyThread::take_core_wait_us() {
+  const auto times = base::read_scheduler_times();
+  return times ? (times->waited_ns - std::exchange(core_wait_ns_, times->waited_ns)) / 1000 : 0;
 }
 
 Status ApplyThread::serve_pull(PullWork& work) {

@@ -186,6 +186,8 @@ class ApplyThread : public ApplyPort {
   base::Status flush_for_cut();
   base::Status begin_flush();
   bool is_flushing() const { return durable_applied() < flushes_through_; }
+  std::uint64_t blocked_us(std::uint64_t off_cpu_us);
+  std::uint64_t take_core_wait_us();
   base::Status serve_read(ReadWork& work);
   bool is_full() const { return space_ != nullptr && space_->is_urgent(); }
   bool defragments() const { return space_ != nullptr && space_->defragments(); }
@@ -242,7 +244,7 @@ class ApplyThread : public ApplyPort {
   WorkQueue<Work> queue_;
   /// Whether compacted history may be left to remove. An earlier process may have left some, too.
   bool sweeps_ = true;
-  base::ReadPatience patience_;     // since the last entries, or the last wait for work
+  base::ReadPatience patience_;     // of the present batch
   std::uint64_t core_wait_ns_ = 0;  // the kernel's total, when it was last asked
   SweepPace sweep_pace_;
   base::Revision swept_for_;  // the compaction whose history is being removed, or was removed last
