@@ -8,7 +8,8 @@
 
 namespace health {
 
-void DiskWatch::round(const base::DiskCalls& calls, std::uint64_t now_us, std::uint64_t stall_ms) {
+void DiskWatch::round(const base::DiskCalls& calls, std::uint64_t now_us, std::uint64_t stall_ms,
+                      std::uint64_t shared_ms) {
   constexpr std::array kNames = {" a read", " a write", " a sync", " a metadata call"};
   if (now_us - std::exchange(round_us_, now_us) > stall_ms * 1000) awake_us_ = now_us;
   // A read that has hung, or has stood still with the process, says nothing of the usual ones.
@@ -16,6 +17,8 @@ void DiskWatch::round(const base::DiskCalls& calls, std::uint64_t now_us, std::u
   judge_reads(calls.reads);
   hung_call_.clear();
   late_call_.clear();
+  const std::uint64_t background_ms = 10 * stall_ms;
+  if (now_us >= late_until_us_) late_ms_ = 0;
   for (const base::DiskCall& call : calls.pending) {
     const std::uint64_t age_ms = (now_us - std::clamp(call.began_us, awake_us_, now_us)) / 1000;
     if (age_ms < stall_ms / 2) continue;
@@ -23,8 +26,13 @@ void DiskWatch::round(const base::DiskCalls& calls, std::uint64_t now_us, std::u
                                kNames.at(static_cast<std::size_t>(call.kind)) + " for " +
                                base::format_duration(age_ms);
     const bool is_urgent = call.is_foreground && call.kind == base::DiskCall::Kind::kRead;
-    if (hung_call_.empty() && age_ms >= (is_urgent ? 2 : 10) * stall_ms) hung_call_ = reason;
-    if (late_call_.empty() && call.is_foreground) late_call_ = reason;
+    const std::uint64_t limit_ms =
+        is_urgent ? 2 * stall_ms : std::max(background_ms, 3 * shared_ms);
+    if (hung_call_.empty() && age_ms >= limit_ms) hung_call_ = reason;
+    if (late_call_.empty() && (call.is_foreground || age_ms >= background_ms)) late_call_ = reason;
+    if (age_ms < late_ms_) continue;
+    late_ms_ = age_ms;
+    late_until_us_ = now_us + 2 * background_ms * 1000;
   }
 }
 

@@ -81,6 +81,7 @@ struct Row {
   std::optional<OwnDelays> delays;  // nothing from members of 0.1.0
   std::optional<Transfer> transfer;
   std::optional<LowSpace> low_space;
+  std::uint32_t late_call_ms = 0;  // DiskWatch::late_ms()
 
   const LinkView* find(base::MemberId peer) const;
   bool has(ConditionKind kind) const;

@@ -322,6 +322,7 @@ struct ObserverRow {
   cpu @23 :Delay;
   transfer @24 :LeadershipTransfer;  # the last one that it began; missing: none
   lowSpace @25 :LowSpace;   # missing if its volume has room, and before 0.6.0
+  lateCallMs @26 :UInt32;   # the longest recent call to its volume; 0: none was late, and before 0.6.0
 }
 struct LowSpace {
   # See health/space.h.

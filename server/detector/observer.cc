@@ -83,7 +83,7 @@ void Observer::observe(std::uint64_t now_us, const ReplicaStatus& status, OwnRea
   follow_members(now_us, core);
   follow_clock(now_us);
   follow_commit(now_us, core);
-  disk_.round(own_.disk, now_us, core.log_stall_ms);
+  disk_.round(own_.disk, now_us, core.log_stall_ms, shared_late_ms(now_us));
   measured_ = meter_.end_round(own_.times, core, disk_.slow_read_ms());
   for (auto& [id, peer] : peers_) {
     peer.trips.end_round(now_us);
@@ -141,6 +141,7 @@ health::Row Observer::own_row(std::uint64_t now_us, const raft::CoreStatus& core
   row.leads = core.role == raft::Role::kLeader;
   row.load = own_.load;
   row.low_space = own_.low_space;
+  row.late_call_ms = static_cast<std::uint32_t>(disk_.late_ms());
   row.clock = clock_state_;
   row.clock_off_ms = clock().off_us / 1000;
   row.conditions = own_conditions_;

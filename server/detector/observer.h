@@ -227,6 +227,7 @@ class Observer {
   std::vector<base::MemberId> unheard(const std::vector<std::string>& names) const;
   std::vector<health::Condition> judge_times() const;
   void doubt_own_time(SelfReading& reading) const;
+  std::uint64_t shared_late_ms(std::uint64_t now_us) const;
   SelfReading read_self(std::uint64_t now_us) const;
   void assess(std::uint64_t now_us);
   health::Row own_row(std::uint64_t now_us, const raft::CoreStatus& core) const;

@@ -98,6 +98,7 @@ void write_row(const SentRow& sent, schema::ObserverRow::Builder to) {
     to.initLowSpace().setCompacted(row.low_space->compacted.value);
     to.getLowSpace().setCompactTo(row.low_space->compact_to.value);
   }
+  to.setLateCallMs(row.late_call_ms);
   to.setStarved(row.starved);
   to.setLeads(row.leads);
   to.setLoadKnown(row.load.has_value());
@@ -189,6 +190,7 @@ base::Result<SentRow> read_row(schema::ObserverRow::Reader from) {
   read_cost(from, row);
   if (const auto low = from.getLowSpace(); from.hasLowSpace())
     row.low_space = {base::Revision(low.getCompacted()), base::Revision(low.getCompactTo())};
+  row.late_call_ms = from.getLateCallMs();
   row.starved = from.getStarved();
   row.leads = from.getLeads();
   if (from.getLoadKnown()) {

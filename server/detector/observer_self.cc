@@ -96,6 +96,18 @@ void Observer::doubt_own_time(SelfReading& reading) const {
 
 // ---- This member itself ----
 
+/// A voter that is not heard excuses nobody.
+std::uint64_t Observer::shared_late_ms(std::uint64_t now_us) const {
+  std::vector<std::uint64_t> all_ms;
+  for (const MemberId id : voters_) {
+    const auto known = matrix_.rows().find(id);
+    const bool counts = known != matrix_.rows().end() && is_fresh(known->second, now_us);
+    all_ms.push_back(counts ? known->second.row.late_call_ms : 0);
+  }
+  std::ranges::sort(all_ms);
+  return all_ms.empty() ? 0 : all_ms[all_ms.size() / 2];
+}
+
 SelfReading Observer::read_self(std::uint64_t now_us) const {
   SelfReading reading;
   reading.self = options_.self;

@@ -440,6 +440,28 @@ TEST_F(Observers, AHungReadBarsOnlyWhileAnotherCanLead) {
   }
 }
 
+TEST_F(Observers, ALateFlushStallsOnlyIfAMajorityHasNone) {
+  leads(1);
+  for (auto& each : members_) each->core.log_stall_ms = 600;
+  const auto sync = [&](std::uint64_t id) {
+    member(id).own.disk.pending = {{base::DiskCall::Kind::kSync, false, now_us_}};
+  };
+  // Syncs of 9 s, which are not in step.
+  for (std::uint64_t turn = 0; turn < 12; ++turn) {
+    sync(1 + turn % 3);
+    run_ms(3000);
+    for (auto& each : members_) EXPECT_TRUE(each->standing.empty() && each->barred.empty()) << turn;
+  }
+  // One of them never ends, and the others are only a little late now.
+  for (int second = 0; second < 15; ++second) {
+    sync(2);
+    sync(3);
+    run_ms(1000);
+  }
+  EXPECT_TRUE(member(3).standing.contains("stalled 1"));
+  EXPECT_FALSE(member(1).barred.empty());
+}
+
 TEST_F(Observers, WhoIsFullCountsForNoWrite) {
   leads(1);
   member(3).status.full_reason = "0 MiB are free";
