@@ -37,6 +37,9 @@ struct ApplyBehaviour {
   Range install_delay;
   Time request_cost = 0;  // of each write and each read, on top of `delay`
   bool flushes_often = false;
+  Time state_sync =
+      0;  // not 0: syncs of the state in the background take so long, one after the other
+  Time state_syncs_from = 0;
   bool hangs = false;
   bool watched = false;
 };

@@ -48,6 +48,14 @@ constexpr auto kRecipes = std::to_array<Recipe>({
     {"lossy", "lossy @ --loss ", 2, 30, "%"},
 });
 
+/// Members have equal machines and equal work.
+constexpr auto kSharedRecipes = std::to_array<Recipe>({
+    {"shared-slow-flush", "fault @ slow-state-sync delay=", 3, 20, "s"},
+    {"slow-disk", "slow-disk @ --delay ", 5, 1000, "ms"},
+    {"slow-apply", "fault @ slow-apply delay=", 5, 400, "ms"},
+    {"starve", "starve @ --share ", 10, 60},
+});
+
 /// Small values are as likely as large ones, by their ratio.
 std::uint64_t draw_strength(base::Random& random, std::uint64_t low, std::uint64_t high) {
   std::vector<std::uint64_t> octaves{low};
@@ -99,6 +107,8 @@ class DiagnosisRun {
       watch(random_.below(2 * kSecond));
       inject(kRecipes[random_.below(kRecipes.size())]);
     }
+    if (faults == 0 && !random_.chance(3))
+      share(kSharedRecipes[random_.below(kSharedRecipes.size())]);
     const Time named =
         (options_.clients == 0 ? kNamedWhenIdle : kNamedUnderLoad) + slack + 3 * delays_;
     watch(named + random_.between(kSecond, 4 * kSecond));
@@ -116,7 +126,7 @@ class DiagnosisRun {
     watch(clear + 2 * kSecond);
     result_.run.named_within_ms = named / kMillisecond;
     result_.run.clear_within_ms = clear / kMillisecond;
-    result_.violations = jepsen::check_diagnoses(result_.run);
+    std::ranges::copy(jepsen::check_diagnoses(result_.run), std::back_inserter(result_.violations));
     if (!verdicts_.violation().empty()) result_.violations.push_back(verdicts_.violation());
     if (const auto& other = simulation_.journal().violation()) result_.violations = {*other};
     return std::move(result_);
@@ -208,12 +218,53 @@ class DiagnosisRun {
         options_.slowest.fsync >= 300 * kMillisecond)
       result_.run.background["stalled/disk"].longest_ms = brief_ms();
     fault.hits_leader = !leader || is_hit(fault, *leader);
-    const auto order = lab::parse_order(text);
-    const base::Status taken = order.is_ok() ? steps_.take(order.value()) : order.status();
-    CHECK(taken.is_ok(), taken.to_string());
+    take(text);
     result_.about +=
         "; " + text + (victim == leader ? " (the leader)" : "") + " at " + std::to_string(now_ms());
     result_.run.faults.push_back(std::move(fault));
+  }
+
+  void take(const std::string& text) {
+    const auto order = lab::parse_order(text);
+    const base::Status taken = order.is_ok() ? steps_.take(order.value()) : order.status();
+    CHECK(taken.is_ok(), taken.to_string());
+  }
+
+  /// No other leader would do better. So the leader may change twice, or once if only background
+  /// work is slow, and some member stays ready but for these elections.
+  void share(const Recipe& recipe) {
+    const std::uint64_t strength = draw_strength(random_, recipe.low, recipe.high);
+    if (recipe.unit == "ms") delays_ += strength * kMillisecond;
+    const auto order_at = [&](const std::string& member) {
+      return std::string(recipe.order).replace(recipe.order.find('@'), 1, member) +
+             std::to_string(strength) + std::string(recipe.unit);
+    };
+    result_.about += "; " + order_at("all") + " at " + std::to_string(now_ms());
+    for (std::size_t i = 0; i < options_.nodes; ++i) {
+      take(order_at(name(i)));
+      result_.run.faults.push_back({std::string(recipe.kind), name(i), "", now_ms(), 0, false});
+      watch(random_.below(kSampleEvery));  // machines are not in step
+    }
+    auto leader = simulation_.cluster().leader();
+    std::uint64_t changes = 0, unready_ms = 0;
+    for (Time passed = 0; passed < 20 * kSecond; passed += kSampleEvery) {
+      watch(kSampleEvery);
+      if (const auto now = simulation_.cluster().leader(); now && std::exchange(leader, now) != now)
+        ++changes;
+      if (!is_any_ready()) unready_ms += kSampleEvery / kMillisecond;
+    }
+    if (changes > (recipe.kind == "shared-slow-flush" ? 1 : 2))
+      result_.violations.push_back("the leader changed " + std::to_string(changes) + " times");
+    if (unready_ms > changes * (brief_ms() + 6 * delays_ / kMillisecond))
+      result_.violations.push_back("no member was ready for " + std::to_string(unready_ms) + " ms");
+  }
+  bool is_any_ready() {
+    for (std::size_t i = 0; i < options_.nodes; ++i) {
+      const Node& node = simulation_.cluster().node(i);
+      if (health::hindering(node.conditions(), node.id(), health::Purpose::kWrite).empty())
+        return true;
+    }
+    return false;
   }
 
   void watch(Time duration) {

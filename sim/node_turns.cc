@@ -37,6 +37,11 @@ void Node::turn(Work work) {
     process_->observation->end(boot_us(), [&] {
       server::OwnReading own;
       own.times = process_->apply->times();
+      if (const Time sync = apply_behaviour_.state_sync; sync != 0) {
+        const Time age = (surroundings_.queue->now() - apply_behaviour_.state_syncs_from) % sync;
+        own.disk.pending.push_back(
+            {base::DiskCall::Kind::kSync, false, boot_us() - std::min(age, boot_us())});
+      }
       return own;
     });
   process_->turning = false;

@@ -17,10 +17,10 @@ constexpr std::array kActs = {"kill", "stop",    "pause",  "starve",
                               "heal", "restart", "resume", "clients"};
 constexpr std::array kLinkFaults = {"cut-link",    "reset-link",   "slow-link", "lossy-link",
                                     "narrow-link", "corrupt-link", "drop-large"};
-constexpr std::array kNodeFaults = {"hang-log-sync", "slow-log-sync", "fail-log-sync",
-                                    "fill-disk",     "stall-loop",    "stall-log",
-                                    "stall-apply",   "slow-apply",    "clock-ahead",
-                                    "clock-behind",  "hang-volume",   "slow-volume"};
+constexpr std::array kNodeFaults = {
+    "hang-log-sync", "slow-log-sync", "fail-log-sync",   "fill-disk",      "stall-loop",
+    "stall-log",     "stall-apply",   "slow-apply",      "clock-ahead",    "clock-behind",
+    "hang-volume",   "slow-volume",   "slow-state-sync", "hang-state-sync"};
 
 template <class Names>
 bool is_one_of(const std::string& name, const Names& names) {
@@ -122,6 +122,9 @@ void Steps::at_node(Node& node, std::string_view fault, std::uint64_t strength) 
     // A log write is three calls.
     for (const char* part : {"slow-log-sync", "slow-log-sync", "slow-log-sync", "slow-apply"})
       at_node(node, part, strength);
+  } else if (fault == "slow-state-sync" || fault == "hang-state-sync") {
+    node.engine().state_sync = strength == 0 ? kForEver : strength * kMillisecond;
+    node.engine().state_syncs_from = simulation_.now();
   } else if (fault == "fail-log-sync") {
     node.disk().fails = true;
   } else if (fault == "fill-disk") {

@@ -74,6 +74,8 @@ void VerdictCheck::check_problems(const client::Answers& answers) {
   if (wrong.empty() && !verdict_.healthy()) complain("is not healthy, and has no cause", kFollowMs);
   for (health::ConditionKey key : wrong) {
     if (verdict_.healthy()) complain("is healthy beside " + text_of(key));
+    // Only a member that answers can tell the names of the others.
+    if (std::ranges::none_of(verdict_.members, &client::MemberRow::reachable)) continue;
     const bool is_reachable = answers.at(key.member).is_ok();
     const bool is_explained = key.other.empty() ? key.kind == "dead" && !verdict_.sides.empty()
                                                 : !is_reachable || !answers.at(key.other).is_ok();

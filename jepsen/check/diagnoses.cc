@@ -30,6 +30,7 @@ const Truth& truth_of(const InjectedFault& fault) {
       {"skew-clock", {kLeading, {"clock"}}},
       {"hang-disk", {kLog, {"stalled/disk"}, {"slow/disk"}}},
       {"slow-disk", {kLog, {"slow/disk", "stalled/disk"}}},
+      {"shared-slow-flush", {kLeading, {}}},
       {"fill-disk", {kLog, {"full"}}},
       {"stall-apply", {kApply, {"stalled/apply"}, {"slow/apply"}}},
       {"slow-apply", {kApply, {"slow/apply", "stalled/apply"}}},

@@ -105,6 +105,15 @@ TEST(AnExpectation, MayNameEachCondition) {
   }
 }
 
+TEST(ASlowFlush, MovesTheLeaderOnlyIfItIsItsOwn) {
+  for (const char* text :
+       {"0s fault leader hang-state-sync\nexpect leader moves within 7s",
+        "0s fault all slow-state-sync delay=9s\nexpect leader stays\nexpect healthy within 8s"}) {
+    const Scenario what = lab::parse_scenario(std::string(text) + "\n10s end").value();
+    EXPECT_EQ(unmet(what, run_scenario(what, 3, 1, {.clients = 2})), "") << text;
+  }
+}
+
 TEST(AStep, ThatCannotBeTakenFailsTheRun) {
   for (const char* text : {"0s kill n9", "0s kill all\n1s pause leader", "0s fault n1 cut-link"}) {
     const Scenario what = lab::parse_scenario(text).value();
