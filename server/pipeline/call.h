@@ -72,6 +72,9 @@ struct Call {
   Stage stage = Stage::kAdmission;
   std::uint64_t id = 0;
   std::uint64_t attempt = 0;  // the request whose answer is awaited; 0: none
+  /// Of a write that has followed a new leader: its attempt at this member, while that is open.
+  std::uint64_t first_attempt = 0;
+  std::shared_ptr<Answer> repetition{};  // that lacks its results, while it waits for that attempt
   std::uint64_t began_us = 0, deadline_ms = 0;
   std::uint64_t wake_ms = UINT64_MAX;  // for a retry, or for forwarding a read that lags
   std::size_t size_bytes = 0;

@@ -15,6 +15,13 @@ using base::Status;
 constexpr std::uint64_t kFirstPauseMs = 5, kMaxPauseMs = 20, kMaxOverloadPauseMs = 200;
 constexpr std::size_t kMaxLongReads = 192;
 
+/// A session keeps only small results for a repetition.
+bool lacks_results(const Call& call, const Answer& answer) {
+  const kv::Transaction& asked = std::get<kv::Write>(call.body).transaction;
+  return answer.status.is_ok() && answer.repeated && answer.result.results.empty() &&
+         !(answer.result.succeeded ? asked.then : asked.otherwise).empty();
+}
+
 }  // namespace
 
 void Pipeline::answer(std::vector<ClientAnswer> answers) {
@@ -33,6 +40,14 @@ void Pipeline::answered(std::uint64_t attempt, Answer&& answer,
     return unflagged_.push_back({attempt, std::move(answer)});
   const auto found = sent_.extract(sent);
   const CallPtr& call = found.mapped().call;
+  if (attempt == call->first_attempt) {
+    call->first_attempt = 0;
+    if (answer.status.is_ok()) call->attempt = attempt;
+    // The leader may never get the call, and then cannot audit it.
+    if (answer.status.is_ok() && !call->has_ended() && call->repetition == nullptr)
+      call->stage = Stage::kLoop;
+    if (call->repetition != nullptr) wake_at(*call, clock_ms());
+  }
   if (call->attempt != attempt) {  // it has gone to the leader meanwhile
     if (!call->is<ReadRequest>()) return;
     const std::uint64_t now_ms = clock_ms();
@@ -41,6 +56,11 @@ void Pipeline::answered(std::uint64_t attempt, Answer&& answer,
   call->attempt = 0;
   call->wake_ms = UINT64_MAX;
   if (call->has_ended()) return end_turn(*call);
+  if (call->first_attempt != 0 && call->done != nullptr && lacks_results(*call, answer)) {
+    call->repetition = std::make_shared<Answer>(std::move(answer));
+    end_turn(*call);
+    return look_at(call, clock_ms());
+  }
   if (!call->is<kv::Write>()) answer.recorded = false;
   if (call->stage == Stage::kLoop && call->managed) {
     own_report_.answered += answer.status.is_ok();
@@ -231,6 +251,12 @@ void Pipeline::look_at(const CallPtr& call, std::uint64_t now_ms) {
       now_ms + call->timeout_ms <= call->began_us / 1000 + kMaxTimeoutMs) {
     call->deadline_ms = std::max(call->deadline_ms, now_ms + call->timeout_ms);
   }
+  if (call->repetition != nullptr) {
+    // Not until the deadline: the client should at least learn that its write was applied.
+    const std::uint64_t until_ms = call->deadline_ms - call->timeout_ms / 4;
+    if (call->first_attempt != 0 && now_ms < until_ms) return wake_at(*call, until_ms);
+    return settle(call, std::move(*call->repetition));
+  }
   if (now_ms >= call->deadline_ms) return time_out(call);
   if (now_ms < call->wake_ms) return;
   call->wake_ms = UINT64_MAX;
@@ -243,6 +269,7 @@ void Pipeline::look_at(const CallPtr& call, std::uint64_t now_ms) {
       return wake_at(*call, now_ms + kMaxPauseMs);
     if (call->has_effect())
       call->attempts.note({Code::kLeadershipLost, "another member leads now"});
+    if (call->is<kv::Write>() && call->first_attempt == 0) call->first_attempt = call->attempt;
     if (!call->is<ReadRequest>()) call->attempt = 0;
   }
   dispatch(call);

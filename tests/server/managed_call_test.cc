@@ -313,6 +313,62 @@ TEST_F(ManagedCall, ALargeWriteStaysWhileItIsBeingApplied) {
   EXPECT_EQ(member_.attempts.size(), 1u);
 }
 
+class ResentWrite : public ManagedCall {
+ protected:
+  ResentWrite() {
+    member_.leads = kSelf;
+    write_ = first_put();
+    first_ = member_.take();
+    member_.leads = kOther;
+    member_.pass(600);
+    second_ = member_.take();
+  }
+  void applied(const Attempt& attempt, std::size_t results) {
+    RequestOutcome outcome;
+    outcome.reply.repeated = &attempt == &second_;
+    outcome.reply.result.succeeded = true;
+    outcome.reply.result.results.resize(results);
+    member_.answer(attempt, std::move(outcome));
+  }
+  std::size_t results() const {
+    EXPECT_EQ(write_.code(), Code::kOk);
+    return write_.answers->at(0).result.results.size();
+  }
+  Asked write_;
+  Attempt first_, second_;
+};
+
+TEST_F(ResentWrite, TakesTheFirstAnswerIfThatComesFirst) {
+  applied(first_, 1);
+  applied(second_, 0);
+  EXPECT_EQ(results(), 1u);
+}
+
+TEST_F(ResentWrite, WaitsForTheResultsThatItsRepetitionLacks) {
+  applied(second_, 0);
+  member_.pass(2000);
+  applied(first_, 1);
+  EXPECT_EQ(results(), 1u);
+}
+
+TEST_F(ResentWrite, DoesNotWaitWithAWholeRepetition) {
+  applied(second_, 1);
+  EXPECT_EQ(results(), 1u);
+}
+
+TEST_F(ResentWrite, IsCalledAppliedBeforeItsDeadline) {
+  applied(second_, 0);
+  member_.pass(kTimeoutMs - 1000);
+  EXPECT_EQ(results(), 0u);
+}
+
+TEST_F(ResentWrite, IsCalledAppliedIfTheFirstAttemptFails) {
+  applied(second_, 0);
+  fail(first_, Code::kLeadershipLost);
+  member_.pass(kPauseMs);
+  EXPECT_EQ(results(), 0u);
+}
+
 TEST_F(ManagedCall, AWriteThatHasFollowedTheLeaderIsNeverCalledNotApplied) {
   member_.leads = kSelf;
   const Asked write = first_put();
