@@ -20,6 +20,14 @@ CopyFence::Standing CopyFence::judge(const ProcessId& caller) const {
   return !dialled_ || are_rivals(caller, *dialled_) ? Standing::kInDoubt : Standing::kHeard;
 }
 
+bool CopyFence::hears(const ProcessId& caller) {
+  if (!are_rivals(caller, last_dialled_) || caller == successor_ || caller == displaced_)
+    return false;
+  successor_ = caller;
+  displaced_ = last_dialled_;
+  return true;
+}
+
 void CopyFence::answers_after(const ProcessId& caller, const ProcessId& process) {
   if (judge(caller) != Standing::kInDoubt || !are_rivals(caller, process)) return;
   if (copies_.size() == kMaxCopies) copies_.erase(copies_.begin());

@@ -29,15 +29,26 @@ class CopyFence {
   Standing judge(const ProcessId& caller) const;
 
   /// The dialled link is up, and leads to this process.
-  void answers(const ProcessId& process) { dialled_ = process; }
+  void answers(const ProcessId& process) { dialled_ = last_dialled_ = process; }
   /// A dial has failed. A connection that merely broke says nothing yet.
   void unreachable() { dialled_ = ProcessId(); }
   /// `process` has answered a question that was asked after `caller` had called.
   void answers_after(const ProcessId& caller, const ProcessId& process);
+  /// Raft gets the messages of this caller. Returns whether it has just displaced a process.
+  bool hears(const ProcessId& caller);
+  /// Whether `caller` was heard in the place of `process`, while that did not answer. The link
+  /// must get the time to reach the caller. If it returned to that process, it would shut the
+  /// caller out.
+  bool has_displaced(const ProcessId& caller, const ProcessId& process) const {
+    return process.incarnation && caller == successor_ && process == displaced_;
+  }
+  /// Raft has refused that caller.
+  void reinstate() { displaced_ = ProcessId(); }
 
  private:
   std::optional<ProcessId> dialled_;  // nothing: the first dial has not ended
-  std::vector<ProcessId> copies_;     // the newest last
+  ProcessId last_dialled_, successor_, displaced_;
+  std::vector<ProcessId> copies_;  // the newest last
 };
 
 }  // namespace raft

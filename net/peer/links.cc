@@ -183,7 +183,7 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     std::uint64_t heard_ms = base::boot_ms();
     raft::CopyFence fence;
     std::string copy_at;  // as in Reach
-    std::uint64_t copy_until_ms = 0;
+    std::uint64_t copy_until_ms = 0, displaced_until_ms = 0;
 
     void redial() {
       liveness->redial();
@@ -247,8 +247,21 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     return peer == nullptr ? Standing::kHeard : peer->fence.judge(process);
   }
   bool is_heard(const Inflow& inflow) {
-    return original_.empty() && !inflow.is_refused &&
-           standing(inflow.caller, inflow.process) == Standing::kHeard;
+    if (!original_.empty() || inflow.is_refused) return false;
+    Peer* peer = find(inflow.caller);
+    if (peer == nullptr) return true;
+    if (peer->fence.judge(inflow.process) != Standing::kHeard) return false;
+    // Long enough for the dials that wait for a frozen process. A caller may be out of their reach.
+    if (peer->fence.hears(inflow.process))
+      peer->displaced_until_ms = base::boot_ms() + 4 * std::uint64_t{options_.silent_ms};
+    return true;
+  }
+  bool is_displaced(base::MemberId id, const raft::ProcessId& process) {
+    const Peer* peer = find(id);
+    return peer != nullptr && std::ranges::any_of(inflows_, [&](const auto& each) {
+             return peer->fence.has_displaced(each->process, process) && !each->is_refused &&
+                    base::boot_ms() < peer->displaced_until_ms;
+           });
   }
   std::string vet(base::MemberId id, const Identified& found) {
     if (original_.empty() && !found.original.empty()) {
@@ -256,7 +269,9 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
       for (auto& [other, peer] : peers_) peer.redial();
     }
     if (!original_.empty()) return "this process is a copy of the member at " + original_;
-    return standing(id, found.process) == Standing::kCopy ? kCopyAnswers : "";
+    return standing(id, found.process) == Standing::kCopy || is_displaced(id, found.process)
+               ? kCopyAnswers
+               : "";
   }
   void dial_ended(base::MemberId id) {
     Peer* peer = find(id);
@@ -279,7 +294,10 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
       Peer* peer = find(inflow->caller);
       if (peer == nullptr) return;
       // The links may have followed an old copy, which Raft has refused since.
-      if (found.is_quarantined && peer->liveness->is_on_detour()) return peer->redial();
+      if (found.is_quarantined && peer->liveness->is_on_detour()) {
+        peer->fence.reinstate();
+        return peer->redial();
+      }
       peer->fence.answers_after(inflow->process, found.process);
       if (standing(inflow->caller, inflow->process) == Standing::kCopy) review(inflow);
     });

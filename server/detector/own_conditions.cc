@@ -26,7 +26,8 @@ std::string why_no_member(const raft::CoreStatus& core, const SelfReading& readi
   if (!reading.original.empty()) {
     return "this process runs on a copy of the data directory of " + name +
            ", which has answered at " + reading.original +
-           ". Stop this one. For a restore drill, restore a snapshot with a new cluster token";
+           ". Stop this one. If the volume has moved here, end the other process, and then restart "
+           "this one. For a restore drill, restore a snapshot with a new cluster token";
   }
   const bool is_outside =
       core.configuration.voters.empty() || core.unknown_directory || core.removed;

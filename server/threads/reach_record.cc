@@ -68,10 +68,15 @@ std::vector<health::Condition> conditions_of_links(const net::peer::Links& links
     const net::peer::Reach reach = links.reach(peer.id);
     const std::optional<net::Address>& at = reach.moved_to;
     if (!reach.copy_at.empty()) {
+      const std::string original = at.value_or(peer.address).to_string();
+      const std::string advice =
+          reach.failures.empty()
+              ? ": stop it. The member is at " + original
+              : ". The member no longer answers at " + original +
+                    ": if its volume has moved for good, restart the second process; else stop it";
       found.push_back({health::ConditionKind::kCopied, peer.id, base::MemberId(),
                        "a second process runs on a copy of its data directory at " + reach.copy_at +
-                           ", and is refused: stop it. The member is at " +
-                           at.value_or(peer.address).to_string()});
+                           ", and is refused" + advice});
     }
     if (!at) continue;
     const MemberConfig* flags = config.find(peer.id);

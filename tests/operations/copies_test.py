@@ -78,6 +78,32 @@ class Copies(SecondProcesses):
         self.votes("n3")
         self.says("status", "n3: copied")
 
+    def test_a_moved_volume_returns_by_the_advice_and_not_by_itself(self):
+        self.copy("n3")
+        self.says("status", "^healthy")
+        at = self.new_addresses()
+        moved = self.start_second("n3", at)
+        self.says("status", "refused: stop it")
+        self.stop("n3", signal.SIGKILL)
+        self.says("status", "restart the second process")
+        self.assertRaises(urllib.error.HTTPError, fetch, f"http://{at['http']}/readyz?for=vote")
+        moved.kill()
+        moved.wait()
+        self.addresses["n3"] = at
+        self.start_second("n3", at)
+        self.votes("n3")
+
+    def test_a_frozen_process_that_wakes_leaves_its_successor_in(self):
+        self.do("holdfast", "move-leader", "n1")
+        self.members["n3"].send_signal(signal.SIGSTOP)
+        shutil.copytree(self.folder / "n3", self.folder / "second-n3")
+        self.addresses["n3"] = self.new_addresses()
+        self.start_second("n3", self.addresses["n3"])
+        self.votes("n3")
+        self.members["n3"].send_signal(signal.SIGCONT)
+        self.logs("n3", "copy of the data directory")
+        self.votes("n3")
+
 
 class Claims(SecondProcesses):
     def test_a_stranger_does_not_take_the_place_of_a_member_that_restarts(self):

@@ -35,5 +35,23 @@ TEST(CopyFence, NobodyElseIsRefused) {
   }
 }
 
+TEST(CopyFence, AProcessThatWakesDoesNotDisplaceItsSuccessor) {
+  const ProcessId frozen = process_of(1, 1), moved = process_of(1, 2), restarted = process_of(1, 3);
+  CopyFence fence;
+  fence.answers(frozen);
+  fence.unreachable();
+  fence.hears(moved);
+  fence.hears(frozen);
+  fence.answers(moved);
+  fence.unreachable();
+  fence.hears(frozen);
+  EXPECT_TRUE(fence.has_displaced(moved, frozen));
+  EXPECT_FALSE(fence.has_displaced(frozen, moved));
+  EXPECT_FALSE(fence.has_displaced(moved, restarted));
+  fence.reinstate();
+  fence.hears(moved);
+  EXPECT_FALSE(fence.has_displaced(moved, frozen));
+}
+
 }  // namespace
 }  // namespace raft
