@@ -195,9 +195,8 @@ void Core::Impl::on(const LinkDown& link) {
   if (failed_ || !peers_.contains(link.peer)) return;
   if (Leader* lead = leader()) {
     if (!lane(link.peer).in_flight) lead->progress.at(link.peer).resend();
-  } else if (follower() != nullptr && follower()->leader == link.peer) {
-    follower()->leader = MemberId();
-    shorten_election_timer();
+  } else {
+    lose_leader(link.peer);
   }
 }
 

@@ -59,10 +59,12 @@ bool Core::Impl::writes_vote() const {
          stall_.log.ticks() < kMaxStallFactor * options_.stall_ticks;
 }
 
-/// The leader's connection was closed, so its process has probably ended. Waiting for a whole
-/// election timeout would only lose time. If the leader still runs, the others know it and refuse
-/// the pre-vote.
-void Core::Impl::shorten_election_timer() {
+/// The leader has stepped down, or its connection was closed, as when its process ends. Waiting for
+/// a whole election timeout would only lose time. If the leader still runs, the others know it and
+/// refuse the pre-vote.
+void Core::Impl::lose_leader(MemberId gone) {
+  if (follower() == nullptr || follower()->leader != gone) return;
+  follower()->leader = MemberId();
   const auto wait = static_cast<std::uint32_t>(random_.between(1, 2 * options_.heartbeat_ticks));
   election_ticks_ = 0;
   election_timeout_ = wait + (stall_.slow ? options_.election_ticks : 0);

@@ -39,6 +39,7 @@ bool Core::Impl::adopt_leader(const Message& message) {
 }
 
 void Core::Impl::on_message(const Message& message, const Heartbeat& body) {
+  if (body.steps_down) return lose_leader(message.from);
   const bool lacking = options_.withdraw_support && lacks_progress(body.progress);
   // The leader makes progress again, so this member may follow it again.
   if (auto* pre = std::get_if<PreCandidate>(&role_); pre != nullptr && !lacking) {

@@ -313,7 +313,7 @@ class Core::Impl {
   void count_votes();
   void reset_election_timer();
   void await_election();
-  void shorten_election_timer();
+  void lose_leader(MemberId gone);
   bool may_campaign() const;
   bool sticky() const;
   bool up_to_date(const RequestVote& body) const;
@@ -341,6 +341,7 @@ class Core::Impl {
   // ---- leader.cc ----
   void tick_leader();
   bool has_quorum() const;
+  void announce_step_down();
   void send_heartbeats();
   void announce_commit();
   void send_heartbeat(MemberId peer, const Progress& progress);

@@ -32,6 +32,7 @@ void Core::Impl::tick_leader() {
     replicate(id);
   }
   if (!has_quorum()) {
+    announce_step_down();
     // A link may carry small messages and lose large ones. Then this member would win the next
     // election, since votes are small and its log is probably the longest, and would fail again as
     // a leader. So it lets the others campaign first.
@@ -67,6 +68,16 @@ bool Core::Impl::has_quorum() const {
     const bool takes_entries = progress.stuck_ticks() < 2 * options_.check_quorum_ticks + cpu_wait_;
     return peer_counts(voter.id) && supports && takes_entries;
   });
+}
+
+/// Followers that still answer need not wait out their election timers.
+void Core::Impl::announce_step_down() {
+  const Leader& lead = *leader();
+  for (const auto& [id, progress] : lead.progress) {
+    if (progress.unsupported_ticks() >= options_.check_quorum_ticks) continue;
+    send_heartbeat(id, progress);
+    std::get<Heartbeat>(outgoing_.back().message.body).steps_down = true;
+  }
 }
 
 void Core::Impl::send_heartbeats() {

@@ -67,7 +67,8 @@ struct Describe {
   }
   Described operator()(const Heartbeat& body) const {
     return {"Heartbeat", " commit=" + raft::show(body.commit) + " round=" + show(body.round) +
-                             " floor=" + raft::show(body.cut_floor) + show(body.progress)};
+                             " floor=" + raft::show(body.cut_floor) +
+                             (body.steps_down ? " steps-down" : "") + show(body.progress)};
   }
   Described operator()(const HeartbeatReply& body) const {
     return {"HeartbeatReply", " round=" + show(body.round) +

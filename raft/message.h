@@ -103,6 +103,7 @@ struct Heartbeat {
   RoundToken round;
   Index cut_floor;  // as in AppendEntries
   ProgressReport progress;
+  bool steps_down = false;  // it is the last one of this leader
 };
 struct HeartbeatReply {
   RoundToken round;

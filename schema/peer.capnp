@@ -199,6 +199,7 @@ struct Heartbeat {
   round @1 :RoundToken;
   cutFloor @2 :UInt64;  # as in AppendEntries
   progress @3 :ProgressReport;
+  stepsDown @4 :Bool;  # it is the last one of this leader; ignored before 0.6.0
 }
 struct HeartbeatReply {
   round @0 :RoundToken;  # as received

@@ -151,7 +151,8 @@ std::optional<raft::MessageBody> read(schema::Body::Reader from) {
     case schema::Body::HEARTBEAT: {
       const auto in = from.getHeartbeat();
       return raft::Heartbeat{base::Index(in.getCommit()), get(in.getRound()),
-                             base::Index(in.getCutFloor()), get(in.getProgress())};
+                             base::Index(in.getCutFloor()), get(in.getProgress()),
+                             in.getStepsDown()};
     }
     case schema::Body::HEARTBEAT_REPLY: {
       const auto in = from.getHeartbeatReply();

@@ -429,5 +429,25 @@ TEST_F(ProgressOfLeaders, AStalledFollowerGrantsNoPreVote) {
   EXPECT_EQ(cluster->leader(), 0u);
 }
 
+TEST_F(ProgressOfLeaders, FollowersThatTakeNoEntriesAreToldOfTheStepDown) {
+  for (std::uint64_t seed = 1; seed <= 30; ++seed) {
+    cluster = std::make_unique<Cluster>(seed % 2 == 0 ? 3 : 5, seed);
+    leader = cluster->elect();
+    cluster->run(10);
+    cluster->propose(leader, "large");
+    for (int i = 0; i < 200 && cluster->leader() == leader; ++i) {
+      for (std::uint64_t id = 1; id <= cluster->size(); ++id) {
+        cluster->persist(id);
+        cluster->tick(id);
+      }
+      do {
+        std::erase_if(cluster->network(),
+                      [](const Message& each) { return lane_of(each) == Lane::kBulk; });
+      } while (cluster->deliver() > 0);
+    }
+    EXPECT_LE(until_another_leads(300), 12u) << "seed " << seed;
+  }
+}
+
 }  // namespace
 }  // namespace raft::testing
