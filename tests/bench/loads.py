@@ -13,7 +13,7 @@ from members import Members
 
 # The loads of one group share their clusters. Each group gets new ones, so that no load pays for an earlier one.
 GROUPS = (("idle",), ("writes", "lists", "compaction"), ("hot",), ("watchers",), ("fanout",), ("leases",),
-          ("large",), ("quiet", "commands"))
+          ("large",), ("steady",), ("quiet", "commands"))
 LOADS = [load for group in GROUPS for load in group]
 SIZES = {"pods": 20_000, "updates": 3000, "versions": 100_000, "watchers": 10_000, "subscribers": 1000, "leases": 5000,
          "records": 187_500}

@@ -14,7 +14,7 @@ import (
 const turnLength = 500 * time.Millisecond
 
 var loads = map[string]func(*contest){
-	"idle": idle, "quiet": quiet, "leases": leases, "watchers": ownKeys, "fanout": fanOut,
+	"idle": idle, "quiet": quiet, "steady": steady, "leases": leases, "watchers": ownKeys, "fanout": fanOut,
 	"writes": podWrites, "lists": podReads, "compaction": compaction, "hot": hotKey, "large": largeState,
 }
 
