@@ -36,12 +36,18 @@ std::size_t table_bytes(std::size_t segments) {
   return (segments / 2 + 1) * 8;
 }
 
-/// A link that carries only heartbeats and health reports has a small call at least this often,
-constexpr std::uint64_t kIdleGapMs = 130, kIdleCallBytes = 4096;
-/// and fewer than kMaxHeld of them in kHoldMs.
-constexpr std::uint64_t kHoldMs = 200, kMaxHeld = 10;
-constexpr std::uint64_t kLoadedMs = 1000;
+/// A Return waits only on a link that has a call at least this often, and only for so long.
+constexpr std::uint64_t kMaxGapMs = 130, kHoldMs = 200;
+/// The caller counts what has no receipt against its window.
+constexpr std::uint64_t kMaxUnreceiptedBytes = 32 << 10;
+/// Receipts must fit into one packet with a heartbeat and a health report: larger ones may be lost.
+constexpr std::size_t kMaxHeldBytes = 400;
 constexpr std::uint64_t kFirstReturns = 3;  // a new link waits for these, and is up then
+
+bool is_empty_return(capnp::rpc::Message::Reader message) {
+  return message.isReturn() && message.getReturn().isResults() &&
+         message.getReturn().getResults().getContent().targetSize().wordCount == 0;
+}
 
 }  // namespace
 
@@ -204,7 +210,7 @@ void MessageStream::write(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> se
   capnp::SegmentArrayMessageReader reader(segments);
   const auto message = reader.getRoot<capnp::rpc::Message>();
   const bool is_receipt =
-      message.isFinish() || (limits_.answers_are_receipts && message.isReturn());
+      message.isFinish() || (limits_.answers_are_receipts && is_empty_return(message));
   if (is_receipt && limits_.answers_are_receipts && holds_receipt(message.isReturn())) {
     return encode(segments, [this](std::string_view bytes) { held_ += bytes; });
   }
@@ -214,17 +220,15 @@ void MessageStream::write(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> se
          [&](std::string_view bytes) { socket_->write(bytes.data(), bytes.size(), leave); });
 }
 
-/// Receipts that left one by one would wake both members more often than their calls do. So on an
-/// idle link a Finish waits for the next call, and a Return for kHoldMs at most.
+/// Receipts that left one by one would wake both members more often than their calls do. So a
+/// Finish waits for the next call, and a Return for kHoldMs at most.
 bool MessageStream::holds_receipt(bool is_return) {
-  const std::uint64_t now_ms = base::boot_ms(), received = socket_->received_bytes();
+  const std::uint64_t now_ms = base::boot_ms();
   const std::uint64_t gap_ms = now_ms - std::exchange(receipt_ms_, now_ms);
-  if (received - std::exchange(received_bytes_, received) > kIdleCallBytes ||
-      held_receipts_ >= kMaxHeld)
-    busy_until_ms_ = now_ms + kLoadedMs;
   if (is_return && ++returns_ <= kFirstReturns) return false;
-  if (now_ms < busy_until_ms_ || (is_return && gap_ms > kIdleGapMs)) return false;
-  ++held_receipts_;
+  if (held_.size() >= kMaxHeldBytes || (is_return && gap_ms > kMaxGapMs) ||
+      socket_->received_bytes() - received_bytes_ > kMaxUnreceiptedBytes)
+    return false;
   if (is_return && !std::exchange(release_is_due_, true)) {
     release_ = loop_.timer()
                    .afterDelay(kHoldMs * kj::MILLISECONDS)
@@ -240,7 +244,7 @@ bool MessageStream::holds_receipt(bool is_return) {
 void MessageStream::release_receipts(Socket::Leave leave) {
   if (!held_.empty() && socket_->open()) socket_->write(held_.data(), held_.size(), leave);
   held_.clear();
-  held_receipts_ = 0;
+  received_bytes_ = socket_->received_bytes();
 }
 
 kj::Maybe<int> MessageStream::getSendBufferSize() {

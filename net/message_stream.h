@@ -80,13 +80,11 @@ class MessageStream final : public capnp::MessageStream {
   bool packs_ = false;
   std::unordered_set<std::uint32_t> unfinished_;  // the question ids of the other side; with `gate`
 
-  // Receipts that an idle link between members holds back.
+  // Receipts that a link between members holds back.
   std::string held_;
-  std::size_t held_receipts_ = 0;
   std::uint64_t returns_ = 0;
   std::uint64_t receipt_ms_ = 0;      // when the last one was written
-  std::uint64_t busy_until_ms_ = 0;   // until then none is held
-  std::uint64_t received_bytes_ = 0;  // of the socket, at the last receipt
+  std::uint64_t received_bytes_ = 0;  // of the socket, when the last ones left
   bool release_is_due_ = false;
   kj::Promise<void> release_ = nullptr;
 };

@@ -173,7 +173,7 @@ TEST(Rpc, ReceiptsLeaveWithTheNextCallOrSoonAfter) {
   EXPECT_LE(socket->flushes(), kCalls + by_timer + 2);
 }
 
-TEST(Rpc, ReceiptsOfAnIdleLinkCostNoWritesOfTheirOwn) {
+void expect_no_writes_for_receipts(std::size_t call_bytes, std::uint32_t gap_ms) {
   constexpr std::uint64_t kCalls = 12;
   const ConnectionLimits link{.answers_are_receipts = true};
   Loop loop;
@@ -183,11 +183,16 @@ TEST(Rpc, ReceiptsOfAnIdleLinkCostNoWritesOfTheirOwn) {
   auto peer = client->bootstrap().castAs<schema::Peer>();
   auto calls = kj::heapArrayBuilder<kj::Promise<void>>(kCalls);
   for (std::uint64_t i = 0; i < kCalls; ++i) {
-    calls.add(deliver(peer, 10).eagerlyEvaluate(nullptr));
-    ASSERT_TRUE(loop.wait(loop.timer().afterDelay(50 * kj::MILLISECONDS), kPatienceMs));
+    calls.add(deliver(peer, call_bytes).eagerlyEvaluate(nullptr));
+    ASSERT_TRUE(loop.wait(loop.timer().afterDelay(gap_ms * kj::MILLISECONDS), kPatienceMs));
   }
   EXPECT_TRUE(loop.wait(kj::joinPromises(calls.finish()), kPatienceMs)) << "the last Return";
   EXPECT_LE(socket->flushes(), kCalls + 1);
+}
+
+TEST(Rpc, ReceiptsOfALinkCostNoWritesOfTheirOwn) {
+  expect_no_writes_for_receipts(10, 50);
+  expect_no_writes_for_receipts(5000, 25);
 }
 
 TEST(Rpc, ReceiptsThatWaitDoNotKeepTheirSocket) {

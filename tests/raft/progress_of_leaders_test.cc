@@ -449,5 +449,21 @@ TEST_F(ProgressOfLeaders, FollowersThatTakeNoEntriesAreToldOfTheStepDown) {
   }
 }
 
+/// A link holds receipts back, so under steady load something always lacks one.
+TEST_F(ProgressOfLeaders, ALostAppendIsResentWhileItsLaneIsNeverEmpty) {
+  start();
+  cluster->crash(other);
+  cluster->propose(leader, "lost");
+  cluster->network().clear();
+  for (int i = 0; i < 3; ++i) {
+    cluster->step(leader, Tick{.count = 1, .lanes = {{MemberId(one), true}}});
+    cluster->propose(leader, "next");
+    do {
+      for (const std::uint64_t id : {leader, one}) cluster->persist(id);
+    } while (cluster->deliver() > 0);
+  }
+  EXPECT_EQ(cluster->status(leader).commit, cluster->status(leader).last);
+}
+
 }  // namespace
 }  // namespace raft::testing
