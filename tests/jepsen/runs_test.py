@@ -162,7 +162,9 @@ class External(Runs):
         self.assertRegex(self.beside("--workload", "watch"), r"(?s)2 faults.*not checked[^\n]*digests.*\nvalid: ")
 
     def test_its_serializable_reads_are_stale(self):
-        self.assertRegex(self.beside("--serializable-reads"), r"\ninvalid: \w+: stale read: ")
+        """A read must meet a member that lags, and no fault here makes that certain."""
+        said = self.run_program(*RUN, *self.flags, *self.PAUSE, "--serializable-reads", "--runs", "12").stdout
+        self.assertRegex(said, r"\ninvalid: \w+: stale read: ")
 
     def test_ctrl_c_heals(self):
         run = self.spawn("run", *RUN, *self.flags, *self.PAUSE)
