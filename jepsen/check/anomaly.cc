@@ -31,12 +31,14 @@ class Observation {
   /// Returns false, with the contradiction in `finding`, if it cannot.
   bool is_possible(std::int64_t initial, Finding& finding) const {
     const std::string& key = history_.key_name(micro_.key);
-    const std::string found = "process " + history_.process_name(at(reader_).process) + " found " +
-                              history_.values.name(value_) +
-                              (key.empty() ? "" : " in the key " + key);
+    const auto found = [&](std::uint32_t number, std::int64_t value) {
+      return "process " + history_.process_name(at(number).process) + " found " +
+             history_.values.name(value) + (key.empty() ? "" : " in the key " + key);
+    };
     const auto refute = [&](const std::string& name, const std::string& why, Numbers witness) {
       witness.push_back(reader_);
-      return contradict(history_, finding, name + ": " + found + why, std::move(witness));
+      return contradict(history_, finding, name + ": " + found(reader_, value_) + why,
+                        std::move(witness));
     };
     const std::size_t times_there = writers_.size() + (value_ == initial ? 1 : 0);
     if (times_there == 0) {
@@ -59,8 +61,14 @@ class Observation {
     });
     if (newer == others_.end()) return true;
     witness.push_back(newer->first);
-    return refute(swaps ? "lost update" : "stale read",
-                  ", which was overwritten before the call began", witness);
+    const std::string overwritten = ", which was overwritten before the call began";
+    // Either of the two may be wrong. Revisions tell which.
+    const Operation& other = at(newer->first);
+    if (other.revision != 0 && other.revision < at(witness[0]).revision &&
+        std::ranges::none_of(history_.micros_of(other), &Micro::writes))
+      return contradict(history_, finding,
+                        "stale read: " + found(newer->first, newer->second) + overwritten, witness);
+    return refute(swaps ? "lost update" : "stale read", overwritten, witness);
   }
 
  private:

@@ -114,5 +114,13 @@ TEST(Anomalies, ALongKeyThatBeginsWithADeleteIsStillChecked) {
   EXPECT_EQ(anomaly_in(edn + whole_call("read", "2, :revision 1100")), "garbage read");
 }
 
+TEST(Anomalies, AStaleReadIsNotBlamedOnTheNextCas) {
+  const std::string older = "{:process 1, :f :write, :value 1, :type ";
+  EXPECT_EQ(anomaly_in(older + ":invoke}" + whole_call("write", "2, :revision 3") + older +
+                       ":ok, :revision 2}" + whole_call("read", "1, :revision 2") +
+                       whole_call("cas", "[2 3], :revision 4")),
+            "stale read");
+}
+
 }  // namespace
 }  // namespace jepsen
