@@ -96,16 +96,17 @@ void Observer::doubt_own_time(SelfReading& reading) const {
 
 // ---- This member itself ----
 
-/// A voter that is not heard excuses nobody.
+/// A voter that is not heard excuses nobody, and no member excuses itself.
 std::uint64_t Observer::shared_late_ms(std::uint64_t now_us) const {
   std::vector<std::uint64_t> all_ms;
   for (const MemberId id : voters_) {
+    if (id == options_.self) continue;
     const auto known = matrix_.rows().find(id);
     const bool counts = known != matrix_.rows().end() && is_fresh(known->second, now_us);
     all_ms.push_back(counts ? known->second.row.late_call_ms : 0);
   }
   std::ranges::sort(all_ms);
-  return all_ms.empty() ? 0 : all_ms[all_ms.size() / 2];
+  return all_ms.empty() ? 0 : all_ms[std::min(voters_.size() / 2, all_ms.size() - 1)];
 }
 
 SelfReading Observer::read_self(std::uint64_t now_us) const {
