@@ -244,7 +244,7 @@ class ApplyThread : public ApplyPort {
   WorkQueue<Work> queue_;
   /// Whether compacted history may be left to remove. An earlier process may have left some, too.
   bool sweeps_ = true;
-  base::ReadPatience patience_;     // of the present batch
+  base::ReadPatience patience_;     // since the last entries, or the last wait for work
   std::uint64_t core_wait_ns_ = 0;  // the kernel's total, when it was last asked
   SweepPace sweep_pace_;
   base::Revision swept_for_;  // the compaction whose history is being removed, or was removed last
