@@ -19,7 +19,10 @@ struct LiveTable {
   int level;
   rocksdb::SstFileMetaData file;
 
+  /// Below level 0, neighbours can share a key: one has its tombstone, and the next one its row.
+  /// That is no overlap, since RocksDB compacts them together.
   bool overlaps(const LiveTable& other) const {
+    if (level > 0 && level == other.level) return false;
     return file.smallestkey <= other.file.largestkey && other.file.smallestkey <= file.largestkey;
   }
 };

@@ -14,6 +14,7 @@
 
 #include "base/random.h"
 #include "storage/rocks_engine.h"
+#include "storage/state_options.h"
 #include "tests/conformance/scratch.h"
 
 namespace storage {
@@ -62,9 +63,9 @@ TEST(Reserve, IsNothingWhereThereIsNoPlaceForIt) {
 class Reclaim : public testing::Test {
  protected:
   static std::string key(int i) { return "key/" + std::to_string(1'000'000 + i); }
-  void put_in_memory(int count, kv::Space space) {
+  void put_in_memory(int count, kv::Space space, std::size_t bytes = 16 << 10) {
     for (int i = 0; i < count; ++i) {
-      std::string value(16 << 10, '\0');
+      std::string value(bytes, '\0');
       for (std::size_t at = 0; at < value.size(); at += 8) {
         const std::uint64_t word = random_.next();
         std::memcpy(value.data() + at, &word, 8);
@@ -170,6 +171,26 @@ TEST_F(Reclaim, FreesWhatASnapshotHeldDuringACompaction) {
   ASSERT_FALSE(tables().contains(oldest));
   snapshot.reset();
   EXPECT_TRUE(falls_below(kMiB, false)) << engine_->reclaim(false);
+}
+
+/// RocksDB 7 cuts a table between a tombstone and its row. The last table may have only that row.
+TEST_F(Reclaim, FreesWhatASnapshotHeldWhereverATableEnds) {
+  const auto options = state_options(volume_at(scratch_.path()), {});
+  const std::size_t row_bytes = options.families.front().options.target_file_size_base / 4;
+  for (const int rows : {4, 5, 6, 9}) {
+    put_in_memory(rows, kv::Space::kLatest, row_bytes);
+    ASSERT_TRUE(engine_->flush().is_ok());
+    auto snapshot = engine_->snapshot().value();
+    const std::string newest = *tables().rbegin();
+    remove(rows);
+    for (int i = 0; i < 6000 && tables().contains(newest); ++i) {
+      engine_->reclaim(true);
+      std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    }
+    ASSERT_FALSE(tables().contains(newest));
+    snapshot.reset();
+    ASSERT_TRUE(falls_below(1, true)) << rows << " rows";
+  }
 }
 
 }  // namespace
