@@ -10,10 +10,9 @@ $Cxx.namespace("schema");
 interface Peer {
   # The bootstrap capability of the peer port.
 
-  deliver @0 (envelope :Envelope, takesReply :Bool) -> (reply :Envelope);
-  # Delivers one Raft message. The reply is a message of its own, which the receiver sends with its own
-  # `deliver`. With `takesReply`, the reply to a heartbeat may be the result instead. Members before
-  # 0.6.0 neither set nor read that flag.
+  deliver @0 (envelope :Envelope) -> ();
+  # Delivers one Raft message. The RPC returns nothing: the reply is a message of its own, which the
+  # receiver sends with its own `deliver`.
 
   observe @1 (cluster :UInt64, from :UInt64, to :UInt64, checksum :UInt64, rows :Data) -> ();
   # Delivers what the sender sees of the other members. `rows`: an ObserverRows, serialized as one

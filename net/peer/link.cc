@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
 #include "base/clock.h"
 #include "base/identity.h"
 #include "net/names.h"
@@ -228,7 +227,6 @@ void Link::lost() {
       kj::evalLater([this, mine = connection_] {
         if (mine != connection_) return;
         sent_bytes_ = sent_bytes();
-        received_bytes_ = received_bytes();
         socket_.reset();
         client_ = nullptr;
         rpc_.reset();
@@ -254,19 +252,13 @@ bool Link::has_room(std::size_t bytes) const {
   return client_ != nullptr && (under_way_bytes_ == 0 || under_way_bytes_ + bytes <= queue_bytes_);
 }
 
-bool Link::send(const raft::Message& message, bool takes_reply) {
-  CHECK(is_up_ || !takes_reply, "only a process that is known may reply");
+bool Link::send(const raft::Message& message) {
   const std::size_t message_bytes = envelope_bytes(message);
   if (!has_room(message_bytes + kCallBytes)) return false;
   auto request = KJ_ASSERT_NONNULL(client_).deliverRequest(
       capnp::MessageSize{message_bytes / sizeof(capnp::word), 0});
   encode(message, options_.cluster, request.initEnvelope());
-  request.setTakesReply(takes_reply);
-  auto answer = request.send().then([this, takes_reply, mine = connection_](auto&& result) {
-    if (takes_reply && mine == connection_ && result.hasReply())
-      hooks_.reply(process_, result.getReply());
-  });
-  await(kj::mv(answer), message_bytes + kCallBytes,
+  await(request.send().ignoreResult(), message_bytes + kCallBytes,
         std::holds_alternative<raft::InstallSnapshot>(message.body));
   return true;
 }
@@ -340,11 +332,6 @@ bool Link::reset_by_fault() {
 std::uint64_t Link::sent_bytes() const {
   const std::shared_ptr<Socket> socket = socket_.lock();
   return sent_bytes_ + (socket == nullptr ? 0 : socket->sent_bytes());
-}
-
-std::uint64_t Link::received_bytes() const {
-  const std::shared_ptr<Socket> socket = socket_.lock();
-  return received_bytes_ + (socket == nullptr ? 0 : socket->received_bytes());
 }
 
 Segments Link::segments() const {
