@@ -30,7 +30,7 @@ interface Peer {
   # on. Sent ten times a second at most. With 0 bytes it only says whose connection this is.
 
   identify @4 () -> (cluster :UInt64, member :UInt64, readsPacked :Bool, callee :PeerProcess,
-                     refuses :UInt64, original :Text, quarantined :Bool);
+                     refuses :UInt64, original :Text, quarantined :Bool, exchanges :Bool);
   # Asked first on a connection. The caller hangs up if it has not reached the member that it
   # wants, and can say why. A member that does not know this call is taken to be the right one.
   # With `readsPacked`, the caller may send packed frames (net/packed_frame.h), and then gets them, too.
@@ -39,6 +39,10 @@ interface Peer {
   present @5 (cluster :UInt64, from :UInt64, caller :PeerProcess, address :Text, port :UInt16) -> ();
   # Names the calling process, right before `identify`. `address` is as in `introduce`, and `port` is
   # where it listens. Since 0.5.0.
+
+  exchange @6 (envelope :Envelope) -> (reply :Envelope);
+  # Like `deliver`, but the reply to a heartbeat may be the result. Only for a callee whose `identify`
+  # has said `exchanges`. Since 0.6.0.
 }
 
 struct PeerProcess {

@@ -22,7 +22,7 @@ Identified read_answer(schema::Peer::IdentifyResults::Reader answer, const Links
   }
   if (says_copy(answer.getCallee())) return {kCopyAnswers};
   Identified found{"", read_process(answer.getCallee()), answer.getReadsPacked(),
-                   answer.getQuarantined()};
+                   answer.getQuarantined(), answer.getExchanges()};
   constexpr std::size_t kAddressBytes = 300;
   if (own.process.nonce != 0 && answer.getRefuses() == own.process.nonce)
     found.original = base::printable(base::excerpt(answer.getOriginal().cStr(), kAddressBytes));

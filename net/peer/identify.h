@@ -19,6 +19,7 @@ struct Identified {
   raft::ProcessId process{};
   bool reads_packed = false;
   bool is_quarantined = false;
+  bool exchanges = false;  // it has Peer.exchange
   std::string original{};  // not empty: the caller is refused as a copy of the member there
 };
 

@@ -183,6 +183,7 @@ void Link::redial() {
 
 void Link::identified(const Identified& found) {
   process_ = found.process;
+  exchanges_ = found.exchanges;
   if (found.reads_packed && options_.limits.reads_packed) rpc_->pack();
   if (at_other_ && !std::exchange(other_answers_, true)) {
     // The peer may only just have started, and answer at both. It has not moved then.
@@ -227,6 +228,7 @@ void Link::lost() {
       kj::evalLater([this, mine = connection_] {
         if (mine != connection_) return;
         sent_bytes_ = sent_bytes();
+        received_bytes_ = received_bytes();
         socket_.reset();
         client_ = nullptr;
         rpc_.reset();
@@ -252,14 +254,22 @@ bool Link::has_room(std::size_t bytes) const {
   return client_ != nullptr && (under_way_bytes_ == 0 || under_way_bytes_ + bytes <= queue_bytes_);
 }
 
-bool Link::send(const raft::Message& message) {
+bool Link::send(const raft::Message& message, bool takes_reply) {
   const std::size_t message_bytes = envelope_bytes(message);
   if (!has_room(message_bytes + kCallBytes)) return false;
-  auto request = KJ_ASSERT_NONNULL(client_).deliverRequest(
-      capnp::MessageSize{message_bytes / sizeof(capnp::word), 0});
-  encode(message, options_.cluster, request.initEnvelope());
-  await(request.send().ignoreResult(), message_bytes + kCallBytes,
-        std::holds_alternative<raft::InstallSnapshot>(message.body));
+  auto& client = KJ_ASSERT_NONNULL(client_);
+  const capnp::MessageSize size{message_bytes / sizeof(capnp::word), 0};
+  const auto call = [&](auto request) {
+    encode(message, options_.cluster, request.initEnvelope());
+    return request.send();
+  };
+  auto take_reply = [this, mine = connection_](auto&& result) {
+    if (mine == connection_ && result.hasReply()) hooks_.reply(process_, result.getReply());
+  };
+  await(takes_reply && is_up_ && exchanges_
+            ? call(client.exchangeRequest(size)).then(kj::mv(take_reply))
+            : call(client.deliverRequest(size)).ignoreResult(),
+        message_bytes + kCallBytes, std::holds_alternative<raft::InstallSnapshot>(message.body));
   return true;
 }
 
@@ -332,6 +342,11 @@ bool Link::reset_by_fault() {
 std::uint64_t Link::sent_bytes() const {
   const std::shared_ptr<Socket> socket = socket_.lock();
   return sent_bytes_ + (socket == nullptr ? 0 : socket->sent_bytes());
+}
+
+std::uint64_t Link::received_bytes() const {
+  const std::shared_ptr<Socket> socket = socket_.lock();
+  return received_bytes_ + (socket == nullptr ? 0 : socket->received_bytes());
 }
 
 Segments Link::segments() const {

@@ -48,13 +48,16 @@ class Link : private kj::TaskSet::ErrorHandler {
     std::function<std::string(const Identified&)> vet;
     /// Whether this process was refused as a copy. Then it sends nothing.
     std::function<bool()> is_copy;
+    /// This process has answered a call of send() with a message. Nothing in it is checked yet.
+    std::function<void(const raft::ProcessId&, schema::Envelope::Reader)> reply{};
   };
   Link(Loop& loop, const LinksOptions& options, const PeerAddress& peer, std::size_t queue_bytes,
        std::uint64_t seed, Hooks hooks);
   ~Link() noexcept(false);
 
   /// Returns false if the message is lost, because there is no connection or too much is under way.
-  bool send(const raft::Message& message);
+  /// With `takes_reply` it uses Peer.exchange, if the peer has identified itself and offers that.
+  bool send(const raft::Message& message, bool takes_reply);
   /// Like send(), for the rows of Links::send_rows().
   bool send_rows(const std::string& rows);
   /// Tells the peer where this member can be reached, if there is a connection.
@@ -68,6 +71,7 @@ class Link : private kj::TaskSet::ErrorHandler {
   /// Of the present connection.
   Segments segments() const;
   std::uint64_t sent_bytes() const;
+  std::uint64_t received_bytes() const;
   Reach reach() const;
   /// The peer or a flag says that it is reached there. This member's configuration may be old, and
   /// name another address. So while nobody answers at the one, the other is tried.
@@ -122,6 +126,7 @@ class Link : private kj::TaskSet::ErrorHandler {
   std::weak_ptr<Socket> socket_;    // of rpc_
   kj::Maybe<schema::Peer::Client> client_;
   raft::ProcessId process_;
+  bool exchanges_ = false;  // as in Identified
   bool is_up_ = false;
   bool pauses_ = false;                  // between two dials
   bool hurried_ = false;                 // since the last check()
@@ -135,6 +140,7 @@ class Link : private kj::TaskSet::ErrorHandler {
   std::string why_;                      // it has failed; empty: that is not known
   DialFailure failure_, other_failure_;  // of the two addresses; without a reason: none
   std::uint64_t sent_bytes_ = 0;         // on earlier connections
+  std::uint64_t received_bytes_ = 0;     // likewise
   std::uint64_t connection_ = 0;  // number of the connection, to recognise late answers of old ones
   std::size_t under_way_bytes_ = 0;
   std::size_t chunks_ = 0;               // of snapshots, among these bytes

@@ -23,6 +23,9 @@ namespace {
 constexpr std::uint32_t kMostPeers = 32;
 // Two are in use. Old ones may linger when a peer dials again.
 constexpr std::uint32_t kConnectionsPerPeer = 8;
+/// Results are asked for only so long after a message on the peer's own liveness connection. So
+/// they end soon if that is cut. Health reports usually come within this time.
+constexpr std::uint64_t kResultsForMs = 120;
 
 using Standing = raft::CopyFence::Standing;
 
@@ -67,8 +70,15 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     const auto found = peers_.find(message.to);
     if (found == peers_.end()) return;
     Peer& peer = found->second;
+    if (message.to == result_for_ && std::holds_alternative<raft::HeartbeatReply>(message.body)) {
+      result_for_ = {};
+      result_ = std::move(message);
+      return void(++peer.counters.sent);
+    }
     const bool liveness = raft::lane_of(message) == raft::Lane::kLiveness;
-    const bool sent = (liveness ? peer.liveness : peer.bulk)->send(message);
+    const bool takes_reply = std::holds_alternative<raft::Heartbeat>(message.body) &&
+                             base::boot_ms() < peer.results_until_ms;
+    const bool sent = (liveness ? peer.liveness : peer.bulk)->send(message, takes_reply);
     ++(sent ? peer.counters.sent : peer.counters.dropped);
   }
 
@@ -99,7 +109,10 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     if (found == peers_.end()) return {};
     LinkCounters counters = found->second.counters;
     counters.segments = found->second.bulk->segments();
-    counters.sent_bytes = found->second.liveness->sent_bytes() + found->second.bulk->sent_bytes();
+    for (const Link* link : {found->second.liveness.get(), found->second.bulk.get()}) {
+      counters.sent_bytes += link->sent_bytes();
+      counters.received_bytes += link->received_bytes();
+    }
     counters.silent_ms = base::boot_ms() - found->second.heard_ms;
     return counters;
   }
@@ -148,6 +161,7 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
       return;
     }
     ++found->second.counters.received;
+    found->second.results_until_ms = base::boot_ms() + kResultsForMs;
     if (callbacks_.rows) callbacks_.rows(found->first, std::string(rows.begin(), rows.size()));
   }
 
@@ -163,10 +177,11 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
   /// A connection that another member has made to this one.
   struct Inflow {
     std::weak_ptr<Socket> socket;
-    base::MemberId from;              // zero: not known yet
-    std::uint64_t noted_bytes = 0;    // of the socket, at the last call or notice of progress
-    bool called = false;              // since the last check
-    std::uint64_t counted_bytes = 0;  // of the socket, in LinkCounters::received_bytes
+    base::MemberId from;                   // zero: not known yet
+    std::uint64_t noted_bytes = 0;         // of the socket, at the last call or notice of progress
+    bool called = false;                   // since the last check
+    std::uint64_t counted_bytes = 0;       // of the socket, in LinkCounters::received_bytes
+    std::uint64_t counted_sent_bytes = 0;  // and in LinkCounters::sent_bytes
     std::string ip{};
     base::MemberId caller{};  // with `process`: as its first present() has said
     raft::ProcessId process{};
@@ -183,7 +198,7 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     std::uint64_t heard_ms = base::boot_ms();
     raft::CopyFence fence;
     std::string copy_at;  // as in Reach
-    std::uint64_t copy_until_ms = 0, displaced_until_ms = 0;
+    std::uint64_t copy_until_ms = 0, displaced_until_ms = 0, results_until_ms = 0;
 
     void redial() {
       liveness->redial();
@@ -207,6 +222,10 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
       callbacks_.link_up(id);
     };
     hooks.down = [this, id] { callbacks_.link_down(id); };
+    hooks.reply = [this, id](const raft::ProcessId& process, schema::Envelope::Reader reply) {
+      if (reply.getFrom() != id.value) return void(++strangers_);
+      if (is_heard(id, process)) deliver(reply);
+    };
     peer.liveness = std::make_unique<Link>(loop_, options_, address, options_.liveness_queue_bytes,
                                            ++links_, hooks);
     hooks.up = [this, id] { bulk_up(id); };
@@ -246,13 +265,30 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     const Peer* peer = find(id);
     return peer == nullptr ? Standing::kHeard : peer->fence.judge(process);
   }
+  /// Returns the reply, if that is to be the result of the call.
+  std::optional<raft::Message> take_call(schema::Envelope::Reader envelope, bool takes_reply,
+                                         const Inflow& inflow) {
+    if (Peer* peer = find(inflow.from)) {
+      if (envelope.getLane() == static_cast<std::uint8_t>(raft::Lane::kLiveness))
+        peer->results_until_ms = base::boot_ms() + kResultsForMs;
+      // A result goes only where a call would go.
+      if (takes_reply && peer->liveness->is_up() && peer->liveness->process() == inflow.process)
+        result_for_ = inflow.from;
+    }
+    deliver(envelope);
+    result_for_ = {};
+    return std::exchange(result_, std::nullopt);
+  }
   bool is_heard(const Inflow& inflow) {
-    if (!original_.empty() || inflow.is_refused) return false;
-    Peer* peer = find(inflow.caller);
+    return !inflow.is_refused && is_heard(inflow.caller, inflow.process);
+  }
+  bool is_heard(base::MemberId id, const raft::ProcessId& process) {
+    if (!original_.empty()) return false;
+    Peer* peer = find(id);
     if (peer == nullptr) return true;
-    if (peer->fence.judge(inflow.process) != Standing::kHeard) return false;
+    if (peer->fence.judge(process) != Standing::kHeard) return false;
     // Long enough for the dials that wait for a frozen process. A caller may be out of their reach.
-    if (peer->fence.hears(inflow.process))
+    if (peer->fence.hears(process))
       peer->displaced_until_ms = base::boot_ms() + 4 * std::uint64_t{options_.silent_ms};
     return true;
   }
@@ -363,7 +399,16 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
         : links_(links), proven_(proven), faults_(std::move(faults)), inflow_(std::move(inflow)) {}
     kj::Promise<void> deliver(DeliverContext context) override {
       const auto envelope = context.getParams().getEnvelope();
-      if (hears(base::MemberId(envelope.getFrom()))) links_.deliver(envelope);
+      if (hears(base::MemberId(envelope.getFrom()))) links_.take_call(envelope, false, *inflow_);
+      return kj::READY_NOW;
+    }
+    kj::Promise<void> exchange(ExchangeContext context) override {
+      const auto envelope = context.getParams().getEnvelope();
+      if (!hears(base::MemberId(envelope.getFrom()))) return kj::READY_NOW;
+      if (const auto reply = links_.take_call(envelope, true, *inflow_)) {
+        const capnp::MessageSize size{envelope_bytes(*reply) / sizeof(capnp::word), 0};
+        encode(*reply, links_.options_.cluster, context.initResults(size).initReply());
+      }
       return kj::READY_NOW;
     }
     kj::Promise<void> observe(ObserveContext context) override {
@@ -390,6 +435,7 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
       write_process(links_.options_.process, !links_.original_.empty(), results.initCallee());
       results.setQuarantined(links_.callbacks_.is_quarantined());
       if (inflow_->is_refused) results.setRefuses(inflow_->process.nonce);
+      results.setExchanges(true);
       results.setOriginal(inflow_->original);
       return kj::READY_NOW;
     }
@@ -468,12 +514,14 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     found->second.receiving = true;
     inflow.noted_bytes = received_bytes;
   }
-  void count(Inflow& inflow, std::uint64_t received_bytes) {
+  void count(Inflow& inflow, const Socket& socket) {
     const auto found = peers_.find(inflow.from);
     if (found == peers_.end()) return;
     if (inflow.called) found->second.heard_ms = base::boot_ms();
     found->second.counters.received_bytes +=
-        received_bytes - std::exchange(inflow.counted_bytes, received_bytes);
+        socket.received_bytes() - std::exchange(inflow.counted_bytes, socket.received_bytes());
+    found->second.counters.sent_bytes +=
+        socket.sent_bytes() - std::exchange(inflow.counted_sent_bytes, socket.sent_bytes());
   }
   kj::Promise<void> check_again() {
     return loop_.timer().afterDelay(Link::kCheckMs * kj::MILLISECONDS).then([this] {
@@ -483,9 +531,9 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
       }
       std::erase_if(inflows_, [](const auto& each) { return each->socket.expired(); });
       for (const auto& each : inflows_) {
-        const std::uint64_t received_bytes = each->socket.lock()->received_bytes();
-        count(*each, received_bytes);
-        check(*each, received_bytes);
+        const auto socket = each->socket.lock();
+        count(*each, *socket);
+        check(*each, socket->received_bytes());
       }
       return check_again();
     });
@@ -504,6 +552,9 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
   std::uint64_t strangers_ = 0;
   std::string refused_;   // see refused_certificate()
   std::string original_;  // see original()
+  // Only within take_call(): whose heartbeat may get a result, and that result.
+  base::MemberId result_for_;
+  std::optional<raft::Message> result_;
   kj::Promise<void> checks_ = nullptr;
 };
 
