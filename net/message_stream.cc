@@ -244,6 +244,7 @@ bool MessageStream::holds_receipt(bool is_return) {
 void MessageStream::release_receipts(Socket::Leave leave) {
   if (!held_.empty() && socket_->open()) socket_->write(held_.data(), held_.size(), leave);
   held_.clear();
+  if (std::exchange(release_is_due_, false)) release_ = nullptr;  // it would wake the loop in vain
   received_bytes_ = socket_->received_bytes();
 }
 
