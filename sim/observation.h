@@ -32,7 +32,7 @@ class Observation : private server::ObserverPort {
   /// Call this at the end of each turn. `read` is called if it is time to observe.
   template <class Read>
   void end(std::uint64_t now_us, Read read) {
-    if (!std::exchange(due_, false)) return;
+    if (!std::exchange(due_, false) && !observer_.joins_heartbeat()) return;
     observer_.observe(now_us, ports_.replica->status(), read());
   }
   void receive(base::MemberId from, const std::string& rows, std::uint64_t now_us) {

@@ -12,7 +12,9 @@ namespace {
 using base::MemberId;
 
 constexpr std::uint32_t kElectionMs = 300;  // T, the lowest election timeout
-constexpr std::uint64_t kJitterMs = 20;
+/// Packed, such a report fits into 1,200 bytes with a heartbeat. That of five members is smaller.
+constexpr std::size_t kMaxJoinedBytes = 900;
+constexpr double kLateLoopMs = 10;
 /// TCP resends after 200 ms at the earliest. Rounds see such a wait as at least this long.
 constexpr std::uint64_t kStallMs = 80;
 
@@ -64,22 +66,18 @@ bool Observer::advance(std::uint64_t now_us, std::uint64_t clock_ms) {
   meter_.advance(now_us, late_us);
   turned_us_ = now_us;
   send(swim_.tick(now_us / 1000));
-  return now_us >= next_us_;
+  return now_us >= schedule_.deadline_us();
 }
 
 std::uint32_t Observer::idle_ms() const {
-  if (in_pool_ || next_us_ <= turned_us_) return 0;
-  return static_cast<std::uint32_t>((next_us_ - turned_us_ + 999) / 1000);
+  if (in_pool_ || schedule_.deadline_us() <= turned_us_) return 0;
+  return static_cast<std::uint32_t>((schedule_.deadline_us() - turned_us_ + 999) / 1000);
 }
 
 void Observer::observe(std::uint64_t now_us, const ReplicaStatus& status, OwnReading own) {
   const raft::CoreStatus& core = status.core;
   own_ = std::move(own);
-  // The interval varies a little. Otherwise the rows could keep step with something else that
-  // happens ten times a second, such as the periods of a CPU quota, and would show each link at the
-  // same moment of it only.
-  const std::uint64_t jitter_ms = (sequence_ * 13 + options_.self.value) % (2 * kJitterMs + 1);
-  next_us_ = now_us + scaled_us(kEveryMs - kJitterMs + jitter_ms);
+  const bool had_writes = measured_.log_bytes > 0;
   follow_members(now_us, core);
   follow_clock(now_us);
   follow_commit(now_us, core);
@@ -98,6 +96,15 @@ void Observer::observe(std::uint64_t now_us, const ReplicaStatus& status, OwnRea
   assess(now_us);
   count_stops(now_us, core);
   judge_cost(now_us, core);
+  schedule_.sent(now_us, clock_ms_ * 1000, !(had_writes && measured_.log_bytes > 0) && is_quiet());
+}
+
+/// Reports that keep step with heartbeats would always meet the same moment of a periodic fault.
+bool Observer::is_quiet() const {
+  return findings_.empty() && report_bytes_ <= kMaxJoinedBytes &&
+         std::ranges::all_of(matrix_.rows(), [](const auto& each) {
+           return health::delays_of(each.second.row).cpu.peak_ms < kLateLoopMs;
+         });
 }
 
 void Observer::follow_members(std::uint64_t now_us, const raft::CoreStatus& core) {
@@ -215,6 +222,7 @@ std::vector<MemberId> Observer::rows_for(MemberId to, std::uint64_t now_us) cons
 
 void Observer::send(std::uint64_t now_us, const health::Row& own) {
   sequence_ = own.sequence;
+  report_bytes_ = 0;
   SentRow first{own, 0, now_us, clock_ms_ * 1000, {}};
   for (const auto& [id, peer] : peers_) {
     if (peer.sent_us != 0) first.echoes.push_back({id, peer.sent_us, now_us - peer.heard_us});
@@ -231,6 +239,7 @@ void Observer::send(std::uint64_t now_us, const health::Row& own) {
       }
       bytes = encode_rows(rows);
     }
+    report_bytes_ = std::max(report_bytes_, bytes.size());
     port_.send_rows(to, bytes);
   }
 }

@@ -34,6 +34,7 @@
 #include "raft/core.h"
 #include "server/detector/observer_codec.h"
 #include "server/detector/own_conditions.h"
+#include "server/detector/report_schedule.h"
 #include "server/detector/write_meter.h"
 #include "server/replica/replica.h"
 
@@ -134,7 +135,7 @@ struct ObserverReport {
 ///   compaction.
 class Observer {
  public:
-  static constexpr std::uint32_t kEveryMs = 100;
+  static constexpr std::uint32_t kEveryMs = ReportSchedule::kEveryMs;
   static constexpr std::size_t kMostInMatrix = 9;
 
   Observer(ObserverOptions options, ObserverPort& port);
@@ -142,6 +143,10 @@ class Observer {
   /// Call this at the beginning of each turn of the loop. `now_us`: boot-time clock. `clock_ms`:
   /// the wall clock from which entries get their timestamps. Returns whether observe() is due.
   bool advance(std::uint64_t now_us, std::uint64_t clock_ms);
+  /// Whether observe() is due after all, since this turn has sent a heartbeat or its reply.
+  bool joins_heartbeat() const {
+    return meter_.sent_heartbeat() && schedule_.joins_heartbeat(turned_us_);
+  }
   /// For how long advance() need not be called.
   std::uint32_t idle_ms() const;
   /// The loop means to sleep until then, so that is no standstill. Without this, it sleeps for a
@@ -207,6 +212,7 @@ class Observer {
     std::uint32_t other_stage = 0;    // rounds in a row in which it had another one
   };
 
+  bool is_quiet() const;
   std::uint64_t scaled_us(std::uint64_t ms) const { return ms * 1000 * options_.time_scale; }
   std::uint64_t scaled_ms(std::uint64_t ms) const { return ms * options_.time_scale; }
   bool is_fresh(const health::Matrix::Known& known, std::uint64_t now_us) const {
@@ -279,7 +285,8 @@ class Observer {
   std::uint64_t clock_since_us_ = 0;    // since when clock_state_ holds, with a majority heard
   raft::SelfAssessment assessed_;       // what the Raft core was told last
   std::uint64_t starved_until_us_ = 0;  // until then this member accuses nobody
-  std::uint64_t next_us_ = 0;
+  ReportSchedule schedule_{options_.self.value, options_.time_scale};
+  std::size_t report_bytes_ = 0;  // of the largest one in the last round
 
   health::DiskWatch disk_;
   WriteMeter meter_;

@@ -19,6 +19,7 @@ std::uint64_t bytes_of(const std::vector<raft::EntryPtr>& entries) {
 }  // namespace
 
 void WriteMeter::advance(std::uint64_t now_us, std::uint64_t late_us) {
+  sent_heartbeat_ = false;
   now_us_ = now_us;
   max_late_us_ = std::max(max_late_us_, late_us);
 }
@@ -51,6 +52,9 @@ void WriteMeter::note_held(raft::AppendEntriesReply& reply) {
 }
 
 void WriteMeter::sending(raft::Message& message) {
+  if (std::holds_alternative<raft::Heartbeat>(message.body) ||
+      std::holds_alternative<raft::HeartbeatReply>(message.body))
+    sent_heartbeat_ = true;
   if (auto* reply = std::get_if<raft::AppendEntriesReply>(&message.body)) return note_held(*reply);
   const auto* append = std::get_if<raft::AppendEntries>(&message.body);
   if (append == nullptr || append->entries.empty()) return;

@@ -28,6 +28,8 @@ class WriteMeter {
   /// Sets AppendEntriesReply::held_us.
   void sending(raft::Message& message);
   void received(const raft::Message& message);
+  /// Or the reply to one, since advance().
+  bool sent_heartbeat() const { return sent_heartbeat_; }
 
   struct Round {
     health::OwnDelays delays;
@@ -48,6 +50,7 @@ class WriteMeter {
   void note_held(raft::AppendEntriesReply& reply);
 
   std::uint64_t now_us_ = 0;
+  bool sent_heartbeat_ = false;
   health::DelayMeter disk_, apply_, cpu_;
   std::map<base::MemberId, health::DelayMeter> appends_;  // while this member leads
   std::map<base::Index, std::uint64_t> arrived_us_;  // unacknowledged appends, by their last entry

@@ -147,22 +147,20 @@ class LoopThread::Host : private LogPort,
     const bool was_stuck = before_ms != 0 && now >= before_ms + shared_.limits.stuck_ms;
     if (!was_stuck) turned_ms.store(now, std::memory_order_relaxed);
     const std::uint64_t clock_ms = clock_.read(base::wall_ms(), now);
-    const bool due = observer_.advance(now_us_, clock_ms) && links_ != nullptr;
+    bool due = observer_.advance(now_us_, clock_ms) && links_ != nullptr;
     // The core takes a long Tick for a pause of the process. The sleep before it was none.
     if (idle_until_ms_ != 0 && now > idle_until_ms_ + 3 * std::uint64_t{tick_ms_})
       replica_.advance(idle_until_ms_, clock_ms, observer_.clock());
     replica_.advance(now, clock_ms, observer_.clock());
     replica_.refuse_stores(shared_.space.full() ? shared_.space.reason() : "");
-    if (due) {
-      note_refusals();
-      note_long_work();
-      reach_.note(*links_, contacts_, now);
-      count_keys(now);
-      if (const auto times = base::read_scheduler_times())
-        replica_.expect_cpu_waits(cpu_wait_.add(*times));
-    }
+    if (due) begin_round(now);
     work();
     replica_.pump();
+    if (!due && observer_.joins_heartbeat()) {
+      due = true;
+      begin_round(now);
+      replica_.pump();
+    }
     note_timelines();
     if (due || changed_ || drains_ || now >= next_publish_ms_) {
       next_publish_ms_ = now + kPublishEveryMs;
@@ -175,6 +173,16 @@ class LoopThread::Host : private LogPort,
     if (!answers_.empty()) ports_.answer(std::exchange(answers_, {}));
     sleep();
     turning_ = false;
+  }
+
+  /// What is done once for each health report.
+  void begin_round(std::uint64_t now_ms) {
+    note_refusals();
+    note_long_work();
+    reach_.note(*links_, contacts_, now_ms);
+    count_keys(now_ms);
+    if (const auto times = base::read_scheduler_times())
+      replica_.expect_cpu_waits(cpu_wait_.add(*times));
   }
 
   /// An idle member sleeps until its next heartbeat, timeout or health report. While writes come,

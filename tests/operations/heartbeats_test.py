@@ -1,4 +1,4 @@
-"""With heartbeats of seconds and no probes, no kind of call may wait for one, at the leader or at a follower."""
+"""No call waits for a heartbeat, and no heartbeat needs a large packet."""
 import base64
 import json
 import sys
@@ -15,6 +15,7 @@ KEY = base64.b64encode(b"k").decode()
 
 
 class SlowHeartbeats(Operated):
+    """With heartbeats of seconds and no probes, at the leader and at a follower."""
     at = "n1"
 
     def etcd(self, method, at=None, **body):
@@ -88,6 +89,32 @@ class SlowHeartbeats(Operated):
                         began = time.monotonic()
                         call()
                         self.assertLess(time.monotonic() - began, LIMIT_S)
+
+
+class SmallPackets(Operated):
+    def test_five_members_with_tls_hear_one_that_loses_large_packets(self):
+        self.addresses |= {name: self.new_addresses() for name in ("n4", "n5")}
+        for words in ("ca --cluster-token operated", "client me", *(f"member {name}" for name in self.addresses)):
+            self.do("holdfast", "cert", *words.split())
+        for name in self.addresses:
+            self.start(name, f"--certs=certs/{name}")
+        self.environment["HOLDFAST_CERTS"] = "certs/me"
+        self.says("status", "^healthy")
+        self.do("holdfast", "move-leader", "n1")
+        before = {name: len(self.log(name)) for name in self.addresses}
+        # At the receiver, the fault would also hit small packets that are read together.
+        for name, at in self.addresses.items():
+            self.do("holdfast", "--endpoints", at["client"], "fault", "drop-large", "direction=out",
+                    "peer=all" if name == "n5" else "peer=n5")
+        self.environment["HOLDFAST_ENDPOINTS"] = self.addresses["n1"]["client"]
+        for _ in range(150):  # without writes, health reports leave with heartbeats
+            self.do("holdfast", "get", "--prefix", "large", "--count-only")
+        for _ in range(150):
+            self.do("holdfast", "put", "large", "x" * 4000)
+            self.do("holdfast", "get", "large")
+        self.logs("n1", 'condition="gray" member="n5"')
+        for name, length in before.items():
+            self.assertNotRegex(self.log(name)[length:], r'condition="(dead|one-way|partial|isolated|no-leader)"')
 
 
 if __name__ == "__main__":

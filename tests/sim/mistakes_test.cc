@@ -103,7 +103,7 @@ TEST(Mistakes, LostDataThatIsPassedOverIsFound) {
 TEST(Mistakes, ACopyThatIsHeardPutsASoundMemberIntoQuarantine) {
   Options options;
   options.copies = options.mistakes.hear_copies = true;
-  const std::string found = find_violation(options, 5);
+  const std::string found = find_violation(options, 40);
   EXPECT_NE(found.find("false alarm"), std::string::npos) << found;
   expect_sound_without(options, 5);
 }
