@@ -74,7 +74,6 @@ struct CodeTraits {
   /// Of the command line. 1: the request cannot work as it is. 3: what it needs is not there. 4: it
   /// surely took no effect, and may succeed later. 5: it may have taken effect.
   int exit_code;
-  int http_status;
   std::string_view text;  // a sentence for people, without a full stop
 };
 

@@ -40,10 +40,6 @@ std::string_view name_of(ClockState state) {
   return "unknown";
 }
 
-OffsetSample offset_of(std::int64_t t1, std::int64_t t2, std::int64_t t3, std::int64_t t4) {
-  return {((t2 - t1) + (t3 - t4)) / 2, (t4 - t1) - (t3 - t2)};
-}
-
 Overlap overlap_of(const std::vector<Span>& spans) {
   // Both ends of a span belong to it. So where one span ends and another begins, they overlap, and
   // the beginning must be counted first.

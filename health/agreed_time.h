@@ -35,10 +35,6 @@ struct OffsetSample {
   std::int64_t delay_us = 0;
   Span span() const { return {offset_us - delay_us / 2, offset_us + (delay_us + 1) / 2}; }
 };
-/// Computes the offset from one question and its answer. This member's clock showed t1 when the
-/// question left, and t4 when the answer came. The other clock showed t2 when the question came,
-/// and t3 when the answer left.
-OffsetSample offset_of(std::int64_t t1, std::int64_t t2, std::int64_t t3, std::int64_t t4);
 
 struct Overlap {
   Span span;

@@ -75,7 +75,6 @@ TEST(Traits, ExitCodesSayWhetherItMayHaveHappened) {
                            row.code == Code::kKeyNotFound;
     EXPECT_TRUE(not_there ? row.exit_code == 3
                           : row.exit_code == 1 || row.exit_code == 4 || row.exit_code == 5);
-    EXPECT_TRUE(row.http_status >= 400 && row.http_status < 600);
     EXPECT_FALSE(row.text.empty() || row.text.ends_with('.'));
   }
   EXPECT_EQ(traits(Code::kOk).exit_code, 0);

@@ -13,17 +13,9 @@ constexpr std::uint64_t kBoot = 5'000'000'000;
 constexpr std::uint64_t kWall = 1'700'000'000'000'000;
 constexpr std::int64_t kHour = 3'600'000'000;
 
-/// NTP's formula: from the times at which a question was sent and received, and its answer was sent
-/// and received, follow the offset of the other clock and the delay.
-TEST(Offsets, AreThoseOfNtp) {
-  const OffsetSample ahead = offset_of(1000, 1525, 1526, 1051);
-  EXPECT_EQ(ahead.offset_us, 500);
-  EXPECT_EQ(ahead.delay_us, 50);
-  EXPECT_EQ(ahead.span(), (Span{475, 525}));
-  const OffsetSample behind = offset_of(1000, 1010, 1011, 1041);
-  EXPECT_EQ(behind.offset_us, -10);
-  EXPECT_EQ(behind.delay_us, 40);
-  EXPECT_EQ(behind.span(), (Span{-30, 10}));
+TEST(Offsets, AreUncertainByHalfOfTheDelay) {
+  EXPECT_EQ((OffsetSample{500, 50}.span()), (Span{475, 525}));
+  EXPECT_EQ((OffsetSample{-10, 41}.span()), (Span{-30, 11}));
 }
 
 TEST(Overlaps, AreThoseOfMarzullo) {
