@@ -12,12 +12,6 @@ namespace {
 constexpr std::uint64_t kSliceEntries = 6;
 constexpr std::uint64_t kSliceBytes = 400;  // at most so much of a read at once
 
-bool is_answer(base::Code code) {
-  return code == base::Code::kInvalidArgument || code == base::Code::kTooLarge ||
-         code == base::Code::kUnavailable || code == base::Code::kCompacted ||
-         code == base::Code::kFutureRevision || code == base::Code::kFenced;
-}
-
 }  // namespace
 
 ApplyWorker::ApplyWorker(EventQueue& queue, base::Random& random, const ApplyBehaviour& behaviour,
@@ -129,7 +123,7 @@ void ApplyWorker::serve_read(const ReadWork& work) {
 }
 
 void ApplyWorker::go_on(LongRead read, const base::Status& status) {
-  if (!status.is_ok() && !is_answer(status.code())) {
+  if (!status.is_ok() && !server::is_answer(status.code())) {
     failed_ = true;
     return completions_.fatal(status);
   }

@@ -54,4 +54,21 @@ Result<kv::AppliedEntry> to_applied(const raft::Entry& entry) {
       entry, "entry kind " + std::to_string(static_cast<int>(entry.kind)) + " is not known here");
 }
 
+bool is_answer(base::Code code) {
+  switch (code) {
+    case base::Code::kInvalidArgument:
+    case base::Code::kTooLarge:
+    case base::Code::kUnavailable:
+    case base::Code::kOverloaded:
+    case base::Code::kCompacted:
+    case base::Code::kFutureRevision:
+    case base::Code::kFenced:
+    case base::Code::kUnauthenticated:
+    case base::Code::kPermissionDenied:
+      return true;
+    default:
+      return false;
+  }
+}
+
 }  // namespace server

@@ -21,25 +21,6 @@ constexpr std::uint32_t kLearnEveryMs = 1000;
 /// A state is quiet so long after its last write.
 constexpr std::uint64_t kQuietMs = 2000;
 
-/// Whether this error of a read is an answer for the client. Any other error means that the state
-/// cannot be read, and ends the member.
-bool is_answer(Code code) {
-  switch (code) {
-    case Code::kInvalidArgument:
-    case Code::kTooLarge:
-    case Code::kUnavailable:
-    case Code::kOverloaded:
-    case Code::kCompacted:
-    case Code::kFutureRevision:
-    case Code::kFenced:
-    case Code::kUnauthenticated:
-    case Code::kPermissionDenied:
-      return true;
-    default:
-      return false;
-  }
-}
-
 }  // namespace
 
 ApplyThread::ApplyThread(std::unique_ptr<kv::StateMachine> machine, PostToLoop post, Fatal fatal,
