@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <sys/prctl.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
@@ -16,6 +15,7 @@
 
 #include "base/cause.h"
 #include "base/clock.h"
+#include "base/pidfd.h"
 #include "cli/blocking_client.h"
 #include "cli/child.h"
 #include "cli/flags.h"
@@ -199,9 +199,9 @@ class Holder {
 
   /// Before Linux 5.3, the next look() finds it.
   void look_at_exit() {
-    const auto pidfd = ::syscall(SYS_pidfd_open, std::abs(child_.target()), 0);
+    const int pidfd = base::open_pidfd(std::abs(child_.target()));
     if (pidfd < 0) return;
-    exit_.assign(static_cast<int>(pidfd));
+    exit_.assign(pidfd);
     exit_.async_wait(asio::posix::stream_descriptor::wait_read,
                      [this](const asio::error_code& error) {
                        if (!error) look();

@@ -6,6 +6,7 @@ dependencies:
   - gcc=16
   - gxx=16
   - conda-gcc-specs
+  - sysroot_linux-64=2.28  # the oldest glibc that the sources build with
   - binutils
   - cmake=4
   - ninja

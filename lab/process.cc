@@ -18,6 +18,8 @@
 
 extern char** environ;
 
+#include "base/pidfd.h"
+
 namespace lab {
 namespace {
 
@@ -101,8 +103,8 @@ bool is_alive(const ProcessId& process) {
 bool send_signal(const ProcessId& process, int signal) {
   // The descriptor keeps naming the process that has the pid now. So the process is compared after
   // it was opened, and the signal cannot reach another one.
-  const int fd = static_cast<int>(syscall(SYS_pidfd_open, process.pid, 0));
-  if (fd < 0) return false;
+  const int fd = base::open_pidfd(process.pid);
+  if (fd < 0) return errno == ENOSYS && is_alive(process) && kill(process.pid, signal) == 0;
   const bool sent =
       is_alive(process) && syscall(SYS_pidfd_send_signal, fd, signal, nullptr, 0) == 0;
   close(fd);

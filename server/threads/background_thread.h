@@ -5,7 +5,6 @@
 #pragma once
 
 #include <sys/resource.h>
-#include <unistd.h>
 
 #include <atomic>
 #include <cstdint>
@@ -23,7 +22,7 @@ class BackgroundThread {
   /// Runs the thread until stop().
   void run() {
     constexpr int kLater = 5;
-    ::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), kLater);
+    ::setpriority(PRIO_PROCESS, 0, kLater);  // on Linux, of the calling thread alone
     while (!queue_.finished()) {
       for (const std::function<void()>& work : queue_.wait(kIdleMs)) {
         if (stopped_.load(std::memory_order_relaxed)) return;  // nobody waits for it now

@@ -1,0 +1,14 @@
+// pidfd_open(2), which glibc 2.28 and its kernel headers lack.
+#pragma once
+
+#include <unistd.h>
+
+namespace base {
+
+/// Returns -1 and sets errno; to ENOSYS before Linux 5.3.
+inline int open_pidfd(pid_t pid) {
+  constexpr long kPidfdOpen = 434;  // on x86-64 and arm64
+  return static_cast<int>(::syscall(kPidfdOpen, pid, 0));
+}
+
+}  // namespace base
