@@ -24,6 +24,15 @@ if(NOT HOLDFAST_SANITIZE)
   set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g")
 endif()
 
+# Debian's hardening. Some compilers fortify by themselves, and the sanitizers do not see into fortified calls.
+add_compile_options(-fstack-protector-strong -fstack-clash-protection -Wformat-security)
+add_link_options(LINKER:-z,relro,-z,now)
+if(NOT CMAKE_BUILD_TYPE STREQUAL "Debug" AND NOT HOLDFAST_SANITIZE AND NOT CMAKE_CXX_FLAGS MATCHES "_FORTIFY_SOURCE")
+  add_compile_options(-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
+endif()
+# An index out of range, or `*` on an empty optional, aborts as a failed CHECK does.
+add_compile_definitions(_GLIBCXX_ASSERTIONS)
+
 # A fused multiply-add rounds differently, so a seed of the simulator could give another run than on x86-64.
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
   add_compile_options(-ffp-contract=off -Wno-psabi)

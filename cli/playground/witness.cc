@@ -129,7 +129,9 @@ lab::Observed Witness::end(const lab::Scenario& played) {
   thread_.join();
   lab::Observed observed;
   observed.lost = lost_;
-  const std::uint64_t from_ms = played.first_fault_ms(), until_ms = played.end_ms;
+  const std::uint64_t from_ms = played.first_fault_ms();
+  // The wall clock may have been set back.
+  const std::uint64_t until_ms = std::max<std::uint64_t>(from_ms, played.end_ms);
   for (const auto& [at_ms, condition] : found_)
     observed.note_conditions(played, at_ms, {condition});
   bool was_led = true;

@@ -10,7 +10,8 @@ namespace server {
 std::size_t Admission::share() const {
   if (!overloaded()) return 0;
   const std::size_t sharers = std::max({connections_, most_connections_, sharers_, std::size_t{1}});
-  return std::clamp(calls_ / sharers, limits_.calls_of_everybody, limits_.calls_per_connection);
+  return std::min(std::max(calls_ / sharers, limits_.calls_of_everybody),
+                  limits_.calls_per_connection);
 }
 
 std::size_t Admission::room(std::size_t own) const {
