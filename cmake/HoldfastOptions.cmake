@@ -45,6 +45,8 @@ if(HOLDFAST_SANITIZE)
     # These four guard each access to memory, which AddressSanitizer guards too. They take half of the
     # time that a build under both takes.
     add_compile_options(-fno-sanitize=null,alignment,object-size,vptr)
+    # As shared libraries, GCC's two runtimes disagree on log_path, which tests/runner/sanitized needs.
+    add_link_options("$<$<CXX_COMPILER_ID:GNU>:-static-libasan;-static-libubsan>")
   endif()
   if(HOLDFAST_SANITIZE MATCHES "thread")
     # GCC 12 warns about fences in Asio under TSan; the fences themselves are fine.

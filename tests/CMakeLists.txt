@@ -12,7 +12,7 @@ file(GENERATE OUTPUT ${CMAKE_BINARY_DIR}/tests.list CONTENT "${programs}\n")
 
 # CTest learns of them when it starts, since only a built program can list its tests.
 set(lines "set(source \"${PROJECT_SOURCE_DIR}\")" "set(build \"${CMAKE_BINARY_DIR}\")"
-          "include(\${source}/tests/runner/suites.cmake)")
+          "set(sanitizers \"${HOLDFAST_SANITIZE}\")" "include(\${source}/tests/runner/suites.cmake)")
 if(CMAKE_BINARY_DIR STREQUAL "${PROJECT_SOURCE_DIR}/build/release")
   list(APPEND lines "include(\${source}/tests/runner/checks.cmake)")
 endif()

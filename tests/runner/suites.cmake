@@ -1,5 +1,5 @@
 # Tells CTest of the GoogleTest programs in tests.list. CTest reads this each time it starts. The file that includes it
-# sets `source` and `build` to these two folders.
+# sets `source` and `build` to these two folders, and `sanitizers` to those of the build.
 cmake_policy(VERSION 3.25)
 
 set(scale 1)
@@ -20,6 +20,9 @@ endif()
 # that COMPUTES two, and beside one that runs ALONE there is no other. The highest COST begins first.
 function(declare name tier)
   cmake_parse_arguments(PARSE_ARGV 2 ARG "COMPUTES;ALONE" "COST;LABEL" "RUN")
+  if(sanitizers)
+    list(PREPEND ARG_RUN ${source}/tests/runner/sanitized)
+  endif()
   add_test(${name} ${source}/tests/runner/isolated ${ARG_RUN})
   set_tests_properties(${name} PROPERTIES LABELS "${tier};${ARG_LABEL}" TIMEOUT ${limit_s} WORKING_DIRECTORY ${source}
                        RUN_SERIAL ${ARG_ALONE})

@@ -35,16 +35,16 @@ class InScratch(unittest.TestCase):
         return done.returncode, done.stdout
 
 
-class Runner(InScratch):
+class WithSuites(InScratch):
     RUNS, OK = "echo '[==========] Running 1 test'", "echo '[       OK ] A.B (1 ms)'"
     GOOD = f"{RUNS}; {OK}"
     LISTS = """[ "$1" = --gtest_list_tests ] && printf 'A.\\n  B\\n  C  # GetParam() = [1;\\n' && exit"""
 
-    def given(self, suites, checks="", gate="A.B"):
+    def given(self, suites, checks="", gate="A.B", sanitizers=""):
         """`suites` has a line of shell for each program."""
         shutil.rmtree(self.root / "build", ignore_errors=True)
         self.copy("scripts/test", "scripts/toolchain")
-        self.copy(*(f"tests/runner/{file.name}" for file in (ROOT / "tests/runner").iterdir()))
+        self.copy(*(f"tests/runner/{file.name}" for file in (ROOT / "tests/runner").iterdir() if file.is_file()))
         self.write("scripts/build", "#!/bin/sh\n")
         self.write("tests/cluster/gate.txt", f"# a comment\n{gate}\n")
         build = self.root / "build/release"
@@ -53,6 +53,7 @@ class Runner(InScratch):
             self.write(build / name, f"#!/bin/sh\n{self.LISTS}\n{line}\n")
         self.write(build / "CTestTestfile.cmake", f"""set(source {self.root})
             set(build {build})
+            set(sanitizers {sanitizers})
             include({self.root}/tests/runner/suites.cmake)
             {checks}""")
 
@@ -64,6 +65,8 @@ class Runner(InScratch):
     def fails_once(self, how):
         return f"{self.RUNS}; [ -e build/tried ] && {self.OK} && exit; touch build/tried; {how}"
 
+
+class Runner(WithSuites):
     def test_only_a_test_that_ran_and_said_ok_has_passed(self):
         for line, passed in ((f"{self.RUNS}; echo '[  SKIPPED ] A.B (0 ms)'", 0),
                              (f"{self.GOOD}; echo '  YOU HAVE 1 DISABLED TEST'", 1),
@@ -132,6 +135,35 @@ class Runner(InScratch):
             self.write("once", f"#!/bin/sh\n{self.fails_once(f'exit {code}')}\n")
             self.given({}, "declare(docs.x gate RUN tests/runner/may-be-late docs.x ./once)")
             self.expect(passed, 1 - passed)
+
+
+class Sanitizers(WithSuites):
+    def test_a_report_by_any_process_fails_the_test_without_a_second_try(self):
+        options = (ROOT / "cmake/HoldfastOptions.cmake").as_posix()
+        self.write("member/CMakeLists.txt", f"""cmake_minimum_required(VERSION 3.25)
+            project(member CXX)
+            include("{options}")
+            add_executable(member member.cc)
+            target_compile_options(member PRIVATE -w)""")
+        for sanitizers, bug, report in (
+                ("address,undefined", "delete p; return *p;", "heap-use-after-free"),
+                ("address,undefined", "return *p << (32 + n);", "shift exponent"),
+                ("thread", "std::thread t([&] { ++*p; done.store(1, relaxed); }); while (!done.load(relaxed)); "
+                           "++*p; t.join();", "data race")):
+            with self.subTest(report):
+                self.write("member/member.cc", f"""#include <atomic>\n#include <thread>
+                    int* p = new int(); std::atomic<int> done; constexpr auto relaxed = std::memory_order_relaxed;
+                    int main(int n, char**) {{ if (n > 1) {{ {bug} }} }}""")
+                code, said = self.shell("cmake -GNinja -S member -B made -DCMAKE_BUILD_TYPE=Debug "
+                                        f"-DHOLDFAST_SANITIZE={sanitizers} && ninja -C made")
+                self.assertEqual(code, 0, said)
+                unseen = "made/member bug >/dev/null 2>&1"
+                self.given({"cluster": f"made/member; {self.GOOD}"}, sanitizers=sanitizers)
+                self.expect(1, 0)
+                self.given({"cluster": f"{unseen}; {self.GOOD}"}, sanitizers=sanitizers)
+                self.assertIn(report, self.expect(1, 1))
+                self.given({"cluster": self.fails_once(f"{unseen}; echo '[   LATE   ] A.B'")}, sanitizers=sanitizers)
+                self.expect(0, 1)
 
 
 class Page(InScratch):
