@@ -144,7 +144,10 @@ class Generator {
     return random_.chance(200) ? "" : kKeys[random_.below(10)];
   }
   std::string value() {
-    return std::string(random_.below(40) * random_.below(9) * value_scale, 'v') + tag();
+    // One draw a statement: compilers evaluate operands in different orders.
+    const std::string end = tag();
+    const std::uint64_t bytes = random_.below(40);
+    return std::string(bytes * random_.below(9) * value_scale, 'v') + end;
   }
   std::string tag() { return std::to_string(random_.below(3)); }
   KeyRange range() {
@@ -220,7 +223,8 @@ class Generator {
   /// A revision that may have been compacted, or may not exist yet.
   Revision revision() {
     const std::uint64_t about = newest > 0 ? newest : index_ / 10;
-    return Revision(about - std::min(about, random_.below(60)) + (random_.chance(2) ? 9 : 1));
+    const std::uint64_t back = std::min(about, random_.below(60));
+    return Revision(about - back + (random_.chance(2) ? 9 : 1));
   }
   Operation compaction() {
     switch (random_.below(8)) {

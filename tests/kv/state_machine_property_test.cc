@@ -52,8 +52,7 @@ class Trial {
   void upgrade(ClusterVersion version) { upgrade_ = version; }
   void finish() {
     compare_rows();
-    // About a quarter. The entries depend on the order in which the compiler evaluates arguments.
-    EXPECT_GT(counts_[Code::kOk], log_.size() / 5);
+    EXPECT_GT(counts_[Code::kOk], log_.size() / 4);
     if (log_.size() < 30'000) return;  // too few entries for the rare codes below
     for (const Code code :
          {Code::kInvalidArgument, Code::kTooLarge, Code::kUnknownSession, Code::kSequenceForgotten,
