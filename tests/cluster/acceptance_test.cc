@@ -79,21 +79,20 @@ class Results {
   std::map<std::pair<std::string, std::size_t>, std::vector<json>> runs_;
 };
 
-/// Returns what the cluster did too late, or without need. Empty: nothing. The bounds are wide, and
-/// still too narrow for a cluster that does not react at all.
-std::string unmet(const AcceptanceRow& row, const AcceptanceRun& run) {
-  const auto after = [](auto ms) { return " for " + std::to_string(ms) + " ms"; };
-  if (row.scenario.leadership == Leadership::kUnsaid)
-    return "";  // TCP stalls when packets are lost
+/// The bounds are wide, and still too narrow for a cluster that does not react at all.
+void judge(const AcceptanceRow& row, const AcceptanceRun& run) {
+  SCOPED_TRACE(row.name);
+  for (const auto& wrong : run.wrong) ADD_FAILURE() << wrong;
+  if (row.scenario.leadership == Leadership::kUnsaid) return;  // TCP stalls when packets are lost
   if (row.scenario.leadership == Leadership::kStays) {
-    if (run.leader_ms != -1) return "the leader changed";
-    return run.gap_ms < 2000u * time_scale() ? "" : "no write was acknowledged" + after(run.gap_ms);
+    EXPECT_EQ(run.leader_ms, -1) << "the leader changed";
+    EXPECT_LT(run.gap_ms, 2000u * time_scale()) << kLate;
+    return;
   }
-  if (run.leader_ms < 0) return "no other member became leader";
-  if (run.leader_ms >= (3 * row.scenario.within_ms + 1000) * time_scale())
-    return "no other member became leader" + after(run.leader_ms);
-  if (run.changes > 2) return "the leader changed " + std::to_string(run.changes) + " times";
-  return run.detected_ms < 0 ? "no journal mentions the fault" : "";
+  EXPECT_GE(run.leader_ms, 0) << kLate << "no other member became leader";
+  EXPECT_LT(run.leader_ms, (3 * row.scenario.within_ms + 1000) * time_scale()) << kLate;
+  EXPECT_LE(run.changes, 2u);
+  EXPECT_GE(run.detected_ms, 0) << kLate << "no journal mentions the fault";
 }
 
 /// Moves the last step, which ends the fault, to this many seconds after the first.
@@ -122,30 +121,6 @@ std::unique_ptr<Nodes> make_cluster(std::size_t nodes_count) {
                                  [](Nodes& before) { before.use_names(); });
 }
 
-/// A busy machine may make a cluster late. So a scenario whose bounds were not met is run again, on
-/// a new cluster. It fails if that happens three times: a cluster that does not react is late each
-/// time. Lost writes and other errors fail at once.
-AcceptanceRun run_until_met(std::unique_ptr<Nodes>& nodes, const AcceptanceRow& row, bool series,
-                            std::uint64_t* number) {
-  constexpr int kTries = 3;
-  for (int tries = 1;; ++tries) {
-    AcceptanceRun run = run_acceptance(*nodes, row, ++*number);
-    for (const auto& wrong : run.wrong) ADD_FAILURE() << row.name << ": " << wrong;
-    const std::string why = unmet(row, run);
-    if (why.empty() || testing::Test::HasFailure()) return run;
-    nodes->members().reap();
-    if (series || tries == kTries || has_a_member_died()) {
-      ADD_FAILURE() << row.name << ": " << why;
-      return run;
-    }
-    std::cout << row.name << " runs again: " << why << std::endl;
-    const std::size_t size = nodes->size();
-    nodes.reset();
-    nodes = make_cluster(size);
-    if (!nodes->wait_ready()) ADD_FAILURE() << "the new cluster is not ready";
-  }
-}
-
 /// Runs each scenario once before any of them runs again, so that an interrupted series has results
 /// for all. In a series each run has a new cluster.
 void run_rows(std::size_t nodes_count, std::size_t runs, bool series) {
@@ -162,7 +137,9 @@ void run_rows(std::size_t nodes_count, std::size_t runs, bool series) {
         nodes = make_cluster(nodes_count);
       }
       ASSERT_TRUE(nodes->wait_ready());
-      const AcceptanceRun run = run_until_met(nodes, row, series, &number);
+      const AcceptanceRun run = run_acceptance(*nodes, row, ++number);
+      judge(row, run);
+      nodes->members().reap();
       results.add(row.name, nodes_count, run);
       if (!testing::Test::HasFailure() || told) continue;
       told = true;

@@ -60,8 +60,4 @@ void note_death() {
   has_died = true;
 }
 
-bool has_a_member_died() {
-  return has_died;
-}
-
 }  // namespace cluster

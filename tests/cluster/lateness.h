@@ -14,6 +14,5 @@ bool note_wait(bool in_time);
 
 /// A member has ended although nobody asked it to. The test that runs gets no second try.
 void note_death();
-bool has_a_member_died();
 
 }  // namespace cluster

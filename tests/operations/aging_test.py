@@ -27,9 +27,10 @@ DAY_S = 86400
 SAMPLES = 20
 MAX_FILES = 120
 MAX_TOKENS = 100
+ERROR_LINE = r"(?m)^\S+Z +error "
 # How far the second half of a life may exceed the first. Memtables, write-ahead files, the MANIFEST and the journal
 # fill and empty in turn.
-SLACK = {"files": MAX_FILES, "descriptors": MAX_FILES, "threads": 2, "heap KiB": 20_000, "log KiB": 20_000,
+SLACK = {"files": MAX_FILES, "descriptors": 16, "threads": 2, "heap KiB": 20_000, "log KiB": 20_000,
          "state KiB": 4_500, "journal KiB": 2048, "sessions": 2, "leases": 2}
 
 
@@ -51,10 +52,10 @@ class Aging(Operated):
         self.headers = {}
         self.ended_cpu_s = 0
 
-    def begin(self, probe_ms=20):
+    def begin(self, *flags, probe_ms=20):
         """With long timeouts, no step of the clocks looks like a stall. With small budgets, they are soon used up."""
         self.start("n1", "--time-scale", "100", "--memory-bytes", "32MiB", "--log-bytes-max", "1MiB",
-                   "--probe-ms", str(probe_ms))
+                   "--probe-ms", str(probe_ms), *flags)
 
         def is_ready():
             self.age_s.value += 2  # a longer step would count as a pause, which starts no election
@@ -90,8 +91,10 @@ class Aging(Operated):
         """Raises OSError if RocksDB removes a file meanwhile."""
         member, process = self.folder / "n1/member", Path(f"/proc/{self.members['n1'].pid}")
         status, metrics = (process / "status").read_text(), self.metrics("n1")
+        opened = [os.readlink(each) for each in (process / "fd").iterdir()]
         return {"files": len(list(member.rglob("*"))),
-                "descriptors": len(os.listdir(process / "fd")),
+                # Each table may have one. The name of a removed table ends in "(deleted)".
+                "descriptors": len(opened) - len({each for each in opened if each.endswith(".sst")}),
                 "threads": len(os.listdir(process / "task")),
                 "heap KiB": int(re.search(r"RssAnon:\s*(\d+)", status)[1]),
                 **{f"{name} KiB": sum(each.stat().st_size for each in (member / name).iterdir()) >> 10
@@ -122,10 +125,15 @@ class Aging(Operated):
                 self.assertLessEqual(max(figures[half:]), max(figures[:half]) + slack + growth)
         if self.days >= 2:
             self.assertLessEqual(statistics.median(costs[half:]), 1.5 * statistics.median(costs[:half]))
-        self.assertNotRegex(self.log("n1"), r"(?i)level\W+error")
+        self.assertNotRegex(self.log("n1"), ERROR_LINE)
         self.put("last")
         stamped = int(re.search(r'"time_ms":(\d+)', self.do("holdfast", "history", "last", "-w", "json"))[1])
         self.assertAlmostEqual(stamped / 1000, time.time() + self.age_s.value, delta=PATIENCE_S)
+
+    def test_an_error_in_the_log_would_be_seen(self):
+        self.begin("--allow-faults")
+        self.run_program("holdfast", "fault", "fail-log-write")
+        self.until(lambda: re.search(ERROR_LINE, self.log("n1")), lambda: self.log("n1"))
 
     def test_idle(self):
         """Its own probes are its only writes. They run by a real timer, so they need real time."""
@@ -154,7 +162,7 @@ class Aging(Operated):
         self.enable_users(app="READWRITE")
         self.environment["HOLDFAST_USER"] = "root"
         self.live(60, register)
-        self.assertIn(sum(map(is_valid, set(tokens))), range(1, MAX_TOKENS + 1))
+        self.assertIn(sum(map(is_valid, set(tokens))), range(1, min(MAX_TOKENS, len(tokens) // 4) + 1))
         if self.days >= 2:
             self.assertFalse(is_valid(tokens[0]))
 

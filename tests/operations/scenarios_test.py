@@ -1,4 +1,4 @@
-"""Each kind of `expect` fails in a playground when it should. The programs are those in PATH."""
+"""In a playground, each `expect` fails when it should, and shipped scenarios hold. The programs are those in PATH."""
 import os
 import re
 import sys
@@ -6,6 +6,7 @@ import unittest
 
 sys.dont_write_bytecode = True
 from development_test import Developer
+from operated import ROOT
 
 RUN = ("holdfast", "playground", "run", "a.scenario", "--clients", "2")
 
@@ -48,6 +49,17 @@ class Expectations(Developer):
         starved = (*core, "nice", "-n", "15")
         self.assertIn("was busy", self.play("no", "1s heal; 3s end", "writes pause at most 1ms", under=starved))
         self.assertNotIn("was busy", self.play("no", "1s kill leader; 3s end", "leader stays", under=starved))
+
+
+class Shipped(Developer):
+    def test_each_meets_what_it_expects(self):
+        files = sorted((ROOT / "tests/scenarios").glob("*.scenario"))
+        self.assertTrue(files)
+        for file in files:
+            with self.subTest(file.stem):
+                self.up("--nodes " + re.search(r"(?m)^nodes (\d)", file.read_text())[1])
+                self.do("holdfast", "playground", "run", file.stem, "--clients", "4")
+            self.sh("holdfast playground down")
 
 
 if __name__ == "__main__":

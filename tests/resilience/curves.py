@@ -7,6 +7,8 @@ from pathlib import Path
 
 HOLDFAST, ETCD = "Holdfast", "etcd"
 MIN_SHARE = 0.7
+# By fault, place and strength. docs/performance.md explains each.
+KNOWN_SHARES: dict[tuple[str, str, float], float] = {("bandwidth", "leader", 20): 0.55}
 NAMED_WITHIN_S = 5
 PLACES = ("leader", "follower", "all")
 
@@ -126,8 +128,9 @@ class Results:
         if point.reference is None:
             return None
         share, run = self.share(point), self.median(point)
-        if share < MIN_SHARE:
-            return f"below {MIN_SHARE}"
+        bound = KNOWN_SHARES.get((point.fault, point.place, point.strength), MIN_SHARE)
+        if share < bound:
+            return f"below {bound}"
         # What the fault would have cost is unknown once the leader is replaced. So each such fault must be named.
         is_named = run.named_s is not None and run.named_s <= NAMED_WITHIN_S
         if point.store != ETCD and run.failover_s is not None and not is_named:

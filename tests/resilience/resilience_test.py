@@ -38,6 +38,12 @@ class Judging(unittest.TestCase):
         self.assertIsNone(Results(run_of(LOSS, each) for each in (0.1, 0.9, 0.7)).miss(LOSS))
         self.assertEqual(Results(run_of(LOSS, each) for each in (0.69, 2, 0.6)).miss(LOSS), "below 0.7")
 
+    def test_a_known_miss_has_a_bound_of_its_own(self) -> None:
+        for place, share, miss in (("leader", 0.6, None), ("leader", 0.5, "below 0.55"),
+                                   ("follower", 0.6, "below 0.7")):
+            point = Point(HOLDFAST, "bandwidth", place, 20)
+            self.assertEqual(Results([run_of(point, share)]).miss(point), miss)
+
     def test_a_fault_at_all_members_has_no_goal(self) -> None:
         point = replace(LOSS, place="all")
         self.assertIsNone(Results([run_of(point, 0)]).miss(point))
