@@ -1,5 +1,5 @@
 # The tests that are no GoogleTest programs. Each counts as one, and passes by its exit code. They need the release
-# build, and find its programs in PATH. suites.cmake has declare().
+# build, and find its programs in PATH. suites.cmake has declare() and nightly().
 
 # The Jepsen runs of the gate: kills, partitions, a hung disk and a power loss, each with another workload.
 foreach(cell watch-kill+lag-3 txn-halves+slow-disk-3 register-hang-disk-3 append-power-loss-all-3)
@@ -71,6 +71,75 @@ declare(scripts.waits gate RUN python3 tests/bench/wake_chain_test.py)
 declare(scripts.resilience gate RUN python3 tests/resilience/resilience_test.py)
 declare(scripts.setup gate RUN python3 tests/scripts/setup_test.py)
 declare(scripts.runner gate RUN python3 tests/scripts/ci_test.py Runner)
+declare(scripts.nightly ci RUN python3 tests/scripts/nightly_test.py)
 declare(scripts.sanitizers all COMPUTES RUN python3 tests/scripts/ci_test.py Sanitizers)
 declare(scripts.lint ci COMPUTES RUN python3 tests/scripts/ci_test.py Lint)
 declare(scripts.page all RUN python3 tests/scripts/ci_test.py Page)
+
+# The parts of scripts/nightly, in the order in which they run.
+set(day "$(date +%-j)")
+set(go go:tests/tools)
+set(hosts root /dev/net/tun ${go} setup:resilience)
+set(packages build/packages/SHA256SUMS)
+
+nightly(fuzz 31 "holdfast-fuzz --seconds 1800 --seed ${day}" SHORT 2 "holdfast-fuzz --seconds 100 --seed ${day}")
+nightly(simulator 600 "holdfast-sim --seeds 1..100000 --jobs 2" SHORT 3 "holdfast-sim --seeds 1..300 --jobs 2")
+nightly(drawn-worlds 30 "holdfast-sim --seeds 1..5000 --short --worlds drawn --jobs 2"
+        SHORT 2 "holdfast-sim --seeds 1..300 --short --worlds drawn --jobs 2")
+nightly(matrices 10 "HOLDFAST_MATRICES=all raft_test --gtest_filter=Matrices.*" SHORT)
+nightly(survival 10 "HOLDFAST_SURVIVAL=all sim_test --gtest_filter=Survival.*"
+        SHORT 1 "sim_test --gtest_filter=Survival.*")
+nightly(walks 10 "HOLDFAST_WALKS=3000 raft_test --gtest_filter=Random.*"
+        SHORT 1 "HOLDFAST_WALKS=200 raft_test --gtest_filter=Random.*")
+nightly(limits 6 "HOLDFAST_LIMITS=all cluster_test --gtest_filter=Limits*" SHORT)
+nightly(mixed 11 "HOLDFAST_MIXED_S=600 cluster_test --gtest_filter=EtcdMixed.*"
+        SHORT 1 "HOLDFAST_MIXED_S=50 cluster_test --gtest_filter=EtcdMixed.*")
+nightly(aging 90 "python3 tests/operations/aging_test.py --days 31"
+        SHORT 3 "python3 tests/operations/aging_test.py --days 0.5")
+nightly(scenarios 7 "tests/runner/isolated python3 tests/operations/scenarios_test.py Shipped" SHORT)
+nightly(overload 10 "scripts/overload --known-misses"
+        SHORT 2 "scripts/overload --known-misses --duration 20 --times 3")
+nightly(lint 10 "scripts/lint" SHORT NEEDS setup:lint)
+
+nightly(robustness 66 "tests/robustness/run" SHORT 2 "tests/robustness/run --short" NEEDS go:tests/robustness)
+nightly(h2spec 1 "tests/h2spec/run" SHORT NEEDS go)
+nightly(etcd-suite 6 "tests/etcd_suite/run" SHORT NEEDS go:tests/etcd_suite)
+nightly(kubernetes 4 "tests/kubernetes/run" SHORT NEEDS go:tests/kubernetes)
+nightly(apiserver 5 "tests/kubernetes/apiserver" SHORT NEEDS ${go} setup:kubernetes)
+nightly(move 2 "tests/kubernetes/move" SHORT NEEDS ${go} setup:kubernetes)
+nightly(patroni 5 "tests/patroni/run" SHORT NEEDS setup:patroni)
+nightly(patroni-move 3 "tests/patroni/run --move" SHORT NEEDS ${go} setup:patroni)
+
+nightly(bench 5 "scripts/bench --short --same-client" SHORT NEEDS ${go})
+nightly(resilience 25 "scripts/resilience"
+        SHORT 3 "scripts/resilience --no-etcd --at leader --only fsync --only loss --only bandwidth" NEEDS ${hosts})
+nightly(real-faults 12 "scripts/resilience real --no-etcd" SHORT 6 "scripts/resilience real --no-etcd --at leader"
+        NEEDS /dev/fuse /dev/loop-control ${hosts})
+nightly(worlds 5 "scripts/resilience worlds" SHORT NEEDS ${hosts})
+nightly(calm 30 "scripts/resilience calm" SHORT 3 "scripts/resilience calm --seconds 45" NEEDS ${hosts})
+nightly(power-cuts 15 "tests/power/run" SHORT 4 "tests/power/run --cuts 12"
+        NEEDS root /dev/fuse /dev/loop-control setup:power)
+# Each commit has a folder in which its runs go on. They take 3 GB, so those before the newest two are removed.
+nightly(jepsen 120 "ls -dt build/jepsen-nightly/*/ 2>/dev/null | tail -n +3 | xargs -r rm -rf
+        holdfast-jepsen suite nightly --jobs 2 --resume --out build/jepsen-nightly/$(git rev-parse --short HEAD)"
+        SHORT 4 "holdfast-jepsen suite ci --secure --jobs 2 --out build/jepsen/secure")
+
+# These need builds of their own, whose time their minutes include.
+nightly(asan 60 "scripts/test --no-setup --preset asan --skip tidy,ctl,guard,playground,lab,jepsen,paper,golden")
+nightly(tsan 45 "scripts/test --no-setup --preset tsan --gate --only base,net,storage,server,holdfast,cluster")
+nightly(fuzz-asan 45 "scripts/build asan && build/asan/bin/holdfast-fuzz --seconds 1800 --seed ${day}")
+nightly(same-trace 60 "scripts/same-trace --seeds 1..300")
+nightly(mutants 120 "tests/mutants/run")
+nightly(run-mutants 60 "tests/mutants/run --jepsen")
+nightly(beside-old 60 "tests/released/beside-old")
+nightly(packages 12 "rm -rf build/packages && scripts/package" NEEDS dpkg-deb setup:image)
+nightly(installs 10 "tests/install/run packages" NEEDS root ${packages} setup:roots)
+nightly(containers 5 "tests/install/containers" NEEDS root ${packages} setup:containers)
+nightly(chart 6 "tests/kubernetes/chart" NEEDS root ${packages} setup:kubernetes)
+nightly(from-source 20 "tests/install/run clone fetch")
+nightly(debian-13 40 "tests/install/run debian-13" NEEDS root setup:roots)
+nightly(conda 40 "tests/install/run conda" NEEDS root micromamba setup:roots)
+nightly(arm64 90 "tests/install/arm64" NEEDS linux:6.7 setup:arm64)
+nightly(page-trace 15 "scripts/page --check 1..50" NEEDS setup:page)
+nightly(page 10 "scripts/page --test" NEEDS setup:page)
+nightly(page-memory 10 "scripts/page --memory" NEEDS setup:page)

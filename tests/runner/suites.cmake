@@ -34,6 +34,29 @@ function(declare name tier)
   endif()
 endfunction()
 
+# nightly(NAME MINUTES LINE [SHORT [MINUTES LINE]] [NEEDS NEED…])
+#
+# Declares nightly.NAME, a line of shell that is expected to take MINUTES on two cores. SHORT also declares short.NAME,
+# in a smaller size or in the same. nightly.py runs them, and has the kinds of NEED.
+function(nightly name minutes line)
+  cmake_parse_arguments(PARSE_ARGV 3 ARG "" "" "SHORT;NEEDS")
+  list(JOIN ARG_NEEDS " " needs)
+  set(tiers nightly)
+  if("SHORT" IN_LIST ARGN)
+    list(APPEND tiers short)
+  endif()
+  foreach(tier IN LISTS tiers)
+    if(tier STREQUAL "short" AND ARG_SHORT)
+      list(POP_FRONT ARG_SHORT minutes line)
+    endif()
+    math(EXPR part_limit_s "${limit_s} + 3 * 60 * ${minutes}")
+    add_test(${tier}.${name} sh -c "${line}")
+    # A plain `ctest` leaves them out.
+    set_tests_properties(${tier}.${name} PROPERTIES LABELS "nightly;minutes=${minutes};needs=${needs}"
+                         TIMEOUT ${part_limit_s} DISABLED ON)
+  endforeach()
+endfunction()
+
 # Sets `names` to the tests of a program that match a filter. It stays empty if the program is not built.
 function(list_tests program filter)
   execute_process(COMMAND ${program} --gtest_list_tests --gtest_filter=${filter} OUTPUT_VARIABLE listed ERROR_QUIET)

@@ -1,0 +1,127 @@
+"""Runs the parts that checks.cmake declares with nightly(), one after the other.
+
+CTest does not run them: their logs must grow while they run, and at the time limit they must get to remove their
+mounts and namespaces.
+"""
+import contextlib
+import functools
+import hashlib
+import json
+import os
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import time
+from collections import Counter
+from dataclasses import dataclass
+from pathlib import Path
+
+PASSED, FAILED, NOT_RUN = "passed", "FAILED", "not run"
+CLEANUP_S, FETCH_S = 60, 1800
+SHOWN_LINES = 30
+
+
+@dataclass
+class Part:
+    name: str
+    line: str
+    minutes: int
+    limit_s: float
+    needs: list[str]
+
+    def __str__(self) -> str:
+        needs = f"  # needs {' '.join(self.needs)}" if self.needs else ""
+        return f"{self.name.partition('.')[2]:<13}{self.minutes:4} min  {self.line}{needs}"
+
+
+def failure_of(*words: str) -> str:
+    done = subprocess.run(["timeout", "--foreground", str(FETCH_S), *words], stdin=subprocess.DEVNULL,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
+    if done.returncode:
+        print(done.stdout, end="")
+    last_line = done.stdout.strip().rpartition("\n")[2]
+    return f"`{' '.join(words)}` has failed: {last_line}" if done.returncode else ""
+
+
+@functools.cache
+def lack_of(need: str) -> str:
+    """Why this machine does not meet a need. Empty: it does."""
+    match need.split(":"):
+        case ["root"]:
+            return "it needs root" if os.geteuid() else ""
+        case ["linux", version]:
+            has, wanted = ([int(each) for each in re.findall(r"\d+", text)] for text in (os.uname().release, version))
+            return f"it needs Linux {version}" if has < wanted else ""
+        case ["setup", name]:
+            return failure_of("scripts/setup", name)
+        case ["go", module]:
+            return lack_of("go") or failure_of("go", "-C", module, "mod", "download")
+    return "" if (os.path.exists(need) if "/" in need else shutil.which(need)) else f"there is no {need}"
+
+
+def digest_of_sources() -> str:
+    """Without git it is never the same twice."""
+    line = "git rev-parse HEAD; git diff --binary HEAD; git ls-files -zo --exclude-standard | xargs -0r sha256sum"
+    done = subprocess.run(["sh", "-ec", line], capture_output=True)
+    return hashlib.sha256(done.stdout if done.returncode == 0 else os.urandom(16)).hexdigest()
+
+
+def run_part(part: Part, log: Path) -> tuple[str, str]:
+    """Returns the verdict, and what else to say."""
+    log.unlink(missing_ok=True)
+    if lack := next(filter(None, map(lack_of, part.needs)), ""):
+        return NOT_RUN, lack
+    print(f"nightly: {part}\n  its log is {os.path.relpath(log)}", flush=True)
+    began_s = time.monotonic()
+    # As ctrl-C would, `timeout` interrupts its whole process group. With the trap, the shell waits for the cleanup.
+    words = ["timeout", "--signal=INT", f"--kill-after={CLEANUP_S}", str(part.limit_s),
+             "sh", "-c", f"trap 'exit 1' INT; {part.line}"]
+    with log.open("w") as file:
+        process = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=file, stderr=file)
+    try:
+        process.wait()
+    finally:
+        process.send_signal(signal.SIGINT)
+        process.wait()
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(process.pid, signal.SIGKILL)
+    took_s = time.monotonic() - began_s
+    lines = log.read_text(errors="replace").splitlines()
+    took = f"{took_s / 60:.1f} min"
+    if process.returncode != 0:
+        why = "cut off at its time limit" if took_s >= part.limit_s else f"exit code {process.returncode}"
+    elif any(line.startswith(("[==========] Running 0 tests", "[  SKIPPED ]")) for line in lines):
+        why = "it ran no test, or skipped one"
+    else:
+        return PASSED, "\n".join([took, *(line for line in lines if line.startswith("unsteady: "))])
+    print(*(f"    {line[:400]}" for line in lines[-SHOWN_LINES:]), sep="\n")
+    return FAILED, f"{took}, {why}"
+
+
+def run(parts: list[Part], logs: Path) -> Counter[str]:
+    """Counts the verdicts. Those of a run that was stopped stand, for the same parts and the same sources."""
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        if signal.getsignal(number) != signal.SIG_IGN:
+            signal.signal(number, lambda *_: sys.exit("nightly: stopped; the same command resumes with this part"))
+    # scripts/test has chosen these for the release build, and parts may have other builds.
+    os.environ.pop("HOLDFAST_UNITY", None)
+    if os.environ.get("HOLDFAST_TIME_SCALE") == "1":
+        del os.environ["HOLDFAST_TIME_SCALE"]
+    logs.mkdir(exist_ok=True)
+    key = hashlib.sha256(repr((parts, digest_of_sources())).encode()).hexdigest()
+    progress = logs / f"nightly-{key[:16]}.json"
+    verdicts = json.loads(progress.read_text()) if progress.exists() else {}
+    for part in parts:
+        stands = verdicts.get(part.name, [NOT_RUN])[0] != NOT_RUN
+        if not stands:
+            verdicts[part.name] = run_part(part, logs / f"{part.name}.log")
+            progress.with_suffix(".new").write_text(json.dumps(verdicts))
+            progress.with_suffix(".new").replace(progress)
+        print(f"nightly: {part.name}: {verdicts[part.name][0]}{' before the stop' * stands}", flush=True)
+    progress.unlink()
+    print()
+    for name, (verdict, more) in verdicts.items():
+        print(f"  {name:<21} {verdict:<8} {more}")
+    return Counter(verdict for verdict, _ in verdicts.values())
