@@ -199,12 +199,19 @@ class Lint(InScratch):
         super().setUp()
         code, said = self.shell(f"git clone -qsn '{ROOT}' . && git checkout -q 6f76f62")
         self.assertEqual(code, 0, said)
-        self.copy("scripts/lint", "scripts/lint_cache.py", ".clang-tidy", "ruff.toml", "eslint.config.js")
+        self.copy("scripts/lint", "scripts/lint_cache.py", "scripts/compile_commands.py", ".clang-tidy", "ruff.toml",
+                  "eslint.config.js")
         unit = self.root / "build/release/Unity/unity_0_cxx.cxx"
         self.write(unit, f'#include "{self.root}/net/new.cc"\n')
         self.write("build/release/compile_commands.json",
                    json.dumps([{"file": str(unit), "command": f"c++ -DOWN_FLAG -o unit.o -c {unit}"}]))
         (self.root / "build/tools").symlink_to(ROOT / "build/tools")
+
+    def test_clangd_gets_the_flags_of_a_source_within_a_unit(self):
+        self.assertEqual(self.shell("python3 scripts/compile_commands.py build/release"), (0, ""))
+        entry, = json.loads((self.root / "build/compile_commands.json").read_text())
+        self.assertEqual(entry["file"], f"{self.root}/net/new.cc")
+        self.assertIn("-DOWN_FLAG", entry["arguments"])
 
     def test_each_tool_finds_its_mistake(self):
         for name, (text, _) in self.PLANTED.items():
