@@ -1,0 +1,62 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  schedule:
+    - cron: "23 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.event_name }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    container:
+      image: debian:12
+      # Tests make namespaces, mounts and loop devices, and leave orphans for an init to reap.
+      options: --privileged --init --volume /dev:/dev
+    env:
+      NIGHTLY: ${{ github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' }}
+    steps:
+      - name: Install what the actions need
+        run: |
+          apt-get update
+          apt-get install --yes --no-install-recommends git ca-certificates zstd bzip2
+          git config --system --add safe.directory '*'
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # lint and the checks of releases read the history
+          persist-credentials: false
+      - uses: actions/cache@v4
+        with:
+          path: |
+            ~/.cache/ccache
+            ~/.cache/holdfast
+          key: build-${{ github.sha }}
+          restore-keys: build-
+      - if: env.NIGHTLY == 'false'
+        run: .ci/run
+      - if: env.NIGHTLY == 'true'
+        uses: actions/setup-go@v5
+        with:
+          go-version-file: tests/tools/go.mod
+          cache-dependency-path: tests/*/go.sum
+      - if: env.NIGHTLY == 'true'
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - if: env.NIGHTLY == 'true'
+        run: scripts/nightly --short
+      - if: failure() || cancelled()
+        uses: actions/upload-artifact@v4
+        with:
+          name: test-logs
+          path: build/release/test-logs
