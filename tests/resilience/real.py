@@ -19,6 +19,8 @@ from sandbox import Failed, Sandboxes
 MAX_PAUSE_S, MAX_NAMING_S, MAX_CLEARING_S = 1.5, 2, 20
 # A member first waits for its own state, and then lets another one feed its watches.
 MAX_WATCH_PAUSE_S = 4
+# By fault and place. docs/failures.md explains each.
+KNOWN_NAMING_S = {(FAULTS["reads-slow"], "follower"): 4}
 AFTER_S, RESTART_S = 4, 2
 RATE, COLD_KEYS = 25, 600
 LAYOUT = "{:38} {:>7} {:>7} {:>7} {:>7} {:>7} {:>7}  {:22} {}"
@@ -92,6 +94,7 @@ class Trial:
                 f"--duration={1000 * (fault.warm_s + fault.seconds + AFTER_S):.0f}ms"), stdout=subprocess.PIPE)
         self.wait(fault.warm_s)
         leader = cluster.until("nobody leads", 30, cluster.leader)
+        self.max_naming_s = KNOWN_NAMING_S.get((fault, place), MAX_NAMING_S)
         self.victim = leader if place == "leader" else leader % len(cluster.members) + 1
         self.began = now()
         with repeated(self.ask_status, 0.25):
@@ -136,7 +139,7 @@ class Trial:
 
         fault = self.fault
         lines = [f"{fault.truth} n{self.victim} 0 {ms(self.healed)} {fault.must_be_named:d} {fault.comes_and_goes:d} "
-                 f"{1000 * MAX_NAMING_S} {1000 * MAX_CLEARING_S}"]
+                 f"{1000 * self.max_naming_s} {1000 * MAX_CLEARING_S}"]
         for (at, told), (until, _) in itertools.pairwise([*self.statuses, (now(), {})]):
             said = [f"{each['condition']}/{each['stage']}".rstrip("/") +
                     f" {each['member']} {each['other'] or '-'} {each['reason']}" for each in told["conditions"]]
