@@ -129,7 +129,13 @@ TEST_F(Secure, ACertificateNamesItsUser) {
                  {"--cacert", own + "ca.crt", "--cert", own + "tls.crt", "--key", own + "tls.key"});
     return cluster::etcdctl(nodes_->members().node(1).etcd_endpoint(), words);
   };
-  EXPECT_EQ(etcdctl({"get", "app/k"}).out, "app/k\nv\n");
+  // The etcd port asks who calls only once its member has applied `auth enable`.
+  ASSERT_TRUE(wait_until([&] {
+    const auto status = nodes_->status(1);
+    return status && status->authentication;
+  }));
+  const Ended got = etcdctl({"get", "app/k"});
+  EXPECT_EQ(got.out, "app/k\nv\n") << got.err;
   EXPECT_NE(etcdctl({"put", "app/k", "w"}).err.find("permission denied"), std::string::npos);
   ASSERT_EQ(cert({"client", "root", "--dir", certs_}).exit_code, 0);
   const std::string root = certs_ + "/root";
