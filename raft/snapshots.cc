@@ -25,6 +25,9 @@ constexpr std::uint32_t kMaxResendTimeouts = 16;
 /// In election timeouts. For so long a chunk may be read by the leader, or stored by the follower.
 /// A disk that hangs must not keep the leader's log from being cut for ever.
 constexpr std::uint32_t kStoreTimeouts = 200;
+/// The same for a follower that is not stalled. Its first chunk makes a database, which takes about
+/// 50 fsyncs, and each may take 10 T.
+constexpr std::uint32_t kSlowStoreTimeouts = 1000;
 /// In election timeouts. After a snapshot was installed, the leader's log keeps what the follower
 /// still lacks: for 100 T at most, and only while the follower takes in something every 4 T.
 constexpr std::uint32_t kCatchUpTimeouts = 100, kStuckTimeouts = 4;
@@ -278,7 +281,8 @@ void Core::Impl::take_chunk(const Message& message, const InstallSnapshot& body)
   if (incoming_->storing) {
     // The leader gives up a transfer that is not answered. A disk that is only slow needs more
     // time.
-    if (incoming_->storing_ticks < kStoreTimeouts * options_.election_ticks) answer_incoming();
+    const std::uint32_t timeouts = stalled_ ? kStoreTimeouts : kSlowStoreTimeouts;
+    if (incoming_->storing_ticks < timeouts * options_.election_ticks) answer_incoming();
     return;
   }
   if (incoming_->complete || body.chunk != incoming_->next_chunk) return answer_incoming();

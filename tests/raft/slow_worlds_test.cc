@@ -215,5 +215,34 @@ TEST(SlowWorlds, ChunksAreNotSentAgainWhileANarrowLinkCarriesThem) {
   }
 }
 
+/// The first chunk makes a database, which takes about 50 fsyncs.
+TEST(SlowWorlds, AChunkMayTakeMinutesToStoreUnlessTheDiskHangs) {
+  struct Row {
+    std::uint32_t seconds;
+    bool fit, is_dropped;
+  };
+  for (const Row row :
+       {Row{75, true, false}, Row{200, true, false}, Row{75, false, true}, Row{320, true, true}}) {
+    SCOPED_TRACE(row.seconds);
+    Cluster cluster(3, 1);
+    cluster.keep_lines(false);
+    cluster.elect();
+    const std::uint64_t leader = cluster.leader(), behind = leader % 3 + 1;
+    cluster.crash(behind);
+    for (int i = 0; i < 60; ++i) cluster.propose(leader, "value");
+    cluster.run(20);
+    cluster.cut_log(leader, cluster.status(leader).applied);
+    cluster.restart(behind);
+    cluster.node(behind).hang_snapshots = true;
+    cluster.run(200);
+    ASSERT_TRUE(cluster.has_traced(behind, TraceKind::kSnapshotReceiving));
+    SelfAssessment assessment;
+    assessment.fit = row.fit;
+    cluster.step(behind, assessment);
+    cluster.run(100 * row.seconds);
+    EXPECT_EQ(cluster.has_traced(leader, TraceKind::kSnapshotDropped), row.is_dropped);
+  }
+}
+
 }  // namespace
 }  // namespace raft::testing

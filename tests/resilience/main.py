@@ -53,7 +53,8 @@ def parse(usage: str) -> argparse.Namespace:
     add("--bin", metavar="DIR", type=Path, default=PROGRAMS, help="Holdfast's programs (default: the release build)")
     add("--with", metavar="DIR", dest="others", type=Path, action="append", default=[],
         help="also another Holdfast: a folder with its programs, or a checkout with a release build")
-    add("--seconds", type=positive, help="map: of the rate that counts (3); worlds: for each step (120); "
+    add("--seconds", type=positive, help="map: of the rate that counts (3); worlds: for each step, beside "
+                                         "its fsyncs (120); "
                                          "calm: of each trial (600, or 300 with a fault); gaps: after the fault (2)")
     add("--runs", type=int, choices=range(1, 100), metavar="N", help="map: of a point that misses (3); gaps: (7)")
     add("--jobs", type=int, choices=range(1, 17), metavar="N", default=2, help="real: rows side by side (2)")

@@ -30,6 +30,7 @@ def world_of(name: str) -> World:
     return worlds[kind]
 
 
+REPAIR_FSYNCS = 100  # of a start and the install of a snapshot
 WORLDS = ["fsync:200", "fsync:700", "fsync:1500", "rtt:150", "rtt:280", "rtt:400", "mbit:10"]
 
 
@@ -38,6 +39,7 @@ class Life:
 
     def __init__(self, store: Store, world: World, seconds: float) -> None:
         self.cluster, self.world, self.seconds = Cluster(store, fsync_ms=world.fsync_ms), world, seconds
+        self.seconds += REPAIR_FSYNCS * world.fsync_ms / 1000
         self.payload = 0  # the bytes of all large values
         self.dead = self.snapshot_bytes = 0
 
