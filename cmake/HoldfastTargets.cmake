@@ -9,6 +9,24 @@
 # Both glob, so that adding a file is adding a file.
 find_package(Threads REQUIRED)
 
+# Sets HOLDFAST_APART_<name> to those sources of a library that are in HOLDFAST_EDITED, so that their next edit does not
+# compile the whole unit. A change of that list does. So it changes only when the unit has an edit anyway.
+function(holdfast_note_edits name)
+  set(edited "")
+  foreach(file IN LISTS HOLDFAST_EDITED)
+    if("${PROJECT_SOURCE_DIR}/${file}" IN_LIST ARGN)
+      list(APPEND edited "${PROJECT_SOURCE_DIR}/${file}")
+    endif()
+  endforeach()
+  set(in_unit ${edited})
+  list(REMOVE_ITEM in_unit ${HOLDFAST_APART_${name}})
+  list(LENGTH edited count)
+  # Six sources, each alone, take about as long as their unit.
+  if(in_unit AND count LESS 6)
+    set(HOLDFAST_APART_${name} "${edited}" CACHE INTERNAL "")
+  endif()
+endfunction()
+
 function(holdfast_library name)
   cmake_parse_arguments(ARG "" "" "DEPENDS;EXCLUDE;APART" ${ARGN})
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/*.h)
@@ -22,7 +40,8 @@ function(holdfast_library name)
   # Each unit of a unity build optimises the same templates of KJ, CLI11 and the standard library again. That takes
   # longer than our own code, so a library is one unit.
   set_target_properties(holdfast_${name} PROPERTIES LINKER_LANGUAGE CXX UNITY_BUILD_BATCH_SIZE 0)
-  set_property(SOURCE ${ARG_APART} PROPERTY SKIP_UNITY_BUILD_INCLUSION ON)
+  holdfast_note_edits(${name} ${sources})
+  set_property(SOURCE ${ARG_APART} ${HOLDFAST_APART_${name}} PROPERTY SKIP_UNITY_BUILD_INCLUSION ON)
 endfunction()
 
 function(holdfast_test name)

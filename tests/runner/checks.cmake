@@ -73,6 +73,7 @@ declare(scripts.setup gate RUN python3 tests/scripts/setup_test.py)
 declare(scripts.runner gate RUN python3 tests/scripts/ci_test.py Runner)
 declare(scripts.nightly ci RUN python3 tests/scripts/nightly_test.py)
 declare(scripts.sanitizers all COMPUTES RUN python3 tests/scripts/ci_test.py Sanitizers)
+declare(scripts.build ci RUN python3 tests/scripts/ci_test.py Build)
 declare(scripts.lint ci COMPUTES RUN python3 tests/scripts/ci_test.py Lint)
 declare(scripts.page all RUN python3 tests/scripts/ci_test.py Page)
 

@@ -166,6 +166,25 @@ class Sanitizers(WithSuites):
                 self.expect(0, 1)
 
 
+class Build(InScratch):
+    def test_an_edited_source_leaves_its_unit_until_ci_runs(self):
+        self.copy("scripts/build", "scripts/toolchain", "scripts/compile_commands.py", "cmake/HoldfastTargets.cmake",
+                  "CMakePresets.json", ".gitignore")
+        self.write("CMakeLists.txt", """cmake_minimum_required(VERSION 3.25)
+            project(a CXX)
+            set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
+            include(cmake/HoldfastTargets.cmake)
+            holdfast_library(a)""")
+        commit = "git add -A && git -c user.name=a -c user.email=a@example.org commit -qm a"
+        for before, unity, joined in ((f"touch a.cc b.cc c.cc && git init -q && {commit}", "ON", "abc"),
+                                      ("echo >>a.cc", "", "bc"), (commit, "", "bc"), ("echo >>b.cc", "", "ac"),
+                                      ("true", "ON", "abc"), ("true", "", "ac"), ("rm b.cc", "", "ac")):
+            code, said = self.shell(f"{before} && HOLDFAST_UNITY={unity} scripts/build release")
+            self.assertEqual(code, 0, said)
+            unit = next(self.root.rglob("unity_0_cxx.cxx")).read_text()
+            self.assertEqual("".join(re.findall(r"(\w)\.cc", unit)), joined, before)
+
+
 class Page(InScratch):
     def test_it_gets_a_second_try_only_if_waits_ran_out(self):
         self.copy("scripts/page", "tests/page/lateness.js")
