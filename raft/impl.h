@@ -105,6 +105,7 @@ struct SentSnapshot {
   std::uint64_t next = 0;                // the one to be sent next; `chunk` at least
   std::uint32_t window = 1;              // so many from `chunk` on may be under way
   std::optional<std::uint64_t> reading;  // the one that is being read from the disk
+  std::uint64_t read_at = 0;             // `ticks` when that read began
   std::uint64_t sent_chunks = 0;         // an honest follower cannot have more than these
   std::uint64_t all_chunks = 0;          // in the whole snapshot; zero until the last one was sent
   std::uint32_t begun_anew = 0;          // how often the follower has thrown its chunks away

@@ -82,6 +82,7 @@ void Core::Impl::read_chunk(MemberId peer, SentSnapshot& transfer) {
   if (transfer.reading || transfer.next >= transfer.chunk + transfer.window) return;
   if (transfer.all_chunks != 0 && transfer.next >= transfer.all_chunks) return;
   transfer.reading = transfer.next;
+  transfer.read_at = transfer.ticks;
   output_.snapshot_reads.push_back({peer, transfer.index, transfer.next, transfer.id});
 }
 
@@ -179,7 +180,8 @@ void Core::Impl::tick_snapshots() {
     if (lane(id).chunk_in_flight) continue;
     // The own disk may be slow, too. The follower must not give up meanwhile, so it gets an empty
     // chunk that it does not wait for.
-    if (transfer.reading && transfer.chunk_ticks < kStoreTimeouts * options_.election_ticks) {
+    if (transfer.reading &&
+        transfer.ticks - transfer.read_at < kStoreTimeouts * options_.election_ticks) {
       ++transfer.chunk_ticks;
       if (transfer.index && ++transfer.unanswered_ticks % options_.election_ticks == 0) {
         send(id, InstallSnapshot{transfer.id, transfer.meta, transfer.sent_chunks + 1,

@@ -222,7 +222,7 @@ TEST(SlowWorlds, AChunkMayTakeMinutesToStoreUnlessTheDiskHangs) {
     bool fit, is_dropped;
   };
   for (const Row row :
-       {Row{75, true, false}, Row{200, true, false}, Row{75, false, true}, Row{320, true, true}}) {
+       {Row{75, true, false}, Row{200, true, false}, Row{90, false, true}, Row{340, true, true}}) {
     SCOPED_TRACE(row.seconds);
     Cluster cluster(3, 1);
     cluster.keep_lines(false);
@@ -239,7 +239,11 @@ TEST(SlowWorlds, AChunkMayTakeMinutesToStoreUnlessTheDiskHangs) {
     SelfAssessment assessment;
     assessment.fit = row.fit;
     cluster.step(behind, assessment);
-    cluster.run(100 * row.seconds);
+    // The leader's disk is as slow, so it is late with each copy of the chunk.
+    for (std::uint32_t second = 0; second < row.seconds; ++second) {
+      cluster.node(leader).hang_snapshots = second % 8 != 0;
+      cluster.run(100);
+    }
     EXPECT_EQ(cluster.has_traced(leader, TraceKind::kSnapshotDropped), row.is_dropped);
   }
 }
