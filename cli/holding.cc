@@ -16,6 +16,7 @@
 #include "base/cause.h"
 #include "base/clock.h"
 #include "base/pidfd.h"
+#include "base/text.h"
 #include "cli/blocking_client.h"
 #include "cli/child.h"
 #include "cli/flags.h"
