@@ -361,7 +361,7 @@ TEST_P(StateMachineProperty, DoesAsTheModelWithLargeValues) {
   trial.upgrade(2);
   trial.extend(500);
   trial.upgrade(kValuesOnce);
-  trial.extend(kEntries / 8);
+  trial.extend(5000);
   trial.finish();
 }
 
