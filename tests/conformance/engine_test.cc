@@ -96,6 +96,20 @@ TYPED_TEST(EngineTest, SpacesAreApart) {
   EXPECT_EQ(this->get(Space::kMeta, "other"), std::nullopt);
 }
 
+TYPED_TEST(EngineTest, AScanOfASnapshotPassesManyNewerVersionsOfARow) {
+  const Rows before = {{"a", "1"}, {"b", "2"}, {"c", "3"}};
+  for (const auto& [key, value] : before) this->put(Space::kLatest, key, value);
+  const auto frozen = this->engine_->snapshot().value();
+  for (int i = 0; i < 200; ++i) {
+    this->put(Space::kLatest, "a" + std::to_string(i), "newer");
+    this->put(Space::kLatest, "b", "newer");
+  }
+  Rows seen;
+  const auto add = [&](auto key, auto value) { return seen.emplace(key, value).second; };
+  EXPECT_TRUE(frozen->scan(Space::kLatest, "", "", add).is_ok());
+  EXPECT_EQ(seen, before);
+}
+
 TYPED_TEST(EngineTest, LaterChangesOfABatchWin) {
   EngineBatch batch;
   batch.put(Space::kLatest, "a", "1");

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 #include <sys/stat.h>
 
+#include <map>
 #include <memory>
 #include <string>
 
@@ -12,6 +13,7 @@
 #include "storage/discard.h"
 #include "storage/identity.h"
 #include "storage/rocks_engine.h"
+#include "storage/scratch_copy.h"
 #include "tests/storage/log_host.h"
 
 namespace storage_test {
@@ -201,6 +203,34 @@ TEST_F(DataDirectoryTest, TheEngineSurvivesWithTheDirectory) {
   auto directory = open_well();
   auto engine = storage::RocksEngine::open(directory->member_directory() + "/state").value();
   EXPECT_EQ(engine->get(kv::Space::kLatest, "k").value(), "v");
+}
+
+TEST_F(DataDirectoryTest, AScratchCopyReadsItsTablesAndChangesNoFile) {
+  {
+    const auto running = open_well();
+    LogWriter writer(running->log());
+    append(running->log(), writer.vote(Term(1), MemberId(2)));
+    fill(running->log(), writer, 20);
+    EXPECT_EQ(storage::ScratchCopy::make(path()).status().code(), Code::kLocked);
+  }
+  open_well();  // the entries are in a table now
+  const auto files = [&] {
+    std::map<fs::path, std::string> all;
+    for (const auto& each : fs::recursive_directory_iterator(path()))
+      if (each.is_regular_file()) all[each.path()] = read(each.path());
+    return all;
+  };
+  const auto before = files();
+  {
+    const auto copy = storage::ScratchCopy::make(path());
+    ASSERT_TRUE(copy.is_ok()) << copy.status().to_string();
+    EXPECT_EQ(open().status().code(), Code::kLocked);
+    const auto opened = DataDirectory::open({copy->path(), ClusterId(1), MemberId(2)}).value();
+    EXPECT_EQ(opened->log().contents().metas.size(), 20u);
+    LogWriter writer(opened->log());
+    fill(opened->log(), writer, 1);
+  }
+  EXPECT_TRUE(files() == before);
 }
 
 }  // namespace

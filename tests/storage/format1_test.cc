@@ -11,6 +11,7 @@
 #include "storage/discard.h"
 #include "storage/evidence.h"
 #include "storage/format1/conversion.h"
+#include "storage/format1/rows.h"
 #include "storage/identity.h"
 #include "storage/memory_engine.h"
 #include "storage/rocks_engine.h"
@@ -195,6 +196,27 @@ void add_session(const std::string& data_dir, SessionId session, Index applied) 
   CHECK(state->commit(batch).is_ok());
 }
 
+TEST_F(Format1, AStateOfSeveralPagesKeepsEachRow) {
+  const std::string n1 = copy_of("n1");
+  kv::EngineBatch batch;
+  for (std::uint64_t id = 1; id <= 100; ++id) {
+    batch.put(Space::kSessions, kv::session_key(SessionId(id)), "\1");
+    for (std::uint64_t sequence = 1; sequence <= 500; ++sequence) {
+      batch.put(Space::kSessions, kv::outcome_key(SessionId(id), sequence),
+                kv::encode_outcome({.applied = Index(id)}).erase(17, 8));
+    }
+  }
+  ASSERT_TRUE(storage::RocksEngine::open(n1 + "/member/state").value()->commit(batch).is_ok());
+  const std::size_t before = rows_in(n1, Space::kSessions).size();
+  const std::string small = copy_of("n1");
+  converted(n1);
+  converted(small);
+  const auto rows = all_rows_in(n1), others = all_rows_in(small);
+  EXPECT_EQ(rows.at(Space::kSessions).size(), before);
+  for (const Space space : {Space::kLatest, Space::kHistory, Space::kVersions, Space::kLeases})
+    EXPECT_TRUE(rows.at(space) == others.at(space));
+}
+
 /// The first write in the log of the archive, and its index.
 std::pair<Index, kv::Write> first_write(const std::string& data_dir) {
   const Format1Log log(data_dir);
@@ -326,6 +348,24 @@ TEST_F(Format1, ADamagedStateIsNotConverted) {
   batch.put(Space::kLatest, "app/1", "\1" + std::string(50, '\0'));
   ASSERT_TRUE(storage::RocksEngine::open(row + "/member/state").value()->commit(batch).is_ok());
   expect_refused(row, "without its event");
+}
+
+TEST_F(Format1, AStateThatContradictsItsLogIsNotConverted) {
+  const auto with_position = [&](const auto& change) {
+    std::string n1 = copy_of("n1");
+    const auto state = storage::RocksEngine::open(n1 + "/member/state").value();
+    const std::string row = *state->get(Space::kMeta, kv::kPositionKey).value();
+    kv::Position position = storage::format1::decode_position(row).value();
+    change(position);
+    kv::EngineBatch batch;
+    batch.put(Space::kMeta, std::string(kv::kPositionKey),
+              row[0] + kv::encode_position(position).substr(1));
+    CHECK(state->commit(batch).is_ok());
+    return n1;
+  };
+  expect_refused(with_position([](kv::Position& at) { ++at.hash.value; }), "log and state differ");
+  expect_refused(with_position([](kv::Position& at) { ++at.log_ordinal.epoch; }),
+                 "more of the log was durable");
 }
 
 void convert_and_wait() {

@@ -294,7 +294,9 @@ TEST(FindLoss, ALostTerm) {
   EXPECT_NE(find_loss(whole_log(), later), std::nullopt);
   ReadableLog log = whole_log();
   log.hard_state.term = Term(3);  // lower than the term of its last entry
-  EXPECT_NE(find_loss(log, evidence({{2, 10}, Index(10), Term(3)})), std::nullopt);
+  Evidence earlier = evidence({{2, 10}, Index(10), Term(3)});
+  earlier.watermark->hard_state.term = Term(3);
+  EXPECT_NE(find_loss(log, earlier).value_or("").find("last entry"), std::string::npos);
 }
 
 TEST(Merge, TheHigherTermCountsAndAtEqualTermsTheVoteOfWhicheverHasOne) {

@@ -159,6 +159,17 @@ TEST(RocksLogDamage, ANewestFileCutShortAnywhere) {
   }
 }
 
+/// It is rebuilt in several batches.
+TEST(RocksLogDamage, ALongLogKeepsAllEntriesBeforeTheDamage) {
+  Original original;
+  make_small(original, 40, 100'000);
+  LogHost copy(original.host);
+  flip(copy.newest_write_ahead_file(), original.record_ends.back() - 10, 0);
+  EXPECT_EQ(judge(copy, original), Verdict::kQuarantined);
+  EXPECT_EQ(copy.open()->contents().metas.size(), 39u);
+  expect_usable(copy);
+}
+
 TEST(RocksLogDamage, TwoHundredSeededPlaces) {
   Original original;
   make_large(original);
