@@ -22,6 +22,7 @@ struct Attempt {
   base::MemberId to;  // kSelf: the own replica
   std::optional<kv::Write> write{};
   bool opens_session = false;
+  bool closes_session = false;
   bool serializable = false;
 };
 
@@ -170,6 +171,7 @@ class HandPorts : public SchedulerPort,
   static void describe(const Body& body, Attempt& attempt) {
     if (const auto* write = std::get_if<kv::Write>(&body)) attempt.write = *write;
     attempt.opens_session = std::holds_alternative<kv::OpenSession>(body);
+    attempt.closes_session = std::holds_alternative<kv::CloseSession>(body);
   }
 
   std::uint64_t now_us_ = 1'000'000;

@@ -522,5 +522,29 @@ TEST_P(ManagedWrite, IsNotRetriedAfterItsCancel) {
   EXPECT_TRUE(member_.pipeline->is_idle());
 }
 
+TEST_F(ManagedCall, AnIdleSessionIsClosedOnlyIfItIsOfAUser) {
+  const auto write_and_idle = [&] {
+    const Asked asked = first_put();
+    reply(member_.take());
+    EXPECT_EQ(asked.code(), Code::kOk);
+    std::uint64_t idle_ms = 0;
+    for (; member_.attempts.empty() && idle_ms < 2 * Sessions::kIdleMs; idle_ms += 10)
+      member_.pass(10);
+    EXPECT_GE(idle_ms, Sessions::kIdleMs);
+  };
+  write_and_idle();
+  EXPECT_TRUE(member_.attempts.empty());
+
+  const auto ada = std::make_shared<Caller>();
+  ada->author.user = "ada";
+  caller_ = ada;
+  for (int i = 0; i < 2; ++i) {
+    write_and_idle();
+    const Attempt close = member_.take();
+    EXPECT_TRUE(close.closes_session);
+    reply(close);
+  }
+}
+
 }  // namespace
 }  // namespace server
