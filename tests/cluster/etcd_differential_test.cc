@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <cstdlib>
 #include <map>
+#include <optional>
+#include <sstream>
 #include <string>
 
 #include "base/random.h"
@@ -176,21 +178,40 @@ json comparable(const std::string& path, json reply) {
   return reply;
 }
 
-TEST(EtcdDifferential, TheSameCallsGiveTheSameReplies) {
-  Nodes nodes(1, {}, [](Nodes& made) { made.members().options().etcd = true; });
-  ASSERT_TRUE(nodes.wait_ready());
-  const Etcd process;
-  ASSERT_TRUE(process.started().is_ok()) << "run scripts/setup tests";
-  net::Loop loop;
-  JsonClient etcd(loop, process.port()), holdfast(loop, nodes.members().node(0).etcd_port);
-  ASSERT_TRUE(etcd.ready());
-  ASSERT_TRUE(holdfast.ready());
+class EtcdDifferential : public testing::Test {
+ protected:
+  void SetUp() override {
+    ASSERT_TRUE(nodes_.wait_ready());
+    ASSERT_TRUE(process_.started().is_ok()) << "run scripts/setup tests";
+    loop_.emplace();
+    ASSERT_TRUE(etcd_.emplace(*loop_, process_.port()).ready());
+    ASSERT_TRUE(holdfast_.emplace(*loop_, nodes_.members().node(0).etcd_port).ready());
+  }
+  /// Each line has a path and a body.
+  void expect_the_same(const std::string& script) {
+    std::istringstream lines(script);
+    for (std::string path, body; lines >> path && std::getline(lines, body);) {
+      path.insert(0, "/v3/");
+      const json ours = holdfast_->post(path, json::parse(body));
+      const json theirs = etcd_->post(path, json::parse(body));
+      EXPECT_EQ(comparable(path, ours), comparable(path, theirs)) << path << body;
+      EXPECT_EQ(ours.value("code", 0), theirs.value("code", 0)) << path << body;
+    }
+  }
+
+  Nodes nodes_{1, {}, [](Nodes& made) { made.members().options().etcd = true; }};
+  const Etcd process_;
+  std::optional<net::Loop> loop_;  // wait_ready() needs one too, and a thread has only one
+  std::optional<JsonClient> etcd_, holdfast_;
+};
+
+TEST_F(EtcdDifferential, TheSameCallsGiveTheSameReplies) {
   Calls made(20261223);
   std::map<std::string, std::uint64_t> met;
   for (std::uint64_t i = 0; i < calls(); ++i) {
     const Call call = made.next();
-    const json theirs = comparable(call.path, etcd.post(call.path, call.body));
-    const json reply = holdfast.post(call.path, call.body);
+    const json theirs = comparable(call.path, etcd_->post(call.path, call.body));
+    const json reply = holdfast_->post(call.path, call.body);
     ASSERT_EQ(comparable(call.path, reply), theirs)
         << "call " << i << ": " << call.path << " " << call.body;
     if (reply.contains("header"))
@@ -206,6 +227,74 @@ TEST(EtcdDifferential, TheSameCallsGiveTheSameReplies) {
         "etcdserver: duplicate key given in txn request", "etcdserver: key not found",
         "/v3/kv/txn within another", "/v3/kv/txn", "/v3/kv/range", "/v3/kv/deleterange"})
     EXPECT_GT(met[what], calls() / 1000) << what;
+}
+
+TEST_F(EtcdDifferential, RareAndWrongRequests) {
+  expect_the_same(R"(
+    kv/put {"key":"YQ==","value":"eg=="}
+    kv/put {"key":"Yg==","value":"eA=="}
+    kv/put {"key":"Yw==","value":"eQ=="}
+    kv/put {"key":"YQ==","value":"eg=="}
+    kv/put {"key":"YQ==","value":"eg=="}
+    kv/put {"key":"Yg==","value":"eA=="}
+    kv/range {"key":"YQ==","range_end":"AA==","sort_target":"VERSION","sort_order":"ASCEND"}
+    kv/range {"key":"YQ==","range_end":"AA==","sort_target":"VALUE","sort_order":"DESCEND"}
+    kv/range {"key":"YQ==","range_end":"AA==","sort_target":"VALUE","keys_only":true}
+    kv/range {}
+    kv/put {}
+    kv/deleterange {}
+    kv/txn {"compare":[{}]}
+    kv/txn {"success":[{}]}
+    kv/txn {"compare":[{"key":"YQ==","version":-1,"result":"GREATER"}]}
+    kv/txn {"compare":[{"key":"YQ==","version":-1,"result":"LESS"}]}
+    kv/txn {"compare":[{"key":"eg==","version":-1,"result":"EQUAL"}]}
+    kv/txn {"compare":[{"key":"eg==","version":-1,"result":"NOT_EQUAL"}]}
+    cluster/member/add {"peerURLs":["nonsense"]}
+    cluster/member/remove {"ID":1}
+    cluster/member/promote {"ID":1}
+    cluster/member/update {"ID":1,"peerURLs":["http://127.0.0.1:1"]}
+    maintenance/transfer-leadership {"targetID":1})");
+}
+
+TEST_F(EtcdDifferential, UsersAndRoles) {
+  expect_the_same(R"(
+    auth/user/get {"name":"ada"}
+    auth/user/delete {"name":"ada"}
+    auth/user/changepw {"name":"ada","password":"new"}
+    auth/role/get {"role":"app"}
+    auth/role/delete {"role":"app"}
+    auth/role/revoke {"role":"app","key":"YQ=="}
+    auth/user/add {"name":""}
+    auth/role/add {"name":""}
+    auth/user/add {"name":"ada","password":"old"}
+    auth/user/add {"name":"ada","password":"old"}
+    auth/user/changepw {"name":"ada","password":"new"}
+    auth/user/grant {"user":"ada","role":"app"}
+    auth/role/add {"name":"app"}
+    auth/role/add {"name":"app"}
+    auth/user/revoke {"name":"ada","role":"app"}
+    auth/user/grant {"user":"bob","role":"app"}
+    auth/user/grant {"user":"ada","role":"app"}
+    auth/user/get {"name":"ada"}
+    auth/role/grant {"name":"app","perm":{"permType":"WRITE","key":"Yg=="}}
+    auth/role/grant {"name":"app","perm":{"key":"YQ==","range_end":"Yg=="}}
+    auth/role/get {"role":"app"}
+    auth/role/revoke {"role":"app","key":"YQ=="}
+    auth/role/revoke {"role":"app","key":"YQ==","range_end":"Yg=="}
+    auth/role/get {"role":"app"}
+    auth/role/add {"name":"admin"}
+    auth/user/grant {"user":"ada","role":"admin"}
+    auth/user/get {"name":"ada"}
+    auth/user/revoke {"name":"ada","role":"admin"}
+    auth/role/delete {"role":"app"}
+    auth/user/get {"name":"ada"}
+    auth/role/list {}
+    auth/authenticate {"name":"ada","password":"new"}
+    auth/enable {}
+    auth/user/add {"name":"root","password":"secret"}
+    auth/enable {}
+    auth/user/delete {"name":"ada"}
+    auth/user/list {})");
 }
 
 }  // namespace

@@ -265,6 +265,30 @@ TEST_F(EtcdOperators, TheOnlyMemberIsReplacedByALearner) {
   EXPECT_EQ(removed.value("members", Json()).size(), 1u) << removed;
 }
 
+TEST_F(EtcdOperators, AMemberGetsAnotherAddressIfThatIsFreeAndTheLastVoterStays) {
+  const Json request = {{"peerURLs", {"http://127.0.0.1:1"}}, {"isLearner", true}};
+  const Json id = post(0, "cluster/member/add", request.dump()).at("member").at("ID");
+  const auto update = [&](const std::string& url) {
+    return post(0, "cluster/member/update", Json{{"ID", id}, {"peerURLs", {url}}}.dump())
+        .value("message", "");
+  };
+  EXPECT_EQ(update("nonsense"), "etcdserver: given member URLs are invalid");
+  EXPECT_EQ(update("http://" + nodes_.peer_address(0)), "etcdserver: Peer URLs already exists");
+  EXPECT_EQ(update("http://127.0.0.1:2"), "");
+  const std::string list = etcdctl({"member", "list"}).out;
+  EXPECT_TRUE(has(list, "unstarted, , http://127.0.0.1:2, , true")) << list;
+  EXPECT_EQ(post(0, "cluster/member/remove", id_of(0)).value("message", ""),
+            "etcdserver: re-configuration failed due to not enough started members");
+}
+
+TEST_F(EtcdOperatorsOfThree, AFollowerTakesALeadershipTransfer) {
+  const std::size_t old = nodes_.leader().value(), next = (old + 1) % 3;
+  const Json target = {{"targetID", nodes_.await_status(next).header.member.value}};
+  const Json moved = post((old + 2) % 3, "maintenance/transfer-leadership", target.dump());
+  ASSERT_FALSE(moved.contains("message")) << moved;
+  EXPECT_TRUE(wait_until([&] { return nodes_.leader() == next; }));
+}
+
 TEST_F(EtcdOperatorsOfThree, AnAddAtTheAddressOfARemovedMemberNamesNobody) {
   const std::string id = id_of(2), url = "http://" + nodes_.peer_address(2);
   nodes_.kill(2);

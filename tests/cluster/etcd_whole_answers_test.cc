@@ -128,6 +128,18 @@ TEST_F(EtcdWholeAnswers, WatchesOfOneEventGetItAsEachHasAsked) {
   }
 }
 
+TEST_F(EtcdWholeAnswers, AFilterLeavesOutPutsOrDeletes) {
+  const Json key = {{"key", encoded("k")}};
+  for (const char* path : {"kv/put", "kv/deleterange", "kv/put"}) post(path, key);
+  const auto first_revision = [&](const char* filter, int from) {
+    Json create = key;
+    create.update({{"filters", {filter}}, {"start_revision", from}});
+    return watch(create, 2).at(1)["events"].at(0)["kv"].value("mod_revision", "");
+  };
+  EXPECT_EQ(first_revision("NOPUT", 2), "3");
+  EXPECT_EQ(first_revision("NODELETE", 3), "4");
+}
+
 TEST_F(EtcdWholeAnswers, AWatchIsRefusedForWhatItWouldIgnore) {
   for (const Json& field : {Json{{"filters", {7}}}, Json{{"watch_id", -1}}}) {
     Json create = {{"key", encoded("k")}};
