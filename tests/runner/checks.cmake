@@ -126,8 +126,8 @@ nightly(jepsen 120 "ls -dt build/jepsen-nightly/*/ 2>/dev/null | tail -n +3 | xa
         SHORT 4 "holdfast-jepsen suite ci --secure --jobs 2 --out build/jepsen/secure")
 
 # These need builds of their own, whose time their minutes include.
-nightly(asan 60 "scripts/test --no-setup --preset asan --skip tidy,ctl,guard,playground,lab,jepsen,paper,golden")
-nightly(tsan 45 "scripts/test --no-setup --preset tsan --gate --only base,net,storage,server,holdfast,cluster")
+nightly(asan 30 "scripts/test --no-setup --preset asan --skip tidy,ctl,guard,playground,lab,jepsen,paper,golden")
+nightly(tsan 20 "scripts/test --no-setup --preset tsan --gate --only base,net,storage,server,holdfast,cluster")
 nightly(fuzz-asan 45 "scripts/build asan && build/asan/bin/holdfast-fuzz --seconds 1800 --seed ${day}")
 nightly(same-trace 60 "scripts/same-trace --seeds 1..300")
 nightly(mutants 120 "tests/mutants/run")
