@@ -164,7 +164,10 @@ TEST(RocksLogDamage, ALongLogKeepsAllEntriesBeforeTheDamage) {
   Original original;
   make_small(original, 40, 100'000);
   LogHost copy(original.host);
-  flip(copy.newest_write_ahead_file(), original.record_ends.back() - 10, 0);
+  std::unique_ptr<storage::LogDatabase> rows;
+  ASSERT_TRUE(storage::LogDatabase::open(copy.log_directory(), {}, &rows).ok());
+  ASSERT_TRUE(rows->write({{storage::entry_key(Index(40)), "altered", {}}}, std::nullopt).ok());
+  rows.reset();
   EXPECT_EQ(judge(copy, original), Verdict::kQuarantined);
   EXPECT_EQ(copy.open()->contents().metas.size(), 39u);
   expect_usable(copy);
