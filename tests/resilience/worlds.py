@@ -39,7 +39,7 @@ class Life:
 
     def __init__(self, store: Store, world: World, seconds: float) -> None:
         self.cluster, self.world, self.seconds = Cluster(store, fsync_ms=world.fsync_ms), world, seconds
-        self.seconds += REPAIR_FSYNCS * world.fsync_ms / 1000
+        self.seconds += REPAIR_FSYNCS * (world.fsync_ms or 0) / 1000
         self.payload = 0  # the bytes of all large values
         self.dead = self.snapshot_bytes = 0
 

@@ -207,6 +207,7 @@ class Lint(InScratch):
         "tests/net/new_test.cc": (DIVIDES, "core.DivideZero"),
         "tests/new.py": ("import os\n", "F401"),
         "scripts/new": ("#!/usr/bin/env python3\nnumber: int = ''\n", "[assignment]"),
+        "tests/resilience/main.py": ("def f(a: int | None) -> int:\n    return 2 * a\n", "[operator]"),
         "scripts/untyped.py": ("def f(a):\n    return a\n", "[no-untyped-def]"),
         "tests/new": ("#!/bin/bash\nrm $1\n", "SC2086"),
         "tests/page/new.js": ("nobody_has_this();\n", "no-undef"),
