@@ -20,6 +20,12 @@ Delay from_median(std::optional<double> median_ms) {
   return {median_ms.value_or(0), high_ms, high_ms};
 }
 
+bool blames_own_network(const Row& row) {
+  return std::ranges::any_of(row.conditions, [](const Condition& each) {
+    return each.kind == ConditionKind::kSlow && each.stage == Stage::kNetwork;
+  });
+}
+
 }  // namespace
 
 double WriteCost::total_ms() const {
@@ -185,7 +191,9 @@ WriteCost WriteCosts::own_share(bool has_load) const {
   const double of_most_ms =
       trips_ms.size() < 2 ? 0 : trips_ms[(trips_ms.size() - 1) / (leads_all ? 1 : 2)];
   std::ranges::sort(others_fed_ms);
-  const bool fed_worse = !others_fed_ms.empty() && fed_ms > kAsFastTimes * others_fed_ms.back();
+  // Connections share a leader's full link unevenly.
+  const bool fed_worse = !others_fed_ms.empty() && fed_ms > kAsFastTimes * others_fed_ms.back() &&
+                         !blames_own_network(*leader_);
   double shown_ms = std::max(of_most_ms, fed_worse ? fed_ms : 0);
   // Where all links are narrow, a few messages in a row take a few times the shortest trip.
   if (shown_ms < std::min(4 * cost.distance_ms, kFewMessagesMs)) shown_ms = 0;

@@ -6,6 +6,7 @@
 #include <array>
 #include <functional>
 #include <map>
+#include <utility>
 
 #include "base/random.h"
 
@@ -51,7 +52,7 @@ class Leaders : public ::testing::TestWithParam<unsigned> {
   MemberId leader_{1};
   std::vector<std::string> moves_;  // their reasons
   std::uint64_t log_bytes_ = 100'000;
-  bool sends_snapshot_ = false;
+  bool sends_snapshot_ = false, transfers_complete_ = true;
   std::function<double(double)> noise_ = [](double ms) { return ms; };
 
  private:
@@ -67,6 +68,9 @@ class Leaders : public ::testing::TestWithParam<unsigned> {
     row.sequence = now_ms_;
     row.leads = id == leader_;
     row.sync_ms = own.disk_ms;
+    if (const std::string why = own.leadership.why_slow(); !why.empty()) {
+      row.conditions = {{ConditionKind::kSlow, id, {}, why, 0, own.leadership.slow_stage()}};
+    }
     if (!own.released) {
       row.delays = {measure(id, 0, own.disk_ms), measure(id, 1, own.apply_ms),
                     measure(id, 2, own.cpu_ms)};
@@ -98,6 +102,7 @@ class Leaders : public ::testing::TestWithParam<unsigned> {
       }
       machine.leadership.round(costs, round, name);
     }
+    if (!transfers_complete_) return;
     if (const auto move = machines_.at(leader_).leadership.move()) {
       moves_.push_back(move->reason);
       leader_ = move->to;
@@ -231,6 +236,24 @@ TEST_P(Leaders, AFarLeaderMovesToTheMiddleUnlessAnOperatorChoseIt) {
   run_ms(2000);
   EXPECT_NE(leader_, MemberId(1));
   EXPECT_EQ(slow(), "n1");
+}
+
+/// A transfer over a full link takes seconds, and one connection may get most of that link.
+TEST_P(Leaders, LateAppendsAccuseAFollowerUnlessTheLeaderBlamesItsOwnNetwork) {
+  transfers_complete_ = false;
+  run_ms(3000);
+  for (const auto& [stage, named] : {std::pair(&Machine::link_ms, "n1"),
+                                     {&Machine::disk_ms, "n1n2"},
+                                     {&Machine::apply_ms, "n1n2"}}) {
+    const double usual_ms = std::exchange(at(1).*stage, 400);
+    run_ms(1500);
+    at(2).append_ms = 2500;
+    run_ms(3000);
+    EXPECT_EQ(slow(), named);
+    at(1).*stage = usual_ms;
+    at(2).append_ms = 0;
+    run_ms(20'000);
+  }
 }
 
 /// Only the leader sends appends, so each leader finds its links worse than those of the others.
