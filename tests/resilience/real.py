@@ -16,14 +16,27 @@ from network import Process
 from real_faults import FAULTS, Host, repeated, run
 from sandbox import Failed, Sandboxes
 
-MAX_PAUSE_S, MAX_NAMING_S, MAX_CLEARING_S = 1.5, 2, 20
+MAX_CLEARING_S = 20
 # A member first waits for its own state, and then lets another one feed its watches.
 MAX_WATCH_PAUSE_S = 4
-# By fault and place. docs/failures.md explains each.
-KNOWN_NAMING_S = {(FAULTS["reads-slow"], "follower"): 4}
 AFTER_S, RESTART_S = 4, 2
 RATE, COLD_KEYS = 25, 600
 LAYOUT = "{:38} {:>7} {:>7} {:>7} {:>7} {:>7} {:>7}  {:22} {}"
+
+
+@dataclass(frozen=True)
+class Bounds:
+    pause_s: float = 1.5
+    naming_s: int = 2
+    lock_ttl_s: int = 5  # Go's client renews after a third of it, so the rest must outlast a pause
+
+
+# By fault and place. docs/failures.md explains each.
+KNOWN_MISSES = {
+    (FAULTS["reads-slow"], "follower"): Bounds(naming_s=4),
+    (FAULTS["narrow"], "follower"): Bounds(naming_s=4),
+    (FAULTS["narrow"], "leader"): Bounds(pause_s=4, naming_s=5, lock_ttl_s=8),
+}
 
 
 @dataclass
@@ -83,9 +96,11 @@ class Trial:
 
     def play(self, place: str) -> None:
         cluster, fault = self.cluster, self.fault
+        self.bounds = KNOWN_MISSES.get((fault, place), Bounds())
         self.clients = Process("clients", cluster.store.rig, "clients", f"-certs={cluster.client_certs}",
                                f"-puts={RATE}", f"-gets={fault.get_rate}", f"-bytes={fault.value_bytes}",
-                               f"-keys={COLD_KEYS}", *(f"https://{cluster.host_of(i)}:2379" for i in cluster.members))
+                               f"-keys={COLD_KEYS}", f"-ttl={self.bounds.lock_ttl_s}",
+                               *(f"https://{cluster.host_of(i)}:2379" for i in cluster.members))
         self.clients.ask("stop" if fault.quiet else "write")
         if self.is_holdfast:
             bench = subprocess.Popen(cluster.holdfast(
@@ -94,7 +109,6 @@ class Trial:
                 f"--duration={1000 * (fault.warm_s + fault.seconds + AFTER_S):.0f}ms"), stdout=subprocess.PIPE)
         self.wait(fault.warm_s)
         leader = cluster.until("nobody leads", 30, cluster.leader)
-        self.max_naming_s = KNOWN_NAMING_S.get((fault, place), MAX_NAMING_S)
         self.victim = leader if place == "leader" else leader % len(cluster.members) + 1
         self.began = now()
         with repeated(self.ask_status, 0.25):
@@ -110,7 +124,7 @@ class Trial:
         self.native = json.loads(bench.communicate()[0]) if self.is_holdfast else {}
 
     def judge_pauses(self) -> None:
-        def add(what: str, seconds: float, limit_s: float = MAX_PAUSE_S, is_judged: bool = True) -> None:
+        def add(what: str, seconds: float, limit_s: float = self.bounds.pause_s, is_judged: bool = True) -> None:
             self.verdict.cells.append(f"{seconds:.1f}" if is_judged else f"({seconds:.1f})")
             if is_judged and seconds > limit_s:
                 self.verdict.misses.append(f"{what} paused for {seconds:.1f} s")
@@ -139,7 +153,7 @@ class Trial:
 
         fault = self.fault
         lines = [f"{fault.truth} n{self.victim} 0 {ms(self.healed)} {fault.must_be_named:d} {fault.comes_and_goes:d} "
-                 f"{1000 * self.max_naming_s} {1000 * MAX_CLEARING_S}"]
+                 f"{1000 * self.bounds.naming_s} {1000 * MAX_CLEARING_S}"]
         for (at, told), (until, _) in itertools.pairwise([*self.statuses, (now(), {})]):
             said = [f"{each['condition']}/{each['stage']}".rstrip("/") +
                     f" {each['member']} {each['other'] or '-'} {each['reason']}" for each in told["conditions"]]

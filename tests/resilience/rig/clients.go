@@ -15,10 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-const (
-	callTimeout = 5 * time.Second
-	lockSeconds = 5
-)
+const callTimeout = 5 * time.Second
 
 // What the clients of one member have seen. Times are seconds on CLOCK_MONOTONIC.
 type sightings struct {
@@ -42,6 +39,7 @@ func clients(args []string) {
 	getRate := flags.Int("gets", 5, "a second at each member, one at a time")
 	size := flags.Int("bytes", 100, "of a value")
 	readKeys := flags.Int("keys", 1, "gets go down from this key, and puts up from the first")
+	lockSeconds := flags.Int("ttl", 5, "of each lock, in seconds")
 	flags.Parse(args)
 
 	var mutex sync.Mutex
@@ -53,7 +51,7 @@ func clients(args []string) {
 			Revisions: map[string]int64{}}
 		all = append(all, seen)
 		key := func(number int) string { return fmt.Sprintf("port/%d/%06d", i+1, number) }
-		session, err := concurrency.NewSession(client, concurrency.WithTTL(lockSeconds))
+		session, err := concurrency.NewSession(client, concurrency.WithTTL(*lockSeconds))
 		check("get a lease", err)
 		lock := concurrency.NewMutex(session, fmt.Sprint("lock/", i+1))
 		check("take a lock", lock.Lock(context.Background()))
