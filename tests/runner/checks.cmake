@@ -83,42 +83,43 @@ set(go go:tests/tools)
 set(hosts root /dev/net/tun ${go} setup:resilience)
 set(packages build/packages/SHA256SUMS)
 
-nightly(fuzz 31 "holdfast-fuzz --seconds 1800 --seed ${day}" SHORT 2 "holdfast-fuzz --seconds 100 --seed ${day}")
-nightly(simulator 600 "holdfast-sim --seeds 1..100000 --jobs 2" SHORT 3 "holdfast-sim --seeds 1..300 --jobs 2")
-nightly(drawn-worlds 30 "holdfast-sim --seeds 1..5000 --short --worlds drawn --jobs 2"
-        SHORT 2 "holdfast-sim --seeds 1..300 --short --worlds drawn --jobs 2")
-nightly(matrices 10 "HOLDFAST_MATRICES=all raft_test --gtest_filter=Matrices.*" SHORT)
+# --seconds counts for each kind of attack.
+nightly(fuzz 200 "holdfast-fuzz --seconds 1800 --seed ${day}" SHORT 3 "holdfast-fuzz --seconds 20 --seed ${day}")
+nightly(simulator 830 "holdfast-sim --seeds 1..100000 --jobs 2" SHORT 3 "holdfast-sim --seeds 1..300 --jobs 2")
+nightly(drawn-worlds 8 "holdfast-sim --seeds 1..5000 --short --worlds drawn --jobs 2"
+        SHORT 1 "holdfast-sim --seeds 1..300 --short --worlds drawn --jobs 2")
+nightly(matrices 4 "HOLDFAST_MATRICES=all raft_test --gtest_filter=Matrices.*" SHORT)
 nightly(survival 10 "HOLDFAST_SURVIVAL=all sim_test --gtest_filter=Survival.*"
         SHORT 1 "sim_test --gtest_filter=Survival.*")
-nightly(walks 10 "HOLDFAST_WALKS=3000 raft_test --gtest_filter=Random.*"
+nightly(walks 2 "HOLDFAST_WALKS=3000 raft_test --gtest_filter=Random.*"
         SHORT 1 "HOLDFAST_WALKS=200 raft_test --gtest_filter=Random.*")
-nightly(limits 6 "HOLDFAST_LIMITS=all cluster_test --gtest_filter=Limits*" SHORT)
+nightly(limits 3 "HOLDFAST_LIMITS=all cluster_test --gtest_filter=Limits*" SHORT)
 nightly(mixed 11 "HOLDFAST_MIXED_S=600 cluster_test --gtest_filter=EtcdMixed.*"
         SHORT 1 "HOLDFAST_MIXED_S=50 cluster_test --gtest_filter=EtcdMixed.*")
-nightly(aging 90 "python3 tests/operations/aging_test.py --days 31"
-        SHORT 3 "python3 tests/operations/aging_test.py --days 0.5")
-nightly(scenarios 7 "tests/runner/isolated python3 tests/operations/scenarios_test.py Shipped" SHORT)
+nightly(aging 110 "python3 tests/operations/aging_test.py --days 31"
+        SHORT 2 "python3 tests/operations/aging_test.py --days 0.5")
+nightly(scenarios 4 "tests/runner/isolated python3 tests/operations/scenarios_test.py Shipped" SHORT)
 nightly(overload 10 "scripts/overload --known-misses"
         SHORT 2 "scripts/overload --known-misses --duration 20 --times 3")
 nightly(lint 10 "scripts/lint" SHORT NEEDS setup:lint)
 
-nightly(robustness 66 "tests/robustness/run" SHORT 2 "tests/robustness/run --short" NEEDS go:tests/robustness)
+nightly(robustness 66 "tests/robustness/run" SHORT 1 "tests/robustness/run --short" NEEDS go:tests/robustness)
 nightly(h2spec 1 "tests/h2spec/run" SHORT NEEDS go)
 nightly(etcd-suite 6 "tests/etcd_suite/run" SHORT NEEDS go:tests/etcd_suite)
 nightly(kubernetes 4 "tests/kubernetes/run" SHORT NEEDS go:tests/kubernetes)
-nightly(apiserver 5 "tests/kubernetes/apiserver" SHORT NEEDS ${go} setup:kubernetes)
-nightly(move 2 "tests/kubernetes/move" SHORT NEEDS ${go} setup:kubernetes)
-nightly(patroni 5 "tests/patroni/run" SHORT NEEDS setup:patroni)
+nightly(apiserver 2 "tests/kubernetes/apiserver" SHORT NEEDS ${go} setup:kubernetes)
+nightly(move 1 "tests/kubernetes/move" SHORT NEEDS ${go} setup:kubernetes)
+nightly(patroni 4 "tests/patroni/run" SHORT NEEDS setup:patroni)
 nightly(patroni-move 3 "tests/patroni/run --move" SHORT NEEDS ${go} setup:patroni)
 
 nightly(bench 5 "scripts/bench --short --same-client" SHORT NEEDS ${go})
 nightly(resilience 25 "scripts/resilience"
-        SHORT 3 "scripts/resilience --no-etcd --at leader --only fsync --only loss --only bandwidth" NEEDS ${hosts})
-nightly(real-faults 12 "scripts/resilience real --no-etcd" SHORT 6 "scripts/resilience real --no-etcd --at leader"
+        SHORT 2 "scripts/resilience --no-etcd --at leader --only fsync --only loss --only bandwidth" NEEDS ${hosts})
+nightly(real-faults 12 "scripts/resilience real --no-etcd" SHORT 5 "scripts/resilience real --no-etcd --at leader"
         NEEDS /dev/fuse /dev/loop-control ${hosts})
 nightly(worlds 5 "scripts/resilience worlds" SHORT NEEDS ${hosts})
 nightly(calm 30 "scripts/resilience calm" SHORT 3 "scripts/resilience calm --seconds 45" NEEDS ${hosts})
-nightly(power-cuts 15 "tests/power/run" SHORT 4 "tests/power/run --cuts 12"
+nightly(power-cuts 3 "tests/power/run" SHORT 1 "tests/power/run --cuts 20"
         NEEDS root /dev/fuse /dev/loop-control setup:power)
 # Each commit has a folder in which its runs go on. They take 3 GB, so those before the newest two are removed.
 nightly(jepsen 120 "ls -dt build/jepsen-nightly/*/ 2>/dev/null | tail -n +3 | xargs -r rm -rf
@@ -128,7 +129,7 @@ nightly(jepsen 120 "ls -dt build/jepsen-nightly/*/ 2>/dev/null | tail -n +3 | xa
 # These need builds of their own, whose time their minutes include.
 nightly(asan 30 "scripts/test --no-setup --preset asan --skip tidy,ctl,guard,playground,lab,jepsen,paper,golden")
 nightly(tsan 20 "scripts/test --no-setup --preset tsan --gate --only base,net,storage,server,holdfast,cluster")
-nightly(fuzz-asan 45 "scripts/build asan && build/asan/bin/holdfast-fuzz --seconds 1800 --seed ${day}")
+nightly(fuzz-asan 215 "scripts/build asan && build/asan/bin/holdfast-fuzz --seconds 1800 --seed ${day}")
 nightly(same-trace 60 "scripts/same-trace --seeds 1..300")
 nightly(mutants 120 "tests/mutants/run")
 nightly(run-mutants 60 "tests/mutants/run --jepsen")
