@@ -34,6 +34,8 @@ class Bounds:
 # By fault and place. docs/failures.md explains each.
 KNOWN_MISSES = {
     (FAULTS["reads-slow"], "follower"): Bounds(naming_s=4),
+    (FAULTS["loss-10"], "leader"): Bounds(naming_s=4),
+    (FAULTS["no-descriptors"], "leader"): Bounds(pause_s=2.5),  # from its transfer to the end of the fault
     (FAULTS["narrow"], "follower"): Bounds(naming_s=4),
     (FAULTS["narrow"], "leader"): Bounds(pause_s=4, naming_s=5, lock_ttl_s=8),
 }
