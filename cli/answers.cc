@@ -212,7 +212,7 @@ std::string simple_health(const std::vector<HealthAnswer>& answers, const Cluste
             "\n";
   }
   // Lost writes and an election may have no condition.
-  if (only.empty() && !cluster.healthy() && cluster.conditions.empty() &&
+  if (only.empty() && !cluster.healthy() && (cluster.conditions.empty() || cluster.is_split()) &&
       !nobody_answered(answers) && cluster.size > 0)
     text += verdict_lines(cluster);
   return text + condition_lines(conditions_of(cluster, only)) +

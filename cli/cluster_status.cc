@@ -4,7 +4,6 @@
 #include <cmath>
 #include <cstdio>
 #include <nlohmann/json.hpp>
-#include <set>
 
 #include "base/clock.h"
 #include "base/natural_order.h"
@@ -146,37 +145,38 @@ base::Status refusal_of(const Answers& answers) {
   return refusal;
 }
 
+Answers ask_endpoints(net::Loop& loop, const std::vector<std::string>& endpoints,
+                      std::uint32_t timeout_ms) {
+  auto answers = std::make_shared<Answers>();
+  auto promises = kj::heapArrayBuilder<kj::Promise<void>>(endpoints.size());
+  for (const auto& endpoint : endpoints) {
+    promises.add(status(loop, endpoint, timeout_ms)
+                     .then([answers, endpoint](base::Result<MemberStatus>&& answer) {
+                       answers->insert_or_assign(endpoint, std::move(answer));
+                     }));
+  }
+  (void)loop.wait(kj::joinPromises(promises.finish()), max_question_ms(timeout_ms));
+  for (const auto& endpoint : endpoints)
+    answers->emplace(endpoint, base::Status(base::Code::kUnavailable, endpoint + ": no answer"));
+  return *answers;
+}
+
 Answers ask_members(net::Loop& loop, const std::vector<std::string>& endpoints,
                     std::uint32_t timeout_ms) {
-  auto answers = std::make_shared<Answers>();
-  std::set<std::string> asked;
-  std::vector<std::string> next = endpoints;
-  const auto ask_next = [&] {
-    auto promises = kj::heapArrayBuilder<kj::Promise<void>>(next.size());
-    for (const auto& endpoint : next) {
-      asked.insert(endpoint);
-      promises.add(status(loop, endpoint, timeout_ms)
-                       .then([answers, endpoint](base::Result<MemberStatus>&& answer) {
-                         answers->insert_or_assign(endpoint, std::move(answer));
-                       }));
-    }
-    (void)loop.wait(kj::joinPromises(promises.finish()), max_question_ms(timeout_ms));
-    for (const auto& endpoint : next)
-      answers->emplace(endpoint, base::Status(base::Code::kUnavailable, endpoint + ": no answer"));
-    next.clear();
-  };
-  ask_next();
-  for (const auto& [address, name] : names_of(*answers))
-    if (!asked.contains(address)) next.push_back(address);
-  if (!next.empty()) ask_next();
+  Answers answers = ask_endpoints(loop, endpoints, timeout_ms);
+  std::vector<std::string> named, reachable;
+  for (const auto& [address, name] : names_of(answers))
+    if (!answers.contains(address)) named.push_back(address);
+  if (!named.empty()) answers.merge(ask_endpoints(loop, named, timeout_ms));
   // A follower's word for a silent leader counts only if it is newer than that silence.
-  const ClusterStatus cluster = combine(*answers);
+  const ClusterStatus cluster = combine(answers);
   if (cluster.leader.empty() || std::ranges::any_of(cluster.members, &MemberRow::leader))
-    return *answers;
+    return answers;
   for (const MemberRow& row : cluster.members)
-    if (row.reachable) next.push_back(row.endpoint);
-  ask_next();
-  return *answers;
+    if (row.reachable) reachable.push_back(row.endpoint);
+  Answers newer = ask_endpoints(loop, reachable, timeout_ms);
+  newer.merge(answers);
+  return newer;
 }
 
 std::uint32_t member_timeout_ms(const Options& options) {

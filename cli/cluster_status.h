@@ -20,8 +20,10 @@ std::string lines_of(const std::vector<Unreached>& all);
 /// Why no member answers: all that can be reached refuse this client. ok: that is not so.
 base::Status refusal_of(const Answers& answers);
 
-/// Asks all endpoints at the same time, and then the members that their answers name. Each has
-/// `timeout_ms` to answer.
+/// Asks all endpoints at the same time. Each has `timeout_ms` to answer.
+Answers ask_endpoints(net::Loop& loop, const std::vector<std::string>& endpoints,
+                      std::uint32_t timeout_ms);
+/// The same, and then the members that their answers name.
 Answers ask_members(net::Loop& loop, const std::vector<std::string>& endpoints,
                     std::uint32_t timeout_ms);
 /// The same by the user's flags. One silent member must not hold up the answer, so it gets only

@@ -2,6 +2,7 @@
 // out `snapshot status` and `restore`.)
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
@@ -15,6 +16,7 @@
 #include "base/partial_file.h"
 #include "base/text.h"
 #include "cli/bad_argument.h"
+#include "cli/cluster_status.h"
 #include "cli/flags.h"
 #include "cli/print.h"
 #include "cli/report.h"
@@ -110,8 +112,41 @@ struct Saved {
   std::uint64_t bytes = 0;
 };
 
+/// After a recovery, the abandoned members may still answer.
+Status check_generation(const Header& header, const Answers& statuses) {
+  for (const auto& [endpoint, status] : statuses) {
+    if (!status.is_ok() || !is_superseded(header, status->header)) continue;
+    return {Code::kUnavailable, "it has an older generation than " + endpoint +
+                                    ". To save it anyway, give no other endpoint"};
+  }
+  return {};
+}
+
+/// The ready members of the newest generation come first.
+std::vector<std::string> best_first(std::vector<std::string> endpoints, const Answers& statuses) {
+  std::ranges::stable_partition(endpoints, [&](const std::string& endpoint) {
+    const auto& status = statuses.at(endpoint);
+    return status.is_ok() && status->ready && check_generation(status->header, statuses).is_ok();
+  });
+  return endpoints;
+}
+
+/// No leader comes to a process that is no member, and a recovery would make it a second cluster.
+void warn_of_missing_writes(const Header& header, const Result<MemberStatus>& status) {
+  const auto is_outside = [&](const Condition& each) {
+    return each.kind == "no-member" && each.member == status->name;
+  };
+  if (!header.lacks_writes || !status.is_ok() ||
+      std::ranges::none_of(status->conditions, is_outside))
+    return warn_of_old_state("snapshot save", header);
+  note(
+      "snapshot save: warning: the member's log has more writes than this file, and they may have "
+      "been acknowledged. Keep its data directory. To save them, follow \"A restore drill\" in the "
+      "runbook with a copy of it");
+}
+
 Result<Saved> fetch(net::Loop& loop, const Global& global, Consistency consistency,
-                    const std::string& endpoint, Destination& file) {
+                    const std::string& endpoint, const Answers& statuses, Destination& file) {
   if (Status status = file.open(); !status.is_ok()) return status;
   auto progress = std::make_shared<Progress>(file, endpoint);
   SnapshotRequest request;
@@ -119,6 +154,7 @@ Result<Saved> fetch(net::Loop& loop, const Global& global, Consistency consisten
   request.timeout_ms = global.client.timeout_ms;
   request.identity = global.client.identity;
   request.write = [progress](std::string_view data) { return progress->write(data); };
+  request.check = [&statuses](const Header& header) { return check_generation(header, statuses); };
   auto result = std::make_shared<Result<Header>>(Status(Code::kUnavailable, "no answer"));
   (void)loop.wait(
       snapshot(loop, endpoint, std::move(request)).then([result](Result<Header>&& header) {
@@ -129,17 +165,17 @@ Result<Saved> fetch(net::Loop& loop, const Global& global, Consistency consisten
   return Saved{result->value(), endpoint, progress->bytes()};
 }
 
-/// Fetches the snapshot from the first endpoint that can give one. The state of any member will do.
-Result<Saved> fetch_from_any(const Global& global, Consistency consistency, Destination& file) {
-  net::Loop loop;
+/// Fetches the snapshot from the first endpoint that can give one.
+Result<Saved> fetch_from_any(net::Loop& loop, const Global& global, Consistency consistency,
+                             const Answers& statuses, Destination& file) {
   // Only a failure for which another member may help comes to a second turn of the loop. So this
   // code means that nobody was asked yet.
   Status failure(Code::kInvalidArgument, "no endpoint given");
-  for (const std::string& endpoint : global.client.endpoints) {
+  for (const std::string& endpoint : best_first(global.client.endpoints, statuses)) {
     if (failure.code() != Code::kInvalidArgument) {
       note("snapshot save: " + base::cause_of(failure) + "; trying " + endpoint);
     }
-    auto saved = fetch(loop, global, consistency, endpoint, file);
+    auto saved = fetch(loop, global, consistency, endpoint, statuses, file);
     if (saved.is_ok() || !saved.status().retryable() || file.is_spoilt()) return saved;
     failure = saved.status();
   }
@@ -185,7 +221,11 @@ class SnapshotSaveVerb final : public Verb {
                        global.format);
     }
     Destination file(path_);
-    const auto saved = fetch_from_any(global, consistency_, file);
+    net::Loop loop;
+    const Answers statuses =
+        ask_endpoints(loop, global.client.endpoints,
+                      std::min(global.client.timeout_ms, 5 * member_timeout_ms(global.client)));
+    const auto saved = fetch_from_any(loop, global, consistency_, statuses, file);
     if (!saved.is_ok()) {
       const int exit_code = fail("snapshot save", saved.status(), format);
       if (!file.is_spoilt() || format == Format::kJson) return exit_code;
@@ -194,7 +234,7 @@ class SnapshotSaveVerb final : public Verb {
     }
     const Status committed = file.commit();
     if (!committed.is_ok()) return fail("snapshot save", committed, format);
-    warn_of_old_state("snapshot save", saved->header);
+    warn_of_missing_writes(saved->header, statuses.at(saved->endpoint));
     const bool json = format == Format::kJson;
     return print(piped ? stderr : stdout,
                  json ? json_saved(saved.value(), path_) : simple_saved(saved.value(), path_),

@@ -155,6 +155,8 @@ struct SnapshotRequest {
   /// Called with the bytes of the file, in order, about 1 MiB at a time. If it returns an error,
   /// the fetch ends with that error.
   std::function<base::Status(std::string_view bytes)> write;
+  /// If set, it is called before the first byte, and may end the fetch likewise.
+  std::function<base::Status(const Header&)> check = nullptr;
 };
 /// Fetches the state of one member as a snapshot file. The returned header says how far the
 /// snapshot goes. Errors: those of `write` and of linearizable reads; kInvalidArgument if

@@ -65,6 +65,10 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
           const auto code = static_cast<Code>(reply.getCode());
           if (code != Code::kOk) return self->refused(code, reply.getDetail().cStr());
           self->header_ = schema::read(reply.getHeader());
+          if (const auto& check = self->request_.check) {
+            if (const Status status = check(self->header_); !status.is_ok())
+              return self->refused(status.code(), status.detail());
+          }
           self->snapshot_ = reply.getSnapshot();
           return self->read();
         });

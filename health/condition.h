@@ -26,7 +26,7 @@ enum class ConditionKind : std::uint8_t {
   kStuck,          // its event loop does not turn
   kDraining,       // it is shutting down
   kQuarantined,    // it lost synced data, so it counts for no majority
-  kNoMember,       // the cluster does not have it as a member, or knows another directory of it
+  kNoMember,       // the cluster lacks it, knows another directory of it, or has fenced it
   kNeedsSnapshot,  // its state has lost data, and waits for a snapshot
   kFull,           // its disk or its quota is used up, so it takes no writes that store something
   kLogFailed,      // a write of its log has failed

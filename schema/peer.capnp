@@ -30,11 +30,14 @@ interface Peer {
   # on. Sent ten times a second at most. With 0 bytes it only says whose connection this is.
 
   identify @4 () -> (cluster :UInt64, member :UInt64, readsPacked :Bool, callee :PeerProcess,
-                     refuses :UInt64, original :Text, quarantined :Bool, exchanges :Bool);
+                     refuses :UInt64, original :Text, quarantined :Bool, exchanges :Bool,
+                     generation :UInt64, generationChecksum :UInt64);
   # Asked first on a connection. The caller hangs up if it has not reached the member that it
   # wants, and can say why. A member that does not know this call is taken to be the right one.
   # With `readsPacked`, the caller may send packed frames (net/packed_frame.h), and then gets them, too.
   # If `refuses` is the caller's nonce, the caller is a copy of the member at `original`.
+  # `generation` is that of the callee's data. It counts only with its checksum (net/peer/identify.h),
+  # which is 0 for an empty directory, and before 0.7.0.
 
   present @5 (cluster :UInt64, from :UInt64, caller :PeerProcess, address :Text, port :UInt16) -> ();
   # Names the calling process, right before `identify`. `address` is as in `introduce`, and `port` is

@@ -166,6 +166,26 @@ std::string tolerance_of(const ClusterStatus& cluster) {
   return "tolerates " + std::to_string(*more) + " more failure" + (*more == 1 ? "" : "s");
 }
 
+std::string headline_of_split(const ClusterStatus& cluster) {
+  const MemberRow& leader = *std::ranges::find_if(cluster.members, &MemberRow::leader);
+  std::vector<std::string> leaders, superseded;
+  for (const MemberRow& row : cluster.members) {
+    if (row.leader || cluster.split_at(row)) leaders.push_back(row.name);
+    if (is_superseded(row.status.header, leader.status.header))
+      superseded.push_back(row.name + " at " + row.endpoint);
+  }
+  const std::string text =
+      "split brain, " + base::list_of_names(leaders) + " lead separate clusters: ";
+  if (superseded.empty())
+    return text +
+           "check --endpoints. If they are meant to be one, stop the writers and all clusters but "
+           "one";
+  return text + leader.name +
+         " has a newer generation, from `holdfast recover`. Unless that was a drill or a mistake, "
+         "stop " +
+         base::list_of_names(superseded) + ", and keep their data directories";
+}
+
 }  // namespace
 
 std::vector<Problem> problems_of(const ClusterStatus& cluster) {
@@ -214,15 +234,7 @@ std::string describe_condition(const Condition& condition) {
 }
 
 std::string headline_of(const ClusterStatus& cluster) {
-  if (cluster.is_split()) {
-    std::vector<std::string> leaders;
-    for (const MemberRow& row : cluster.members) {
-      if (row.leader || cluster.split_at(row)) leaders.push_back(row.name);
-    }
-    return "split brain, " + base::list_of_names(leaders) +
-           " lead separate clusters: check --endpoints. If they are meant to be one, stop the "
-           "writers and all clusters but one";
-  }
+  if (cluster.is_split()) return headline_of_split(cluster);
   if (std::ranges::none_of(cluster.members, &MemberRow::reachable))
     return "unavailable, no member answers";
   if (cluster.leader.empty()) return "unavailable, nobody leads" + lost_quorum_of(cluster);

@@ -27,14 +27,15 @@ void add_condition(std::vector<FoundCondition>& all, const std::string& by, Cond
 std::vector<MemberRow> rows_of(const Answers& answers) {
   const std::map<std::string, std::string> names = names_of(answers);
   std::vector<MemberRow> rows;
-  std::set<std::uint64_t> seen;  // one member may answer at two addresses
+  // One member may answer at two addresses. Two generations may each have a member of one id.
+  std::set<std::pair<base::MemberId, std::uint64_t>> seen;
   for (const auto& [endpoint, answer] : answers) {
     MemberRow row;
     row.endpoint = endpoint;
     row.reachable = answer.is_ok();
     if (row.reachable) {
       row.status = answer.value();
-      if (!seen.insert(row.status.header.member.value).second) continue;
+      if (!seen.emplace(row.status.header.member, row.status.header.generation).second) continue;
       for (Condition& each : row.status.conditions) {
         if (each.stage.empty())
           each.stage = name_of(health::stage_in_old_reason(each.kind, each.reason));
@@ -93,6 +94,11 @@ void mark_strangers(std::vector<MemberRow>& rows, const MemberStatus& witness) {
   for (const MemberRow& row : rows) missing.erase(row.name);
   for (MemberRow& row : rows) {
     row.belongs = row.name.empty() ? !missing.empty() : names.contains(row.name);
+    const auto supersedes = [&](const MemberRow& other) {
+      return other.name == row.name &&
+             other.status.header.generation > row.status.header.generation;
+    };
+    if (row.reachable && std::ranges::any_of(rows, supersedes)) row.belongs = false;
   }
 }
 
@@ -157,13 +163,20 @@ std::map<std::string, std::string> names_of(const Answers& answers) {
   return names;
 }
 
-/// A deposed leader has its successor in its configuration, or is not ready.
+bool is_superseded(const Header& header, const Header& by) {
+  return header.cluster == by.cluster && header.applied && header.generation < by.generation;
+}
+
+/// A deposed leader has its successor's generation. It has the successor in its configuration, or
+/// is not ready.
 std::optional<Condition> ClusterStatus::split_at(const MemberRow& row) const {
-  if (row.leader || !row.status.leads() || !row.status.ready) return std::nullopt;
+  if (row.leader || !row.status.leads()) return std::nullopt;
   const auto other = std::ranges::find_if(members, &MemberRow::leader);
-  if (other == members.end() ||
-      std::ranges::count(row.status.peers, other->status.header.member, &PeerStatus::member) > 0)
-    return std::nullopt;
+  if (other == members.end()) return std::nullopt;
+  const Header& led = other->status.header;
+  const bool seems_deposed = !row.status.ready || std::ranges::count(row.status.peers, led.member,
+                                                                     &PeerStatus::member) > 0;
+  if (seems_deposed && !is_superseded(row.status.header, led)) return std::nullopt;
   return Condition{.kind = "split-brain",
                    .member = row.name,
                    .other = "",

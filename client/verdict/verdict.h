@@ -84,6 +84,9 @@ std::vector<FoundCondition> shown_conditions(const ClusterStatus& cluster);
 /// What the members find, and what only a client finds: `unreachable`, `unheard` and `split-brain`.
 std::vector<Condition> all_conditions(const ClusterStatus& cluster);
 
+/// Whether `header` is of data that a recovery has left behind, as `by` shows.
+bool is_superseded(const Header& header, const Header& by);
+
 /// The name of each client address, as the members that answer know it.
 std::map<std::string, std::string> names_of(const Answers& answers);
 /// Why this endpoint did not answer, without the endpoint, with which errors begin.

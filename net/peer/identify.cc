@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/excerpt.h"
+#include "base/hash.h"
 #include "base/text.h"
 #include "net/socket.h"
 
@@ -26,10 +27,16 @@ Identified read_answer(schema::Peer::IdentifyResults::Reader answer, const Links
   constexpr std::size_t kAddressBytes = 300;
   if (own.process.nonce != 0 && answer.getRefuses() == own.process.nonce)
     found.original = base::printable(base::excerpt(answer.getOriginal().cStr(), kAddressBytes));
+  if (answer.getGenerationChecksum() == generation_checksum(peer, answer.getGeneration()))
+    found.generation = answer.getGeneration();
   return found;
 }
 
 }  // namespace
+
+std::uint64_t generation_checksum(base::MemberId member, std::uint64_t generation) {
+  return base::Hasher().add(member.value).add(generation).value() | 1;
+}
 
 kj::Promise<Identified> identify(schema::Peer::Client& callee, const LinksOptions& own,
                                  base::MemberId peer, bool is_copy) {

@@ -2,6 +2,8 @@
 // thread of its net::Loop.
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 
 #include <kj/async.h>
@@ -21,7 +23,13 @@ struct Identified {
   bool is_quarantined = false;
   bool exchanges = false;  // it has Peer.exchange
   std::string original{};  // not empty: the caller is refused as a copy of the member there
+  /// Of its data. Nothing: it has none, is of an older release, or the answer was damaged.
+  std::optional<std::uint64_t> generation{};
+  bool is_on_detour = false;  // it answers elsewhere than its stored address leads
 };
+
+/// A newer generation stops the caller, so a flipped bit must not make one.
+std::uint64_t generation_checksum(base::MemberId member, std::uint64_t generation);
 
 /// `is_copy`: this process was refused before. Is rejected if the connection fails.
 kj::Promise<Identified> identify(schema::Peer::Client& callee, const LinksOptions& own,

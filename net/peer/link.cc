@@ -161,6 +161,8 @@ void Link::identify(std::function<void(const Identified&)> take) {
       [this, mine = connection_, take = std::move(take)](Identified&& found) {
         if (mine != connection_) return;
         under_way_bytes_ -= kCallBytes;
+        found.is_on_detour = dialled_ != peer_.address || !via_.empty();
+        knows_generation_ = found.generation.has_value();
         why_ = found.wrong.empty() ? hooks_.vet(found) : found.wrong;
         why_.empty() ? take(found) : lost();
       },
@@ -294,6 +296,7 @@ void Link::introduce() {
   request.setFrom(options_.self.value);
   request.setAddress(options_.reached_at.to_string());
   await(request.send().ignoreResult(), kCallBytes);
+  if (is_up_ && !knows_generation_) confirm([](const Identified&) {});
 }
 
 void Link::tell_receiving(std::uint64_t bytes) {

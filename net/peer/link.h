@@ -61,6 +61,7 @@ class Link : private kj::TaskSet::ErrorHandler {
   /// Like send(), for the rows of Links::send_rows().
   bool send_rows(const std::string& rows);
   /// Tells the peer where this member can be reached, if there is a connection.
+  /// Also asks again who answers, until the peer has told its generation.
   void introduce();
   /// Tells the peer that more of its large message has arrived. With 0 bytes: only who is calling.
   void tell_receiving(std::uint64_t bytes);
@@ -126,7 +127,8 @@ class Link : private kj::TaskSet::ErrorHandler {
   std::weak_ptr<Socket> socket_;    // of rpc_
   kj::Maybe<schema::Peer::Client> client_;
   raft::ProcessId process_;
-  bool exchanges_ = false;  // as in Identified
+  bool exchanges_ = false;         // as in Identified
+  bool knows_generation_ = false;  // of the peer
   bool is_up_ = false;
   bool pauses_ = false;                  // between two dials
   bool hurried_ = false;                 // since the last check()

@@ -305,6 +305,12 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
       for (auto& [other, peer] : peers_) peer.redial();
     }
     if (!original_.empty()) return "this process is a copy of the member at " + original_;
+    if (const auto own = callbacks_.generation(); own && found.generation > own) {
+      if (const Peer* peer = find(id);
+          peer != nullptr && !found.is_on_detour && callbacks_.superseded)
+        callbacks_.superseded(PeerAddress(peer->address), *found.generation);
+      return "it has a newer generation, from `holdfast recover`";
+    }
     return standing(id, found.process) == Standing::kCopy || is_displaced(id, found.process)
                ? kCopyAnswers
                : "";
@@ -436,6 +442,10 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
       results.setQuarantined(links_.callbacks_.is_quarantined());
       if (inflow_->is_refused) results.setRefuses(inflow_->process.nonce);
       results.setExchanges(true);
+      if (const auto generation = links_.callbacks_.generation()) {
+        results.setGeneration(*generation);
+        results.setGenerationChecksum(generation_checksum(links_.options_.self, *generation));
+      }
       results.setOriginal(inflow_->original);
       return kj::READY_NOW;
     }

@@ -88,6 +88,7 @@ struct Reach {
 ///   this member does not know yet.
 /// - Nothing is taken from a second process of a peer while the first one answers
 ///   (raft/copy_fence.h). A process that is refused in this way has no link from then on.
+/// - There is no link to a peer that tells a newer generation.
 /// - After each link_up of a peer there is one link_down, unless set_peers() removes the link.
 class Links {
  public:
@@ -111,6 +112,10 @@ class Links {
     /// A member has connected to forward calls of its clients (forwarding.h).
     std::function<void(base::MemberId from, std::shared_ptr<DetachedSocket>)> forwarding = {};
     std::function<bool()> is_quarantined = [] { return false; };
+    /// The generation of this member's data. Nothing: it has none.
+    std::function<std::optional<std::uint64_t>()> generation = [] { return std::nullopt; };
+    /// A peer has answered with a newer generation, at the address of set_peers().
+    std::function<void(const PeerAddress&, std::uint64_t generation)> superseded = {};
   };
   /// Listens, and begins to dial. Errors: as Listener::listen.
   static base::Result<std::unique_ptr<Links>> start(Loop& loop, LinksOptions options,

@@ -25,6 +25,14 @@ groups:
         annotations:
           summary: Nobody leads {{ $labels.job }}; nothing can be written.
           action: holdfast status; holdfast why
+      # After a change of leader, the old one's last sample counts until its next scrape.
+      - alert: HoldfastSplitBrain
+        expr: sum by (job) (holdfast_server_is_leader) > 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} has {{ $value }} leaders, and each takes writes that the others lack."
+          action: holdfast status
       - alert: HoldfastMemberDown
         expr: holdfast:up == 0
         for: 10s

@@ -137,6 +137,8 @@ std::vector<Condition> own_conditions(const ReplicaStatus& status, const SelfRea
     add(kind, !reason.empty(), reason);
   };
   add(ConditionKind::kDraining, status.draining, "this member is shutting down");
+  add_if(ConditionKind::kNoMember, status.fenced);
+  if (!status.fenced.empty()) return found;  // a lost quorum would suggest a second recovery
   add(ConditionKind::kQuarantined, core.quarantined, core.quarantine_reason);
   add_if(ConditionKind::kNoMember, why_no_member(core, reading));
   add(ConditionKind::kNeedsSnapshot, core.needs_snapshot,

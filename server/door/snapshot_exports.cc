@@ -76,6 +76,8 @@ SnapshotExports::~SnapshotExports() {
 Status SnapshotExports::admit() const {
   const auto status = shared_.board.read();
   if (Status refusal = why_no_stale_reads(status->replica.core); !refusal.is_ok()) return refusal;
+  if (!status->replica.fenced.empty() && !status->replica.position.applied)
+    return {Code::kUnavailable, status->replica.fenced};
   if (exports_.size() >= kMost) {
     return {Code::kOverloaded, std::to_string(kMost) + " snapshots are being read already"};
   }

@@ -107,6 +107,7 @@ WatchHub::~WatchHub() {
 Status WatchHub::admit() const {
   const auto status = shared_.board.read();
   if (Status refusal = why_state_is_hidden(status->replica.core); !refusal.is_ok()) return refusal;
+  if (!status->replica.fenced.empty()) return {Code::kUnavailable, status->replica.fenced};
   // A state that was converted from format 1 may hold writes that the first leader does not have.
   if (status->replica.position.applied && status->replica.core.configuration.unbound())
     return {Code::kUnavailable, "no leader has confirmed the state of this member yet: try again"};

@@ -206,6 +206,14 @@ ordered_json json_of(const Recovery::Result& recovered, const Survivor& survivor
           {"old_directory", recovered.kept}};
 }
 
+std::string warning_of_fencing(const Survivor& survivor) {
+  if (survivor.configuration.ids().size() == 1) return "";
+  return "warning: each other member stops serving once it reaches " +
+         base::printable(survivor.member.name) +
+         " at its stored address, even if a majority of them still runs. Keep down those that "
+         "cannot reach it, or run a release before 0.7.0: they would be a second cluster\n";
+}
+
 std::string simple_of(const Survivor& survivor, std::uint64_t generation) {
   return "This would make " + base::printable(survivor.member.name) +
          " the only member of generation " + std::to_string(generation) + " of its cluster.\n" +
@@ -233,7 +241,7 @@ int survey(const std::string& data_dir, std::uint64_t chosen, bool json) {
   const Survivor& survivor = recovery.value()->survivor();
   const auto generation = choose_generation(chosen, survivor.state.generation);
   if (!generation) return fail(json, "recover", generation.status());
-  return print(simple_of(survivor, generation.value()) +
+  return print(simple_of(survivor, generation.value()) + warning_of_fencing(survivor) +
                warning_of_reuse(chosen, generation.value()));
 }
 
@@ -273,7 +281,7 @@ int carry_out(const std::string& data_dir, const std::string& reason, std::uint6
   return print(recovered->audit + base::printable(survivor.member.name) +
                " is the only member now: start holdfastd on it as before, then take the others "
                "back by\n`holdfast member add`, each with an empty data directory and --join.\n" +
-               warning_of_reuse(chosen, generation.value()));
+               warning_of_fencing(survivor) + warning_of_reuse(chosen, generation.value()));
 }
 
 int recover(int argc, const char* const* argv) {

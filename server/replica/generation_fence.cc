@@ -21,4 +21,17 @@ std::string GenerationFence::reason(const raft::Message& message) const {
          "then `member add` or `member replace`";
 }
 
+std::string GenerationFence::why_fenced(const std::string& who, std::uint64_t newer,
+                                        bool lacks_writes) const {
+  const char* saving =
+      lacks_writes
+          ? "Its log may hold lost writes, which `holdfast snapshot save` cannot reach here: stop "
+            "it, and follow \"A restore drill\" in the runbook with a copy of its directory"
+          : "It may hold lost writes: save them with `holdfast snapshot save FILE --consistency s` "
+            "at this member alone";
+  return "this member of generation " + std::to_string(own_.value_or(0)) + " is fenced, since " +
+         who + " has generation " + std::to_string(newer) + " from `holdfast recover`. " + saving +
+         ". Then start it with an empty directory and --join, and run `holdfast member add`";
+}
+
 }  // namespace server

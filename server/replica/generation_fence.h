@@ -1,6 +1,7 @@
 // Keeps members of different generations apart. A new generation of the cluster begins when it is
 // restored from a file, or recovered after the loss of a quorum. A data directory of another
-// generation holds another history, so messages from such a member are dropped. Loop thread.
+// generation holds another history, so messages from such a member are dropped. A member that
+// finds a newer generation also stops serving (Replica::fence). Loop thread.
 #pragma once
 
 #include <cstdint>
@@ -48,6 +49,9 @@ class GenerationFence {
   }
   /// Why the message is refused, and what to do about it.
   std::string reason(const raft::Message& message) const;
+  /// Why this member is fenced, and what to do about it. `who` has answered with `newer`.
+  /// `lacks_writes`: its log has writes that its state lacks, and so would a snapshot.
+  std::string why_fenced(const std::string& who, std::uint64_t newer, bool lacks_writes) const;
 
  private:
   static constexpr std::size_t kMostRefused = 64;

@@ -110,6 +110,7 @@ void Replica::advance(std::uint64_t boot_ms, std::uint64_t wall_ms,
   resign_if_drained();
   try_held_changes();
   fail_late_reads();
+  if (is_fenced()) return;  // its data stay as they are
   count_leases();
   scrub_if_due();
   if (boot_ms >= next_cut_ms_) {
@@ -386,17 +387,24 @@ void Replica::drain() {
   resign_if_drained();
 }
 
+void Replica::fence(std::string reason) {
+  fenced_ = std::move(reason);
+  resign_if_drained();
+}
+
 /// Gives up leadership once no request is pending, so that clients get definite answers, or once
 /// the time for that is over.
 void Replica::resign_if_drained() {
-  if (!draining_ || resigned_) return;
+  if ((!draining_ && !is_fenced()) || resigned_) return;
   if (!pending_.empty() && boot_ms_ < resign_at_ms_) return;
+  const std::string reason(is_fenced() ? "fenced by a newer generation" : kShuttingDown);
   // The core first looks for a successor, for at most T.
-  step(raft::StepDown{std::string(kShuttingDown)});
+  step(raft::StepDown{reason});
   if (core_.summary().role == raft::Role::kLeader) return;
   resigned_ = true;
+  if (is_fenced()) return step(raft::SelfAssessment{.reason = "", .barred = reason});
   // Calls this member unfit, so that it does not campaign again before the process ends.
-  step(raft::SelfAssessment{false, std::string(kShuttingDown)});
+  step(raft::SelfAssessment{false, reason});
 }
 
 void Replica::assess(raft::SelfAssessment assessment) {
@@ -421,6 +429,8 @@ ReplicaStatus Replica::status() const {
   status.pending_requests = pending_.size();
   status.log_bytes = ports_.log->size_bytes();
   status.draining = draining_;
+  status.fenced = fenced_;
+  if (is_fenced()) status.core.leader = {};  // so no call is forwarded
   status.full_reason = full_reason_;
   // Without an agreed time, it may be this member's clock that is wrong.
   if (is_time_ahead() && (!agreed_ || agreed_->state != health::ClockState::kUnknown))

@@ -83,6 +83,7 @@ struct ReplicaStatus {
   std::size_t pending_requests = 0;
   std::uint64_t log_bytes = 0;
   bool draining = false;
+  std::string fenced;  // the reason of Replica::fence(); empty: it is not
   /// Why writes that store something are refused: the disk is nearly full. Empty: they are
   /// accepted.
   std::string full_reason;
@@ -211,6 +212,10 @@ class Replica {
   /// pending, but after half a second at the latest, this member gives up leadership and does not
   /// campaign again.
   void drain();
+  /// The cluster has gone on in a newer generation. From now on this member refuses each request
+  /// with `reason`, hears no other member, and gives up leadership.
+  void fence(std::string reason);
+  bool is_fenced() const { return !fenced_.empty(); }
   /// For how long advance() need not be called, if nothing else happens. At least one tick.
   std::uint32_t idle_ms() const;
   /// Cheap: no allocation.
@@ -469,6 +474,7 @@ class Replica {
   std::uint64_t later_writes_due_ms_ = 0;
   bool is_watched_ = false;  // at the last pump()
   bool draining_ = false;
+  std::string fenced_;              // see fence()
   std::string full_reason_;         // empty: there is room
   std::string others_full_reason_;  // see refuse_stores_for_others()
   bool resigned_ = false;           // gave leadership up for good

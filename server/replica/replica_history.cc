@@ -48,7 +48,7 @@ Replica::Known Replica::knows(const Seen& seen) const {
 /// more. `anywhere`: an old state is good enough for this request, so that entry may still be
 /// missing here.
 bool Replica::check_history(Request request, const Seen& seen, bool anywhere) {
-  if (!seen.applied) return true;
+  if (!seen.applied || is_fenced()) return true;  // admit() then has the better refusal
   merge_time(seen.time);
   const std::string why = contradiction(seen);
   if (!why.empty()) {

@@ -25,6 +25,7 @@ constexpr std::uint64_t kLateCheckMs = 250;
 }  // namespace
 
 void Replica::leases(Request request, LeaseQuestion question) {
+  if (is_fenced()) return refuse(request, {Code::kUnavailable, fenced_});
   if (failed_ || draining_ || lease_questions_ >= kMaxLeaseQuestions) {
     return refuse(request,
                   failed_ || draining_

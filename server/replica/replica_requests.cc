@@ -30,6 +30,7 @@ constexpr std::size_t kForOperators = 64;
 Status Replica::admit(Kind kind, std::size_t bytes) const {
   if (failed_) return {Code::kUnavailable, "this member's log has failed; it is about to end"};
   if (draining_) return {Code::kUnavailable, "this member is shutting down"};
+  if (is_fenced()) return {Code::kUnavailable, fenced_};
   const bool from_operator = kind == Kind::kMembers || kind == Kind::kMoveLeader;
   const std::size_t most = options_.pending_requests + (from_operator ? kForOperators : 0);
   if (pending_.size() - lease_questions_ >= most) {
@@ -80,7 +81,8 @@ void Replica::write(Request request, std::string payload, bool stores_nothing,
 bool Replica::write_later(Request request, const std::string& payload) {
   constexpr std::size_t kMaxWrites = 256;
   constexpr std::uint64_t kDelayMs = 100;
-  if (failed_ || draining_ || later_writes_.size() == kMaxWrites || !core_.summary().can_read)
+  if (failed_ || draining_ || is_fenced() || later_writes_.size() == kMaxWrites ||
+      !core_.summary().can_read)
     return false;
   if (later_writes_.empty()) later_writes_due_ms_ = boot_ms_ + kDelayMs;
   later_writes_.push_back(payload);

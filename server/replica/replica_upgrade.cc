@@ -25,6 +25,7 @@ kv::ClusterVersion common_version(const raft::CoreStatus& leader, kv::ClusterVer
 /// A program that is too old for the cluster ends at the first entry that it does not know, and
 /// says why. Until then it counts as stalled, so that it is neither promoted nor made the leader.
 void Replica::receive(raft::Message message) {
+  if (is_fenced()) return;
   std::visit(
       [this](auto& body) {
         if constexpr (requires { body.progress; }) {

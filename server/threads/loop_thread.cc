@@ -95,7 +95,10 @@ class LoopThread::Host : private LogPort,
              },
          .bulk_up = [this](base::MemberId peer) { turn([&] { replica_.link_up(peer); }); },
          .forwarding = ports_.forwarding,
-         .is_quarantined = [this] { return replica_.summary().quarantined; }});
+         .is_quarantined = [this] { return replica_.summary().quarantined; },
+         .generation = [this] { return generation_.own(); },
+         .superseded = [this](const net::peer::PeerAddress& by,
+                              std::uint64_t generation) { turn([&] { fence(by, generation); }); }});
     if (!links) return links.status();
     links_ = std::move(links).value();
     // Until it is added, a new member knows nobody's name but from its flags.
@@ -197,6 +200,18 @@ class LoopThread::Host : private LogPort,
     const std::uint64_t sleep_us = ticker_.wake_within(std::max(idle_ms, tick_ms_));
     observer_.sleeps_until(now_us_ + sleep_us);
     idle_until_ms_ = sleep_us / 1000 > tick_ms_ ? now_ms + sleep_us / 1000 - tick_ms_ : 0;
+  }
+
+  /// A guest is not believed: it has chosen the address at which it is dialled.
+  void fence(const net::peer::PeerAddress& by, std::uint64_t generation) {
+    if (replica_.is_fenced() || std::ranges::count(contacts_.members(), by) == 0) return;
+    const ReplicaStatus status = replica_.status();
+    const std::string reason = generation_.why_fenced(
+        name_of(by.id) + " at " + by.address.to_string(), generation,
+        !status.position.applied || status.last_write.is_missing_at(status.position));
+    shared_.lines.write(LogLevel::kError, "fenced by a newer generation", {{"reason", reason}});
+    replica_.fence(reason);
+    changed_ = true;
   }
 
   void note_refusals() {
@@ -492,6 +507,7 @@ class LoopThread::Host : private LogPort,
 
   // Transport
   void send(raft::Message message) override {
+    if (replica_.is_fenced()) return;
     message.generation = generation_.own();
     observer_.meter().sending(message);
     links_->send(std::move(message));

@@ -288,6 +288,23 @@ TEST(ClusterStatus, LeadersThatDoNotKnowEachOtherAreASplitBrain) {
   }
 }
 
+TEST(ClusterStatus, LeadersOfTwoGenerationsAreASplitBrain) {
+  for (const std::uint64_t id : {1, 3}) {  // the new leader may have the old one's name
+    for (const bool ready : {true, false}) {
+      MemberStatus old = member(1, "leader", 5),
+                   recovered = member(id, "leader", 1'000'000'000'006);
+      old.header.applied = base::Index(9);
+      old.ready = ready;
+      recovered.header.generation = 1;
+      const std::string summary = summary_of(combine({{"h:1", old}, {"h:3", recovered}}));
+      EXPECT_TRUE(summary.starts_with("split brain")) << summary;
+      EXPECT_NE(summary.find("stop n1 at h:1,"), std::string::npos) << summary;
+      old.role = "follower";
+      EXPECT_FALSE(combine({{"h:1", old}, {"h:3", recovered}}).is_split());
+    }
+  }
+}
+
 TEST(ClusterStatus, NamesTheSidesOfAPartition) {
   MemberStatus leader =
       with(with_stops(member(1, "leader", 5), 1), {"dead", "n3", "", "silent", 900, true});

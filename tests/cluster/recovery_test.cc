@@ -78,7 +78,7 @@ class Recovery : public testing::Test {
   /// must hold for a member that kept running, after its restart, and also after `member add` with
   /// its name.
   void refuse_an_old_member(std::size_t survivor, std::size_t old, base::Index last) {
-    EXPECT_TRUE(wait_until([&] { return refuses(survivor, 0); }));
+    EXPECT_TRUE(wait_until([&] { return nodes_.log(old).find("is fenced") != std::string::npos; }));
     const Ended put =
         nodes_.holdfast({"put", "after", "it", "--endpoints", nodes_.client_address(survivor)});
     EXPECT_EQ(put.exit_code, 0) << put.err;

@@ -19,6 +19,7 @@
 #include "lab/ports.h"
 #include "net/names.h"
 #include "net/peer/codec.h"
+#include "net/peer/identify.h"
 #include "tests/net/echo.h"
 
 namespace net::peer {
@@ -32,6 +33,7 @@ struct Linked {
   std::vector<raft::Message> received;
   std::vector<std::string> events;
   std::vector<std::pair<MemberId, std::string>> rows;
+  std::optional<std::uint64_t> generation;
   std::unique_ptr<Links> links;
 };
 
@@ -69,9 +71,10 @@ class LinksTest : public testing::Test {
          .link_up =
              [raw](MemberId peer) { raw->events.push_back("up " + std::to_string(peer.value)); },
          .link_down =
-             [raw](MemberId peer) {
-               raw->events.push_back("down " + std::to_string(peer.value));
-             }});
+             [raw](MemberId peer) { raw->events.push_back("down " + std::to_string(peer.value)); },
+         .generation = [raw] { return raw->generation; },
+         .superseded = [raw](const PeerAddress&,
+                             std::uint64_t) { raw->events.emplace_back("superseded"); }});
     CHECK(links.is_ok(), links.status().to_string());
     member->links = std::move(links).value();
     return *(members_[id] = std::move(member));
@@ -196,6 +199,70 @@ TEST_F(LinksTest, ALinkLeavesAnotherDirectoryWhenTheBoundOneIsBack) {
   ports_[two] = others[0];
   process_ = {base::Incarnation(9), 2};
   EXPECT_TRUE(is_reached(start(2)));
+}
+
+TEST_F(LinksTest, OnlyANewerGenerationSupersedesAMemberWithData) {
+  const std::optional<std::uint64_t> generations[] = {std::nullopt, 0, 1, 7};
+  for (const auto own : generations) {
+    for (const auto other : generations) {
+      members_.clear();
+      Linked& one = start(1);
+      one.generation = own;
+      start(2).generation = other;
+      ASSERT_TRUE(run_until(loop_, [&] { return !one.events.empty(); }));
+      EXPECT_EQ(one.events[0], own && other && *other > *own ? "superseded" : "up 2");
+    }
+  }
+}
+
+TEST_F(LinksTest, AnEmptyPeerIsAskedForItsGenerationAgain) {
+  Linked &one = start(1), &two = start(2);
+  one.generation = 0;
+  ASSERT_TRUE(run_until(loop_, [&] {
+    one.links->send(message(1, 2, append(10)));
+    return has(one, "up 2") && !two.received.empty();
+  }));
+  two.generation = 1;
+  one.links->introduce(MemberId(2));
+  EXPECT_TRUE(run_until(loop_, [&] { return has(one, "superseded") && has(one, "down 2"); }));
+}
+
+TEST_F(LinksTest, ANewerGenerationAtAnotherAddressSupersedesNobody) {
+  Linked& one = start(1);
+  one.generation = 0;
+  ports_[MemberId(2)] = ports_[MemberId(3)];
+  Linked& copy = start(2);
+  copy.generation = 1;
+  ASSERT_TRUE(run_until(loop_, [&] {
+    copy.links->introduce(MemberId(1));
+    const Reach reach = one.links->reach(MemberId(2));
+    return reach.failures.size() == 2 &&
+           reach.failures[1].reason.find("newer generation") != std::string::npos;
+  }));
+  EXPECT_TRUE(one.events.empty());
+}
+
+TEST_F(LinksTest, AFlippedBitMakesNoGeneration) {
+  struct Flipping final : schema::Peer::Server {
+    explicit Flipping(std::uint64_t bit) : flipped(bit) {}
+    kj::Promise<void> identify(IdentifyContext context) override {
+      auto results = context.getResults();
+      results.setCluster(kLinkedCluster.value);
+      results.setMember(2);
+      results.setGeneration(flipped);
+      results.setGenerationChecksum(generation_checksum(MemberId(2), 0));
+      return kj::READY_NOW;
+    }
+    std::uint64_t flipped;
+  };
+  const LinksOptions own = options(1, kLinkedCluster);
+  for (int bit = 0; bit <= 64; ++bit) {
+    schema::Peer::Client callee = kj::heap<Flipping>(bit < 64 ? std::uint64_t{1} << bit : 0);
+    ASSERT_TRUE(loop_.wait(identify(callee, own, MemberId(2), false).then([&](Identified&& found) {
+      EXPECT_EQ(found.generation.has_value(), bit == 64) << bit;
+    }),
+                           30'000));
+  }
 }
 
 TEST_F(LinksTest, MessagesOfBothLanesArrive) {

@@ -42,6 +42,19 @@ tests:
       - {series: 'up{job="web",instance="a"}', values: '0x60'}
     promql_expr_test:
       - {expr: *firing, eval_time: 1m}
+  - name: Two members lead, first between two scrapes, and then for good
+    interval: 30s
+    input_series:
+      - {series: 'holdfast_server_is_leader{job="holdfast",instance="a"}', values: '1 1 1 0 1x6'}
+      - {series: 'holdfast_server_is_leader{job="holdfast",instance="b"}', values: '0 1x9'}
+      - {series: 'holdfast_server_is_leader{job="other",instance="c"}', values: '1x10'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 1m}
+      - {expr: *firing, eval_time: 90s}
+      - expr: *firing
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="HoldfastSplitBrain"}', value: 1}
   - name: Only the leader cannot be scraped
     interval: 5s
     input_series:

@@ -22,6 +22,7 @@ from stores import free_ports
 RUNBOOK = (ROOT / "docs/runbook.md").read_text()
 PATIENCE_S = 60
 NAMES = ("n1", "n2", "n3")
+CONSENT = ("--reason", "test", "--i-accept-the-loss-of-unreplicated-writes")
 KINDS = ("peer", "client", "http", "etcd")
 
 
@@ -86,6 +87,9 @@ class Operated(unittest.TestCase):
         done = self.run_program(*words)
         self.assertEqual(done.returncode, 0, f"{words}: {done.stdout}{done.stderr}")
         return done.stdout
+
+    def recover(self, name: str) -> None:
+        self.do("holdfast", "recover", "--data-dir", name, *CONSENT)
 
     def log(self, name: str) -> str:
         return (self.folder / f"{name}.log").read_text(errors="replace")
