@@ -1,10 +1,13 @@
 // `holdfast member …`: lists or changes the members of the cluster.
+#include <algorithm>
 #include <cstdio>
+#include <tuple>
 #include <utility>
 
 #include "base/clock.h"
 #include "base/text.h"
 #include "cli/blocking_client.h"
+#include "cli/cluster_status.h"
 #include "cli/members.h"
 #include "cli/report.h"
 #include "cli/verb.h"
@@ -82,6 +85,37 @@ int not_yet(const std::string& name, const Member* member, Format format) {
                    format, "yes");
 }
 
+/// `leader`: the member that has listed it.
+bool is_healthy_voter(net::Loop& loop, const Options& options, const Member& member,
+                      base::MemberId leader) {
+  if (!member.voter) return false;
+  const auto endpoints =
+      member.client_address.empty() ? options.endpoints : std::vector{member.client_address};
+  return std::ranges::any_of(ask_endpoints(loop, endpoints, member_timeout_ms(options)),
+                             [&](const auto& each) {
+                               const auto& status = each.second;
+                               return status.is_ok() && status->header.member == member.id &&
+                                      status->ready && status->leader == leader && status->commit;
+                             });
+}
+
+/// What a person may not expect of a `member replace`. Empty: nothing.
+std::string remark_on_replace(const Member& before, const Member& after, bool was_healthy) {
+  const auto place = [](const Member& each) {
+    return std::tie(each.incarnation, each.peer_address, each.client_address);
+  };
+  if (place(before) == place(after)) {
+    return "nothing was changed: " + after.name +
+           (after.incarnation ? " was replaced already, and its new data directory works. --force "
+                                "replaces it again"
+                              : " already waits for a new data directory");
+  }
+  if (!was_healthy) return "";
+  return "warning: " + after.name +
+         " was a healthy voter, and its data directory is barred now. The cluster has one voter "
+         "less until you start it with an empty one";
+}
+
 /// `list` and all changes. Which options there are depends on the kind of change.
 class MemberVerb final : public Verb {
  public:
@@ -102,18 +136,16 @@ class MemberVerb final : public Verb {
       app.add_flag("--wait", waits_, "return once it votes, or when --timeout is over");
     if (kind == Kind::kRemove || kind == Kind::kReplace || kind == Kind::kUpdate)
       app.add_flag("--force", change_.force,
-                   "even if the members that work are no majority afterwards");
+                   std::string("even if the members that work are no majority afterwards") +
+                       (kind == Kind::kReplace ? ", or it was replaced already" : ""));
   }
 
   int run(const Global& global) override {
     const Format format = global.format;
     auto client = BlockingClient::open(global);
     if (!client.is_ok()) return fail("member", client.status(), format);
-    if (change_.kind != Kind::kList && change_.kind != Kind::kAdd) {
-      const base::Status is_member = check_member(*client.value(), change_.name);
-      if (!is_member.is_ok()) return fail("member", is_member, format);
-    }
-    Outcome outcome = client.value()->members(change_);
+    Outcome outcome = send(*client.value(), global);
+    if (!remark_.empty() && format != Format::kJson) note("member: " + remark_);
     if (waits_) {
       outcome = wait_for_vote(*client.value(), change_.name, std::move(outcome),
                               global.client.timeout_ms);
@@ -124,7 +156,8 @@ class MemberVerb final : public Verb {
     const Member* changed = find_member(outcome.members, change_.name);
     const bool late = waits_ && (changed == nullptr || !has_arrived(*changed));
     const int exit_code = late ? not_yet(change_.name, changed, global.format) : kExitOk;
-    if (format == Format::kJson) return print(stdout, json_members(outcome.members), exit_code);
+    if (format == Format::kJson)
+      return print(stdout, json_members(outcome.members, remark_), exit_code);
     if (late) return exit_code;
     if (change_.kind != Kind::kList) {
       const std::string text = what_now(change_, outcome.members);
@@ -146,6 +179,22 @@ class MemberVerb final : public Verb {
   }
 
  private:
+  Outcome send(BlockingClient& client, const Global& global) {
+    if (change_.kind == Kind::kList || change_.kind == Kind::kAdd) return client.members(change_);
+    Outcome listed = client.members({});
+    if (listed.status.is_ok()) listed.status = check_name(listed.members, change_.name);
+    if (!listed.status.is_ok()) return listed;
+    if (change_.kind != Kind::kReplace) return client.members(change_);
+    const Member& before = *find_member(listed.members, change_.name);
+    const bool was_healthy =
+        is_healthy_voter(client.loop(), global.client, before, listed.header.member);
+    Outcome outcome = client.members(change_);
+    if (const Member* after = find_member(outcome.members, change_.name))
+      remark_ = remark_on_replace(before, *after, was_healthy);
+    return outcome;
+  }
+
+  std::string remark_;
   MemberChange change_;
   bool waits_ = false;  // return only once the new member votes
 };

@@ -55,7 +55,7 @@ std::string simple_members(const std::vector<Member>& members) {
   return table(rows);
 }
 
-std::string json_members(const std::vector<Member>& members) {
+std::string json_members(const std::vector<Member>& members, const std::string& note) {
   ordered_json list = ordered_json::array();
   for (const Member& each : members) {
     list.push_back({{"id", base::to_hex(each.id.value)},
@@ -67,7 +67,8 @@ std::string json_members(const std::vector<Member>& members) {
                     {"peer_address", each.peer_address},
                     {"client_address", each.client_address}});
   }
-  const ordered_json json = {{"members", list}};
+  ordered_json json = {{"members", list}};
+  if (!note.empty()) json["note"] = note;
   return json_line(json);
 }
 

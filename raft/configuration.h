@@ -27,8 +27,10 @@ struct Member {
   std::string name = {};
   std::string peer_address = {};
   std::string client_address = {};
-  bool promote = false;       // this learner becomes a voter as soon as it has caught up
-  Incarnation replaced = {};  // the old data directory that an operator replaced: never bound again
+  bool promote = false;  // this learner becomes a voter as soon as it has caught up
+  /// The old data directory that was replaced: never bound again. It stays once the new one is
+  /// bound, so that a repeated request can be told from a first one.
+  Incarnation replaced = {};
   bool operator==(const Member&) const = default;
 };
 

@@ -199,7 +199,6 @@ void Core::Impl::tick_membership() {
     const bool known = peer.heard && !peer.refused && peer.incarnation != learner.replaced;
     if (!learner.incarnation && known) {
       at->incarnation = peer.incarnation;
-      at->replaced = Incarnation();
       trace(TraceKind::kConfigurationBound, log_.last().next(), learner.id);
     } else if (learner.promote && caught_up(learner)) {
       Member voter = *at;

@@ -238,8 +238,9 @@ struct MemberChange $Cxx.name("MemberChangeMessage") {
   #   voter by itself once it has caught up. Needs a name and a peerAddress.
   # 2 promote: a learner becomes a voter once it has caught up
   # 3 remove
-  # 4 replace: a new, empty data directory takes the member's place. The member loses its vote until
-  #   it has caught up.
+  # 4 replace: a new, empty data directory takes the member's place. A voter loses its vote until it
+  #   has caught up, and a learner stays one. Nothing changes while the directory of an earlier
+  #   replace works at the same addresses, unless it is forced.
   # 5 update: change the member's addresses
   # 6 revoke: all members refuse the certificate with the serial number `name`, in hex digits, and
   #   end its connections

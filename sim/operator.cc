@@ -138,6 +138,10 @@ void Operator::replace_member(std::size_t node) {
   server::MemberChange change;
   change.kind = server::MemberChange::Kind::kReplace;
   change.name = name_of(cluster_.node(node));
+  // Otherwise a second replacement of a member that works would be taken for a repetition.
+  const raft::Configuration now = cluster_.node(*leader).status().core.configuration;
+  const raft::Member* member = now.find(cluster_.node(node).id());
+  change.force = member != nullptr && member->replaced;
   cluster_.node(*leader).change_members(change);
 }
 

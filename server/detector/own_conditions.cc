@@ -49,10 +49,19 @@ std::string why_no_member(const raft::CoreStatus& core, const SelfReading& readi
     return "waiting to be added to a cluster. If it had data, mount its volume; else run `holdfast "
            "member add`";
   }
+  if (core.unknown_directory && !core.awaits_data && !core.peers.empty()) {
+    return "the others know another data directory of this member. One that was replaced stays "
+           "barred: stop this process. Unless " +
+           name +
+           " runs elsewhere, start it on its newest volume, or else with an empty directory and "
+           "--join";
+  }
   if (core.unknown_directory) {
     return "the others know another data directory of this member: check that its volume is "
            "mounted. If that one is lost, `holdfast member replace " +
-           name + "` gives its place to this one";
+           name +
+           "` gives its place to this one. If that changes nothing, this one is barred: empty it, "
+           "or stop this process";
   }
   if (!core.removed) return "";
   // A new member replays the configurations from before it was added.

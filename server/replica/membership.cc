@@ -19,6 +19,9 @@ using base::Status;
 using raft::Configuration;
 using raft::Member;
 
+/// Stands for the old directory of a member that was replaced before it had one.
+constexpr base::Incarnation kNoDirectory(UINT64_MAX);
+
 void insert(std::vector<Member>& members, Member member) {
   const auto at = std::lower_bound(members.begin(), members.end(), member,
                                    [](const Member& a, const Member& b) { return a.id < b.id; });
@@ -101,12 +104,13 @@ Result<Configuration> replace(Configuration next, const MemberChange& change, Me
   if (next.find_voter(member.id) != nullptr && next.voters.size() == 1) {
     return wrong(change, "is the only voter: there is nobody from whom its state could come");
   }
+  member.promote = member.promote || next.find_voter(member.id) != nullptr;
   erase(next.voters, member.id);
   erase(next.learners, member.id);
   // The configuration remembers the old data directory, so that the leader does not take it for the
   // new one.
   if (member.incarnation) member.replaced = std::exchange(member.incarnation, base::Incarnation());
-  member.promote = true;
+  if (!member.replaced) member.replaced = kNoDirectory;
   set_addresses(change, member);
   insert(next.learners, std::move(member));
   return next;
@@ -142,11 +146,7 @@ Result<Configuration> claim(const Configuration& now, const MemberChange& change
         "is a member at " + member->peer_address +
             ". If that machine is lost, run `holdfast member replace` with the new addresses");
   }
-  auto next = replace(now, change, *member);
-  if (!next || now.find_voter(member->id) != nullptr) return next;
-  // A learner that an operator has not promoted stays one.
-  std::ranges::find(next->learners, member->id, &Member::id)->promote = member->promote;
-  return next;
+  return replace(now, change, *member);
 }
 
 Result<Configuration> remove(Configuration next, const MemberChange& change, base::MemberId id) {
@@ -259,6 +259,23 @@ Status check_vacancy(const raft::CoreStatus& leader, const MemberChange& claim,
   return wrong(
       claim,
       "another process runs under this name, with the member's data directory: end one of the two");
+}
+
+Repetition judge_repetition(const raft::CoreStatus& leader, const MemberChange& change,
+                            std::uint64_t waited_ticks) {
+  if (change.kind != MemberChange::Kind::kReplace || change.force) return Repetition::kNo;
+  const Member* member = find_member(leader.configuration, change.name);
+  if (member == nullptr || !member->replaced || !member->incarnation) return Repetition::kNo;
+  Member moved = *member;
+  set_addresses(change, moved);
+  if (moved != *member) return Repetition::kNo;
+  const auto peer = std::ranges::find(leader.peers, member->id, &raft::PeerStatus::id);
+  if (peer == leader.peers.end()) return Repetition::kYes;  // it leads
+  // A learner may stall while it installs a snapshot.
+  const bool hangs =
+      peer->progress.stalled && leader.configuration.find_voter(member->id) != nullptr;
+  const bool works = peer->silent_ticks < waited_ticks && !peer->progress.quarantined && !hangs;
+  return works ? Repetition::kYes : Repetition::kUnproven;
 }
 
 Status check_upgrade(const raft::CoreStatus& leader, kv::ClusterVersion leaders_max,

@@ -2,6 +2,7 @@
 // `replace` and so on). replica_requests.cc then proposes it. Pure.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include "base/ids.h"
@@ -36,6 +37,13 @@ base::Status check_quorum(const raft::CoreStatus& leader, const raft::Configurat
 /// than an empty one. Errors: kInvalidArgument.
 base::Status check_vacancy(const raft::CoreStatus& leader, const MemberChange& claim,
                            std::uint64_t waited_ticks);
+
+enum class Repetition : std::uint8_t { kNo, kYes, kUnproven };
+/// Whether `change` repeats a `member replace` whose new directory works. Carrying it out would bar
+/// that directory. kUnproven: it has not been heard working in the `waited_ticks` since the request
+/// came in, so it may be lost, too.
+Repetition judge_repetition(const raft::CoreStatus& leader, const MemberChange& change,
+                            std::uint64_t waited_ticks);
 
 /// Refuses `version` unless every member can apply it, and works, as in check_quorum(). A member
 /// that has synced `proof` has told its version since then. `leaders_max`: the newest version that

@@ -171,6 +171,10 @@ bool Replica::try_change(HeldChange& held) {
     return ends({Code::kUnavailable, "another change of the membership is under way"});
   }
   if (change.kind == MemberChange::Kind::kFinalize) return try_finalize(held, core);
+  const std::uint64_t waited_ticks = (boot_ms_ - held.since_ms) / options_.tick_ms;
+  const Repetition repetition = judge_repetition(core, change, waited_ticks);
+  if (repetition == Repetition::kYes) return ends(Status::ok());
+  if (repetition == Repetition::kUnproven && waits_for_members(held, core)) return false;
   auto next = apply_change(core.configuration, change);
   if (!next) return ends(next.status());
   // A client has repeated a request whose answer was lost. There is nothing left to do.
@@ -179,8 +183,7 @@ bool Replica::try_change(HeldChange& held) {
   }
   const bool claims = change.kind == MemberChange::Kind::kClaim;
   if (claims && next.value() != core.configuration) {
-    const Status vacancy =
-        check_vacancy(core, change, (boot_ms_ - held.since_ms) / options_.tick_ms);
+    const Status vacancy = check_vacancy(core, change, waited_ticks);
     if (!vacancy.is_ok()) return ends(vacancy);
     // Only silence for the whole time shows that a directory is gone.
     const bool replaces = core.configuration.find(change.id) != nullptr;

@@ -178,6 +178,42 @@ TEST(MemberChange, AFullListOfRevokedCertificatesKeepsNoMember) {
   EXPECT_EQ(raft::check_next(next.value()), "");
 }
 
+TEST(MemberChange, ReplacePromotesNoLearner) {
+  for (const bool promote : {false, true}) {
+    raft::Configuration now = three();
+    now.learners.emplace_back(member(4)).promote = promote;
+    EXPECT_EQ(apply_change(now, change(Kind::kReplace, "n4"))->learners.at(0).promote, promote);
+  }
+}
+
+TEST(MemberChange, AReplaceIsARepetitionOnlyWhileTheNewDirectoryWorks) {
+  using enum Repetition;
+  raft::CoreStatus leader;
+  MemberChange again;
+  const std::pair<std::function<void()>, Repetition> rows[] = {
+      {[] {}, kYes},
+      {[&] { again.peer_address = member(2).peer_address; }, kYes},
+      {[&] { leader.peers.clear(); }, kYes},
+      {[&] { leader.peers[0].progress.needs_snapshot = true; }, kYes},
+      {[&] { leader.peers[0].silent_ticks = 5; }, kUnproven},
+      {[&] { leader.peers[0].progress.quarantined = true; }, kUnproven},
+      {[&] { leader.peers[0].progress.stalled = true; }, kUnproven},
+      {[&] { again.force = true; }, kNo},
+      {[&] { again.peer_address = "new:1"; }, kNo},
+      {[&] { again.client_address = "new:1"; }, kNo},
+      {[&] { again.name = "n3"; }, kNo},
+      {[&] { again.kind = Kind::kRemove; }, kNo}};
+  for (const auto& row : rows) {
+    leader = {};
+    leader.configuration = three();
+    leader.configuration.voters[1].replaced = base::Incarnation(7);
+    leader.peers.emplace_back().id = member(2).id;
+    again = change(Kind::kReplace, "n2");
+    row.first();
+    EXPECT_EQ(judge_repetition(leader, again, 5), row.second) << "row " << &row - rows;
+  }
+}
+
 TEST(MemberChange, ReplaceMakesAVoterALearnerThatIsBoundAnew) {
   auto next = apply_change(three(), change(Kind::kReplace, "n2", "new:1"));
   ASSERT_TRUE(next.is_ok());

@@ -128,6 +128,8 @@ TEST(OwnConditions, ANewClusterNamesWhomItAwaits) {
 TEST(OwnConditions, WhoIsNoMemberIsToldWhatToDo) {
   ReplicaStatus status = healthy_follower();
   status.core.unknown_directory = true;
+  EXPECT_NE(first(status).find("stays barred"), std::string::npos);
+  status.core.awaits_data = true;
   EXPECT_NE(first(status).find("`holdfast member replace n1`"), std::string::npos) << first(status);
   status = healthy_follower();
   status.core.removed = true;
