@@ -6,6 +6,11 @@
 #include <utility>
 
 namespace client::ctl {
+namespace {
+
+volatile std::sig_atomic_t deferred_signal = 0;
+
+}  // namespace
 
 Signals::Signals(net::Loop& loop, std::function<void(int signal)> on_signal)
     : loop_(loop), on_signal_(std::move(on_signal)), set_(loop.io(), SIGINT, SIGTERM) {
@@ -22,6 +27,24 @@ void Signals::wait() {
     loop_.stop();
     wait();
   });
+}
+
+DeferredSignals::DeferredSignals() {
+  for (const int each : {SIGINT, SIGTERM, SIGHUP}) {
+    struct sigaction action {};
+    if (::sigaction(each, nullptr, &action) != 0 || action.sa_handler == SIG_IGN) continue;
+    action.sa_handler = [](int signal) { deferred_signal = signal; };
+    action.sa_flags = SA_RESETHAND;
+    ::sigaction(each, &action, nullptr);
+  }
+}
+
+DeferredSignals::~DeferredSignals() {
+  if (came()) (void)std::raise(deferred_signal);
+}
+
+bool DeferredSignals::came() {
+  return deferred_signal != 0;
 }
 
 }  // namespace client::ctl

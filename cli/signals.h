@@ -31,4 +31,15 @@ class Signals {
   bool is_ignoring_ = false;
 };
 
+/// Puts the same signals off, for a command that must tidy up first. They end no wait. The first
+/// one ends the process with this object, and a second one of its kind at once.
+class DeferredSignals {
+ public:
+  DeferredSignals();
+  ~DeferredSignals();
+  DeferredSignals(const DeferredSignals&) = delete;
+  DeferredSignals& operator=(const DeferredSignals&) = delete;
+  static bool came();
+};
+
 }  // namespace client::ctl

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <charconv>
+#include <csignal>
 #include <cstdio>
 #include <functional>
 #include <nlohmann/json.hpp>
@@ -15,10 +16,14 @@
 #include "base/text.h"
 #include "cli/bad_argument.h"
 #include "cli/blocking_client.h"
+#include "cli/cluster_status.h"
 #include "cli/escape.h"
 #include "cli/flags.h"
 #include "cli/print.h"
 #include "cli/report.h"
+#include "cli/signals.h"
+#include "cli/undo_deletes.h"
+#include "cli/undo_file.h"
 #include "cli/undo_past.h"
 #include "cli/undo_report.h"
 #include "cli/verb.h"
@@ -28,16 +33,37 @@ namespace {
 
 /// A line from stdin. Nothing: stdin is at its end, or is no terminal and stays silent, as the pipe
 /// that a job inherits does.
-std::optional<std::string> read_answer() {
-  const int timeout_ms = ::isatty(STDIN_FILENO) != 0 ? -1 : 15'000;
+/// The loop runs meanwhile, for the watch.
+std::optional<std::string> read_answer(BlockingClient& client) {
+  const std::uint64_t until_ms =
+      ::isatty(STDIN_FILENO) != 0 ? UINT64_MAX : base::boot_ms() + 15'000;
   std::string line;
   pollfd input{STDIN_FILENO, POLLIN, 0};
-  char byte = 0;
-  while (line.size() < 4096 && !line.ends_with('\n') && ::poll(&input, 1, timeout_ms) == 1 &&
-         ::read(STDIN_FILENO, &byte, 1) == 1)
-    line += byte;
+  while (line.size() < 4096 && !line.ends_with('\n') && !DeferredSignals::came()) {
+    char byte = 0;
+    if (::poll(&input, 1, 0) == 1) {
+      if (::read(STDIN_FILENO, &byte, 1) != 1) break;
+      line += byte;
+    } else {
+      if (base::boot_ms() >= until_ms) break;
+      client.sleep_ms(20);
+    }
+  }
   if (line.empty()) return std::nullopt;
   return base::lower_case(base::trimmed(line));
+}
+
+base::Status undo_interrupted() {
+  return bad("it was interrupted");
+}
+
+auto unless_interrupted(auto call) {
+  return [call = std::move(call)](auto... arguments) {
+    if (!DeferredSignals::came()) return call(std::move(arguments)...);
+    Outcome outcome;
+    outcome.status = undo_interrupted();
+    return outcome;
+  };
 }
 
 class UndoVerb final : public Verb {
@@ -83,30 +109,81 @@ class UndoVerb final : public Verb {
     auto opened = BlockingClient::open(global);
     if (!opened) return failed(opened.status());
     BlockingClient& client = *opened.value();
-    const UndoCalls once{client.reader(Consistency::kLinearizable),
-                         std::bind_front(&BlockingClient::write, &client),
-                         std::bind_front(&BlockingClient::resolve, &client)};
-    const UndoCalls calls = with_patience(once, 6 * std::uint64_t{global.client.timeout_ms});
+    const UndoCalls once{unless_interrupted(client.reader(Consistency::kLinearizable)),
+                         unless_interrupted(std::bind_front(&BlockingClient::write, &client)),
+                         unless_interrupted(std::bind_front(&BlockingClient::resolve, &client)),
+                         [&] { return measure_full_store(client, global.client); }};
+    const UndoCalls calls = with_patience(once, kUndoTimeouts * global.client.timeout_ms);
     // A wrong endpoint is reported at once. But members that answer may still be busy with the
     // mistake, such as a large delete.
     base::Status status = fix_revisions(once.read);
     if (status.retryable() && client.cluster_version()) status = fix_revisions(calls.read);
-    if (status.is_ok()) status = make_plan(calls);
     if (!status.is_ok()) return failed(status);
-    const bool writes = planned_.writes() > 0 && !dry_run_;
-    if (writes) status = check_may_write(calls, plan_.range);
-    if (!status.is_ok()) return failed(status);
-    // Without the plan nobody could resume.
-    if (!say(json_ ? json_of_plan() : words_of_plan())) return failed(unwritable());
-    if (dry_run_) return kExitOk;
-    if (!writes) return json_ ? print_result(planned_) : kExitOk;
-    resumable_ = true;
-    if (!yes_) status = ask();
-    if (status.is_ok()) status = write(calls);
-    return status.is_ok() ? print_result(done_) : failed(status);
+    if (!dry_run_) return carry_out(client, calls, global.client);
+    status = make_plan(calls, nullptr);
+    if (status.is_ok()) status = show_plan();
+    return status.is_ok() ? kExitOk : failed(status);
   }
 
  private:
+  int carry_out(BlockingClient& client, const UndoCalls& calls, const Options& options) {
+    const DeferredSignals signals;
+    (void)std::signal(SIGXFSZ, SIG_IGN);  // `ulimit -f` is a lack of room like any other
+    UndoDeletes deletes(client.loop(), options, plan_.range, newest_);
+    UndoFile file(plan_.to);
+    base::Status status = make_plan(calls, &file);
+    if (status.is_ok() && planned_.writes() > 0) status = check_may_write(calls, plan_.range);
+    if (!status.is_ok()) return failed(status);
+    UndoMemory memory{.source = &file, .deletes = &deletes};
+    if (const base::Status saved = file.finish(); !saved.is_ok()) {
+      memory = {};
+      warning_ = saved.detail() +
+                 ". A compaction during the undo would destroy them: set TMPDIR to a folder with "
+                 "room, or save a snapshot first";
+    }
+    saved_in_ = file.path();
+    // Without the plan nobody could resume.
+    if (status = show_plan(); !status.is_ok()) return failed(status);
+    if (planned_.writes() == 0) return json_ ? print_result(planned_) : kExitOk;
+    resumable_ = true;
+    if (!yes_) status = ask(client);
+    if (!status.is_ok()) return failed(status);
+    status = write(calls, memory);
+    if (status.is_ok()) return print_result(done_);
+    if (memory.source != nullptr) leave_rest(client.reader(Consistency::kLinearizable), memory);
+    return failed(status);
+  }
+
+  /// Keeps a file of the values that were not written. It lacks the keys that others have written
+  /// meanwhile, if the cluster can tell them. Without room for it, the whole file stays.
+  void leave_rest(const Reader& read, UndoMemory memory) {
+    const base::Code code =
+        try_to_read(read, {.range = plan_.range, .revision = plan_.to}).status().code();
+    resumable_ = code != base::Code::kCompacted;
+    for (const UndoStep step : {UndoStep::kPreview, UndoStep::kCompare}) {
+      if (step == UndoStep::kPreview && resumable_ && code != base::Code::kOk) continue;
+      UndoFile rest(plan_.to);
+      memory.sink = &rest;
+      const base::Status status = undo_keys(
+          {read, nullptr, nullptr}, plan_, step, [](UndoFate, const std::string&) {}, memory);
+      if (!status.is_ok() || !rest.finish().is_ok()) continue;
+      rest_in_ = rest.keep();
+      // One name for the whole run.
+      if (std::rename(rest_in_.c_str(), saved_in_.c_str()) == 0) rest_in_ = memory.source->keep();
+      return;
+    }
+    rest_in_ = memory.source->keep();
+  }
+
+  std::uint64_t measure_full_store(BlockingClient& client, const Options& options) {
+    if (!json_ && !std::exchange(was_full_, true))
+      note("undo: the store is full; waiting for space");
+    std::uint64_t bytes = 0;
+    for (const auto& [endpoint, status] : ask_members(client.loop(), options))
+      bytes += status.is_ok() ? status->state_bytes : 0;
+    return bytes;
+  }
+
   /// A number may be a revision and a time. Only the cluster can tell which.
   base::Status parse_to() {
     if (app_.count("--to-rev") != 0)
@@ -139,7 +216,8 @@ class UndoVerb final : public Verb {
       if (!no_revision || !time_ms_) {
         if (!newest) return newest.status();
         time_ms_.reset();
-        plan_.from = from_ != 0 ? base::Revision(from_) : newest.value();
+        newest_ = newest.value();
+        plan_.from = from_ != 0 ? base::Revision(from_) : newest_;
         return {};
       }
     }
@@ -147,13 +225,13 @@ class UndoVerb final : public Verb {
     const base::HybridTime time(*time_ms_, UINT16_MAX);
     const auto newest = try_to_read(read, {.range = plan_.range, .time = time});
     if (!newest) return newest.status();
-    plan_.from = newest.value();
+    plan_.from = newest_ = newest.value();
     const auto found = revision_of_time(read, plan_.range, time, plan_.from);
     if (found) plan_.to = found.value();
     return found.status();
   }
 
-  base::Status make_plan(const UndoCalls& calls) {
+  base::Status make_plan(const UndoCalls& calls, UndoFile* file) {
     bool listed = true;
     const base::Status status =
         undo_keys(calls, plan_, from_ != 0 ? UndoStep::kPreview : UndoStep::kCompare,
@@ -161,20 +239,30 @@ class UndoVerb final : public Verb {
                     planned_.add(fate, key);
                     if (list_ && listed && fate != UndoFate::kUnchanged)
                       listed = say(undo_line(fate, key, json_));
-                  });
+                  },
+                  {.sink = file});
     return listed ? status : unwritable();
   }
 
-  base::Status ask() const {
+  base::Status show_plan() const {
+    if (!say(json_ ? json_of_plan() : words_of_plan())) return unwritable();
+    if (!json_ && !warning_.empty()) note("undo: warning: " + warning_);
+    return {};
+  }
+
+  base::Status ask(BlockingClient& client) const {
     if (!json_ || ::isatty(STDIN_FILENO) != 0)
       print(stderr, "Change " + keys(planned_.writes()) + "? [y/N] ", kExitOk);
-    const std::optional<std::string> answer = read_answer();
+    const std::optional<std::string> answer = read_answer(client);
     if (!json_ && (!answer || ::isatty(STDIN_FILENO) == 0)) print(stderr, "\n", kExitOk);
+    if (DeferredSignals::came()) return undo_interrupted();
     if (!answer) return bad("no answer came on standard input; --yes does not ask");
     return answer == "y" || answer == "yes" ? base::Status() : bad("the answer was not yes");
   }
 
-  base::Status write(const UndoCalls& calls) {
+  /// Counts the changes that are done in `memory`.
+  base::Status write(const UndoCalls& calls, UndoMemory& memory) {
+    if (memory.source != nullptr) done_ = planned_.without_writes();
     began_ = true;
     const bool redraws = !json_ && ::isatty(STDERR_FILENO) != 0;
     std::uint64_t shown_ms = base::boot_ms();
@@ -183,11 +271,14 @@ class UndoVerb final : public Verb {
       // print() would escape the carriage return.
       (void)std::fprintf(stderr, redraws ? "\r%s" : "%s\n", progress(redraws).c_str());
     };
-    base::Status status =
-        undo_keys(calls, plan_, UndoStep::kWrite, [&](UndoFate fate, const std::string& key) {
+    base::Status status = undo_keys(
+        calls, plan_, UndoStep::kWrite,
+        [&](UndoFate fate, const std::string& key) {
           done_.add(fate, key);
+          ++memory.skipped;
           if (!json_ && base::boot_ms() >= shown_ms + (redraws ? 100 : 1000)) show();
-        });
+        },
+        UndoMemory(memory));
     if (redraws) {
       show();
       print(stderr, "\n", kExitOk);
@@ -238,6 +329,8 @@ class UndoVerb final : public Verb {
     if (table.empty()) return text + "Nothing to undo: neither revision has such a key.\n";
     if (planned_.writes() == 0) return text + table + "\nNothing to undo.\n";
     return text + table +
+           (saved_in_.empty() ? ""
+                              : "\nUntil the undo ends, the old values are also in " + saved_in_) +
            "\nThe undo is not atomic: clients see the keys change in batches, as new revisions.\n"
            "A key that is written or deleted after revision " +
            std::to_string(plan_.from.value) +
@@ -246,10 +339,12 @@ class UndoVerb final : public Verb {
   }
 
   std::string json_of_plan() const {
-    const nlohmann::ordered_json plan = {
+    nlohmann::ordered_json plan = {
         {"prefix", base64(prefix_)},          {"to", plan_.to.value}, {"from", plan_.from.value},
         {"delete_newer", plan_.delete_newer}, {"atomic", false},      {"keys", planned_.json()},
         {"resume", resume_command()}};
+    if (!saved_in_.empty()) plan["file"] = saved_in_;
+    if (!warning_.empty()) plan["warning"] = warning_;
     return json_line({{"plan", plan}});
   }
 
@@ -262,7 +357,9 @@ class UndoVerb final : public Verb {
   /// The usual words for an error are about one call. These say what the whole run has done.
   int failed(const base::Status& status) const {
     const bool unknown = began_ && status.applied() == base::Applied::kUnknown;
-    const bool compacted = status.code() == base::Code::kCompacted;
+    const bool compacted = status.code() == base::Code::kCompacted || (began_ && !resumable_);
+    const std::string import =
+        "holdfast import file " + base::shell_word(rest_in_) + " --overwrite" + global_words_;
     const int exit_code = base::traits(status.code()).exit_code;
     if (json_) {
       Outcome outcome;
@@ -271,6 +368,7 @@ class UndoVerb final : public Verb {
       json["error"]["applied"] = done_.writes() > 0 ? "in part" : unknown ? "unknown" : "no";
       json["error"]["keys"] = done_.json();
       if (resumable_ && !compacted) json["error"]["resume"] = resume_command();
+      if (!rest_in_.empty()) json["error"].update({{"file", rest_in_}, {"import", import}});
       return print(stderr, json_line(json), exit_code);
     }
     note("undo: " + base::cause_of(status));
@@ -280,12 +378,20 @@ class UndoVerb final : public Verb {
              std::string(unknown ? "at least " : "") + std::to_string(done_.writes()) + " of " +
              keys(planned_.writes()) + ".\n";
     }
-    if (compacted) {
+    if (compacted && rest_in_.empty()) {
       text += "The old values are gone from the store. Choose a later --to, or use a snapshot.\n";
-    } else if (resumable_) {
+    } else if (resumable_ && !compacted) {
       text += "To go on:\n\n  " + resume_command() + "\n";
     } else if (status.code() == base::Code::kPermissionDenied) {
       text += "An undo needs the permission to read and write the whole prefix.\n";
+    }
+    if (!rest_in_.empty()) {
+      text += std::string(compacted ? "Revision " : "\nIf revision ") +
+              std::to_string(plan_.to.value) +
+              (compacted ? " is compacted, but" : " is compacted by then,") +
+              " this writes the remaining values from a file:\n\n  " + import +
+              "\n\nThat also overwrites newer writes, and deletes no key. Remove the file when you "
+              "are done.\n";
     }
     return print(stderr, text, exit_code);
   }
@@ -297,6 +403,10 @@ class UndoVerb final : public Verb {
   bool dry_run_ = false, list_ = false, yes_ = false, json_ = false;
   bool resumable_ = false;  // the plan is printed
   bool began_ = false;      // to write
+  bool was_full_ = false;
+  base::Revision newest_;           // before the plan was made
+  std::string saved_in_, rest_in_;  // paths of the old values, and of those that a failure has left
+  std::string warning_;             // why they are not saved
   UndoPlan plan_;
   UndoReport planned_, done_;
 };

@@ -10,7 +10,7 @@ namespace {
 
 /// Whether another attempt is worth it. If so, this pauses first.
 bool may_try_again(const base::Status& status, std::uint64_t until_ms) {
-  if (!status.retryable() || status.code() == base::Code::kDiskFull) return false;
+  if (!status.retryable()) return false;
   if (base::boot_ms() >= until_ms) return false;
   std::this_thread::sleep_for(std::chrono::milliseconds(200));
   return true;
@@ -42,9 +42,17 @@ UndoCalls with_patience(const UndoCalls& calls, std::uint64_t patience_ms) {
     }
   };
   const auto write = [calls, patience_ms](const kv::Transaction& transaction) {
-    for (const std::uint64_t until_ms = base::boot_ms() + patience_ms;;) {
+    std::uint64_t least_bytes = UINT64_MAX;
+    for (std::uint64_t until_ms = base::boot_ms() + patience_ms;;) {
       Outcome outcome = write_and_resolve(calls, transaction, until_ms);
       if (outcome.status.applied() != base::Applied::kNo) return outcome;
+      if (outcome.status.code() == base::Code::kDiskFull) {
+        if (!calls.state_bytes) return outcome;
+        if (const std::uint64_t bytes = calls.state_bytes(); bytes < least_bytes) {
+          least_bytes = bytes;
+          until_ms = base::boot_ms() + patience_ms;
+        }
+      }
       if (!may_try_again(outcome.status, until_ms)) return outcome;
     }
   };

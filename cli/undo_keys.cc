@@ -1,8 +1,11 @@
 #include "cli/undo_keys.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
+#include "cli/undo_deletes.h"
+#include "cli/undo_file.h"
 #include "cli/undo_past.h"
 
 namespace client::ctl {
@@ -55,10 +58,16 @@ kv::Transaction if_unchanged(const std::string& key, base::Revision modified,
 
 class KeyUndo {
  public:
-  KeyUndo(const UndoCalls& calls, const UndoPlan& plan, UndoStep step, const UndoTally& tally)
-      : calls_(calls), plan_(plan), step_(step), tally_(tally) {}
+  KeyUndo(const UndoCalls& calls, const UndoPlan& plan, UndoStep step, const UndoTally& tally,
+          const UndoMemory& memory)
+      : calls_(calls), plan_(plan), step_(step), tally_(tally), memory_(memory) {}
 
   base::Status run() {
+    if (memory_.source != nullptr) {
+      const base::Status status = memory_.source->read(
+          memory_.skipped, [this](UndoChange change) { return add(std::move(change)); });
+      return status.is_ok() ? finish_batch() : status;
+    }
     base::Status added;
     const base::Status walked = walk_both(calls_.read, {.range = plan_.range, .revision = plan_.to},
                                           {.range = plan_.range, .revision = plan_.from},
@@ -71,12 +80,7 @@ class KeyUndo {
   }
 
  private:
-  struct Change {
-    UndoFate fate;
-    std::string key;
-    std::string value;        // at `to`
-    base::Revision modified;  // as of `from`; 0: the key was missing
-  };
+  using Change = UndoChange;
   using Changes = std::vector<Change*>;
 
   static bool is_write(UndoFate fate) { return fate <= UndoFate::kDelete; }
@@ -94,20 +98,33 @@ class KeyUndo {
   base::Status add(kv::KeyValue* old, const kv::KeyValue* planned) {
     const UndoFate fate = fate_of(old, planned);
     const std::string& key = (old != nullptr ? old : planned)->key;
-    if (!is_write(fate) || step_ == UndoStep::kCompare) {
+    if (!is_write(fate)) {
       tally_(fate, key);
       return {};
     }
     const std::size_t bytes = 2 * (key.size() + kv::kItemBytes) +
                               (old != nullptr ? old->value.size() : 0) +
                               (planned != nullptr ? planned->value.size() : 0);
-    if (batch_.size() == kUndoBatchKeys || batch_bytes_ + bytes > kUndoBatchBytes) {
+    return add({fate, key, old != nullptr ? std::move(old->value) : "",
+                planned != nullptr ? planned->modify_revision : base::Revision(), bytes});
+  }
+
+  base::Status add(Change change) {
+    if (step_ == UndoStep::kCompare) {
+      tell(change);
+      return {};
+    }
+    if (batch_.size() == kUndoBatchKeys || batch_bytes_ + change.bytes > kUndoBatchBytes) {
       if (base::Status status = finish_batch(); !status.is_ok()) return status;
     }
-    batch_.push_back({fate, key, old != nullptr ? std::move(old->value) : "",
-                      planned != nullptr ? planned->modify_revision : base::Revision()});
-    batch_bytes_ += bytes;
+    batch_bytes_ += change.bytes;
+    batch_.push_back(std::move(change));
     return {};
+  }
+
+  void tell(const Change& change) const {
+    tally_(change.fate, change.key);
+    if (memory_.sink != nullptr && is_write(change.fate)) memory_.sink->add(change);
   }
 
   base::Status finish_batch() {
@@ -124,22 +141,44 @@ class KeyUndo {
       if (!written) return written.status();
       if (written->value != looked->value + 1) status = give_way(open, written.value());
     }
-    for (const Change& change : batch) tally_(change.fate, change.key);
+    for (const Change& change : batch) tell(change);
     return status;
   }
 
   /// Changes the fate of each key that has a version after `from` and before `before` (0: up to
   /// now). No compare could do that: to a compare, a key that was put and deleted again looks
   /// untouched. Returns a revision up to which it has looked.
-  base::Result<base::Revision> look_for_newer(Changes changes, base::Revision before) {
+  base::Result<base::Revision> look_for_newer(const Changes& changes, base::Revision before) {
+    if (!is_compacted_) {
+      auto looked = read_histories(changes, before);
+      is_compacted_ =
+          looked.status().code() == base::Code::kCompacted && memory_.deletes != nullptr;
+      if (!is_compacted_) return looked;
+    }
+    // After a write, only a delete before it can be news.
+    auto looked = before ? base::Result<base::Revision>(base::Revision(before.value - 1))
+                         : read_histories(changes, before);
+    if (!looked || std::ranges::count(changes, UndoFate::kRecreate, &Change::fate) == 0)
+      return looked;
+    const base::Status known = memory_.deletes->await(looked.value());
+    if (!known.is_ok() && step_ == UndoStep::kWrite) return known;
+    for (Change* each : changes) {
+      if (is_write(each->fate) && memory_.deletes->contains(each->key))
+        each->fate = UndoFate::kNewerWrite;
+    }
+    return looked;
+  }
+
+  base::Result<base::Revision> read_histories(Changes changes, base::Revision before) {
     base::Revision looked;
     while (!changes.empty()) {
       std::vector<kv::Operation> reads;
       for (const Change* change : changes)
         reads.emplace_back(kv::HistoryOperation{change->key, before, 1});
       // A history silently lacks the deletes that were compacted. This read fails then.
-      reads.emplace_back(kv::RangeOperation{
-          .range = {changes.front()->key, ""}, .count_only = true, .revision = plan_.from});
+      if (!is_compacted_)
+        reads.emplace_back(kv::RangeOperation{
+            .range = {changes.front()->key, ""}, .count_only = true, .revision = plan_.from});
       const Outcome outcome = calls_.read(in_groups(std::move(reads)));
       const auto histories = out_of_groups<kv::HistoryResult>(outcome, changes.size());
       if (!histories) return histories.status();
@@ -149,6 +188,9 @@ class KeyUndo {
         const kv::HistoryResult& history = *histories.value()[i];
         if (!history.events.empty()) judge(history.events.front(), *changes[i]);
         if (history.events.empty() && history.more) unanswered.push_back(changes[i]);
+        // All versions are gone only if the key was deleted.
+        if (history.events.empty() && !history.more && changes[i]->modified)
+          judge({0, true, {.modify_revision = plan_.from.next()}}, *changes[i]);
       }
       if (unanswered.size() == changes.size()) return unexpected_answer();
       changes = std::move(unanswered);
@@ -205,6 +247,8 @@ class KeyUndo {
   const UndoPlan& plan_;
   const UndoStep step_;
   const UndoTally& tally_;
+  const UndoMemory& memory_;
+  bool is_compacted_ = false;  // `from` can no longer be read
   std::vector<Change> batch_;
   std::size_t batch_bytes_ = 0;
 };
@@ -212,8 +256,8 @@ class KeyUndo {
 }  // namespace
 
 base::Status undo_keys(const UndoCalls& calls, const UndoPlan& plan, UndoStep step,
-                       const UndoTally& tally) {
-  return KeyUndo(calls, plan, step, tally).run();
+                       const UndoTally& tally, const UndoMemory& memory) {
+  return KeyUndo(calls, plan, step, tally, memory).run();
 }
 
 base::Status check_may_write(const UndoCalls& calls, const kv::KeyRange& range) {

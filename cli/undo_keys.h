@@ -31,7 +31,26 @@ enum class UndoFate : std::uint8_t {
   kUnchanged,
 };
 
-/// Is called once for each key that exists at one of the two revisions.
+/// A put or a delete that the plan asks for.
+struct UndoChange {
+  UndoFate fate;
+  std::string key;
+  std::string value;        // at `to`
+  base::Revision modified;  // as of `from`; 0: the key was missing
+  std::size_t bytes;        // of its event for a watch, with the previous value
+};
+
+class UndoDeletes;
+class UndoFile;
+/// What lets an undo outlast a compaction.
+struct UndoMemory {
+  UndoFile* sink = nullptr;        // gets the changes that are left to be written
+  UndoFile* source = nullptr;      // has the changes, so that the two revisions are not read
+  std::uint64_t skipped = 0;       // so many of these are done
+  UndoDeletes* deletes = nullptr;  // since `source` was begun
+};
+
+/// Is called once for each key that exists at one of the two revisions, or else is in the source.
 using UndoTally = std::function<void(UndoFate fate, const std::string& key)>;
 
 enum class UndoStep : std::uint8_t {
@@ -42,7 +61,7 @@ enum class UndoStep : std::uint8_t {
 
 /// Errors: those of the calls; kProtocol.
 base::Status undo_keys(const UndoCalls& calls, const UndoPlan& plan, UndoStep step,
-                       const UndoTally& tally);
+                       const UndoTally& tally, const UndoMemory& memory = {});
 
 /// Changes nothing. Errors: kPermissionDenied unless the user may write all keys of the range;
 /// those of the calls.

@@ -42,6 +42,13 @@ std::uint64_t UndoReport::writes() const {
   return count(UndoFate::kRecreate) + count(UndoFate::kRevert) + count(UndoFate::kDelete);
 }
 
+UndoReport UndoReport::without_writes() const {
+  UndoReport rest = *this;
+  for (const UndoFate fate : {UndoFate::kRecreate, UndoFate::kRevert, UndoFate::kDelete})
+    rest.rows_.at(static_cast<std::size_t>(fate)) = {};
+  return rest;
+}
+
 std::string UndoReport::table() const {
   std::vector<std::vector<std::string>> cells = {{"KEYS", "WHAT", "SUCH AS"}};
   for (std::size_t i = 0; i < rows_.size(); ++i) {

@@ -16,6 +16,7 @@ class UndoReport {
   std::uint64_t count(UndoFate fate) const { return rows_.at(static_cast<std::size_t>(fate)).keys; }
   /// Keys that are put or deleted.
   std::uint64_t writes() const;
+  UndoReport without_writes() const;
   /// A row for each fate that a key has, with the first keys. Empty if there is no key.
   std::string table() const;
   /// The number of keys for each fate.

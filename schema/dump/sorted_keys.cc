@@ -19,11 +19,6 @@ namespace {
 /// Lease, line, and the sizes of key and value. These two follow.
 constexpr std::size_t kHeadBytes = 4 * sizeof(std::uint64_t);
 
-std::string temporary_folder() {
-  const char* named = std::getenv("TMPDIR");
-  return named != nullptr && *named != '\0' ? named : "/tmp";
-}
-
 base::Status temporary_file_failed() {
   const std::string why = std::strerror(errno);
   return {base::Code::kInvalidArgument, "cannot sort the keys in " + temporary_folder() + ": " +
@@ -52,6 +47,11 @@ bool is_before(const DumpedKey& a, const DumpedKey& b) {
 }
 
 }  // namespace
+
+std::string temporary_folder() {
+  const char* named = std::getenv("TMPDIR");
+  return named != nullptr && *named != '\0' ? named : "/tmp";
+}
 
 /// Keys in order. Of the next one, the value is read only when it is due.
 struct SortedKeys::Run {

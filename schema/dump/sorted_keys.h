@@ -14,6 +14,9 @@
 
 namespace schema {
 
+/// $TMPDIR, or else /tmp.
+std::string temporary_folder();
+
 struct DumpedKey {
   std::string key{}, value{};
   base::LeaseId lease{};

@@ -236,7 +236,7 @@ TEST_F(Undo, CountsEachKeyOnceWhenCallsFail) {
   EXPECT_TRUE(state() == state(to));
 }
 
-TEST_F(Undo, StopsWhenACompactionOvertakesItAndRefusesWhatIsGone) {
+TEST_F(Undo, WithoutAFileStopsWhenACompactionOvertakesItAndRefusesWhatIsGone) {
   const base::Revision to = fill(1000), from = del("a/", "a0");
   client::ctl::UndoCalls overtaken = calls();
   overtaken.write = [&](kv::Transaction write) {
@@ -382,8 +382,9 @@ class LimitsOfUndo : public Undo {
       delete_all();
       std::remove(log.c_str());
       const auto process = lab::spawn(
-          {{"/usr/bin/env", nodes_.environment(), holdfast_path(), "undo", "--prefix", "a/", "--to",
-            to, "--yes", "-w", "json", "--time-scale", std::to_string(time_scale())},
+          {{"/usr/bin/env", nodes_.environment(), "TMPDIR=" + log.substr(0, log.rfind('/')),
+            holdfast_path(), "undo", "--prefix", "a/", "--to", to, "--yes", "-w", "json",
+            "--time-scale", std::to_string(time_scale())},
            log,
            false});
       const pid_t pid = process.value().pid;

@@ -28,6 +28,7 @@ declare(operations.claims gate COST 60 RUN python3 tests/operations/copies_test.
 declare(operations.fencing ci COST 60 RUN python3 tests/operations/recovery_test.py)
 declare(operations.replace ci COST 60 RUN python3 tests/operations/repairs_test.py Replace)
 declare(operations.repairs all ALONE RUN python3 tests/operations/repairs_test.py)
+declare(operations.undo ci RUN python3 tests/operations/undo_test.py)
 declare(operations.drill all ALONE RUN python3 tests/operations/copies_test.py Drill)
 declare(operations.aging gate COST 60 RUN python3 tests/operations/aging_test.py --days 0.05)
 declare(operations.one-member ci COST 60 RUN python3 tests/operations/one_member_test.py)
