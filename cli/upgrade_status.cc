@@ -60,9 +60,16 @@ bool is_forming(const UpgradeStatus& upgrade) {
   constexpr base::Index kFirstEntries(16), kUpgradeEntry(5);
   return upgrade.version == kv::kFirstClusterVersion && upgrade.old.empty() &&
          std::ranges::all_of(upgrade.rows, [&](const auto& row) {
-           return row.member.status.last <= kFirstEntries &&
+           return !row.member.status.quarantined && row.member.status.last <= kFirstEntries &&
                   row.member.status.header.applied < kUpgradeEntry;
          });
+}
+
+/// A restart sets a state back, and its version with it, until a leader says what is committed.
+bool may_have_newer_version(const UpgradeStatus::Row& row) {
+  const MemberStatus& status = row.member.status;
+  return !row.member.reachable || status.quarantined ||
+         (!status.leader && status.commit < status.last);
 }
 
 Stage stage_of(const UpgradeStatus& upgrade) {
@@ -73,14 +80,19 @@ Stage stage_of(const UpgradeStatus& upgrade) {
     return upgrade.old.empty() ? Stage::kFinished : Stage::kRolling;
   if (upgrade.old.size() == answering) return Stage::kNotBegun;
   if (!upgrade.diverged.empty() || upgrade.states_differ) return Stage::kDiverged;
-  if (upgrade.old.empty()) return Stage::kReady;
+  if (upgrade.old.empty())
+    return std::ranges::all_of(upgrade.rows, may_have_newer_version) ? Stage::kUnknown
+                                                                     : Stage::kReady;
   // Once a second member has the new program, the operator has decided.
   return is_proven(upgrade) || answering - upgrade.old.size() > 1 ? Stage::kRolling
                                                                   : Stage::kProving;
 }
 
 std::string next_step_of(const UpgradeStatus& upgrade) {
-  if (upgrade.stage == Stage::kUnknown) return "No member answers. Check --endpoints.";
+  if (upgrade.stage == Stage::kUnknown)
+    return upgrade.silent.size() == upgrade.rows.size()
+               ? "No member answers. Check --endpoints."
+               : "The members need a leader to apply their logs. See `holdfast status`.";
   if (upgrade.stage == Stage::kForming)
     return "It needs no upgrade. `holdfast status` says what it waits for.";
   if (upgrade.stage == Stage::kDiverged && upgrade.diverged.empty()) {

@@ -346,6 +346,7 @@ struct PeerStatus $Cxx.name("PeerStatusMessage") {
   stalled @5 :Bool;       # it says that its work does not get done
   quarantined @6 :Bool;   # it lost synced data, so its votes and acknowledgements do not count
   clientAddress @7 :Text;
+  learner @8 :Bool;       # it has no vote; false before 0.7.0
 }
 
 struct Condition $Cxx.name("ConditionMessage") {

@@ -106,6 +106,7 @@ struct PeerStatus {
   bool stalled = false;
   bool quarantined = false;
   std::string client_address;  // empty if unknown
+  bool learner = false;
 };
 
 /// Something that is wrong with a member, or with the link between two members.

@@ -14,7 +14,8 @@ PeerStatus read_peer(PeerStatusMessage::Reader from) {
           .silent_ms = from.getSilentMs(),
           .stalled = from.getStalled(),
           .quarantined = from.getQuarantined(),
-          .client_address = text(from.getClientAddress())};
+          .client_address = text(from.getClientAddress()),
+          .learner = from.getLearner()};
 }
 
 void write_peer(const PeerStatus& from, PeerStatusMessage::Builder to) {
@@ -26,6 +27,7 @@ void write_peer(const PeerStatus& from, PeerStatusMessage::Builder to) {
   to.setStalled(from.stalled);
   to.setQuarantined(from.quarantined);
   to.setClientAddress(from.client_address);
+  to.setLearner(from.learner);
 }
 
 Condition read_condition(ConditionMessage::Reader from) {

@@ -55,6 +55,30 @@ std::string lost_writes_of(const ClusterStatus& cluster) {
          ". If they began anew with empty data directories, stop them, and see `holdfast recover`";
 }
 
+/// Only a leader ends a quarantine, and only voters outside of it elect one. A voter that does not
+/// answer may have the newest data, so no recovery is advised without it.
+std::string endless_quarantine_of(const ClusterStatus& cluster) {
+  if (!cluster.leader.empty()) return "";
+  std::set<std::string> voters, answering;
+  std::size_t quarantined = 0;
+  for (const MemberRow& row : cluster.members) {
+    if (!row.reachable) continue;
+    answering.insert(row.name);
+    if (!row.belongs) continue;
+    for (const PeerStatus& peer : row.status.peers)
+      if (!peer.learner) voters.insert(peer.name);
+    if (row.status.role == "learner") continue;
+    voters.insert(row.name);
+    quarantined += row.status.quarantined ? 1 : 0;
+  }
+  if (quarantined == 0 || 2 * quarantined < voters.size() ||
+      !std::ranges::includes(answering, voters))
+    return "";
+  return "too few voters are outside of quarantine to elect a leader, so it will not end. Stop all "
+         "members, and restore a snapshot, or run `holdfast recover --data-dir DIR` on each to "
+         "choose one that goes on";
+}
+
 /// How long the leader has not heard from a member: " for 3 s", or an empty text if nobody knows.
 std::string silence_of(const ClusterStatus& cluster, const std::string& name) {
   for (const MemberRow& row : cluster.members) {
@@ -199,6 +223,8 @@ std::vector<Problem> problems_of(const ClusterStatus& cluster) {
   add_links(cluster, problems);
   if (std::string lost = lost_writes_of(cluster); !lost.empty())
     problems.push_back({std::move(lost)});
+  if (std::string endless = endless_quarantine_of(cluster); !endless.empty())
+    problems.push_back({std::move(endless)});
   add_standing(cluster, problems);
   return problems;
 }

@@ -31,6 +31,7 @@ void tell_core(const raft::CoreStatus& core, const MemberView& view, schema::Mem
   to.leader_changes = core.leader_changes;
   for (const raft::PeerStatus& peer : core.peers) {
     to.peers.push_back(peer_status_of(peer, view));
+    to.peers.back().learner = core.configuration.find_voter(peer.id) == nullptr;
   }
 }
 

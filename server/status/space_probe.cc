@@ -80,6 +80,11 @@ bool SpaceProbe::make_room(std::uint64_t bytes) {
   return file_.shrink_to(file_.held_bytes() - std::min(file_.held_bytes(), bytes + kSlackBytes));
 }
 
+void SpaceProbe::note_chunk() {
+  constexpr std::uint64_t kForMs = 30'000;  // the leader pauses after a refusal
+  awaits_snapshot_until_ms_ = base::boot_ms() + kForMs;
+}
+
 void SpaceProbe::defragment() {
   constexpr std::uint64_t kForMs = 10'000;  // a follower may have yet to apply the compaction
   defragments_until_ms_ = base::boot_ms() + kForMs;
@@ -91,7 +96,8 @@ bool SpaceProbe::defragments() const {
 
 std::string SpaceProbe::advice(std::uint64_t of_bytes) const {
   const std::uint64_t old_bytes = old_bytes_;
-  if (old_bytes <= of_bytes / 4)
+  // Up to seven members may share the volume, each with the same history.
+  if (old_bytes <= std::max(state_bytes(), of_bytes / 8) / 4)
     return "delete keys, and then remove their old versions with `holdfast compact`";
   return "old versions take about " + megabytes(old_bytes) +
          ": remove that history with `holdfast compact`";
@@ -109,7 +115,8 @@ std::string SpaceProbe::reason() const {
     return "the volume is out of inodes, although " + megabytes(free_bytes()) +
            " are free: remove files of other programs (`df -i`)";
   return "the disk is nearly full: " + megabytes(free_bytes()) + " are free, " +
-         megabytes(reserve_bytes()) + " are kept for deletes: " + advice(used_bytes());
+         megabytes(reserve_bytes()) + " are kept for deletes: " +
+         (base::boot_ms() < awaits_snapshot_until_ms_ ? kSnapshotAdvice : advice(used_bytes()));
 }
 
 std::string SpaceProbe::warning() const {

@@ -24,6 +24,10 @@ namespace server {
 /// Invariant: full() is false until the room was measured, and if it cannot be measured.
 class SpaceProbe {
  public:
+  static constexpr char kSnapshotAdvice[] =
+      "the leader's snapshot must fit beside the old state: enlarge the volume, or remove history "
+      "from the snapshot with `holdfast compact`";
+
   /// `quota_bytes`: for the state on the disk; 0: none. `faults` outlives it.
   SpaceProbe(const std::string& member_directory, ProcessFaults& faults,
              std::uint64_t quota_bytes = 0)
@@ -46,7 +50,12 @@ class SpaceProbe {
   /// Entries of so many bytes have stored something. Apply thread.
   void note_puts(std::uint64_t bytes) { put_bytes_.fetch_add(bytes, std::memory_order_relaxed); }
   /// A snapshot has replaced the state, so what that takes is no file of another program.
-  void note_install() { is_installed_ = true; }
+  void note_install() {
+    is_installed_ = true;
+    awaits_snapshot_until_ms_ = 0;
+  }
+  /// A chunk of a snapshot has come, for the advice. Disk thread.
+  void note_chunk();
   /// How much of the state are old versions, for the advice. `awaits_space`: see is_urgent(). Loop
   /// thread.
   void note_history(std::uint64_t old_bytes, bool awaits_space) {
@@ -98,7 +107,8 @@ class SpaceProbe {
   health::FillWatch fill_;  // guarded by mutex_
   std::atomic<bool> is_low_{false}, is_filled_by_puts_{false}, awaits_space_{false},
       is_installed_{false};
-  std::atomic<std::uint64_t> used_bytes_{0}, put_bytes_{0}, old_bytes_{0}, defragments_until_ms_{0};
+  std::atomic<std::uint64_t> used_bytes_{0}, put_bytes_{0}, old_bytes_{0}, defragments_until_ms_{0},
+      awaits_snapshot_until_ms_{0};
 };
 
 }  // namespace server

@@ -211,15 +211,14 @@ Status DiskThread::serve_snapshot(Work& work) {
 /// may be what makes the disk less full: it replaces the old state, which is large. So it may use
 /// half of the reserve, and always a quarter of what is free.
 bool DiskThread::store_chunk(const raft::SnapshotStoreRequest& request) {
-  space_.measure();
   const bool cancels = request.data == nullptr;
+  if (!cancels) space_.note_chunk();
+  space_.measure();
   const bool is_small = (request.chunk + 1) * storage::kChunkBytes <= space_.free_bytes() / 4;
   if (cancels || is_small || space_.free_bytes() >= space_.reserve_bytes() / 2)
     return transfers_.store(request);
-  transfers_.refuse(
-      {Code::kDiskFull, std::to_string(space_.free_bytes() >> 20) +
-                            " MiB are free: free some space on the disk, so that this "
-                            "member can get its state"});
+  transfers_.refuse({Code::kDiskFull, std::to_string(space_.free_bytes() >> 20) +
+                                          " MiB are free, and " + SpaceProbe::kSnapshotAdvice});
   return false;
 }
 

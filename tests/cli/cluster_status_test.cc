@@ -305,6 +305,26 @@ TEST(ClusterStatus, LeadersOfTwoGenerationsAreASplitBrain) {
   }
 }
 
+TEST(ClusterStatus, AdvisesARecoveryOnlyIfNoLeaderCanEndAQuarantine) {
+  // A voter is in quarantine (q), sound (s) or down (d). Capitals are learners.
+  const std::pair<std::string, bool> rows[] = {{"qqq", true},  {"qqs", true},  {"qsS", true},
+                                               {"qqD", true},  {"qss", false}, {"qqd", false},
+                                               {"qsd", false}, {"sQQ", false}, {"sss", false}};
+  for (const auto& [states, advised] : rows) {
+    Answers answers;
+    for (std::size_t i = 0; i < 3; ++i) {
+      MemberStatus status = member(i + 1, states[i] < 'a' ? "learner" : "follower", 5);
+      status.quarantined = std::tolower(states[i]) == 'q';
+      for (PeerStatus& peer : status.peers) peer.learner = states[peer.member.value - 1] < 'a';
+      answers.emplace("h:" + std::to_string(i + 1), std::tolower(states[i]) == 'd'
+                                                        ? base::Result<MemberStatus>(refused())
+                                                        : status);
+    }
+    EXPECT_EQ(summary_of(combine(answers)).find("holdfast recover") != std::string::npos, advised)
+        << states;
+  }
+}
+
 TEST(ClusterStatus, NamesTheSidesOfAPartition) {
   MemberStatus leader =
       with(with_stops(member(1, "leader", 5), 1), {"dead", "n3", "", "silent", 900, true});

@@ -17,6 +17,7 @@ class UpgradeStatusTest : public testing::Test {
       row.reachable = true;
       row.status.header.member = base::MemberId(id);
       row.status.version = "0.1.0";
+      row.status.leader = base::MemberId(1);
       row.status.last = base::Index(100);
     }
   }
@@ -92,6 +93,16 @@ TEST_F(UpgradeStatusTest, NamesAMemberThatOnlyTheLeaderKnows) {
   EXPECT_THAT(simple_of(now()), testing::HasSubstr("No answer from n4"));
   cluster_.members.clear();
   EXPECT_EQ(now().stage, Stage::kUnknown);
+}
+
+TEST_F(UpgradeStatusTest, StatesThatWaitForALeaderShowNoUpgrade) {
+  for (const std::size_t id : {1, 2, 3}) upgraded(id).leader = {};
+  EXPECT_EQ(reminder_of(now()), "");
+  EXPECT_THAT(simple_of(now()), testing::HasSubstr("need a leader"));
+  upgraded(1).commit = base::Index(100);
+  EXPECT_EQ(now().stage, Stage::kReady);
+  upgraded(1).quarantined = true;
+  EXPECT_EQ(reminder_of(now()), "");
 }
 
 TEST_F(UpgradeStatusTest, ANewClusterHasNoUpgrade) {

@@ -88,6 +88,29 @@ class Briefly(OnVolumes):
         self.until(lambda: int(self.call("maintenance/status")["dbSize"]) < MIB)
 
 
+class Advice(OnVolumes):
+    def test_a_compaction_lets_a_snapshot_fit(self):
+        self.start_on([2000, 160, 2000], "--log-bytes-max", "1MiB")
+        self.write(40, "k{}")
+        self.stop("n2")
+        self.write(100)
+        self.start("n2")
+        self.assertNotIn("delete keys", self.says("status", "n2: full.* snapshot .*`holdfast compact`").string)
+        self.logs("n2", "MiB are free, and the leader's snapshot")
+        self.do("holdfast", "compact", str(self.revision()))
+        self.says("status", "^healthy")
+
+    def test_members_that_share_a_volume_name_their_history(self):
+        self.do("mount", "-t", "tmpfs", "-o", "size=600m", "volume", str(self.folder))
+        self.addCleanup(self.do, "umount", "--lazy", str(self.folder))
+        self.do("fallocate", "--length", "150M", "other")
+        self.start_all("--compact-when-full", "false")
+        self.puts = 0
+        self.expect_advice("old versions take about .*`holdfast compact`")
+        self.do("holdfast", "compact", str(self.revision()))
+        self.write(10)
+
+
 class Compacts(OnVolumes):
     def test_three_members_write_five_times_their_volumes_also_after_a_restart(self):
         self.start_on([200] * 3)

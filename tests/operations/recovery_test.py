@@ -1,11 +1,12 @@
 """What follows `holdfast recover`: members that return, and the way back."""
+import shutil
 import signal
 import sys
 import unittest
 import urllib.error
 
 sys.dont_write_bytecode = True
-from operated import Operated, commands_of, fetch
+from operated import NAMES, Operated, commands_of, fetch
 
 
 class Fencing(Operated):
@@ -104,6 +105,32 @@ class Fencing(Operated):
             self.until(lambda verb=verb: self.run_holdfast(verb).returncode == 1)
         self.expect_backups_of_the_new_generation()
         self.assertEqual(self.at("n1", "get", "lost").stdout, "write\n")
+
+
+class Quarantine(Operated):
+    def test_the_advice_leads_out_when_all_members_have_lost_synced_data(self):
+        for copies in (True, False):
+            self.start_all()
+            self.says("status", "^healthy")
+            for name in NAMES:
+                self.stop(name)
+                log, old = self.folder / name / "member/log", self.folder / f"log-{name}"
+                if copies:
+                    shutil.copytree(log, old)
+                else:
+                    shutil.rmtree(log)
+                    old.rename(log)
+        for name in ("n1", "n2"):
+            self.start(name)
+            self.assertNotRegex(self.says("status", f"{name}: quarantined").string, "holdfast recover|unfinished")
+        self.start("n3")
+        advice = self.says("status", "`(holdfast recover.*?)`")[1]
+        for name in NAMES:
+            self.stop(name)
+            self.assertIn("lost", self.run_program(*advice.replace("DIR", name).split()).stdout)
+        self.recover("n1")
+        self.start("n1")
+        self.assertEqual(self.do("holdfast", "get", "started"), "yes\n")
 
 
 if __name__ == "__main__":

@@ -35,6 +35,7 @@ declare(operations.one-member ci COST 60 RUN python3 tests/operations/one_member
 declare(operations.directory ci RUN python3 tests/operations/directory_test.py)
 declare(operations.history ci COST 60 RUN python3 tests/operations/history_test.py Briefly)
 declare(operations.history-compacts all ALONE RUN python3 tests/operations/history_test.py Compacts)
+declare(operations.history-advice all ALONE RUN python3 tests/operations/history_test.py Advice)
 declare(operations.history-keeps all ALONE RUN python3 tests/operations/history_test.py Keeps)
 declare(operations.outlast ci COST 90 RUN python3 tests/operations/outlast_test.py Outage Login)
 declare(operations.silence all COST 100 RUN python3 tests/operations/outlast_test.py Silence)
