@@ -22,6 +22,26 @@ bool needs_leader(const Order& order) {
   });
 }
 
+bool damages_files(const Act& act) {
+  return act.is("bit-flip") || act.is("truncate") || act.is("wipe") || act.is("lose-volume") ||
+         act.is("old-copy");
+}
+
+/// Whether a majority of the voters works without the victims. Only that can repair them.
+bool spares_majority(const Statuses& statuses, const Aim& aim) {
+  const auto leader = leader_of(statuses);
+  if (!leader) return false;
+  std::vector<std::string> voters = {aim.names[*leader]};
+  for (const client::PeerStatus& peer : statuses[*leader]->peers)
+    if (!peer.learner) voters.push_back(peer.name);
+  std::size_t spared = 0;
+  for (std::size_t i = 0; i < statuses.size(); ++i) {
+    if (statuses[i] && statuses[i]->ready && std::ranges::count(aim.victims, i) == 0)
+      spared += std::ranges::count(voters, aim.names[i]);
+  }
+  return 2 * spared > voters.size();
+}
+
 }  // namespace
 
 base::Result<std::string> Troubles::carry_out(const Order& said) {
@@ -57,6 +77,11 @@ base::Status Troubles::begin(const Order& order, const Aim& aim) {
     return {
         base::Code::kInvalidArgument,
         "no member would keep the data: wipe one at a time, or begin anew with `down` and `up`"};
+  if (keeps_data_ && damages_files(*order.act) && !spares_majority(scene_.cluster.statuses(), aim))
+    return {base::Code::kInvalidArgument,
+            "this could destroy the kept data, since no healthy majority would be left to repair " +
+                names_of(aim) +
+                ": damage fewer members, `heal` first, or use a playground that is not kept"};
   // Each member gets an act of its own, so that it can be healed alone.
   const bool is_shared = order.act->reach == Reach::kCluster || order.act->reach == Reach::kGroups;
   for (const std::size_t i : aim.victims) {

@@ -22,8 +22,10 @@ struct Standing {
 
 class Troubles {
  public:
-  /// `seed` decides what the acts choose at random, such as the bit that flips.
-  Troubles(Cluster& cluster, std::uint64_t seed) : random_(seed), scene_{cluster, random_} {}
+  /// `seed` decides what the acts choose at random, such as the bit that flips. With `keeps_data`,
+  /// damage is refused that the other members may be unable to repair.
+  Troubles(Cluster& cluster, std::uint64_t seed, bool keeps_data = false)
+      : random_(seed), scene_{cluster, random_}, keeps_data_(keeps_data) {}
 
   /// Returns what was done, in words for people. Errors: those of aim(), and what could not be
   /// done.
@@ -61,6 +63,7 @@ class Troubles {
 
   base::Random random_;
   Scene scene_;
+  const bool keeps_data_;
   std::vector<Trouble> troubles_;
 };
 

@@ -56,7 +56,7 @@ Supervisor::Supervisor(State state, ControlSocket socket)
       signals_(open_signals()),
       socket_(std::move(socket)),
       cluster_(state_.nodes, cluster_options(state_), &loop_),
-      troubles_(cluster_, std::random_device()()),
+      troubles_(cluster_, std::random_device()(), state_.keep_data),
       power_(cluster_, troubles_),
       feed_(loop_, cluster_, troubles_) {
   state_.supervisor = lab::find_process(getpid()).value_or(lab::ProcessId{});
@@ -135,6 +135,7 @@ base::Result<std::string> Supervisor::carry_out(const std::string& line) {
     return std::string("going down");
   }
   if (line == "ready") return not_ready();
+  if (line == "serving") return not_serving();
   if (line == "page") return open_page();
   if (line.starts_with(kPowerWord)) {
     note(line);
@@ -165,7 +166,12 @@ std::string Supervisor::not_ready() {
   const std::string adding = add_learner(statuses);
   if (!adding.empty()) return adding;
   const std::string missing = lab::missing(cluster_.nodes(), statuses, lab::Well::kLed);
-  if (!missing.empty()) return missing;
+  return missing.empty() ? not_serving() : missing;
+}
+
+/// What is still needed if not all members come. Empty: nothing.
+std::string Supervisor::not_serving() {
+  if (!lab::leader_of(cluster_.statuses())) return "nobody leads";
   const std::string moving = store_addresses();
   if (!moving.empty() || state_.etcd.empty()) return moving;
   return etcd_ != nullptr && etcd_->leader() ? ""
@@ -187,7 +193,7 @@ std::string Supervisor::store_addresses() {
     change.name = node->name;
     change.peer_address = node->peer_address();
     change.client_address = node->endpoint();
-    change.force = true;  // all members run, and know the new addresses from their flags
+    change.force = true;  // all members know the new addresses from their flags
     const base::Status status = caller.wait(caller.client().members(change)).status;
     return change.name + " moves to new ports" + (status.is_ok() ? "" : ": " + status.to_string());
   }

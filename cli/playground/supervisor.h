@@ -45,6 +45,7 @@ class Supervisor {
   base::Result<std::string> carry_out(const std::string& line);
   base::Result<std::string> carry_out(const lab::Order& order);
   std::string not_ready();
+  std::string not_serving();
   std::string store_addresses();
   std::string add_learner(const lab::Statuses& statuses);
   base::Result<std::string> open_page();

@@ -69,17 +69,22 @@ class Signals {
   int fd_;
 };
 
-std::string crash_loop(const State& state) {
+/// Empty if no more than `tolerated` nodes crash again and again.
+std::string crash_loop(const State& state, std::size_t tolerated) {
   for (const auto& node : state.nodes)
-    if (node.restarts >= kCrashLoop)
+    if (node.restarts >= kCrashLoop && tolerated-- == 0)
       return node.name + " ended " + std::to_string(node.restarts) + " times, the last time with " +
              node.last_exit + "; read " + state.log_path(node.name);
   return "";
 }
 
 /// Waits until the supervisor says that the cluster is ready. Returns an empty text then, or else
-/// why it did not become ready.
-std::string wait_ready(const State& planned, std::uint32_t wait_ms, Signals& signals) {
+/// why it did not become ready. Kept data needs only a leader: a member may have been removed or
+/// damaged.
+std::string wait_ready(const State& planned, bool has_data, std::uint32_t wait_ms,
+                       Signals& signals) {
+  constexpr std::uint64_t kStragglerMs = 5000;
+  std::uint64_t serves_since_ms = 0;
   const std::uint64_t end = base::boot_ms() + wait_ms;
   std::uint64_t next_word = base::boot_ms() + 1000;
   std::string why = "the supervisor did not start";
@@ -88,16 +93,32 @@ std::string wait_ready(const State& planned, std::uint32_t wait_ms, Signals& sig
     usleep(50'000);
     const auto state = ask_state(planned.tag, planned.directory);
     if (!state.is_ok()) continue;
-    const std::string crash = crash_loop(state.value());
+    const std::string crash = crash_loop(state.value(), has_data ? planned.nodes.size() - 1 : 0);
     if (!crash.empty()) return crash;
     const auto missing = request(planned.directory, "ready");
     why = missing.is_ok() ? missing.value() : missing.status().detail();
     if (why.empty()) return "";
+    if (has_data) {
+      const auto lacking = request(planned.directory, "serving");
+      if (!lacking.is_ok() || !lacking->empty()) {
+        serves_since_ms = 0;
+      } else if (serves_since_ms == 0) {
+        serves_since_ms = base::boot_ms();
+      } else if (base::boot_ms() >= serves_since_ms + kStragglerMs) {
+        break;
+      }
+    }
     if (base::boot_ms() < next_word) continue;
     std::fprintf(stderr, "waiting: %s\n", why.c_str());
     next_word = base::boot_ms() + 2000;
   }
-  return "not ready after " + std::to_string(wait_ms / 1000) + " s: " + why;
+  if (serves_since_ms == 0)
+    return "not ready after " + std::to_string(wait_ms / 1000) + " s: " + why;
+  note("playground up: warning: the cluster serves, but " + why +
+       ". To give a member a new data directory, run `" +
+       command_for("membership NAME", planned.tag) + "`, and then `" +
+       command_for("heal", planned.tag) + "`");
+  return "";
 }
 
 /// Stops the processes but keeps the files, so that people can read the logs.
@@ -177,6 +198,7 @@ class UpVerb final : public PlaygroundVerb {
     Signals signals;
     State state;
     lab::ProcessId supervisor;
+    bool has_data = false;
     {
       auto lock = Lock::take(directory);
       if (!lock.is_ok()) return report(what, lock.status(), format);
@@ -193,6 +215,7 @@ class UpVerb final : public PlaygroundVerb {
         return report(what, planned.status(), format);
       }
       state = std::move(planned).value();
+      has_data = ::access((state.data + "/cluster.json").c_str(), F_OK) == 0;
       auto written = write_plan(state);
       if (written.is_ok() && wanted_.keep && state.is_users_folder)
         written = base::write_file(directory + "/kept-in", state.data);
@@ -205,7 +228,7 @@ class UpVerb final : public PlaygroundVerb {
       if (!started.is_ok()) return report(what, started.status(), format);
       supervisor = started.value();
     }
-    const std::string why = wait_ready(state, wait_ms_, signals);
+    const std::string why = wait_ready(state, has_data, wait_ms_, signals);
     if (!why.empty()) return give_up(state, why, global.format);
     if (const base::Status kept = remember(state); !kept.is_ok())
       return give_up(state, kept.detail(), format);

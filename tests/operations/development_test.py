@@ -59,6 +59,26 @@ class Kept(Developer):
         self.assertIn("were deleted", self.sh("holdfast playground down --delete"))
         self.assertFalse(self.data.parent.exists())
 
+    def test_it_comes_back_without_a_member_and_the_advice_returns_that(self):
+        self.up("--keep")
+        self.sh("holdfast put k v --playground")
+        for loss in ("holdfast member remove n3 --playground", f"echo damaged >{self.data}/n3/member/IDENTITY"):
+            self.sh(f"{loss}; holdfast playground down")
+            warning = self.sh("holdfast playground up --detach --wait 100s 2>&1 | grep 'warning.* n3'")
+            self.assertEqual(self.sh("holdfast get k --playground"), "v\n")
+            self.sh("; ".join(re.findall("`(holdfast playground .*?)`", warning)).replace("NAME", "n3"))
+            self.until(lambda: self.run_holdfast("status", "--playground").stdout.startswith("healthy, tolerates 1"))
+
+    def test_damage_must_spare_a_majority(self):
+        self.up("--keep")
+        self.sh("holdfast put k v --playground")
+        for before, victim in (("heal", "all"), ("kill n1", "n2")):
+            self.sh(f"holdfast playground {before}")
+            for fault in ("bit-flip", "truncate", "wipe", "lose-volume", "old-copy"):
+                self.assertRegex(self.run_holdfast("playground", fault, victim).stderr, "kept data|keep the data")
+        self.until(lambda: self.run_holdfast("playground", "wipe", "n1").returncode == 0)
+        self.assertEqual(self.sh("holdfast playground heal >/dev/null; holdfast get k --playground"), "v\n")
+
     def test_a_named_folder_is_never_deleted(self):
         for folder in (self.folder / "mine", self.data):
             self.up(f"--nodes 1 --data {folder}")
