@@ -14,6 +14,16 @@
 namespace client::ctl {
 namespace {
 
+/// The longest prefix of all keys of a range. An undo of it reverts nothing else, since its
+/// revisions hold only this command's deletes.
+std::string prefix_around(const kv::KeyRange& range) {
+  std::string prefix = range.end == kv::kToTheEnd ? "" : range.begin;
+  while (!prefix.empty() && !range.end.starts_with(prefix) &&
+         range_of_prefix(prefix).end != range.end)
+    prefix.pop_back();
+  return prefix;
+}
+
 class DelVerb final : public Verb {
  public:
   explicit DelVerb(CLI::App& app) : keys_(app) {
@@ -35,11 +45,15 @@ class DelVerb final : public Verb {
 
   int run(const Global& global) override {
     const int exit_code = delete_keys(global);
-    if (keys_.prefix() == nullptr || spans_.empty()) return exit_code;
+    if (!keys_.is_range() || spans_.empty()) return exit_code;
+    const std::string prefix =
+        keys_.prefix() != nullptr ? *keys_.prefix() : prefix_around(keys_.range());
+    if (keys_.prefix() == nullptr && keys_.range().end != kv::kToTheEnd)
+      hint("del: two keys name a range: all from the first, up to but without the second",
+           global.format);
     std::string commands;
     for (const auto& [to, from] : spans_)
-      commands +=
-          (commands.empty() ? "" : " && ") + undo_command(*keys_.prefix(), to, from) + global.words;
+      commands += (commands.empty() ? "" : " && ") + undo_command(prefix, to, from) + global.words;
     hint("del: to get the keys back, except those with a lease: " + commands, global.format);
     return exit_code;
   }

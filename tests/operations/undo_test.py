@@ -1,5 +1,6 @@
 """`holdfast undo` beside compactions and a full store. Its question is the moment at which a test interferes."""
 import json
+import re
 import signal
 import subprocess
 import sys
@@ -8,6 +9,7 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 from operated import PATIENCE_S, Operated
+from terminal import Terminal
 
 OLD = {f"a/{i:04}": f"old {i}" for i in range(2000)}
 
@@ -114,6 +116,14 @@ class Undo(Operated):
             self.end("", -how)
         self.do("holdfast", "import", "file", file, "--overwrite")
         self.expect_state(OLD | {"a/new": "wrong"})
+
+    def test_each_delete_of_a_range_prints_its_undo(self):
+        before = self.do("holdfast", "get", "--prefix", "")
+        for words, prefix in (("a/1100 a/1200", "a/1"), ("a/ a0", "a/"), ("a/19 p", "''"), ("a/19 --from-key", "''")):
+            terminal = Terminal(self, "holdfast", "del", *words.split())
+            self.assertEqual(terminal.shows(f"--prefix {prefix} --to").exit_code(), 0)
+            self.do("sh", "-c", re.search("holdfast undo .*", terminal.seen)[0] + " --yes")
+            self.assertEqual(self.do("holdfast", "get", "--prefix", ""), before)
 
     def test_without_room_it_warns_and_works(self):
         for lack in ("export TMPDIR=missing", "ulimit -f 8"):
