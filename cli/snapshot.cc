@@ -82,7 +82,7 @@ class Destination {
   bool begun_ = false;
 };
 
-/// Writes the bytes to the file, and reports the progress to stderr now and then.
+/// Writes the bytes to the file, and reports the progress now and then if stderr is a terminal.
 class Progress {
  public:
   Progress(Destination& file, std::string endpoint) : file_(file), endpoint_(std::move(endpoint)) {}
@@ -90,7 +90,8 @@ class Progress {
   Status write(std::string_view data) {
     if (Status status = file_.write(data); !status.is_ok()) return status;
     bytes_ += data.size();
-    if (const std::uint64_t now_ms = base::boot_ms(); now_ms >= next_ms_) {
+    if (const std::uint64_t now_ms = base::boot_ms();
+        now_ms >= next_ms_ && isatty(STDERR_FILENO) != 0) {
       next_ms_ = now_ms + kProgressMs;
       std::fprintf(stderr, "holdfast: snapshot save: %s from %s\n", mebibytes(bytes_).c_str(),
                    endpoint_.c_str());
