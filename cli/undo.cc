@@ -53,19 +53,6 @@ std::optional<std::string> read_answer(BlockingClient& client) {
   return base::lower_case(base::trimmed(line));
 }
 
-base::Status undo_interrupted() {
-  return bad("it was interrupted");
-}
-
-auto unless_interrupted(auto call) {
-  return [call = std::move(call)](auto... arguments) {
-    if (!DeferredSignals::came()) return call(std::move(arguments)...);
-    Outcome outcome;
-    outcome.status = undo_interrupted();
-    return outcome;
-  };
-}
-
 class UndoVerb final : public Verb {
  public:
   explicit UndoVerb(CLI::App& app) : app_(app) {
@@ -109,9 +96,9 @@ class UndoVerb final : public Verb {
     auto opened = BlockingClient::open(global);
     if (!opened) return failed(opened.status());
     BlockingClient& client = *opened.value();
-    const UndoCalls once{unless_interrupted(client.reader(Consistency::kLinearizable)),
-                         unless_interrupted(std::bind_front(&BlockingClient::write, &client)),
-                         unless_interrupted(std::bind_front(&BlockingClient::resolve, &client)),
+    const UndoCalls once{client.reader(Consistency::kLinearizable),
+                         std::bind_front(&BlockingClient::write, &client),
+                         std::bind_front(&BlockingClient::resolve, &client),
                          [&] { return measure_full_store(client, global.client); }};
     const UndoCalls calls = with_patience(once, kUndoTimeouts * global.client.timeout_ms);
     // A wrong endpoint is reported at once. But members that answer may still be busy with the
@@ -147,8 +134,7 @@ class UndoVerb final : public Verb {
     if (planned_.writes() == 0) return json_ ? print_result(planned_) : kExitOk;
     resumable_ = true;
     if (!yes_) status = ask(client);
-    if (!status.is_ok()) return failed(status);
-    status = write(calls, memory);
+    if (status.is_ok()) status = write(calls, memory);
     if (status.is_ok()) return print_result(done_);
     if (memory.source != nullptr) leave_rest(client.reader(Consistency::kLinearizable), memory);
     return failed(status);
@@ -160,6 +146,7 @@ class UndoVerb final : public Verb {
     const base::Code code =
         try_to_read(read, {.range = plan_.range, .revision = plan_.to}).status().code();
     resumable_ = code != base::Code::kCompacted;
+    if (!began_ && code == base::Code::kOk) return;  // the store still has them all
     for (const UndoStep step : {UndoStep::kPreview, UndoStep::kCompare}) {
       if (step == UndoStep::kPreview && resumable_ && code != base::Code::kOk) continue;
       UndoFile rest(plan_.to);
@@ -357,7 +344,8 @@ class UndoVerb final : public Verb {
   /// The usual words for an error are about one call. These say what the whole run has done.
   int failed(const base::Status& status) const {
     const bool unknown = began_ && status.applied() == base::Applied::kUnknown;
-    const bool compacted = status.code() == base::Code::kCompacted || (began_ && !resumable_);
+    const bool compacted =
+        status.code() == base::Code::kCompacted || ((began_ || !rest_in_.empty()) && !resumable_);
     const std::string import =
         "holdfast import file " + base::shell_word(rest_in_) + " --overwrite" + global_words_;
     const int exit_code = base::traits(status.code()).exit_code;
@@ -390,8 +378,8 @@ class UndoVerb final : public Verb {
               std::to_string(plan_.to.value) +
               (compacted ? " is compacted, but" : " is compacted by then,") +
               " this writes the remaining values from a file:\n\n  " + import +
-              "\n\nThat also overwrites newer writes, and deletes no key. Remove the file when you "
-              "are done.\n";
+              "\n\nThat also overwrites newer writes, and deletes no key. Either way, remove the "
+              "file when you are done.\n";
     }
     return print(stderr, text, exit_code);
   }

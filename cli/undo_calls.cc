@@ -4,13 +4,14 @@
 #include <thread>
 
 #include "base/clock.h"
+#include "cli/signals.h"
 
 namespace client::ctl {
 namespace {
 
 /// Whether another attempt is worth it. If so, this pauses first.
 bool may_try_again(const base::Status& status, std::uint64_t until_ms) {
-  if (!status.retryable()) return false;
+  if (!status.retryable() || DeferredSignals::came()) return false;
   if (base::boot_ms() >= until_ms) return false;
   std::this_thread::sleep_for(std::chrono::milliseconds(200));
   return true;

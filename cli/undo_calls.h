@@ -21,9 +21,13 @@ struct UndoCalls {
   std::function<std::uint64_t()> state_bytes = nullptr;
 };
 
-/// Calls that are repeated for `patience_ms` while their error may pass. A write is repeated only
-/// once it is known that it took no effect. In a full store, the time begins anew whenever space
-/// has returned.
+inline base::Status undo_interrupted() {
+  return {base::Code::kInvalidArgument, "it was interrupted"};
+}
+
+/// Calls that are repeated for `patience_ms` while their error may pass, and no signal has come. A
+/// write is repeated only once it is known that it took no effect. In a full store, the time begins
+/// anew whenever space has returned.
 UndoCalls with_patience(const UndoCalls& calls, std::uint64_t patience_ms);
 
 }  // namespace client::ctl

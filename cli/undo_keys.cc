@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "cli/signals.h"
 #include "cli/undo_deletes.h"
 #include "cli/undo_file.h"
 #include "cli/undo_past.h"
@@ -96,6 +97,7 @@ class KeyUndo {
   }
 
   base::Status add(kv::KeyValue* old, const kv::KeyValue* planned) {
+    if (DeferredSignals::came()) return undo_interrupted();
     const UndoFate fate = fate_of(old, planned);
     const std::string& key = (old != nullptr ? old : planned)->key;
     if (!is_write(fate)) {
@@ -127,7 +129,9 @@ class KeyUndo {
     if (memory_.sink != nullptr && is_write(change.fate)) memory_.sink->add(change);
   }
 
+  /// A signal does not cut a batch short, since its write may need give_way().
   base::Status finish_batch() {
+    if (step_ == UndoStep::kWrite && DeferredSignals::came()) return undo_interrupted();
     std::vector<Change> batch = std::exchange(batch_, {});
     batch_bytes_ = 0;
     Changes open;

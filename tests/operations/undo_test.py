@@ -117,6 +117,12 @@ class Undo(Operated):
         self.do("holdfast", "import", "file", file, "--overwrite")
         self.expect_state(OLD | {"a/new": "wrong"})
 
+    def test_declined_after_a_compaction_it_keeps_the_only_copy(self):
+        self.plan()
+        wanted = self.interfere()
+        self.do("sh", "-c", self.end("n\n", 1)["error"]["import"])
+        self.expect_state(wanted | {"a/new": "wrong"})
+
     def test_each_delete_of_a_range_prints_its_undo(self):
         before = self.do("holdfast", "get", "--prefix", "")
         for words, prefix in (("a/1100 a/1200", "a/1"), ("a/ a0", "a/"), ("a/19 p", "''"), ("a/19 --from-key", "''")):
