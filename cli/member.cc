@@ -107,7 +107,7 @@ std::string remark_on_replace(const Member& before, const Member& after, bool wa
   if (place(before) == place(after)) {
     return "nothing was changed: " + after.name +
            (after.incarnation ? " was replaced already, and its new data directory works. --force "
-                                "replaces it again"
+                                "replaces it again, even if no majority is left"
                               : " already waits for a new data directory");
   }
   if (!was_healthy) return "";

@@ -113,6 +113,12 @@ struct Saved {
   std::uint64_t bytes = 0;
 };
 
+bool is_outside_cluster(const Result<MemberStatus>& status) {
+  return status.is_ok() && std::ranges::any_of(status->conditions, [&](const Condition& each) {
+           return each.kind == "no-member" && each.member == status->name;
+         });
+}
+
 /// After a recovery, the abandoned members may still answer.
 Status check_generation(const Header& header, const Answers& statuses) {
   for (const auto& [endpoint, status] : statuses) {
@@ -134,11 +140,7 @@ std::vector<std::string> best_first(std::vector<std::string> endpoints, const An
 
 /// No leader comes to a process that is no member, and a recovery would make it a second cluster.
 void warn_of_missing_writes(const Header& header, const Result<MemberStatus>& status) {
-  const auto is_outside = [&](const Condition& each) {
-    return each.kind == "no-member" && each.member == status->name;
-  };
-  if (!header.lacks_writes || !status.is_ok() ||
-      std::ranges::none_of(status->conditions, is_outside))
+  if (!header.lacks_writes || !is_outside_cluster(status))
     return warn_of_old_state("snapshot save", header);
   note(
       "snapshot save: warning: the member's log has more writes than this file, and they may have "
@@ -148,6 +150,8 @@ void warn_of_missing_writes(const Header& header, const Result<MemberStatus>& st
 
 Result<Saved> fetch(net::Loop& loop, const Global& global, Consistency consistency,
                     const std::string& endpoint, const Answers& statuses, Destination& file) {
+  if (const auto& status = statuses.at(endpoint); statuses.size() > 1 && is_outside_cluster(status))
+    return Status(Code::kUnavailable, endpoint + ": " + status->reason);
   if (Status status = file.open(); !status.is_ok()) return status;
   auto progress = std::make_shared<Progress>(file, endpoint);
   SnapshotRequest request;

@@ -25,6 +25,7 @@ struct MemberView {
   bool caught_up = true;     // its state has been current at some time since its start
   bool awaits_data = false;  // its data directory is new, and its state empty
   bool is_copy = false;      // of another member's data directory
+  std::string fenced{};      // why a newer generation has fenced it; empty: none has
   base::Term term{};
   base::Revision revision{};
   std::uint64_t db_bytes = 0;        // of the state; never 0

@@ -25,6 +25,8 @@ class SnapshotCall final : public Call {
 
   void take(std::unique_ptr<Message>) override {
     if (std::exchange(taken_, true)) return;
+    if (const std::string fenced = backend_.state.member().fenced; !fenced.empty())
+      return reply_.finish({kFailedPrecondition, "holdfast: " + fenced});
     task_ = backend_.store->client_api()
                 .then([this](client::MemberApi api) {
                   schema::Holdfast::Client member = kj::mv(api.calls);

@@ -53,7 +53,8 @@ std::string why_no_member(const raft::CoreStatus& core, const SelfReading& readi
     return "the others know another data directory of this member. One that was replaced stays "
            "barred: stop this process. Unless " +
            name +
-           " runs elsewhere, start it on its newest volume, or else with an empty directory and "
+           " runs elsewhere, start it on the directory that has replaced this one, or else with an "
+           "empty directory and "
            "--join";
   }
   if (core.unknown_directory) {

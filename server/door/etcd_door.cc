@@ -71,6 +71,7 @@ etcd::MemberView EtcdDoor::view() const {
           .caught_up = parts_.pipeline.has_caught_up(),
           .awaits_data = status->replica.core.awaits_data,
           .is_copy = status->is_copy,
+          .fenced = status->replica.fenced,
           .term = status->replica.core.term,
           .revision = status->replica.position.revision,
           .db_bytes = db_bytes(parts_.shared),

@@ -55,6 +55,7 @@ class Fencing(Operated):
         self.stop("n3")
         refused = self.run_holdfast("--timeout", "2s", "put", "k", "v")
         self.assertEqual(refused.returncode, 4, refused.stderr)
+        self.assertEqual(self.run_holdfast("snapshot", "save", "backup", "--consistency", "s").returncode, 4)
         self.assertNotIn("quorum is lost", self.run_holdfast("status").stdout)
         self.do("sh", "-ec", commands_of("Going back after a mistaken recovery").replace("DATA", "n3"))
         self.start("n3")
