@@ -94,11 +94,20 @@ LeaderConnection* Forwarder::connection(const std::string& name, const Caller& c
   return connections_.emplace(name, std::move(made)).first->second.get();
 }
 
+LeaderConnection* Forwarder::connection_for(const Call& call) {
+  constexpr std::size_t kBacklogBytes = 16 << 10;
+  const std::string name = name_of(call);
+  // A login needs no identity, and that of one caller must not be taken for all of its machine.
+  LeaderConnection* shared = connection(name, call.is<LogInRequest>() ? Caller() : *call.caller);
+  if (shared == nullptr || !call.is<ReadRequest>() || shared->in_flight_bytes() < kBacklogBytes)
+    return shared;
+  LeaderConnection* own = connection("reads " + name, *call.caller);
+  return own != nullptr ? own : shared;
+}
+
 void Forwarder::send(const CallPtr& call, base::MemberId leader) {
   follow(leader);
-  // A login needs no identity, and that of one caller must not be taken for all of its machine.
-  LeaderConnection* to =
-      connection(name_of(*call), call->is<LogInRequest>() ? Caller() : *call->caller);
+  LeaderConnection* to = connection_for(*call);
   if (to == nullptr || to->is_closed()) {
     const std::string why = to != nullptr     ? to->reason()
                             : routes_.empty() ? "the address of the leader is not known"

@@ -17,6 +17,7 @@ namespace server {
 ///
 /// Questions about leases have connections of their own, so that they wait behind no large write.
 /// So have the logins of each machine: the leader takes connections in turns (password_turns.h).
+/// Reads get one only while much is under way, since a dial takes round trips, too.
 class Forwarder final : public LeaderPort {
  public:
   static constexpr std::size_t kMaxConnections = 1000;
@@ -42,6 +43,7 @@ class Forwarder final : public LeaderPort {
   void follow(base::MemberId leader);
   void find_routes();
   LeaderConnection* connection(const std::string& name, const Caller& caller);
+  LeaderConnection* connection_for(const Call& call);
   void note_closed(const LeaderConnection& closed, std::uint64_t now_ms);
 
   net::Loop& loop_;

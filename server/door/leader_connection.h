@@ -59,6 +59,8 @@ class LeaderConnection final : private kj::TaskSet::ErrorHandler {
   const std::string& reason() const { return reason_; }
   bool was_silent() const { return was_silent_; }
   bool is_idle() const { return queued_.empty() && in_flight_.empty(); }
+  /// Of the calls that were sent and have no answer yet.
+  std::size_t in_flight_bytes() const { return in_flight_bytes_; }
   std::uint64_t used_ms() const { return used_ms_; }
   /// That of the fastest ping.
   std::uint64_t round_trip_ms() const { return round_trip_ms_.value_or(0); }

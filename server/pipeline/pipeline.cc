@@ -182,7 +182,7 @@ void Pipeline::give_turns(Turns& turns) {
 void Pipeline::note_sent(const CallPtr& call, Stage stage) {
   call->stage = stage;
   call->attempt = ++last_id_;
-  sent_.emplace(call->attempt, Sent{call, clock_ms()});
+  sent_.emplace(call->attempt, Sent{call, clock_ms(), stage == Stage::kLeader});
 }
 
 void Pipeline::send(const CallPtr& call, ClientRequest request) {

@@ -113,7 +113,9 @@ class Pipeline {
   struct Sent {
     CallPtr call;
     std::uint64_t at_ms = 0;
+    bool is_forwarded = false;
   };
+  bool overtakes(const Sent& earlier, const Answer& answer);
 
   std::uint64_t clock_ms() const { return ports_.scheduler.now_ms(); }
   // pipeline.cc

@@ -48,10 +48,9 @@ void Pipeline::answered(std::uint64_t attempt, Answer&& answer,
       call->stage = Stage::kLoop;
     if (call->repetition != nullptr) wake_at(*call, clock_ms());
   }
-  if (call->attempt != attempt) {  // it has gone to the leader meanwhile
-    if (!call->is<ReadRequest>()) return;
-    const std::uint64_t now_ms = clock_ms();
-    return lag_.waited(now_ms - found.mapped().at_ms, now_ms);
+  if (call->attempt != attempt) {
+    if (!overtakes(found.mapped(), answer)) return;
+    call->stage = Stage::kLoop;
   }
   call->attempt = 0;
   call->wake_ms = UINT64_MAX;
@@ -85,6 +84,16 @@ void Pipeline::answered(std::uint64_t attempt, Answer&& answer,
     }
   }
   settle(call, std::move(answer));
+}
+
+/// Whether the answer to an earlier attempt counts. A read that has gone to the leader meanwhile
+/// takes this member's answer if that comes first: it has waited for its read index, too.
+bool Pipeline::overtakes(const Sent& earlier, const Answer& answer) {
+  const Call& call = *earlier.call;
+  if (!call.is<ReadRequest>() || earlier.is_forwarded) return false;
+  const std::uint64_t now_ms = clock_ms();
+  lag_.waited(now_ms - earlier.at_ms, now_ms);
+  return call.stage == Stage::kLeader && !call.serializable && answer.status.is_ok();
 }
 
 bool Pipeline::awaits_ack_flag(const Call& call, const Answer& answer) {

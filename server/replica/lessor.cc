@@ -40,6 +40,7 @@ void Lessor::start(std::uint64_t id, Lease& lease, std::uint64_t now_ms, std::ui
 }
 
 void Lessor::renew(std::uint64_t id, Lease& lease, std::uint64_t now_ms) {
+  lease.inherited = false;
   start(id, lease, now_ms, lease.ttl_ms);
   if (lease.logged && !std::exchange(lease.clearing, true)) to_clear_.insert(id);
 }
@@ -97,6 +98,7 @@ void Lessor::lead(std::uint64_t now_ms, std::uint64_t tenure_ms) {
   to_clear_.clear();
   in_flight_.clear();
   for (auto& [id, lease] : leases_) {
+    lease.inherited = true;
     lease.ending = lease.clearing = false;
     lease.logged = lease.left_ms != 0;
     start(id, lease, now_ms, lease.logged ? lease.left_ms : lease.ttl_ms,
@@ -180,6 +182,7 @@ std::vector<kv::LeaseCheckpoint> Lessor::take_checkpoints(std::uint64_t now_ms) 
   for (std::size_t n = 0; n < kCheckpointsAtOnce && !to_checkpoint_.empty(); ++n) {
     const std::uint64_t id = to_checkpoint_.extract(to_checkpoint_.begin()).value().second;
     Lease& lease = leases_.at(id);
+    if (has_backlog_ && !lease.logged && !lease.inherited) continue;
     if (lease.ends_ms <= now_ms) continue;
     lease.logged = true;
     in_flight_.push_back({{LeaseId(id), lease.granted}, lease.ends_ms - now_ms});

@@ -68,6 +68,10 @@ class Lessor {
   /// Returns what must be proposed as a kv::Checkpoint now. Unless that is nothing, it returns
   /// nothing more until checkpointed() is called. Requires: leads().
   std::vector<kv::LeaseCheckpoint> take_checkpoints(std::uint64_t now_ms);
+  /// During a backlog, a lease that was granted or renewed in this term gets no first checkpoint: a
+  /// late renewal would have to wait for the log. So a lease whose holder has died gains one term
+  /// at most.
+  void note_backlog(bool has_backlog) { has_backlog_ = has_backlog; }
   /// That entry was committed, or else refused.
   void checkpointed(bool committed);
 
@@ -91,6 +95,7 @@ class Lessor {
     bool ending = false;         // its end was proposed
     bool logged = false;         // the log may have a checkpoint that is not cleared
     bool clearing = false;       // it was renewed since
+    bool inherited = false;      // it was neither granted nor renewed in this term
   };
   std::pair<std::uint64_t, std::uint64_t> place_of(std::uint64_t id) const;
   void wake_at(std::uint64_t id, Lease& lease, std::uint64_t wakes_ms);
@@ -100,6 +105,7 @@ class Lessor {
   void remove(base::LeaseId id);
 
   bool leads_ = false;
+  bool has_backlog_ = false;
   std::unordered_map<std::uint64_t, Lease> leases_;
   std::map<std::string, std::uint64_t> by_user_;
   std::set<std::pair<std::uint64_t, std::uint64_t>> wakes_;        // time and lease

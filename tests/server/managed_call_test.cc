@@ -235,6 +235,22 @@ TEST_F(ManagedCall, AReadThatWaitsForALaggingStateGoesToTheLeader) {
   EXPECT_EQ(member_.take().to, kSelf);
 }
 
+TEST_F(ManagedCall, AForwardedReadTakesTheFirstGoodAnswer) {
+  for (const bool fails_here : {false, true}) {
+    const Asked asked = get();
+    const Attempt here = member_.take();
+    ASSERT_EQ(here.to, kSelf) << "a late answer of the leader is no lag of this member";
+    member_.pass(ReadLag::max_wait_ms(false, 0));
+    const Attempt there = member_.take();
+    fails_here ? fail(here, Code::kUnavailable) : serve(here, 7);
+    EXPECT_EQ(asked.waits(), fails_here);
+    member_.pass(ReadLag::kRememberMs);
+    serve(there, 8);
+    ASSERT_EQ(asked.answers->size(), 1u);
+    EXPECT_EQ(asked.answers->front().result.revision, base::Revision(fails_here ? 8 : 7));
+  }
+}
+
 TEST_F(ManagedCall, ASerializableReadThatLacksAnAcknowledgedWriteBecomesLinearizable) {
   catch_up();
   first_put();

@@ -189,6 +189,28 @@ TEST_F(ReplicaCheckpoints, ARenewalWaitsForTheCommitThatClearsIt) {
   EXPECT_GT(left_ms(), 9900u);
 }
 
+TEST_F(ReplicaCheckpoints, ABacklogPutsOffOnlyThoseOfLeasesInUse) {
+  grant(1000);
+  run_ms(members_, 10);
+  for (const bool is_inherited : {false, true}) {
+    run_ms(members_, 280);
+    hang_logs(true);
+    leader_->replica().write(10 + is_inherited, storage::encode(kv::Tick{}));
+    run_ms(members_, 350);
+    renew(1 + is_inherited);
+    run_ms(members_, 30);
+    EXPECT_NE(leader_->finished.contains(1 + is_inherited), is_inherited);
+    hang_logs(false);
+    for (std::uint64_t i = 0; i < 10;
+         ++i) {  // a long tenure, after which no checkpoint comes early
+      renew(100 + 10 * is_inherited + i);
+      run_ms(members_, 300);
+    }
+    EXPECT_EQ(testing::code_of(*leader_, 1 + is_inherited), base::Code::kOk);
+    fail_over();
+  }
+}
+
 TEST_F(ReplicaCheckpoints, AWriteOfItsSessionWaitsTooAndFailsWithItsLeader) {
   grant(10'000);
   run_ms(members_, 7000);
