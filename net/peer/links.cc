@@ -200,6 +200,11 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     std::string copy_at;  // as in Reach
     std::uint64_t copy_until_ms = 0, displaced_until_ms = 0, results_until_ms = 0;
 
+    /// Whether it runs on another directory than the one that the configuration binds.
+    bool is_other(const raft::ProcessId& process) const {
+      return address.incarnation && process.incarnation &&
+             process.incarnation != address.incarnation;
+    }
     void redial() {
       liveness->redial();
       bulk->redial();
@@ -292,6 +297,13 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
       peer->displaced_until_ms = base::boot_ms() + 4 * std::uint64_t{options_.silent_ms};
     return true;
   }
+  /// Whether this caller is another directory of a member whose bound one answers, such as a
+  /// replaced machine that has returned. It does not speak for that member.
+  bool is_beside_member(base::MemberId id, const raft::ProcessId& process) {
+    const Peer* peer = find(id);
+    return peer != nullptr && peer->is_other(process) && peer->liveness->is_up() &&
+           !peer->is_other(peer->liveness->process());
+  }
   bool is_displaced(base::MemberId id, const raft::ProcessId& process) {
     const Peer* peer = find(id);
     return peer != nullptr && std::ranges::any_of(inflows_, [&](const auto& each) {
@@ -375,14 +387,10 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     const PeerAddress said = *inflow.introduced;
     if (Peer* peer = find(said.id)) {
       // Of two directories under one name, the links go to the one that the configuration binds.
-      const base::Incarnation bound = peer->address.incarnation;
-      const auto is_other = [bound](const raft::ProcessId& process) {
-        return bound && process.incarnation && process.incarnation != bound;
-      };
-      const Link& liveness = *peer->liveness;
-      if (is_other(inflow.process) && liveness.is_up() && !is_other(liveness.process())) return;
+      if (is_beside_member(said.id, inflow.process)) return;
       for (Link* link : {peer->liveness.get(), peer->bulk.get()}) {
-        if (!is_other(inflow.process) && link->is_on_detour() && is_other(link->process()))
+        if (!peer->is_other(inflow.process) && link->is_on_detour() &&
+            peer->is_other(link->process()))
           link->redial();
         link->also_at(said.address);
       }
@@ -419,7 +427,8 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     }
     kj::Promise<void> observe(ObserveContext context) override {
       const auto observed = context.getParams();
-      if (hears(base::MemberId(observed.getFrom()))) links_.observe(observed);
+      const base::MemberId from(observed.getFrom());
+      if (hears(from) && !links_.is_beside_member(from, inflow_->process)) links_.observe(observed);
       return kj::READY_NOW;
     }
     kj::Promise<void> introduce(IntroduceContext context) override {

@@ -199,6 +199,15 @@ TEST_F(LinksTest, ALinkLeavesAnotherDirectoryWhenTheBoundOneIsBack) {
   ports_[two] = others[0];
   process_ = {base::Incarnation(9), 2};
   EXPECT_TRUE(is_reached(start(2)));
+  ASSERT_TRUE(run_until(loop_, [&] {
+    return one.links->reach(two).moved_to == Address{"127.0.0.1", others[0]};
+  }));
+  ASSERT_TRUE(run_until(loop_, [&] {
+    stranger->links->send_rows(MemberId(1), "rows");
+    stranger->links->send(message(2, 1, raft::Heartbeat{}));
+    return one.received.size() > 1;
+  }));
+  EXPECT_TRUE(one.rows.empty()) << "its health reports would pass for those of the member";
 }
 
 TEST_F(LinksTest, OnlyANewerGenerationSupersedesAMemberWithData) {
