@@ -1,5 +1,6 @@
 """Second processes under the names of running members: copies of their directories, and false claims."""
 import json
+import os
 import shutil
 import signal
 import sys
@@ -20,6 +21,7 @@ class SecondProcesses(Operated):
 
     def copy(self, name):
         self.members[name].send_signal(signal.SIGSTOP)
+        os.waitpid(self.members[name].pid, os.WUNTRACED)
         shutil.copytree(self.folder / name, self.folder / f"second-{name}")
         self.members[name].send_signal(signal.SIGCONT)
 
@@ -96,6 +98,7 @@ class Copies(SecondProcesses):
     def test_a_frozen_process_that_wakes_leaves_its_successor_in(self):
         self.do("holdfast", "move-leader", "n1")
         self.members["n3"].send_signal(signal.SIGSTOP)
+        os.waitpid(self.members["n3"].pid, os.WUNTRACED)
         shutil.copytree(self.folder / "n3", self.folder / "second-n3")
         self.addresses["n3"] = self.new_addresses()
         self.start_second("n3", self.addresses["n3"])
