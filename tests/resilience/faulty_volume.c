@@ -1,6 +1,7 @@
 // faulty_volume FOLDER MOUNTPOINT: shows FOLDER at MOUNTPOINT, with the faults that stdin orders.
 //
 // An order is a line "KINDS DELAY_MS ERRNO". KINDS is a sum of `enum kind`. A delay of -1 lasts until the next order.
+// With BANDWIDTH the delay is for each MB that is written, and a sync waits for all writes before it.
 // The mount and each order are answered with the number of calls that were hit. The program ends with its stdin.
 // The kernel caches names, but no data and no attributes. So one system call is mostly one call here.
 #define _GNU_SOURCE
@@ -12,9 +13,10 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
-enum kind { READ = 1, CHANGE = 2, LOOK = 4, SYNC = 8, TABLE_SYNC = 16 };
+enum kind { READ = 1, CHANGE = 2, LOOK = 4, SYNC = 8, TABLE_SYNC = 16, BANDWIDTH = 32 };
 typedef struct fuse_file_info file;
 
 static _Atomic int kinds, delay_ms, failure, hits;
@@ -25,6 +27,22 @@ static int suffer(int kind) {
   const int ms = delay_ms;
   if ((kinds & kind) && ms > 0) usleep(1000 * ms);
   return (kinds & kind) ? failure : 0;
+}
+
+// Queues so many bytes for the disk. Returns the microseconds until it has written them.
+static long enqueue(size_t bytes) {
+  static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+  static long idle_us;
+  if (!(kinds & BANDWIDTH)) return 0;
+  ++hits;
+  struct timespec now;
+  clock_gettime(CLOCK_MONOTONIC, &now);
+  const long now_us = now.tv_sec * 1000000 + now.tv_nsec / 1000;
+  pthread_mutex_lock(&mutex);
+  const long wait_us = (idle_us > now_us ? idle_us - now_us : 0) + (long)bytes * delay_ms / 1000;
+  idle_us = now_us + wait_us;
+  pthread_mutex_unlock(&mutex);
+  return wait_us;
 }
 
 static int result(long returned) { return returned < 0 ? -errno : (int)returned; }
@@ -55,6 +73,7 @@ static int on_fallocate(const char *p, int mode, off_t at, off_t size, file *f) 
   return PASS(CHANGE, fallocate(f->fh, mode, at, size));
 }
 static int on_write(const char *p, const char *from, size_t size, off_t at, file *f) {
+  enqueue(size);
   return PASS(CHANGE, pwrite(f->fh, from, size, at));
 }
 static int on_read(const char *p, char *to, size_t size, off_t at, file *f) {
@@ -72,6 +91,7 @@ static int on_fsync(const char *p, int only_data, file *f) {
   char link[64], path[4096] = "";
   snprintf(link, sizeof link, "/proc/self/fd/%d", (int)f->fh);
   const int is_table = readlink(link, path, sizeof path - 1) > 0 && strstr(path, ".sst");
+  if (kinds & BANDWIDTH) usleep(enqueue(0));
   return PASS(CHANGE | SYNC | (is_table ? TABLE_SYNC : 0), fsync(f->fh));
 }
 static int on_statfs(const char *p, struct statvfs *s) { return PASS(LOOK, statvfs(".", s)); }

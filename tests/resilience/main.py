@@ -13,6 +13,7 @@ from pathlib import Path
 import calm
 import gaps
 import real
+import saturation
 import shared
 import worlds
 from cluster import MAX_MEMBERS, Store, make_certs
@@ -26,7 +27,7 @@ OUT = ROOT / "build/resilience"
 # For each mode: the names that stand alone, and those that take a strength, as in `rtt:280`.
 NAMES = {"map": (list(FAULTS), list(FAULTS)), "worlds": ([], ["fsync", "rtt", "mbit"]),
          "calm": (["quiet", *calm.HEAVY], list(FAULTS)), "gaps": (list(gaps.GAPS), []), "draw": ([], []),
-         "real": ([*real.FAULTS, *shared.FAULTS], [])}
+         "real": ([*real.FAULTS, *shared.FAULTS], []), "saturation": (list(saturation.ROWS), [])}
 
 
 def positive(text: str) -> float:
@@ -58,7 +59,7 @@ def parse(usage: str) -> argparse.Namespace:
                                          "calm: of each trial (600, or 300 with a fault); gaps: after the fault (2)")
     add("--runs", type=int, choices=range(1, 100), metavar="N", help="map: of a point that misses (3); gaps: (7)")
     add("--jobs", type=int, choices=range(1, 17), metavar="N", default=2, help="real: rows side by side (2)")
-    add = parser.add_argument_group("the map; `real` takes --at and --no-etcd").add_argument
+    add = parser.add_argument_group("the map; `real` takes --at and --no-etcd, `saturation` the latter").add_argument
     add("--at", action="append", choices=PLACES, help="where the fault is; repeatable (default: each)")
     add("--members", type=int, choices=range(3, MAX_MEMBERS + 1, 2), default=3)
     add("--fresh", action="store_true", help="the leader was elected a moment before the fault")
@@ -100,7 +101,7 @@ def stores_of(options: argparse.Namespace, folder: Path) -> list[Store]:
                 raise Failed(f"{program} is missing; run in its checkout: scripts/build release {program.name}")
             shutil.copy(program, copies)
         servers[name] = copies / "holdfastd"
-    if options.mode in ("map", "real") and options.etcd:
+    if options.mode in ("map", "real", "saturation") and options.etcd:
         own = os.environ.get("ETCD")
         servers[ETCD] = Path(own, "etcd").absolute() if own else build("etcd", "go.etcd.io/etcd/server/v3")
     rig, certs = build_rig(), folder / "certs"
@@ -175,6 +176,9 @@ def run(options: argparse.Namespace, folder: Path) -> bool:
         return calm.calm(sandboxes, stores, options.only or calm.TRIALS, options.seconds)
     if options.mode == "real":
         return run_real(options, sandboxes, stores)
+    if options.mode == "saturation":
+        real.build_volume(stores[0].rig)
+        return saturation.saturation(sandboxes, stores, options.only or list(saturation.ROWS))
     if options.mode == "gaps":
         return gaps.gaps(sandboxes, stores, options.only or list(gaps.GAPS), options.seconds or 2, options.runs or 7)
     return run_map(options, sandboxes, stores)

@@ -19,7 +19,7 @@ from network import Process
 from sandbox import FROZEN, Failed
 
 VOLUME_MB = 256
-READS, CHANGES, ALL_CALLS, SYNCS, TABLE_SYNCS, FOR_EVER = 1, 2, 7, 8, 16, -1  # see faulty_volume.c
+READS, CHANGES, ALL_CALLS, SYNCS, TABLE_SYNCS, BANDWIDTH, FOR_EVER = 1, 2, 7, 8, 16, 32, -1  # see faulty_volume.c
 # After so long, a member has dropped ACKS-AHEAD, and a leader that serves nobody hands over.
 SETTLED_S = 11
 

@@ -11,6 +11,7 @@ sys.dont_write_bytecode = True
 from calm import Count
 from curves import ETCD, HOLDFAST, Point, Results, Run, append_run, plan, read_runs, whole_map
 from drawing import draw, y_of
+from saturation import ROWS, Seen
 
 LOSS = Point(HOLDFAST, "loss", "leader", 5)
 KILL = Point(HOLDFAST, "kill", "leader")
@@ -102,6 +103,15 @@ class Drawing(unittest.TestCase):
         dots = ElementTree.fromstring(draw(results)).findall(f"{SVG}g/{SVG}circle")
         places = sorted((float(each.attrib["cx"]), float(each.attrib["cy"])) for each in dots)
         self.assertEqual([y for _, y in places], [y_of(0.5), y_of(0.05)])
+
+
+class Saturation(unittest.TestCase):
+    def test_each_figure_alone_makes_a_miss(self) -> None:
+        good = Seen(0.6, get_s=1, put_s=1.5, recovery_s=1.5, terms=1)
+        self.assertEqual(good.misses(ROWS["burst-70"]), [])
+        for bad in (Seen(0.59), Seen(1, get_s=1.1), Seen(1, put_s=1.6), Seen(1, recovery_s=1.6), Seen(1, failed=1),
+                    Seen(1, lost_locks=1), Seen(1, terms=2), Seen(1, blames=("slow",)), Seen(1, lags=True)):
+            self.assertEqual(len(bad.misses(ROWS["burst-70"])), 1, bad)
 
 
 if __name__ == "__main__":

@@ -17,6 +17,13 @@ import (
 
 const callTimeout = 5 * time.Second
 
+type timedCall struct {
+	Kind   string  `json:"kind"`
+	Began  float64 `json:"began"`
+	Ended  float64 `json:"ended"`
+	Failed bool    `json:"failed"`
+}
+
 // What the clients of one member have seen. Times are seconds on CLOCK_MONOTONIC.
 type sightings struct {
 	Puts      []float64        `json:"puts"`
@@ -28,6 +35,7 @@ type sightings struct {
 	Pending   int              `json:"pending"`   // puts
 	LostLock  bool             `json:"lost_lock"`
 	Error     string           `json:"error"` // of the last put that failed
+	Calls     []timedCall      `json:"calls"`
 }
 
 // clients puts, gets, watches and holds a lock at each endpoint that follows the flags. The order "write" lets the puts
@@ -51,6 +59,10 @@ func clients(args []string) {
 			Revisions: map[string]int64{}}
 		all = append(all, seen)
 		key := func(number int) string { return fmt.Sprintf("port/%d/%06d", i+1, number) }
+		ended := func(kind string, began float64, err error) error {
+			locked(func() { seen.Calls = append(seen.Calls, timedCall{kind, began, monotonic(), err != nil}) })
+			return err
+		}
 		session, err := concurrency.NewSession(client, concurrency.WithTTL(*lockSeconds))
 		check("get a lease", err)
 		lock := concurrency.NewMutex(session, fmt.Sprint("lock/", i+1))
@@ -70,7 +82,8 @@ func clients(args []string) {
 			}
 		}()
 		go repeat(*getRate, false, func(ctx context.Context, number int) {
-			if _, err := client.Get(ctx, key(*readKeys-1-number%*readKeys)); err == nil {
+			began := monotonic()
+			if _, err := client.Get(ctx, key(*readKeys-1-number%*readKeys)); ended("get", began, err) == nil {
 				locked(func() { seen.Gets = append(seen.Gets, monotonic()) })
 			}
 		})
@@ -83,7 +96,8 @@ func clients(args []string) {
 			defer locked(func() { seen.Pending-- })
 			value := make([]byte, *size)
 			crand.Read(value)
-			if reply, err := client.Put(ctx, key(number), string(value)); err != nil {
+			began := monotonic()
+			if reply, err := client.Put(ctx, key(number), string(value)); ended("put", began, err) != nil {
 				locked(func() { seen.Error, seen.Failed = err.Error(), seen.Failed+1 })
 			} else {
 				locked(func() { seen.Puts, seen.Revisions[key(number)] = append(seen.Puts, monotonic()), reply.Header.Revision })

@@ -10,6 +10,7 @@ import (
 	"os"
 	"runtime/debug"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -19,10 +20,7 @@ import (
 	"go.uber.org/zap"
 )
 
-const (
-	keys       = 10_000
-	valueBytes = 256
-)
+const keys = 10_000
 
 // What happened between two orders.
 type window struct {
@@ -38,20 +36,24 @@ type recorder struct {
 	window
 	began, lastAck time.Time
 	latenciesMs    []float64
+	valueBytes     int
 }
 
-// load puts keys with etcd's own client, at the endpoints that follow the flags. Each order ends a window.
+// load puts keys with etcd's own client, at the endpoints that follow the flags. Each order ends a window. One that
+// is a number also sets a new rate.
 func load(args []string) {
 	flags := flag.NewFlagSet("load", flag.ExitOnError)
 	certs := flags.String("certs", "", "the folder with ca.crt, tls.crt and tls.key")
 	writers := flags.Int("writers", 0, "so many writers put one key after the other")
 	rate := flags.Int("rate", 0, "so many puts begin in a second, whatever became of the earlier ones")
 	timeout := flags.Duration("timeout", 0, "of a put")
+	size := flags.Int("bytes", 256, "of a value")
+	attempts := flags.Int("attempts", 1, "of each put that begins by the rate")
 	flags.Parse(args)
 	debug.SetGCPercent(1000) // the client shares the CPU with the members
 
 	clients := connect(*certs, flags.Args())
-	r := &recorder{began: time.Now(), lastAck: time.Now()}
+	r := &recorder{began: time.Now(), lastAck: time.Now(), valueBytes: *size}
 	for i := range *writers {
 		go func() {
 			for {
@@ -59,15 +61,27 @@ func load(args []string) {
 			}
 		}()
 	}
-	if *rate > 0 {
-		go func() {
-			for range time.Tick(time.Second / time.Duration(*rate)) {
-				go r.put(clients[rand.N(len(clients))], *timeout)
-			}
-		}()
+	ticker := time.NewTicker(time.Hour)
+	setRate := func(rate float64) {
+		if ticker.Stop(); rate > 0 {
+			ticker.Reset(time.Duration(float64(time.Second) / rate))
+		}
 	}
+	setRate(float64(*rate))
+	go func() {
+		for range ticker.C {
+			go func(client *clientv3.Client) {
+				for left := *attempts; left > 0 && !r.put(client, *timeout); left-- {
+					time.Sleep(100 * time.Millisecond)
+				}
+			}(clients[rand.N(len(clients))])
+		}
+	}()
 	go r.watchLeader(clientv3.RetryMaintenanceClient(clients[0], clients[0].ActiveConnection()))
 	for orders := bufio.NewScanner(os.Stdin); orders.Scan(); {
+		if rate, err := strconv.ParseFloat(orders.Text(), 64); err == nil {
+			setRate(rate)
+		}
 		answer(r.endWindow())
 	}
 }
@@ -86,10 +100,10 @@ func connect(certs string, endpoints []string) []*clientv3.Client {
 	return clients
 }
 
-func (r *recorder) put(client *clientv3.Client, timeout time.Duration) {
+func (r *recorder) put(client *clientv3.Client, timeout time.Duration) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	value := make([]byte, valueBytes)
+	value := make([]byte, r.valueBytes)
 	crand.Read(value)
 	began := time.Now()
 	_, err := client.Put(ctx, fmt.Sprint("key-", rand.N(keys)), string(value))
@@ -104,6 +118,7 @@ func (r *recorder) put(client *clientv3.Client, timeout time.Duration) {
 	if err != nil {
 		time.Sleep(10 * time.Millisecond)
 	}
+	return err == nil
 }
 
 func (r *recorder) watchLeader(member pb.MaintenanceClient) {

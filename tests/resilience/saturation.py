@@ -1,0 +1,135 @@
+"""Ordinary load that fills the links or the disks of equal, healthy members, and what modest clients see meanwhile."""
+import itertools
+import os
+import time
+from dataclasses import dataclass, replace
+from functools import partial
+
+from cluster import Cluster, Store
+from network import Process
+from real_faults import BANDWIDTH, Host, repeated
+from sandbox import Failed, Sandboxes
+
+CALM_S, MAX_GET_S, CONNECTIONS = 0.5, 1, 12
+BLAMES = {"slow", "stalled", "gray", "stuck", "unserved"}
+
+
+@dataclass(frozen=True)
+class Row:
+    load: tuple[tuple[float, float], ...]  # seconds, and the share of the capacity that is offered then
+    min_goodput: float
+    max_terms: int = 0  # a leader whose links are full may try another member once
+    mbit: float = 5  # of each link between two members
+    disk_mb: float = 0  # a second
+    value_bytes: int = 25_000
+    at_all: bool = False  # else the load goes to the first leader
+    behind_mb: int = 0  # a follower returns that lacks so much
+    max_put_s: float = 1.5
+
+    @property
+    def capacity(self) -> float:
+        """In puts a second. A packet has headers, and a disk gets each value for the log and for the state."""
+        return (self.mbit * 125_000 * 1448 / 1500 or self.disk_mb * 500_000) / self.value_bytes
+
+
+STORM = Row(((15, 2),), 0.5, max_terms=1, at_all=True)
+ROWS = {
+    "steady-70": Row(((15, 0.7),), 0.65),
+    "burst-70": Row(((1, 0.7), (5, 2.1), (12, 0.7)), 0.6, max_terms=1),
+    "storm": STORM,
+    "catch-up": Row(((15, 0.3),), 0.27, mbit=10, value_bytes=10_000, behind_mb=12),
+    "disk-storm": replace(STORM, min_goodput=0.4, max_terms=0, mbit=0, disk_mb=5, value_bytes=50_000, max_put_s=3),
+}
+
+
+@dataclass(frozen=True)
+class Seen:
+    goodput: float  # as a share of the capacity
+    get_s: float = 0  # the longest of a modest client
+    put_s: float = 0
+    recovery_s: float = 0  # from the end of the load to that of the last slow call
+    failed: int = 0
+    lost_locks: int = 0
+    terms: int = 0
+    blames: tuple[str, ...] = ()
+    lags: bool = False  # in the end, a member lacks what was applied during the load
+
+    def __str__(self) -> str:
+        return (f"goodput {self.goodput:.0%}, get {self.get_s:.1f} s, put {self.put_s:.1f} s, recovery "
+                f"{self.recovery_s:.1f} s, {self.failed} failed, {self.lost_locks} locks lost, {self.terms} new terms")
+
+    def misses(self, row: Row) -> list[str]:
+        missed = {"goodput": self.goodput < row.min_goodput, "get": self.get_s > MAX_GET_S,
+                  "put": self.put_s > row.max_put_s, "recovery": self.recovery_s > row.max_put_s,
+                  "failed": self.failed, "lag": self.lags,
+                  "locks": self.lost_locks, "terms": self.terms > row.max_terms}
+        return [name for name, is_missed in missed.items() if is_missed] + [f"false {each}" for each in self.blames]
+
+
+def prepare(cluster: Cluster, row: Row) -> int:
+    """Returns the leader."""
+    hosts = [Host(cluster, i, "fuse" if row.disk_mb else "tmpfs") for i in cluster.members]
+    leader = cluster.form()
+    if row.behind_mb:
+        cluster.kill(leader % len(hosts) + 1)
+        if not all(cluster.put(leader, b"state/%d" % i, os.urandom(50_000)) for i in range(20 * row.behind_mb)):
+            raise Failed(cluster.last_error)
+    if row.mbit:
+        cluster.network.impair(cluster.members, mbit=row.mbit)
+    for host in hosts if row.disk_mb else []:
+        host.fuse.ask(f"{BANDWIDTH} {round(1000 / row.disk_mb)} 0")
+    return leader
+
+
+def play(store: Store, row: Row) -> Seen:
+    cluster = Cluster(store)
+    leader, blames = prepare(cluster, row), set[str]()
+
+    def rig(command: str, members: list[int], *flags: str) -> Process:
+        return Process(command, store.rig, command, f"-certs={cluster.client_certs}", *flags,
+                       *(f"https://{cluster.host_of(i)}:2379" for i in members))
+
+    def told(i: int, field: str) -> int:
+        return int(cluster.until("no status", 30, lambda: cluster.call(i, "maintenance/status", {})).get(field, 0))
+
+    def look() -> None:
+        if not store.is_etcd:
+            blames.update(BLAMES & {each["condition"] for each in cluster.status()["conditions"]})
+
+    modest = rig("clients", list(cluster.running), "-puts=5")
+    targets = cluster.members if row.at_all else [leader]
+    load = rig("load", targets * (CONNECTIONS // len(targets)), f"-bytes={row.value_bytes}", "-timeout=2s",
+               "-attempts=3")
+    modest.ask("write")
+    time.sleep(7)  # a young leader treats leases in another way
+    first_term, puts = told(leader, "raftTerm"), 0.0
+    for i in set(cluster.members) - set(cluster.running):
+        cluster.start(i)
+    with repeated(look, 0.7):
+        for seconds, share in row.load:
+            load.ask(share * row.capacity)
+            time.sleep(seconds)
+            puts += load.ask()["rate"] * seconds
+        load.popen.kill()
+        ended, due = time.monotonic(), told(leader, "raftAppliedIndex")
+        time.sleep(10)
+    clients = modest.ask("stop")
+    applied = min(told(i, "raftAppliedIndex") for i in cluster.members)
+    calls = [each | {"took": each["ended"] - each["began"]} for client in clients for each in client["calls"]]
+    get_s, put_s = (max(each["took"] for each in calls if each["kind"] == kind) for kind in ("get", "put"))
+    return Seen(puts / row.capacity / sum(seconds for seconds, _ in row.load), get_s, put_s,
+                max([0, *(each["ended"] - ended for each in calls if each["took"] > CALM_S)]),
+                sum(each["failed"] for each in calls), sum(each["lost_lock"] for each in clients),
+                told(leader, "raftTerm") - first_term, tuple(sorted(blames)), applied < due)
+
+
+def saturation(sandboxes: Sandboxes, stores: list[Store], names: list[str]) -> bool:
+    """Returns whether the first store holds in each row."""
+    holds = True
+    for name, store in itertools.product(names, stores):
+        title = f"{name} {store.name}"
+        seen = sandboxes.run(title, partial(play, store, ROWS[name]))
+        misses = ["not played"] if isinstance(seen, Failed) else seen.misses(ROWS[name])
+        print(f"{title:22} {seen}" + (f"\n    MISS: {', '.join(misses)}" if misses else ""), flush=True)
+        holds = holds and not (misses and store == stores[0])
+    return holds
