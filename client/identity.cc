@@ -15,10 +15,8 @@ namespace {
 
 using Known = schema::Holdfast::Client;
 
-/// A member may have to wait until it knows of a token.
-constexpr std::uint32_t kIdentifyMs = 6000;
-
-kj::Promise<bool> identify(net::Loop& loop, Known member, const Identity& identity) {
+kj::Promise<bool> identify(net::Loop& loop, Known member, const Identity& identity,
+                           std::uint64_t timeout_ms) {
   auto request = member.identifyRequest();
   request.setToken(identity.token);
   request.setUser(identity.speaks_for);
@@ -29,7 +27,7 @@ kj::Promise<bool> identify(net::Loop& loop, Known member, const Identity& identi
       kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "the member cannot check the token now"));
     return code == base::Code::kOk;
   });
-  return loop.timer().timeoutAfter(kIdentifyMs * kj::MILLISECONDS, kj::mv(answer));
+  return loop.timer().timeoutAfter(timeout_ms * kj::MILLISECONDS, kj::mv(answer));
 }
 
 }  // namespace
@@ -73,22 +71,24 @@ base::Status with_login_failure(const IdentityPtr& identity, base::Status refusa
   return {refusal.code(), "'" + identity->user + "' is no user any more, or has another password"};
 }
 
-kj::Promise<Known> introduce(net::Loop& loop, Known member, IdentityPtr identity) {
+kj::Promise<Known> introduce(net::Loop& loop, Known member, IdentityPtr identity,
+                             std::uint64_t identify_ms) {
   if (identity == nullptr) return kj::mv(member);
   const bool begins = identity->token.empty() && !identity->password.empty();
   auto ready = begins ? log_in(loop, identity) : kj::Promise<base::Status>(base::Status::ok());
   return ready
-      .then([&loop, member, identity](base::Status&&) mutable {
-        return identify(loop, member, *identity);
+      .then([&loop, member, identity, identify_ms](base::Status&&) mutable {
+        return identify(loop, member, *identity, identify_ms);
       })
-      .then([&loop, member, identity](bool known) mutable -> kj::Promise<bool> {
+      .then([&loop, member, identity, identify_ms](bool known) mutable -> kj::Promise<bool> {
         if (known || identity->password.empty()) return known;
         // The token is too old, or the cluster was restored.
         return log_in(loop, identity)
-            .then([&loop, member, identity](base::Status&& status) mutable -> kj::Promise<bool> {
+            .then([&loop, member, identity,
+                   identify_ms](base::Status&& status) mutable -> kj::Promise<bool> {
               if (!status.is_ok() && !status.retryable()) return false;
               if (!status.is_ok()) return KJ_EXCEPTION(DISCONNECTED, "nobody checks passwords now");
-              return identify(loop, member, *identity).then([](bool now_known) {
+              return identify(loop, member, *identity, identify_ms).then([](bool now_known) {
                 // Otherwise this would stay a connection of nobody. The next one may do better.
                 if (!now_known) {
                   kj::throwFatalException(

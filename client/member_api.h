@@ -13,7 +13,10 @@ struct MemberApi {
 
 /// Tells the member at the other end of a new connection who we are. If it does not believe that,
 /// the calls on this connection fail with kUnauthenticated. `identity` may be null.
+/// `identify_ms`: for each answer of this member, which may have to wait until it knows of a token.
+/// A login has a timeout of its own.
 kj::Promise<schema::Holdfast::Client> introduce(net::Loop& loop, schema::Holdfast::Client member,
-                                                IdentityPtr identity);
+                                                IdentityPtr identity,
+                                                std::uint64_t identify_ms = 6000);
 
 }  // namespace client

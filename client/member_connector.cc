@@ -80,9 +80,14 @@ kj::Promise<MemberConnectionPtr> MemberConnector::connect() {
 kj::Promise<MemberConnectionPtr> MemberConnector::greet(MemberConnectionPtr connection,
                                                         std::uint64_t dial_ms) {
   using Reply = capnp::Response<schema::Holdfast::StatusResults>;
-  auto known = introduce(loop_, connection->member(), options_.identity);
-  auto asked = known.then([](schema::Holdfast::Client&& member) {
-    return member.statusRequest().send().then([](Reply&& reply) { return kj::mv(reply); });
+  // For each answer, and not for a login between them: one that is given up still costs the leader
+  // its hash, and the next would queue behind it.
+  const std::uint64_t patience_ms =
+      std::max(options_.dial_timeout_ms, options_.silence_ms) * patience() + 2 * dial_ms;
+  auto known = introduce(loop_, connection->member(), options_.identity, patience_ms);
+  auto asked = known.then([this, patience_ms](schema::Holdfast::Client&& member) {
+    auto status = member.statusRequest().send().then([](Reply&& reply) { return kj::mv(reply); });
+    return loop_.timer().timeoutAfter(patience_ms * kj::MILLISECONDS, kj::mv(status));
   });
   auto greeted = asked.then([this, connection, began_ms = base::boot_ms()](Reply&& reply) {
     connection->set_round_trip_ms(std::min(base::boot_ms() - began_ms, kMaxRoundTripMs));
@@ -96,21 +101,17 @@ kj::Promise<MemberConnectionPtr> MemberConnector::greet(MemberConnectionPtr conn
     learn(status, connection->address());
     return connection;
   });
-  const std::uint64_t patience_ms =
-      std::max(options_.dial_timeout_ms, options_.silence_ms) * patience() + 2 * dial_ms;
-  return loop_.timer()
-      .timeoutAfter(patience_ms * kj::MILLISECONDS, kj::mv(greeted))
-      .catch_([connection](kj::Exception&& exception) -> MemberConnectionPtr {
-        const std::string& refusal = connection->refusal();
-        const std::string& address = connection->address();
-        if (!refusal.empty()) {
-          kj::throwFatalException(
-              KJ_EXCEPTION(FAILED, "cannot use the member", address.c_str(), refusal.c_str()));
-        }
-        const std::string why = describe(exception);
-        kj::throwFatalException(
-            KJ_EXCEPTION(DISCONNECTED, "cannot use the member", address.c_str(), why.c_str()));
-      });
+  return greeted.catch_([connection](kj::Exception&& exception) -> MemberConnectionPtr {
+    const std::string& refusal = connection->refusal();
+    const std::string& address = connection->address();
+    if (!refusal.empty()) {
+      kj::throwFatalException(
+          KJ_EXCEPTION(FAILED, "cannot use the member", address.c_str(), refusal.c_str()));
+    }
+    const std::string why = describe(exception);
+    kj::throwFatalException(
+        KJ_EXCEPTION(DISCONNECTED, "cannot use the member", address.c_str(), why.c_str()));
+  });
 }
 
 std::string MemberConnector::refusal() const {
