@@ -58,6 +58,8 @@ class Backend : public std::enable_shared_from_this<Backend> {
   const Login login;
   const std::unique_ptr<Store> store;
   ListCounts lists;
+  /// During Call::take(): when the client gives that call up, on the boot-time clock. Else 0.
+  std::uint64_t deadline_ms = 0;
 
   /// The turn of a large answer. It comes once the connection has a free slot, and its client has
   /// taken enough of earlier answers. Null: not yet.

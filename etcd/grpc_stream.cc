@@ -4,6 +4,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/clock.h"
 #include "etcd/gzip.h"
 
 namespace etcd {
@@ -55,6 +56,7 @@ void GrpcStream::begin() {
   const std::string& encoding = head_.grpc_encoding;
   if (!encoding.empty() && encoding != "identity")
     encoding_ = encoding == "gzip" ? Encoding::kGzip : Encoding::kUnknown;
+  if (head_.timeout_ms != 0) deadline_ms_ = base::boot_ms() + head_.timeout_ms;
   begin_call();
   count();
   // A client can repeat long headers in a few bytes, in each of thousands of calls.
@@ -179,7 +181,9 @@ void GrpcStream::hand_on(std::string_view bytes) {
   if (!message->ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
     return finish({kInternal, "the request is no message of the expected type"});
   has_asked_ = true;
+  backend_->deadline_ms = deadline_ms_;
   call_->take(std::move(message));
+  backend_->deadline_ms = 0;
 }
 
 /// Queues the head of a message. Returns the text that it ends; null if the call has ended.

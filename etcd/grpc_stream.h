@@ -91,7 +91,8 @@ class GrpcStream final : public Http2Stream, public Reply {
 
   Peer& peer_;
   const std::function<void()> changed_;
-  RequestHead head_;  // its texts only until begin()
+  RequestHead head_;               // its texts only until begin()
+  std::uint64_t deadline_ms_ = 0;  // of the client; 0: none
   Encoding encoding_ = Encoding::kIdentity;
   bool throttled_ = false;       // the next message waits for Peer::inflation, or for room
   std::size_t large_bytes_ = 0;  // its part of Peer::large_request_bytes

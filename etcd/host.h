@@ -87,7 +87,9 @@ class Store {
   static constexpr std::size_t kMaxLeases = 1000;  // in one question
 
   virtual ~Store() noexcept(false) = default;
-  virtual kj::Promise<client::Outcome> write(kv::Transaction transaction) = 0;
+  /// A write that has to wait is not begun if it cannot end by `deadline_ms`. 0: there is none.
+  virtual kj::Promise<client::Outcome> write(kv::Transaction transaction,
+                                             std::uint64_t deadline_ms = 0) = 0;
   virtual kj::Promise<Read> read(kv::Transaction transaction,
                                  Source source = Source::kLinearizable) = 0;
   virtual kj::Promise<client::Outcome> members(client::MemberChange change) = 0;

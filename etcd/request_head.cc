@@ -20,6 +20,19 @@ const std::uint8_t* octets(std::string_view text) {
   return reinterpret_cast<const std::uint8_t*>(text.data());
 }
 
+/// A number and a unit, such as "1500m". 0 if it is malformed.
+std::uint64_t grpc_timeout_ms(std::string_view text) {
+  constexpr std::string_view kUnits = "HMSmun";
+  constexpr std::uint64_t kTimes[] = {3'600'000, 60'000, 1000, 1, 1, 1};
+  constexpr std::uint64_t kParts[] = {1, 1, 1, 1, 1000, 1'000'000};
+  const std::size_t unit = text.empty() ? std::string_view::npos : kUnits.find(text.back());
+  if (unit == std::string_view::npos) return 0;
+  std::uint32_t count = 0;
+  const auto [end, error] = std::from_chars(text.data(), &text.back(), count);
+  if (error != std::errc() || end != &text.back()) return 0;
+  return std::max<std::uint64_t>(1, count * kTimes[unit] / kParts[unit]);
+}
+
 }  // namespace
 
 void RequestHead::add(std::string_view name, std::string_view value) {
@@ -27,6 +40,7 @@ void RequestHead::add(std::string_view name, std::string_view value) {
   if (name == ":path") url = value;
   if (name == "content-type") content_type = value;
   if (name == "grpc-encoding") grpc_encoding = value;
+  if (name == "grpc-timeout") timeout_ms = grpc_timeout_ms(value);
   // As in etcd, `token` counts if there are both.
   if (name == "token" || (name == "authorization" && token.empty())) token = value;
   if (name == "hasleader" || name == "grpc-metadata-hasleader") requires_leader = value == "true";

@@ -19,6 +19,7 @@ struct RequestHead {
   std::string content_type{};
   std::string grpc_encoding{};
   std::string token{};
+  std::uint64_t timeout_ms = 0;  // from `grpc-timeout`; 0: none
   bool requires_leader = false;
   bool is_go_client = false;  // etcd's own, which tries its endpoints in turn
   bool has_origin = false;

@@ -75,9 +75,8 @@ class TxnCall : public std::enable_shared_from_this<TxnCall> {
     if (lists_previous_ && !drop_previous(transaction))
       return refuse(grpc_status_of({base::Code::kTooLarge, ""}));
     if (writes_) {
-      return backend_.store->write(std::move(transaction)).then([this](client::Outcome&& outcome) {
-        return take(outcome);
-      });
+      return backend_.store->write(std::move(transaction), backend_.deadline_ms)
+          .then([this](client::Outcome&& outcome) { return take(outcome); });
     }
     // A range without a limit counts its keys while it reads them.
     for (int i = 0; i < request_->success_size(); ++i) {

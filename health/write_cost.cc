@@ -266,6 +266,19 @@ bool WriteCosts::is_backlogged(MemberId id) const {
   return !its_ms || *its_ms > kAsFastTimes * best_ms.value_or(0) + kBacklogMs;
 }
 
+bool WriteCosts::links_queue() const {
+  if (leader_ == nullptr) return false;
+  const auto free = std::ranges::count_if(voters_, [&](MemberId id) {
+    const LinkView* link = leader_->find(id);
+    return link == nullptr || (link->silent_ms <= options_.silent_ms &&
+                               link->append.now_ms < link->trip.now_ms + kBacklogMs);
+  });
+  const bool any_queues = std::ranges::any_of(leader_->links, [&](const LinkView& link) {
+    return link.silent_ms <= options_.silent_ms && link.append.now_ms >= kBacklogMs;
+  });
+  return any_queues && static_cast<std::size_t>(free) <= voters_.size() / 2;
+}
+
 double WriteCosts::majority_disk_ms() const {
   std::vector<double> disks_ms;
   for (const MemberId id : voters_) {

@@ -68,6 +68,9 @@ class WriteCosts {
   /// Whether appends of `self` wait much longer on the link to this voter than on its best link.
   /// Such a member gets few entries, so it has little to do and seems cheap.
   bool is_backlogged(base::MemberId id) const;
+  /// Whether commits wait for the bandwidth of the leader's links: appends take clearly longer than
+  /// small messages. Distance delays both alike.
+  bool links_queue() const;
   /// How long a majority of the voters needs for its fsyncs.
   double majority_disk_ms() const;
   /// Each majority has a member whose loop stands still for so long at times.

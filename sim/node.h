@@ -96,6 +96,8 @@ class Node : private server::Transport, private server::ClientPort, private serv
   raft::ProcessId process() const;
   server::ReplicaStatus status() const;
   bool leads() const;
+  /// As server::StatusPort has it.
+  bool links_queue() const;
   /// What its observer lists. Nothing if the process does not answer.
   std::vector<health::Condition> conditions() const;
   /// Its answer to `holdfast status`. Its client address is its name.

@@ -445,6 +445,10 @@ std::vector<health::Condition> Node::conditions() const {
   return process_->observation->observer().conditions();
 }
 
+bool Node::links_queue() const {
+  return process_->observation != nullptr && process_->observation->observer().links_queue();
+}
+
 base::Result<schema::MemberStatus> Node::member_status() const {
   if (!running() || paused_) return base::Status(base::Code::kUnavailable, "no answer");
   const auto known = [](base::MemberId each) {

@@ -32,12 +32,13 @@ server::Answer PipelineHost::failure(base::Code code) const {
 }
 
 std::function<void()> PipelineHost::call(const server::CallerPtr& caller, server::Call::Body body,
-                                         Done done) {
+                                         Done done, std::uint32_t timeout_ms) {
   const auto call =
       std::make_shared<server::Call>(server::Call{.body = std::move(body),
                                                   .caller = caller,
                                                   .timeout_ms = pipeline_.managed_timeout_ms(),
                                                   .managed = true});
+  if (timeout_ms != 0) call->client_deadline_ms = now_ms() + timeout_ms;
   node_.post([this, call, done = std::move(done)] { begin(call, done); });
   return event([this, call] { pipeline_.cancel(call); });
 }

@@ -34,7 +34,8 @@ class PipelineHost final : public server::SchedulerPort,
                std::uint64_t seed);
 
   /// A client of the etcd port calls. Returns how it cancels the call.
-  std::function<void()> call(const server::CallerPtr& caller, server::Call::Body body, Done done);
+  std::function<void()> call(const server::CallerPtr& caller, server::Call::Body body, Done done,
+                             std::uint32_t timeout_ms = 0);
   /// The node `from` has forwarded a call.
   void serve(std::size_t from, server::Call::Body body, std::uint32_t timeout_ms,
              std::function<void(PipelineHost&, server::Answer&&)> done);
@@ -74,6 +75,7 @@ class PipelineHost final : public server::SchedulerPort,
   bool is_stalled() const override { return status_.core.stalled; }
   std::uint64_t stall_ms() const override { return status_.core.log_stall_ms; }
   bool is_cut_off() const override { return false; }  // it matters only to the etcd port's watches
+  bool links_queue() const override { return node_.links_queue(); }
   std::uint64_t apply_waits_us() const override { return node_.apply_waits_us(); }
   std::vector<schema::Member> members_of(const raft::Configuration&) const override { return {}; }
   bool send(std::vector<server::ClientRequest>&& requests, std::size_t) override;

@@ -75,8 +75,9 @@ class PipelineStore final : public etcd::Store {
         caller_(std::make_shared<const Caller>(std::move(caller))),
         token_(std::move(token)) {}
 
-  kj::Promise<client::Outcome> write(kv::Transaction transaction) override {
-    return outcome_of(kv::Write{.transaction = std::move(transaction)});
+  kj::Promise<client::Outcome> write(kv::Transaction transaction,
+                                     std::uint64_t deadline_ms) override {
+    return outcome_of(kv::Write{.transaction = std::move(transaction)}, deadline_ms);
   }
   kj::Promise<etcd::Read> read(kv::Transaction transaction, etcd::Source source) override {
     ReadRequest request{std::move(transaction), source != etcd::Source::kLinearizable};
@@ -118,26 +119,27 @@ class PipelineStore final : public etcd::Store {
   }
 
  private:
-  kj::Promise<client::Outcome> outcome_of(Call::Body body) {
-    return call(std::move(body)).then([](Answer&& answer) -> client::Outcome {
+  kj::Promise<client::Outcome> outcome_of(Call::Body body, std::uint64_t deadline_ms = 0) {
+    return call(std::move(body), false, deadline_ms).then([](Answer&& answer) -> client::Outcome {
       return std::move(answer);
     });
   }
-  kj::Promise<Answer> call(Call::Body body, bool local = false) {
-    if (is_identified()) return begin(std::move(body), local);
-    return identify().then(
-        [this, body = std::move(body), local](base::Status&& known) mutable -> kj::Promise<Answer> {
-          if (known.is_ok()) return begin(std::move(body), local);
-          return answer_of(std::move(known), clients_.parts().shared);
-        });
+  kj::Promise<Answer> call(Call::Body body, bool local = false, std::uint64_t deadline_ms = 0) {
+    if (is_identified()) return begin(std::move(body), local, deadline_ms);
+    return identify().then([this, body = std::move(body), local,
+                            deadline_ms](base::Status&& known) mutable -> kj::Promise<Answer> {
+      if (known.is_ok()) return begin(std::move(body), local, deadline_ms);
+      return answer_of(std::move(known), clients_.parts().shared);
+    });
   }
-  kj::Promise<Answer> begin(Call::Body body, bool local) {
+  kj::Promise<Answer> begin(Call::Body body, bool local, std::uint64_t deadline_ms) {
     return kj::newAdaptedPromise<Answer, PendingCall>(
         pipeline_, Call{.body = std::move(body),
                         .caller = caller_,
                         .timeout_ms = pipeline_.managed_timeout_ms(),
                         .managed = true,
-                        .local = local});
+                        .local = local,
+                        .client_deadline_ms = deadline_ms});
   }
 
   bool is_identified() const { return caller_->token == token_; }

@@ -20,7 +20,8 @@ namespace {
 using base::Code;
 
 constexpr std::size_t kBatchCalls = 256;
-constexpr std::size_t kBatchBytes = 1 << 20;
+/// The calls of a batch arrive and end together. Small ones keep both ways of a narrow link busy.
+constexpr std::size_t kBatchBytes = 16 << 10;
 constexpr std::size_t kMaxQueuedBytes = 2 << 20;  // in the socket
 constexpr std::uint64_t kPingAfterMs = 1000;
 /// A proxy hides that bytes move, and a ping waits behind them. They get their time at 0.8 Mbit/s.
@@ -66,7 +67,10 @@ void write_call(const Call& call, schema::Call::Builder to) {
 
 std::uint32_t left_ms(const Call& call) {
   const std::uint64_t now_ms = base::boot_ms();
-  return static_cast<std::uint32_t>(std::max(call.deadline_ms, now_ms + 1) - now_ms);
+  std::uint64_t deadline_ms = std::max(call.deadline_ms, now_ms + 1);
+  if (call.client_deadline_ms > now_ms)
+    deadline_ms = std::min(deadline_ms, call.client_deadline_ms);
+  return static_cast<std::uint32_t>(deadline_ms - now_ms);
 }
 
 }  // namespace
@@ -147,7 +151,7 @@ void LeaderConnection::flush() {
       if (is_alone && !calls.empty()) break;
       Queued next = std::move(queued_.front());
       queued_.pop_front();
-      if (next.call->has_ended()) {
+      if (next.call->has_ended() || (next.call->done == nullptr && !next.call->unawaited)) {
         answered_(next.attempt, answer_of({Code::kTimeoutBeforeSend, ""}, shared_));
         continue;
       }

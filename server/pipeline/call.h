@@ -50,6 +50,8 @@ struct Call {
   bool relayed = false;
   bool local = false;  // never forward it
   bool own = false;    // the pipeline has made it, so it is not counted
+  /// Of a managed write: when its client gives up. 0: it has not said.
+  std::uint64_t client_deadline_ms = 0;
   Seen seen{};
   std::uint64_t trace = 0;
   bool unawaited = false;  // a kv::CloseSession whose answer need not wait for its commit
@@ -62,6 +64,7 @@ struct Call {
     kRights,
     kPassword,
     kTurn,
+    kWindow,
     kSession,
     kLoop,
     kReader,
@@ -80,6 +83,11 @@ struct Call {
   std::size_t size_bytes = 0;
   /// For how long it may keep the apply thread busy, estimated. 0: it needs no turn (turns.h).
   std::uint64_t work_us = 0;
+  /// How a write has got its room in the window (write_window.h).
+  enum class Room : std::uint8_t { kNone, kInTurn, kPassed };
+  Room room = Room::kNone;
+  std::uint64_t ahead_bytes = 0;  // in flight at that time
+  bool is_small = false;          // it counts in Connection::small_bytes
   bool admitted = false;
   bool allowed = false;  // by rights that were as new as the call
   bool has_turn = false;

@@ -123,6 +123,8 @@ void Pipeline::dispatch(const CallPtr& call) {
   if (!forwards && (call->is<LogInRequest>() || call->is<HashRequest>()))
     return use_password(call, leader);
   if ((!forwards && !is_allowed(call)) || !has_turn(call)) return;
+  const bool is_misdirected = !call->managed && !forwards && leader != options_.self;
+  if (!is_misdirected && !has_room(call)) return;
   const bool has_session = call->managed && call->is<kv::Write>();
   // Now, so that the flag is synced while the write is.
   if (has_session && leader) ack_flag_.raise(clock_ms());
@@ -163,17 +165,25 @@ bool Pipeline::has_turn(const CallPtr& call) {
   call->stage = Stage::kTurn;
   if (!turns_of(*call).add(call->id, call->work_us, call->size_bytes,
                            call->caller->connection.get())) {
-    counters_.refused_calls += !call->managed;
-    fail(call, {Code::kOverloaded, "too much is queued at this member"});
+    refuse(call, "too much is queued at this member");
   }
   return false;
+}
+
+void Pipeline::refuse(const CallPtr& call, const char* why) {
+  fail(call, {Code::kOverloaded, why});
+  counters_.refused_calls += call->has_ended();
 }
 
 void Pipeline::give_turns(Turns& turns) {
   std::vector<CallPtr> due;
   for (const std::uint64_t id : turns.take([this](auto each) { return calls_.contains(each); }))
     due.emplace_back(calls_.at(id))->has_turn = true;
-  for (const CallPtr& call : due) {
+  resume(due);
+}
+
+void Pipeline::resume(const std::vector<CallPtr>& calls) {
+  for (const CallPtr& call : calls) {
     if (call->managed) call->deadline_ms = clock_ms() + call->timeout_ms;
     if (!call->has_ended()) dispatch(call);
   }
@@ -217,6 +227,7 @@ void Pipeline::flush() {
   for (const auto& connection : std::exchange(roomy_, {})) admit_waiting(*connection);
   give_turns(read_turns_);
   give_turns(write_turns_);
+  give_room();
   sessions_.wake();
   ask_for_fresh_rights();
   flush_planned_ = false;
@@ -232,6 +243,11 @@ void Pipeline::flush() {
 void Pipeline::follow_leader(std::uint64_t now_ms) {
   constexpr std::uint64_t kGraceMs = 500;
   if (!leader_ || leader_ == options_.self) return;
+  // Those that nobody repeats must not keep the window shut.
+  for (const auto& [attempt, sent] : sent_) {
+    if (!sent.is_forwarded && (!sent.call->managed || sent.call->done == nullptr))
+      free_room(*sent.call);
+  }
   const std::uint64_t at_ms =
       now_ms + (ports_.status.is_stalled() ? 0 : kGraceMs * options_.time_scale);
   for (const auto& [id, call] : calls_) {
@@ -251,6 +267,7 @@ void Pipeline::tick(std::uint64_t now_ms) {
   admission_.tick(now_ms, waited_us);
   read_turns_.tick(now_ms, waited_us);
   write_turns_.tick(now_ms, waited_us);
+  window_.tick(now_ms, ports_.status.links_queue());
   sessions_.tick(now_ms);
   ack_flag_.tick(now_ms, ports_.status.logged());
   if (!unflagged_.empty()) answer_unflagged();  // the flag may be overdue by now

@@ -14,12 +14,13 @@
 // | AdmissionLimits, kMaxLeaseCalls | calls under way, of one connection and of all |
 // | kv::Limits | keys, values and operations of one transaction |
 // | TurnLimits | work of long calls under way; connections take turns |
+// | WriteWindow | bytes of writes in flight, by their latency; connections take turns |
 // | LoopThread::kRequestBytes | requests that wait for the loop thread |
 // | ReplicaOptions::pending_requests, pending_bytes | requests that the replica works on |
 // | raft::Options::uncommitted_bytes | writes that are not committed yet |
 //
-// pipeline.cc has the way there, pipeline_answers.cc the way back, and pipeline_rights.cc who may
-// go on.
+// pipeline.cc has the way there, pipeline_answers.cc the way back, pipeline_rights.cc who may go
+// on, and pipeline_window.cc when a write begins.
 #pragma once
 
 #include <cstdint>
@@ -41,6 +42,7 @@
 #include "server/pipeline/reader.h"
 #include "server/pipeline/sessions.h"
 #include "server/pipeline/turns.h"
+#include "server/pipeline/write_window.h"
 #include "server/status/door_counters.h"
 
 namespace server {
@@ -127,6 +129,8 @@ class Pipeline {
   bool has_turn(const CallPtr& call);
   Turns& turns_of(const Call& call);
   void give_turns(Turns& turns);
+  void resume(const std::vector<CallPtr>& calls);
+  void refuse(const CallPtr& call, const char* why);
   bool goes_to_leader(const Call& call, base::MemberId leader) const;
   std::uint64_t max_wait_ms(const Call& call) const;
   void note_sent(const CallPtr& call, Stage stage);
@@ -134,6 +138,14 @@ class Pipeline {
   void send_batch(Batch& batch);
   void plan_flush();
   void follow_leader(std::uint64_t now_ms);
+  // pipeline_window.cc
+  bool has_room(const CallPtr& call);
+  bool is_open(std::uint64_t in_turn_bytes) const;
+  void take_room(Call& write, Call::Room room);
+  void free_room(Call& call);
+  void give_room();
+  bool is_late(const Call& write) const;
+  void note_applied(const Sent& attempt);
   // pipeline_rights.cc
   bool is_allowed(const CallPtr& call);
   void ask_for_fresh_rights();
@@ -166,6 +178,9 @@ class Pipeline {
   /// Long reads let entries pass. So there may be more of them than of writes.
   Turns read_turns_{{.least_us = 100'000, .most_us = 1'600'000}};
   Turns write_turns_{{.least_us = 50'000, .most_us = 300'000}};
+  WriteWindow window_{options_.time_scale};
+  FairQueue unsent_;                                   // writes that wait for room in it
+  std::uint64_t window_bytes_ = 0, passed_bytes_ = 0;  // in flight, by Call::Room
   Passwords passwords_;
   Sessions sessions_;
   Reader reader_;
@@ -179,7 +194,7 @@ class Pipeline {
   std::uint64_t led_ms_ = 0;                 // when a leader was last known
   const std::uint64_t started_ms_ = led_ms_;
   base::MemberId leader_;  // as last seen
-  std::uint64_t write_answered_ms_ = 0;
+  std::uint64_t write_answered_ms_ = 0, write_applied_ms_ = 0;
   struct {
     std::uint64_t at_ms = 0, waited_ms = 0;
   } write_timeout_;  // the last one since then

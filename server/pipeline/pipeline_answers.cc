@@ -54,6 +54,7 @@ void Pipeline::answered(std::uint64_t attempt, Answer&& answer,
   }
   call->attempt = 0;
   call->wake_ms = UINT64_MAX;
+  if (call->room != Call::Room::kNone && answer.status.is_ok()) note_applied(found.mapped());
   if (call->has_ended()) return end_turn(*call);
   if (call->first_attempt != 0 && call->done != nullptr && lacks_results(*call, answer)) {
     call->repetition = std::make_shared<Answer>(std::move(answer));
@@ -194,6 +195,7 @@ bool Pipeline::retries(const CallPtr& call, const Answer& answer) {
   const std::uint64_t now_ms = clock_ms();
   const bool outwaited = now_ms >= std::max(led_ms_, call->began_us / 1000) +
                                        failover_ms(ports_.leader.round_trip_ms());
+  if (code == Code::kOverloaded && is_late(*call)) return false;
   if (call->done == nullptr || call->local || (outwaited && !call->may_be_applied())) return false;
   call->stage = Stage::kRetry;
   wake_at(*call, now_ms + std::min(kFirstPauseMs << std::min(call->retries++, 8U),
@@ -251,10 +253,13 @@ void Pipeline::wake_at(Call& call, std::uint64_t at_ms) {
 void Pipeline::look_at(const CallPtr& call, std::uint64_t now_ms) {
   if (call->has_ended()) return;
   const bool is_queued = call->stage == Stage::kAdmission || call->stage == Stage::kTurn ||
+                         call->stage == Stage::kWindow ||
                          call->attempts.refusal().code() == Code::kOverloaded;
   if (call->managed && is_queued && !call->may_be_applied() && call->done != nullptr) {
-    call->deadline_ms =
-        std::max(call->deadline_ms, call->caller->connection->answered_ms + call->timeout_ms);
+    // Among many connections, each has its turn rarely.
+    const std::uint64_t moved_ms =
+        std::max(call->caller->connection->answered_ms, window_.is_full() ? write_applied_ms_ : 0);
+    call->deadline_ms = std::max(call->deadline_ms, moved_ms + call->timeout_ms);
   }
   if (call->managed && call->done != nullptr && is_applying_long() &&
       now_ms + call->timeout_ms <= call->began_us / 1000 + kMaxTimeoutMs) {
@@ -343,6 +348,7 @@ void Pipeline::end(const CallPtr& call, Answer&& answer) {
 }
 
 void Pipeline::end_turn(Call& call) {
+  free_room(call);
   if (!std::exchange(call.has_turn, false)) return;
   turns_of(call).ended(call.work_us);
   plan_flush();

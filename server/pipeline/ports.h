@@ -53,6 +53,8 @@ class StatusPort {
   virtual bool is_cut_off() const = 0;
   /// How long the oldest committed entry has waited to be applied.
   virtual std::uint64_t apply_waits_us() const = 0;
+  /// Whether appends wait behind one another on the links of the leader.
+  virtual bool links_queue() const = 0;
   /// With the names and addresses that clients are told.
   virtual std::vector<schema::Member> members_of(const raft::Configuration& all) const = 0;
 

@@ -116,6 +116,7 @@ class HandPorts : public SchedulerPort,
   bool is_stalled() const override { return stalled; }
   std::uint64_t stall_ms() const override { return stalls_after_ms; }
   bool is_cut_off() const override { return false; }
+  bool links_queue() const override { return false; }
   std::uint64_t apply_waits_us() const override { return waits_us; }
   std::vector<schema::Member> members_of(const raft::Configuration&) const override { return {}; }
 

@@ -108,7 +108,7 @@ class Burst {
     kv::Write write{.transaction = {.then = {kv::PutOperation{"burst", value}}}};
     const auto cancel = simulation_.cluster().node(at_).pipeline()->call(
         connections_[number % std::size(connections_)], std::move(write),
-        [end](server::Answer&& answer) { end(answer.status.is_ok()); });
+        [end](server::Answer&& answer) { end(answer.status.is_ok()); }, 2000);
     simulation_.queue().after(2 * kSecond, [=] {
       if (*is_open) cancel();
       end(false);
@@ -123,22 +123,14 @@ class Burst {
 
 TEST(Overload, WritesComeBackAfterABurstOnFullLinks) {
   constexpr int kRecoverySeconds = 4;
-  struct Row {
-    double load;
-    int burst_seconds;
-    bool is_known_miss;  // admission does not see the queue before the commit (docs/limits.md)
-  };
-  for (const Row row : {Row{0.7, 1, false}, Row{0.2, 5, true}, Row{0.7, 5, true}}) {
+  for (const auto& [load, peak, seconds] :
+       {std::tuple(0.7, 2.1, 1), {0.2, 2.1, 5}, {0.7, 2.1, 5}, {0.7, 10, 10}}) {
+    SCOPED_TRACE(::testing::Message() << load << ", and " << peak << " for " << seconds << " s");
     Burst burst(1);
-    EXPECT_GE(burst.offer(row.load, 5), 0.9 * row.load);
-    burst.offer(2.1, row.burst_seconds);
-    burst.offer(row.load, kRecoverySeconds);
-    const double goodput = burst.offer(row.load, 5);
-    std::fprintf(stderr, "load %.1f, burst of %d s: goodput %.2f%s\n", row.load, row.burst_seconds,
-                 goodput, row.is_known_miss ? ", a known miss" : "");
-    EXPECT_EQ(goodput < 0.9 * row.load, row.is_known_miss);
-    burst.offer(0.01, 60);
-    EXPECT_GE(burst.offer(row.load, 5), 0.9 * row.load) << "not even a pause has helped";
+    EXPECT_GE(burst.offer(load, 5), 0.9 * load);
+    EXPECT_GE(burst.offer(peak, seconds), 0.7);
+    burst.offer(load, kRecoverySeconds);
+    EXPECT_GE(burst.offer(load, 5), 0.9 * load);
   }
 }
 

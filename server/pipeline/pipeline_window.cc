@@ -1,0 +1,113 @@
+// Which writes begin, which wait for room in the window (write_window.h), and which are too late.
+#include <algorithm>
+#include <utility>
+
+#include "server/pipeline/pipeline.h"
+
+namespace server {
+namespace {
+
+/// While the small writes of a connection are no more than this, they pass those that wait.
+constexpr std::size_t kSmallWriteBytes = 2 << 10;
+
+/// Probes, grants and revokes of leases, and what operators ask for.
+bool is_spared(const Call& write) {
+  return write.size_bytes <= WriteWindow::kMinLinkBytes &&
+         !kv::any_operation(std::get<kv::Write>(write.body).transaction,
+                            [](const kv::Operation& each) {
+                              return std::holds_alternative<kv::PutOperation>(each) ||
+                                     std::holds_alternative<kv::DeleteOperation>(each);
+                            });
+}
+
+}  // namespace
+
+/// A write keeps its room through its retries: later ones may wait for its sequence number.
+bool Pipeline::has_room(const CallPtr& call) {
+  if (!call->is<kv::Write>() || call->room != Call::Room::kNone || !options_.admission.sheds)
+    return true;
+  Connection& connection = *call->caller->connection;
+  const std::uint64_t bytes = call->size_bytes;
+  if (bytes <= kSmallWriteBytes && !std::exchange(call->is_small, true))
+    connection.small_bytes += bytes;
+  const bool is_modest = call->is_small && connection.small_bytes <= kSmallWriteBytes &&
+                         passed_bytes_ + bytes <= window_.limit_bytes() / 2;
+  if (unsent_.empty() && is_open(window_bytes_)) {
+    take_room(*call, Call::Room::kInTurn);
+  } else if (is_modest || is_spared(*call)) {
+    take_room(*call, Call::Room::kPassed);
+  } else {
+    call->stage = Stage::kWindow;
+    if (!unsent_.add(call->id, bytes, bytes, &connection))
+      refuse(call, "too much is queued at this member");
+    return false;
+  }
+  return true;
+}
+
+/// The last write may exceed the window, so that a large one travels while another is committed.
+/// Those that pass never keep out all others.
+bool Pipeline::is_open(std::uint64_t in_turn_bytes) const {
+  return in_turn_bytes == 0 || in_turn_bytes + passed_bytes_ < window_.limit_bytes();
+}
+
+void Pipeline::take_room(Call& write, Call::Room room) {
+  write.room = room;
+  write.ahead_bytes = window_bytes_ + passed_bytes_;
+  (room == Call::Room::kInTurn ? window_bytes_ : passed_bytes_) += write.size_bytes;
+}
+
+void Pipeline::free_room(Call& call) {
+  if (std::exchange(call.is_small, false)) call.caller->connection->small_bytes -= call.size_bytes;
+  const Call::Room room = std::exchange(call.room, Call::Room::kNone);
+  if (room == Call::Room::kNone) return;
+  (room == Call::Room::kInTurn ? window_bytes_ : passed_bytes_) -= call.size_bytes;
+  plan_flush();
+}
+
+void Pipeline::give_room() {
+  if (unsent_.empty()) return;
+  std::vector<CallPtr> late, due;
+  const auto is_wanted = [&](std::uint64_t id) {
+    const auto found = calls_.find(id);
+    if (found == calls_.end()) return false;
+    if (!is_late(*found->second)) return true;
+    late.push_back(found->second);
+    return false;
+  };
+  std::uint64_t used = window_bytes_;
+  const auto begins = [&](std::uint64_t bytes) {
+    return is_open(std::exchange(used, used + bytes));
+  };
+  for (const auto id : unsent_.take(is_wanted, begins))
+    take_room(*due.emplace_back(calls_.at(id)), Call::Room::kInTurn);
+  for (const CallPtr& call : late) {
+    call->caller->connection->late_ms = clock_ms();
+    if (!call->has_ended()) refuse(call, "it waited behind other writes until it was too late");
+  }
+  resume(due);
+}
+
+/// Whether the client would give up before the answer comes. If a connection has lost a write in
+/// this way, it asks for more than it gets, and each write at the front of its queue would be about
+/// to expire. So those must then have half of their time left.
+bool Pipeline::is_late(const Call& write) const {
+  const std::uint64_t deadline_ms = write.managed ? write.client_deadline_ms : write.deadline_ms;
+  if (deadline_ms == 0) return false;
+  const std::uint64_t began_ms = std::min(write.began_us / 1000, deadline_ms);
+  std::uint64_t needed_ms = window_.latency_ms();
+  if (window_.is_full()) {
+    const bool asks_too_much = write.caller->connection->late_ms > began_ms;
+    needed_ms = std::max(needed_ms * 3 / 2, asks_too_much ? (deadline_ms - began_ms) / 2 : 0);
+  }
+  return clock_ms() + needed_ms >= deadline_ms;
+}
+
+void Pipeline::note_applied(const Sent& attempt) {
+  const Call& write = *attempt.call;
+  write_applied_ms_ = clock_ms();
+  window_.completed({write.size_bytes, write.ahead_bytes, attempt.at_ms}, !unsent_.empty(),
+                    write_applied_ms_);
+}
+
+}  // namespace server
