@@ -44,6 +44,7 @@ class DelayMeter {
   void forget();
 
   void end_round(std::uint64_t now_us);
+  std::uint64_t pending_bytes() const { return pending_bytes_; }
   Delay delay() const { return delay_; }
   /// Of the last twenty rounds in which work ended. Nothing before the first.
   std::optional<double> median_ms() const;

@@ -63,9 +63,12 @@ bool Leadership::is_worse(const WriteCost& own, const Estimate& other) const {
 }
 
 /// Whether the load explains that this stage is slow.
-bool Leadership::is_excused(Stage stage, const LeadershipRound& round) const {
+bool Leadership::is_excused(Stage stage, const WriteCost& own, const Estimate& other,
+                            const LeadershipRound& round) const {
+  if (stage == Stage::kDisk && disks_.is_loaded()) return true;
+  if (is_grave(stage, own, other)) return false;
   return round.busy || is_on_trial(stage, round.now_ms) ||
-         (round.sends_snapshot && stage == Stage::kNetwork);
+         ((round.sends_snapshot || links_.is_loaded()) && stage == Stage::kNetwork);
 }
 
 bool Leadership::is_on_trial(Stage stage, std::uint64_t now_ms) const {
@@ -88,10 +91,36 @@ void Leadership::round(const WriteCosts& costs, const LeadershipRound& round,
   for (std::size_t i = 0; i < kStages; ++i) {
     average_.stages_ms[i] += (own.stages_ms[i] - average_.stages_ms[i]) * kRoundWeight;
   }
+  follow_load(costs, round);
   judge_self(costs, round);
   if (led_term_ == 0) return;
   judge_leader(costs, round, name_of);
   judge_all(costs, round);
+}
+
+void Leadership::follow_load(const WriteCosts& costs, const LeadershipRound& round) {
+  LinkRound links = costs.slowest_appends();
+  links.log_bytes = round.log_bytes;
+  links.bytes = led_term_ == 0 ? round.log_bytes : round.link_bytes;
+  links.idle_share = round.idle_share;
+  const WriteCost own = costs.own();
+  const std::optional<Estimate> other = costs.best_other();
+  disks_.round(log_bytes(), other ? other->usual[Stage::kDisk] : 0);
+  links_.round(links,
+               other && is_worse(own, *other) && own.worst_beside(other->peak) == Stage::kNetwork);
+}
+
+/// Whether the links are full, at a rate that has filled those of no earlier leader.
+bool Leadership::tries_other_links(const LeadershipRound& round) {
+  const auto rate = links_.full_rate();
+  if (!rate || round.busy || round.sends_snapshot) return false;
+  if (*rate > tried_.log_bytes / 2 && *rate < 2 * tried_.log_bytes &&
+      round.now_ms < tried_ms_ + kForgetMs * time_scale_) {
+    tried_ms_ = round.now_ms;
+    return false;
+  }
+  slow_load_ = *rate;
+  return !is_on_trial(Stage::kNetwork, round.now_ms);
 }
 
 void Leadership::follow_term(std::uint64_t led_term) {
@@ -108,6 +137,11 @@ void Leadership::follow_term(std::uint64_t led_term) {
 
 void Leadership::heard_of(const Transfer& transfer, std::uint64_t led_term, std::uint64_t now_ms) {
   follow_term(led_term);
+  if (transfer.stage == Stage::kNetwork && transfer.term > tried_.term &&
+      transfer.term != led_term) {
+    tried_ = transfer;
+    tried_ms_ = now_ms;
+  }
   if (heard_ || led_term == 0 || transfer.term != led_term - 1) return;
   heard_ = true;
   if (!transfer.stage) {
@@ -136,8 +170,7 @@ void Leadership::judge_self(const WriteCosts& costs, const LeadershipRound& roun
   std::optional<BadRound> bad;
   if (other && is_worse(own, *other)) {
     const Stage stage = costs.blame(own, other->peak);
-    if (stands_out(stage, own, *other) &&
-        (!is_excused(stage, round) || is_grave(stage, own, *other)))
+    if (stands_out(stage, own, *other) && !is_excused(stage, own, *other, round))
       bad = {stage, own[stage], other->usual[stage]};
   }
   // Appends show a leader's bad links sooner than reports. Once these confirm it, those rounds
@@ -167,13 +200,19 @@ void Leadership::judge_leader(const WriteCosts& costs, const LeadershipRound& ro
   move_.reset();
   WriteCost shown = own;
   const Stage stage = worse ? costs.blame(shown, best->cost.peak) : Stage::kDisk;
-  if (worse && (!is_excused(stage, round) || is_grave(stage, own, best->cost))) {
+  if (worse && !is_excused(stage, own, best->cost, round)) {
     move_stage_ = stage;
     move_ =
         Move{best->id,
              "slow: " + describe(shown, move_stage_) + "; a write costs " + in_ms(own.total_ms()) +
                  " here, and " + in_ms(best->cost.usual.total_ms()) + " at " + name_of(best->id),
              own.total_ms()};
+  } else if (worse && stage == Stage::kNetwork && tries_other_links(round)) {
+    move_stage_ = stage;
+    move_ = Move{best->id,
+                 "its links are full at " + std::to_string(slow_load_ / 1000) +
+                     " kB/s of writes; those of " + name_of(best->id) + " may carry more",
+                 own.total_ms(), true};
   }
   outdone_.round(move_.has_value(), round.count);
 }
@@ -188,6 +227,7 @@ void Leadership::follow_trial(bool bad, const LeadershipRound& round) {
   // A link that loses packets has good seconds.
   const std::size_t seconds = trial.before.stage == Stage::kNetwork ? kLinkTrialSeconds : 1;
   trial.passed = trial.passed || trial.good_rounds >= seconds * kSecondRounds;
+  if (trial.passed) tried_.log_bytes = 0;
   if (bad) trial.bad_ms = round.now_ms;
   const std::uint64_t quiet_ms = round.predecessor_is_slow ? kStaysSlowMs : kForgetMs;
   if (round.now_ms >= trial.bad_ms + quiet_ms * time_scale_) trial_.reset();
@@ -196,6 +236,7 @@ void Leadership::follow_trial(bool bad, const LeadershipRound& round) {
 void Leadership::judge_all(const WriteCosts& costs, const LeadershipRound& round) {
   WriteCost cost = costs.own();
   cost[Stage::kDisk] = costs.majority_disk_ms();
+  if (links_.is_loaded()) cost[Stage::kNetwork] = cost.distance_ms;
   const bool bad = cost.total_ms() >= kSlowAnywhereMs * time_scale_ && !move_ && !round.busy;
   all_slow_.round(bad, round.count);
   // A disk that all members share has its hiccups, so this takes two seconds to begin.

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "health/disk_load.h"
 #include "health/slow_score.h"
 #include "health/slow_stages.h"
 #include "health/write_cost.h"
@@ -43,6 +44,9 @@ struct LeadershipRound {
   /// The leader of the term before calls itself slow, as a follower.
   bool predecessor_is_slow = false;
   std::vector<Candidate> candidates;
+  // At a leader, as in LinkRound.
+  std::uint64_t link_bytes = 0;
+  double idle_share = 1;
 };
 
 /// A round is bad if a write costs 1.5 times what it usually would elsewhere, and the stages are 2
@@ -51,6 +55,8 @@ struct LeadershipRound {
 ///
 /// - A member that is only far away is not slow. As a leader it transfers all the same, unless an
 ///   operator chose it.
+/// - Loaded disks and links are not slow. If clients keep the links full, the leader cannot tell
+///   whether only its own are so narrow. It tries one transfer, and all members remember the rate.
 /// - The load can make one stage slow wherever the leader is, for example if all links are narrow.
 ///   So a transfer is a trial. The successor does not blame itself for that stage: for 15 s, and
 ///   four times as long after each transfer in vain.
@@ -75,7 +81,8 @@ class Leadership {
   struct Move {
     base::MemberId to;
     std::string reason;
-    double cost_ms = 0;  // of a write here
+    double cost_ms = 0;     // of a write here
+    bool can_wait = false;  // nothing is wrong with this leader
   };
   /// Whether to transfer now. The caller does so, and asks again if it still leads.
   std::optional<Move> move();
@@ -90,6 +97,7 @@ class Leadership {
   Stage all_slow_stage() const { return all_slow_stage_; }
   /// How slow the machine of this member is. Slow links do not count.
   SlowScore machine() const { return slow_.machine(); }
+  bool has_loaded_links() const { return links_.is_loaded(); }
   /// What a write costs here, averaged over about a second.
   const WriteCost& cost() const { return average_; }
 
@@ -103,10 +111,13 @@ class Leadership {
   };
 
   bool is_worse(const WriteCost& own, const Estimate& other) const;
-  bool is_excused(Stage stage, const LeadershipRound& round) const;
+  bool is_excused(Stage stage, const WriteCost& own, const Estimate& other,
+                  const LeadershipRound& round) const;
   bool is_on_trial(Stage stage, std::uint64_t now_ms) const;
   void follow_term(std::uint64_t led_term);
   void follow_trial(bool bad, const LeadershipRound& round);
+  void follow_load(const WriteCosts& costs, const LeadershipRound& round);
+  bool tries_other_links(const LeadershipRound& round);
   void judge_self(const WriteCosts& costs, const LeadershipRound& round);
   void judge_leader(const WriteCosts& costs, const LeadershipRound& round, const NameOf& name_of);
   void judge_all(const WriteCosts& costs, const LeadershipRound& round);
@@ -117,6 +128,11 @@ class Leadership {
   std::deque<std::uint64_t> log_bytes_;  // of each round in the last second
 
   SlowStages slow_;
+  LinkLoad links_;
+  DiskLoad disks_;
+  /// The last transfer for slow links, and when its rate was last met.
+  Transfer tried_;
+  std::uint64_t tried_ms_ = 0;
 
   // Of the term in which this member leads.
   std::uint64_t led_term_ = 0;

@@ -290,6 +290,13 @@ class Judgement {
     return slow;
   }
 
+  /// Then small messages wait behind appends, which take far longer still. A delay hits both alike.
+  bool is_full_of_entries(MemberId from, MemberId to) const {
+    const auto known = matrix_.rows().find(from);
+    const LinkView* link = known == matrix_.rows().end() ? nullptr : known->second.row.find(to);
+    return link != nullptr && link->append.usual_ms > 2 * link->round_trip_ms.value_or(0);
+  }
+
   /// If most links of a member are slow, the member is to blame and says so itself (write_cost.h).
   void judge_round_trips() {
     const std::map<Link, std::string> slow = slow_links();
@@ -300,6 +307,9 @@ class Judgement {
     }
     for (const auto& [link, reason] : slow) {
       if (std::max(links[link.first], links[link.second]) >= quorum()) continue;
+      if (is_full_of_entries(link.first, link.second) ||
+          is_full_of_entries(link.second, link.first))
+        continue;
       report(ConditionKind::kSlowLink, link.first, link.second, reason);
     }
   }

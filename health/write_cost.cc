@@ -266,6 +266,20 @@ bool WriteCosts::is_backlogged(MemberId id) const {
   return !its_ms || *its_ms > kAsFastTimes * best_ms.value_or(0) + kBacklogMs;
 }
 
+LinkRound WriteCosts::slowest_appends() const {
+  LinkRound slowest;
+  if (leader_ == nullptr) return slowest;
+  for (const LinkView& link : leader_->links) {
+    if ((!own_.leads && link.peer != own_.observer) || link.silent_ms > options_.silent_ms ||
+        link.append.now_ms <= slowest.append_ms)
+      continue;
+    slowest = {.append_ms = link.append.now_ms,
+               .trip_ms = link.trip.now_ms,
+               .distance_ms = matrix_.shortest_trip_ms(leader_->observer, link.peer).value_or(0)};
+  }
+  return slowest;
+}
+
 bool WriteCosts::links_queue() const {
   if (leader_ == nullptr) return false;
   const auto free = std::ranges::count_if(voters_, [&](MemberId id) {

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "health/link_load.h"
 #include "health/matrix.h"
 
 namespace health {
@@ -71,6 +72,8 @@ class WriteCosts {
   /// Whether commits wait for the bandwidth of the leader's links: appends take clearly longer than
   /// small messages. Distance delays both alike.
   bool links_queue() const;
+  /// The times of the slowest link that carries entries from or to `self`.
+  LinkRound slowest_appends() const;
   /// How long a majority of the voters needs for its fsyncs.
   double majority_disk_ms() const;
   /// Each majority has a member whose loop stands still for so long at times.

@@ -45,6 +45,8 @@ void Observer::judge_cost(std::uint64_t now_us, const raft::CoreStatus& core) {
   round.count = measured_.took_us > scaled_us(kEveryMs * 3 / 2) ? 2 : 1;
   round.led_term = led_term(core);
   round.log_bytes = measured_.log_bytes;
+  round.link_bytes = measured_.link_bytes;
+  round.idle_share = measured_.idle_share;
   round.busy = measured_.busy;
   round.sends_snapshot = std::any_of(core.peers.begin(), core.peers.end(),
                                      [](const auto& peer) { return bool(peer.snapshot); });

@@ -20,6 +20,8 @@ std::uint64_t bytes_of(const std::vector<raft::EntryPtr>& entries) {
 
 void WriteMeter::advance(std::uint64_t now_us, std::uint64_t late_us) {
   sent_heartbeat_ = false;
+  const auto is_idle = [](const auto& each) { return each.second.pending_bytes() == 0; };
+  if (appends_.empty() || std::ranges::any_of(appends_, is_idle)) idle_us_ += now_us - now_us_;
   now_us_ = now_us;
   max_late_us_ = std::max(max_late_us_, late_us);
 }
@@ -78,7 +80,22 @@ void WriteMeter::received(const raft::Message& message) {
   const auto* reply = std::get_if<raft::AppendEntriesReply>(&message.body);
   if (reply == nullptr) return;
   if (!reply->success) return meter->second.abandon();
+  const std::uint64_t before = meter->second.pending_bytes();
   meter->second.acknowledged(reply->match.value, now_us_, reply->held_us);
+  acknowledged_bytes_[message.from] +=
+      static_cast<std::int64_t>(before - meter->second.pending_bytes());
+}
+
+/// Followers acknowledge the same entry in different rounds. It counts once: what the first has
+/// acknowledged, the others may then acknowledge for free, as far as it is in flight.
+std::uint64_t WriteMeter::take_link_bytes() {
+  std::int64_t most = 0;
+  std::erase_if(acknowledged_bytes_,
+                [&](const auto& each) { return !appends_.contains(each.first); });
+  for (const auto& [peer, bytes] : acknowledged_bytes_) most = std::max(most, bytes);
+  for (auto& [peer, bytes] : acknowledged_bytes_)
+    bytes = std::max(bytes - most, -static_cast<std::int64_t>(appends_.at(peer).pending_bytes()));
+  return static_cast<std::uint64_t>(most);
 }
 
 WriteMeter::Round WriteMeter::end_round(const ThreadTimes& times, const raft::CoreStatus& core,
@@ -110,11 +127,14 @@ WriteMeter::Round WriteMeter::end_round(const ThreadTimes& times, const raft::Co
   for (auto& [peer, meter] : appends_) meter.end_round(now_us_);
   health::Delay disk = disk_.delay();
   for (double* ms : {&disk.now_ms, &disk.usual_ms, &disk.peak_ms}) *ms = std::max(*ms, read_ms);
-  const Round round{{disk, apply_.delay(), cpu_.delay()},
-                    disk_.median_ms(),
-                    round_us,
-                    std::exchange(log_bytes_, 0),
-                    times.loop_cpu_us > before.loop_cpu_us + round_us / 2};
+  const Round round{
+      {disk, apply_.delay(), cpu_.delay()},
+      disk_.median_ms(),
+      round_us,
+      std::exchange(log_bytes_, 0),
+      times.loop_cpu_us > before.loop_cpu_us + round_us / 2,
+      take_link_bytes(),
+      static_cast<double>(std::exchange(idle_us_, 0)) / static_cast<double>(round_us + 1)};
   // When the stall ends, its figures must not make this member look slow.
   if (core.stalled) {
     disk_.forget();

@@ -37,6 +37,9 @@ class WriteMeter {
     std::uint64_t took_us = 0;
     std::uint64_t log_bytes = 0;
     bool busy = false;  // the loop was on the CPU for more than half of the time
+    // At a leader, as in health::LinkRound.
+    std::uint64_t link_bytes = 0;
+    double idle_share = 1;
   };
   /// `read_ms`: DiskWatch::slow_read_ms(). Writes queue behind such reads.
   Round end_round(const ThreadTimes& times, const raft::CoreStatus& core, double read_ms);
@@ -47,6 +50,7 @@ class WriteMeter {
 
  private:
   void follow_term(base::Term term);
+  std::uint64_t take_link_bytes();
   void note_held(raft::AppendEntriesReply& reply);
 
   std::uint64_t now_us_ = 0;
@@ -61,6 +65,8 @@ class WriteMeter {
   ThreadTimes began_with_;
   std::uint64_t max_late_us_ = 0;
   std::uint64_t log_bytes_ = 0;
+  std::map<base::MemberId, std::int64_t> acknowledged_bytes_;
+  std::uint64_t idle_us_ = 0;
 };
 
 }  // namespace server

@@ -1,0 +1,32 @@
+// Tells loaded disks from a faulty one. If clients fill equal disks, each flush of a memtable holds
+// up the log for seconds. Members flush at different moments, so each in turn looks far slower than
+// the others. Pure.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+#include "health/slow_score.h"
+
+namespace health {
+
+/// Disks are loaded if much is logged, and even the best other member's syncs take long.
+class DiskLoad {
+ public:
+  void round(std::uint64_t log_bytes_per_second, double best_other_ms) {
+    heavy_ = log_bytes_per_second >= kMinBytesPerSecond ? 2 * kSecond : std::max(0, heavy_ - 1);
+    slow_ = best_other_ms >= kLongSyncMs ? std::min(slow_ + 1, kSecond) : 0;
+    loaded_ = heavy_ > 0 && slow_ == kSecond ? 8 * kSecond : std::max(0, loaded_ - 1);
+  }
+  bool is_loaded() const { return loaded_ > 0; }
+
+ private:
+  static constexpr std::uint64_t kMinBytesPerSecond = 1'500'000;
+  static constexpr double kLongSyncMs = 25;
+  static constexpr int kSecond = SlowScore::kSlowRounds;
+
+  int slow_ = 0;                // rounds in a row
+  int heavy_ = 0, loaded_ = 0;  // rounds that are left; little is logged during a flush
+};
+
+}  // namespace health

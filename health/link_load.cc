@@ -1,0 +1,60 @@
+#include "health/link_load.h"
+
+#include <algorithm>
+
+#include "health/slow_score.h"
+
+namespace health {
+namespace {
+
+constexpr std::size_t kRoundsPerSecond = SlowScore::kSlowRounds;
+constexpr std::size_t kFullSeconds = 3, kFullRounds = kFullSeconds * kRoundsPerSecond;
+/// The figures of a link outlast its load by two seconds (delay.h).
+constexpr int kLoadedRounds = 3 * kRoundsPerSecond;
+constexpr double kMaxIdleShare = 0.05;
+constexpr double kFullQueueMs = 40;
+
+}  // namespace
+
+void LinkLoad::round(const LinkRound& links, bool is_slow) {
+  loaded_rounds_ = std::max(0, loaded_rounds_ - 1);
+  // The bytes of the first slow round may be from before a fault.
+  const bool counts = slow_rounds_ > 0;
+  slow_rounds_ = is_slow ? static_cast<int>(kRoundsPerSecond) : std::max(0, slow_rounds_ - 1);
+  if (!counts) return rounds_.clear();
+  rounds_.push_front(links);
+  if (rounds_.size() > kFullRounds) rounds_.pop_back();
+  const std::size_t rounds = std::min(rounds_.size(), kRoundsPerSecond);
+  if (!is_slow || rounds < kRoundsPerSecond / 2) return;
+  const LinkRound all = sum(rounds);
+  const double for_bytes_ms = all.append_ms - all.trip_ms;
+  if (all.bytes * kRoundsPerSecond >= kMinBytesPerSecond * rounds &&
+      for_bytes_ms > std::max((all.trip_ms - all.distance_ms) / 3, all.distance_ms / 10))
+    loaded_rounds_ = kLoadedRounds;
+}
+
+std::optional<std::uint64_t> LinkLoad::full_rate() const {
+  if (!is_loaded() || rounds_.size() < kFullRounds) return std::nullopt;
+  const LinkRound all = sum(kFullRounds);
+  const bool is_full = all.idle_share <= kMaxIdleShare * kFullRounds &&
+                       all.append_ms - all.distance_ms >= kFullQueueMs * kFullRounds;
+  const bool catches_up = all.bytes > all.log_bytes + all.log_bytes / 2;
+  if (!is_full || catches_up) return std::nullopt;
+  return all.log_bytes / kFullSeconds;
+}
+
+LinkRound LinkLoad::sum(std::size_t rounds) const {
+  LinkRound all{.idle_share = 0};
+  for (std::size_t i = 0; i < rounds; ++i) {
+    const LinkRound& each = rounds_[i];
+    all.bytes += each.bytes;
+    all.log_bytes += each.log_bytes;
+    all.idle_share += each.idle_share;
+    all.append_ms += each.append_ms;
+    all.trip_ms += each.trip_ms;
+    all.distance_ms += each.distance_ms;
+  }
+  return all;
+}
+
+}  // namespace health
