@@ -241,7 +241,8 @@ std::optional<Happening> line_of(const Event& event) {
     happening.text =
         (event.what == "fault-set" ? "fault injected: " : "fault cleared: ") + event.reason;
   } else if (event.what == "quarantined" || event.what == "quarantine-ended" ||
-             event.what == "diverged" || event.what == "transfer-aborted") {
+             event.what == "diverged" || event.what == "transfer-aborted" ||
+             event.what == "overloaded" || event.what == "overload-ended") {
     happening.text = event.what + (event.peer.empty() ? "" : " (" + event.peer + ")") +
                      (event.reason.empty() ? "" : ": " + event.reason);
   } else if (event.what == "log-file-lost" || event.what == "history-compacted") {

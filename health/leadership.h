@@ -97,7 +97,6 @@ class Leadership {
   Stage all_slow_stage() const { return all_slow_stage_; }
   /// How slow the machine of this member is. Slow links do not count.
   SlowScore machine() const { return slow_.machine(); }
-  bool has_loaded_links() const { return links_.is_loaded(); }
   /// What a write costs here, averaged over about a second.
   const WriteCost& cost() const { return average_; }
 

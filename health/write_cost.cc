@@ -280,6 +280,17 @@ LinkRound WriteCosts::slowest_appends() const {
   return slowest;
 }
 
+std::optional<Stage> WriteCosts::bottleneck() const {
+  constexpr double kLongMs = 25;
+  auto cost = leader_ == nullptr ? std::nullopt : cost_of(*leader_, &Delay::usual_ms);
+  if (!cost) return std::nullopt;
+  (*cost)[Stage::kNetwork] -= cost->distance_ms;
+  (*cost)[Stage::kDisk] = std::max((*cost)[Stage::kDisk], majority_disk_ms());
+  (*cost)[Stage::kCpu] *= kLoopWaits;
+  const Stage worst = cost->worst_beside(WriteCost());
+  return (*cost)[worst] >= kLongMs ? std::optional(worst) : std::nullopt;
+}
+
 bool WriteCosts::links_queue() const {
   if (leader_ == nullptr) return false;
   const auto free = std::ranges::count_if(voters_, [&](MemberId id) {

@@ -74,6 +74,8 @@ class WriteCosts {
   bool links_queue() const;
   /// The times of the slowest link that carries entries from or to `self`.
   LinkRound slowest_appends() const;
+  /// The stage in which writes wait longest at the leader. Nothing if none takes long.
+  std::optional<Stage> bottleneck() const;
   /// How long a majority of the voters needs for its fsyncs.
   double majority_disk_ms() const;
   /// Each majority has a member whose loop stands still for so long at times.

@@ -28,6 +28,7 @@ function sentence_of(model) {
   const leader = out.includes(model.leader) ? null : model.leader;
   const is_whole = model.is_well() && model.verdict.healthy && !out.length;
   if (model.waiting() || !model.leader) return why_writes_wait(model);
+  if (is_whole && model.verdict.overloaded) return overload_of(model);
   if (is_whole && model.refuses_many())
     return [
       [`${clients} clients ask for too much. `],
@@ -44,6 +45,17 @@ function sentence_of(model) {
     ];
   }
   return what_is_broken(model, out, leader);
+}
+
+function overload_of(model) {
+  const { bottleneck, calls_per_second } = model.verdict.overloaded;
+  const limits = { network: "Its links", disk: "Its disks", cpu: "Its processors" };
+  const who = bottleneck === "apply" ? "Its state machines" : (limits[bottleneck] ?? "Its members");
+  return [
+    [model.refuses_many() ? `${model.clients} clients ask for too much. ` : ""],
+    ["The cluster is overloaded. ", "bad"],
+    [`${who} manage ${calls_per_second} calls a second.`],
+  ];
 }
 
 /// `out`: the members that store nothing. `leader`: null if nobody leads who can.

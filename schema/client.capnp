@@ -413,4 +413,12 @@ struct MemberStatus $Cxx.name("MemberStatusMessage") {
   diverged @40 :Text;
   # Not empty: during an unfinished upgrade, this very program has made a state that differed from
   # the majority's. The text says where.
+  overload @41 :Overload;  # null: there is none
+
+  struct Overload {
+    # Clients ask this member for more than the cluster gets done. That is no fault.
+    bottleneck @0 :Text;        # disk, network, apply or cpu; empty: not known
+    callsPerSecond @1 :UInt64;  # that succeed
+    bytesPerSecond @2 :UInt64;  # of the writes among them
+  }
 }

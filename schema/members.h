@@ -126,6 +126,13 @@ struct ScrubAgreement {
   std::uint64_t entries = 0;         // that its process had applied itself by then
 };
 
+/// Clients ask a member for more than the cluster gets done. That is no fault.
+struct Overload {
+  std::string bottleneck;              // disk, network, apply or cpu; empty: not known
+  std::uint64_t calls_per_second = 0;  // that succeed
+  std::uint64_t bytes_per_second = 0;  // of the writes among them
+};
+
 /// What a member says about itself. It needs neither its disk nor a quorum for that.
 struct MemberStatus {
   Header header;
@@ -167,6 +174,7 @@ struct MemberStatus {
   /// Not empty: during an unfinished upgrade, this very program has made a state that differed
   /// from the majority's. The text says where.
   std::string diverged{};
+  std::optional<Overload> overload{};
   bool leads() const { return role == "leader"; }
 };
 

@@ -165,6 +165,10 @@ MemberStatus read(MemberStatusMessage::Reader from) {
   for (const std::uint64_t id : from.getAgreedWith()) to.agreement.with.emplace_back(id);
   to.agreement.entries = from.getAgreedEntries();
   to.diverged = text(from.getDiverged());
+  if (from.hasOverload()) {
+    const auto over = from.getOverload();
+    to.overload = {text(over.getBottleneck()), over.getCallsPerSecond(), over.getBytesPerSecond()};
+  }
   return to;
 }
 
@@ -208,6 +212,12 @@ void write(const MemberStatus& from, MemberStatusMessage::Builder to) {
   if (from.load_after_a_stop) {
     const double percent = std::round(std::clamp(*from.load_after_a_stop, 0.0, 1000.0) * 100);
     to.getLoadAfterAStop().setPercent(static_cast<std::uint32_t>(percent));
+  }
+  if (from.overload) {
+    auto load = to.initOverload();
+    load.setBottleneck(from.overload->bottleneck);
+    load.setCallsPerSecond(from.overload->calls_per_second);
+    load.setBytesPerSecond(from.overload->bytes_per_second);
   }
   write(from.faults, to.initFaults(length_of(from.faults.size())));
   to.setClusterVersion(from.cluster_version);

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "cli/cluster_status.h"
+
 namespace client::ctl::playground {
 
 using nlohmann::ordered_json;
@@ -18,6 +20,7 @@ ordered_json verdict_json(const ClusterStatus& cluster) {
                        {"details", details_of(cluster)}, {"healthy", cluster.healthy()},
                        {"stops_to_outage", nullptr},     {"conditions", std::move(conditions)}};
   if (cluster.stops_to_outage) json["stops_to_outage"] = *cluster.stops_to_outage;
+  if (cluster.overload()) json["overloaded"] = overload_json(cluster);
   return json;
 }
 

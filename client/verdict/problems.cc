@@ -8,6 +8,7 @@
 #include "base/natural_order.h"
 #include "client/verdict/partition.h"
 #include "health/condition.h"
+#include "health/overload.h"
 
 namespace client {
 namespace {
@@ -276,6 +277,10 @@ std::vector<std::string> details_of(const ClusterStatus& cluster) {
   for (const MemberRow& row : cluster.members) {
     if (!row.belongs && row.reachable && !is_ahead_outside(cluster, row))
       texts.push_back(row.name + ": " + (row.reason.empty() ? "no member" : row.reason));
+  }
+  if (const auto load = cluster.overload()) {
+    texts.push_back("overloaded: " + health::describe({load->bottleneck, load->calls_per_second,
+                                                       load->bytes_per_second}));
   }
   return texts;
 }

@@ -189,6 +189,17 @@ bool ClusterStatus::is_split() const {
                              [this](const auto& row) { return split_at(row).has_value(); });
 }
 
+std::optional<schema::Overload> ClusterStatus::overload() const {
+  std::optional<schema::Overload> most;
+  for (const MemberRow& row : members) {
+    const auto& its = row.status.overload;
+    if (!row.belongs || !its) continue;
+    if (row.leader) return its;
+    if (!most || its->calls_per_second > most->calls_per_second) most = its;
+  }
+  return most;
+}
+
 bool ClusterStatus::healthy() const {
   return !is_split() && !leader.empty() && stops_to_outage != 0u && problems.empty();
 }

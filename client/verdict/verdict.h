@@ -68,6 +68,8 @@ struct ClusterStatus {
   /// The condition `split-brain`, if this member takes writes as the leader of another cluster.
   std::optional<Condition> split_at(const MemberRow& row) const;
   bool is_split() const;
+  /// That of the leader, or else of the follower that serves most. It is no problem of the cluster.
+  std::optional<schema::Overload> overload() const;
   /// How many more members may fail, whichever they are, while the cluster can still write. Nothing
   /// if it is not known.
   std::optional<std::uint32_t> tolerates() const;

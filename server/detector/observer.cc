@@ -304,6 +304,7 @@ ObserverReport Observer::report(std::uint64_t now_us) const {
   }
   report.conditions = conditions();
   report.links_queue = links_queue_;
+  report.bottleneck = bottleneck_;
   report.agreement = agreement_;
   report.write_cost = leadership_.cost();
   if (in_pool_) report.swim = swim_.figures();

@@ -104,7 +104,8 @@ struct ObserverReport {
   std::optional<std::uint32_t> stops_to_outage;
   /// How busy the busiest thread would be if one member stopped (health/headroom.h).
   std::optional<double> load_after_a_stop;
-  bool links_queue = false;  // health::WriteCosts::links_queue()
+  bool links_queue = false;                 // health::WriteCosts::links_queue()
+  std::optional<health::Stage> bottleneck;  // health::WriteCosts::bottleneck()
   /// What SWIM has counted. Nothing up to kMostInMatrix members, which do without it.
   std::optional<health::SwimFigures> swim;
   /// The clock of each other voter, compared with that of this member.
@@ -279,6 +280,7 @@ class Observer {
   std::vector<Finding> findings_;  // of all members; those of this one, too
   std::optional<std::uint32_t> stops_to_outage_;
   bool links_queue_ = false;
+  std::optional<health::Stage> bottleneck_;
   std::uint64_t sequence_ = 0;
 
   std::uint64_t turned_us_ = 0;

@@ -163,8 +163,10 @@ class ClientDoor::Capability final : public Cancellable<schema::Holdfast> {
   }
   kj::Promise<void> status(StatusContext context) override {
     const bool brief = context.getParams().getBrief();
-    schema::write(status_of(door().shared, door().http_address, brief),
-                  context.getResults().initStatus());
+    schema::MemberStatus status = status_of(door().shared, door().http_address, brief);
+    if (const auto& load = door().counters.overload)
+      status.overload = {load->bottleneck, load->calls_per_second, load->bytes_per_second};
+    schema::write(status, context.getResults().initStatus());
     return kj::READY_NOW;
   }
   kj::Promise<void> fault(FaultContext context) override {

@@ -38,6 +38,7 @@ void warn_of_ack_flag(LogSink& lines, const std::string& reason) {
 PipelineHost::PipelineHost(net::Loop& loop, const PipelineOptions& options, Shared& shared,
                            Threads threads, DoorCounters& counters)
     : shared_(shared),
+      counters_(counters),
       threads_(std::move(threads)),
       traces_(shared.config.name, shared.timelines,
               [this](base::MemberId id) { return known_member(shared_, id).name; }),
@@ -61,6 +62,21 @@ void PipelineHost::tick(std::uint64_t now_ms) {
   identities_.tick(now_ms);
   failed_logins_.tick(now_ms);
   pipeline_.tick(now_ms);
+  follow_overload(now_ms);
+}
+
+void PipelineHost::follow_overload(std::uint64_t now_ms) {
+  auto bottleneck = shared_.board.read()->observer.bottleneck;
+  if (!bottleneck && status_.apply_waits_us() > std::uint64_t{AdmissionLimits().wait_ms} * 1000)
+    bottleneck = health::Stage::kApply;
+  overload_.tick(now_ms, {pipeline_.holds_back(), bottleneck, counters_.served_calls,
+                          counters_.written_bytes});
+  const std::optional<health::Overload>& now = overload_.overload();
+  if (std::exchange(counters_.overload, now).has_value() == now.has_value()) return;
+  const char* what = now ? "overloaded" : "overload-ended";
+  const std::string reason = now ? describe(*now) : "";
+  shared_.journal.add({base::wall_ms(), what, 0, "", reason});
+  shared_.lines.write(LogLevel::kInfo, what, {{"reason", reason}});
 }
 
 std::vector<client::EndpointReport> PipelineHost::report() const {

@@ -47,6 +47,8 @@ class PipelineHost final : private SchedulerPort,
   std::vector<client::EndpointReport> report() const;
 
  private:
+  void follow_overload(std::uint64_t now_ms);
+
   // SchedulerPort
   std::uint64_t now_us() const override;
   void flush_soon() override;
@@ -71,6 +73,8 @@ class PipelineHost final : private SchedulerPort,
   void taskFailed(kj::Exception&& exception) override;
 
   Shared& shared_;
+  DoorCounters& counters_;
+  health::OverloadMeter overload_;
   const Threads threads_;
   const PublishedStatus status_{shared_};
   RequestTraces traces_;

@@ -57,7 +57,7 @@ void Admission::tick(std::uint64_t now_ms, std::uint64_t waited_us) {
   least_waited_us_ = UINT64_MAX;
   fastest_ = std::max(std::exchange(done_, 0), fastest_ - fastest_ / 64);
   sharers_ = std::exchange(most_connections_, connections_);
-  pressed_ = false;
+  was_pressed_ = std::exchange(pressed_, false);
 }
 
 /// Only the shortest wait counts. After a burst work waits for a moment, and that passes. If it

@@ -51,6 +51,8 @@ class Admission {
   void tick(std::uint64_t now_ms, std::uint64_t waited_us);
 
   bool overloaded() const { return calls_ < limits_.most_calls; }
+  /// Whether some connection has used its whole share of late.
+  bool holds_back() const { return overloaded() && (pressed_ || was_pressed_); }
   /// How many calls may be under way at once.
   std::size_t limit() const { return calls_; }
 
@@ -67,6 +69,7 @@ class Admission {
   std::size_t sharers_ = 0;
   std::size_t fastest_ = 0;  // how many calls ended between two reviews; the most of late
   std::uint64_t next_review_ms_ = 0;
+  bool was_pressed_ = false;  // before the last review
   // Since the last review.
   std::uint64_t least_waited_us_ = UINT64_MAX;
   std::size_t most_connections_ = 0;

@@ -101,6 +101,8 @@ class Pipeline {
   bool has_caught_up() const { return floor_.has_caught_up(); }
   /// Whether an earlier process may have acknowledged writes that the state lacks.
   bool may_lack_earlier_writes() const { return floor_.may_lack_earlier_writes(); }
+  /// Whether calls wait or are refused because more of them come than the cluster gets done.
+  bool holds_back() const;
   Admission& admission() { return admission_; }
   Reader& reader() { return reader_; }
   /// The managed calls that went to the replica of this member.

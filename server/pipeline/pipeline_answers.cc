@@ -358,7 +358,11 @@ void Pipeline::record(const Call& call, const Answer& answer) {
   const std::uint64_t now_us = ports_.scheduler.now_us();
   const bool writes = call.has_effect() || call.is<MemberChange>();
   const bool is_served = answer.status.is_ok() || answer.is_reply;
-  if (is_served) call.caller->connection->answered_ms = now_us / 1000;
+  if (is_served) {
+    call.caller->connection->answered_ms = now_us / 1000;
+    ++counters_.served_calls;
+    if (writes) counters_.written_bytes += call.size_bytes;
+  }
   ports_.record.ended({.trace = call.trace,
                        .kind = writes ? "write" : "read",
                        .began_us = call.began_us,

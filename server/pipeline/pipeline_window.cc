@@ -103,6 +103,13 @@ bool Pipeline::is_late(const Call& write) const {
   return clock_ms() + needed_ms >= deadline_ms;
 }
 
+/// In an outage calls pile up, too. But then no write is applied.
+bool Pipeline::holds_back() const {
+  constexpr std::uint64_t kPauseMs = 1000;
+  if (clock_ms() > write_applied_ms_ + kPauseMs + window_.latency_ms()) return false;
+  return (window_.is_full() && !unsent_.empty()) || admission_.holds_back();
+}
+
 void Pipeline::note_applied(const Sent& attempt) {
   const Call& write = *attempt.call;
   write_applied_ms_ = clock_ms();

@@ -3,9 +3,11 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
 #include "base/status.h"
+#include "health/overload.h"
 
 namespace server {
 
@@ -31,6 +33,8 @@ struct DoorCounters {
   std::uint64_t watches = 0;       // open now
   std::uint64_t watch_events = 0;  // changes sent to watches
   std::uint64_t failed_logins = 0;
+  std::uint64_t served_calls = 0, written_bytes = 0;  // of calls that have succeeded
+  std::optional<health::Overload> overload;
   /// By the kind of the call, and the code of its answer.
   std::array<std::array<std::uint64_t, static_cast<std::size_t>(base::kLastCode) + 1>,
              kCallKinds.size()>

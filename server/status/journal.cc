@@ -21,14 +21,19 @@ void Journal::drop_old(std::uint64_t ran_ms) {
   while (events_.size() > kMost) events_.erase(least_needed());
 }
 
-/// A condition that comes and goes causes hundreds of events. They must push out neither the events
-/// that say who led, nor other conditions.
+/// A condition or an overload that comes and goes causes hundreds of events. They must push out
+/// neither the events that say who led, nor other conditions.
 std::deque<JournalEvent>::const_iterator Journal::least_needed() const {
   std::map<health::ConditionKey, std::size_t> times;
   std::size_t most = 0;
   for (const JournalEvent& each : events_) {
     if (!each.condition.kind.empty()) most = std::max(most, ++times[each.condition]);
   }
+  const auto is_of_load = [](const JournalEvent& each) {
+    return each.what.starts_with("overload");
+  };
+  if (static_cast<std::size_t>(std::ranges::count_if(events_, is_of_load)) > most)
+    return std::ranges::find_if(events_, is_of_load);
   const auto found = std::find_if(events_.begin(), events_.end(), [&](const JournalEvent& each) {
     return !each.condition.kind.empty() && times[each.condition] == most;
   });

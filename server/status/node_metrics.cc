@@ -202,6 +202,9 @@ void door_metrics(base::MetricsText& text, const Shared& shared, const DoorCount
   text.gauge("holdfast_door_calls_let_in",
              "How many calls may be under way at once. Falls while the member is overloaded.",
              number(door.calls_let_in));
+  text.gauge("holdfast_door_overloaded",
+             "1 while clients ask this member for more than the cluster gets done.",
+             door.overload ? 1 : 0);
   text.gauge("holdfast_door_connections", "Open client connections.", number(door.connections));
   text.gauge("holdfast_door_http_connections", "Open HTTP connections.",
              number(door.http_connections));

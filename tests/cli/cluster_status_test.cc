@@ -242,6 +242,22 @@ TEST(ClusterStatus, WhatIsNotKnownIsSaid) {
   EXPECT_TRUE(nlohmann::json::parse(json_of(cluster))["tolerates"].is_null());
 }
 
+TEST(ClusterStatus, AnOverloadIsNamedAndIsNoFault) {
+  Answers answers = {{"h:1", member(1, "follower", 5)},
+                     {"h:2", member(2, "leader", 5)},
+                     {"h:3", member(3, "follower", 5)}};
+  const auto told = [&] { return nlohmann::json::parse(json_of(combine(answers))); };
+  EXPECT_TRUE(told().at("overloaded").is_null());
+  answers.at("h:1").value().overload = {"network", 8, 200'000};
+  EXPECT_EQ(told()["overloaded"]["bytes_per_second"], 200'000);
+  answers.at("h:2").value().overload = {"network", 24, 600'000};
+  EXPECT_EQ(told()["summary"],
+            "healthy, tolerates 1 more failure, led by n2: overloaded: the bottleneck is the "
+            "network, at 24 calls and 600 kB of writes a second");
+  EXPECT_EQ(told()["healthy"], true);
+  EXPECT_TRUE(told()["conditions"].empty());
+}
+
 TEST(ClusterStatus, TheLastLineTellsWhetherTheLoadFitsOnFewer) {
   const auto last_line = [](std::optional<double> load) {
     MemberStatus leader = member(1, "leader", 5);

@@ -303,7 +303,7 @@ test("too many clients: the members refuse some writes, or collapse", async (t) 
   const calm = await rate();
   await page.locator("#load").getByText("256", { exact: true }).click();
   await tells(page, "256 clients write now");
-  await says(page, "256 clients ask for too much. The members refuse some writes");
+  await says(page, "256 clients ask for too much. The cluster is overloaded.");
   await page.waitForFunction((least) => model.recent("writes") > least, calm);
   // One member fewer makes no difference.
   await page.getByText("Crash", { exact: true }).click();

@@ -159,6 +159,14 @@ test("who is out of reach is told, and how many may still fail", () => {
   assert.match(sentence(model), /^All is well again/);
 });
 
+test("an overload is told with its bottleneck", () => {
+  const model = new page.Model(CLUSTER);
+  const loaded = frame(1e6, members(FIVE, "n1"));
+  loaded.verdict.overloaded = { bottleneck: "network", calls_per_second: 24 };
+  model.frame(loaded);
+  assert.equal(sentence(model), "The cluster is overloaded. Its links manage 24 calls a second.");
+});
+
 test("what the cluster finds counts, although the page was not told of it", () => {
   const model = new page.Model({ members: 3, clients: 16 });
   const three = members(FIVE.slice(0, 3), "n1");

@@ -197,6 +197,16 @@ TEST_F(JournalOnDisk, NeverGrowsBeyondItsBound) {
   EXPECT_EQ(read().size(), Journal::kMost);
 }
 
+TEST(Journal, OverloadsPushOutNoChangeOfLeader) {
+  Journal journal;
+  journal.add(event("became-leader"));
+  for (std::size_t i = 0; i < Journal::kMost; ++i) {
+    journal.add(event("overloaded"));
+    journal.add(event("overload-ended"));
+  }
+  EXPECT_EQ(journal.read().front().what, "became-leader");
+}
+
 /// The directory is missing, as after a disk failure. The journal is then not kept on disk, but the
 /// member goes on.
 TEST_F(JournalOnDisk, WithoutADiskTheMemberGoesOn) {
