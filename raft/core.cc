@@ -209,7 +209,8 @@ void Core::Impl::on(Propose& propose) {
       // The client then tries again until it finds the next leader.
       outcome.code = base::Code::kNotLeader;
     } else if (lead != nullptr && !proposal.urgent &&
-               lead->uncommitted_bytes > options_.uncommitted_bytes) {
+               (lead->uncommitted_bytes > options_.uncommitted_bytes ||
+                (lead->planned && !lead->planned->catch_up.admits(proposal.payload.size())))) {
       outcome.code = base::Code::kOverloaded;
     } else if (lead != nullptr) {
       append_own(EntryKind::kCommand, proposal.stamp, std::move(proposal.payload));
@@ -307,8 +308,7 @@ void Core::Impl::on(const StepDown& step_down) {
   // replaces it.
   if (lead == nullptr || (lead->handover_reason && !lead->requested_successor)) return;
   lead->requested_successor = MemberId();
-  lead->handover_reason = step_down.reason;
-  lead->handover_ticks = 0;
+  stop_writes(step_down.reason);
   leave_when_caught_up();
 }
 

@@ -216,6 +216,9 @@ struct TransferLeadership {
   MemberId to;
   std::string reason = {};  // recorded as the reason to step down; empty: a standard text
   std::uint32_t patience_ticks = 0;
+  /// Before that, proposals go on for up to so long, until `to` is close (catch_up.h). 0: this
+  /// leader must leave now, which also ends such a wait.
+  std::uint32_t catch_up_ticks = 0;
 };
 
 /// The member `by` says that this one is no member, but not with a message: it refuses connections.

@@ -350,65 +350,6 @@ void Core::Impl::give_up_leadership(const std::string& why, MemberId next) {
   if (next) trace(TraceKind::kHandedOver, Index(), next);
 }
 
-/// Completes an orderly hand-over once every proposal is committed and the successor has the whole
-/// log. Then no client is left with an unknown outcome, and no voter refuses the successor for a
-/// shorter log. If nobody can succeed, as in a cluster of one member, the proposals are awaited all
-/// the same. After T the wait is over: if a named successor was asked for, this leader stays;
-/// otherwise it steps down.
-void Core::Impl::leave_when_caught_up() {
-  Leader* lead = leader();
-  if (lead == nullptr || !lead->handover_reason) return;
-  const MemberId next = lead->requested_successor ? lead->requested_successor : successor();
-  const bool caught_up =
-      commit_ == log_.last() && (!next || lead->progress.at(next).match() == log_.last());
-  // Only a named successor that still answers gets more than T.
-  const Member* named = configuration().find_voter(lead->requested_successor);
-  const std::uint32_t patience_ticks =
-      named != nullptr && may_succeed(*named) ? lead->patience_ticks : 0;
-  const bool late = lead->handover_ticks >= std::max(options_.election_ticks, patience_ticks);
-  if (!caught_up && !late) return;
-  if (!caught_up && lead->requested_successor)
-    return abort_handover("it has not caught up in time");
-  give_up_leadership(std::string(*lead->handover_reason), next);
-}
-
-void Core::Impl::abort_handover(const std::string& why) {
-  Leader& lead = *leader();
-  trace(TraceKind::kTransferAborted, Index(), lead.requested_successor, why);
-  lead.handover_reason.reset();
-  lead.requested_successor = MemberId();
-}
-
-void Core::Impl::on(const TransferLeadership& transfer) {
-  ProposalOutcome outcome{transfer.id, refusal_code(), Term(), Index()};
-  if (Leader* lead = leader()) {
-    const Member* voter = configuration().find_voter(transfer.to);
-    // In a joint configuration, a voter that is only in the old set is about to lose its vote.
-    const bool incoming = voter != nullptr && std::count(configuration().voters.begin(),
-                                                         configuration().voters.end(), *voter) > 0;
-    outcome.code = base::Code::kOk;
-    if (!incoming || transfer.to == options_.self) {
-      outcome.code = base::Code::kInvalidArgument;
-      outcome.detail = "it is no other voter";
-    } else if (lead->handover_reason) {
-      outcome.code = base::Code::kUnavailable;
-      outcome.detail = "another hand-over is under way";
-    } else if (!may_succeed(*voter)) {
-      outcome.code = base::Code::kUnavailable;
-      outcome.detail = "it is not well enough to lead";
-    } else {
-      lead->handover_reason = transfer.reason.empty()
-                                  ? "asked to hand over to member " + show(transfer.to)
-                                  : transfer.reason;
-      lead->requested_successor = transfer.to;
-      lead->patience_ticks = transfer.patience_ticks;
-      lead->handover_ticks = 0;
-    }
-  }
-  output_.outcomes.push_back(std::move(outcome));
-  leave_when_caught_up();
-}
-
 /// Ends everything that needs a leader. The outcome of uncommitted proposals is unknown from here
 /// on, because a later leader may still commit them. Pending reads are refused, and snapshots to
 /// followers are broken off.

@@ -35,6 +35,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "raft/catch_up.h"
 #include "raft/core.h"
 #include "raft/invariants.h"
 #include "raft/log.h"
@@ -118,6 +119,11 @@ struct SentSnapshot {
   std::uint32_t resend_ticks = 0;  // after so long `chunk` is sent again; T at least
   std::uint32_t silent_ticks = 0;  // since the follower's last answer
 };
+/// A leadership transfer whose successor catches up while writes go on.
+struct PlannedTransfer {
+  std::string reason;
+  CatchUp catch_up;
+};
 struct Leader {
   /// The first entry of this leader's term. Until it is committed, the leader does not know how far
   /// the log is committed, so it serves no reads.
@@ -145,9 +151,10 @@ struct Leader {
   /// leadership transfer of the Raft thesis. While this is set, nothing is proposed. This leader
   /// steps down once a successor has the whole log.
   std::optional<std::string> handover_reason;
-  MemberId requested_successor;      // zero: the best one
-  std::uint32_t handover_ticks = 0;  // since `handover_reason` was set
-  std::uint32_t patience_ticks = 0;  // with `requested_successor`
+  std::optional<PlannedTransfer> planned;  // before `handover_reason` is set
+  MemberId requested_successor;            // zero: the best one
+  std::uint32_t handover_ticks = 0;        // since `handover_reason` was set
+  std::uint32_t patience_ticks = 0;        // with `requested_successor`
 };
 
 /// A snapshot that a leader sends to this member. Only the same opening of the same sender can
@@ -218,7 +225,7 @@ class Core::Impl {
 
   // ---- core.cc: inputs, and the end of a step ----
   // Some inputs are elsewhere: ReadBarrier and WantLaterEntry in reads.cc, Snapshot… in
-  // snapshots.cc, TransferLeadership in election.cc, and Disowned in receive.cc.
+  // snapshots.cc, TransferLeadership in transfer.cc, and Disowned in receive.cc.
   void on(const Tick& tick);
   void on(const Receive& receive);
   void on(const LinkUp& link);
@@ -325,13 +332,19 @@ class Core::Impl {
   void leave_office(const std::string& reason);
   void give_up_leadership(const std::string& why, MemberId next);
   void abandon(Leader& leader, const std::string& why);
-  void leave_when_caught_up();
-  void abort_handover(const std::string& why);
   MemberId successor() const;
   bool may_succeed(const Member& voter) const;
   void review_health();
   bool writes_vote() const;
   std::uint32_t age_at_others(std::uint32_t ProgressReport::*age) const;
+
+  // ---- transfer.cc ----
+  void begin_transfer(const TransferLeadership& transfer);
+  void tick_transfer();
+  void stop_writes(std::string reason);
+  void leave_when_caught_up();
+  void abort_handover(const std::string& why);
+  std::string describe_lag() const;
 
   // ---- pull.cc ----
   void consider_pull(const Message& message, const RequestVoteReply& body);

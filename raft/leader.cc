@@ -48,10 +48,7 @@ void Core::Impl::tick_leader() {
   const ReadIndex::Round* round = lead.reads.round();
   const bool asks_all = round != nullptr && !round->all_were_asked;
   if (++lead.heartbeat_ticks >= options_.heartbeat_ticks || asks_all) send_heartbeats();
-  if (lead.handover_reason) {
-    ++lead.handover_ticks;
-    leave_when_caught_up();
-  }
+  tick_transfer();
 }
 
 /// Check-quorum: whether a majority of the voters supports this leader. A voter supports it by

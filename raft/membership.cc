@@ -176,8 +176,8 @@ void Core::Impl::settle_membership() {
     append_own(EntryKind::kConfiguration, HybridTime(), encode(last));
     replicate_all();
   } else if (!is_voter() && !leader()->handover_reason) {
-    leader()->handover_reason = "it is no voter any more";
-    leader()->handover_ticks = 0;
+    leader()->requested_successor = MemberId();
+    stop_writes("it is no voter any more");
   }
 }
 

@@ -68,7 +68,8 @@ std::uint32_t Core::Impl::idle_ticks() const {
     return std::clamp(options_.election_ticks / 2, 1u, election_timeout_ - election_ticks_);
   }
   const Leader* lead = leader();
-  if (lead == nullptr || lead->reads.round() != nullptr || lead->handover_reason) return 1;
+  if (lead == nullptr || lead->reads.round() != nullptr || lead->handover_reason || lead->planned)
+    return 1;
   for (const auto& [id, progress] : lead->progress) {
     if (progress.match() != log_.last() || progress.unsupported_ticks() >= overdue_ticks) return 1;
   }

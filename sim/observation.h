@@ -53,9 +53,9 @@ class Observation : private server::ObserverPort {
   void assess(raft::SelfAssessment assessment) override {
     ports_.replica->assess(std::move(assessment));
   }
-  void yield_leadership(base::MemberId to, const std::string& reason,
-                        std::uint32_t patience_ms) override {
-    ports_.replica->yield_leadership(to, reason, patience_ms);
+  void yield_leadership(base::MemberId to, const std::string& reason, std::uint32_t patience_ms,
+                        std::uint32_t catch_up_ms) override {
+    ports_.replica->yield_leadership(to, reason, patience_ms, catch_up_ms);
   }
   std::string name_of(base::MemberId id) const override {
     return "n" + std::to_string(number_of(id));

@@ -56,9 +56,9 @@ class ObserverPort {
   virtual void send_rows(base::MemberId to, const std::string& rows) = 0;
   /// Tells the Raft core how this member is.
   virtual void assess(raft::SelfAssessment assessment) = 0;
-  /// Hands leadership over to another member, which has `patience_ms` to catch up.
+  /// Hands leadership over to another member. The times are those of raft::TransferLeadership.
   virtual void yield_leadership(base::MemberId to, const std::string& reason,
-                                std::uint32_t patience_ms) = 0;
+                                std::uint32_t patience_ms, std::uint32_t catch_up_ms) = 0;
   /// The name of a member, or its id if it has none.
   virtual std::string name_of(base::MemberId id) const = 0;
   /// A condition now stands, or has ended.
@@ -280,6 +280,7 @@ class Observer {
   std::vector<Finding> findings_;  // of all members; those of this one, too
   std::optional<std::uint32_t> stops_to_outage_;
   bool links_queue_ = false;
+  bool last_move_could_wait_ = false;
   std::optional<health::Stage> bottleneck_;
   std::uint64_t sequence_ = 0;
 

@@ -25,6 +25,8 @@ constexpr std::uint64_t kMaxLag = 1024;  // a successor may lack so many entries
 /// A successor has the time of so many writes to catch up.
 constexpr double kPatienceWrites = 8;
 constexpr double kMaxPatienceMs = 10'000;
+/// The same before writes stop, if nothing is wrong with the leader.
+constexpr std::uint64_t kCatchUpMs = 5000;
 constexpr double kTimesSlower = 1.5;
 
 }  // namespace
@@ -63,7 +65,7 @@ void Observer::consider_moving(std::uint64_t now_us, const raft::CoreStatus& cor
     led_since_us_ = next_move_us_ = now_us;
     move_again_ms_ = kMoveAgainMs;
   }
-  if (now_us < next_move_us_) return;
+  if (now_us < next_move_us_ && !last_move_could_wait_) return;
   auto move = leadership_.move();
   const Condition* why = why_hand_over(now_us);
   // A full leader refuses all writes, and no candidate is full. So there is nothing to wait for.
@@ -84,16 +86,20 @@ void Observer::consider_moving(std::uint64_t now_us, const raft::CoreStatus& cor
       return matrix_.rows().at(each.id).row.low_space.has_value();
     });
     if (const Candidate* best = health::cheapest(candidates))
-      move = {best->id, "its volume is nearly full; " + port_.name_of(best->id) + " has room"};
+      move = {best->id, "its volume is nearly full; " + port_.name_of(best->id) + " has room", 0,
+              true};
   }
-  if (!move) return;
+  if (!move || (move->can_wait && now_us < next_move_us_)) return;
+  if (std::exchange(last_move_could_wait_, move->can_wait) && !move->can_wait)
+    move_again_ms_ = kMoveAgainMs;
   // The first attempt may be refused at once, so the second does not wait for its end.
   const std::uint32_t patience = patience_ms(move->cost_ms);
   next_move_us_ = now_us + scaled_us(move_again_ms_);
   if (move_again_ms_ > kMoveAgainMs) next_move_us_ += std::uint64_t{patience} * 1000;
   move_again_ms_ = std::min(2 * move_again_ms_, kMaxMoveAgainMs);
   moved_us_ = now_us;
-  port_.yield_leadership(move->to, move->reason, patience);
+  port_.yield_leadership(move->to, move->reason, patience,
+                         move->can_wait ? static_cast<std::uint32_t>(scaled_ms(kCatchUpMs)) : 0);
 }
 
 std::uint32_t Observer::patience_ms(double cost_ms) const {

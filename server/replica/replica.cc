@@ -415,10 +415,11 @@ void Replica::disowned(base::MemberId by) {
   step(raft::Disowned{by});
 }
 
-void Replica::yield_leadership(base::MemberId to, std::string reason, std::uint32_t patience_ms) {
+void Replica::yield_leadership(base::MemberId to, std::string reason, std::uint32_t patience_ms,
+                               std::uint32_t catch_up_ms) {
   if (core_.summary().role != raft::Role::kLeader) return;
-  step(
-      raft::TransferLeadership{kOwnRequest, to, std::move(reason), patience_ms / options_.tick_ms});
+  step(raft::TransferLeadership{kOwnRequest, to, std::move(reason), patience_ms / options_.tick_ms,
+                                catch_up_ms / options_.tick_ms});
 }
 
 ReplicaStatus Replica::status() const {

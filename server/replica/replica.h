@@ -172,8 +172,10 @@ class Replica {
   /// writes cannot keep a client from renewing its lease.
   void leases(std::uint64_t request, LeaseQuestion question);
   /// Hands leadership to the voter `to`, given by its name or id. The request finishes once that
-  /// member leads, or once the hand-over has failed. `to` has T or `patience_ms` to catch up.
-  void move_leader(std::uint64_t request, const std::string& to, std::uint32_t patience_ms = 0);
+  /// member leads, or once the hand-over has failed. The times are those of
+  /// raft::TransferLeadership.
+  void move_leader(std::uint64_t request, const std::string& to, std::uint32_t patience_ms = 0,
+                   std::uint32_t catch_up_ms = 0);
   /// Hands the queued requests to the core: all writes in one step, then all reads in another. Call
   /// it at the end of each turn.
   void pump();
@@ -204,7 +206,8 @@ class Replica {
   void disowned(base::MemberId by);
   /// Begins to hand leadership to `to`. People are shown `reason`. Does nothing if this member does
   /// not lead.
-  void yield_leadership(base::MemberId to, std::string reason, std::uint32_t patience_ms = 0);
+  void yield_leadership(base::MemberId to, std::string reason, std::uint32_t patience_ms = 0,
+                        std::uint32_t catch_up_ms = 0);
 
   /// Proposes a compaction, as a client would. Nobody learns if that fails.
   void compact(base::Revision revision);

@@ -210,7 +210,8 @@ bool Replica::waits_for_members(HeldChange& held, const raft::CoreStatus& core) 
   return boot_ms_ < held.since_ms + proof_ms_ + 2 * held.commit_ms;
 }
 
-void Replica::move_leader(Request request, const std::string& to, std::uint32_t patience_ms) {
+void Replica::move_leader(Request request, const std::string& to, std::uint32_t patience_ms,
+                          std::uint32_t catch_up_ms) {
   later_writes_due_ms_ = 0;
   pump();
   Pending* pending = take_in(request, Kind::kMoveLeader, to.size());
@@ -228,7 +229,8 @@ void Replica::move_leader(Request request, const std::string& to, std::uint32_t 
   }
   pending->stage = Stage::kInCore;
   pending->to = member->id;
-  step(raft::TransferLeadership{request, member->id, {}, patience_ms / options_.tick_ms});
+  step(raft::TransferLeadership{
+      request, member->id, {}, patience_ms / options_.tick_ms, catch_up_ms / options_.tick_ms});
 }
 
 /// The first leader of a cluster sets the rules of automatic compaction, as a client would: in a
@@ -256,7 +258,7 @@ void Replica::propose_in_session(base::SessionId session, const kv::Transaction&
   for (const kv::Command& each :
        {kv::Command(kv::OpenSession{session, transaction.by}), kv::Command(std::move(write)),
         kv::Command(kv::CloseSession{session, transaction.by})}) {
-    queued_writes_.push_back({kOwnRequest, {}, storage::encode(each)});
+    queued_writes_.push_back({kOwnRequest, {}, storage::encode(each), true});
   }
 }
 

@@ -1,5 +1,6 @@
 #include "server/replica/requests.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace server {
@@ -22,7 +23,12 @@ void submit(ClientRequest request, Replica& replica, ClientPort& clients, std::u
   }
   if (const auto* move = std::get_if<MoveLeaderRequest>(&request.body)) {
     const bool is_member = find_member(replica.status().core.configuration, move->to) != nullptr;
-    return replica.move_leader(request.id, move->to, patience_ms(is_member));
+    // The client should hear of the lag before its deadline.
+    constexpr std::uint64_t kDefaultMs = 5000, kMinMs = 100;
+    const std::uint64_t left_ms =
+        request.deadline_ms == 0 ? kDefaultMs : request.deadline_ms - now_ms;
+    const auto catch_up_ms = static_cast<std::uint32_t>(std::max(left_ms * 3 / 4, kMinMs));
+    return replica.move_leader(request.id, move->to, patience_ms(is_member), catch_up_ms);
   }
   if (auto* leases = std::get_if<LeasesRequest>(&request.body)) {
     return replica.leases(request.id, std::move(leases->question));

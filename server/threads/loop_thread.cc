@@ -563,9 +563,9 @@ class LoopThread::Host : private LogPort,
     links_->send_rows(to, rows);
   }
   void assess(raft::SelfAssessment assessment) override { replica_.assess(std::move(assessment)); }
-  void yield_leadership(base::MemberId to, const std::string& reason,
-                        std::uint32_t patience_ms) override {
-    replica_.yield_leadership(to, reason, patience_ms);
+  void yield_leadership(base::MemberId to, const std::string& reason, std::uint32_t patience_ms,
+                        std::uint32_t catch_up_ms) override {
+    replica_.yield_leadership(to, reason, patience_ms, catch_up_ms);
   }
   void diverged(const std::string& reason) override { discard_state(reason); }
   /// The whole state is replaced. To repair only the damaged rows would not be enough, because what

@@ -48,7 +48,8 @@ struct Observed : ObserverPort {
     slow = assessment.slow;
     barred = assessment.barred;
   }
-  void yield_leadership(base::MemberId to, const std::string& reason, std::uint32_t) override {
+  void yield_leadership(base::MemberId to, const std::string& reason, std::uint32_t,
+                        std::uint32_t) override {
     yielded.emplace_back(to, reason);
   }
   std::string name_of(base::MemberId id) const override { return "n" + std::to_string(id.value); }
