@@ -181,9 +181,9 @@ void GrpcStream::hand_on(std::string_view bytes) {
   if (!message->ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
     return finish({kInternal, "the request is no message of the expected type"});
   has_asked_ = true;
-  backend_->deadline_ms = deadline_ms_;
+  if (backend_ != nullptr) backend_->deadline_ms = deadline_ms_;
   call_->take(std::move(message));
-  backend_->deadline_ms = 0;
+  if (backend_ != nullptr) backend_->deadline_ms = 0;
 }
 
 /// Queues the head of a message. Returns the text that it ends; null if the call has ended.

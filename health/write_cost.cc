@@ -291,8 +291,9 @@ std::optional<Stage> WriteCosts::bottleneck() const {
   return (*cost)[worst] >= kLongMs ? std::optional(worst) : std::nullopt;
 }
 
-bool WriteCosts::links_queue() const {
-  if (leader_ == nullptr) return false;
+LinkQueues WriteCosts::link_queues() const {
+  constexpr double kLagMs = 400;
+  if (leader_ == nullptr) return {};
   const auto free = std::ranges::count_if(voters_, [&](MemberId id) {
     const LinkView* link = leader_->find(id);
     return link == nullptr || (link->silent_ms <= options_.silent_ms &&
@@ -301,7 +302,9 @@ bool WriteCosts::links_queue() const {
   const bool any_queues = std::ranges::any_of(leader_->links, [&](const LinkView& link) {
     return link.silent_ms <= options_.silent_ms && link.append.now_ms >= kBacklogMs;
   });
-  return any_queues && static_cast<std::size_t>(free) <= voters_.size() / 2;
+  const LinkView* own = leader_->find(own_.observer);
+  return {.to_majority = any_queues && static_cast<std::size_t>(free) <= voters_.size() / 2,
+          .to_self = own != nullptr && own->append.now_ms > 2 * own->trip.now_ms + kLagMs};
 }
 
 double WriteCosts::majority_disk_ms() const {

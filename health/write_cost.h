@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "health/link_load.h"
+#include "health/link_queues.h"
 #include "health/matrix.h"
 
 namespace health {
@@ -69,9 +70,7 @@ class WriteCosts {
   /// Whether appends of `self` wait much longer on the link to this voter than on its best link.
   /// Such a member gets few entries, so it has little to do and seems cheap.
   bool is_backlogged(base::MemberId id) const;
-  /// Whether commits wait for the bandwidth of the leader's links: appends take clearly longer than
-  /// small messages. Distance delays both alike.
-  bool links_queue() const;
+  LinkQueues link_queues() const;
   /// The times of the slowest link that carries entries from or to `self`.
   LinkRound slowest_appends() const;
   /// The stage in which writes wait longest at the leader. Nothing if none takes long.

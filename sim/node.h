@@ -97,7 +97,7 @@ class Node : private server::Transport, private server::ClientPort, private serv
   server::ReplicaStatus status() const;
   bool leads() const;
   /// As server::StatusPort has it.
-  bool links_queue() const;
+  health::LinkQueues link_queues() const;
   /// What its observer lists. Nothing if the process does not answer.
   std::vector<health::Condition> conditions() const;
   /// Its answer to `holdfast status`. Its client address is its name.

@@ -445,8 +445,9 @@ std::vector<health::Condition> Node::conditions() const {
   return process_->observation->observer().conditions();
 }
 
-bool Node::links_queue() const {
-  return process_->observation != nullptr && process_->observation->observer().links_queue();
+health::LinkQueues Node::link_queues() const {
+  if (process_->observation == nullptr) return {};
+  return process_->observation->observer().link_queues();
 }
 
 base::Result<schema::MemberStatus> Node::member_status() const {

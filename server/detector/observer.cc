@@ -303,7 +303,7 @@ ObserverReport Observer::report(std::uint64_t now_us) const {
     }
   }
   report.conditions = conditions();
-  report.links_queue = links_queue_;
+  report.link_queues = link_queues_;
   report.bottleneck = bottleneck_;
   report.agreement = agreement_;
   report.write_cost = leadership_.cost();

@@ -42,7 +42,7 @@ void Observer::judge_cost(std::uint64_t now_us, const raft::CoreStatus& core) {
   }
   if (core.stalled) return leadership_.forget();
   const health::WriteCosts costs(matrix_, options_.self, voters_, now_ms, matrix_options_);
-  links_queue_ = costs.links_queue();
+  link_queues_ = costs.link_queues();
   bottleneck_ = costs.bottleneck();
   if (!bottleneck_ && measured_.busy) bottleneck_ = health::Stage::kCpu;
   round.now_ms = now_ms;

@@ -31,7 +31,9 @@ class PublishedStatus final : public StatusPort {
     return shared_.board.read()->replica.core.log_stall_ms;
   }
   bool is_cut_off() const override;
-  bool links_queue() const override { return shared_.board.read()->observer.links_queue; }
+  health::LinkQueues link_queues() const override {
+    return shared_.board.read()->observer.link_queues;
+  }
   std::uint64_t apply_waits_us() const override { return shared_.apply_backlog.waits_us(); }
   std::vector<schema::Member> members_of(const raft::Configuration& all) const override {
     return server::members_of(all, shared_);

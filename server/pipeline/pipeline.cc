@@ -242,7 +242,16 @@ void Pipeline::flush() {
 /// the repetition of a write may lack its results.
 void Pipeline::follow_leader(std::uint64_t now_ms) {
   constexpr std::uint64_t kGraceMs = 500;
-  if (!leader_ || leader_ == options_.self) return;
+  if (leader_ == options_.self) return;
+  // Their clients should hear now that they must go elsewhere.
+  std::vector<CallPtr> misdirected;
+  for (const auto& [id, call] : calls_) {
+    if (call->stage == Stage::kWindow && !call->managed && !call->relayed)
+      misdirected.push_back(call);
+  }
+  std::ranges::sort(misdirected, {}, &Call::id);
+  resume(misdirected);
+  if (!leader_) return;
   // Those that nobody repeats must not keep the window shut.
   for (const auto& [attempt, sent] : sent_) {
     if (!sent.is_forwarded && (!sent.call->managed || sent.call->done == nullptr))
@@ -267,7 +276,7 @@ void Pipeline::tick(std::uint64_t now_ms) {
   admission_.tick(now_ms, waited_us);
   read_turns_.tick(now_ms, waited_us);
   write_turns_.tick(now_ms, waited_us);
-  window_.tick(now_ms, ports_.status.links_queue());
+  window_.tick(now_ms, ports_.status.link_queues());
   sessions_.tick(now_ms);
   ack_flag_.tick(now_ms, ports_.status.logged());
   if (!unflagged_.empty()) answer_unflagged();  // the flag may be overdue by now

@@ -181,7 +181,7 @@ class Pipeline {
   Turns read_turns_{{.least_us = 100'000, .most_us = 1'600'000}};
   Turns write_turns_{{.least_us = 50'000, .most_us = 300'000}};
   WriteWindow window_{options_.time_scale};
-  FairQueue unsent_;                                   // writes that wait for room in it
+  FairQueue unsent_{WriteWindow::kMinLinkBytes};       // writes that wait for room in it
   std::uint64_t window_bytes_ = 0, passed_bytes_ = 0;  // in flight, by Call::Room
   Passwords passwords_;
   Sessions sessions_;

@@ -195,7 +195,8 @@ bool Pipeline::retries(const CallPtr& call, const Answer& answer) {
   const std::uint64_t now_ms = clock_ms();
   const bool outwaited = now_ms >= std::max(led_ms_, call->began_us / 1000) +
                                        failover_ms(ports_.leader.round_trip_ms());
-  if (code == Code::kOverloaded && is_late(*call)) return false;
+  if ((code == Code::kOverloaded || code == Code::kTimeoutBeforeSend) && is_late(*call))
+    return false;
   if (call->done == nullptr || call->local || (outwaited && !call->may_be_applied())) return false;
   call->stage = Stage::kRetry;
   wake_at(*call, now_ms + std::min(kFirstPauseMs << std::min(call->retries++, 8U),

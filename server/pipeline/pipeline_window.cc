@@ -26,6 +26,7 @@ bool is_spared(const Call& write) {
 bool Pipeline::has_room(const CallPtr& call) {
   if (!call->is<kv::Write>() || call->room != Call::Room::kNone || !options_.admission.sheds)
     return true;
+  if (call->stage == Stage::kWindow) return false;
   Connection& connection = *call->caller->connection;
   const std::uint64_t bytes = call->size_bytes;
   if (bytes <= kSmallWriteBytes && !std::exchange(call->is_small, true))
@@ -38,7 +39,9 @@ bool Pipeline::has_room(const CallPtr& call) {
     take_room(*call, Call::Room::kPassed);
   } else {
     call->stage = Stage::kWindow;
-    if (!unsent_.add(call->id, bytes, bytes, &connection))
+    // Small writes have their own line: a follower forwards for many clients on one connection.
+    const void* line = call->is_small ? &connection.small_bytes : &connection.calls;
+    if (!unsent_.add(call->id, bytes, bytes, line))
       refuse(call, "too much is queued at this member");
     return false;
   }
@@ -53,7 +56,8 @@ bool Pipeline::is_open(std::uint64_t in_turn_bytes) const {
 
 void Pipeline::take_room(Call& write, Call::Room room) {
   write.room = room;
-  write.ahead_bytes = window_bytes_ + passed_bytes_;
+  // A write that passes must not make the smallest window look like a queue.
+  write.ahead_bytes = std::min(window_bytes_ + passed_bytes_, window_.limit_bytes());
   (room == Call::Room::kInTurn ? window_bytes_ : passed_bytes_) += write.size_bytes;
 }
 
@@ -70,7 +74,7 @@ void Pipeline::give_room() {
   std::vector<CallPtr> late, due;
   const auto is_wanted = [&](std::uint64_t id) {
     const auto found = calls_.find(id);
-    if (found == calls_.end()) return false;
+    if (found == calls_.end() || found->second->stage != Stage::kWindow) return false;
     if (!is_late(*found->second)) return true;
     late.push_back(found->second);
     return false;

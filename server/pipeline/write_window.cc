@@ -47,10 +47,11 @@ void WriteWindow::learn_base(double latency_ms) {
   if (links_queue_) base_ms_ = std::min(base_ms_, lowest_ms() + target_ms_);
 }
 
-void WriteWindow::tick(std::uint64_t now_ms, bool links_queue) {
+void WriteWindow::tick(std::uint64_t now_ms, health::LinkQueues queues) {
   constexpr std::uint64_t kLinkMemoryMs = 5000;
   constexpr double kIdleLatencies = 10;
-  if (links_queue) {
+  lags_ = queues.to_self;
+  if (queues.to_majority) {
     if (!links_queue_) base_ms_ = lowest_ms();
     links_queue_until_ms_ = now_ms + kLinkMemoryMs;
   }

@@ -8,6 +8,8 @@
 #include <cstdint>
 #include <deque>
 
+#include "health/link_queues.h"
+
 namespace server {
 
 /// The window is what the cluster completes within the allowed latency, whatever the bottleneck is.
@@ -32,10 +34,11 @@ class WriteWindow {
 
   /// `others_wait`: for room in the window.
   void completed(const Sample& write, bool others_wait, std::uint64_t now_ms);
-  /// `links_queue`: appends take longer than small messages on the leader's links.
-  void tick(std::uint64_t now_ms, bool links_queue);
+  void tick(std::uint64_t now_ms, health::LinkQueues queues);
 
-  std::uint64_t limit_bytes() const { return limit_bytes_; }
+  /// Commits do not wait for the follower that forwards them. So if its clients fill its link, it
+  /// must leave room for the leader's appends.
+  std::uint64_t limit_bytes() const { return lags_ && is_full() ? kMinLinkBytes : limit_bytes_; }
   /// Whether writes have waited for some rounds, and a larger window would not help them.
   bool is_full() const;
   /// How long a write that begins now is likely to take. One hiccup does not count.
@@ -63,7 +66,7 @@ class WriteWindow {
   std::array<double, 3> recent_ms_{};  // of the last rounds
   std::size_t full_rounds_ = 0;
   std::uint64_t used_ms_ = 0;  // when much of the window was last used
-  bool links_queue_ = false;
+  bool lags_ = false, links_queue_ = false;
   std::uint64_t links_queue_until_ms_ = 0;
 };
 
