@@ -105,7 +105,7 @@ void Leadership::follow_load(const WriteCosts& costs, const LeadershipRound& rou
   links.idle_share = round.idle_share;
   const WriteCost own = costs.own();
   const std::optional<Estimate> other = costs.best_other();
-  disks_.round(log_bytes(), other ? other->usual[Stage::kDisk] : 0);
+  disks_.round(log_bytes(), own[Stage::kDisk], other ? other->usual[Stage::kDisk] : 0);
   links_.round(links,
                other && is_worse(own, *other) && own.worst_beside(other->peak) == Stage::kNetwork);
 }
@@ -114,11 +114,9 @@ void Leadership::follow_load(const WriteCosts& costs, const LeadershipRound& rou
 bool Leadership::tries_other_links(const LeadershipRound& round) {
   const auto rate = links_.full_rate();
   if (!rate || round.busy || round.sends_snapshot) return false;
-  if (*rate > tried_.log_bytes / 2 && *rate < 2 * tried_.log_bytes &&
-      round.now_ms < tried_ms_ + kForgetMs * time_scale_) {
-    tried_ms_ = round.now_ms;
-    return false;
-  }
+  // Only the successor knows how the trial went. A later leader may be the narrow one again.
+  const bool remembers = trial_ || round.now_ms < tried_ms_ + 4 * kTrialMs * time_scale_;
+  if (remembers && *rate > tried_.log_bytes / 2 && *rate < 2 * tried_.log_bytes) return false;
   slow_load_ = *rate;
   return !is_on_trial(Stage::kNetwork, round.now_ms);
 }

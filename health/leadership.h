@@ -129,7 +129,7 @@ class Leadership {
   SlowStages slow_;
   LinkLoad links_;
   DiskLoad disks_;
-  /// The last transfer for slow links, and when its rate was last met.
+  /// The last transfer for slow links, and when this member heard of it.
   Transfer tried_;
   std::uint64_t tried_ms_ = 0;
 

@@ -70,7 +70,8 @@ void Observer::consider_moving(std::uint64_t now_us, const raft::CoreStatus& cor
   const Condition* why = why_hand_over(now_us);
   // A full leader refuses all writes, and no candidate is full. So there is nothing to wait for.
   const bool is_full = why != nullptr && why->kind == ConditionKind::kFull;
-  if (!move && why != nullptr && (is_full || now_us - led_since_us_ >= scaled_us(kTenureMs))) {
+  if ((!move || move->can_wait) && why != nullptr &&
+      (is_full || now_us - led_since_us_ >= scaled_us(kTenureMs))) {
     std::erase_if(candidates, [&](const Candidate& each) {
       const health::Row& row = matrix_.rows().at(each.id).row;
       const auto rests = [&](std::uint32_t age_ms) { return age_ms < scaled_ms(kRestMs); };

@@ -21,7 +21,8 @@ std::uint64_t bytes_of(const std::vector<raft::EntryPtr>& entries) {
 void WriteMeter::advance(std::uint64_t now_us, std::uint64_t late_us) {
   sent_heartbeat_ = false;
   const auto is_idle = [](const auto& each) { return each.second.pending_bytes() == 0; };
-  if (appends_.empty() || std::ranges::any_of(appends_, is_idle)) idle_us_ += now_us - now_us_;
+  if (2 * std::ranges::count_if(appends_, is_idle) >= std::ssize(appends_))
+    idle_us_ += now_us - now_us_;
   now_us_ = now_us;
   max_late_us_ = std::max(max_late_us_, late_us);
 }

@@ -50,8 +50,11 @@ class Leaders : public ::testing::TestWithParam<unsigned> {
   static std::string name(MemberId id) { return "n" + std::to_string(id.value); }
 
   MemberId leader_{1};
-  std::vector<std::string> moves_;  // their reasons
-  std::uint64_t log_bytes_ = 100'000;
+  std::vector<std::string> moves_;    // their reasons
+  std::uint64_t log_bytes_ = 10'000;  // in a round
+  std::uint64_t catch_up_bytes_ = 0;
+  double idle_share_ = 0.3;
+  bool appends_travel_ = false;  // they take the round trip, too
   bool sends_snapshot_ = false, transfers_complete_ = true;
   std::function<double(double)> noise_ = [](double ms) { return ms; };
 
@@ -79,7 +82,9 @@ class Leaders : public ::testing::TestWithParam<unsigned> {
       if (peer == id) continue;
       const double trip_ms = own.link_ms + other.link_ms;
       LinkView link{peer, 50, 0, trip_ms, 0, 60'000, measure(id, 10 + peer.value, trip_ms)};
-      if (row.leads) link.append = measure(id, 20 + peer.value, own.append_ms + other.append_ms);
+      if (row.leads)
+        link.append = measure(id, 20 + peer.value,
+                              own.append_ms + other.append_ms + (appends_travel_ ? trip_ms : 0));
       row.links.push_back(link);
     }
     return row;
@@ -92,6 +97,8 @@ class Leaders : public ::testing::TestWithParam<unsigned> {
       LeadershipRound round{
           now_ms_, 1, id == leader_ ? term_ : 0, log_bytes_, machine.busy, sends_snapshot_,
           false,   {}};
+      round.link_bytes = log_bytes_ + catch_up_bytes_;
+      round.idle_share = idle_share_;
       for (const auto& [other, its] : machines_) {
         if (other == id) continue;
         round.candidates.push_back({other, costs.of(other).value()});
@@ -340,6 +347,66 @@ TEST_P(Leaders, LoadAndSnapshotsExcuseALeader) {
   at(leader_.value).disk_ms = 400;
   run_ms(1100);
   EXPECT_EQ(moves_.size(), 2u) << "no load explains a disk that is so much slower than the others";
+}
+
+TEST_P(Leaders, LoadBelowFullLinksAndACatchUpAreNoFault) {
+  for (const auto& [logged, catch_up, idle, ms] : {std::tuple(20'000, 0, 0.3, 40.0),
+                                                   {400'000, 0, 0.3, 4.0},
+                                                   {36'000, 160'000, 0.0, 100.0},
+                                                   {100, 200'000, 0.0, 100.0}}) {
+    run_ms(10'000);
+    std::tie(log_bytes_, catch_up_bytes_, idle_share_) = std::tuple(logged, catch_up, idle);
+    everywhere(&Machine::append_ms, ms);
+    run_ms(60'000);
+    EXPECT_EQ(slow() + at(1).leadership.why_all_slow(), "") << logged;
+    log_bytes_ = catch_up_bytes_ = 0;
+    everywhere(&Machine::append_ms, 0);
+  }
+  run_ms(10'000);
+  EXPECT_EQ(moves_, std::vector<std::string>());
+}
+
+TEST_P(Leaders, EqualFullLinksMoveTheLeaderOnce) {
+  run_ms(3000);
+  log_bytes_ = 60'000;
+  idle_share_ = 0;
+  everywhere(&Machine::append_ms, 100);
+  for (int second = 0; second < 600; ++second) {
+    run_ms(1000);
+    ASSERT_EQ(slow(), "");
+  }
+  ASSERT_EQ(moves_.size(), 1u);
+  EXPECT_TRUE(moves_[0].starts_with("its links are full at 600 kB/s")) << moves_[0];
+}
+
+TEST_P(Leaders, UnderLoadALeaderThatAloneIsNarrowOrSlowMoves) {
+  log_bytes_ = 500'000;
+  idle_share_ = 0;
+  appends_travel_ = true;
+  for (const auto& [stage, within_ms] : {std::pair(&Machine::append_ms, 5000),
+                                         {&Machine::append_ms, 5000},
+                                         {&Machine::link_ms, 1200},
+                                         {&Machine::disk_ms, 1200}}) {
+    run_ms(20'000);
+    const MemberId sick = leader_;
+    at(sick.value).*stage += 100;
+    run_ms(within_ms);
+    EXPECT_NE(leader_, sick) << moves_.size();
+    at(sick.value).*stage -= 100;
+  }
+}
+
+TEST_P(Leaders, OnFullDisksAFlushIsNoFaultButALastingDelayIs) {
+  run_ms(3000);
+  log_bytes_ = 500'000;
+  everywhere(&Machine::disk_ms, 200);
+  run_ms(5000);
+  at(1).disk_ms = 2000;
+  run_ms(5000);
+  EXPECT_EQ(slow(), "");
+  EXPECT_TRUE(moves_.empty());
+  run_ms(8000);
+  EXPECT_EQ(moves_.size(), 1u);
 }
 
 TEST_P(Leaders, BesideReleasedMembersOnlyAClearFaultMovesTheLeader) {
