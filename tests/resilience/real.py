@@ -28,7 +28,6 @@ LAYOUT = "{:38} {:>7} {:>7} {:>7} {:>7} {:>7} {:>7}  {:22} {}"
 class Bounds:
     pause_s: float = 1.5
     naming_s: int = 2
-    lock_ttl_s: int = 5  # Go's client renews after a third of it, so the rest must outlast a pause
 
 
 # By fault and place. docs/failures.md explains each.
@@ -37,7 +36,7 @@ KNOWN_MISSES = {
     (FAULTS["loss-10"], "leader"): Bounds(naming_s=4),
     (FAULTS["no-descriptors"], "leader"): Bounds(pause_s=2.5),  # from its transfer to the end of the fault
     (FAULTS["narrow"], "follower"): Bounds(naming_s=4),
-    (FAULTS["narrow"], "leader"): Bounds(pause_s=4, naming_s=5, lock_ttl_s=8),
+    (FAULTS["narrow"], "leader"): Bounds(pause_s=4, naming_s=5),
 }
 
 
@@ -101,7 +100,7 @@ class Trial:
         self.bounds = KNOWN_MISSES.get((fault, place), Bounds())
         self.clients = Process("clients", cluster.store.rig, "clients", f"-certs={cluster.client_certs}",
                                f"-puts={RATE}", f"-gets={fault.get_rate}", f"-bytes={fault.value_bytes}",
-                               f"-keys={COLD_KEYS}", f"-ttl={self.bounds.lock_ttl_s}",
+                               f"-keys={COLD_KEYS}", "-ttl=5",
                                *(f"https://{cluster.host_of(i)}:2379" for i in cluster.members))
         self.clients.ask("stop" if fault.quiet else "write")
         if self.is_holdfast:
