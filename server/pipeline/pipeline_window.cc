@@ -24,7 +24,8 @@ bool is_spared(const Call& write) {
 
 /// A write keeps its room through its retries: later ones may wait for its sequence number.
 bool Pipeline::has_room(const CallPtr& call) {
-  if (!call->is<kv::Write>() || call->room != Call::Room::kNone || !options_.admission.sheds)
+  if (!call->is<kv::Write>() || call->room != Call::Room::kNone || !options_.admission.sheds ||
+      !options_.turns)
     return true;
   if (call->stage == Stage::kWindow) return false;
   Connection& connection = *call->caller->connection;

@@ -1,6 +1,7 @@
 #include "server/pipeline/write_window.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace server {
 
@@ -16,6 +17,11 @@ void WriteWindow::completed(const Sample& write, bool others_wait, std::uint64_t
 void WriteWindow::end_round(std::uint64_t now_ms) {
   const double latency_ms = std::max(1.0, round_.byte_ms / round_.bytes);
   recent_ms_ = {recent_ms_[1], recent_ms_[2], latency_ms};
+  if (has_shrunk_in_vain(latency_ms)) {
+    base_ms_ = latency_ms;
+    limit_bytes_ = std::exchange(first_late_.flight_bytes, 0);
+    full_rounds_ = 0;
+  }
   learn_base(latency_ms);
   // Little's law: half of the bytes in flight would take half of the time.
   const double max_gain = links_queue_ ? 2 : 4;
@@ -29,6 +35,17 @@ void WriteWindow::end_round(std::uint64_t now_ms) {
   const bool grows = limit_bytes_ > before + before / 8;
   full_rounds_ = round_.others_waited ? full_rounds_ + (grows ? 0 : 1) : 0;
   round_ = {.began_ms = now_ms};
+}
+
+/// If far fewer bytes take the same time, there was no queue: writes have become slower.
+bool WriteWindow::has_shrunk_in_vain(double latency_ms) {
+  if (links_queue_ || latency_ms <= allowed_ms(base_ms_)) {
+    first_late_ = {};
+    return false;
+  }
+  if (first_late_.flight_bytes == 0) first_late_ = {round_.max_flight_bytes, latency_ms};
+  return 3 * round_.max_flight_bytes <= 2 * first_late_.flight_bytes &&
+         latency_ms >= 0.9 * first_late_.latency_ms && latency_ms <= 1.5 * first_late_.latency_ms;
 }
 
 void WriteWindow::learn_base(double latency_ms) {

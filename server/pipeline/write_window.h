@@ -53,6 +53,7 @@ class WriteWindow {
   };
 
   void end_round(std::uint64_t now_ms);
+  bool has_shrunk_in_vain(double latency_ms);
   void learn_base(double latency_ms);
   double lowest_ms() const;
   double allowed_ms(double base_ms) const;
@@ -64,6 +65,10 @@ class WriteWindow {
   double base_ms_ = 0;                 // of a write without a queue
   std::deque<double> unqueued_ms_;     // of the last rounds in which nearly nothing was ahead
   std::array<double, 3> recent_ms_{};  // of the last rounds
+  struct {
+    std::uint64_t flight_bytes = 0;  // 0: the last round was in time
+    double latency_ms = 0;
+  } first_late_;  // of the late rounds in a row
   std::size_t full_rounds_ = 0;
   std::uint64_t used_ms_ = 0;  // when much of the window was last used
   bool lags_ = false, links_queue_ = false;

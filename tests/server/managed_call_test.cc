@@ -498,8 +498,8 @@ class ManagedStage : public ManagedCall, public ::testing::WithParamInterface<Ca
           .value();
 };
 std::string name_of_stage(const ::testing::TestParamInfo<Call::Stage>& stage) {
-  constexpr const char* kNames[] = {"Admission", "Rights", "Password", "Turn", "Session",
-                                    "Loop",      "Reader", "Leader",   "Retry"};
+  constexpr const char* kNames[] = {"Admission", "Rights", "Password", "Turn",   "Window",
+                                    "Session",   "Loop",   "Reader",   "Leader", "Retry"};
   return kNames[static_cast<int>(stage.param)];
 }
 INSTANTIATE_TEST_SUITE_P(In, ManagedStage,
