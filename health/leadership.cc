@@ -102,6 +102,7 @@ void Leadership::follow_load(const WriteCosts& costs, const LeadershipRound& rou
   LinkRound links = costs.slowest_appends();
   links.log_bytes = round.log_bytes;
   links.bytes = led_term_ == 0 ? round.log_bytes : round.link_bytes;
+  links.feeds_returned_member = round.feeds_returned_member;
   links.idle_share = round.idle_share;
   const WriteCost own = costs.own();
   const std::optional<Estimate> other = costs.best_other();

@@ -47,6 +47,7 @@ struct LeadershipRound {
   // At a leader, as in LinkRound.
   std::uint64_t link_bytes = 0;
   double idle_share = 1;
+  bool feeds_returned_member = false;
 };
 
 /// A round is bad if a write costs 1.5 times what it usually would elsewhere, and the stages are 2

@@ -21,7 +21,8 @@ void LinkLoad::round(const LinkRound& links, bool is_slow) {
   // The bytes of the first slow round may be from before a fault.
   const bool counts = slow_rounds_ > 0;
   slow_rounds_ = is_slow ? static_cast<int>(kRoundsPerSecond) : std::max(0, slow_rounds_ - 1);
-  if (!counts) return rounds_.clear();
+  if (links.feeds_returned_member && is_slow) loaded_rounds_ = kLoadedRounds;
+  if (!counts || links.feeds_returned_member) return rounds_.clear();
   rounds_.push_front(links);
   if (rounds_.size() > kFullRounds) rounds_.pop_back();
   const std::size_t rounds = std::min(rounds_.size(), kRoundsPerSecond);

@@ -13,6 +13,8 @@ struct LinkRound {
   std::uint64_t bytes = 0;      // of entries, on the link that has carried most
   std::uint64_t log_bytes = 0;  // that this member has logged
   double idle_share = 1;        // of the time, a majority had no append in flight
+  /// It catches up after an outage. Its first appends are neither timed nor counted.
+  bool feeds_returned_member = false;
   // Of the slowest link.
   double append_ms = 0;
   double trip_ms = 0;      // of a small message

@@ -256,6 +256,7 @@ void Observer::receive(MemberId from, const std::string& bytes, std::uint64_t no
   const SentRow& first = rows->front();
   // A connection that is made anew leaves a gap of up to 0.7 s, which is no silence.
   const std::uint64_t silent_us = std::uint64_t{matrix_options_.fresh_ms} * 1000;
+  if (peer.sent_us == 0 || now_us - peer.heard_us > 3 * silent_us) peer.returned_us = now_us;
   if (peer.sent_us == 0 || now_us - peer.heard_us > silent_us) {
     peer.back_us = now_us;
     peer.trips.forget();

@@ -201,6 +201,7 @@ class Observer {
     std::uint64_t back_us = 0;   // when the first row came after the last silence
     health::DelayMeter trips;    // the round trips since then
     health::LossMeter loss;
+    std::uint64_t returned_us = 0;   // after an outage; 0: it has caught up since
     std::uint64_t hindered_us = 0;   // when it was last silent, stalled or full
     std::uint64_t down_us = 0;       // when its link was last found down
     std::uint64_t agreed_epoch = 0;  // of its process in agreement_
@@ -256,6 +257,7 @@ class Observer {
   void follow_stage(Finding& finding);
   void count_stops(std::uint64_t now_us, const raft::CoreStatus& core);
   std::optional<double> load_after_a_stop(std::uint64_t now_us) const;
+  bool feeds_returned_member(std::uint64_t now_us, const raft::CoreStatus& core);
   void judge_cost(std::uint64_t now_us, const raft::CoreStatus& core);
   void consider_moving(std::uint64_t now_us, const raft::CoreStatus& core,
                        std::vector<health::Candidate> candidates);

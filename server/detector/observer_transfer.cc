@@ -51,12 +51,27 @@ void Observer::judge_cost(std::uint64_t now_us, const raft::CoreStatus& core) {
   round.log_bytes = measured_.log_bytes;
   round.link_bytes = measured_.link_bytes;
   round.idle_share = measured_.idle_share;
+  round.feeds_returned_member = feeds_returned_member(now_us, core);
   round.busy = measured_.busy;
   round.sends_snapshot = std::any_of(core.peers.begin(), core.peers.end(),
                                      [](const auto& peer) { return bool(peer.snapshot); });
   if (round.led_term != 0) round.candidates = candidates(core, costs);
   leadership_.round(costs, round, [this](MemberId id) { return port_.name_of(id); });
   if (round.led_term != 0) consider_moving(now_us, core, std::move(round.candidates));
+}
+
+/// A leader whose link is too narrow for that member ever to catch up is excused only for a while.
+bool Observer::feeds_returned_member(std::uint64_t now_us, const raft::CoreStatus& core) {
+  constexpr std::uint64_t kMaxMs = 30'000;
+  bool feeds = false;
+  for (const raft::PeerStatus& peer : core.peers) {
+    const auto known = peers_.find(peer.id);
+    if (known == peers_.end() || !peer.link_up || known->second.returned_us == 0) continue;
+    std::uint64_t& returned_us = known->second.returned_us;
+    if (why_behind(core, peer).empty() || now_us > returned_us + scaled_us(kMaxMs)) returned_us = 0;
+    feeds |= returned_us != 0;
+  }
+  return feeds;
 }
 
 void Observer::consider_moving(std::uint64_t now_us, const raft::CoreStatus& core,

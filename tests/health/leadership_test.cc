@@ -54,6 +54,7 @@ class Leaders : public ::testing::TestWithParam<unsigned> {
   std::uint64_t log_bytes_ = 10'000;  // in a round
   std::uint64_t catch_up_bytes_ = 0;
   double idle_share_ = 0.3;
+  bool feeds_returned_member_ = false;
   bool appends_travel_ = false;  // they take the round trip, too
   bool sends_snapshot_ = false, transfers_complete_ = true;
   std::function<double(double)> noise_ = [](double ms) { return ms; };
@@ -99,6 +100,7 @@ class Leaders : public ::testing::TestWithParam<unsigned> {
           false,   {}};
       round.link_bytes = log_bytes_ + catch_up_bytes_;
       round.idle_share = idle_share_;
+      round.feeds_returned_member = feeds_returned_member_;
       for (const auto& [other, its] : machines_) {
         if (other == id) continue;
         round.candidates.push_back({other, costs.of(other).value()});
@@ -364,6 +366,18 @@ TEST_P(Leaders, LoadBelowFullLinksAndACatchUpAreNoFault) {
   }
   run_ms(10'000);
   EXPECT_EQ(moves_, std::vector<std::string>());
+}
+
+TEST_P(Leaders, ACatchUpThatFillsTheQueueOfARouterMovesNobody) {
+  run_ms(3000);
+  feeds_returned_member_ = appends_travel_ = true;
+  at(1).link_ms = 150;
+  run_ms(20'000);
+  EXPECT_EQ(slow(), "");
+  EXPECT_TRUE(moves_.empty());
+  feeds_returned_member_ = false;
+  run_ms(5000);
+  EXPECT_EQ(moves_.size(), 1u) << "the delay has outlasted it";
 }
 
 TEST_P(Leaders, EqualFullLinksMoveTheLeaderOnce) {
