@@ -22,17 +22,15 @@ std::vector<std::uint64_t> FairQueue::take(const Wanted& wanted,
     const bool is_wanted = wanted(first.id);
     if (is_wanted) {
       if (!begins(first.cost)) break;
-      spent_ += first.cost;
       due.push_back(first.id);
     }
     line.pop_front();
     bytes_ -= first.size_bytes;
-    if (!line.empty() && (!is_wanted || spent_ < quantum_)) continue;
-    spent_ = 0;
-    order_.pop_front();
     if (line.empty()) {
       lines_.erase(connection);
-    } else {
+      order_.pop_front();
+    } else if (is_wanted) {
+      order_.pop_front();
       order_.push_back(connection);
     }
   }

@@ -16,9 +16,6 @@ class FairQueue {
   static constexpr std::size_t kMaxBytes = 32 << 20;
   using Wanted = std::function<bool(std::uint64_t id)>;
 
-  /// A connection keeps its turn until its calls have cost `quantum`.
-  explicit FairQueue(std::uint64_t quantum = 0) : quantum_(quantum) {}
-
   /// `connection` is only compared. Returns false, and takes nothing, if the waiting calls would
   /// have more than kMaxBytes. Half of that is kept for connections for which nothing waits.
   bool add(std::uint64_t id, std::uint64_t cost, std::size_t size_bytes, const void* connection);
@@ -36,8 +33,6 @@ class FairQueue {
   std::unordered_map<const void*, std::deque<Waiting>> lines_;  // none is empty
   std::deque<const void*> order_;                               // the front one has the next turn
   std::size_t bytes_ = 0;
-  const std::uint64_t quantum_;
-  std::uint64_t spent_ = 0;  // in the present turn
 };
 
 }  // namespace server

@@ -142,10 +142,12 @@ class Pipeline {
   void follow_leader(std::uint64_t now_ms);
   // pipeline_window.cc
   bool has_room(const CallPtr& call);
-  bool is_open(std::uint64_t in_turn_bytes) const;
+  bool is_open() const;
+  bool writes_wait() const { return !small_writes_.empty() || !large_writes_.empty(); }
   void take_room(Call& write, Call::Room room);
   void free_room(Call& call);
   void give_room();
+  void give_room(FairQueue& queue, Call::Room room);
   bool is_late(const Call& write) const;
   void note_applied(const Sent& attempt);
   // pipeline_rights.cc
@@ -181,7 +183,9 @@ class Pipeline {
   Turns read_turns_{{.least_us = 100'000, .most_us = 1'600'000}};
   Turns write_turns_{{.least_us = 50'000, .most_us = 300'000}};
   WriteWindow window_{options_.time_scale};
-  FairQueue unsent_{WriteWindow::kMinLinkBytes};       // writes that wait for room in it
+  /// The writes that wait for room in it. Small ones wait apart, since a follower forwards for all
+  /// of its clients on one connection.
+  FairQueue small_writes_, large_writes_;
   std::uint64_t window_bytes_ = 0, passed_bytes_ = 0;  // in flight, by Call::Room
   Passwords passwords_;
   Sessions sessions_;

@@ -33,16 +33,14 @@ bool Pipeline::has_room(const CallPtr& call) {
   if (bytes <= kSmallWriteBytes && !std::exchange(call->is_small, true))
     connection.small_bytes += bytes;
   const bool is_modest = call->is_small && connection.small_bytes <= kSmallWriteBytes &&
-                         passed_bytes_ + bytes <= window_.limit_bytes() / 2;
-  if (unsent_.empty() && is_open(window_bytes_)) {
+                         passed_bytes_ + bytes <= window_.limit_bytes();
+  if (!writes_wait() && is_open()) {
     take_room(*call, Call::Room::kInTurn);
   } else if (is_modest || is_spared(*call)) {
     take_room(*call, Call::Room::kPassed);
   } else {
     call->stage = Stage::kWindow;
-    // Small writes have their own line: a follower forwards for many clients on one connection.
-    const void* line = call->is_small ? &connection.small_bytes : &connection.calls;
-    if (!unsent_.add(call->id, bytes, bytes, line))
+    if (!(call->is_small ? small_writes_ : large_writes_).add(call->id, bytes, bytes, &connection))
       refuse(call, "too much is queued at this member");
     return false;
   }
@@ -51,8 +49,8 @@ bool Pipeline::has_room(const CallPtr& call) {
 
 /// The last write may exceed the window, so that a large one travels while another is committed.
 /// Those that pass never keep out all others.
-bool Pipeline::is_open(std::uint64_t in_turn_bytes) const {
-  return in_turn_bytes == 0 || in_turn_bytes + passed_bytes_ < window_.limit_bytes();
+bool Pipeline::is_open() const {
+  return window_bytes_ == 0 || window_bytes_ + passed_bytes_ < window_.limit_bytes();
 }
 
 void Pipeline::take_room(Call& write, Call::Room room) {
@@ -70,22 +68,31 @@ void Pipeline::free_room(Call& call) {
   plan_flush();
 }
 
+/// Small writes get up to half of the window first, and then what large ones leave.
 void Pipeline::give_room() {
-  if (unsent_.empty()) return;
+  if (!writes_wait()) return;
+  give_room(small_writes_, Call::Room::kPassed);
+  give_room(large_writes_, Call::Room::kInTurn);
+  give_room(small_writes_, Call::Room::kInTurn);
+}
+
+void Pipeline::give_room(FairQueue& queue, Call::Room room) {
   std::vector<CallPtr> late, due;
+  CallPtr next;
   const auto is_wanted = [&](std::uint64_t id) {
     const auto found = calls_.find(id);
     if (found == calls_.end() || found->second->stage != Stage::kWindow) return false;
-    if (!is_late(*found->second)) return true;
-    late.push_back(found->second);
+    next = found->second;
+    if (!is_late(*next)) return true;
+    late.push_back(next);
     return false;
   };
-  std::uint64_t used = window_bytes_;
-  const auto begins = [&](std::uint64_t bytes) {
-    return is_open(std::exchange(used, used + bytes));
-  };
-  for (const auto id : unsent_.take(is_wanted, begins))
-    take_room(*due.emplace_back(calls_.at(id)), Call::Room::kInTurn);
+  queue.take(is_wanted, [&](std::uint64_t) {
+    const bool fits =
+        room == Call::Room::kInTurn ? is_open() : 2 * passed_bytes_ < window_.limit_bytes();
+    if (fits) take_room(*due.emplace_back(next), room);
+    return fits;
+  });
   for (const CallPtr& call : late) {
     call->caller->connection->late_ms = clock_ms();
     if (!call->has_ended()) refuse(call, "it waited behind other writes until it was too late");
@@ -112,13 +119,13 @@ bool Pipeline::is_late(const Call& write) const {
 bool Pipeline::holds_back() const {
   constexpr std::uint64_t kPauseMs = 1000;
   if (clock_ms() > write_applied_ms_ + kPauseMs + window_.latency_ms()) return false;
-  return (window_.is_full() && !unsent_.empty()) || admission_.holds_back();
+  return (window_.is_full() && writes_wait()) || admission_.holds_back();
 }
 
 void Pipeline::note_applied(const Sent& attempt) {
   const Call& write = *attempt.call;
   write_applied_ms_ = clock_ms();
-  window_.completed({write.size_bytes, write.ahead_bytes, attempt.at_ms}, !unsent_.empty(),
+  window_.completed({write.size_bytes, write.ahead_bytes, attempt.at_ms}, writes_wait(),
                     write_applied_ms_);
 }
 

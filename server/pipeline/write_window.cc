@@ -61,7 +61,7 @@ void WriteWindow::learn_base(double latency_ms) {
   }
   base_ms_ = std::min(base_ms_, latency_ms);
   // The queue may be that of other members' writes.
-  if (links_queue_) base_ms_ = std::min(base_ms_, lowest_ms() + target_ms_);
+  if (links_queue_) base_ms_ = std::min(base_ms_, lowest_ms() + target_ms_ / 2);
 }
 
 void WriteWindow::tick(std::uint64_t now_ms, health::LinkQueues queues) {
@@ -87,9 +87,10 @@ double WriteWindow::lowest_ms() const {
   return unqueued_ms_.empty() ? 0 : std::ranges::min(unqueued_ms_);
 }
 
-/// With group commit, a write waits for the sync before its own.
+/// With group commit, a write waits for the sync before its own. A forwarded write crosses two
+/// links, and each needs a queue to stay busy.
 double WriteWindow::allowed_ms(double base_ms) const {
-  return 2.5 * base_ms + target_ms_;
+  return 2.5 * base_ms + (links_queue_ ? 2 : 1) * target_ms_;
 }
 
 bool WriteWindow::is_full() const {

@@ -133,8 +133,11 @@ TEST_F(WindowOfWrites, AWriteThatFindsNoQueueBegins) {
 TEST_F(WindowOfWrites, SmallWritesLeasesAndProbesPass) {
   fill();
   EXPECT_EQ(put().call->stage, Stage::kLeader);
-  for (int i = 0; i < 100; ++i) put();
+  for (int i = 0; i < 2000; ++i) put();
   EXPECT_EQ(put().call->stage, Stage::kWindow) << "a flood of small writes is a flood";
+  reconnect();
+  EXPECT_EQ(put().call->stage, Stage::kLeader) << "of another connection";
+  for (int i = 0; i < 100; ++i) put();
   for (const Asked& spared : {write(kv::GrantOperation{base::LeaseId(1), 5000}),
                               write(kv::RevokeOperation{base::LeaseId(1)}),
                               write(kv::CompactOperation{base::Revision(1)}), begin(kv::Write{})})
