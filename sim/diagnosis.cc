@@ -7,6 +7,7 @@
 #include <tuple>
 
 #include "base/check.h"
+#include "sim/pipeline_host.h"
 #include "sim/steps.h"
 #include "sim/verdict_check.h"
 #include "storage/codec.h"
@@ -64,14 +65,26 @@ std::uint64_t draw_strength(base::Random& random, std::uint64_t low, std::uint64
   return random.between(from, std::min(2 * from, high));
 }
 
-Options equal_world(base::Random& random, std::size_t nodes) {
+enum class Draw : std::uint8_t { kFaults, kStutter, kFullLinks };
+
+Draw draw_of(std::uint64_t seed) {
+  const std::uint64_t lot = base::Random(seed ^ 0x73636f7265u).below(40);
+  return lot == 0 ? Draw::kFullLinks : lot <= 2 ? Draw::kStutter : Draw::kFaults;
+}
+
+Options equal_world(base::Random& random, std::size_t nodes, Draw draw) {
   Options options;
   options.nodes = nodes;
   options.clients = std::array<std::size_t, 3>{0, 2, 8}[random.below(3)];
   options.holders = options.watchers = options.writers = options.readers = 0;
   options.look_into_disks = false;
   options.chunk_bytes = 64 << 10;
-  if (random.chance(2)) return options;
+  if (draw == Draw::kFullLinks) {
+    options.clients = options.managed_clients = 2;
+    options.slowest = {kMillisecond, kMillisecond, draw_strength(random, 300'000, 1'200'000)};
+    options.worlds = {World(nodes, options.slowest)};
+  }
+  if (draw != Draw::kFaults || random.chance(2)) return options;
   options.slowest = draw_worlds(random, 1, 1).front().front();
   options.worlds = {World(nodes, options.slowest)};
   options.client_timeout.low += 2 * options.write_time();
@@ -83,7 +96,8 @@ class DiagnosisRun {
  public:
   DiagnosisRun(std::uint64_t seed, std::size_t nodes, bool trace)
       : random_(seed ^ 0x646961676e6f7365u),
-        options_(equal_world(random_, nodes)),
+        draw_(draw_of(seed)),
+        options_(equal_world(random_, nodes, draw_)),
         simulation_(seed, options_),
         steps_(simulation_) {
     if (trace)
@@ -102,18 +116,16 @@ class DiagnosisRun {
     probe();
     simulation_.run_until(4 * kSecond + slack);
     watch(2 * kSecond);
-    const std::uint64_t faults = random_.chance(10) ? 0 : random_.chance(3) ? 2 : 1;
-    for (std::uint64_t i = 0; i < faults; ++i) {
-      watch(random_.below(2 * kSecond));
-      inject(kRecipes[random_.below(kRecipes.size())]);
-    }
-    if (faults == 0 && !random_.chance(3))
-      share(kSharedRecipes[random_.below(kSharedRecipes.size())]);
+    if (draw_ == Draw::kFaults) inject_faults();
+    if (draw_ == Draw::kStutter) stutter();
+    if (draw_ == Draw::kFullLinks) fill_links();
     const Time named =
         (options_.clients == 0 ? kNamedWhenIdle : kNamedUnderLoad) + slack + 3 * delays_;
     watch(named + random_.between(kSecond, 4 * kSecond));
+    is_healed_ = true;
     steps_.heal_all();
-    const bool load_ends = random_.chance(3);
+    if (options_.clients > 0 && has_sound_majority()) result_.longest_pause_ms = pause_ms_;
+    const bool load_ends = draw_ != Draw::kFullLinks && random_.chance(3);
     if (load_ends) {
       simulation_.set_clients(0);
       result_.about += "; the load ends";
@@ -191,6 +203,71 @@ class DiagnosisRun {
     return fault.kind != "narrow-link";
   }
 
+  void inject_faults() {
+    const std::uint64_t faults = random_.chance(10) ? 0 : random_.chance(3) ? 2 : 1;
+    for (std::uint64_t i = 0; i < faults; ++i) {
+      watch(random_.below(2 * kSecond));
+      inject(kRecipes[random_.below(kRecipes.size())]);
+    }
+    if (faults == 0 && !random_.chance(3))
+      share(kSharedRecipes[random_.below(kSharedRecipes.size())]);
+  }
+
+  /// A member stands still again and again, as on an overbooked host.
+  void stutter() {
+    constexpr Time kToLearn = 25 * kSecond, kLearnt = 10 * kSecond;
+    const std::size_t victim = random_.below(options_.nodes);
+    const Time longest = draw_strength(random_, 400, 1800) * kMillisecond;
+    result_.kind = "stutter";
+    result_.about += "; " + name(victim) + " stands still for up to " +
+                     std::to_string(longest / kMillisecond) + " ms, from " +
+                     std::to_string(now_ms());
+    result_.run.faults.push_back({.kind = "stutter",
+                                  .member = name(victim),
+                                  .other = "",
+                                  .from_ms = now_ms(),
+                                  .comes_and_goes = true,
+                                  .hits_leader = simulation_.cluster().leader() == victim});
+    delays_ += longest;
+    stand_still(victim, longest);
+    watch(kToLearn);
+    const std::uint64_t learnt_ms = now_ms();
+    watch(kLearnt);
+    for (const jepsen::Diagnosis& said : result_.run.diagnoses) {
+      result_.false_deaths += said.cause == "dead" && said.until_ms > learnt_ms &&
+                              said.observer == name((victim + 1) % options_.nodes);
+    }
+  }
+  void stand_still(std::size_t victim, Time longest) {
+    if (is_healed_) return;
+    take("pause " + name(victim));
+    const Time still = random_.between(longest / 6, longest);
+    simulation_.queue().after(still, [=, this] { take("resume " + name(victim)); });
+    simulation_.queue().after(still + random_.between(200, 600) * kMillisecond,
+                              [=, this] { stand_still(victim, longest); });
+  }
+
+  /// Nothing is broken. An import at one member keeps the leader's links full.
+  void fill_links() {
+    const std::size_t at = random_.below(options_.nodes);
+    const std::uint64_t bytes = draw_strength(random_, 4000, 50'000);
+    result_.kind = "full links";
+    result_.about += "; puts of " + std::to_string(bytes) + " bytes at " + name(at) + " from " +
+                     std::to_string(now_ms());
+    for (int writer = 0; writer < 32; ++writer) put_again(at, bytes);
+    watch(15 * kSecond);
+  }
+  void put_again(std::size_t at, std::uint64_t bytes) {
+    if (is_healed_) return;
+    std::string value = std::to_string(++bulk_puts_);  // the checks want each value only once
+    value.resize(bytes, 'v');
+    simulation_.cluster().node(at).pipeline()->call(
+        importer_, kv::Write{.transaction = {.then = {kv::PutOperation{"bulk", value}}}},
+        [=, this](server::Answer&&) {
+          simulation_.queue().after(kMillisecond, [=, this] { put_again(at, bytes); });
+        });
+  }
+
   void inject(const Recipe& recipe) {
     const std::size_t nodes = options_.nodes;
     const auto leader = simulation_.cluster().leader();
@@ -233,6 +310,7 @@ class DiagnosisRun {
   /// No other leader would do better. So the leader may change twice, or once if only background
   /// work is slow, and some member stays ready but for these elections.
   void share(const Recipe& recipe) {
+    is_shared_ = true;
     const std::uint64_t strength = draw_strength(random_, recipe.low, recipe.high);
     if (recipe.unit == "ms") delays_ += strength * kMillisecond;
     const auto order_at = [&](const std::string& member) {
@@ -273,8 +351,26 @@ class DiagnosisRun {
       simulation_.run_until(at);
       const auto before = std::exchange(listed_, {});
       for (std::size_t i = 0; i < options_.nodes; ++i) sample(i, before);
+      follow_leader();
       verdicts_.sample(simulation_.cluster().ask_members(), now_ms());
     }
+  }
+
+  bool has_sound_majority() const { return 2 * result_.run.faults.size() < options_.nodes; }
+
+  void follow_leader() {
+    const auto leader = simulation_.cluster().leader();
+    if (leader && leader_ && leader != leader_) {
+      const auto hit_it = [&](const auto& fault) { return is_hit(fault, *leader_); };
+      result_.needless_transfers +=
+          is_shared_ || (has_sound_majority() && std::ranges::none_of(result_.run.faults, hit_it));
+    }
+    if (leader) leader_ = leader;
+    if (committed_ms_ != 0) pause_ms_ = std::max(pause_ms_, now_ms() - committed_ms_);
+    const auto commit = leader ? simulation_.cluster().node(*leader).summary().commit : commit_;
+    if (commit <= commit_) return;
+    commit_ = commit;
+    committed_ms_ = now_ms();
   }
 
   void sample(std::size_t observer, const std::map<Key, std::size_t>& before) {
@@ -297,11 +393,17 @@ class DiagnosisRun {
   }
 
   base::Random random_;
+  const Draw draw_;
   const Options options_;
   Simulation simulation_;
   Steps steps_;
   DiagnosisSeed result_;
   VerdictCheck verdicts_{result_.run};
+  bool is_healed_ = false, is_shared_ = false;
+  std::optional<std::size_t> leader_;
+  base::Index commit_;
+  std::uint64_t committed_ms_ = 0, pause_ms_ = 0, bulk_puts_ = 0;
+  server::CallerPtr importer_ = std::make_shared<server::Caller>();
   Time delays_ = 0;                    // that faults add to a stage
   std::map<Key, std::size_t> listed_;  // in the last sample, with their places in the diagnoses
 };

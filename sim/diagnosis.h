@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,6 +15,15 @@ struct DiagnosisSeed {
   jepsen::DiagnosedRun run;
   std::string about;  // the world, the load and the faults
   std::vector<std::string> violations;
+
+  // For the scorecard. These fail no seed.
+  std::string kind = "faults";  // or "stutter", or "full links"
+  /// How often a member that had stuttered for long was still called dead.
+  std::size_t false_deaths = 0;
+  /// From a leader without a fault of its own, while a majority had none.
+  std::size_t needless_transfers = 0;
+  /// Without a commit. Only if clients write, and a majority has no fault.
+  std::optional<std::uint64_t> longest_pause_ms;
 };
 
 /// `trace`: prints every event.

@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "sim/diagnosis.h"
+#include "sim/scorecard.h"
 
 namespace sim {
 namespace {
@@ -69,6 +70,7 @@ void print_misdiagnoses(std::uint64_t seed, const DiagnosisSeed& result) {
 
 int run_diagnoses(const CampaignOptions& options) {
   DiagnosisTable table;
+  Scorecard scorecard;
   std::mutex mutex;
   std::atomic<std::uint64_t> taken = 0;
   std::size_t done = 0, failed = 0;
@@ -79,6 +81,7 @@ int run_diagnoses(const CampaignOptions& options) {
       const std::lock_guard lock(mutex);
       ++done;
       table.add(result.run);
+      scorecard.add(result);
       if (!result.violations.empty()) {
         ++failed;
         print_misdiagnoses(seed, result);
@@ -91,6 +94,7 @@ int run_diagnoses(const CampaignOptions& options) {
   work();
   others.clear();
   table.print();
+  std::printf("\n%s\n", scorecard.text().c_str());
   std::printf("%zu seeds, %zu failed\n", done, failed);
   return failed == 0 ? 0 : 1;
 }

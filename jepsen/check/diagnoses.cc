@@ -26,6 +26,7 @@ const Truth& truth_of(const InjectedFault& fault) {
   static const std::map<std::string_view, Truth> table = {
       {"kill", {kMessages, {"dead"}}},
       {"pause", {kMessages, {"dead"}, {"stuck", "slow/cpu"}}},
+      {"stutter", {kMessages, {"slow/cpu", "dead"}, {"stuck"}}},
       {"starve", {kLog, {"slow/cpu"}, {"stuck"}}},
       {"skew-clock", {kLeading, {"clock"}}},
       {"hang-disk", {kLog, {"stalled/disk"}, {"slow/disk"}}},

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "sim/options.h"
+#include "sim/scorecard.h"
 #include "tests/sim/effort.h"
 
 namespace sim {
@@ -19,6 +20,24 @@ TEST_P(Diagnoses, AreTrueCompleteAndClear) {
     ASSERT_EQ(result.violations, std::vector<std::string>())
         << result.about << "\nagain: holdfast-sim --diagnoses --seed " << seed;
   }
+}
+
+TEST(Scorecard, CountsWhatWasFalseMissedAndLate) {
+  DiagnosisSeed seed;
+  seed.run.members = 3;
+  seed.run.named_within_ms = 3000;
+  seed.run.faults = {{"kill", "n1", "", 1000, 9000}};
+  Scorecard card;
+  card.add(seed);
+  for (const std::uint64_t ms : {700, 900, 2000}) {
+    seed.run.diagnoses = {{"n2", "dead", "n1", "", 1000 + ms, 9000},
+                          {"n2", "slow/disk", "n3", "", 2000, 3000}};
+    seed.longest_pause_ms = ms / 2;
+    seed.needless_transfers = 2;
+    card.add(seed);
+  }
+  EXPECT_TRUE(card.text().ends_with("| faults | 4 | 3 | 1 | 900, 2000 | 6 | 1000, 1000 |\n"))
+      << card.text();
 }
 
 INSTANTIATE_TEST_SUITE_P(Campaign, Diagnoses,
