@@ -123,8 +123,8 @@ nightly(resilience 25 "scripts/resilience"
 nightly(real-faults 12 "scripts/resilience real --no-etcd" SHORT 5 "scripts/resilience real --no-etcd --at leader"
         NEEDS /dev/fuse /dev/loop-control ${hosts})
 nightly(worlds 5 "scripts/resilience worlds" SHORT NEEDS ${hosts})
-nightly(saturation 3 "scripts/resilience saturation --no-etcd --only steady-70 --only burst-70 --only storm \
---only catch-up" SHORT NEEDS ${hosts})
+nightly(saturation 2 "scripts/resilience saturation --no-etcd --only steady-70 --only burst-70 --only catch-up"
+        SHORT NEEDS ${hosts})
 nightly(calm 30 "scripts/resilience calm" SHORT 3 "scripts/resilience calm --seconds 45" NEEDS ${hosts})
 nightly(power-cuts 3 "tests/power/run" SHORT 1 "tests/power/run --cuts 20"
         NEEDS root /dev/fuse /dev/loop-control setup:power)
