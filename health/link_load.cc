@@ -22,10 +22,16 @@ void LinkLoad::round(const LinkRound& links, bool is_slow) {
   const bool counts = slow_rounds_ > 0;
   slow_rounds_ = is_slow ? static_cast<int>(kRoundsPerSecond) : std::max(0, slow_rounds_ - 1);
   if (links.feeds_returned_member && is_slow) loaded_rounds_ = kLoadedRounds;
-  if (!counts || links.feeds_returned_member) return rounds_.clear();
   rounds_.push_front(links);
   if (rounds_.size() > kFullRounds) rounds_.pop_back();
-  const std::size_t rounds = std::min(rounds_.size(), kRoundsPerSecond);
+  if (links.feeds_returned_member) rounds_.clear();
+  counted_ = counts ? std::min(counted_ + 1, rounds_.size()) : 0;
+  follow_slowdown();
+  if (before_slowdown_) {
+    loaded_rounds_ = 0;
+    return;
+  }
+  const std::size_t rounds = std::min(counted_, kRoundsPerSecond);
   if (!is_slow || rounds < kRoundsPerSecond / 2) return;
   const LinkRound all = sum(rounds);
   const double for_bytes_ms = all.append_ms - all.trip_ms;
@@ -34,8 +40,23 @@ void LinkLoad::round(const LinkRound& links, bool is_slow) {
     loaded_rounds_ = kLoadedRounds;
 }
 
+/// A slowdown lasts while appends take much longer than before it, and carry hardly more.
+void LinkLoad::follow_slowdown() {
+  constexpr std::size_t kHalf = kRoundsPerSecond / 2;
+  constexpr double kQuickMs = 5;
+  if (rounds_.size() < kRoundsPerSecond) return before_slowdown_.reset();
+  const auto queue_ms = [](const LinkRound& all) {
+    return std::max(0.0, all.append_ms - all.distance_ms) / kHalf;
+  };
+  const LinkRound now = sum(kHalf), before = before_slowdown_.value_or(sum(kHalf, kHalf));
+  const bool is_slowdown = queue_ms(before) < kQuickMs && 2 * before.bytes >= kMinBytesPerSecond &&
+                           queue_ms(now) > 3 * queue_ms(before) + kQuickMs &&
+                           now.bytes < before.bytes + before.bytes / 8;
+  before_slowdown_ = is_slowdown ? std::optional(before) : std::nullopt;
+}
+
 std::optional<std::uint64_t> LinkLoad::full_rate() const {
-  if (!is_loaded() || rounds_.size() < kFullRounds) return std::nullopt;
+  if (!is_loaded() || counted_ < kFullRounds) return std::nullopt;
   const LinkRound all = sum(kFullRounds);
   const bool is_full = all.idle_share <= kMaxIdleShare * kFullRounds &&
                        all.append_ms - all.distance_ms >= kFullQueueMs * kFullRounds;
@@ -44,10 +65,10 @@ std::optional<std::uint64_t> LinkLoad::full_rate() const {
   return all.log_bytes / kFullSeconds;
 }
 
-LinkRound LinkLoad::sum(std::size_t rounds) const {
+LinkRound LinkLoad::sum(std::size_t rounds, std::size_t skipped) const {
   LinkRound all{.idle_share = 0};
   for (std::size_t i = 0; i < rounds; ++i) {
-    const LinkRound& each = rounds_[i];
+    const LinkRound& each = rounds_[skipped + i];
     all.bytes += each.bytes;
     all.log_bytes += each.log_bytes;
     all.idle_share += each.idle_share;

@@ -23,6 +23,7 @@ struct LinkRound {
 
 /// Links are loaded if they carry much while they are slow, and appends take longer than small
 /// messages. A delay hits both alike, and a link that is broken or very narrow carries little.
+/// Nor is it the load if the links have carried as much a moment ago, and quickly.
 class LinkLoad {
  public:
   static constexpr std::uint64_t kMinBytesPerSecond = 150'000;
@@ -35,10 +36,13 @@ class LinkLoad {
   std::optional<std::uint64_t> full_rate() const;
 
  private:
-  LinkRound sum(std::size_t rounds) const;
+  void follow_slowdown();
+  LinkRound sum(std::size_t rounds, std::size_t skipped = 0) const;
 
-  std::deque<LinkRound> rounds_;             // since the links became slow; the newest first
-  int slow_rounds_ = 0, loaded_rounds_ = 0;  // that are left until each is forgotten
+  std::deque<LinkRound> rounds_;  // the newest first
+  std::size_t counted_ = 0;       // so many of them have come since the links became slow
+  std::optional<LinkRound> before_slowdown_;  // the sum of half a second
+  int slow_rounds_ = 0, loaded_rounds_ = 0;   // that are left until each is forgotten
 };
 
 }  // namespace health

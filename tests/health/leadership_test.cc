@@ -410,6 +410,28 @@ TEST_P(Leaders, UnderLoadALeaderThatAloneIsNarrowOrSlowMoves) {
   }
 }
 
+TEST_P(Leaders, LinksThatHaveJustCarriedTheLoadQuicklyAreFaultyAndNotLoaded) {
+  for (const auto& [ms, left] : {std::pair(25.0, 0.2), {200.0, 0.6}, {50.0, 1.0}}) {
+    log_bytes_ = 150'000;
+    run_ms(20'000);
+    const MemberId sick = leader_;
+    at(sick.value).append_ms = ms;
+    log_bytes_ = static_cast<std::uint64_t>(150'000 * left);
+    run_ms(1200);
+    EXPECT_NE(leader_, sick) << ms;
+    at(sick.value).append_ms = 0;
+  }
+}
+
+TEST_P(Leaders, ALeaderThatWasNarrowBeforeTheLoadMovesOnceItIsFull) {
+  run_ms(3000);
+  log_bytes_ = 60'000;
+  idle_share_ = 0;
+  at(1).append_ms = 100;
+  run_ms(60'000);
+  EXPECT_EQ(moves_.size(), 1u);
+}
+
 TEST_P(Leaders, OnFullDisksAFlushIsNoFaultButALastingDelayIs) {
   run_ms(3000);
   log_bytes_ = 500'000;
