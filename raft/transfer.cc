@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "raft/impl.h"
+#include "raft/names.h"
 
 namespace raft {
 
