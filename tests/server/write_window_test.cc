@@ -133,7 +133,7 @@ TEST_F(WindowOfWrites, AWriteThatFindsNoQueueBegins) {
 TEST_F(WindowOfWrites, SmallWritesLeasesAndProbesPass) {
   fill();
   EXPECT_EQ(put().call->stage, Stage::kLeader);
-  for (int i = 0; i < 2000; ++i) put();
+  for (int i = 0; i < 200; ++i) put_of(1500);
   EXPECT_EQ(put().call->stage, Stage::kWindow) << "a flood of small writes is a flood";
   reconnect();
   EXPECT_EQ(put().call->stage, Stage::kLeader) << "of another connection";
