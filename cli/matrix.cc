@@ -12,13 +12,14 @@
 #include "cli/print.h"
 #include "cli/report.h"
 #include "cli/verb.h"
+#include "health/phi.h"
 
 namespace client::ctl {
 namespace {
 
 using nlohmann::ordered_json;
 
-constexpr std::uint64_t kSilentMs = 600;  // as health::MatrixOptions::silent_ms
+constexpr std::uint64_t kSilentMs = 600;  // the limit of members that tell none
 
 using Rows = std::map<std::string, ordered_json, base::NaturalOrder>;  // by observer
 
@@ -43,7 +44,11 @@ std::string cell(const ordered_json& row, const std::string& member) {
   for (const auto& link : row["links"]) {
     if (link.value("member", "") != member) continue;
     const auto silent_ms = link.value("silent_ms", std::uint64_t{0});
-    if (silent_ms > kSilentMs) return "silent " + base::format_duration(silent_ms);
+    const auto limit_ms = link.value("silence_limit_ms", kSilentMs);
+    const std::string phi = " (" + health::describe_phi(link.value("phi", 0.0), limit_ms) + ")";
+    if (silent_ms > limit_ms) return "silent " + base::format_duration(silent_ms) + phi;
+    if (link.value("irregular", false)) return "irregular" + phi;
+    if (silent_ms > kSilentMs) return "late " + base::format_duration(silent_ms) + phi;
     if (!link["round_trip_ms"].is_number()) return "heard";
     char text[32];
     std::snprintf(text, sizeof text, "%.1f ms", link["round_trip_ms"].get<double>());

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "base/duration.h"
+#include "health/phi.h"
 
 namespace health {
 namespace {
@@ -16,6 +17,9 @@ using base::MemberId;
 constexpr std::uint64_t kOutlivedMs = 10'000;
 /// The shortest round trip of a link is known for one to two such periods.
 constexpr std::uint64_t kTripPeriodMs = 12 * 3'600'000;
+/// A round trip is slow if it takes so many times longer than what is usual on the other links, and
+/// than what it took on the same link before. A short one never is.
+constexpr double kSlowLinkTimes = 8, kSlowLinkMs = 20;
 
 double median(std::vector<double> values) {
   std::sort(values.begin(), values.end());
@@ -27,19 +31,20 @@ double median(std::vector<double> values) {
 class Judgement {
  public:
   Judgement(const Matrix& matrix, MemberId self, const Members& members, std::uint64_t now_ms,
-            const MatrixOptions& options, const NameOf& name_of)
+            const Timeouts& timeouts, const NameOf& name_of, RangeName range_name)
       : matrix_(matrix),
         self_(self),
         voters_(members.voters),
         everybody_(members.voters),
-        options_(options),
-        name_of_(name_of) {
+        timeouts_(timeouts),
+        name_of_(name_of),
+        range_name_(range_name) {
     everybody_.insert(everybody_.end(), members.learners.begin(), members.learners.end());
     for (const MemberId id : everybody_) {
       const auto known = matrix.rows().find(id);
       if (known == matrix.rows().end()) continue;
       const std::uint32_t age_ms = known->second.age_ms(now_ms);
-      if (age_ms <= options.fresh_ms) fresh_[id] = {&known->second.row, age_ms};
+      if (age_ms <= timeouts.fresh_ms) fresh_[id] = {&known->second.row, age_ms};
     }
   }
 
@@ -52,6 +57,8 @@ class Judgement {
       for (std::size_t j = i + 1; j < voters_.size(); ++j) judge_link(voters_[i], voters_[j]);
     }
     judge_round_trips();
+    for (const auto& [a, b] : stuttering_)
+      report(ConditionKind::kSlowLink, a, b, "it falls silent again and again");
     judge_states();
     std::stable_sort(conditions_.begin(), conditions_.end(),
                      [](const Condition& a, const Condition& b) {
@@ -86,18 +93,27 @@ class Judgement {
   std::uint64_t last_heard_ms(MemberId from, MemberId to) const {
     return std::uint64_t{view(from, to)->silent_ms} + fresh_.at(from).age_ms;
   }
+  std::uint32_t limit_ms(const LinkView& link) const {
+    return link.limit_ms != 0 ? link.limit_ms : timeouts_.min_silence_ms;
+  }
   // If it is not known whether `from` hears `to`, hears() and deaf() are both false. Only hears()
   // counts the age of the row: if deaf() did, one late row would make its author look deaf to all.
   bool hears(MemberId from, MemberId to) const {
-    return view(from, to) != nullptr && last_heard_ms(from, to) <= options_.silent_ms;
+    return view(from, to) != nullptr && last_heard_ms(from, to) <= limit_ms(*view(from, to));
   }
   bool deaf(MemberId from, MemberId to) const {
     const LinkView* link = view(from, to);
-    return link != nullptr && link->silent_ms > options_.silent_ms;
+    return link != nullptr && link->silent_ms > limit_ms(*link);
+  }
+  /// Whether `from` would be deaf to `to`, if it had not learnt that such pauses end.
+  bool tolerates(MemberId from, MemberId to) const {
+    const LinkView* link = view(from, to);
+    return link != nullptr && link->silent_ms > timeouts_.min_silence_ms && !deaf(from, to);
   }
   /// Whether `from` hears `to`, and has done so for long enough to judge the link.
   bool hears_steadily(MemberId from, MemberId to) const {
-    return hears(from, to) && view(from, to)->heard_for_ms >= options_.settled_ms;
+    return hears(from, to) && last_heard_ms(from, to) <= timeouts_.overdue_ms &&
+           view(from, to)->heard_for_ms >= timeouts_.settled_ms;
   }
 
   bool isolated() {
@@ -114,14 +130,38 @@ class Judgement {
 
   void judge_member(MemberId id) {
     if (judge_dead(id)) return;
-    const auto known = fresh_.find(id);
-    if (known == fresh_.end()) return;
-    for (const Condition& own : known->second.row->conditions) {
+    const auto known = matrix_.rows().find(id);
+    if (known == matrix_.rows().end() || (!fresh_.contains(id) && !hears(self_, id))) return;
+    for (const Condition& own : known->second.row.conditions) {
       if (!is_repeated(own.kind)) continue;
       report(own.kind, id, MemberId(), own.reason);
       conditions_.back().stage = own.stage;
     }
-    judge_gray(id);
+    judge_pauses(known->second.row);
+    if (fresh_.contains(id)) judge_gray(id);
+  }
+
+  /// Pauses that phi has learnt are still a fault. It is that of the member if a majority waits for
+  /// it, and that of a link if the member's reports have come by another way.
+  void judge_pauses(const Row& last) {
+    const MemberId id = last.observer;
+    std::vector<MemberId> waiting = voters_;
+    std::erase_if(waiting, [&](MemberId from) { return !tolerates(from, id); });
+    if (last.has(ConditionKind::kSlow)) return;
+    if (waiting.size() >= quorum()) {
+      const bool stood_still = last.delays && last.delays->cpu.peak_ms > timeouts_.report_ms;
+      const Stage stage = stood_still || last.starved ? Stage::kCpu : Stage::kNetwork;
+      report(ConditionKind::kSlow, id, MemberId(),
+             std::string(name_of(stage)) + ": it falls silent again and again");
+      conditions_.back().stage = stage;
+      return;
+    }
+    for (const MemberId from : waiting) {
+      if (!votes(id) || view(id, from) == nullptr ||
+          fresh_.at(id).age_ms > timeouts_.overdue_ms / 2)
+        continue;
+      stuttering_.insert(std::minmax(from, id));
+    }
   }
 
   /// A member is dead if nobody hears it. Everybody who can tell must agree, and they must be a
@@ -131,14 +171,17 @@ class Judgement {
     if (id == self_) return false;
     std::size_t say = 0;
     std::uint64_t least_ms = UINT64_MAX;
+    const LinkView* witness = nullptr;  // the most patient one
     for (const MemberId from : everybody_) {
       if (from == id) continue;
-      if (hears(from, id) && view(from, id)->heard_for_ms > 0) return false;
+      if (hears(from, id) && !tolerates(from, id) && view(from, id)->heard_for_ms > 0) return false;
       if (!votes(from) || !deaf(from, id)) continue;
       ++say;
+      if (witness == nullptr || view(from, id)->limit_ms > witness->limit_ms)
+        witness = view(from, id);
       least_ms = std::min(least_ms, last_heard_ms(from, id));
     }
-    if (say < quorum()) return false;
+    if (witness == nullptr || say < quorum()) return false;
     const auto last = matrix_.rows().find(id);
     if (last != matrix_.rows().end() && last->second.row.has(ConditionKind::kDraining)) {
       report(ConditionKind::kStopped, id, MemberId(),
@@ -146,7 +189,8 @@ class Judgement {
     } else {
       report(ConditionKind::kDead, id, MemberId(),
              "none of " + std::to_string(say) + " members has heard it for " +
-                 base::format_duration(least_ms));
+                 base::format_duration(least_ms) + " (" +
+                 describe_phi(witness->phi, limit_ms(*witness)) + ")");
     }
     if (last != matrix_.rows().end() && last->second.row.has(ConditionKind::kLogFailed)) {
       report(ConditionKind::kLogFailed, id, MemberId(),
@@ -177,7 +221,7 @@ class Judgement {
     // Its term, a probe and the entries may each take a round trip and an fsync.
     const double step_ms =
         std::max(row.sync_ms.value_or(0), led.sync_ms.value_or(0)) + view(leader, id)->trip.peak_ms;
-    return view(leader, id)->append_age_ms > share * options_.append_ms + 3 * step_ms;
+    return view(leader, id)->append_age_ms > share * timeouts_.append_ms + 3 * step_ms;
   }
 
   /// If no follower gets its appends, the leader's own link is to blame. It steps down at the full
@@ -233,7 +277,7 @@ class Judgement {
   void judge_one_way(MemberId from, MemberId to) {
     if (!hears_steadily(from, to)) return;
     const std::uint64_t silent_ms = last_heard_ms(to, from);
-    if (silent_ms < last_heard_ms(from, to) + options_.silent_ms / 2) return;
+    if (silent_ms < last_heard_ms(from, to) + timeouts_.overdue_ms / 2) return;
     report(ConditionKind::kOneWay, from, to,
            name_of_(to) + " has not heard " + name_of_(from) + " for " +
                base::format_duration(silent_ms) + ", which hears it");
@@ -280,8 +324,8 @@ class Judgement {
     std::map<Link, std::string> slow;
     for (const auto& [link, trip_ms] : trips) {
       const double before_ms = matrix_.shortest_trip_ms(link.first, link.second).value_or(0);
-      const double limit_ms = std::max(options_.slow_link_min_ms,
-                                       options_.slow_link_times * std::max(usual_ms, before_ms));
+      const double limit_ms = std::max(kSlowLinkMs * timeouts_.time_scale,
+                                       kSlowLinkTimes * std::max(usual_ms, before_ms));
       if (trip_ms <= limit_ms) continue;
       // Rounded apart, so that it never says "20 ms, more than 20 ms".
       slow[link] = "a round trip takes " + in_ms(std::ceil(trip_ms)) + ", more than " +
@@ -307,6 +351,7 @@ class Judgement {
     }
     for (const auto& [link, reason] : slow) {
       if (std::max(links[link.first], links[link.second]) >= quorum()) continue;
+      if (stuttering_.contains(std::minmax(link.first, link.second))) continue;
       if (is_full_of_entries(link.first, link.second) ||
           is_full_of_entries(link.second, link.first))
         continue;
@@ -363,7 +408,7 @@ class Judgement {
     for (std::size_t i = 0; i < std::min(one.size(), other.size()); ++i) {
       if (one[i] == other[i]) continue;
       text += text.empty() ? "" : ", ";
-      text += options_.range_name ? options_.range_name(i) : std::to_string(i);
+      text += range_name_ ? range_name_(i) : std::to_string(i);
     }
     return text;
   }
@@ -372,10 +417,12 @@ class Judgement {
   const MemberId self_;
   const std::vector<MemberId>& voters_;
   std::vector<MemberId> everybody_;  // voters and learners
-  const MatrixOptions& options_;
+  const Timeouts& timeouts_;
   const NameOf& name_of_;
+  const RangeName range_name_;
   std::map<MemberId, Fresh> fresh_;
   std::set<MemberId> dead_;
+  std::set<Link> stuttering_;
   std::vector<Condition> conditions_;
 };
 
@@ -436,9 +483,9 @@ std::optional<double> Matrix::shortest_trip_ms(MemberId one, MemberId other) con
 }
 
 std::vector<Condition> judge(const Matrix& matrix, MemberId self, const Members& members,
-                             std::uint64_t now_ms, const MatrixOptions& options,
-                             const NameOf& name_of) {
-  return Judgement(matrix, self, members, now_ms, options, name_of).run();
+                             std::uint64_t now_ms, const Timeouts& timeouts, const NameOf& name_of,
+                             RangeName range_name) {
+  return Judgement(matrix, self, members, now_ms, timeouts, name_of, range_name).run();
 }
 
 }  // namespace health

@@ -24,6 +24,7 @@
 #include "health/headroom.h"
 #include "health/slow_score.h"
 #include "health/space.h"
+#include "health/timeouts.h"
 
 namespace health {
 
@@ -41,6 +42,8 @@ struct LinkView {
   /// If the observer leads: from an append to its answer, less the time that `peer` needs itself.
   /// Unlike rows, appends show a link that is narrow or loses a few packets.
   Delay append = {};
+  /// After a longer silence, the observer takes `peer` for silent. 0 from members before 0.7.0.
+  std::uint32_t limit_ms = 0;
 };
 
 /// What a member measures of the stages that do not depend on others.
@@ -87,22 +90,6 @@ struct Row {
   bool has(ConditionKind kind) const;
 };
 
-/// T is the lowest election timeout, 300 ms.
-struct MatrixOptions {
-  std::uint32_t fresh_ms = 1000;   // an older row is no evidence
-  std::uint32_t silent_ms = 600;   // 2T: after a longer silence a member is not heard
-  std::uint32_t append_ms = 1200;  // 4T: a member that takes in no entries for longer is gray
-  /// After a silence, a link has so much time to come back in both directions and to deliver what
-  /// was waiting. Until then nobody calls it slow or one-way, or a member behind it gray.
-  std::uint32_t settled_ms = 2000;
-  double slow_link_min_ms = 20;  // a shorter round trip is never slow
-  /// Names the part of the state that a digest belongs to.
-  std::string (*range_name)(std::size_t) = nullptr;
-  /// A round trip is slow if it takes so many times longer than what is usual on the other links,
-  /// and than what it took on the same link before.
-  double slow_link_times = 8;
-};
-
 /// The newest row of each member.
 ///
 /// Invariant: a row gives way only to a newer one, by epoch and sequence. There is one exception:
@@ -141,6 +128,8 @@ class Matrix {
 };
 
 using NameOf = std::function<std::string(base::MemberId)>;
+/// Names the part of the state that a digest belongs to.
+using RangeName = std::string (*)(std::size_t);
 
 /// Those who send each other rows.
 struct Members {
@@ -156,7 +145,7 @@ struct Members {
 /// voters. Learners are judged like voters, but nobody looks for a bad link between a learner and
 /// another member.
 std::vector<Condition> judge(const Matrix& matrix, base::MemberId self, const Members& members,
-                             std::uint64_t now_ms, const MatrixOptions& options,
-                             const NameOf& name_of);
+                             std::uint64_t now_ms, const Timeouts& timeouts, const NameOf& name_of,
+                             RangeName range_name = nullptr);
 
 }  // namespace health

@@ -1,62 +1,58 @@
-// How suspicious the silence of a link is, given how regularly messages came before: the phi
-// accrual failure detector (Hayashibara et al.), with the formula of Akka.
+// When a peer is silent: the phi accrual failure detector (Hayashibara et al.), with the formula of
+// Akka. Pure; times are milliseconds of the caller's clock.
 //
-// Phi is a logarithm. At phi 3, a link that is well would be silent for so long once in 1,000
-// times; at phi 8, once in 100 million times. Phi only grades links for people. Elections use a
-// fixed timer. Runs on the loop thread; times are milliseconds of the caller's clock.
+// A fixed timeout calls a member on an overbooked host dead at each of its pauses. Phi says how
+// unusual a silence is for this peer. At phi 3, it would be silent for so long once in 1,000 times;
+// at phi 8, once in 100 million times. So a steady peer is silent after 600 ms, and one that stands
+// still for one second in five only after two.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
-#include <vector>
+#include <deque>
+#include <string>
+
+#include "health/timeouts.h"
 
 namespace health {
 
+inline constexpr double kDefaultPhiThreshold = 8;
+
 /// Phi of a silence of `silent_ms`, if the times between messages have this mean and this standard
-/// deviation. `pause_ms` is added to the mean as a tolerance. The result is finite for all
-/// arguments. A negative silence counts as none.
-double phi(double silent_ms, double mean_ms, double deviation_ms, double pause_ms);
+/// deviation. The result is finite for all arguments. A negative silence counts as none.
+double phi(double silent_ms, double mean_ms, double deviation_ms);
+/// "phi 12, limit 2100 ms".
+std::string describe_phi(double phi, std::uint64_t limit_ms);
 
-struct PhiOptions {
-  std::uint32_t heartbeat_ms = 50;  // how often a message should come; taken as the first interval
-  std::uint32_t pause_ms = 50;      // added to the mean as a tolerance
-  std::uint32_t deviation_min_ms = 20;  // the deviation is at least this, and a quarter of the mean
-  std::size_t window = 200;             // so many intervals are remembered
-  double suspect = 8;          // an interval that reaches this phi was an outage: not remembered
-  double reported_max = 1000;  // value() returns no more than this
-};
-
-/// The intervals between the messages of one link.
+/// Learns the pauses between the health reports of one peer. Each weighs as much as it has lasted:
+/// by their number, rare pauses would vanish among the reports that came on time.
 ///
 /// Invariants:
-/// - At most `window` intervals are remembered, in whole milliseconds, so that their sums are
-///   exact.
-/// - An outage does not become normal: the interval that ends it is not remembered. Nor are very
-///   short intervals, which appear when delayed messages arrive all at once.
+/// - The limit lies between Timeouts::min_silence_ms and max_silence_ms.
+/// - One outage is no pattern. It counts only as far as the limit, which is too little to raise it.
 class PhiAccrual {
  public:
-  explicit PhiAccrual(const PhiOptions& options) : options_(options) {}
+  explicit PhiAccrual(const Timeouts& timeouts, double threshold = kDefaultPhiThreshold);
 
-  /// A message came. Ignored if `now_ms` is not later than the last time.
-  void heard(std::uint64_t now_ms);
-  /// Phi of the present silence; 0 before the first message.
-  double value(std::uint64_t now_ms) const;
-  /// The mean of the remembered intervals.
-  double mean_ms() const;
-  /// Their standard deviation, but no less than the minimum in PhiOptions.
-  double deviation_ms() const;
-  std::size_t samples() const { return intervals_ms_.size(); }
+  /// A report came, `interval_ms` after the one before.
+  void heard(std::uint64_t now_ms, std::uint64_t interval_ms);
+  /// Phi of a silence, up to 1,000.
+  double value(std::uint64_t silent_ms) const;
+  /// The silence at which phi passes the threshold.
+  std::uint32_t limit_ms() const;
+  bool is_irregular() const { return limit_ms() > timeouts_.min_silence_ms; }
+  /// How long the pauses of an irregular peer are, while they keep coming. Otherwise 0.
+  double stutter_ms(std::uint64_t now_ms) const;
 
  private:
-  void remember(std::uint64_t interval_ms);
+  struct Pause {
+    std::uint64_t began_ms = 0, ended_ms = 0;
+    double counted_ms = 0;
+  };
 
-  PhiOptions options_;
-  std::vector<std::uint64_t> intervals_ms_;  // used as a ring once it is full
-  std::size_t next_ = 0;                     // the place in the ring that is overwritten next
-  std::uint64_t sum_ms_ = 0;
-  std::uint64_t square_sum_ms_ = 0;  // the sum of the squares
-  bool heard_ = false;
-  std::uint64_t heard_at_ms_ = 0;
+  Timeouts timeouts_;
+  double deviations_ = 0;     // above the mean, at which phi passes the threshold
+  std::deque<Pause> pauses_;  // the newest first
+  double mean_ms_ = 0, deviation_ms_ = 0;
 };
 
 }  // namespace health

@@ -77,14 +77,14 @@ std::optional<std::uint32_t> stops_to_outage(const std::vector<Voter>& voters, M
 
 void look_at_voters(std::vector<Voter>& voters, const Matrix& matrix,
                     const std::vector<Condition>& conditions, std::uint64_t now_ms,
-                    const MatrixOptions& options) {
+                    const Timeouts& timeouts) {
   for (Voter& voter : voters) {
     voter.part = Part::kNone;
     voter.hears.clear();
     const auto known = matrix.rows().find(voter.id);
     if (known == matrix.rows().end()) continue;
     const std::uint64_t age_ms = known->second.age_ms(now_ms);
-    if (age_ms > options.fresh_ms) continue;
+    if (age_ms > timeouts.fresh_ms) continue;
     voter.part = Part::kLeads;
     const auto lower = [&](const Condition& condition) {
       voter.part = std::min(voter.part, part_of(condition.kind));
@@ -94,7 +94,7 @@ void look_at_voters(std::vector<Voter>& voters, const Matrix& matrix,
       if (each.subject == voter.id) lower(each);
     }
     for (const LinkView& link : known->second.row.links) {
-      if (link.silent_ms + age_ms <= options.fresh_ms) voter.hears.push_back(link.peer);
+      if (link.silent_ms + age_ms <= timeouts.fresh_ms) voter.hears.push_back(link.peer);
     }
   }
 }

@@ -35,9 +35,9 @@ std::optional<std::uint32_t> stops_to_outage(const std::vector<Voter>& voters, b
 inline constexpr std::size_t kMostVoters = 15;
 
 /// Fills in `part` and `hears` from the rows that members exchange, and from the conditions that
-/// were found. A link counts if it has carried a row within MatrixOptions::fresh_ms.
+/// were found. A link counts if it has carried a row within Timeouts::fresh_ms.
 void look_at_voters(std::vector<Voter>& voters, const Matrix& matrix,
                     const std::vector<Condition>& conditions, std::uint64_t now_ms,
-                    const MatrixOptions& options);
+                    const Timeouts& timeouts);
 
 }  // namespace health

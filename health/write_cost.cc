@@ -9,7 +9,7 @@ namespace {
 
 using base::MemberId;
 
-/// Over a slow link rows come late. They count for so many times MatrixOptions::fresh_ms.
+/// Over a slow link rows come late. They count for so many times Timeouts::fresh_ms.
 constexpr std::uint32_t kRowLives = 3;
 constexpr double kAsFastTimes = 2, kAsFastMs = 1;
 constexpr double kBacklogMs = 50, kFewMessagesMs = 15;
@@ -63,12 +63,12 @@ OwnDelays delays_of(const Row& row) {
 }
 
 WriteCosts::WriteCosts(const Matrix& matrix, MemberId self, const std::vector<MemberId>& voters,
-                       std::uint64_t now_ms, const MatrixOptions& options)
+                       std::uint64_t now_ms, const Timeouts& timeouts)
     : matrix_(matrix),
       own_(matrix.rows().at(self).row),
       voters_(voters),
       now_ms_(now_ms),
-      options_(options) {
+      timeouts_(timeouts) {
   for (const MemberId id : voters) {
     const Row* row = row_of(id);
     if (row != nullptr && row->leads && leader_ != &own_) leader_ = row;
@@ -78,7 +78,7 @@ WriteCosts::WriteCosts(const Matrix& matrix, MemberId self, const std::vector<Me
 const Row* WriteCosts::row_of(MemberId id) const {
   const auto known = matrix_.rows().find(id);
   if (known == matrix_.rows().end()) return nullptr;
-  const bool recent = known->second.age_ms(now_ms_) <= kRowLives * options_.fresh_ms;
+  const bool recent = known->second.age_ms(now_ms_) <= kRowLives * timeouts_.fresh_ms;
   return recent ? &known->second.row : nullptr;
 }
 
@@ -86,7 +86,7 @@ const Row* WriteCosts::row_of(MemberId id) const {
 /// by its figure.
 std::optional<double> WriteCosts::link_ms(const Row& row, const LinkView& link,
                                           Figure figure) const {
-  const bool is_silent = link.silent_ms > options_.silent_ms;
+  const bool is_silent = link.silent_ms > timeouts_.overdue_ms;
   const double trip_ms = (row.delays ? link.trip : from_median(link.round_trip_ms)).*figure;
   // A leader waits for a silent link, too: one that is full is silent at times.
   if (row.leads) return std::max({trip_ms, link.append.*figure, is_silent ? link.silent_ms : 0.0});
@@ -96,7 +96,7 @@ std::optional<double> WriteCosts::link_ms(const Row& row, const LinkView& link,
   // A link that has just come back delivers what was waiting.
   const auto is_settled = [&](const LinkView* each) {
     return each == nullptr ||
-           (each->heard_for_ms >= options_.settled_ms && each->silent_ms <= options_.silent_ms);
+           (each->heard_for_ms >= timeouts_.settled_ms && each->silent_ms <= timeouts_.overdue_ms);
   };
   if (&row == &own_ && !(is_settled(&link) && is_settled(fed))) return 0;
   return std::max(trip_ms, fed == nullptr ? 0 : fed->append.*figure);
@@ -151,8 +151,8 @@ WriteCost WriteCosts::own_share(bool has_load) const {
   double fed_ms = 0;
   std::vector<double> others_fed_ms;  // on the leader's other links
   const auto works = [&](const LinkView* link) {
-    return link != nullptr && link->silent_ms <= options_.silent_ms &&
-           link->heard_for_ms >= options_.settled_ms;
+    return link != nullptr && link->silent_ms <= timeouts_.overdue_ms &&
+           link->heard_for_ms >= timeouts_.settled_ms;
   };
   const auto is_fed_alike = [&](const Row& row) {
     return hindering(row.conditions, row.observer, Purpose::kWrite).empty() &&
@@ -165,7 +165,7 @@ WriteCost WriteCosts::own_share(bool has_load) const {
     // What a follower has missed fills its link, and leaves the other ones no slack.
     const LinkView* back = theirs->find(own_.observer);
     if (own_.leads && back != nullptr &&
-        (back->silent_ms > options_.fresh_ms || back->heard_for_ms < options_.settled_ms))
+        (back->silent_ms > timeouts_.fresh_ms || back->heard_for_ms < timeouts_.settled_ms))
       continue;
     const double still_ms =
         kStandstills * std::max(0.0, delays_of(*theirs).cpu.peak_ms - delays_of(own_).cpu.peak_ms);
@@ -244,7 +244,7 @@ std::optional<Estimate> WriteCosts::best_other() const {
     const Estimate here = cost->at_distance(distance_ms);
     // A member that is just back has timed little but its catch-up, which seems fast.
     const LinkView* link = own_.find(id);
-    const std::pair rank(link == nullptr || link->heard_for_ms < 2 * options_.settled_ms,
+    const std::pair rank(link == nullptr || link->heard_for_ms < 2 * timeouts_.settled_ms,
                          here.peak.total_ms());
     if (best && rank >= best_rank) continue;
     best = here;
@@ -257,7 +257,7 @@ bool WriteCosts::is_backlogged(MemberId id) const {
   std::optional<double> best_ms, its_ms;
   for (const MemberId voter : voters_) {
     const LinkView* link = own_.find(voter);
-    if (link == nullptr || link->silent_ms > options_.silent_ms) continue;
+    if (link == nullptr || link->silent_ms > timeouts_.overdue_ms) continue;
     const double distance_ms = matrix_.shortest_trip_ms(own_.observer, voter).value_or(0);
     const double queue_ms = std::max(0.0, link->append.usual_ms - distance_ms);
     best_ms = std::min(best_ms.value_or(queue_ms), queue_ms);
@@ -270,7 +270,7 @@ LinkRound WriteCosts::slowest_appends() const {
   LinkRound slowest;
   if (leader_ == nullptr) return slowest;
   for (const LinkView& link : leader_->links) {
-    if ((!own_.leads && link.peer != own_.observer) || link.silent_ms > options_.silent_ms ||
+    if ((!own_.leads && link.peer != own_.observer) || link.silent_ms > timeouts_.overdue_ms ||
         link.append.now_ms <= slowest.append_ms)
       continue;
     slowest = {.append_ms = link.append.now_ms,
@@ -296,11 +296,11 @@ LinkQueues WriteCosts::link_queues() const {
   if (leader_ == nullptr) return {};
   const auto free = std::ranges::count_if(voters_, [&](MemberId id) {
     const LinkView* link = leader_->find(id);
-    return link == nullptr || (link->silent_ms <= options_.silent_ms &&
+    return link == nullptr || (link->silent_ms <= timeouts_.overdue_ms &&
                                link->append.now_ms < link->trip.now_ms + kBacklogMs);
   });
   const bool any_queues = std::ranges::any_of(leader_->links, [&](const LinkView& link) {
-    return link.silent_ms <= options_.silent_ms && link.append.now_ms >= kBacklogMs;
+    return link.silent_ms <= timeouts_.overdue_ms && link.append.now_ms >= kBacklogMs;
   });
   const LinkView* own = leader_->find(own_.observer);
   return {.to_majority = any_queues && static_cast<std::size_t>(free) <= voters_.size() / 2,
@@ -321,7 +321,7 @@ double WriteCosts::majority_standstill_ms() const {
   for (const MemberId id : voters_) {
     const Row* row = row_of(id);
     const LinkView* link = own_.find(id);
-    if (row != nullptr && (link == nullptr || link->silent_ms <= options_.silent_ms))
+    if (row != nullptr && (link == nullptr || link->silent_ms <= timeouts_.overdue_ms))
       all_ms.push_back(delays_of(*row).cpu.peak_ms);
   }
   std::ranges::sort(all_ms);

@@ -53,7 +53,7 @@ class WriteCosts {
  public:
   /// Requires: `matrix` has the row of `self`. All arguments outlive this object.
   WriteCosts(const Matrix& matrix, base::MemberId self, const std::vector<base::MemberId>& voters,
-             std::uint64_t now_ms, const MatrixOptions& options);
+             std::uint64_t now_ms, const Timeouts& timeouts);
 
   /// Of `self`, in the last round.
   WriteCost own() const;
@@ -93,7 +93,7 @@ class WriteCosts {
   const Row& own_;
   const std::vector<base::MemberId>& voters_;
   const std::uint64_t now_ms_;
-  const MatrixOptions& options_;
+  const Timeouts& timeouts_;
   const Row* leader_ = nullptr;
 };
 

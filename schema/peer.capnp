@@ -368,4 +368,6 @@ struct ObservedPeer {
   heardForMs @7 :UInt32;    # for how long its rows have come without a break; 0: none came yet
   trip @8 :Delay;           # the round trip of rows
   append @9 :Delay;         # if the observer leads: that of appends
+  limit @10 :UInt16;
+  # The silence at which phi passes its threshold, in units of 20 ms. 0 before 0.7.0.
 }

@@ -70,6 +70,8 @@ LoopOptions loop_options(const Config& config, const storage::LogStore& log,
   options.observer.self = config.self;
   options.observer.epoch = log.opening().epoch;
   options.observer.auto_join = config.auto_join;
+  options.observer.election_ms = config.election_ms;
+  options.observer.phi_threshold = config.phi_threshold;
   options.observer.time_scale = config.time_scale;
   options.observer.limits = condition_limits(config);
   if (config.allow_faults) options.links.faults = &faults.links();

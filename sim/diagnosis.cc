@@ -237,6 +237,8 @@ class DiagnosisRun {
       result_.false_deaths += said.cause == "dead" && said.until_ms > learnt_ms &&
                               said.observer == name((victim + 1) % options_.nodes);
     }
+    if (result_.false_deaths > 1)
+      result_.violations.push_back("after 25 s, " + name(victim) + " still dies again and again");
   }
   void stand_still(std::size_t victim, Time longest) {
     if (is_healed_) return;

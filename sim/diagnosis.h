@@ -16,7 +16,7 @@ struct DiagnosisSeed {
   std::string about;  // the world, the load and the faults
   std::vector<std::string> violations;
 
-  // For the scorecard. These fail no seed.
+  // For the scorecard.
   std::string kind = "faults";  // or "stutter", or "full links"
   /// How often a member that had stuttered for long was still called dead.
   std::size_t false_deaths = 0;

@@ -4,37 +4,17 @@
 #include <utility>
 
 #include "health/write_cost.h"
-#include "kv/scrub.h"
 
 namespace server {
 namespace {
 
 using base::MemberId;
 
-constexpr std::uint32_t kElectionMs = 300;  // T, the lowest election timeout
 /// Packed, such a report fits into 1,200 bytes with a heartbeat. That of five members is smaller.
 constexpr std::size_t kMaxJoinedBytes = 900;
 constexpr double kLateLoopMs = 10;
 /// TCP resends after 200 ms at the earliest. Rounds see such a wait as at least this long.
 constexpr std::uint64_t kStallMs = 80;
-
-health::PhiOptions phi_options(std::uint32_t time_scale) {
-  health::PhiOptions options;
-  options.heartbeat_ms = Observer::kEveryMs * time_scale;
-  options.pause_ms *= time_scale;
-  return options;
-}
-
-health::MatrixOptions matrix_options(std::uint32_t time_scale) {
-  health::MatrixOptions options;
-  options.fresh_ms *= time_scale;
-  options.silent_ms *= time_scale;
-  options.append_ms *= time_scale;
-  options.settled_ms *= time_scale;
-  options.range_name = kv::name_of_scrub_range;
-  options.slow_link_min_ms *= time_scale;
-  return options;
-}
 
 health::SwimOptions swim_options(std::uint32_t time_scale) {
   health::SwimOptions options;
@@ -49,7 +29,7 @@ health::SwimOptions swim_options(std::uint32_t time_scale) {
 
 Observer::Observer(ObserverOptions options, ObserverPort& port)
     : options_(std::move(options)),
-      matrix_options_(matrix_options(options_.time_scale)),
+      timeouts_{options_.time_scale, options_.election_ms},
       port_(port),
       swim_(options_.self, options_.self.value ^ options_.epoch, swim_options(options_.time_scale)),
       clock_(options_.time_scale),
@@ -62,8 +42,15 @@ bool Observer::advance(std::uint64_t now_us, std::uint64_t clock_ms) {
   const std::uint64_t due_us = std::max(turned_us_ + tick_us, sleeps_until_us_);
   const std::uint64_t late_us = turned_us_ == 0 ? 0 : now_us - std::min(now_us, due_us);
   const std::uint64_t gap_us = late_us + tick_us;
-  if (gap_us > scaled_us(kElectionMs)) starved_until_us_ = now_us + scaled_us(2 * kElectionMs);
-  meter_.advance(now_us, late_us);
+  const std::uint64_t overdue_us = std::uint64_t{timeouts_.overdue_ms} * 1000;
+  if (gap_us > overdue_us / 2) starved_until_us_ = now_us + overdue_us;
+  if (gap_us > scaled_us(kEveryMs)) {
+    woke_us_ = now_us;
+    own_pauses_.heard(now_us / 1000, gap_us / 1000);
+  }
+  // A member that stutters is slow between its pauses, too.
+  const auto stutter_us = static_cast<std::uint64_t>(own_pauses_.stutter_ms(now_us / 1000) * 1000);
+  meter_.advance(now_us, std::max(late_us, stutter_us));
   turned_us_ = now_us;
   send(swim_.tick(now_us / 1000));
   return now_us >= schedule_.deadline_us();
@@ -122,7 +109,7 @@ void Observer::follow_members(std::uint64_t now_us, const raft::CoreStatus& core
   std::vector<MemberId> replaced;
   for (const MemberId id : members) {
     if (id == options_.self) continue;
-    const auto [at, is_new] = peers_.try_emplace(id, phi_options(options_.time_scale));
+    const auto [at, is_new] = peers_.try_emplace(id, steady_);
     if (is_new) at->second.heard_us = now_us;
     const base::Incarnation directory = core.configuration.find(id)->incarnation;
     const base::Incarnation before = std::exchange(at->second.directory, directory);
@@ -166,7 +153,8 @@ health::Row Observer::own_row(std::uint64_t now_us, const raft::CoreStatus& core
     if (peer.sent_us != 0) {
       link.heard_for_ms = static_cast<std::uint32_t>((now_us - peer.back_us) / 1000);
     }
-    link.phi = peer.phi.value(now_us / 1000);
+    link.phi = peer.phi.value(link.silent_ms);
+    link.limit_ms = peer.phi.limit_ms();
     link.round_trip_ms = peer.trips.median_ms();
     link.trip = peer.trips.delay();
     link.append = appends_to(id);
@@ -210,7 +198,7 @@ std::vector<MemberId> Observer::rows_for(MemberId to, std::uint64_t now_us) cons
   for (const auto& [id, known] : matrix_.rows()) {
     if (id == options_.self || id == to || !is_fresh(known, now_us)) continue;
     const health::LinkView* link = tells ? told->second.row.find(id) : nullptr;
-    if (link == nullptr || link->silent_ms > matrix_options_.silent_ms) needed.push_back(id);
+    if (link == nullptr || link->silent_ms > timeouts_.overdue_ms) needed.push_back(id);
   }
   if (needed.size() > kMostPassedOn) {
     const std::size_t first = sequence_ % needed.size();
@@ -255,7 +243,7 @@ void Observer::receive(MemberId from, const std::string& bytes, std::uint64_t no
   Peer& peer = at->second;
   const SentRow& first = rows->front();
   // A connection that is made anew leaves a gap of up to 0.7 s, which is no silence.
-  const std::uint64_t silent_us = std::uint64_t{matrix_options_.fresh_ms} * 1000;
+  const std::uint64_t silent_us = std::uint64_t{timeouts_.fresh_ms} * 1000;
   if (peer.sent_us == 0 || now_us - peer.heard_us > 3 * silent_us) peer.returned_us = now_us;
   if (peer.sent_us == 0 || now_us - peer.heard_us > silent_us) {
     peer.back_us = now_us;
@@ -266,9 +254,14 @@ void Observer::receive(MemberId from, const std::string& bytes, std::uint64_t no
   if (peer.back_us == now_us || first.row.has(kFull) || first.row.has(kStalled))
     peer.hindered_us = now_us;
   const health::LinkView* back = first.row.find(options_.self);
-  if (peer.hindered_us == now_us || (back != nullptr && back->silent_ms > matrix_options_.fresh_ms))
+  if (peer.hindered_us == now_us || (back != nullptr && back->silent_ms > timeouts_.fresh_ms))
     meter_.forget_appends(from);
-  peer.phi.heard(now_us / 1000);
+  // A restart is no pause of the peer. Nor is the time in which this member has not listened.
+  if (std::exchange(peer.epoch, first.row.epoch) != first.row.epoch) {
+    peer.phi = steady_;
+  } else if (woke_us_ <= peer.heard_us) {
+    peer.phi.heard(now_us / 1000, (now_us - peer.heard_us) / 1000);
+  }
   peer.heard_us = now_us;
   peer.sent_us = first.sent_us;
   for (const Echo& echo : first.echoes) {

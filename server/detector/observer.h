@@ -20,6 +20,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/metrics.h"
@@ -41,11 +42,14 @@
 namespace server {
 
 struct ObserverOptions {
-  base::MemberId self;
+  base::MemberId self = {};
   std::uint64_t epoch = 0;       // counts the starts of this member
   std::uint32_t time_scale = 1;  // all time limits are multiplied by it
-  ConditionLimits limits;
-  bool auto_join = false;  // as in Config
+  ConditionLimits limits = {};
+  // As in Config.
+  bool auto_join = false;
+  std::uint32_t election_ms = health::Timeouts().election_ms;
+  double phi_threshold = health::kDefaultPhiThreshold;
 };
 
 /// Where the effects of an observer go. It makes these calls from within observe(). send_rows() is
@@ -116,13 +120,13 @@ struct ObserverReport {
   schema::ScrubAgreement agreement;
 };
 
-/// A round is one call of observe(). T is the lowest election timeout, 300 ms.
+/// A round is one call of observe().
 /// Invariants:
 /// - What a member finds of itself, it lists at once. All else is listed only once it stands: it
 ///   was found in three rounds in a row. It ends once it was not found in five rounds in a row.
 ///   That also decides when ObserverPort::condition_changed() is called. A lasting change of stage
 ///   is reported there as an end and a beginning.
-/// - If the loop of this member stood still for longer than T, the member accuses nobody for 2T:
+/// - If the loop of this member stood still for three rounds, the member accuses nobody for six:
 ///   the others may have sent rows that it has not read yet.
 /// - Calls to its own client port that began while something else kept this member from serving
 ///   prove nothing.
@@ -193,9 +197,10 @@ class Observer {
   static constexpr std::uint64_t kRestMs = 60'000;
 
   struct Peer {
-    explicit Peer(const health::PhiOptions& options) : phi(options) {}
+    explicit Peer(health::PhiAccrual steady) : phi(std::move(steady)) {}
     base::Incarnation directory;  // of the member, as the configuration has it
     health::PhiAccrual phi;
+    std::uint64_t epoch = 0;     // of its last row
     std::uint64_t heard_us = 0;  // when its last row came, or at first when it was added
     std::uint64_t sent_us = 0;   // when it sent that row, by its own clock; 0: none came yet
     std::uint64_t back_us = 0;   // when the first row came after the last silence
@@ -220,7 +225,7 @@ class Observer {
   std::uint64_t scaled_us(std::uint64_t ms) const { return ms * 1000 * options_.time_scale; }
   std::uint64_t scaled_ms(std::uint64_t ms) const { return ms * options_.time_scale; }
   bool is_fresh(const health::Matrix::Known& known, std::uint64_t now_us) const {
-    return known.age_ms(now_us / 1000) <= matrix_options_.fresh_ms;
+    return known.age_ms(now_us / 1000) <= timeouts_.fresh_ms;
   }
   static std::uint64_t led_term(const raft::CoreSummary& core) {
     return core.role == raft::Role::kLeader ? core.term.value : 0;
@@ -268,7 +273,9 @@ class Observer {
                                             const health::WriteCosts& costs) const;
 
   const ObserverOptions options_;
-  const health::MatrixOptions matrix_options_;
+  const health::Timeouts timeouts_;
+  const health::PhiAccrual steady_{timeouts_,
+                                   options_.phi_threshold};  // what each peer begins with
   ObserverPort& port_;
   std::map<base::MemberId, Peer> peers_;  // with whom this member exchanges rows
   std::vector<base::MemberId> voters_;
@@ -293,6 +300,8 @@ class Observer {
   std::uint64_t clock_since_us_ = 0;    // since when clock_state_ holds, with a majority heard
   raft::SelfAssessment assessed_;       // what the Raft core was told last
   std::uint64_t starved_until_us_ = 0;  // until then this member accuses nobody
+  std::uint64_t woke_us_ = 0;           // when its loop last went on after a pause
+  health::PhiAccrual own_pauses_{health::Timeouts{options_.time_scale}};
   ReportSchedule schedule_{options_.self.value, options_.time_scale};
   std::size_t report_bytes_ = 0;  // of the largest one in the last round
 

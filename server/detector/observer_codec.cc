@@ -19,6 +19,7 @@ namespace {
 using base::Code;
 using base::Status;
 
+constexpr std::uint32_t kLimitUnitMs = 20;
 constexpr std::int64_t kMostOffMs = std::int64_t{1} << 48;
 /// The latest time in microseconds that is believed: 285 years after the boot, or after 1970.
 constexpr std::uint64_t kMostUs = std::uint64_t{1} << 53;
@@ -70,6 +71,7 @@ void write_link(const health::LinkView& link, const SentRow& sent,
                 schema::ObservedPeer::Builder to) {
   to.setMember(link.peer.value);
   to.setSilentMs(link.silent_ms);
+  to.setLimit(bounded<std::uint16_t>(link.limit_ms / double{kLimitUnitMs}));
   to.setPhiTenths(bounded<std::uint16_t>(link.phi * 10));
   to.setRoundTripUs(link.round_trip_ms ? bounded<std::uint32_t>(*link.round_trip_ms * 1000) : 0);
   to.setAppendAgeMs(link.append_age_ms);
@@ -131,6 +133,7 @@ void read_link(schema::ObservedPeer::Reader from, SentRow& to) {
   health::LinkView link;
   link.peer = base::MemberId(from.getMember());
   link.silent_ms = from.getSilentMs();
+  link.limit_ms = from.getLimit() * kLimitUnitMs;
   link.phi = from.getPhiTenths() / 10.0;
   if (from.getRoundTripUs() != 0) link.round_trip_ms = from.getRoundTripUs() / 1000.0;
   link.append_age_ms = from.getAppendAgeMs();

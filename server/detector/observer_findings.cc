@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "health/survival.h"
+#include "kv/scrub.h"
 #include "server/detector/observer.h"
 
 namespace server {
@@ -96,8 +97,9 @@ std::vector<Condition> Observer::judge_rows(std::uint64_t now_us,
   };
   if (!has_self(members.voters) && !has_self(members.learners)) return {};
   if (members.voters.size() + members.learners.size() == 1) return {};
-  return health::judge(matrix_, options_.self, members, now_us / 1000, matrix_options_,
-                       [this](MemberId id) { return port_.name_of(id); });
+  return health::judge(
+      matrix_, options_.self, members, now_us / 1000, timeouts_,
+      [this](MemberId id) { return port_.name_of(id); }, kv::name_of_scrub_range);
 }
 
 /// The learners that send rows, or should. In a pool none does. A new learner sends none before it
@@ -214,7 +216,7 @@ void Observer::count_stops(std::uint64_t now_us, const raft::CoreStatus& core) {
     voter.outgoing = is_among(core.configuration.outgoing, id);
     voters.push_back(std::move(voter));
   }
-  health::look_at_voters(voters, matrix_, conditions(), now_us / 1000, matrix_options_);
+  health::look_at_voters(voters, matrix_, conditions(), now_us / 1000, timeouts_);
   // When a process ends, its connections close. That shows a second before its last row is old.
   const auto is_closed = [&](MemberId id) {
     return std::any_of(core.peers.begin(), core.peers.end(), [&](const raft::PeerStatus& peer) {

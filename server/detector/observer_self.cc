@@ -37,7 +37,7 @@ bool Observer::another_knows_time(std::uint64_t now_us) const {
 }
 
 bool Observer::hears_majority(std::uint64_t now_us) const {
-  const std::uint64_t silent_us = std::uint64_t{matrix_options_.silent_ms} * 1000;
+  const std::uint64_t silent_us = std::uint64_t{timeouts_.overdue_ms} * 1000;
   const auto heard = std::count_if(voters_.begin(), voters_.end(), [&](MemberId id) {
     const auto peer = peers_.find(id);
     if (peer == peers_.end()) return id == options_.self;
@@ -48,7 +48,7 @@ bool Observer::hears_majority(std::uint64_t now_us) const {
 
 /// Those of the named members that are voters, and that this one does not hear.
 std::vector<MemberId> Observer::unheard(const std::vector<std::string>& names) const {
-  const std::uint64_t silent_us = std::uint64_t{matrix_options_.silent_ms} * 1000;
+  const std::uint64_t silent_us = std::uint64_t{timeouts_.overdue_ms} * 1000;
   std::vector<MemberId> found;
   for (const MemberId id : voters_) {
     const auto peer = peers_.find(id);

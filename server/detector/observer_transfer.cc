@@ -41,7 +41,7 @@ void Observer::judge_cost(std::uint64_t now_us, const raft::CoreStatus& core) {
       round.predecessor_is_slow = known.row.has(ConditionKind::kSlow);
   }
   if (core.stalled) return leadership_.forget();
-  const health::WriteCosts costs(matrix_, options_.self, voters_, now_ms, matrix_options_);
+  const health::WriteCosts costs(matrix_, options_.self, voters_, now_ms, timeouts_);
   link_queues_ = costs.link_queues();
   bottleneck_ = costs.bottleneck();
   if (!bottleneck_ && measured_.busy) bottleneck_ = health::Stage::kCpu;
@@ -136,10 +136,10 @@ const Condition* Observer::why_hand_over(std::uint64_t now_us) const {
 /// The other voters that can lead. Some count only if there is no other: those whose probes fail,
 /// which may be this leader's fault, after them those that are slower than this one or were slow
 /// leaders lately, and last those behind a full link, since writes stop while the target catches
-/// up, and those that would hand over again for room.
+/// up, and those that would hand over again for room. One that stutters comes after all these.
 std::vector<Candidate> Observer::candidates(const raft::CoreStatus& core,
                                             const health::WriteCosts& costs) const {
-  std::vector<Candidate> proven, unserved, relapsing, backlogged;
+  std::vector<Candidate> proven, unserved, relapsing, backlogged, irregular;
   for (const raft::PeerStatus& peer : core.peers) {
     const auto cost = costs.of(peer.id);
     if (!cost || core.configuration.find_voter(peer.id) == nullptr) continue;
@@ -153,7 +153,9 @@ std::vector<Candidate> Observer::candidates(const raft::CoreStatus& core,
     const health::Row& row = known.row;
     const bool was_slow_leader = row.transfer && row.transfer->stage;
     const bool is_slower = cost->usual.total_ms() > kTimesSlower * leadership_.cost().total_ms();
-    if (costs.is_backlogged(peer.id) || (row.low_space && row.low_space->compact_to)) {
+    if (peers_.at(peer.id).phi.is_irregular()) {
+      irregular.push_back({peer.id, *cost});
+    } else if (costs.is_backlogged(peer.id) || (row.low_space && row.low_space->compact_to)) {
       backlogged.push_back({peer.id, *cost});
     } else if ((row.has(ConditionKind::kSlow) && (was_slow_leader || is_slower)) ||
                !row.moves_ms.empty()) {
@@ -162,10 +164,10 @@ std::vector<Candidate> Observer::candidates(const raft::CoreStatus& core,
       (row.has(ConditionKind::kUnserved) ? unserved : proven).push_back({peer.id, *cost});
     }
   }
-  for (const auto* tier : {&proven, &unserved, &relapsing}) {
+  for (const auto* tier : {&proven, &unserved, &relapsing, &backlogged}) {
     if (!tier->empty()) return *tier;
   }
-  return backlogged;
+  return irregular;
 }
 
 }  // namespace server

@@ -171,6 +171,14 @@ Status read_identity(const Texts& texts, Config* config) {
   return Status::ok();
 }
 
+Status read_phi_threshold(const std::string& text, double* out) {
+  const std::string typed(base::trimmed(text));
+  const char* end = typed.data() + typed.size();
+  const auto read = std::from_chars(typed.data(), end, *out, std::chars_format::fixed);
+  if (read.ec == std::errc() && read.ptr == end && *out >= 1 && *out <= 100) return Status::ok();
+  return wrong("phi-threshold", "'" + text + "' is not a number from 1 to 100");
+}
+
 Status read_numbers(const Texts& texts, Config* config) {
   Status status = read_number("time-scale", texts.time_scale, 1u, 100u, &config->time_scale);
   if (!status.is_ok()) return status;
@@ -200,6 +208,8 @@ Status read_numbers(const Texts& texts, Config* config) {
   }
   status = read_number("max-cluster-version", texts.max_cluster_version, kv::kFirstClusterVersion,
                        kv::kMaxClusterVersion, &config->max_cluster_version);
+  if (!status.is_ok()) return status;
+  status = read_phi_threshold(texts.phi_threshold, &config->phi_threshold);
   if (!status.is_ok()) return status;
   status = read_number("heartbeat-ms", texts.heartbeat_ms, 10u, 10'000u, &config->heartbeat_ms);
   if (!status.is_ok()) return status;

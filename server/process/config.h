@@ -78,6 +78,7 @@ struct Config {
   std::uint32_t probe_ms = 1000;
   std::uint32_t heartbeat_ms = 50;  // 10 … 10,000
   std::uint32_t election_ms = 300;  // at least four heartbeats, at most 60,000
+  double phi_threshold = 8;         // 1 … 100
   /// This member acts like a program that knows no newer cluster version.
   kv::ClusterVersion max_cluster_version = kv::kMaxClusterVersion;
   /// Which variables have replaced values of the config file, as a sentence. Empty: none has.

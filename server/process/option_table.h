@@ -36,6 +36,7 @@ struct Texts {
   std::string scrub_ms = "3600000";
   std::string heartbeat_ms = "50";
   std::string election_ms = "300";
+  std::string phi_threshold = "8";
   std::string max_cluster_version = "3";
 };
 static_assert(kv::kMaxClusterVersion == 3, "the default above is the newest cluster version");
@@ -103,6 +104,9 @@ inline constexpr OptionRow kOptions[] = {
      "of shedding,turns,slices,ceiling: protections against overload that this\n"
      "member lacks; for showing what they are for, with --allow-faults"},
     {"election-ms", &Texts::election_ms, "the shortest election timeout; at least four heartbeats"},
+    {"phi-threshold", &Texts::phi_threshold,
+     "how unusual a peer's silence must be until it counts as dead, from 1 to\n"
+     "100; a higher one waits longer for a peer that has paused before"},
     {"max-cluster-version", &Texts::max_cluster_version,
      "the newest cluster version to which this member agrees; with 2, a new\n"
      "cluster can go back to Holdfast 0.2.0, and with 1 to 0.1.0"},

@@ -69,13 +69,17 @@ std::string_view disk_state(const health::Row& row) {
 /// `old_ms`: how long ago the loop has shown these rows. It is long if the loop stands still.
 ordered_json row_json(const Shared& shared, const SeenRow& seen, std::uint64_t old_ms) {
   const health::Row& row = seen.row;
+  const health::Timeouts timeouts{shared.config.time_scale, shared.config.election_ms};
   ordered_json links = ordered_json::array();
   for (const health::LinkView& link : row.links) {
-    links.push_back({{"member", known_member(shared, link.peer).name},
-                     {"silent_ms", link.silent_ms},
-                     {"phi", rounded(link.phi)},
-                     {"round_trip_ms", optional_ms(link.round_trip_ms)},
-                     {"append_age_ms", link.append_age_ms}});
+    links.push_back(
+        {{"member", known_member(shared, link.peer).name},
+         {"silent_ms", link.silent_ms},
+         {"phi", rounded(link.phi)},
+         {"silence_limit_ms", link.limit_ms != 0 ? link.limit_ms : timeouts.min_silence_ms},
+         {"irregular", link.limit_ms > timeouts.min_silence_ms},
+         {"round_trip_ms", optional_ms(link.round_trip_ms)},
+         {"append_age_ms", link.append_age_ms}});
   }
   ordered_json conditions = ordered_json::array();
   for (const health::Condition& each : row.conditions) {

@@ -38,6 +38,21 @@ TEST(Answers, ADiskThatHangsOrIsFullIsNotHealthy) {
   }
 }
 
+TEST(Answers, TheMatrixGivesPhiAndTheLimitUnlessALinkIsSteady) {
+  const auto shows = [](int silent_ms, bool irregular, const char* cell) {
+    HealthAnswer one = answer("n1", "n2");
+    one.document["rows"][0]["links"][0].update({{"silent_ms", silent_ms},
+                                                {"phi", 9.2},
+                                                {"silence_limit_ms", 2000},
+                                                {"irregular", irregular}});
+    return simple_matrix({one}, {}).find(cell) != std::string::npos;
+  };
+  EXPECT_FALSE(shows(10, false, "phi"));
+  EXPECT_TRUE(shows(900, false, "late 900 ms (phi 9, limit 2000 ms)"));
+  EXPECT_TRUE(shows(900, true, "irregular (phi 9, limit 2000 ms)"));
+  EXPECT_TRUE(shows(2100, true, "silent 2100 ms (phi 9, limit 2000 ms)"));
+}
+
 TEST(Answers, AMemberThatWasRemovedIsNotInTheMatrix) {
   HealthAnswer removed = answer("n3", "n2");
   EXPECT_NE(simple_matrix({answer("n1", "n2"), removed}, {}).find("n3"), std::string::npos);

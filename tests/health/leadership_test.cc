@@ -94,7 +94,7 @@ class Leaders : public ::testing::TestWithParam<unsigned> {
     for (const auto& [id, machine] : machines_)
       ASSERT_TRUE(matrix_.take(row_of(id, machine), now_ms_, 0));
     for (auto& [id, machine] : machines_) {
-      const WriteCosts costs(matrix_, id, voters_, now_ms_, options_);
+      const WriteCosts costs(matrix_, id, voters_, now_ms_, timeouts_);
       LeadershipRound round{
           now_ms_, 1, id == leader_ ? term_ : 0, log_bytes_, machine.busy, sends_snapshot_,
           false,   {}};
@@ -119,7 +119,7 @@ class Leaders : public ::testing::TestWithParam<unsigned> {
     }
   }
 
-  const MatrixOptions options_;
+  const Timeouts timeouts_;
   std::vector<MemberId> voters_;
   std::map<MemberId, Machine> machines_;
   std::map<std::pair<MemberId, std::uint64_t>, DelayMeter> meters_;

@@ -55,7 +55,7 @@ class FoundConditions : public ::testing::TestWithParam<int> {
       each.sequence = 2;
       EXPECT_TRUE(matrix.take(each, kNow, old ? 5000 : 80));
     }
-    return judge(matrix, MemberId(self), {members_}, kNow, MatrixOptions(),
+    return judge(matrix, MemberId(self), {members_}, kNow, Timeouts(),
                  [](MemberId id) { return "n" + std::to_string(id.value); });
   }
   /// The conditions that the member `self` finds, as "dead 3" or "one-way 1 2".
@@ -281,7 +281,7 @@ TEST(TwoThatAreCutOff, AreDeadAndNotOneWay) {
     ASSERT_TRUE(matrix.take(row, 1'000'000, is_cut_off(observer) ? 690 : 50));
   }
   std::set<std::string> found;
-  for (const Condition& each : judge(matrix, MemberId(1), {members}, 1'000'000, MatrixOptions(),
+  for (const Condition& each : judge(matrix, MemberId(1), {members}, 1'000'000, Timeouts(),
                                      [](MemberId id) { return "n" + std::to_string(id.value); })) {
     found.insert(std::string(name_of(each.kind)) + " " + std::to_string(each.subject.value));
   }

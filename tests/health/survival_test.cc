@@ -107,7 +107,7 @@ TEST(Survival, LooksAtRowsThatAreFresh) {
   }
   auto all = voters(3);
   const std::vector<Condition> found = {{ConditionKind::kGray, MemberId(1), {}, "no append"}};
-  look_at_voters(all, matrix, found, 10'000, MatrixOptions());
+  look_at_voters(all, matrix, found, 10'000, Timeouts());
   EXPECT_EQ(all[0].part, Part::kNone) << "a gray member should not count";
   EXPECT_EQ(all[0].hears, std::vector{MemberId(2)});
   EXPECT_EQ(all[1].part, Part::kVotes) << "a member with a wrong clock should vote, but not lead";

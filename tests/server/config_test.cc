@@ -148,6 +148,10 @@ TEST(Config, RefusesWithExitCode2AndSaysWhy) {
       {with({"--probe-ms", "often"}), "--probe-ms"},
       {with({"--scrub-ms", "999"}), "--scrub-ms"},
       {with({"--heartbeat-ms", "100", "--election-ms", "300"}), "--election-ms"},
+      {with({"--phi-threshold", "0.5"}), "--phi-threshold"},
+      {with({"--phi-threshold", "101"}), "--phi-threshold"},
+      {with({"--phi-threshold", "nan"}), "--phi-threshold"},
+      {with({"--phi-threshold", "8,5"}), "--phi-threshold"},
       {{"--name", "n3", "--data-dir", "/d", "--cluster-token", "t", "--initial-cluster", "n1=h:1"},
        "n3"},
       {{"--name", "n1", "--data-dir", "/d", "--cluster-token", "t", "--initial-cluster",
@@ -268,8 +272,8 @@ TEST(Config, TicksFollowFromMilliseconds) {
 TEST(Config, TakesValuesAsPeopleTypeThem) {
   const CommandLine line = parse(
       with({"--quota-bytes", "8GiB", "--memory-bytes", "1GiB", "--log-bytes-max", "64MB",
-            "--scrub-ms", "1h30m", "--election-ms", "400", "--log-level", "WARNING",
-            "--listen-etcd", "http://h:2379/"}),
+            "--scrub-ms", "1h30m", "--election-ms", "400", "--phi-threshold", "12.5", "--log-level",
+            "WARNING", "--listen-etcd", "http://h:2379/"}),
       {{"HOLDFAST_LOG_FORMAT", "JSON\r"}, {"HOLDFAST_JOIN", "True"}, {"HOLDFAST_PROBE_MS", ""}});
   ASSERT_TRUE(line.config) << line.text;
   const Config config = line.config.value_or(Config());
@@ -278,6 +282,7 @@ TEST(Config, TakesValuesAsPeopleTypeThem) {
   EXPECT_EQ(config.log_bytes_max, 64'000'000U);
   EXPECT_EQ(config.scrub_ms, 5'400'000U);
   EXPECT_EQ(config.election_ms, 400U);
+  EXPECT_EQ(config.phi_threshold, 12.5);
   EXPECT_EQ(config.log_level, LogLevel::kWarn);
   EXPECT_EQ(config.log_format, LogFormat::kJson);
   EXPECT_EQ(config.etcd_address(), "h:2379");

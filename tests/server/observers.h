@@ -18,8 +18,9 @@ namespace server::testing {
 /// The observer of one member, and a record of what it did.
 struct Observed : ObserverPort {
   /// The first `voters` of the members vote, and the others are learners.
-  Observed(base::MemberId id, std::size_t size, std::size_t voters)
-      : self(id), observer(options(id), *this) {
+  Observed(base::MemberId id, std::size_t size, std::size_t voters,
+           const ObserverOptions& given = {.epoch = 1})
+      : self(id), observer(options(id, given), *this) {
     for (std::uint64_t each = 1; each <= size; ++each) {
       raft::Member member;
       member.id = base::MemberId(each);
@@ -34,10 +35,8 @@ struct Observed : ObserverPort {
       core.peers.push_back(peer);
     }
   }
-  static ObserverOptions options(base::MemberId id) {
-    ObserverOptions options;
+  static ObserverOptions options(base::MemberId id, ObserverOptions options) {
     options.self = id;
-    options.epoch = 1;
     return options;
   }
 
@@ -91,7 +90,7 @@ class ObservedMembers {
   void make(std::size_t size) { make(size, size); }
   void make(std::size_t size, std::size_t voters) {
     for (std::uint64_t id = 1; id <= size; ++id) {
-      members_.push_back(std::make_unique<Observed>(base::MemberId(id), size, voters));
+      members_.push_back(std::make_unique<Observed>(base::MemberId(id), size, voters, options_));
       members_.back()->core.leader = base::MemberId(id == 1 ? 2 : 1);
       sync_us_[base::MemberId(id)] = 500;
     }
@@ -139,6 +138,7 @@ class ObservedMembers {
     std::string rows;
   };
   std::vector<std::unique_ptr<Observed>> members_;
+  ObserverOptions options_{.epoch = 1};  // for make()
   std::vector<OnTheWay> on_the_way_;
   std::set<base::MemberId> late_;  // messages from and to these members take 200 ms
   std::set<std::pair<base::MemberId, base::MemberId>> cut_;
