@@ -6,6 +6,7 @@
 
 #include "base/duration.h"
 #include "health/phi.h"
+#include "health/samples.h"
 
 namespace health {
 namespace {
@@ -108,7 +109,9 @@ class Judgement {
   /// Whether `from` would be deaf to `to`, if it had not learnt that such pauses end.
   bool tolerates(MemberId from, MemberId to) const {
     const LinkView* link = view(from, to);
-    return link != nullptr && link->silent_ms > timeouts_.min_silence_ms && !deaf(from, to);
+    if (link == nullptr || deaf(from, to)) return false;
+    const Row& row = *fresh_.at(from).row;
+    return row.is_irregular(*link) && link->silent_ms > row.min_silence_ms;
   }
   /// Whether `from` hears `to`, and has done so for long enough to judge the link.
   bool hears_steadily(MemberId from, MemberId to) const {
@@ -149,7 +152,7 @@ class Judgement {
     std::erase_if(waiting, [&](MemberId from) { return !tolerates(from, id); });
     if (last.has(ConditionKind::kSlow)) return;
     if (waiting.size() >= quorum()) {
-      const bool stood_still = last.delays && last.delays->cpu.peak_ms > timeouts_.report_ms;
+      const bool stood_still = pause_ms(last) > timeouts_.report_ms;
       const Stage stage = stood_still || last.starved ? Stage::kCpu : Stage::kNetwork;
       report(ConditionKind::kSlow, id, MemberId(),
              std::string(name_of(stage)) + ": it falls silent again and again");
@@ -295,8 +298,7 @@ class Judgement {
     }
     for (const MemberId end : {a, b}) {
       if (!best || !fresh_.contains(end)) return std::nullopt;
-      const auto& delays = fresh_.at(end).row->delays;
-      if (delays) best = std::max(0.0, *best - delays->cpu.peak_ms);
+      best = without_pause(*best, pause_ms(*fresh_.at(end).row));
     }
     return best;
   }
@@ -341,7 +343,7 @@ class Judgement {
     return link != nullptr && link->append.usual_ms > 2 * link->round_trip_ms.value_or(0);
   }
 
-  /// If most links of a member are slow, the member is to blame and says so itself (write_cost.h).
+  /// If most links of a member are slow, the member is to blame and says so itself (slowness.h).
   void judge_round_trips() {
     const std::map<Link, std::string> slow = slow_links();
     std::map<MemberId, std::size_t> links;  // how many slow ones each member has

@@ -54,7 +54,7 @@ struct OwnDelays {
   bool operator==(const OwnDelays&) const = default;
 };
 
-/// Why a leader last transferred leadership. Its successor reads this (leadership.h).
+/// Why a leader last transferred leadership. Its successor reads this (cooldown.h).
 struct Transfer {
   std::uint64_t term = 0;       // in which it led
   std::optional<Stage> stage;   // that was slow; nothing: an operator asked
@@ -84,10 +84,12 @@ struct Row {
   std::optional<OwnDelays> delays;  // nothing from members of 0.1.0
   std::optional<Transfer> transfer;
   std::optional<LowSpace> low_space;
-  std::uint32_t late_call_ms = 0;  // DiskWatch::late_ms()
+  std::uint32_t late_call_ms = 0;    // DiskWatch::late_ms()
+  std::uint32_t min_silence_ms = 0;  // its limit for a steady peer; members may differ in T
 
   const LinkView* find(base::MemberId peer) const;
   bool has(ConditionKind kind) const;
+  bool is_irregular(const LinkView& link) const { return link.limit_ms > min_silence_ms; }
 };
 
 /// The newest row of each member.

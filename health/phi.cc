@@ -34,6 +34,11 @@ std::string describe_phi(double phi, std::uint64_t limit_ms) {
 PhiAccrual::PhiAccrual(const Timeouts& timeouts, double threshold) : timeouts_(timeouts) {
   CHECK(timeouts.min_silence_ms <= timeouts.max_silence_ms && threshold <= kMaxPhi);
   while (phi(deviations_, 0, 1) < threshold) deviations_ += 1.0 / 64;
+  forget();
+}
+
+void PhiAccrual::forget() {
+  pauses_.clear();
   heard(0, 0);
 }
 
@@ -50,6 +55,7 @@ void PhiAccrual::heard(std::uint64_t now_ms, std::uint64_t interval_ms) {
 
   double late_ms = 0, squares = 0;  // means over the window
   for (const Pause& pause : pauses_) {
+    if (pauses_.size() == 1) break;
     const double weight = pause.counted_ms / static_cast<double>(window_ms);
     const double by_ms = pause.counted_ms - on_time_ms;
     late_ms += weight * by_ms;

@@ -28,13 +28,14 @@ std::string describe_phi(double phi, std::uint64_t limit_ms);
 ///
 /// Invariants:
 /// - The limit lies between Timeouts::min_silence_ms and max_silence_ms.
-/// - One outage is no pattern. It counts only as far as the limit, which is too little to raise it.
+/// - One outage is no pattern. Beside other pauses, it counts only about as far as the limit.
 class PhiAccrual {
  public:
   explicit PhiAccrual(const Timeouts& timeouts, double threshold = kDefaultPhiThreshold);
 
   /// A report came, `interval_ms` after the one before.
   void heard(std::uint64_t now_ms, std::uint64_t interval_ms);
+  void forget();
   /// Phi of a silence, up to 1,000.
   double value(std::uint64_t silent_ms) const;
   /// The silence at which phi passes the threshold.

@@ -24,6 +24,7 @@ class SlowScore {
   /// `count`: a round that has come late stands for several.
   void round(bool bad, int count = 1);
   int bad_rounds() const;
+  bool had_good_second() const { return rounds_ % (1U << kSlowRounds) == 0; }
   /// Slow until 2.5 s after there were last kSlowRounds. Degraded from half as many.
   SpeedClass speed() const;
   /// 100 while it is slow; otherwise below 80.

@@ -3,16 +3,23 @@
 #include <algorithm>
 #include <utility>
 
-#include "health/write_cost.h"
-
 namespace health {
+
+std::string describe(const BadRound& bad, bool is_past) {
+  constexpr const char* kTexts[kStages][2] = {
+      {"its reads or log syncs take ", "its reads or log syncs took "},
+      {"a round trip on its links takes ", "a round trip on its links took "},
+      {"each batch waits for ", "each batch waited for "},
+      {"its loop stood still for ", "its loop stood still for "}};
+  return std::string(name_of(bad.stage)) + ": " +
+         kTexts[static_cast<std::size_t>(bad.stage)][is_past ? 1 : 0] + in_ms(bad.own_ms);
+}
 
 void SlowStages::round(const std::optional<BadRound>& bad, int count) {
   for (std::size_t i = 0; i < kStages; ++i) {
     Record& record = records_[i];
     const bool is_bad = bad && static_cast<std::size_t>(bad->stage) == i;
     record.score.round(is_bad, count);
-    record.good_rounds = is_bad ? 0 : std::min(record.good_rounds + count, SlowScore::kSlowRounds);
     if (is_bad)
       record.evidence.insert(record.evidence.end(), static_cast<std::size_t>(count), *bad);
     while (std::ssize(record.evidence) > SlowScore::kSlowRounds) record.evidence.pop_front();
@@ -46,11 +53,9 @@ std::string SlowStages::reason() const {
   std::deque<BadRound> sorted = record.evidence;
   std::ranges::stable_sort(sorted, {}, &BadRound::own_ms);
   const BadRound& median = sorted[sorted.size() / 2];
-  const bool is_past = record.good_rounds == SlowScore::kSlowRounds;
-  WriteCost cost;
-  cost[median.stage] = median.own_ms;
-  return describe(cost, median.stage, is_past) + ", and " + in_ms(median.best_ms) +
-         " at the best member" + (is_past ? ", until a moment ago" : "");
+  const bool is_past = record.score.had_good_second();
+  return describe(median, is_past) + ", and " + in_ms(median.best_ms) + " at the best member" +
+         (is_past ? ", until a moment ago" : "");
 }
 
 }  // namespace health

@@ -16,6 +16,8 @@ struct BadRound {
   double own_ms = 0;
   double best_ms = 0;  // at the best other member
 };
+/// "disk: its reads or log syncs take 60 ms".
+std::string describe(const BadRound& bad, bool is_past = false);
 
 /// Each stage has a score of its own, so that noise in one stage cannot take over the condition
 /// that another has raised.
@@ -37,7 +39,6 @@ class SlowStages {
   struct Record {
     SlowScore score;
     std::deque<BadRound> evidence;  // the last bad rounds
-    int good_rounds = 0;            // since then, up to a second's
   };
   const Record& worst(std::initializer_list<Stage> stages) const;
 

@@ -3,24 +3,21 @@
 #pragma once
 
 #include <array>
-#include <cstdint>
 #include <optional>
-#include <string>
-#include <string_view>
 #include <vector>
 
 #include "health/link_load.h"
 #include "health/link_queues.h"
-#include "health/matrix.h"
+#include "health/samples.h"
 
 namespace health {
+
+/// A cost that is so many times another is clearly worse.
+inline constexpr double kTimesWorse = 1.5;
 
 /// Where followers wait for the CPU, a leader waits more often: it has more to do. So it may be
 /// worse by so many times their waits. Measured under overload, and beside twenty busy processes.
 inline constexpr double kLoopWaits = 4, kApplyWaits = 2;
-
-/// Any stage may include so many standstills of a loop.
-inline constexpr double kStandstills = 2;
 
 struct WriteCost {
   std::array<double, kStages> stages_ms{};
@@ -42,27 +39,14 @@ struct Estimate {
   Estimate at_distance(double ms) const;
 };
 
-/// "disk: its reads or log syncs take 60 ms".
-std::string describe(const WriteCost& cost, Stage stage, bool is_past = false);
-
-/// The delays of a member. Those of 0.1.0 tell only the median of their fsyncs.
-OwnDelays delays_of(const Row& row);
-
 /// The costs of one moment, as the member `self` sees them.
 class WriteCosts {
  public:
-  /// Requires: `matrix` has the row of `self`. All arguments outlive this object.
-  WriteCosts(const Matrix& matrix, base::MemberId self, const std::vector<base::MemberId>& voters,
-             std::uint64_t now_ms, const Timeouts& timeouts);
+  explicit WriteCosts(const Samples& samples) : samples_(samples) {}
 
+  const Samples& samples() const { return samples_; }
   /// Of `self`, in the last round.
   WriteCost own() const;
-  /// The same, as far as it can be blamed on `self`. A link has two ends. So the network counts
-  /// only if most links of `self` are slow, or if `has_load` and the leader's appends reach another
-  /// follower much sooner.
-  WriteCost own_share(bool has_load) const;
-  /// The stage to blame if `self` costs `own`. It gets the figure that shows it.
-  Stage blame(WriteCost& own, const WriteCost& other) const;
   /// Of another member. Nothing without a recent row, or if it hears no majority.
   std::optional<Estimate> of(base::MemberId id) const;
   /// The cheapest of the other voters, if it were as far from a majority as `self` is.
@@ -71,30 +55,23 @@ class WriteCosts {
   /// Such a member gets few entries, so it has little to do and seems cheap.
   bool is_backlogged(base::MemberId id) const;
   LinkQueues link_queues() const;
-  /// The times of the slowest link that carries entries from or to `self`.
-  LinkRound slowest_appends() const;
+  /// Adds the times of the slowest link that carries entries from or to `self`.
+  LinkRound with_slowest_appends(LinkRound round) const;
   /// The stage in which writes wait longest at the leader. Nothing if none takes long.
   std::optional<Stage> bottleneck() const;
-  /// How long a majority of the voters needs for its fsyncs.
-  double majority_disk_ms() const;
-  /// Each majority has a member whose loop stands still for so long at times.
-  double majority_standstill_ms() const;
-  /// Whether all voters measure their delays. Those of 0.1.0 do not.
-  bool are_complete() const;
+  /// How long a majority of the voters needs for its fsyncs, and for how long it stands still.
+  WriteCost of_majority() const;
 
  private:
   using Figure = double Delay::*;
 
-  const Row* row_of(base::MemberId id) const;
   std::optional<double> link_ms(const Row& row, const LinkView& link, Figure figure) const;
   std::optional<WriteCost> cost_of(const Row& row, Figure figure) const;
 
-  const Matrix& matrix_;
-  const Row& own_;
-  const std::vector<base::MemberId>& voters_;
-  const std::uint64_t now_ms_;
-  const Timeouts& timeouts_;
-  const Row* leader_ = nullptr;
+  const Samples samples_;
+  const Row& own_ = samples_.own;
+  const std::vector<base::MemberId>& voters_ = samples_.voters;
+  const Row* const leader_ = samples_.leader();
 };
 
 }  // namespace health

@@ -331,6 +331,7 @@ struct ObserverRow {
   transfer @24 :LeadershipTransfer;  # the last one that it began; missing: none
   lowSpace @25 :LowSpace;   # missing if its volume has room, and before 0.6.0
   lateCallMs @26 :UInt32;   # the longest recent call to its volume; 0: none was late, and before 0.6.0
+  minSilenceMs @27 :UInt32;  # its limit for a steady peer; 0 before 0.7.0
 }
 struct LowSpace {
   # See health/space.h.
@@ -344,7 +345,7 @@ struct Delay {
   peakUs @2 :UInt32;
 }
 struct LeadershipTransfer {
-  # See health/leadership.h.
+  # See health/cooldown.h.
   term @0 :UInt64;      # in which the observer led
   cause @1 :UInt8;      # 0 an operator; else the slow stage: 1 disk, 2 network, 3 apply, 4 CPU
   logBytes @2 :UInt64;  # what it logged in its last second

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "health/write_cost.h"
+#include "health/samples.h"
 
 namespace server {
 namespace {
@@ -13,8 +13,6 @@ using base::MemberId;
 /// Packed, such a report fits into 1,200 bytes with a heartbeat. That of five members is smaller.
 constexpr std::size_t kMaxJoinedBytes = 900;
 constexpr double kLateLoopMs = 10;
-/// TCP resends after 200 ms at the earliest. Rounds see such a wait as at least this long.
-constexpr std::uint64_t kStallMs = 80;
 
 health::SwimOptions swim_options(std::uint32_t time_scale) {
   health::SwimOptions options;
@@ -34,7 +32,7 @@ Observer::Observer(ObserverOptions options, ObserverPort& port)
       swim_(options_.self, options_.self.value ^ options_.epoch, swim_options(options_.time_scale)),
       clock_(options_.time_scale),
       lag_(options_.time_scale),
-      leadership_(options_.time_scale) {}
+      policy_(options_.time_scale) {}
 
 bool Observer::advance(std::uint64_t now_us, std::uint64_t clock_ms) {
   clock_ms_ = clock_ms;
@@ -46,6 +44,7 @@ bool Observer::advance(std::uint64_t now_us, std::uint64_t clock_ms) {
   if (gap_us > overdue_us / 2) starved_until_us_ = now_us + overdue_us;
   if (gap_us > scaled_us(kEveryMs)) {
     woke_us_ = now_us;
+    paused_us_ = late_us;
     own_pauses_.heard(now_us / 1000, gap_us / 1000);
   }
   // A member that stutters is slow between its pauses, too.
@@ -64,7 +63,7 @@ std::uint32_t Observer::idle_ms() const {
 void Observer::observe(std::uint64_t now_us, const ReplicaStatus& status, OwnReading own) {
   const raft::CoreStatus& core = status.core;
   own_ = std::move(own);
-  const bool had_writes = measured_.log_bytes > 0;
+  const bool had_writes = measured_.links.log_bytes > 0;
   follow_members(now_us, core);
   follow_clock(now_us);
   follow_commit(now_us, core);
@@ -77,20 +76,26 @@ void Observer::observe(std::uint64_t now_us, const ReplicaStatus& status, OwnRea
   look_at_self(now_us, status);
   const health::Row row = own_row(now_us, core);
   (void)matrix_.take(row, now_us / 1000, 0);
+  // Pauses that most members share, as on one host, are no stutter of this one.
+  const auto is_starved = [](const auto& each) { return each.second.row.starved; };
+  if (row.starved &&
+      2 * std::ranges::count_if(matrix_.rows(), is_starved) > std::ssize(matrix_.rows()))
+    own_pauses_.forget();
   send(now_us, row);
   judge(now_us, core);
   compare_scrubs(now_us, status);
   assess(now_us);
   count_stops(now_us, core);
   judge_cost(now_us, core);
-  schedule_.sent(now_us, clock_ms_ * 1000, !(had_writes && measured_.log_bytes > 0) && is_quiet());
+  schedule_.sent(now_us, clock_ms_ * 1000,
+                 !(had_writes && measured_.links.log_bytes > 0) && is_quiet());
 }
 
 /// Reports that keep step with heartbeats would always meet the same moment of a periodic fault.
 bool Observer::is_quiet() const {
   return findings_.empty() && report_bytes_ <= kMaxJoinedBytes &&
          std::ranges::all_of(matrix_.rows(), [](const auto& each) {
-           return health::delays_of(each.second.row).cpu.peak_ms < kLateLoopMs;
+           return health::pause_ms(each.second.row) < kLateLoopMs;
          });
 }
 
@@ -109,7 +114,7 @@ void Observer::follow_members(std::uint64_t now_us, const raft::CoreStatus& core
   std::vector<MemberId> replaced;
   for (const MemberId id : members) {
     if (id == options_.self) continue;
-    const auto [at, is_new] = peers_.try_emplace(id, steady_);
+    const auto [at, is_new] = peers_.try_emplace(id, timeouts_, options_.phi_threshold);
     if (is_new) at->second.heard_us = now_us;
     const base::Incarnation directory = core.configuration.find(id)->incarnation;
     const base::Incarnation before = std::exchange(at->second.directory, directory);
@@ -128,13 +133,14 @@ health::Row Observer::own_row(std::uint64_t now_us, const raft::CoreStatus& core
   row.observer = options_.self;
   row.epoch = options_.epoch;
   row.sequence = sequence_ + 1;
-  row.speed = leadership_.machine().speed();
-  row.score = leadership_.machine().score();
+  row.speed = policy_.judge().slow().machine().speed();
+  row.score = policy_.judge().slow().machine().score();
   row.sync_ms = measured_.sync_ms;
   row.starved = now_us < starved_until_us_;
   row.leads = core.role == raft::Role::kLeader;
   row.load = own_.load;
   row.low_space = own_.low_space;
+  row.min_silence_ms = timeouts_.min_silence_ms;
   row.late_call_ms = static_cast<std::uint32_t>(disk_.late_ms());
   row.clock = clock_state_;
   row.clock_off_ms = clock().off_us / 1000;
@@ -142,10 +148,7 @@ health::Row Observer::own_row(std::uint64_t now_us, const raft::CoreStatus& core
   row.scrub_index = scrub_index_;
   row.scrub = scrub_;
   row.delays = measured_.delays;
-  row.transfer = leadership_.transfer();
-  if (moved_us_ != 0 && now_us - moved_us_ < scaled_us(kRestMs)) {
-    row.moves_ms = {static_cast<std::uint32_t>((now_us - moved_us_) / 1000)};
-  }
+  policy_.tell(row, now_us / 1000);
   for (const auto& [id, peer] : peers_) {
     health::LinkView link;
     link.peer = id;
@@ -157,7 +160,9 @@ health::Row Observer::own_row(std::uint64_t now_us, const raft::CoreStatus& core
     link.limit_ms = peer.phi.limit_ms();
     link.round_trip_ms = peer.trips.median_ms();
     link.trip = peer.trips.delay();
-    link.append = appends_to(id);
+    if (const auto theirs = matrix_.rows().find(id); theirs != matrix_.rows().end())
+      link.append = health::filter_appends(meter_.appends_to(id), peer.loss.cost_ms(), row,
+                                           theirs->second.row, timeouts_);
     for (const raft::PeerStatus& known : core.peers) {
       const bool waits = row.leads && known.id == id && !known.progress.needs_snapshot;
       if (waits)
@@ -168,25 +173,6 @@ health::Row Observer::own_row(std::uint64_t now_us, const raft::CoreStatus& core
     row.links.push_back(link);
   }
   return row;
-}
-
-/// What appends to this peer take on the link. The peer does not see them wait while its loop
-/// stands still.
-health::Delay Observer::appends_to(MemberId peer) const {
-  const auto known = matrix_.rows().find(peer);
-  if (known == matrix_.rows().end()) return {};
-  const health::OwnDelays theirs = health::delays_of(known->second.row);
-  // A long fsync may also explain a silence, during which appends count as missing.
-  const bool may_hush = theirs.disk.now_ms > static_cast<double>(scaled_ms(kStallMs));
-  const double theirs_ms = theirs.cpu.peak_ms + (may_hush ? 2 * theirs.disk.peak_ms : 0);
-  const health::Delay all = meter_.appends_to(peer);
-  const auto net = [&](double ms) { return std::max(0.0, ms - theirs_ms); };
-  // A link that loses packets is fast, except that it stands still again and again. Clients' calls
-  // meet the same loss. So it counts as slow in between, too.
-  const double stalls_ms = net(all.peak_ms) - measured_.delays.cpu.peak_ms;
-  const bool stalls = stalls_ms > static_cast<double>(scaled_ms(kStallMs));
-  return {std::max({net(all.now_ms), stalls ? stalls_ms : 0, peers_.at(peer).loss.cost_ms()}),
-          net(all.usual_ms), net(all.peak_ms)};
 }
 
 /// Whose rows the member `to` needs from this one: those of everybody whom `to` does not hear
@@ -250,17 +236,16 @@ void Observer::receive(MemberId from, const std::string& bytes, std::uint64_t no
     peer.trips.forget();
   }
   // Appends that wait for a known reason say nothing else.
-  using enum health::ConditionKind;
-  if (peer.back_us == now_us || first.row.has(kFull) || first.row.has(kStalled))
-    peer.hindered_us = now_us;
+  if (peer.back_us == now_us || health::holds_up_appends(first.row)) peer.hindered_us = now_us;
   const health::LinkView* back = first.row.find(options_.self);
   if (peer.hindered_us == now_us || (back != nullptr && back->silent_ms > timeouts_.fresh_ms))
     meter_.forget_appends(from);
-  // A restart is no pause of the peer. Nor is the time in which this member has not listened.
+  // A restart is no pause of the peer. Nor is the time for which this row may have lain unread.
   if (std::exchange(peer.epoch, first.row.epoch) != first.row.epoch) {
-    peer.phi = steady_;
-  } else if (woke_us_ <= peer.heard_us) {
-    peer.phi.heard(now_us / 1000, (now_us - peer.heard_us) / 1000);
+    peer.phi.forget();
+  } else {
+    const std::uint64_t from_us = peer.heard_us + (woke_us_ > peer.heard_us ? paused_us_ : 0);
+    peer.phi.heard(now_us / 1000, (now_us - std::min(now_us, from_us)) / 1000);
   }
   peer.heard_us = now_us;
   peer.sent_us = first.sent_us;
@@ -300,7 +285,7 @@ ObserverReport Observer::report(std::uint64_t now_us) const {
   report.link_queues = link_queues_;
   report.bottleneck = bottleneck_;
   report.agreement = agreement_;
-  report.write_cost = leadership_.cost();
+  report.write_cost = policy_.judge().cost();
   if (in_pool_) report.swim = swim_.figures();
   report.stops_to_outage = stops_to_outage_;
   report.load_after_a_stop = load_after_a_stop(now_us);

@@ -26,12 +26,12 @@
 #include "base/metrics.h"
 #include "health/agreed_time.h"
 #include "health/disk_watch.h"
-#include "health/leadership.h"
 #include "health/log_lag.h"
 #include "health/matrix.h"
 #include "health/packet_loss.h"
 #include "health/phi.h"
 #include "health/swim.h"
+#include "health/transfer_policy.h"
 #include "raft/core.h"
 #include "server/detector/observer_codec.h"
 #include "server/detector/own_conditions.h"
@@ -136,9 +136,6 @@ struct ObserverReport {
 /// - Up to kMostInMatrix members all send rows to each other. Of more members, only the voters do,
 ///   because the cost grows with the square of their number. Then SWIM finds out who is alive
 ///   (health/swim.h). Among each other, voters go by their rows all the same.
-/// - A leader hands over if writes would cost clearly less elsewhere (health/leadership.h), if its
-///   disk is full, or if it does not serve clients. It also does if that saves the history from a
-///   compaction.
 class Observer {
  public:
   static constexpr std::uint32_t kEveryMs = ReportSchedule::kEveryMs;
@@ -181,9 +178,11 @@ class Observer {
   /// The owner shows it all writes of the log, and all messages of Raft.
   WriteMeter& meter() { return meter_; }
   /// How long a successor may take to catch up. It follows what a write costs here.
-  std::uint32_t patience_ms(double cost_ms = 0) const;
+  std::uint32_t patience_ms() const { return policy_.patience_ms(); }
   /// An operator asks for a transfer of leadership. Only a fault undoes it.
-  void operator_chose(const raft::CoreSummary& core) { leadership_.operator_chose(led_term(core)); }
+  void operator_chose(const raft::CoreSummary& core) {
+    if (led_term(core) != 0) policy_.operator_chose(led_term(core));
+  }
   /// Takes digests of the state of this member after entry `index`. The members compare theirs, to
   /// notice a state that differs.
   void scrubbed(base::Index index, std::vector<std::uint64_t> digests) {
@@ -192,12 +191,8 @@ class Observer {
   }
 
  private:
-  /// A member that has handed over tells so for this long. Meanwhile it succeeds only a slow
-  /// leader.
-  static constexpr std::uint64_t kRestMs = 60'000;
-
   struct Peer {
-    explicit Peer(health::PhiAccrual steady) : phi(std::move(steady)) {}
+    Peer(const health::Timeouts& timeouts, double threshold) : phi(timeouts, threshold) {}
     base::Incarnation directory;  // of the member, as the configuration has it
     health::PhiAccrual phi;
     std::uint64_t epoch = 0;     // of its last row
@@ -246,7 +241,6 @@ class Observer {
   SelfReading read_self(std::uint64_t now_us) const;
   void assess(std::uint64_t now_us);
   health::Row own_row(std::uint64_t now_us, const raft::CoreStatus& core) const;
-  health::Delay appends_to(base::MemberId peer) const;
   std::vector<base::MemberId> rows_for(base::MemberId to, std::uint64_t now_us) const;
   void send(std::uint64_t now_us, const health::Row& own);
   void judge(std::uint64_t now_us, const raft::CoreStatus& core);
@@ -264,18 +258,11 @@ class Observer {
   std::optional<double> load_after_a_stop(std::uint64_t now_us) const;
   bool feeds_returned_member(std::uint64_t now_us, const raft::CoreStatus& core);
   void judge_cost(std::uint64_t now_us, const raft::CoreStatus& core);
-  void consider_moving(std::uint64_t now_us, const raft::CoreStatus& core,
-                       std::vector<health::Candidate> candidates);
   bool majority_has_room(std::uint64_t now_us, const raft::CoreStatus& core) const;
-  const health::Condition* why_hand_over(std::uint64_t now_us) const;
   const health::Condition* standing(health::ConditionKind kind, base::MemberId subject) const;
-  std::vector<health::Candidate> candidates(const raft::CoreStatus& core,
-                                            const health::WriteCosts& costs) const;
 
   const ObserverOptions options_;
   const health::Timeouts timeouts_;
-  const health::PhiAccrual steady_{timeouts_,
-                                   options_.phi_threshold};  // what each peer begins with
   ObserverPort& port_;
   std::map<base::MemberId, Peer> peers_;  // with whom this member exchanges rows
   std::vector<base::MemberId> voters_;
@@ -289,7 +276,6 @@ class Observer {
   std::vector<Finding> findings_;  // of all members; those of this one, too
   std::optional<std::uint32_t> stops_to_outage_;
   health::LinkQueues link_queues_;
-  bool last_move_could_wait_ = false;
   std::optional<health::Stage> bottleneck_;
   std::uint64_t sequence_ = 0;
 
@@ -300,26 +286,25 @@ class Observer {
   std::uint64_t clock_since_us_ = 0;    // since when clock_state_ holds, with a majority heard
   raft::SelfAssessment assessed_;       // what the Raft core was told last
   std::uint64_t starved_until_us_ = 0;  // until then this member accuses nobody
-  std::uint64_t woke_us_ = 0;           // when its loop last went on after a pause
-  health::PhiAccrual own_pauses_{health::Timeouts{options_.time_scale}};
+  std::uint64_t woke_us_ = 0, paused_us_ = 0;  // the end and the length of its last pause
+  /// They cost the same at each T.
+  health::PhiAccrual own_pauses_{
+      {.time_scale = options_.time_scale, .max_silence_ms = timeouts_.max_silence_ms}};
   ReportSchedule schedule_{options_.self.value, options_.time_scale};
   std::size_t report_bytes_ = 0;  // of the largest one in the last round
 
   health::DiskWatch disk_;
   WriteMeter meter_;
   WriteMeter::Round measured_;  // in the last round
-  health::Leadership leadership_;
+  health::TransferPolicy policy_;
   std::uint64_t scrub_index_ = 0;
   std::vector<std::uint64_t> scrub_;
   schema::ScrubAgreement agreement_;
   std::uint64_t agreed_index_ = 0;  // the scrub of agreement_
   OwnReading own_;
 
-  std::uint64_t led_since_us_ = 0;  // 0: this member does not lead
+  std::uint64_t led_since_us_ = 0;  // in led_term_
   base::Term led_term_;
-  std::uint64_t next_move_us_ = 0;
-  std::uint64_t move_again_ms_ = 0;
-  std::uint64_t moved_us_ = 0;  // when this member last began to hand over; 0: never
 };
 
 }  // namespace server

@@ -101,6 +101,7 @@ void write_row(const SentRow& sent, schema::ObserverRow::Builder to) {
     to.getLowSpace().setCompactTo(row.low_space->compact_to.value);
   }
   to.setLateCallMs(row.late_call_ms);
+  to.setMinSilenceMs(row.min_silence_ms);
   to.setStarved(row.starved);
   to.setLeads(row.leads);
   to.setLoadKnown(row.load.has_value());
@@ -194,6 +195,7 @@ base::Result<SentRow> read_row(schema::ObserverRow::Reader from) {
   if (const auto low = from.getLowSpace(); from.hasLowSpace())
     row.low_space = {base::Revision(low.getCompacted()), base::Revision(low.getCompactTo())};
   row.late_call_ms = from.getLateCallMs();
+  row.min_silence_ms = from.getMinSilenceMs();
   row.starved = from.getStarved();
   row.leads = from.getLeads();
   if (from.getLoadKnown()) {

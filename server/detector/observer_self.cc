@@ -119,10 +119,10 @@ SelfReading Observer::read_self(std::uint64_t now_us) const {
   reading.at_limit = own_.at_limit;
   reading.exposed = own_.exposed;
   reading.certificate = own_.certificate;
-  reading.slow = leadership_.why_slow();
-  reading.all_slow = leadership_.why_all_slow();
-  reading.slow_stage = leadership_.slow_stage();
-  reading.all_slow_stage = leadership_.all_slow_stage();
+  reading.slow = policy_.judge().slow().reason();
+  reading.all_slow = policy_.judge().why_all_slow();
+  reading.slow_stage = policy_.judge().slow().stage();
+  reading.all_slow_stage = policy_.judge().all_slow_stage();
   // Probes that failed while something else hindered writes say nothing new. But a member that was
   // unserved before stays so until its probes succeed, also while the leadership changes.
   const bool was_unserved =
@@ -181,7 +181,7 @@ void Observer::assess(std::uint64_t now_us) {
            });
   };
   const Condition* clock = standing(ConditionKind::kClock, options_.self);
-  raft::SelfAssessment now{true, "", !leadership_.why_slow().empty(),
+  raft::SelfAssessment now{true, "", !policy_.judge().slow().reason().empty(),
                            clock == nullptr ? "" : clock->reason};
   // While its log and its apply thread work, it must still vote, and is a better leader than none.
   if (!disk_.hung_call().empty() && std::ranges::any_of(voters_, can_lead))

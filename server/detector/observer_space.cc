@@ -10,8 +10,9 @@ bool Observer::majority_has_room(std::uint64_t now_us, const raft::CoreStatus& c
     const auto known = matrix_.rows().find(voter.id);
     if (known != matrix_.rows().end() && known->second.row.low_space) return false;
     // A restart or a short partition must not cost the history.
+    constexpr std::uint64_t kAbsenceMs = 60'000;
     const auto peer = peers_.find(voter.id);
-    return peer == peers_.end() || now_us < peer->second.heard_us + scaled_us(kRestMs);
+    return peer == peers_.end() || now_us < peer->second.heard_us + scaled_us(kAbsenceMs);
   });
 }
 

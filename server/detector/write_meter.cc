@@ -132,10 +132,9 @@ WriteMeter::Round WriteMeter::end_round(const ThreadTimes& times, const raft::Co
       {disk, apply_.delay(), cpu_.delay()},
       disk_.median_ms(),
       round_us,
-      std::exchange(log_bytes_, 0),
       times.loop_cpu_us > before.loop_cpu_us + round_us / 2,
-      take_link_bytes(),
-      static_cast<double>(std::exchange(idle_us_, 0)) / static_cast<double>(round_us + 1)};
+      {take_link_bytes(), std::exchange(log_bytes_, 0),
+       static_cast<double>(std::exchange(idle_us_, 0)) / static_cast<double>(round_us + 1)}};
   // When the stall ends, its figures must not make this member look slow.
   if (core.stalled) {
     disk_.forget();

@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "health/delay.h"
+#include "health/link_load.h"
 #include "health/matrix.h"
 #include "raft/core.h"
 
@@ -35,11 +36,8 @@ class WriteMeter {
     health::OwnDelays delays;
     std::optional<double> sync_ms;
     std::uint64_t took_us = 0;
-    std::uint64_t log_bytes = 0;
     bool busy = false;  // the loop was on the CPU for more than half of the time
-    // At a leader, as in health::LinkRound.
-    std::uint64_t link_bytes = 0;
-    double idle_share = 1;
+    health::LinkRound links;
   };
   /// `read_ms`: DiskWatch::slow_read_ms(). Writes queue behind such reads.
   Round end_round(const ThreadTimes& times, const raft::CoreStatus& core, double read_ms);

@@ -77,7 +77,7 @@ ordered_json row_json(const Shared& shared, const SeenRow& seen, std::uint64_t o
          {"silent_ms", link.silent_ms},
          {"phi", rounded(link.phi)},
          {"silence_limit_ms", link.limit_ms != 0 ? link.limit_ms : timeouts.min_silence_ms},
-         {"irregular", link.limit_ms > timeouts.min_silence_ms},
+         {"irregular", row.is_irregular(link)},
          {"round_trip_ms", optional_ms(link.round_trip_ms)},
          {"append_age_ms", link.append_age_ms}});
   }

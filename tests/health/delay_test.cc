@@ -75,6 +75,32 @@ TEST(RemoteDelay, CountsOnlyTheTimeOnTheLink) {
   EXPECT_EQ(meter.delay().now_ms, 50) << "a peer of an earlier release does not say what it held";
 }
 
+TEST(RemoteDelay, OneLostPacketOfAnIdleLinkIsNotWhatIsUsual) {
+  DelayMeter meter(DelayMeter::Place::kRemote);
+  for (const double ms : {100, 200, 220, 1}) {
+    meter.add(ms);
+    meter.end_round(0);
+  }
+  EXPECT_EQ(meter.delay(), (Delay{1, 1, 1}));
+}
+
+TEST_F(Delays, ABacklogIsNoSlowDisk) {
+  meter_.begin(1, 0, now_us_);
+  meter_.begin(2, 0, now_us_);
+  meter_.end(1, now_us_ += 5'000'000);
+  round();
+  meter_.end(2, now_us_);
+  EXPECT_EQ(round().now_ms, 150);
+}
+
+TEST_F(Delays, TheAgesOfLongWorkDoNotLowerWhatIsUsual) {
+  meter_.begin(1, 0, now_us_);
+  for (int i = 0; i < 15; ++i) round();
+  meter_.end(1, now_us_);
+  round();
+  EXPECT_EQ(round().usual_ms, 1500);
+}
+
 TEST(IdleDelay, OldFiguresExpire) {
   DelayMeter meter;
   for (std::uint64_t round = 0; round < 90; ++round) {

@@ -1,6 +1,4 @@
 // Who is slow, and where leadership goes. The members' rows are made up here, round by round.
-#include "health/leadership.h"
-
 #include <gtest/gtest.h>
 
 #include <array>
@@ -9,6 +7,7 @@
 #include <utility>
 
 #include "base/random.h"
+#include "health/transfer_policy.h"
 
 namespace health {
 namespace {
@@ -20,7 +19,8 @@ struct Machine {
   double link_ms = 0.1;  // a round trip takes the sum of both ends
   double append_ms = 0;  // what its links add to appends, and not to rows
   bool busy = false, released = false;
-  Leadership leadership{1};
+  TransferPolicy policy{1};
+  const SlowStages& slow() const { return policy.judge().slow(); }
 };
 
 class Leaders : public ::testing::TestWithParam<unsigned> {
@@ -37,13 +37,13 @@ class Leaders : public ::testing::TestWithParam<unsigned> {
     for (const std::uint64_t end_ms = now_ms_ + ms; now_ms_ < end_ms; now_ms_ += 100) round();
   }
   void operator_moves_to(unsigned id) {
-    machines_.at(leader_).leadership.operator_chose(term_++);
+    machines_.at(leader_).policy.operator_chose(term_++);
     leader_ = MemberId(id);
   }
   std::string slow() {
     std::string names;
     for (const auto& [id, machine] : machines_) {
-      if (!machine.leadership.why_slow().empty()) names += name(id);
+      if (!machine.slow().reason().empty()) names += name(id);
     }
     return names;
   }
@@ -58,6 +58,7 @@ class Leaders : public ::testing::TestWithParam<unsigned> {
   bool appends_travel_ = false;  // they take the round trip, too
   bool sends_snapshot_ = false, transfers_complete_ = true;
   std::function<double(double)> noise_ = [](double ms) { return ms; };
+  std::function<void(Row&)> edit_ = [](Row&) {};  // before a row is sent
 
  private:
   Delay measure(MemberId id, std::uint64_t what, double ms) {
@@ -72,8 +73,9 @@ class Leaders : public ::testing::TestWithParam<unsigned> {
     row.sequence = now_ms_;
     row.leads = id == leader_;
     row.sync_ms = own.disk_ms;
-    if (const std::string why = own.leadership.why_slow(); !why.empty()) {
-      row.conditions = {{ConditionKind::kSlow, id, {}, why, 0, own.leadership.slow_stage()}};
+    own.policy.tell(row, now_ms_);
+    if (const std::string why = own.slow().reason(); !why.empty()) {
+      row.conditions = {{ConditionKind::kSlow, id, {}, why, 0, own.slow().stage()}};
     }
     if (!own.released) {
       row.delays = {measure(id, 0, own.disk_ms), measure(id, 1, own.apply_ms),
@@ -84,35 +86,27 @@ class Leaders : public ::testing::TestWithParam<unsigned> {
       const double trip_ms = own.link_ms + other.link_ms;
       LinkView link{peer, 50, 0, trip_ms, 0, 60'000, measure(id, 10 + peer.value, trip_ms)};
       if (row.leads)
-        link.append = measure(id, 20 + peer.value,
+        link.append = measure(id, 20 * term_ + peer.value,
                               own.append_ms + other.append_ms + (appends_travel_ ? trip_ms : 0));
       row.links.push_back(link);
     }
+    edit_(row);
     return row;
   }
   void round() {
     for (const auto& [id, machine] : machines_)
       ASSERT_TRUE(matrix_.take(row_of(id, machine), now_ms_, 0));
+    std::optional<Move> move;
     for (auto& [id, machine] : machines_) {
-      const WriteCosts costs(matrix_, id, voters_, now_ms_, timeouts_);
-      LeadershipRound round{
-          now_ms_, 1, id == leader_ ? term_ : 0, log_bytes_, machine.busy, sends_snapshot_,
-          false,   {}};
-      round.link_bytes = log_bytes_ + catch_up_bytes_;
-      round.idle_share = idle_share_;
-      round.feeds_returned_member = feeds_returned_member_;
-      for (const auto& [other, its] : machines_) {
-        if (other == id) continue;
-        round.candidates.push_back({other, costs.of(other).value()});
-        const auto& told = its.leadership.transfer();
-        if (!told || told->term + 1 != term_) continue;
-        machine.leadership.heard_of(*told, round.led_term, now_ms_);
-        round.predecessor_is_slow = !its.leadership.why_slow().empty();
-      }
-      machine.leadership.round(costs, round, name);
+      const WriteCosts costs({matrix_, matrix_.rows().at(id).row, voters_, now_ms_, timeouts_});
+      const LinkRound links{log_bytes_ + catch_up_bytes_, log_bytes_, idle_share_,
+                            feeds_returned_member_};
+      TransferRound round{id == leader_ ? term_ : 0, {1, machine.busy, sends_snapshot_, links}};
+      if (id == leader_) round.caught_up = voters_;
+      std::erase(round.caught_up, id);
+      if (auto own = machine.policy.round(costs, round, name)) move = std::move(own);
     }
-    if (!transfers_complete_) return;
-    if (const auto move = machines_.at(leader_).leadership.move()) {
+    if (move && transfers_complete_) {
       moves_.push_back(move->reason);
       leader_ = move->to;
       ++term_;
@@ -146,7 +140,7 @@ TEST_P(Leaders, EachStageAtEachStrengthMovesTheLeaderAfterASecond) {
       EXPECT_TRUE(moves_.back().starts_with("slow: " + word)) << moves_.back();
       run_ms(20'000);
       EXPECT_EQ(slow(), name(sick));
-      EXPECT_TRUE(at(sick.value).leadership.why_slow().starts_with(word));
+      EXPECT_TRUE(at(sick.value).slow().reason().starts_with(word));
       at(sick.value).*stage -= ms;
     }
   }
@@ -171,9 +165,9 @@ TEST_P(Leaders, ASlowFollowerIsNamedAndNeverChosen) {
   run_ms(10'000);
   EXPECT_EQ(moves_.size(), 0u);
   EXPECT_EQ(slow(), "n2");
-  EXPECT_EQ(at(2).leadership.why_slow(),
+  EXPECT_EQ(at(2).slow().reason(),
             "disk: its reads or log syncs take 50 ms, and 1.0 ms at the best member");
-  EXPECT_EQ(at(2).leadership.machine().score(), 100);
+  EXPECT_EQ(at(2).slow().machine().score(), 100);
   at(1).apply_ms = 500;
   run_ms(2000);
   EXPECT_EQ(leader_, MemberId(3));
@@ -183,7 +177,7 @@ TEST_P(Leaders, TheLeaderDoesNotBlameItsDiskForThoseOfItsFollowers) {
   everywhere(&Machine::disk_ms, 200);
   at(1).disk_ms = 1;
   run_ms(3000);
-  EXPECT_EQ(at(1).leadership.why_all_slow(),
+  EXPECT_EQ(at(1).policy.judge().why_all_slow(),
             "a write takes 200 ms, and no member would do better; disk: a majority needs 200 ms "
             "for a log sync or a read");
 }
@@ -191,11 +185,12 @@ TEST_P(Leaders, TheLeaderDoesNotBlameItsDiskForThoseOfItsFollowers) {
 TEST_P(Leaders, WhereAllAreSlowTheLeaderStaysAndSaysSo) {
   for (const auto stage : {&Machine::disk_ms, &Machine::link_ms}) {
     run_ms(6000);
-    EXPECT_EQ(at(1).leadership.why_all_slow(), "");
+    EXPECT_EQ(at(1).policy.judge().why_all_slow(), "");
     everywhere(stage, 200);
     run_ms(3000);
-    EXPECT_NE(at(1).leadership.why_all_slow().find(stage == &Machine::disk_ms ? "disk" : "network"),
-              std::string::npos);
+    EXPECT_NE(
+        at(1).policy.judge().why_all_slow().find(stage == &Machine::disk_ms ? "disk" : "network"),
+        std::string::npos);
     EXPECT_EQ(slow(), "");
     everywhere(stage, 1);
   }
@@ -270,7 +265,7 @@ TEST_P(Leaders, IfAllLinksAreNarrowTransfersBecomeRare) {
   everywhere(&Machine::append_ms, 300);
   run_ms(10'000);
   EXPECT_EQ(moves_.size(), 1u);
-  EXPECT_NE(at(leader_.value).leadership.why_all_slow(), "");
+  EXPECT_NE(at(leader_.value).policy.judge().why_all_slow(), "");
   run_ms(3'600'000);
   EXPECT_EQ(moves_.size(), 5u);
   at(leader_.value).disk_ms = 2000;
@@ -291,6 +286,19 @@ TEST_P(Leaders, IdleTimeBetweenBurstsPassesNoTrial) {
     run_ms(4900);
     ASSERT_LE(moves_.size(), burst < 10 ? 2u : 5u) << burst;
   }
+}
+
+TEST_P(Leaders, ALullWithinABurstDoesNotHideItsLoad) {
+  for (int burst = 0; burst < 2; ++burst) {
+    for (const auto& [bytes, disk_ms, for_ms] :
+         {std::tuple(100'000, 50, 500), {10, 1, 1500}, {10, 50, 600}, {10, 1, 4000}}) {
+      log_bytes_ = bytes;
+      everywhere(&Machine::disk_ms, 1);
+      at(leader_.value).disk_ms = disk_ms;
+      run_ms(for_ms);
+    }
+  }
+  EXPECT_EQ(moves_.size(), 1u);
 }
 
 TEST_P(Leaders, BurstsThatTheLogDoesNotShowMakeTransfersRareToo) {
@@ -360,7 +368,7 @@ TEST_P(Leaders, LoadBelowFullLinksAndACatchUpAreNoFault) {
     std::tie(log_bytes_, catch_up_bytes_, idle_share_) = std::tuple(logged, catch_up, idle);
     everywhere(&Machine::append_ms, ms);
     run_ms(60'000);
-    EXPECT_EQ(slow() + at(1).leadership.why_all_slow(), "") << logged;
+    EXPECT_EQ(slow() + at(1).policy.judge().why_all_slow(), "") << logged;
     log_bytes_ = catch_up_bytes_ = 0;
     everywhere(&Machine::append_ms, 0);
   }
@@ -457,7 +465,151 @@ TEST_P(Leaders, BesideReleasedMembersOnlyAClearFaultMovesTheLeader) {
   EXPECT_EQ(moves_.size(), 1u);
 }
 
+TEST_P(Leaders, AVoidSampleAccusesNoFollower) {
+  const auto says = [](ConditionKind kind, unsigned first, unsigned last) {
+    return [=](Row& row) {
+      if (row.observer.value >= first && row.observer.value <= last)
+        row.conditions.push_back({kind, row.observer, {}, "so it says"});
+    };
+  };
+  const std::map<std::string, std::function<void(Row&)>> voids = {
+      {"it is full", says(ConditionKind::kFull, 2, 2)},
+      {"it is stalled", says(ConditionKind::kStalled, 2, 2)},
+      {"the others catch up", says(ConditionKind::kCatchingUp, 3, 5)},
+      {"the leader has just heard it again",
+       [](Row& row) { row.links[0].heard_for_ms = row.leads ? 500 : 9000; }},
+      {"it has just heard the leader again",
+       [](Row& row) { row.links[0].heard_for_ms = row.leads ? 9000 : 500; }},
+      {"the leader has paused", [](Row& row) { row.delays->cpu.peak_ms = row.leads ? 300 : 0; }}};
+  run_ms(3000);
+  at(2).append_ms = 300;
+  for (const auto& [why, edit] : voids) {
+    edit_ = edit;
+    run_ms(6000);
+    EXPECT_EQ(slow(), "") << why;
+  }
+  edit_ = [](Row&) {};
+  run_ms(1100);
+  EXPECT_EQ(slow(), "n2");
+  log_bytes_ = 10;
+  run_ms(6000);
+  EXPECT_EQ(slow(), "") << "probes alone are too few appends";
+}
+
+TEST_P(Leaders, OnSlowDisksTwoFsyncsForOneWriteAreNoFault) {
+  everywhere(&Machine::disk_ms, 400);
+  for (const auto& [ms, named] : {std::pair(800, ""), {1000, "n2"}}) {
+    at(2).disk_ms = ms;
+    run_ms(3000);
+    EXPECT_EQ(slow(), named);
+  }
+}
+
+TEST_P(Leaders, OnNarrowLinksAFewMessagesInARowAreNoFault) {
+  everywhere(&Machine::link_ms, 1.5);
+  for (const auto& [ms, named] : {std::pair(1.5, ""), {10, ""}, {30, "n2"}}) {
+    at(2).link_ms = ms;
+    run_ms(3000);
+    EXPECT_EQ(slow(), named);
+  }
+}
+
+TEST_P(Leaders, WhatPausesExplainIsBlamedOnTheCpu) {
+  for (unsigned id = 2; id <= GetParam(); ++id) {
+    at(id).cpu_ms = 100;
+    at(id).disk_ms = id == 2 ? 250 : 150;
+  }
+  run_ms(3000);
+  EXPECT_EQ(at(2).slow().stage(), Stage::kCpu);
+  EXPECT_EQ(at(1).policy.judge().all_slow_stage(), Stage::kCpu);
+}
+
+TEST_P(Leaders, AHiccupOfASharedDiskIsNotAllSlow) {
+  everywhere(&Machine::disk_ms, 500);
+  run_ms(1500);
+  EXPECT_EQ(at(1).policy.judge().why_all_slow(), "");
+}
+
+TEST_P(Leaders, AMemberThatHasJustStartedOrWasLuckyIsNoMeasure) {
+  at(1).disk_ms = 40;
+  edit_ = [](Row& row) { row.sync_ms = row.leads ? row.sync_ms : std::nullopt; };
+  run_ms(3000);
+  edit_ = [](Row& row) { row.delays->disk.peak_ms += row.observer == MemberId(2) ? 80 : 0; };
+  run_ms(3000);
+  EXPECT_EQ(slow(), "");
+  EXPECT_TRUE(moves_.empty());
+}
+
+TEST_P(Leaders, AFullLinkMovesTheLeaderAlthoughItIsSilentOrEmptyAtTimes) {
+  for (const bool is_silent : {true, false}) {
+    run_ms(20'000);
+    const MemberId sick = leader_;
+    edit_ = [=](Row& row) {
+      if (!row.leads || row.observer != sick) return;
+      for (LinkView& link : row.links) {
+        if (is_silent) link.silent_ms = 700;
+        if (!is_silent) link.append = {0, 20, 20};
+      }
+    };
+    run_ms(1100);
+    EXPECT_NE(leader_, sick) << is_silent;
+  }
+}
+
+TEST_P(Leaders, OneLateReportConfirmsWhatTheAppendsOfALeaderHaveShown) {
+  transfers_complete_ = false;
+  at(1).append_ms = 300;
+  run_ms(2000);
+  EXPECT_EQ(slow(), "");
+  edit_ = [](Row& row) { row.links[0].trip.peak_ms += row.leads ? 200 : 0; };
+  run_ms(100);
+  EXPECT_EQ(slow(), "n1");
+}
+
+TEST_P(Leaders, AFewGoodSecondsOfLossyLinksEndNoCooldown) {
+  for (const auto& [append_ms, for_ms] : {std::pair(300, 1100), {0, 4500}, {300, 3000}}) {
+    everywhere(&Machine::append_ms, append_ms);
+    run_ms(for_ms);
+  }
+  EXPECT_EQ(moves_.size(), 1u);
+}
+
+TEST_P(Leaders, AFastMemberWithLittleRoomSucceedsASlowLeader) {
+  everywhere(&Machine::disk_ms, 50);
+  at(2).disk_ms = 1;
+  edit_ = [](Row& row) {
+    if (row.observer == MemberId(2)) row.low_space.emplace();
+  };
+  run_ms(2000);
+  EXPECT_EQ(leader_, MemberId(2));
+}
+
+TEST_P(Leaders, NeitherTheCooldownNorFailedAttemptsHoldAFullLeader) {
+  everywhere(&Machine::append_ms, 300);
+  for (const bool attempts_fail : {false, true}) {
+    transfers_complete_ = !attempts_fail;
+    run_ms(attempts_fail ? 200'000 : 3000);
+    transfers_complete_ = true;
+    edit_ = [full = leader_](Row& row) {
+      if (row.observer == full) row.conditions.push_back({ConditionKind::kFull, full, {}, "0 MiB"});
+    };
+    moves_.clear();
+    run_ms(100);
+    ASSERT_EQ(moves_.size(), 1u) << attempts_fail;
+    EXPECT_TRUE(moves_[0].starts_with("full")) << moves_[0];
+  }
+}
+
 INSTANTIATE_TEST_SUITE_P(Sizes, Leaders, ::testing::Values(3u, 5u));
+
+TEST(Samples, AppendsCountWithoutThePausesAndLongFsyncsOfTheFollower) {
+  for (const auto& [cpu_ms, disk_ms, left_ms] :
+       {std::tuple(0.0, 50.0, 700), {100, 50, 600}, {100, 300, 0}}) {
+    Row follower;
+    follower.delays = {{disk_ms, disk_ms, disk_ms}, {}, {0, 0, cpu_ms}};
+    EXPECT_EQ(filter_appends({700, 700, 700}, 0, Row(), follower, Timeouts()).now_ms, left_ms);
+  }
+}
 
 using ManyLeaders = Leaders;
 TEST_P(ManyLeaders, NobodyDoesBetterWhileAMajorityHasFarSlowerDisks) {

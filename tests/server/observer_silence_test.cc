@@ -65,6 +65,36 @@ TEST_P(Silence, AMemberThatStuttersIsSlowUntilItStopsForGood) {
   EXPECT_LE(ms_until_dead(), 1000u);
 }
 
+TEST_P(Silence, AnObserverWithHiccupsLearnsToo) {
+  start();
+  for (const auto& each : members_) {
+    if (each->self != MemberId(2)) starved_us_[each->self] = 150'000;
+  }
+  stutter(10, 1500, 600);
+  member(1).ever.clear();
+  stutter(3, 1500, 600);
+  EXPECT_FALSE(member(1).ever.contains("dead 2"));
+}
+
+TEST_P(Silence, RarePausesOfTheWholeHostAccuseNobody) {
+  start();
+  for (int i = 0; i < 6; ++i) {
+    now_us_ += 1'000'000;
+    run_ms(6000);
+  }
+  EXPECT_EQ(member(1).ever, Names{});
+}
+
+TEST_P(Silence, AHigherElectionTimeoutOfOthersIsNoStutter) {
+  options_.election_ms = 5000;
+  start();
+  members_.at(0) = std::make_unique<testing::Observed>(MemberId(1), GetParam(), GetParam(),
+                                                       ObserverOptions{.epoch = 2});
+  cut(2, 3);
+  run_ms(11'000);
+  EXPECT_EQ(member(1).ever, Names{"partial 2"});
+}
+
 TEST_P(Silence, AnEarlierOutageDelaysNothing) {
   start();
   stutter(1, 4000, 1000);

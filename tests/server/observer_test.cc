@@ -503,6 +503,16 @@ TEST_F(Observers, ALeaderThatServesNoClientsYieldsToOneThatDoes) {
   EXPECT_TRUE(member(3).standing.contains("unserved 2"));
 }
 
+TEST_F(Observers, ANewLeaderGivesItsProbesTimeToRecover) {
+  stop_serving(1, "3 probes failed: late");
+  run_ms(5000);
+  leads(1);
+  run_ms(2000);
+  EXPECT_TRUE(member(1).yielded.empty());
+  run_ms(1000);
+  EXPECT_FALSE(member(1).yielded.empty());
+}
+
 TEST_F(Observers, IfNobodyServesClientsNothingMoves) {
   leads(1);
   run_ms(12'000);

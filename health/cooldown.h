@@ -1,0 +1,61 @@
+// Keeps leadership from circling. Pure.
+//
+// The load can make one stage slow wherever the leader is: if all links are narrow, each leader
+// finds its own worst, since only it sends appends. So after a transfer for slowness, the successor
+// takes that stage for load: for 15 s, and four times as long after each transfer in vain.
+//
+// If it carries the same load well, the transfer has helped. That may be luck, so it takes only
+// three steps off the cooldown. All is forgotten if the predecessor stays slow as a follower, or
+// after an hour without a bad round.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "health/samples.h"
+
+namespace health {
+
+/// How a leader has fared in one round.
+struct LeaderRound {
+  bool is_worse = false;  // than its best successor
+  bool busy = false;
+  std::uint64_t log_bytes = 0;  // in the last second
+};
+
+class Cooldown {
+ public:
+  /// Reads the transfers in the members' rows. `led_term` is 0 if this member does not lead.
+  void begin_round(const Samples& samples, std::uint64_t led_term);
+  void end_round(const LeaderRound& round);
+
+  std::uint64_t led_term() const { return led_term_; }
+  bool holds(Stage stage) const;
+  /// Whether about this rate has filled the links of the last leader, too.
+  bool holds_full_links(std::uint64_t rate) const;
+  /// By an operator. Then only a fault moves this leader, and not its distance.
+  bool may_be_chosen() const { return chosen_term_ == led_term_ || has_oldest_release_; }
+  /// What this leader tells its successor, if it transfers for this stage now.
+  Transfer next(Stage stage) const;
+
+ private:
+  struct Trial {
+    std::uint64_t began_ms = 0;
+    std::uint64_t bad_ms = 0;  // of the last bad round
+    int good_rounds = 0;       // in a row, since one with the same load
+    bool has_helped = false, is_forgotten = false;
+  };
+  bool is_on_trial() const {
+    return last_.stage && led_term_ == last_.term + 1 && !trial_.is_forgotten;
+  }
+
+  std::uint64_t now_ms_ = 0;  // at a time scale of 1
+  std::uint64_t led_term_ = 0, chosen_term_ = 0;
+  bool has_oldest_release_ = false;  // 0.1.0 does not tell that an operator has asked
+  Transfer last_;                    // for slowness, of any member
+  bool predecessor_is_slow_ = false;
+  Trial trial_;
+  std::uint64_t slow_load_ = 0;  // see Transfer::log_bytes
+};
+
+}  // namespace health
