@@ -12,7 +12,13 @@ constexpr std::size_t kFullSeconds = 3, kFullRounds = kFullSeconds * kRoundsPerS
 /// The figures of a link outlast its load by two seconds (delay.h).
 constexpr int kLoadedRounds = 3 * kRoundsPerSecond;
 constexpr double kMaxIdleShare = 0.05;
-constexpr double kFullQueueMs = 40;
+constexpr double kQuickMs = 5, kFullQueueMs = 40;
+constexpr std::size_t kHalf = kRoundsPerSecond / 2;
+
+/// Of the sum of half a second.
+double queue_ms(const LinkRound& all) {
+  return std::max(0.0, all.append_ms - all.distance_ms) / kHalf;
+}
 
 }  // namespace
 
@@ -27,7 +33,7 @@ void LinkLoad::round(const LinkRound& links, bool is_slow) {
   if (links.feeds_returned_member) rounds_.clear();
   counted_ = counts ? std::min(counted_ + 1, rounds_.size()) : 0;
   follow_slowdown();
-  if (before_slowdown_) {
+  if (before_slowdown_ || has_carried_more()) {
     loaded_rounds_ = 0;
     return;
   }
@@ -42,17 +48,23 @@ void LinkLoad::round(const LinkRound& links, bool is_slow) {
 
 /// A slowdown lasts while appends take much longer than before it, and carry hardly more.
 void LinkLoad::follow_slowdown() {
-  constexpr std::size_t kHalf = kRoundsPerSecond / 2;
-  constexpr double kQuickMs = 5;
   if (rounds_.size() < kRoundsPerSecond) return before_slowdown_.reset();
-  const auto queue_ms = [](const LinkRound& all) {
-    return std::max(0.0, all.append_ms - all.distance_ms) / kHalf;
-  };
   const LinkRound now = sum(kHalf), before = before_slowdown_.value_or(sum(kHalf, kHalf));
   const bool is_slowdown = queue_ms(before) < kQuickMs && 2 * before.bytes >= kMinBytesPerSecond &&
                            queue_ms(now) > 3 * queue_ms(before) + kQuickMs &&
                            now.bytes < before.bytes + before.bytes / 8;
   before_slowdown_ = is_slowdown ? std::optional(before) : std::nullopt;
+}
+
+/// Clients that wait for their answers build no queue on a link that narrows. It only carries less.
+bool LinkLoad::has_carried_more() const {
+  for (std::size_t skipped = kHalf; skipped + kHalf <= rounds_.size(); skipped += kHalf) {
+    const LinkRound now = sum(kHalf), before = sum(kHalf, skipped);
+    if (queue_ms(before) < kQuickMs && 2 * before.bytes > 3 * now.bytes &&
+        2 * now.bytes >= kMinBytesPerSecond)
+      return true;
+  }
+  return false;
 }
 
 std::optional<std::uint64_t> LinkLoad::full_rate() const {

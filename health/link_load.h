@@ -37,6 +37,7 @@ class LinkLoad {
 
  private:
   void follow_slowdown();
+  bool has_carried_more() const;
   LinkRound sum(std::size_t rounds, std::size_t skipped = 0) const;
 
   std::deque<LinkRound> rounds_;  // the newest first

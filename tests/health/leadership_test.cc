@@ -419,7 +419,7 @@ TEST_P(Leaders, UnderLoadALeaderThatAloneIsNarrowOrSlowMoves) {
 }
 
 TEST_P(Leaders, LinksThatHaveJustCarriedTheLoadQuicklyAreFaultyAndNotLoaded) {
-  for (const auto& [ms, left] : {std::pair(25.0, 0.2), {200.0, 0.6}, {50.0, 1.0}}) {
+  for (const auto& [ms, left] : {std::pair(25.0, 0.2), {200.0, 0.6}, {50.0, 1.0}, {4.0, 0.5}}) {
     log_bytes_ = 150'000;
     run_ms(20'000);
     const MemberId sick = leader_;
