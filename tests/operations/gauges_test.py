@@ -22,6 +22,17 @@ class Gauges(Operated):
         self.do("holdfast", "fault", "hang-volume")
         self.until(lambda: self.metrics("n1")["holdfast_server_stalled"])
 
+    def test_an_overload_is_named_while_it_lasts(self):
+        self.start_all()
+        self.do("holdfast", "fault", "slow-apply")
+        load = self.spawn("load", "holdfast", "bench", "put", "--clients", "2000", "--duration", "60s",
+                          "--key-space", "100", "--endpoints", self.addresses["n1"]["client"])
+        self.until(lambda: self.metrics("n1")["holdfast_door_overloaded"])
+        self.says("status", "overloaded")
+        load.kill()
+        self.until(lambda: not self.metrics("n1")["holdfast_door_overloaded"])
+        self.says("why", "overloaded")
+
     def test_a_scrub_that_takes_longer_than_its_interval(self):
         self.start_all()
         (self.folder / "value").write_bytes(os.urandom(100_000))
