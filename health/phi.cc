@@ -80,7 +80,8 @@ double PhiAccrual::stutter_ms(std::uint64_t now_ms) const {
   const std::uint64_t between_ms =
       std::max(last.began_ms - std::min(last.began_ms, second.ended_ms),
                second.began_ms - std::min(second.began_ms, third.ended_ms));
-  if (now_ms > last.ended_ms + between_ms) return 0;
+  // The condition kSlow outlasts this by some seconds.
+  if (now_ms > last.ended_ms + between_ms / 2) return 0;
   return static_cast<double>(last.ended_ms - last.began_ms);
 }
 

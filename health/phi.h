@@ -41,7 +41,7 @@ class PhiAccrual {
   /// The silence at which phi passes the threshold.
   std::uint32_t limit_ms() const;
   bool is_irregular() const { return limit_ms() > timeouts_.min_silence_ms; }
-  /// How long the pauses of an irregular peer are, while they keep coming. Otherwise 0.
+  /// How long the pauses of an irregular peer are, until halfway to the next one. Otherwise 0.
   double stutter_ms(std::uint64_t now_ms) const;
 
  private:

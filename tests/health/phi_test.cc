@@ -81,7 +81,7 @@ TEST(PhiAccrual, FrequentAndRarePausesAreLearntAndForgotten) {
     for (int i = 0; i < 100; ++i) {
       ASSERT_GT(link.detector.limit_ms(), pause_ms);
       ASSERT_LE(link.detector.limit_ms(), 6000u);
-      ASSERT_EQ(link.detector.stutter_ms(link.now_ms), pause_ms);
+      ASSERT_EQ(link.detector.stutter_ms(link.now_ms - between_ms / 2), pause_ms);
       link.stutter(pause_ms, between_ms, 1);
     }
     EXPECT_EQ(link.detector.stutter_ms(link.now_ms + 100), 0);
