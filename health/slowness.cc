@@ -56,8 +56,8 @@ double late_reports_ms(const Samples& samples, bool sends_appends) {
   return feeds_all ? trips_ms.back() : trips_ms[(trips_ms.size() - 1) / 2];
 }
 
-/// How late appends reach this follower, if they reach all sound followers twice as soon.
-double late_appends_ms(const Samples& samples) {
+/// How late appends reach this follower, if they reach all sound followers so many times sooner.
+double late_appends_ms(const Samples& samples, double times) {
   const Row* leader = samples.leader();
   // Connections share a leader's full link unevenly.
   const auto is_slow_network = [](const Condition& each) {
@@ -73,7 +73,13 @@ double late_appends_ms(const Samples& samples) {
       others_ms = std::max(others_ms.value_or(0), link->worst_ms);
   }
   const auto own = samples.link(*leader, samples.own.observer);
-  return own && others_ms && own->append_ms > 2 * *others_ms ? own->append_ms : 0;
+  return own && others_ms && own->append_ms > times * *others_ms ? own->append_ms : 0;
+}
+
+/// Whether even the idle links of this follower are late, and the others take the same load easily.
+bool is_delayed_alone(const Samples& samples) {
+  return late_reports_ms(samples, false) > kSlowAnywhereMs / 2 &&
+         late_appends_ms(samples, 10) > 0 && !samples.own.has(ConditionKind::kCatchingUp);
 }
 
 }  // namespace
@@ -132,7 +138,8 @@ std::optional<Outdone> Slowness::outdone() const {
 /// Whether the load explains that this stage is slow.
 bool Slowness::is_load(const Moment& now, Stage stage, const Estimate& other) const {
   if (stage == Stage::kDisk && disks_.is_loaded()) return true;
-  if (stage == Stage::kNetwork && (now.load.sends_snapshot || links_.is_loaded())) return true;
+  if (stage == Stage::kNetwork && (now.load.sends_snapshot || links_.is_loaded()))
+    return !is_delayed_alone(now.samples);
   return !is_grave(stage, now.own, other) && (now.load.busy || now.cooldown.holds(stage));
 }
 
@@ -140,7 +147,7 @@ bool Slowness::is_load(const Moment& now, Stage stage, const Estimate& other) co
 std::optional<BadRound> Slowness::fault(const Moment& now) const {
   const bool has_appends = now.log_bytes >= kLoadBytes;
   double late_ms = std::max(late_reports_ms(now.samples, has_appends && led_term_ != 0),
-                            has_appends ? late_appends_ms(now.samples) : 0);
+                            has_appends ? late_appends_ms(now.samples, 2) : 0);
   // Where all links are narrow, a few messages in a row take a few times the shortest trip.
   if (late_ms < std::min(4 * now.own.distance_ms, kFewMessagesMs)) late_ms = 0;
   WriteCost share = now.own;

@@ -431,6 +431,15 @@ TEST_P(Leaders, LinksThatHaveJustCarriedTheLoadQuicklyAreFaultyAndNotLoaded) {
   }
 }
 
+TEST_P(Leaders, LoadDoesNotHideAFollowerWhoseLinksAreAllLate) {
+  appends_travel_ = true;
+  run_ms(3000);
+  log_bytes_ = 100'000;
+  at(2).link_ms = at(2).append_ms = 200;
+  run_ms(10'000);
+  EXPECT_EQ(slow(), "n2");
+}
+
 TEST_P(Leaders, ALeaderThatWasNarrowBeforeTheLoadMovesOnceItIsFull) {
   run_ms(3000);
   log_bytes_ = 60'000;
