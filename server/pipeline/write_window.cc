@@ -50,7 +50,11 @@ bool WriteWindow::has_shrunk_in_vain(double latency_ms) {
 
 void WriteWindow::learn_base(double latency_ms) {
   constexpr std::size_t kRounds = 8;
-  if (round_.max_ahead_bytes <= kMinLinkBytes && (unqueued_ms_.empty() || !links_queue_))
+  // The first write of a new leader has nothing ahead, but travels with all that have waited for
+  // it.
+  const bool is_first_alone =
+      unqueued_ms_.empty() && (!round_.others_waited || limit_bytes_ <= kMinLinkBytes);
+  if (round_.max_ahead_bytes <= kMinLinkBytes && (is_first_alone || !links_queue_))
     unqueued_ms_.push_back(latency_ms);
   if (unqueued_ms_.size() > kRounds) unqueued_ms_.pop_front();
   if (round_.max_ahead_bytes <= min_bytes()) {

@@ -81,6 +81,22 @@ TEST_F(WindowOfWrites, AFullBottleneckStaysBusyWithAShortQueue) {
   }
 }
 
+TEST(WindowOfANewLeader, ItsFirstBatchIsNotTakenForTheUsualLatency) {
+  constexpr std::uint64_t kBytesPerMs = 500;
+  for (const std::uint64_t trip_ms : {20, 500}) {
+    WriteWindow window(1);
+    std::uint64_t now_ms = 1;
+    for (int round = 0; round < 40; ++round) {
+      window.tick(now_ms, {.to_majority = true});
+      const std::uint64_t bytes = window.limit_bytes(), sent_ms = now_ms;
+      now_ms += std::max(trip_ms, bytes / kBytesPerMs);
+      window.completed({1000, round == 0 ? 0 : bytes - 1000, sent_ms}, true, now_ms);
+    }
+    EXPECT_GE(window.limit_bytes() / kBytesPerMs, trip_ms) << "the link should stay busy";
+    EXPECT_LE(window.latency_ms(), 3 * trip_ms + 300);
+  }
+}
+
 TEST_F(WindowOfWrites, SlowWritesKeepTheirBatches) {
   bytes_per_ms_ = 1e9;
   for (const auto& [bytes, writers] : {std::pair(100, 500), {50'000, 64}}) {
