@@ -135,7 +135,8 @@ class Http1Connection final : public kj::HttpService {
         socket_(std::move(socket)),
         origin_{.memory = state.memory,
                 .address = socket_->remote_address(),
-                .uncertified = socket_->is_uncertified()},
+                .uncertified = socket_->is_uncertified(),
+                .unexposed = socket_.get()},
         server_(state.timer, table_, *this, {.pipelineTimeout = kIdleTimeout}) {}
 
   kj::Promise<void> run() {

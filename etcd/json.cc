@@ -264,6 +264,7 @@ kj::Promise<void> answer_http(PortState& state, const RequestHead& head, const s
   std::vector<std::unique_ptr<Message>> messages;
   const GrpcStatus parsed = parse_body(body, *method, messages);
   if (!parsed.is_ok()) return fail(response, parsed);
+  state.begins(*method, origin);
   // As in etcd, a certificate says nothing here: a gateway may stand before many users.
   auto backend = state.backend_for(origin, head.token, "");
   auto call = kj::heap<JsonCall>(state, *method, *backend, origin.address, head.requires_leader);

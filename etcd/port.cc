@@ -40,6 +40,12 @@ bool is_audited(const std::string& path) {
          (path.starts_with("/etcdserverpb.Cluster/") && !path.ends_with("List"));
 }
 
+bool is_operators(const std::string& path) {
+  return path.starts_with("/etcdserverpb.Maintenance/") ||
+         path.starts_with("/etcdserverpb.Cluster/") || path.starts_with("/etcdserverpb.Auth/") ||
+         path.starts_with("/grpc.health.");
+}
+
 /// Whether the query of `url` has this part, such as "exclude=NOSPACE".
 bool asks_for(const std::string& url, const std::string& part) {
   const std::size_t mark = url.find('?');
@@ -73,6 +79,11 @@ class Port::Impl final : private kj::TaskSet::ErrorHandler {
       return backend_for(origin, token, user);
     };
     state_.page = [this](const std::string& url) { return page(url); };
+    state_.begins = [this](const Method& method, Origin& origin) {
+      if (!options_.expose || origin.unexposed == nullptr || is_operators(method.grpc_path)) return;
+      options_.expose(*origin.unexposed);
+      origin.unexposed = nullptr;
+    };
     state_.refused = [this](const Method& method, const GrpcStatus& status) {
       counts_.add(method, status.code);
     };

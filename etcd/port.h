@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "net/address.h"
 #include "net/connection.h"
 #include "net/loop.h"
+#include "net/socket.h"
 
 namespace etcd {
 
@@ -25,6 +27,8 @@ struct PortOptions {
   bool joins = false;  // the member was started with --join
   std::vector<InitialMember> initial_cluster{};
   std::uint32_t max_connections = 4096;  // at each address
+  /// Exposes a connection to injected faults, at its first call that is no operator's.
+  std::function<void(net::Socket&)> expose{};
 };
 
 class Port {

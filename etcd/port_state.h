@@ -15,6 +15,10 @@
 #include "etcd/method.h"
 #include "etcd/slots.h"
 
+namespace net {
+class Socket;
+}
+
 namespace etcd {
 
 /// A bound for the bytes of requests that are not complete, of answers that are being put together,
@@ -75,6 +79,7 @@ struct Origin {
   Slots large_answers{kLargeAnswers};
   std::shared_ptr<void> connection{};  // see Host::connect()
   std::shared_ptr<Backend> backend{};  // of its last call
+  net::Socket* unexposed = nullptr;    // its socket, until PortState::begins has exposed it
 };
 
 struct PortState {
@@ -99,6 +104,7 @@ struct PortState {
   base::Revision revision{};  // the newest one that any caller was told
   base::Term term{};          // the highest one
   Memory memory{kHeldBytes};
+  std::function<void(const Method& method, Origin& origin)> begins = [](const Method&, Origin&) {};
   /// Called when a call of a client at `address` has ended. kCanceled: nobody waited for its end.
   std::function<void(const Method& method, const std::string& address, const GrpcStatus& status)>
       ended = [](const Method&, const std::string&, const GrpcStatus&) {};

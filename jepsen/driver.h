@@ -12,6 +12,8 @@ namespace jepsen {
 class Driver {
  public:
   virtual ~Driver() = default;
+  /// Waits until faults would meet its calls.
+  virtual void await_calls() {}
   /// After the system has recovered. Ends the calls, lets the system settle, and completes the
   /// history.
   virtual void end() = 0;

@@ -22,6 +22,8 @@ class System {
   virtual Api& api() = 0;
   /// The first revision that can have a change of this run.
   virtual std::uint64_t first_revision() const { return 1; }
+  /// The newest one of the store. Nothing if no member tells it.
+  virtual std::optional<std::uint64_t> revision() = 0;
   /// What a command needs to reach the members, as NAME=VALUE.
   virtual std::vector<std::string> variables() const = 0;
   virtual std::vector<std::unique_ptr<Actor>> actors() { return {}; }

@@ -8,6 +8,26 @@
 namespace client::ctl::playground {
 namespace {
 
+/// Why this order can do nothing in this playground. Empty: it can.
+std::string why_harmless(const lab::Order& order, const State& state) {
+  const std::vector<std::string> names = state.names();
+  const auto aim =
+      lab::aim(lab::with_broken(order, names, names.front(), names), names, names.front());
+  if (!aim.is_ok()) return "";
+  const std::vector<lab::Injection> injections = lab::injections(order, aim.value());
+  bool needs_peers = order.act->is("transfer");
+  for (const lab::Injection& each : injections) {
+    if (each.change.name == "fail-handshakes" && state.certs.empty())
+      return "it has no TLS; start one with --secure";
+    for (const auto& [name, value] : each.change.parameters)
+      needs_peers |= name == "peer" && value != "clients";
+  }
+  const bool cuts_nothing = order.act->deed.inject != nullptr && injections.empty();
+  if (cuts_nothing || (needs_peers && names.size() == 1))
+    return "it has too few members; start one with --nodes 3";
+  return "";
+}
+
 class ActVerb final : public PlaygroundVerb {
  public:
   ActVerb(CLI::App& app, const lab::Act& act) : PlaygroundVerb(app), words_{act.name} {
@@ -50,6 +70,9 @@ class ActVerb final : public PlaygroundVerb {
     std::string order;
     for (const std::string& word : words_) order += (order.empty() ? "" : " ") + word;
     const auto done = carry_out(state.value(), order);
+    const std::string why = why_harmless(lab::parse_order(words_).value(), state.value());
+    if (!why.empty())
+      note("playground: warning: " + words_.front() + " does nothing in this playground: " + why);
     return done.is_ok() ? answer(global, "done", done.value())
                         : report("playground", done.status(), global.format);
   }

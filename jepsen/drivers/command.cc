@@ -28,6 +28,22 @@ class CommandDriver final : public Driver {
   }
   ~CommandDriver() noexcept override = default;
 
+  /// A program may first be compiled, as by `go run`. One that buffers its lines shows in the
+  /// store.
+  void await_calls() override {
+    const auto has_begun = [this] {
+      bool has_succeeded = false;
+      // Its last line may be cut off yet.
+      (void)each_call(
+          [&](const Event& event, std::uint64_t) { has_succeeded |= event.type == Type::kOk; });
+      return has_succeeded || !harness_.goes_on() || system_.revision() > first_revision_;
+    };
+    if (harness_.wait_until(has_begun, kAfterFaultsMs)) return;
+    harness_.say("waiting for the first call of the command to succeed");
+    if (!harness_.wait_until(has_begun, kPatienceMs))
+      harness_.abandon("no call of the command has succeeded within a minute; read command.log");
+  }
+
   void end() override {
     if (harness_.goes_on())
       harness_.say("healed, " + harness_.progress() + "; waiting for the command to exit");
@@ -62,6 +78,12 @@ class CommandDriver final : public Driver {
     return line <= arrived_ns_.size() ? arrived_ns_[line - 1] : harness_.recorder.now_ns();
   }
 
+  /// Whether the command took hundreds of times longer to write its lines than their times say.
+  bool is_too_short(std::uint64_t span_ns) const {
+    const std::uint64_t took_ns = arrived_ns_.empty() ? 0 : arrived_ns_.back() - began_ns_;
+    return took_ns > 1000 * kNsPerMs && span_ns < took_ns / 500;
+  }
+
   /// Only calls count. The notes of a run are the harness's own.
   base::Status each_call(const std::function<void(Event, std::uint64_t arrived_ns)>& take) const {
     std::ifstream file(path_, std::ios::binary);
@@ -79,14 +101,35 @@ class CommandDriver final : public Driver {
     const auto history = read_history(path_);
     if (!history) return history.status();
     if (!history->doubts.empty()) return {base::Code::kCorrupt, path_ + ": " + history->doubts[0]};
+    const auto writes = [](const Micro& each) {
+      return each.writes() || each.kind == Micro::Kind::kAcquire;
+    };
+    const bool has_written = std::ranges::any_of(history->operations, [&](const Operation& each) {
+      return each.end == End::kOk && std::ranges::any_of(history->micros_of(each), writes);
+    });
+    const auto has_changed = [this] { return system_.revision() != first_revision_; };
+    if (has_written && first_revision_ && !harness_.wait_until(has_changed, kAfterFaultsMs))
+      harness_.abandon(
+          "the store got none of the writes that the command recorded as ok; let it call "
+          "$ETCDCTL_ENDPOINTS or $HOLDFAST_ENDPOINTS");
     // The line that arrived soonest shows best how far the command's clock is ahead.
     std::int64_t ahead_ns = INT64_MIN;
-    std::uint64_t first_ns = UINT64_MAX;
+    std::uint64_t first_ns = UINT64_MAX, last_ns = 0;
     base::Status status = each_call([&](const Event& event, std::uint64_t arrived_ns) {
       first_ns = std::min(first_ns, event.time_ns);
+      last_ns = std::max(last_ns, event.time_ns);
       ahead_ns = std::max(ahead_ns, static_cast<std::int64_t>(event.time_ns - arrived_ns));
     });
     if (!status.is_ok()) return status;
+    if (first_ns != 0 && first_ns <= last_ns && is_too_short(last_ns - first_ns)) {
+      const std::string why = "`time` runs far too slowly for nanoseconds; is it in milliseconds?";
+      const auto expires = [](const Micro& each) {
+        return each.kind == Micro::Kind::kAcquire && each.expected != 0;
+      };
+      if (std::ranges::any_of(history->micros, expires)) return {base::Code::kCorrupt, why};
+      harness_.say(why + " Each line gets the time of its arrival instead");
+      first_ns = 0;
+    }
     ahead_ns = std::min(ahead_ns, static_cast<std::int64_t>(first_ns) - 1);
     return each_call([&](Event event, std::uint64_t arrived_ns) {
       event.time_ns =
@@ -101,6 +144,8 @@ class CommandDriver final : public Driver {
   Harness& harness_;
   System& system_;
   const std::string path_;
+  const std::optional<std::uint64_t> first_revision_ = system_.revision();
+  const std::uint64_t began_ns_ = harness_.recorder.now_ns();
   std::ifstream file_;
   std::vector<std::uint64_t> arrived_ns_;  // for each line
   std::unique_ptr<UserCommand> command_;

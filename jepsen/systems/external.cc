@@ -44,6 +44,10 @@ class ExternalSystem final : public System {
 
   Api& api() override { return *api_; }
   std::uint64_t first_revision() const override { return first_revision_; }
+  std::optional<std::uint64_t> revision() override {
+    const client::Outcome read = api_->call(0, kv::RangeOperation{{kMarkKey, ""}});
+    return read.status.is_ok() ? std::optional(read.result.revision.value) : std::nullopt;
+  }
 
   std::vector<std::string> variables() const override {
     std::vector<std::string> all = etcdctl_variables(how_.endpoints);

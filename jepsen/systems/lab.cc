@@ -45,6 +45,13 @@ class LabSystem final : public System {
   }
 
   Api& api() override { return *api_; }
+  std::optional<std::uint64_t> revision() override {
+    std::optional<std::uint64_t> newest;
+    for (const auto& status : cluster_.statuses()) {
+      if (status) newest = std::max(newest.value_or(0), status->header.revision.value);
+    }
+    return newest;
+  }
 
   std::vector<std::string> variables() const override {
     std::vector<std::string> all = etcdctl_variables(etcd_members().endpoints);

@@ -5,6 +5,7 @@
 
 #include "client/endpoint_metrics.h"
 #include "net/revocations.h"
+#include "net/socket_faults.h"
 #include "net/tls.h"
 #include "server/door/etcd_store.h"
 #include "server/door/wire.h"
@@ -29,7 +30,8 @@ std::string_view audit_of(int code) {
   }
 }
 
-etcd::PortOptions port_options(const Config& config, std::uint16_t client_port) {
+etcd::PortOptions port_options(const Config& config, net::LinkFaults& faults,
+                               std::uint16_t client_port) {
   const std::string& host = config.listen_client.host;
   const bool everywhere = host == "0.0.0.0" || host == "::";
   etcd::PortOptions options{
@@ -41,6 +43,11 @@ etcd::PortOptions port_options(const Config& config, std::uint16_t client_port) 
       .cluster_token = config.cluster_token,
       .time_scale = config.time_scale,
       .joins = config.join};
+  if (config.allow_faults) {
+    options.expose = [&faults, seed = std::uint64_t{0}](net::Socket& socket) mutable {
+      socket.meet(std::make_shared<net::SocketFaults>(faults, net::kClients, ++seed));
+    };
+  }
   // IPv6 too, as in etcd, unless that has addresses of its own.
   const bool has_ipv6 = std::ranges::any_of(options.listen, [](const net::Address& each) {
     return each.host.find(':') != std::string::npos;
@@ -62,7 +69,8 @@ EtcdDoor::EtcdDoor(net::Loop& loop, ClientDoor& clients, const HttpDoor& http,
       clients_(clients),
       parts_(clients.parts()),
       http_(http),
-      port_(loop, port_options(parts_.shared.config, client_port), *this) {}
+      port_(loop, port_options(parts_.shared.config, parts_.shared.faults.links(), client_port),
+            *this) {}
 
 etcd::MemberView EtcdDoor::view() const {
   const auto status = parts_.shared.board.read();

@@ -83,6 +83,29 @@ class Commands(Runs):
         self.expect("unknown", r"before the last fault \(kill-all\) was healed.*command\.log",
                     "--nemesis", "kill-all", "--", "sh", "-c", script)
 
+    def program(self, before="", clock="date +%s%N", put="holdfast put k 1", get="holdfast get k", seconds=2):
+        return "--", "bash", "-c", f"""{before}
+            record() {{ echo '{{"process":0,"type":"'$1'","f":"'$2'","value":'$3',"time":'$({clock})$4'}}'; }}
+            exec >>${{LINES_TO:-$JEPSEN_HISTORY}}; SECONDS=0
+            record invoke write 1; {put} >&2; record ok write 1
+            while ((SECONDS < {seconds})); do
+              record invoke read null; v=$({get}) && record ok read $v || record fail read null; sleep 0.05
+            done"""
+
+    def test_the_faults_wait_for_one_that_starts_late_or_buffers_its_lines(self):
+        for before in ("sleep 8", "LINES_TO=lines; trap 'cat lines >$JEPSEN_HISTORY' EXIT"):
+            self.expect("valid", "calls ran during a fault", "--nemesis", "kill",
+                        *self.program(before, seconds="JEPSEN_SECONDS"))
+
+    def test_one_that_calls_another_store_is_not_valid(self):
+        self.expect("unknown", "got none of the writes", *self.program(put="true", get="echo 1"))
+
+    def test_times_in_another_unit_accuse_nobody(self):
+        lease = """trap 'for t in invoke ok; do record $t acquire null ,\\"key\\":1,\\"ttl_ms\\":9; done' EXIT"""
+        for clock in ("date +%s", "date +%s%3N", "date +%s%6N"):
+            self.expect("valid", "nanoseconds", *self.program(clock=clock, seconds=3))
+            self.expect("unknown", "unknown: .*nanoseconds", *self.program(lease, clock, seconds=3))
+
 
 class Files(Runs):
     def test_each_run_gets_a_folder_and_a_series_stops_at_the_first_failure(self):

@@ -46,6 +46,8 @@ declare(commands.usage ci RUN python3 tests/operations/contract_test.py Usage Ke
 declare(commands.outages all ALONE RUN python3 tests/operations/contract_test.py Outages Output)
 declare(commands.kept ci RUN python3 tests/operations/development_test.py Kept)
 declare(commands.scenarios all ALONE RUN python3 tests/operations/scenarios_test.py Expectations)
+declare(commands.client-faults ci RUN python3 tests/operations/faults_test.py Clients)
+declare(commands.faults all ALONE RUN python3 tests/operations/faults_test.py Table)
 declare(commands.typed all ALONE RUN python3 tests/operations/development_test.py Typed)
 declare(operations.safe-retry ci RUN python3 tests/operations/safe_retry_test.py)
 declare(operations.export ci COST 60 RUN python3 tests/operations/export_test.py)

@@ -1,0 +1,123 @@
+"""Each fault of the playground has an effect that a client or an operator sees. The programs are those in PATH."""
+import http.client
+import json
+import re
+import sys
+import time
+import unittest
+
+sys.dont_write_bytecode = True
+from development_test import Developer
+from operated import ROOT
+
+# An order, a command that shows its effect, and what that prints. NODE is a follower.
+DOWN = ("status", "NODE.*(unreachable|dead|stopped)")
+UNHEARD = ("status", "unheard|partitioned")
+SLOW_LINKS = ("status", "slow.*network|slow-link|gray")
+DAMAGED = ("why", "quarantine|no-member|lost")
+EMPTIED = ("playground logs NODE", "(?s)epoch=1 .*epoch=1 ")
+EFFECTS = {
+    "kill NODE": DOWN, "stop NODE": DOWN, "pause NODE": DOWN, "power-loss NODE": DOWN,
+    "torn-write NODE": ("playground logs NODE", "epoch=2"),
+    "kill-all": ("put k v", "refused"), "power-loss-all": ("put k v", "refused"),
+    "starve NODE": ("status", "slow.*cpu"),
+    "stall NODE": ("status", "stuck"),
+    "block-logs NODE": ("fault --endpoints ENDPOINT", r"(?m)^block-log-lines .*\b[1-9]"),
+    "skew-clock NODE": ("status", "NODE: clock"), "clock-drift NODE": ("status", "NODE: clock"),
+    "clock-jump NODE": ("status", "NODE: clock"),
+    "isolate NODE": UNHEARD, "halves NODE": UNHEARD, "partition n1,n2/n3": UNHEARD, "one-way-out NODE": UNHEARD,
+    "reset-link NODE": UNHEARD, "corrupt-link NODE": UNHEARD,
+    "one-way-in NODE": ("status", "one-way"),
+    "cut n1 n2": ("status", "partial"), "ring NODE": ("status", "partial"), "bridge NODE": ("status", "partial"),
+    "chained NODE": ("status", "partial"),
+    "slow-link NODE": SLOW_LINKS, "narrow-link NODE": SLOW_LINKS, "lossy NODE": SLOW_LINKS,
+    "flaky-handshakes all --share 100%": ("put k v", "cannot connect"),
+    "hang-disk NODE": ("status", "NODE: stalled"), "hang-volume NODE": ("status", "NODE: stalled"),
+    "slow-disk NODE": ("status", "slow.*disk"), "slow-volume NODE": ("status", "slow.*disk"),
+    "fail-disk NODE": ("why", "log-failed|log.*failed"),
+    "fill-disk NODE": ("status", "NODE: full"),
+    "bit-flip NODE": DAMAGED, "truncate NODE": DAMAGED, "old-copy NODE": DAMAGED,
+    "wipe NODE": EMPTIED, "lose-volume NODE": EMPTIED,
+    "transfer": ("why", "transfer|hand"),
+    "membership NODE": ("member list", r"(?s)\A(?!.*NODE).*voter"),
+    "compact": ("get k --rev 1", "compacted"),
+    "lag NODE": DOWN,
+    "fault NODE slow-apply": ("status", "slow.*apply"),
+}
+OF_CLIENTS = ("client-cut", "client-loss", "client-reset")
+
+
+class Table(Developer):
+    def shown(self, line):
+        done = self.run_holdfast(*line.split(), *([] if line.startswith("playground") else ["--timeout", "1s"]))
+        return done.stdout + done.stderr
+
+    def try_fault(self, order, command, pattern):
+        nodes = self.up("--server-flag=--log-bytes-max=65536" + " --secure" * order.startswith("flaky"))
+        variables = self.sh('unset HOLDFAST_CERTS; eval "$(holdfast playground env)"; env | grep ^HOLDFAST_')
+        self.environment |= dict(each.split("=", 1) for each in variables.split())
+        node = self.says("status", r"^(n\d) .* follower ")[1]
+        endpoint = next(each["endpoint"] for each in nodes if each["name"] == node)
+        order, command, pattern = (each.replace("NODE", node).replace("ENDPOINT", endpoint)
+                                   for each in (order, command, pattern))
+        self.until(lambda: not re.search(pattern, self.shown(command)), lambda: self.shown(command))
+        load = self.spawn("load", "holdfast", "bench", "put", "--rate", "400", "--duration", "60s")
+        try:
+            self.assertEqual(self.run_holdfast("playground", *order.split()).stderr, "")
+            self.until(lambda: re.search(pattern, self.shown(command)), lambda: self.shown(command))
+        finally:
+            load.kill()
+
+    def test_each_fault_shows(self):
+        for order, effect in EFFECTS.items():
+            with self.subTest(order):
+                self.try_fault(order, *effect)
+            self.sh("holdfast playground down")
+            self.environment.pop("HOLDFAST_CERTS", None)
+
+
+class Clients(Developer):
+    def test_the_table_lacks_no_fault(self):
+        manual = (ROOT / "docs/playground.md").read_text().split("| Fault |")[1].split("| `heal")[0]
+        self.assertEqual(set(re.findall(r"(?m)^\| `([a-z-]+)", manual)),
+                         {order.split()[0] for order in (*EFFECTS, *OF_CLIENTS)})
+
+    def test_their_faults_hit_both_ports_and_spare_operators(self):
+        def etcd(path, timeout=0.15):
+            member = http.client.HTTPConnection(address, timeout=timeout)
+            try:
+                member.request("POST", "/v3/" + path, json.dumps({"key": "aw=="} if "kv/" in path else {}))
+                return member.getresponse().status == 200
+            except OSError:
+                return False
+            finally:
+                member.close()
+
+        def native():
+            began = time.monotonic()
+            done = self.run_holdfast("get", "k", "--playground", "--timeout", "1s")
+            return done.returncode == 3 and time.monotonic() - began < 0.2
+
+        self.up("--nodes 1 --server-flag=--probe-ms=0")
+        address = re.search(r"ETCDCTL_ENDPOINTS=([\d.:]+)", self.sh("holdfast playground env"))[1]
+        for fault in OF_CLIENTS:
+            self.sh(f"holdfast playground {fault} n1")
+            self.until(lambda: not etcd("kv/range"))
+            self.until(lambda: not native())
+            self.assertTrue(etcd("maintenance/status", 60) and etcd("cluster/member/list", 60), fault)
+            self.sh("holdfast status --playground; holdfast playground heal")
+            self.assertTrue(etcd("kv/range", 60))
+
+    def test_a_fault_that_can_do_nothing_warns(self):
+        self.up("--nodes 1")
+        for order, advice in (("flaky-handshakes n1", "--secure"), ("isolate n1", "--nodes"), ("ring n1", "--nodes"),
+                              ("slow-link leader", "--nodes"), ("transfer", "--nodes"), ("client-cut n1", "^$"),
+                              ("slow-disk n1", "^$")):
+            done = self.run_holdfast("playground", *order.split())
+            self.assertEqual(done.returncode, int(order.startswith(("isolate", "slow-link"))), done.stderr)
+            self.assertRegex(done.stderr, advice)
+            self.sh("holdfast playground heal")
+
+
+if __name__ == "__main__":
+    unittest.main()
