@@ -1,9 +1,12 @@
 #include "cli/blocking_client.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <utility>
 
 #include "cli/cluster_status.h"
+#include "cli/report.h"
 
 namespace client::ctl {
 namespace {
@@ -105,7 +108,27 @@ Outcome BlockingClient::wait(kj::Promise<Outcome> promise) {
   outcome->status = base::Status(base::Code::kInternal, "the client did not keep its deadline");
   (void)loop_.wait(promise.then([outcome](Outcome&& o) { *outcome = std::move(o); }),
                    2 * std::uint64_t{timeout_ms_} + kGraceMs);
+  if (outcome->status.is_ok() && !std::exchange(was_served_, true) && isatty(STDERR_FILENO) != 0)
+    note_detour();
   return *outcome;
+}
+
+/// Whoever writes at a minority and reads `OK` would believe that the minority has committed.
+void BlockingClient::note_detour() const {
+  std::string reasons, served_by;
+  for (const EndpointReport& each : client_->report()) {
+    if (std::ranges::count(options_.endpoints, each.address) == 0) {
+      if (each.answered > 0) served_by = each.address;
+      continue;
+    }
+    const bool cannot_serve = each.breaker != Breaker::kClosed ||
+                              each.note.starts_with("no quorum") ||
+                              each.note.find("no leader") != std::string::npos ||
+                              each.note.starts_with("the leader has been silent");
+    if (each.answered > 0 || !cannot_serve) return;
+    reasons += each.address + " could not serve (" + each.note + "); ";
+  }
+  if (!served_by.empty()) note(reasons + served_by + " did. To use no other member, add --pinned");
 }
 
 }  // namespace client::ctl

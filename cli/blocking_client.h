@@ -39,6 +39,7 @@ class BlockingClient {
  private:
   explicit BlockingClient(net::Loop& loop) : loop_(loop) {}
   Outcome wait(kj::Promise<Outcome> promise);
+  void note_detour() const;
 
   std::unique_ptr<net::Loop> own_loop_;  // null if the loop belongs to the caller
   net::Loop& loop_;
@@ -46,6 +47,7 @@ class BlockingClient {
   std::unique_ptr<LeaseCaller> leases_;  // made when it is first needed
   Options options_;
   std::uint32_t timeout_ms_ = 0;
+  bool was_served_ = false;
 };
 
 }  // namespace client::ctl

@@ -13,6 +13,9 @@ namespace client::ctl {
 GlobalFlags::GlobalFlags(CLI::App& app) : app_(app) {
   app.add_option("--endpoints", endpoints_, "members to ask first, HOST:PORT[,HOST:PORT…]")
       ->envname("HOLDFAST_ENDPOINTS");
+  app.add_flag("--pinned", pinned_,
+               "send reads and writes only to --endpoints, even if they cannot serve")
+      ->disable_flag_override();
   app.add_flag("--playground", playground_, "call the cluster of `holdfast playground up`")
       ->disable_flag_override();
   app.add_option("--playground-tag", tag_, "call the playground that has this --tag");
@@ -56,6 +59,7 @@ base::Result<Global> GlobalFlags::convert() const {
   global.client.session_extends_timeout = app_.count("--timeout") == 0;
   global.client.waits_for_leader = app_.count("--timeout") > 0;
   global.client.dial_timeout_ms = dial.value();
+  global.client.pinned = global.client.pinned_forwards = pinned_;
   global.client.silence_ms *= time_scale_;
   global.client.leaderless_ms *= time_scale_;
   const std::string format = base::lower_case(base::trimmed(format_));
@@ -73,6 +77,7 @@ base::Result<Global> GlobalFlags::convert() const {
   global.password_file = password_file_;
   if (base::Status status = convert_cluster(global); !status.is_ok()) return status;
   if (playground_) global.words = " --playground";
+  if (pinned_) global.words += " --pinned";
   for (const CLI::Option* option : app_.get_options()) {
     const std::string name = option->get_name();
     const bool is_replaced = !global.playground.empty() &&

@@ -65,7 +65,7 @@ class GlobalFlags {
   std::string timeout_ = "5s", dial_timeout_ = "500ms", format_ = "simple";
   std::string certs_, user_, password_file_, tag_ = "default";
   std::uint32_t time_scale_ = 1;
-  bool hex_ = false, playground_ = false;
+  bool hex_ = false, playground_ = false, pinned_ = false;
 };
 
 }  // namespace client::ctl

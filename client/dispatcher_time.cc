@@ -225,7 +225,8 @@ void Dispatcher::told(Channel& channel, schema::Holdfast::StatusResults::Reader 
     endpoints_.forget_all_but(members);
   } else {
     endpoints_.denies(address, why_no_leader(status), now);
-    if (const PeerStatus* leader = heard_leader(status); leader != nullptr && !options_.pinned)
+    if (const PeerStatus* leader = heard_leader(status);
+        leader != nullptr && options_.may_forward())
       endpoints_.follows(address, leader->client_address);
   }
   schedule_flush();

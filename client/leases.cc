@@ -156,7 +156,7 @@ kj::Promise<LeaseCaller::Answer> LeaseCaller::settle(std::shared_ptr<Question> q
   // As in Dispatcher::refused().
   const bool needs_login = may_log_in_again(identity_, told.status);
   if (needs_login || (told.status.is_ok() && !was_relayed)) redirected_by_.clear();
-  if (told.status.code() == Code::kNotLeader && !connector_->is_pinned())
+  if (told.status.code() == Code::kNotLeader && connector_->may_forward())
     redirected_by_.insert(connection->address());
   if (told.status.is_ok() && told.leases.size() == question->leases.size())
     return Answer(std::move(told.leases));

@@ -71,7 +71,7 @@ class MemberConnector final : private kj::TaskSet::ErrorHandler {
   /// Why it is of no use to go on: since a member answered last, most of the endpoints have refused
   /// the certificate of this client, or its lack of one. Empty: it may work the next time.
   std::string refusal() const;
-  bool is_pinned() const { return options_.pinned; }
+  bool may_forward() const { return options_.may_forward(); }
 
  private:
   kj::Promise<MemberConnectionPtr> connect();

@@ -33,6 +33,10 @@ struct Options {
   std::uint64_t seed = 0;  // for the random part of pauses; 0: from the system
   /// leaderless_ms ends no call before timeout_ms. For callers whose user has chosen that time.
   bool waits_for_leader = false;
+  /// With `pinned`: a follower forwards calls to its leader. Otherwise only a leader serves them.
+  bool pinned_forwards = false;
+
+  bool may_forward() const { return !pinned || pinned_forwards; }
 };
 
 }  // namespace client

@@ -137,6 +137,7 @@ void add_playground(Verbs& to) {
       "page", "serve a page that shows this cluster, where a click breaks it; print its address");
   add_down(playground);
   add_run(playground);
+  add_load(playground);
   add_share(playground);
   add_logs(playground);
   add_acts(playground);

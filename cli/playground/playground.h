@@ -39,7 +39,7 @@ class PlaygroundVerb : public Verb {
   bool is_tagged_ = false;  // by --tag
 };
 
-AddVerb add_up, add_down, add_run, add_share, add_logs, add_acts, add_page;
+AddVerb add_up, add_down, add_run, add_load, add_share, add_logs, add_acts, add_page;
 
 /// How long a member may take to answer a call of the playground.
 inline constexpr std::uint32_t kMemberMs = 1000;

@@ -187,6 +187,8 @@ class UpVerb final : public PlaygroundVerb {
         "the page shows "
         "the writes of both");
     add_duration(app, "--wait", wait_ms_, "how long to wait until it is ready (default 30s)");
+    app.add_flag("--no-shedding", no_shedding_,
+                 "members queue all calls under overload, to show a cascading failure");
     app.add_option("--server-flag", wanted_.server_flags,
                    "passed to every node, as --server-flag=--time-scale=5");
   }
@@ -195,6 +197,7 @@ class UpVerb final : public PlaygroundVerb {
   int run_at(const Global& global, const std::string& directory) override {
     const Format format = global.format;
     const std::string what = "playground up";
+    if (no_shedding_) wanted_.server_flags.emplace_back("--protections-off=shedding");
     Signals signals;
     State state;
     lab::ProcessId supervisor;
@@ -249,7 +252,7 @@ class UpVerb final : public PlaygroundVerb {
   }
 
   Wanted wanted_;
-  bool detach_ = false;
+  bool detach_ = false, no_shedding_ = false;
   std::uint32_t wait_ms_ = 30'000;
 };
 

@@ -9,6 +9,7 @@ import unittest
 sys.dont_write_bytecode = True
 from development_test import Developer
 from operated import ROOT
+from terminal import Terminal
 
 # An order, a command that shows its effect, and what that prints. NODE is a follower.
 DOWN = ("status", "NODE.*(unreachable|dead|stopped)")
@@ -117,6 +118,39 @@ class Clients(Developer):
             self.assertEqual(done.returncode, int(order.startswith(("isolate", "slow-link"))), done.stderr)
             self.assertRegex(done.stderr, advice)
             self.sh("holdfast playground heal")
+
+
+class Minority(Developer):
+    def test_a_detour_is_noted_and_can_be_refused(self):
+        nodes = {each["name"]: each["endpoint"] for each in self.up()}
+        name = re.search(r"(?m)^(n\d) .* follower ", self.sh("holdfast status --playground"))[1]
+        put = ("holdfast", "put", "k", "v", "--endpoints", nodes[name], "--timeout")
+        self.assertEqual(Terminal(self, *put, "60s").shows("OK").seen.strip(), "OK")
+        self.sh(f"""export HOLDFAST_ENDPOINTS={nodes[name]}; holdfast --pinned lock l -- holdfast --pinned put k w
+            holdfast --pinned lease timetolive $(holdfast --pinned lease grant 60s | grep -oE '[0-9a-f]{{16}}')
+            holdfast playground isolate {name}""")
+        self.until(lambda: "no quorum" in self.run_program(*put, "1s", "--pinned").stderr)
+        self.assertEqual(self.run_program(*put, "1s", "--pinned").returncode, 4)
+        self.assertEqual(self.run_holdfast("get", "k", *put[4:], "1s", "--pinned").returncode, 4)
+        Terminal(self, *put, "60s").shows("could not serve (no quorum").shows("--pinned").shows("OK")
+        self.assertEqual(self.run_program(*put, "60s").stderr, "")
+
+
+class Cascade(Developer):
+    def test_a_burst_outlasts_itself_only_without_shedding(self):
+        commands = re.search(r"(?m)^ +(holdfast playground narrow-link all .*\n.*)",
+                             (ROOT / "docs/playground.md").read_text())[1]
+        goodput = {}  # of the last five seconds, which offer 150 puts
+        for flag in ("", "--no-shedding"):
+            self.up(flag)
+            seconds = [json.loads(line) for line in self.sh(commands + " -w json").splitlines() if line[0] == "{"]
+            self.assertEqual([each["offered"] for each in seconds], [30] * 2 + [150] * 3 + [30] * 7)
+            goodput[flag] = sum(each["goodput"] for each in seconds[-5:])
+            self.sh("holdfast playground kill-all")
+            self.assertEqual(self.run_holdfast("playground", "load", "--duration", "1s").returncode, 1)
+            self.sh("holdfast playground down")
+        # Without shedding, a few succeed when a change of the leader empties the queue.
+        self.assertGreater(goodput[""], max(100, 3 * goodput["--no-shedding"]), goodput)
 
 
 if __name__ == "__main__":
