@@ -12,6 +12,7 @@
 #include "etcd/json.h"
 #include "net/connection.h"
 #include "net/socket.h"
+#include "net/socket_faults.h"
 
 namespace etcd {
 namespace {
@@ -80,8 +81,11 @@ class Port::Impl final : private kj::TaskSet::ErrorHandler {
     };
     state_.page = [this](const std::string& url) { return page(url); };
     state_.begins = [this](const Method& method, Origin& origin) {
-      if (!options_.expose || origin.unexposed == nullptr || is_operators(method.grpc_path)) return;
-      options_.expose(*origin.unexposed);
+      if (options_.faults == nullptr || origin.unexposed == nullptr ||
+          is_operators(method.grpc_path))
+        return;
+      origin.unexposed->meet(
+          std::make_shared<net::SocketFaults>(*options_.faults, net::kClients, ++exposed_));
       origin.unexposed = nullptr;
     };
     state_.refused = [this](const Method& method, const GrpcStatus& status) {
@@ -236,6 +240,7 @@ class Port::Impl final : private kj::TaskSet::ErrorHandler {
   Host& host_;
   PortState state_;
   CallCounts counts_;
+  std::uint64_t exposed_ = 0;  // connections; it seeds their faults
   PortParts port_;
   Origin pages_;  // of the reads that /health makes
   kj::TaskSet background_;

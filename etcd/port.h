@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -12,7 +11,10 @@
 #include "net/address.h"
 #include "net/connection.h"
 #include "net/loop.h"
-#include "net/socket.h"
+
+namespace net {
+class LinkFaults;
+}
 
 namespace etcd {
 
@@ -27,8 +29,8 @@ struct PortOptions {
   bool joins = false;  // the member was started with --join
   std::vector<InitialMember> initial_cluster{};
   std::uint32_t max_connections = 4096;  // at each address
-  /// Exposes a connection to injected faults, at its first call that is no operator's.
-  std::function<void(net::Socket&)> expose{};
+  /// A connection meets these from its first call that is no operator's. Null: there are none.
+  net::LinkFaults* faults = nullptr;
 };
 
 class Port {

@@ -5,7 +5,6 @@
 
 #include "client/endpoint_metrics.h"
 #include "net/revocations.h"
-#include "net/socket_faults.h"
 #include "net/tls.h"
 #include "server/door/etcd_store.h"
 #include "server/door/wire.h"
@@ -43,11 +42,7 @@ etcd::PortOptions port_options(const Config& config, net::LinkFaults& faults,
       .cluster_token = config.cluster_token,
       .time_scale = config.time_scale,
       .joins = config.join};
-  if (config.allow_faults) {
-    options.expose = [&faults, seed = std::uint64_t{0}](net::Socket& socket) mutable {
-      socket.meet(std::make_shared<net::SocketFaults>(faults, net::kClients, ++seed));
-    };
-  }
+  if (config.allow_faults) options.faults = &faults;
   // IPv6 too, as in etcd, unless that has addresses of its own.
   const bool has_ipv6 = std::ranges::any_of(options.listen, [](const net::Address& each) {
     return each.host.find(':') != std::string::npos;
