@@ -81,8 +81,9 @@ void call_and_break(Harness& harness, System& system) {
   const auto driver = how.command.empty() ? drive_workload(harness, system)
                                           : drive_command(harness, system,
                                                           (planned_ms + after_ms) * how.time_scale);
-  if (!plan.empty()) driver->await_calls();
+  // A command may count its seconds from its start, so the wait for it costs repetitions.
   const std::uint64_t began_ms = base::boot_ms();
+  if (!plan.empty()) driver->await_calls();
   const auto passed_ms = [&] { return (base::boot_ms() - began_ms) / how.time_scale; };
   // Recoveries delay the plan, and a command does not wait for it.
   const auto is_too_late = [&](const Strike& strike, std::uint64_t calm_ms) {

@@ -11,6 +11,7 @@ namespace {
 /// Why this order can do nothing in this playground. Empty: it can.
 std::string why_harmless(const lab::Order& order, const State& state) {
   const std::vector<std::string> names = state.names();
+  if (names.empty()) return "";
   const auto aim =
       lab::aim(lab::with_broken(order, names, names.front(), names), names, names.front());
   if (!aim.is_ok()) return "";

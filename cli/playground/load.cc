@@ -115,7 +115,9 @@ class LoadVerb final : public PlaygroundVerb {
         ->check(CLI::Range(1, 100));
   }
 
-  base::Status prepare(const Global& /*global*/) override {
+  base::Status prepare(const Global& global) override {
+    if (global.client.pinned)
+      return bad("--pinned: the load goes to all members of the playground");
     const double open_puts =
         std::max(offer_.rate, offer_.burst_rate) * (offer_.patience_ms / 1000.0) * offer_.attempts;
     if (open_puts * static_cast<double>(offer_.value_bytes) <= 1e9) return {};

@@ -187,8 +187,9 @@ class UpVerb final : public PlaygroundVerb {
         "the page shows "
         "the writes of both");
     add_duration(app, "--wait", wait_ms_, "how long to wait until it is ready (default 30s)");
-    app.add_flag("--no-shedding", no_shedding_,
-                 "members queue all calls under overload, to show a cascading failure");
+    app.add_flag(
+        "--no-shedding", [this](std::int64_t on) { protections_off_ = on > 0 ? "shedding" : ""; },
+        "members queue all calls under overload, to show a cascading failure");
     app.add_option("--server-flag", wanted_.server_flags,
                    "passed to every node, as --server-flag=--time-scale=5");
   }
@@ -197,7 +198,9 @@ class UpVerb final : public PlaygroundVerb {
   int run_at(const Global& global, const std::string& directory) override {
     const Format format = global.format;
     const std::string what = "playground up";
-    if (no_shedding_) wanted_.server_flags.emplace_back("--protections-off=shedding");
+    if (protections_off_)
+      wanted_.server_flags.insert(wanted_.server_flags.end(),
+                                  {"--protections-off", *protections_off_});
     Signals signals;
     State state;
     lab::ProcessId supervisor;
@@ -252,7 +255,8 @@ class UpVerb final : public PlaygroundVerb {
   }
 
   Wanted wanted_;
-  bool detach_ = false, no_shedding_ = false;
+  bool detach_ = false;
+  std::optional<std::string> protections_off_;
   std::uint32_t wait_ms_ = 30'000;
 };
 

@@ -78,10 +78,13 @@ class CommandDriver final : public Driver {
     return line <= arrived_ns_.size() ? arrived_ns_[line - 1] : harness_.recorder.now_ns();
   }
 
-  /// Whether the command took hundreds of times longer to write its lines than their times say.
+  /// Whether the command took hundreds of times longer to write its lines than their times say, or
+  /// these are less than a microsecond apart.
   bool is_too_short(std::uint64_t span_ns) const {
-    const std::uint64_t took_ns = arrived_ns_.empty() ? 0 : arrived_ns_.back() - began_ns_;
-    return took_ns > 1000 * kNsPerMs && span_ns < took_ns / 500;
+    const std::uint64_t took_ns =
+        arrived_ns_.empty() ? 0 : arrived_ns_.back() - arrived_ns_.front();
+    return (took_ns > 1000 * kNsPerMs && span_ns < took_ns / 500) ||
+           span_ns < 1000 * arrived_ns_.size();
   }
 
   /// Only calls count. The notes of a run are the harness's own.
@@ -107,7 +110,7 @@ class CommandDriver final : public Driver {
     const bool has_written = std::ranges::any_of(history->operations, [&](const Operation& each) {
       return each.end == End::kOk && std::ranges::any_of(history->micros_of(each), writes);
     });
-    const auto has_changed = [this] { return system_.revision() != first_revision_; };
+    const auto has_changed = [this] { return system_.revision() > first_revision_; };
     if (has_written && first_revision_ && !harness_.wait_until(has_changed, kAfterFaultsMs))
       harness_.abandon(
           "the store got none of the writes that the command recorded as ok; let it call "
@@ -145,7 +148,6 @@ class CommandDriver final : public Driver {
   System& system_;
   const std::string path_;
   const std::optional<std::uint64_t> first_revision_ = system_.revision();
-  const std::uint64_t began_ns_ = harness_.recorder.now_ns();
   std::ifstream file_;
   std::vector<std::uint64_t> arrived_ns_;  // for each line
   std::unique_ptr<UserCommand> command_;

@@ -3,10 +3,10 @@ import http.client
 import json
 import re
 import sys
-import time
 import unittest
 
 sys.dont_write_bytecode = True
+from answers_test import ETCDCTL
 from development_test import Developer
 from operated import ROOT
 from terminal import Terminal
@@ -84,7 +84,7 @@ class Clients(Developer):
                          {order.split()[0] for order in (*EFFECTS, *OF_CLIENTS)})
 
     def test_their_faults_hit_both_ports_and_spare_operators(self):
-        def etcd(path, timeout=0.15):
+        def etcd(path, timeout):
             member = http.client.HTTPConnection(address, timeout=timeout)
             try:
                 member.request("POST", "/v3/" + path, json.dumps({"key": "aw=="} if "kv/" in path else {}))
@@ -94,20 +94,26 @@ class Clients(Developer):
             finally:
                 member.close()
 
-        def native():
-            began = time.monotonic()
-            done = self.run_holdfast("get", "k", "--playground", "--timeout", "1s")
-            return done.returncode == 3 and time.monotonic() - began < 0.2
+        def caught():
+            return self.sh("holdfast fault --playground")
 
+        clients = (lambda: etcd("kv/range", 0.3),
+                   lambda: self.run_program(ETCDCTL, "get", "k", "--endpoints", address,
+                                            "--command-timeout=300ms").stdout,
+                   lambda: self.run_holdfast("get", "k", "--playground", "--timeout", "300ms").stdout)
         self.up("--nodes 1 --server-flag=--probe-ms=0")
         address = re.search(r"ETCDCTL_ENDPOINTS=([\d.:]+)", self.sh("holdfast playground env"))[1]
+        self.sh("holdfast put k v --playground")
         for fault in OF_CLIENTS:
             self.sh(f"holdfast playground {fault} n1")
-            self.until(lambda: not etcd("kv/range"))
-            self.until(lambda: not native())
+            for succeeds in clients:
+                before = caught()
+                while caught() == before:  # a busy machine may time out before the call is sent
+                    self.assertFalse(succeeds() and (fault != "client-loss" or caught() == before), fault)
             self.assertTrue(etcd("maintenance/status", 60) and etcd("cluster/member/list", 60), fault)
             self.sh("holdfast status --playground; holdfast playground heal")
-            self.assertTrue(etcd("kv/range", 60))
+            for succeeds in clients:
+                self.until(succeeds)
 
     def test_a_fault_that_can_do_nothing_warns(self):
         self.up("--nodes 1")
@@ -141,8 +147,8 @@ class Cascade(Developer):
         commands = re.search(r"(?m)^ +(holdfast playground narrow-link all .*\n.*)",
                              (ROOT / "docs/playground.md").read_text())[1]
         goodput = {}  # of the last five seconds, which offer 150 puts
-        for flag in ("", "--no-shedding"):
-            self.up(flag)
+        for flag in ("--no-shedding", "--no-shedding=false"):
+            self.up("--keep " + flag)
             seconds = [json.loads(line) for line in self.sh(commands + " -w json").splitlines() if line[0] == "{"]
             self.assertEqual([each["offered"] for each in seconds], [30] * 2 + [150] * 3 + [30] * 7)
             goodput[flag] = sum(each["goodput"] for each in seconds[-5:])
@@ -150,7 +156,7 @@ class Cascade(Developer):
             self.assertEqual(self.run_holdfast("playground", "load", "--duration", "1s").returncode, 1)
             self.sh("holdfast playground down")
         # Without shedding, a few succeed when a change of the leader empties the queue.
-        self.assertGreater(goodput[""], max(100, 3 * goodput["--no-shedding"]), goodput)
+        self.assertGreater(goodput["--no-shedding=false"], max(100, 3 * goodput["--no-shedding"]), goodput)
 
 
 if __name__ == "__main__":
