@@ -26,6 +26,9 @@ std::string cause_of(const Status& status) {
       return "not authenticated: " + detail;
     case Code::kPermissionDenied:
       return "permission denied: " + detail;
+    case Code::kStalled:
+      is_whole = is_whole || says("the check said no");  // of a lock's holder, and not of a member
+      break;
     case Code::kNoLeader:
       is_whole = is_whole || says("no quorum");
       break;

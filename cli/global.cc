@@ -56,8 +56,8 @@ base::Result<Global> GlobalFlags::convert() const {
   const auto dial = base::parse_duration_ms(dial_timeout_);
   if (!dial.is_ok()) return bad("--dial-timeout: " + dial.status().detail());
   global.client.timeout_ms = timeout.value();
-  global.client.session_extends_timeout = app_.count("--timeout") == 0;
-  global.client.waits_for_leader = app_.count("--timeout") > 0;
+  global.client.session_extends_timeout = true;
+  if (app_.count("--timeout") > 0) global.client.choose_timeout(timeout.value());
   global.client.dial_timeout_ms = dial.value();
   global.client.pinned = global.client.pinned_forwards = pinned_;
   global.client.silence_ms *= time_scale_;

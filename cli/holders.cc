@@ -33,6 +33,7 @@ class Holders {
       watch(outcome.result.revision.next());
     });
     auto running = asked.eagerlyEvaluate(nullptr);
+    when_reader_is_gone(loop_, [this] { end(kExitFailure); });
     if (!over_) loop_.run();
     return exit_code_;
   }

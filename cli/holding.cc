@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <sys/prctl.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
@@ -22,6 +23,7 @@
 #include "cli/flags.h"
 #include "cli/orphan_guard.h"
 #include "cli/print.h"
+#include "cli/process_tree.h"
 #include "cli/report.h"
 #include "cli/signals.h"
 #include "client/lock.h"
@@ -33,7 +35,6 @@ namespace {
 constexpr std::uint32_t kLookEveryMs = 20;  // how often to look whether the command still runs
 constexpr std::uint64_t kEndMs = 2000;      // the command has this long between SIGTERM and SIGKILL
 constexpr std::uint64_t kWaitNoticeMs = 2000;  // between two messages that say who holds the lock
-constexpr std::uint32_t kReleaseMs = 3000;
 
 /// Whether ctrl-C reaches this process, and everything else in its process group.
 bool is_at_a_terminal() {
@@ -48,6 +49,12 @@ bool is_at_a_terminal() {
 /// it. Nobody else waits for them, so this should not begin long before it is needed.
 void inherit_orphans() {
   (void)::prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0);
+}
+
+/// A shell may have left some, as with `holdfast lock … > >(tee log)`.
+bool has_children() {
+  siginfo_t info{};
+  return ::waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) == 0;
 }
 
 /// Runs the command of --check, one run at a time. Until a run has ended, the answer is that of the
@@ -101,6 +108,7 @@ class Holder {
     options.name = how_.name;
     options.value = how_.value;
     options.ttl_ms = how_.ttl_ms;
+    options.wait_ms = how_.wait_ms;
     options.healthy = [this] { return check_(); };
     auto made = Lock::make(
         loop_, global_.client, std::move(options), [this](const base::Status& why) { lost(why); },
@@ -109,14 +117,12 @@ class Holder {
     lock_ = std::move(made).value();
     auto acquired = lock_->acquire().then([this](base::Result<base::Revision>&& token) {
       if (over_) return;  // a signal came first, and release() below ends the wait
-      has_turn_ = true;
-      if (!token.is_ok()) return end(fail(how_.verb, token.status(), global_.format));
+      if (!token.is_ok()) return end(not_acquired(token.status()));
       if (fencing_ == nullptr) return hold();
       next_ = token.value();  // use() runs the loop, so it cannot be called in here
       loop_.stop();
     });
     auto running = acquired.eagerlyEvaluate(nullptr);
-    if (how_.wait_ms != UINT64_MAX) loop_.every(kLookEveryMs, [this] { limit_wait(); });
     for (loop_.run(); !over_; loop_.run()) {
       if (next_) use();
     }
@@ -129,7 +135,7 @@ class Holder {
     signals_.ignore();
     check_.end();  // the lock no longer depends on it, and give_back() would take it for a leftover
     if (fencing_ != nullptr && lock_->held()) fencing_->give_back();
-    (void)loop_.wait(lock_->release().ignoreResult(), kReleaseMs);
+    (void)loop_.wait(lock_->release().ignoreResult(), kGiveBackMs);
     return exit_code_;
   }
 
@@ -216,23 +222,34 @@ class Holder {
     if (!lost_ && lock_->token() && !lock_->held()) lost(lock_->why_late());
     if (how_.program.empty()) return;
     const int code = child_.poll();
-    if (code >= 0 && !(told_ && child_.group_runs())) return end(lost_ ? kExitFailure : code);
-    if (lost_ && base::boot_ms() >= lost_ms_ + kEndMs) child_.signal(SIGKILL);
+    const bool others_run = unlocked_ && unlocked_->runs();
+    if (code >= 0 && !(told_ && child_.group_runs()) && !others_run)
+      return end(lost_ ? kExitFailure : code);
+    if (base::boot_ms() < kill_at_ms_) return;
+    kill_at_ms_ += kEndMs;
+    unlocked_->signal(SIGKILL);
+    child_.signal(SIGKILL);
   }
 
   void lost(const base::Status& why) {
     if (std::exchange(lost_, true)) return;
-    lost_ms_ = base::boot_ms();
-    // The texts of these two codes are about a write and about a member.
-    const bool is_own = why.code() == base::Code::kFenced || why.code() == base::Code::kStalled;
-    const std::string cause = is_own ? why.detail() : base::cause_of(why);
+    // The text of this code is about a write.
+    const std::string cause =
+        why.code() == base::Code::kFenced ? why.detail() : base::cause_of(why);
     fail_with(
         kExitFailure, how_.verb,
         {base::Code::kFenced, base::printable("lock '" + how_.name + "' is lost: " + cause +
                                               (child_.runs() ? ". Its program gets SIGTERM" : ""))},
         global_.format, "in part");
     if (how_.program.empty()) return end(kExitFailure);
-    tell(SIGTERM);
+    told_ = true;
+    inherit_orphans();
+    unlocked_ = std::make_unique<ProcessTree>(at_terminal_ && !child_.runs() ? 0 : child_.target(),
+                                              at_terminal_ && !had_children_);
+    for (const std::string& process : unlocked_->signal(SIGTERM))
+      note(how_.verb + ": no permission to signal " + process +
+           "; if it runs on, stop it as its user");
+    kill_at_ms_ = base::boot_ms() + kEndMs;
   }
 
   /// Lets the program end, and what it has started. In `sh -c 'a; b'` the shell may end at once,
@@ -246,19 +263,11 @@ class Holder {
     if (!at_terminal_ || signal == SIGTERM) child_.signal(signal);
   }
 
-  /// A free lock is taken however short --wait is, so that has the time of a call.
-  void limit_wait() {
-    const std::uint64_t waited_ms = base::boot_ms() - began_ms_;
-    if (over_ || has_turn_ || waited_ms < how_.wait_ms) return;
-    if (noticed_ms_ != 0 && !lock_->is_cut_off()) {
-      note(how_.verb + ": '" + how_.name + "' is still held by another, and --wait is over");
-      const std::string json = json_line({{"name", how_.name}, {"acquired", false}});
-      end(print(stdout, global_.format == Format::kJson ? json : "", kExitNotFound));
-    } else if (noticed_ms_ != 0 || waited_ms > global_.client.timeout_ms) {
-      end(fail(how_.verb,
-               {base::Code::kUnavailable, "'" + how_.name + "' was not acquired within --wait"},
-               global_.format));
-    }
+  int not_acquired(const base::Status& why) const {
+    if (why.code() != base::Code::kLocked) return fail(how_.verb, why, global_.format);
+    note(how_.verb + ": " + why.detail() + ", and --wait is over");
+    const std::string json = json_line({{"name", how_.name}, {"acquired", false}});
+    return print(stdout, global_.format == Format::kJson ? json : "", kExitNotFound);
   }
 
   void waits(const std::string& whom) {
@@ -288,12 +297,12 @@ class Holder {
   base::Revision next_;  // the token, from the moment when it is our turn until use() has ended
   bool holds_ = false;   // the program may run
   bool over_ = false;
-  bool has_turn_ = false;  // acquire() has ended
-  const std::uint64_t began_ms_ = base::boot_ms();
+  const bool had_children_ = has_children();  // then not each orphan is the program's
   bool lost_ = false;
-  bool at_terminal_ = false;  // the program shares our process group
-  bool told_ = false;         // the program was to end before it had done its work
-  std::uint64_t lost_ms_ = 0;
+  bool at_terminal_ = false;               // the program shares our process group
+  bool told_ = false;                      // the program was to end before it had done its work
+  std::unique_ptr<ProcessTree> unlocked_;  // the processes of the program, once the lock is lost
+  std::uint64_t kill_at_ms_ = UINT64_MAX;
   std::uint64_t noticed_ms_ = 0;
   int exit_code_ = kExitFailure;
   Signals signals_;
@@ -307,7 +316,8 @@ void add_holding_flags(CLI::App& app, Holding& holding) {
   add_age(app, "--wait", holding.wait_ms,
           "exit with 3 if another still holds it after this time; 0: try once (default: no limit)");
   app.add_option("--check", holding.check,
-                 "a shell command run before each renewal: if it fails or hangs, the lock is lost");
+                 "a shell command run before each renewal, first after a quarter of --ttl: while "
+                 "it fails or hangs, nothing is renewed, so the lock is lost");
 }
 
 int hold(const Global& global, const Holding& holding) {

@@ -18,6 +18,7 @@
 #include "cli/playground/supervisor.h"
 #include "cli/report.h"
 #include "client/identity.h"
+#include "client/known_cluster.h"
 #include "lab/process.h"
 #include "net/tls.h"
 
@@ -125,6 +126,7 @@ int main(int argc, char** argv) {
     return fail_with(kExitUsage, "--playground", stray, global.format);
   if (const int code = prepare_calls(*parsed.verb, global)) return code;
   global.client.identity = client::identity_of_environment();
+  global.client.known = client::KnownCluster::of(global.client);
   if (parsed.verb->waits_for_members() && global.has_default_endpoint) hint_at_endpoints(global);
   const base::Status known =
       !global.user.empty() && parsed.verb->needs_user() ? log_in_user(global) : base::Status::ok();

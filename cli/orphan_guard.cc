@@ -15,6 +15,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "cli/process_tree.h"
 
 namespace client::ctl {
 namespace {
@@ -31,8 +32,8 @@ void take_guard_name() {
     std::strncpy(program_invocation_name, kName, static_cast<std::size_t>(bytes - 1));
 }
 
-/// Runs after a fork, so it makes only calls that are safe in a signal handler.
-[[noreturn]] void run_orphan_guard(int pipe, std::uint64_t grace_ms) {
+/// Runs after a fork, so it must use nothing that another thread may have locked. malloc is safe.
+[[noreturn]] void run_orphan_guard(pid_t holder, int pipe, std::uint64_t grace_ms) {
   constexpr int kPollMs = 20;
   take_guard_name();
   ::dup2(pipe, STDIN_FILENO);
@@ -41,12 +42,15 @@ void take_guard_name() {
   while (::read(STDIN_FILENO, &target, sizeof target) > 0) {
   }
   if (target == 0) ::_exit(0);
-  ::kill(target, SIGTERM);
+  // The holder's exit would send a SIGHUP to a group that the tree has stopped.
+  while (::getppid() == holder) ::poll(nullptr, 0, 1);
+  ProcessTree tree(target);
+  tree.signal(SIGTERM);
   for (const std::uint64_t end_ms = base::boot_ms() + grace_ms; base::boot_ms() < end_ms;) {
     ::poll(nullptr, 0, kPollMs);
-    if (::kill(target, 0) != 0) ::_exit(0);  // another process may get its id
+    if (!tree.runs() && !tree.has_target()) ::_exit(0);
   }
-  ::kill(target, SIGKILL);
+  tree.signal(SIGKILL);
   ::_exit(0);
 }
 
@@ -64,10 +68,11 @@ base::Status OrphanGuard::start(std::uint64_t grace_ms) {
   sigset_t all, before;
   sigfillset(&all);
   ::pthread_sigmask(SIG_SETMASK, &all, &before);  // the guard must run no handler of this process
+  const pid_t holder = ::getpid();
   pid_ = ::fork();
   if (pid_ == 0) {
     ::close(pipe_);
-    run_orphan_guard(ends[0], grace_ms);
+    run_orphan_guard(holder, ends[0], grace_ms);
   }
   const int error = errno;
   ::pthread_sigmask(SIG_SETMASK, &before, nullptr);

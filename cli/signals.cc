@@ -1,9 +1,14 @@
 #include "cli/signals.h"
 
+#include <poll.h>
+#include <unistd.h>
+
 #include <asio/io_context.hpp>
 
 #include <csignal>
 #include <utility>
+
+#include "cli/report.h"
 
 namespace client::ctl {
 namespace {
@@ -26,6 +31,17 @@ void Signals::wait() {
     if (on_signal_) on_signal_(signal);
     loop_.stop();
     wait();
+  });
+}
+
+void when_reader_is_gone(net::Loop& loop, std::function<void()> gone) {
+  // Asio would make the pipe non-blocking, also for the other programs that write to it.
+  constexpr std::uint32_t kPollMs = 250;
+  loop.every(kPollMs, [gone = std::move(gone)] {
+    pollfd output{STDOUT_FILENO, 0, 0};
+    if (::poll(&output, 1, 0) <= 0 || (output.revents & (POLLERR | POLLHUP)) == 0) return;
+    note("the output cannot be written: its reader has gone");
+    gone();
   });
 }
 

@@ -31,6 +31,10 @@ class Signals {
   bool is_ignoring_ = false;
 };
 
+/// Calls `gone` once nobody reads standard output any more, as in `holdfast watch KEY | head -1`.
+/// The next write would tell, but may never come.
+void when_reader_is_gone(net::Loop& loop, std::function<void()> gone);
+
 /// Puts the same signals off, for a command that must tidy up first. They end no wait. The first
 /// one ends the process with this object, and a second one of its kind at once.
 class DeferredSignals {

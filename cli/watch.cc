@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <functional>
 #include <memory>
 #include <utility>
 
@@ -40,6 +41,7 @@ class WatchVerb final : public Verb {
         ->check(CLI::IsMember({"put", "delete"}));
     app.footer(
         "Goes on across changes of leader and restarts, and misses nothing; ends by ctrl-C.\n"
+        "It fails if the next changes are compacted. Only --initial of one key goes on then.\n"
         "holdfast watch KEY -- CMD ARG… runs CMD for each change, which it finds in\n"
         "HOLDFAST_WATCH_REVISION, HOLDFAST_WATCH_EVENT, HOLDFAST_WATCH_KEY and "
         "HOLDFAST_WATCH_VALUE.\n"
@@ -65,16 +67,34 @@ class WatchVerb final : public Verb {
            "\" is not after its KEY; if that is a program to run, put -- before it");
     net::Loop loop;
     const Signals signals(loop);
-    auto initial = initial_ ? read_initial(loop, signals, global) : WatchBatch();
-    if (signals.caught() != 0) return 128 + signals.caught();
-    if (!initial.is_ok()) return fail("watch", initial.status(), global.format);
-    Watcher watcher(loop, global.client, [this](const base::Status& why) { note_trouble(why); });
-    int exit_code = kExitOk;
     const auto end = [&](int code) {
-      exit_code = code;
+      exit_code_ = code;
       loop.stop();
     };
+    if (program_.empty()) when_reader_is_gone(loop, [&] { end(kExitFailure); });
+    for (Global reading = global; goes_on(signals);) {
+      auto initial = initial_ ? read_initial(loop, signals, reading) : WatchBatch();
+      if (!goes_on(signals)) break;
+      if (!initial.is_ok()) return fail("watch", initial.status(), global.format);
+      const Header& header = initial->header;  // the next read must not be of another history
+      reading.client.seen = {header.generation, header.applied, header.hash, {}};
+      follow(loop, global, std::move(initial).value(), end);
+    }
+    return exit_code_ != kExitOk ? exit_code_ : 128 + signals.caught();
+  }
+
+ private:
+  bool goes_on(const Signals& signals) const {
+    return exit_code_ == kExitOk && signals.caught() == 0;
+  }
+
+  /// Returns after `end` or a signal, or if the key must be read again.
+  void follow(net::Loop& loop, const Global& global, WatchBatch initial,
+              const std::function<void(int)>& end) {
+    Watcher watcher(loop, global.client, [this](const base::Status& why) { note_trouble(why); });
     const auto on_batch = [&](WatchBatch&& batch) -> kj::Promise<void> {
+      for (const WatchEvent& each : batch.events)
+        shown_ = each.event.deleted ? base::Revision() : each.event.item.modify_revision;
       if (!program_.empty() && !batch.events.empty()) {
         return run_programs(loop, std::make_shared<const WatchBatch>(std::move(batch)), 0,
                             global.format)
@@ -90,6 +110,13 @@ class WatchVerb final : public Verb {
       return kj::READY_NOW;
     };
     const auto on_end = [&](const base::Status& why, base::Revision resume) {
+      // Of a range, it would take a copy of all keys to tell which were deleted.
+      if (why.code() == base::Code::kCompacted && initial_ && keys_.range().end.empty()) {
+        note(
+            "watch: the history was compacted, so values may have been skipped; going on with the "
+            "present one");
+        return loop.stop();
+      }
       end(fail("watch", why, global.format));
       if (resume && global.format == Format::kSimple)
         std::fprintf(stderr, "It can go on with --rev %llu; what came before is gone.\n",
@@ -97,20 +124,18 @@ class WatchVerb final : public Verb {
     };
     WatchOptions options;
     options.range = keys_.range();
-    options.from = initial_ ? initial->revision.next() : base::Revision(revision_);
+    options.from = initial_ ? initial.revision.next() : base::Revision(revision_);
     options.previous = previous_;
     options.no_puts = filter_ == "put";
     options.no_deletes = filter_ == "delete";
     const auto begun = kj::evalLater([&]() -> kj::Promise<void> {
-                         return initial_ ? on_batch(std::move(initial).value()) : kj::READY_NOW;
+                         return initial_ ? on_batch(std::move(initial)) : kj::READY_NOW;
                        }).then([&] {
                            watcher.watch(std::move(options), on_batch, on_end);
                          }).eagerlyEvaluate(nullptr);
     loop.run();
-    return signals.caught() == 0 || exit_code != kExitOk ? exit_code : 128 + signals.caught();
   }
 
- private:
   /// While no member answers, this is called many times a second.
   void note_trouble(const base::Status& why) {
     if (base::boot_ms() < quiet_until_ms_) return;
@@ -118,7 +143,8 @@ class WatchVerb final : public Verb {
     note("watch: trying again: " + base::cause_of(why));
   }
 
-  /// The keys at one revision, as puts. Like the watch, this outlasts an outage.
+  /// The keys at one revision, as puts. After a compaction: what has become of the one key. Like
+  /// the watch, this outlasts an outage.
   base::Result<WatchBatch> read_initial(net::Loop& loop, const Signals& signals,
                                         const Global& global) {
     const auto client = BlockingClient::open(global, loop);
@@ -131,11 +157,22 @@ class WatchVerb final : public Verb {
       if (!outcome.status.retryable() && outcome.status.code() != base::Code::kCompacted) break;
       note_trouble(outcome.status);
       client.value()->sleep_ms(250);
-    } while (signals.caught() == 0);
+    } while (goes_on(signals));
     if (!outcome.status.is_ok()) return outcome.status;
     WatchBatch batch{{}, outcome.result.revision, {}, outcome.header};
     for (kv::KeyValue& item : std::get<kv::RangeResult>(outcome.result.results.front()).items)
       batch.events.push_back({{.item = std::move(item)}, std::nullopt});
+    if (!shown_) return batch;
+    if (batch.events.empty() && filter_ != "delete") {
+      kv::KeyValue gone;
+      gone.key = keys_.range().begin;
+      gone.modify_revision = batch.revision;
+      batch.events.push_back({{.item = std::move(gone)}, std::nullopt});
+      batch.events.back().event.deleted = true;
+    }
+    std::erase_if(batch.events, [this](const WatchEvent& each) {
+      return each.event.item.modify_revision == shown_;
+    });
     return batch;
   }
 
@@ -208,6 +245,8 @@ class WatchVerb final : public Verb {
   KeyFlags keys_;
   std::uint64_t revision_ = 0;  // the first revision to show; 0: only what happens from now on
   std::uint64_t quiet_until_ms_ = 0;
+  base::Revision shown_;  // of the last change, if that was a put
+  int exit_code_ = kExitOk;
   bool initial_ = false, previous_ = false, progress_ = false;
   std::string filter_;  // "put" or "delete": changes that are not shown
   std::vector<std::string> program_;

@@ -49,6 +49,7 @@ struct Call {
   std::uint64_t sequence = 0;                // of the write in its session
   std::uint64_t attempt = 0;                 // the attempt that is awaited; 0: none
   std::uint32_t retries = 0;                 // how often it was sent again, or is about to be
+  std::uint64_t not_before_ms = 0;           // until then it waits in its queue
   std::uint32_t other_history_refusals = 0;  // how often it was refused with kOtherHistory
   std::uint32_t login_refusals = 0;          // the same for kUnauthenticated
   bool unawaited = false;                    // kCloseSession: as in schema/client.capnp

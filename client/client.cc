@@ -152,6 +152,10 @@ void Client::accept_history() {
   impl_->dispatcher.forget_history();
 }
 
+Seen Client::seen() const {
+  return impl_->dispatcher.seen();
+}
+
 kj::Promise<Outcome> Client::close_session(bool unawaited) {
   const base::SessionId session = impl_->dispatcher.session();
   if (!session) return Outcome{};

@@ -98,8 +98,9 @@ class Client {
   /// Each call tells the member how far this client has seen the history. If the member's history
   /// does not go on from there (it was restored, rolled back or cloned), the call fails with
   /// kOtherHistory. accept_history() forgets what was seen, so the next member that answers is
-  /// believed.
+  /// believed, unless it is of another cluster.
   void accept_history();
+  Seen seen() const;
   /// Closes the session, so that the servers can forget its outcomes. Resolves at once if there is
   /// no session. With `unawaited` it resolves before the commit, and a failover may leave the
   /// session open.

@@ -1,6 +1,7 @@
 // The way of a call from submit() to the message that carries it: queues, batches, sessions.
 #include "client/dispatcher.h"
 
+#include <algorithm>
 #include <random>
 
 #include "kv/size.h"
@@ -22,8 +23,10 @@ Dispatcher::Dispatcher(net::Loop& loop, Options options, kj::Timer& timer)
     : loop_(loop),
       timer_(timer),
       options_(std::move(options)),
+      known_(KnownCluster::of(options_)),
       random_(seed_of(options_)),
       endpoints_(options_.endpoints, random_.next()),
+      seen_(options_.seen),
       tasks_(*this) {
   if (options_.reads_in_order) endpoints_.go_in_order();
 }
@@ -72,13 +75,14 @@ kj::Promise<Outcome> Dispatcher::submit(CallPtr call) {
 
 void Dispatcher::enqueue(const CallPtr& call) {
   Queue& queue = call->anywhere() ? for_any_ : for_leader_;
-  // A write that is repeated has its sequence number, and goes first. The session's window may be
-  // full because of it, and then the writes without a number wait for it.
-  if (call->kind == Call::Kind::kWrite && call->session) {
-    queue.push_front(call);
-  } else {
-    queue.push_back(call);
-  }
+  // Calls leave in the order in which they were made. But a write that has its sequence number goes
+  // first: the session's window may be full because of it, and the others then wait for it.
+  const auto place = [](const CallPtr& each) {
+    return std::pair(each->kind != Call::Kind::kWrite || !each->session, each->id);
+  };
+  const bool is_last = queue.empty() || place(queue.back()) < place(call);
+  queue.insert(is_last ? queue.end() : std::ranges::upper_bound(queue, place(call), {}, place),
+               call);
   schedule_flush();
 }
 
@@ -139,7 +143,7 @@ std::vector<CallPtr> Dispatcher::take_batch(Queue& queue) {
     }
     if (!call->done) {
       const bool fits = batch.empty() || (!call->alone && bytes + call->size_bytes <= kBatchBytes);
-      if (!fits) break;
+      if (!fits || (call->not_before_ms != 0 && now_ms() < call->not_before_ms)) break;
       if (call->kind == Call::Kind::kWrite && !prepare(call)) {
         if (session_) break;  // the window is full: the write stays first in the queue
         queue.pop_front();

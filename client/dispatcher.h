@@ -17,6 +17,7 @@
 #include "client/call.h"
 #include "client/channel.h"
 #include "client/endpoints.h"
+#include "client/known_cluster.h"
 #include "client/options.h"
 #include "client/send_window.h"
 #include "client/sequences.h"
@@ -47,6 +48,7 @@ class Dispatcher final : private kj::TaskSet::ErrorHandler {
   void forget_session() { drop_session(session_); }
   /// Forgets what was seen of the history, so that the next member that answers is believed.
   void forget_history() { seen_ = Seen(); }
+  const Seen& seen() const { return seen_; }
   std::uint64_t retries() const { return retries_; }
   std::vector<EndpointReport> report() const { return endpoints_.report(now_ms()); }
 
@@ -95,7 +97,8 @@ class Dispatcher final : private kj::TaskSet::ErrorHandler {
                const Answer& answer);
   void session_unknown(const CallPtr& call, const base::Status& status);
   void session_shared(const CallPtr& call, const base::Status& status);
-  void retry(const CallPtr& call, std::uint64_t delay_ms);
+  /// Later calls wait behind a write, unless they `may_pass`.
+  void retry(const CallPtr& call, std::uint64_t delay_ms, bool may_pass = false);
   std::uint64_t backoff_ms(const Call& call, std::uint64_t first_ms, std::uint64_t most_ms);
   void close_sequence(const Call& call, const base::Status& status);
   void finish(const CallPtr& call, Outcome outcome);
@@ -123,6 +126,7 @@ class Dispatcher final : private kj::TaskSet::ErrorHandler {
   void end_hopeless_calls(std::uint64_t now);
   bool ends_early(const Call& call, std::uint64_t now) const;
   bool is_hopeless(const Call& call, std::uint64_t now) const;
+  void end_early(const CallPtr& call, const base::Status& why);
   void end_unanswered(const CallPtr& call, std::uint64_t now);
   std::uint64_t leaderless_ms() const;
   base::Code why_hopeless(std::uint64_t now) const;
@@ -138,6 +142,7 @@ class Dispatcher final : private kj::TaskSet::ErrorHandler {
   net::Loop& loop_;
   kj::Timer& timer_;
   const Options options_;
+  const std::shared_ptr<KnownCluster> known_;
   base::Random random_;
   Endpoints endpoints_;
   std::map<std::string, std::shared_ptr<Channel>> channels_;
@@ -151,7 +156,6 @@ class Dispatcher final : private kj::TaskSet::ErrorHandler {
   base::SessionId session_;
   bool opening_ = false;                  // a session is being opened
   std::unique_ptr<Sequences> sequences_;  // of session_
-  base::ClusterId cluster_;               // known from the first reply; other clusters are refused
   std::uint64_t last_id_ = 0;
   std::uint64_t retries_ = 0;
   SendWindow window_;                 // for the calls of all attempts_

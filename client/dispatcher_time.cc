@@ -2,6 +2,7 @@
 // leader.
 #include <algorithm>
 
+#include "base/clock.h"
 #include "client/dispatcher.h"
 #include "client/heard_leader.h"
 #include "client/refusal.h"
@@ -75,19 +76,32 @@ void Dispatcher::end_hopeless_calls(std::uint64_t now) {
   const auto is_over = [now](Call& call) {
     return !call.fulfiller->isWaiting() || now >= call.deadline_ms;
   };
+  const base::Status same =
+      endpoints_.confirmed() ? base::Status::ok() : known_->check_not_replaced(base::boot_ms());
   for (const auto& [id, call] : calls_)
-    if (is_over(*call) || ends_early(*call, now)) hopeless.push_back(call);
-  for (const auto& call : hopeless) end_unanswered(call, now);
+    if (!same.is_ok() || is_over(*call) || ends_early(*call, now)) hopeless.push_back(call);
+  for (const auto& call : hopeless) {
+    if (same.is_ok()) {
+      end_unanswered(call, now);
+    } else {
+      end_early(call, same);
+    }
+  }
+  // Without a leader, nobody else takes them out.
+  for (Queue* queue : {&for_leader_, &for_any_})
+    std::erase_if(*queue, [](const CallPtr& each) { return each->done; });
+}
+
+void Dispatcher::end_early(const CallPtr& call, const base::Status& why) {
+  if (call->attempt != 0) call->attempts.note({base::Code::kTimeout, "an attempt got no answer"});
+  finish(call, conclusion(*call, why));
 }
 
 void Dispatcher::end_unanswered(const CallPtr& call, std::uint64_t now) {
+  if (is_hopeless(*call, now)) return end_early(call, {why_hopeless(now), endpoints_.describe()});
   base::Status status = at_deadline(*call, options_.timeout_ms);
-  if (is_hopeless(*call, now)) {
-    if (call->attempt != 0) call->attempts.note({base::Code::kTimeout, "an attempt got no answer"});
-    status = conclusion(*call, base::Status(why_hopeless(now), endpoints_.describe()));
-  } else if (!endpoints_.confirmed()) {
+  if (!endpoints_.confirmed())
     status = {status.code(), endpoints_.describe() + "; " + status.detail()};
-  }
   finish(call, status);
 }
 
@@ -176,6 +190,7 @@ void Dispatcher::watch_attempts(std::uint64_t now) {
 
 /// Asks the endpoints whether they lead, each one now and then (Endpoints::due()).
 void Dispatcher::search(std::uint64_t now) {
+  for (const std::string& member : known_->members()) endpoints_.learn(member);
   for (const auto& address : endpoints_.due(now)) {
     Channel* to = channel(address);
     if (to != nullptr && to->state() == Channel::State::kOpen && !to->asking()) ask(*to);
@@ -209,8 +224,7 @@ void Dispatcher::told(Channel& channel, schema::Holdfast::StatusResults::Reader 
   MemberStatus status;
   const base::Status read = read_message([&] { status = schema::read(reply.getStatus()); });
   if (!read.is_ok()) return eject(address, read.detail());
-  if (!cluster_) cluster_ = status.header.cluster;
-  if (status.header.cluster != cluster_) {
+  if (!known_->admit(address, status, base::boot_ms())) {
     eject(address, "belongs to another cluster, " + base::to_hex(status.header.cluster.value));
     return;
   }
@@ -223,6 +237,7 @@ void Dispatcher::told(Channel& channel, schema::Holdfast::StatusResults::Reader 
   if (status.leads()) {
     endpoints_.claims(address, status.header.term, now);
     endpoints_.forget_all_but(members);
+    watch_attempts(now);  // before later writes pass those that wait at the old leader
   } else {
     endpoints_.denies(address, why_no_leader(status), now);
     if (const PeerStatus* leader = heard_leader(status);

@@ -6,6 +6,7 @@
 #include "base/cause.h"
 #include "base/clock.h"
 #include "client/channel.h"
+#include "client/client.h"
 #include "client/identity.h"
 #include "client/member_connector.h"
 #include "schema/members_codec.h"
@@ -43,7 +44,7 @@ struct LeaseCaller::Told {
 
 LeaseCaller::LeaseCaller(net::Loop& loop, const Options& options)
     : loop_(loop),
-      connector_(std::make_unique<MemberConnector>(loop, options)),
+      connector_(std::make_unique<MemberConnector>(loop, options, /*begins_at_leader=*/true)),
       identity_(options.identity),
       tasks_(*this) {}
 LeaseCaller::~LeaseCaller() noexcept(false) = default;
@@ -86,7 +87,9 @@ kj::Promise<LeaseCaller::Answer> LeaseCaller::attempt(std::shared_ptr<Question> 
       [this, question](MemberConnectionPtr connection) {
         return send(question, std::move(connection));
       },
-      [this, question](kj::Exception&& exception) {
+      [this, question](kj::Exception&& exception) -> kj::Promise<Answer> {
+        if (Status same = connector_->check_not_replaced(); !same.is_ok())
+          return Answer(std::move(same));
         return again(question, Status(Code::kUnavailable, describe(exception)));
       });
 }
@@ -179,6 +182,22 @@ kj::Promise<LeaseCaller::Answer> LeaseCaller::settle(std::shared_ptr<Question> q
 
 // ---- Keeping ----
 
+kj::Promise<base::Result<Granted>> grant_to_keep(Client& client, std::uint64_t ttl_ms,
+                                                 bool may_repeat) {
+  using Answer = base::Result<Granted>;
+  const std::uint64_t asked_ms = base::boot_ms();
+  return client.grant(ttl_ms).then([=, &client](Outcome&& outcome) -> kj::Promise<Answer> {
+    if (!outcome.status.is_ok()) return Answer(outcome.status);
+    const auto& results = outcome.result.results;
+    const auto* grant = results.empty() ? nullptr : std::get_if<kv::GrantResult>(&results.front());
+    if (grant == nullptr || !grant->lease)
+      return Answer(Status(Code::kProtocol, "a grant without a lease"));
+    if (may_repeat && base::boot_ms() - asked_ms > ttl_ms / 2)
+      return grant_to_keep(client, ttl_ms, false);
+    return Answer(Granted{grant->lease, asked_ms});
+  });
+}
+
 LeaseKeeper::LeaseKeeper(net::Loop& loop, const Options& options, Lost lost)
     : loop_(loop), caller_(loop, options), lost_(std::move(lost)), tasks_(*this) {}
 LeaseKeeper::~LeaseKeeper() = default;
@@ -267,7 +286,9 @@ void LeaseKeeper::renewed(const std::vector<LeaseId>& leases, std::uint64_t aske
     const auto at = leases_.find(leases[i]);
     if (at == leases_.end() || at->second.asked_ms != asked_ms) continue;
     at->second.asked_ms = 0;
-    if (!answer.is_ok()) {
+    if (answer.status().code() == Code::kOtherHistory) {
+      lose(leases[i], answer.status());
+    } else if (!answer.is_ok()) {
       at->second.trouble = answer.status();
     } else if (answer.value()[i].ttl_ms == 0) {
       // If its time was over, it has expired for that reason, which the next tick() reports.

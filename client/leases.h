@@ -21,6 +21,7 @@
 
 namespace client {
 
+class Client;
 class MemberConnection;
 class MemberConnector;
 
@@ -66,6 +67,18 @@ class LeaseCaller final : private kj::TaskSet::ErrorHandler {
   kj::TaskSet tasks_;  // last, so that its tasks are cancelled before what they use goes
 };
 
+/// A program that ends waits this long for the revoke of a lease. Without it, the lease expires.
+inline constexpr std::uint32_t kGiveBackMs = 3000;
+
+struct Granted {
+  base::LeaseId lease;
+  std::uint64_t asked_ms = 0;  // for LeaseKeeper::keep()
+};
+/// A grant that has waited through an outage may have used up its TTL. Then this gets another
+/// lease, and the first one expires without keys. Errors: those of Client::write().
+kj::Promise<base::Result<Granted>> grant_to_keep(Client& client, std::uint64_t ttl_ms,
+                                                 bool may_repeat = true);
+
 /// Renews leases until they are released or lost.
 /// Invariants:
 /// - A lease counts as held until nine tenths of its time have passed, on this machine's own clock.
@@ -76,7 +89,7 @@ class LeaseKeeper final : private kj::TaskSet::ErrorHandler {
  public:
   /// Called when a lease is lost. It must not destroy the keeper. kLeaseNotFound: the members ended
   /// the lease. kStalled: `healthy` returned false for too long. kTimeout: the lease could not be
-  /// renewed in time.
+  /// renewed in time. kOtherHistory: another cluster has taken the place of its own.
   using Lost = std::function<void(base::LeaseId lease, const base::Status& why)>;
   /// Called before each renewal. While it returns false, the lease is not renewed. So an
   /// application that hangs loses its lock, although this loop still runs.

@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "client/channel.h"
+#include "client/known_cluster.h"
 #include "client/watch.h"
 
 namespace client {
@@ -64,6 +65,7 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
        Lost lost, Waits waits)
       : loop_(loop),
         lock_(std::move(lock)),
+        timeout_ms_(options.timeout_ms),
         lost_(std::move(lost)),
         waits_(std::move(waits)),
         client_(std::move(client)),
@@ -77,13 +79,10 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
     auto paf = kj::newPromiseAndFulfiller<Token>();
     waiting_ = kj::mv(paf.fulfiller);
     grant();
+    if (lock_.wait_ms != UINT64_MAX) limit_wait(base::boot_ms());
     return kj::mv(paf.promise);
   }
 
-  bool is_cut_off() const {
-    return waiting_ != nullptr &&
-           (!keeper_.holds(lease_) || watcher_.silent_ms() >= 2 * kVerifyEveryMs);
-  }
   bool held() const { return token_ && keeper_.holds(lease_); }
   Status why_late() const { return keeper_.why_late(lease_); }
   Revision token() const { return token_; }
@@ -161,12 +160,26 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
          [this, next](bool) { (this->*next)(); });
   }
 
+  void limit_wait(std::uint64_t began_ms) {
+    constexpr std::uint32_t kEveryMs = 20;
+    tasks_.add(loop_.timer().afterDelay(kEveryMs * kj::MILLISECONDS).then([this, began_ms] {
+      if (waiting_ == nullptr) return;
+      const std::uint64_t waited_ms = base::boot_ms() - began_ms;
+      if (waited_ms < lock_.wait_ms || (!saw_holder_ && waited_ms <= timeout_ms_))
+        return limit_wait(began_ms);
+      const std::string name = "'" + lock_.name + "'";
+      if (!has_waited_ || !keeper_.holds(lease_) || watcher_.silent_ms() >= 2 * kVerifyEveryMs)
+        return finish(Status(Code::kUnavailable,
+                             name + " was not acquired in time: no member says who holds it"));
+      finish(Status(Code::kLocked, name + (saw_holder_ ? " is still held by another"
+                                                       : " goes to another who came earlier")));
+    }));
+  }
+
   void grant() {
-    const std::uint64_t asked_ms = base::boot_ms();
-    auto granted =
-        client_->grant(lock_.ttl_ms)
-            .then([this, asked_ms](Outcome&& outcome) { lease_granted(outcome, asked_ms); })
-            .fork();
+    auto granted = grant_to_keep(*client_, lock_.ttl_ms)
+                       .then([this](Result<Granted>&& grant) { lease_granted(grant); })
+                       .fork();
     tasks_.add(granted.addBranch());
     granted_ = kj::mv(granted);
   }
@@ -199,22 +212,19 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
       Status status = outcome.status;
       if (status.code() == Code::kLeaseNotFound) status = Status::ok();
       // The session has the outcome of each write, and somebody may still ask for one.
-      if (*unknown_) return status;
+      if (*unknown_ || !status.is_ok()) return status;
       return client_->close_session(/*unawaited=*/true)
           .then([status = std::move(status)](Outcome&&) mutable { return std::move(status); });
     });
   }
 
-  void lease_granted(const Outcome& outcome, std::uint64_t asked_ms) {
-    if (has_waited_ && !outcome.status.is_ok() && may_pass(outcome.status.code()))
+  void lease_granted(const Result<Granted>& grant) {
+    if (has_waited_ && !grant.is_ok() && may_pass(grant.status().code()))
       return step_later(&Impl::grant);
-    if (!outcome.status.is_ok()) return finish(outcome.status);
-    const auto* grant = result_of<kv::GrantResult>(outcome, 0);
-    if (grant == nullptr || !grant->lease)
-      return finish(Status(Code::kProtocol, "a grant without a lease"));
+    if (!grant.is_ok()) return finish(grant.status());
     lease_ = grant->lease;
     if (released_) return;  // revoke() follows
-    keeper_.keep(lease_, lock_.ttl_ms, asked_ms, lock_.healthy);
+    keeper_.keep(lease_, lock_.ttl_ms, grant->asked_ms, lock_.healthy);
     look();
   }
 
@@ -244,7 +254,9 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
     tasks_.add(client_->read({.then = {get}}).then([this, again](Outcome&& outcome) {
       const Code code = outcome.status.code();
       // This holder will never see its key again.
-      if (code == Code::kRolledBack || code == Code::kPermissionDenied) return lose(outcome.status);
+      if (code == Code::kRolledBack || code == Code::kOtherHistory ||
+          code == Code::kPermissionDenied)
+        return lose(outcome.status);
       const auto* found = result_of<kv::RangeResult>(outcome, 0);
       again();
       if (found == nullptr) return;
@@ -342,6 +354,7 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
              base::to_hex(line.holder->lease.value));
     }
     if (waiting_ == nullptr) return;  // `waits` has released the lock
+    saw_holder_ |= line.holder.has_value();
     if (before != nullptr) return wait_for(before->key, line.revision);
     if (line.holder) return wait_for(lock_.name, line.revision);
     take(true);
@@ -398,6 +411,7 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
 
   net::Loop& loop_;
   const LockOptions lock_;
+  const std::uint32_t timeout_ms_;
   const Lost lost_;
   const Waits waits_;
   const std::unique_ptr<Client> client_;
@@ -408,6 +422,7 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
   std::shared_ptr<bool> unknown_ = std::make_shared<bool>(false);  // a proclaim() ended so
   bool released_ = false;
   bool has_waited_ = false;  // for another holder or waiter
+  bool saw_holder_ = false;
   std::uint64_t round_ = 0;  // rises when a waiter gives up its lease
   LeaseId lease_;
   Revision token_;
@@ -426,6 +441,7 @@ Result<std::unique_ptr<Lock>> Lock::make(net::Loop& loop, Options options, LockO
     return Status(Code::kInvalidArgument, "the name of a lock has from 1 to " +
                                               std::to_string(kv::Limits().key_bytes - 17) +
                                               " bytes");
+  options.known = KnownCluster::of(options);
   auto client = Client::make(loop, options);
   if (!client.is_ok()) return client.status();
   return std::unique_ptr<Lock>(
@@ -435,9 +451,6 @@ Result<std::unique_ptr<Lock>> Lock::make(net::Loop& loop, Options options, LockO
 
 kj::Promise<Token> Lock::acquire() {
   return impl_->acquire();
-}
-bool Lock::is_cut_off() const {
-  return impl_->is_cut_off();
 }
 bool Lock::held() const {
   return impl_->held();

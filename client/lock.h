@@ -29,6 +29,9 @@ struct LockOptions {
   std::string value;              // of the key while the lock is held; in an election, who leads
   std::uint64_t ttl_ms = 10'000;  // how long others wait for the lock if its holder dies
   LeaseKeeper::Healthy healthy;   // called before each renewal; false: the lock is lost in time
+  /// How long to wait for others. A free lock is taken however short this is, so acquire() has at
+  /// least Options::timeout_ms until it meets a holder.
+  std::uint64_t wait_ms = UINT64_MAX;
 };
 
 /// Invariants:
@@ -54,16 +57,15 @@ class Lock {
   Lock(const Lock&) = delete;
   Lock& operator=(const Lock&) = delete;
 
-  /// Waits until it is this one's turn, however long that takes, and returns the token. May be
+  /// Waits until it is this one's turn, and returns the token. May be
   /// called once. A waiter that cannot renew its lease gets a new one once the members answer, at
   /// the end of the line. Errors:
   /// - kLeaseNotFound: release() was called meanwhile, or the members have ended the lease.
+  /// - kLocked: LockOptions::wait_ms is over. kUnavailable: the same, while no member answers.
   /// - kStalled: as with LeaseKeeper::Lost. kTimeout: the same, before it had to wait for anybody.
   /// - those of Client::write. Without a leader, no lease is granted and this fails.
   /// Call release() after an error, too: until then this one keeps its place in the line.
   kj::Promise<base::Result<base::Revision>> acquire();
-  /// Whether acquire() waits, and hears from no member who holds the lock.
-  bool is_cut_off() const;
   bool held() const;
   /// Why held() is false although there is a token. `lost` hears that a moment later.
   base::Status why_late() const;

@@ -19,8 +19,12 @@ MemberConnection::MemberConnection(net::Loop& loop, std::shared_ptr<net::Socket>
       rpc_(net::RpcClient::make(loop, std::move(socket), net::ConnectionLimits{})),
       member_(rpc_->bootstrap().castAs<schema::Holdfast>()) {}
 
-MemberConnector::MemberConnector(net::Loop& loop, const Options& options)
-    : loop_(loop), options_(options), tasks_(*this) {
+MemberConnector::MemberConnector(net::Loop& loop, const Options& options, bool begins_at_leader)
+    : loop_(loop),
+      options_(options),
+      begins_at_leader_(begins_at_leader),
+      known_(KnownCluster::of(options)),
+      tasks_(*this) {
   for (const std::string& endpoint : options_.endpoints) add(endpoint);
   CHECK(!endpoints_.empty(), "somebody has to be asked first");
 }
@@ -42,6 +46,9 @@ std::uint32_t MemberConnector::patience() const {
 
 kj::Promise<MemberConnectionPtr> MemberConnector::connect() {
   const std::uint64_t began_ms = base::boot_ms();
+  for (const std::string& member : known_->members()) add(member);
+  if (std::exchange(begins_at_leader_, false) && !known_->leader().empty())
+    next_ = add(known_->leader());
   const std::string address = endpoints_[next_ % endpoints_.size()];
   auto parsed = net::parse_address(address);
   auto dialled = parsed.is_ok()
@@ -92,8 +99,7 @@ kj::Promise<MemberConnectionPtr> MemberConnector::greet(MemberConnectionPtr conn
   auto greeted = asked.then([this, connection, began_ms = base::boot_ms()](Reply&& reply) {
     connection->set_round_trip_ms(std::min(base::boot_ms() - began_ms, kMaxRoundTripMs));
     const MemberStatus status = schema::read(reply.getStatus());
-    if (!cluster_) cluster_ = status.header.cluster;
-    if (status.header.cluster != cluster_) {
+    if (!known_->admit(connection->address(), status, base::boot_ms())) {
       const std::string other = base::to_hex(status.header.cluster.value);
       kj::throwFatalException(KJ_EXCEPTION(FAILED, "belongs to another cluster", other.c_str()));
     }
@@ -112,6 +118,10 @@ kj::Promise<MemberConnectionPtr> MemberConnector::greet(MemberConnectionPtr conn
     kj::throwFatalException(
         KJ_EXCEPTION(DISCONNECTED, "cannot use the member", address.c_str(), why.c_str()));
   });
+}
+
+base::Status MemberConnector::check_not_replaced() const {
+  return known_->check_not_replaced(base::boot_ms());
 }
 
 std::string MemberConnector::refusal() const {

@@ -10,6 +10,7 @@
 
 #include <kj/async.h>
 
+#include "client/known_cluster.h"
 #include "client/options.h"
 #include "client/outcome.h"
 #include "net/connection.h"
@@ -49,12 +50,14 @@ using MemberConnectionPtr = std::shared_ptr<MemberConnection>;
 /// - A connection is never destroyed inside its own callbacks, but in a later turn of the loop.
 /// - Nobody gets a connection to a member of another cluster. The first member that answers says
 ///   which cluster is meant.
-/// - It knows the configured endpoints, and the members that the last one named. So a user who
+/// - It knows the configured endpoints, and the members that the program has learnt. So a user who
 ///   configured one endpoint does not depend on it.
 class MemberConnector final : private kj::TaskSet::ErrorHandler {
  public:
   /// Requires: `options` has at least one endpoint.
-  MemberConnector(net::Loop& loop, const Options& options);
+  /// `begins_at_leader`: if the program knows it. A short lease has no time to find out again that
+  /// the given endpoint is silent.
+  MemberConnector(net::Loop& loop, const Options& options, bool begins_at_leader = false);
   ~MemberConnector();
 
   /// The open connection, or a new one if there is none. All who ask while a connection is being
@@ -71,6 +74,8 @@ class MemberConnector final : private kj::TaskSet::ErrorHandler {
   /// Why it is of no use to go on: since a member answered last, most of the endpoints have refused
   /// the certificate of this client, or its lack of one. Empty: it may work the next time.
   std::string refusal() const;
+  /// As in KnownCluster.
+  base::Status check_not_replaced() const;
   bool may_forward() const { return options_.may_forward(); }
 
  private:
@@ -84,12 +89,13 @@ class MemberConnector final : private kj::TaskSet::ErrorHandler {
 
   net::Loop& loop_;
   const Options options_;
+  bool begins_at_leader_;  // until the first connection
+  const std::shared_ptr<KnownCluster> known_;
   std::vector<std::string> endpoints_;           // each once
   std::size_t next_ = 0;                         // whom to ask next, modulo the number of endpoints
   std::string silent_;                           // the last one that did not answer
   std::map<std::string, std::string> refusals_;  // by endpoint, since a member answered last
   std::size_t timeouts_ = 0;  // attempts that took their whole time, since a member answered last
-  base::ClusterId cluster_;
   MemberConnectionPtr connection_;
   kj::Maybe<kj::ForkedPromise<MemberConnectionPtr>> connecting_;
   kj::TaskSet tasks_;

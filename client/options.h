@@ -6,9 +6,12 @@
 #include <string>
 #include <vector>
 
+#include "client/outcome.h"
+
 namespace client {
 
 struct Identity;  // see client/identity.h
+class KnownCluster;
 
 /// All times are in milliseconds of the monotonic clock. Those after timeout_ms are floors: the
 /// round trips that a client measures come on top.
@@ -31,11 +34,22 @@ struct Options {
   bool session_extends_timeout = false;
   std::shared_ptr<Identity> identity = nullptr;  // null: a certificate says enough, or nothing does
   std::uint64_t seed = 0;  // for the random part of pauses; 0: from the system
-  /// leaderless_ms ends no call before timeout_ms. For callers whose user has chosen that time.
+  /// leaderless_ms ends no call before timeout_ms.
   bool waits_for_leader = false;
   /// With `pinned`: a follower forwards calls to its leader. Otherwise only a leader serves them.
   bool pinned_forwards = false;
+  /// For the calls, watches, leases and locks of one program. Null: each learns by itself.
+  std::shared_ptr<KnownCluster> known = nullptr;
+  /// How far the program has seen the history through another client. A cluster that does not go on
+  /// from there refuses this one, too.
+  Seen seen{};
 
+  /// Whoever chooses a timeout wants calls to wait that long, and no longer.
+  void choose_timeout(std::uint32_t ms) {
+    timeout_ms = ms;
+    waits_for_leader = true;
+    session_extends_timeout = false;
+  }
   bool may_forward() const { return !pinned || pinned_forwards; }
 };
 

@@ -168,7 +168,8 @@ void Dispatcher::refused(const Attempt& attempt, const CallPtr& call, const base
     return;
   }
   if (!asks_for_another_member(status.code())) {
-    retry(call, within_budget ? backoff_ms(*call, 10, 200) : backoff_ms(*call, 500, 1000));
+    retry(call, within_budget ? backoff_ms(*call, 10, 200) : backoff_ms(*call, 500, 1000),
+          /*may_pass=*/true);
     return;
   }
   if (call->anywhere()) {
@@ -224,7 +225,7 @@ std::uint64_t Dispatcher::backoff_ms(const Call& call, std::uint64_t first_ms,
   return random_.between(delay_ms / 2, delay_ms);
 }
 
-void Dispatcher::retry(const CallPtr& call, std::uint64_t delay_ms) {
+void Dispatcher::retry(const CallPtr& call, std::uint64_t delay_ms, bool may_pass) {
   // Without Options::retries, a call that was sent is not repeated. Two kinds still are: calls that
   // were never sent, and the opening of a session, which other calls wait for.
   const base::Status& ended = call->attempts.gravest();
@@ -232,7 +233,8 @@ void Dispatcher::retry(const CallPtr& call, std::uint64_t delay_ms) {
     return finish(call, conclusion(*call, ended));
   ++retries_;
   ++call->retries;
-  if (delay_ms == 0) {
+  if (delay_ms == 0 || (call->kind == Call::Kind::kWrite && !may_pass)) {
+    call->not_before_ms = now_ms() + delay_ms;
     enqueue(call);
     return;
   }

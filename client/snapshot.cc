@@ -98,8 +98,9 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     auto timeout = loop_.timer()
                        .afterDelay(request_.timeout_ms * kj::MILLISECONDS)
                        .then([self = shared_from_this()]() -> T {
-                         kj::throwFatalException(KJ_EXCEPTION(OVERLOADED, "no answer within",
-                                                              self->request_.timeout_ms, "ms"));
+                         kj::throwFatalException(kj::Exception(
+                             kj::Exception::Type::OVERLOADED, __FILE__, __LINE__,
+                             kj::str("no answer within ", self->request_.timeout_ms, " ms")));
                        });
     return answer.exclusiveJoin(kj::mv(timeout));
   }

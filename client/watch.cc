@@ -97,7 +97,7 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
   ~Impl() noexcept(false) { *self_ = nullptr; }
 
   std::uint64_t watch(WatchOptions options, OnBatch on_batch, OnEnd on_end) {
-    if (watches_.empty()) heard_ms_ = base::boot_ms();
+    if (watches_.empty()) told_ms_ = heard_ms_ = base::boot_ms();
     const std::uint64_t id = ++last_id_;
     Watch& watch = watches_[id];
     watch.options = std::move(options);
@@ -135,6 +135,7 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
   std::uint64_t pauses() const { return pauses_; }
   std::size_t size() const { return watches_.size(); }
   std::uint64_t silent_ms() const { return watches_.empty() ? 0 : base::boot_ms() - heard_ms_; }
+  std::uint64_t untold_ms() const { return watches_.empty() ? 0 : base::boot_ms() - told_ms_; }
   std::uint64_t resumed() const { return resumed_; }
   std::uint64_t gaps() const { return gaps_; }
 
@@ -264,6 +265,7 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
 
   /// Why no watch can go on anywhere. ok: it may work the next time.
   Status hopeless() const {
+    if (Status same = connector_.check_not_replaced(); !same.is_ok()) return same;
     const std::string refusal = connector_.refusal();
     if (!refusal.empty()) return {Code::kUnauthenticated, refusal};
     // A token may have expired. With the next connection comes another one.
@@ -276,7 +278,8 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
     for (const std::uint64_t id : ids) {
       const auto at = watches_.find(id);
       if (at == watches_.end() || at->second.end) continue;
-      at->second.end.emplace(why, at->second.told ? at->second.told->next() : Revision());
+      const bool can_resume = at->second.told && why.code() != Code::kOtherHistory;
+      at->second.end.emplace(why, can_resume ? at->second.told->next() : Revision());
       if (!at->second.busy) end(id);
     }
   }
@@ -407,7 +410,7 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
 
   void take(schema::WatchReceiver::TakeParams::Reader params) {
     if (stream_ == nullptr) return;
-    stream_->heard_ms = heard_ms_ = base::boot_ms();
+    stream_->heard_ms = heard_ms_ = told_ms_ = base::boot_ms();
     std::vector<Told> all;
     const Status read = read_message([&] {
       const Header header = schema::read(params.getHeader());
@@ -547,6 +550,7 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
   MemberConnectionPtr trying_;    // the connection on which a stream was asked for
   std::uint64_t began_ms_ = 0;
   std::uint64_t heard_ms_ = 0;  // when any member has last told these watches something
+  std::uint64_t told_ms_ = 0;   // the same, but only by a whole message
   std::uint64_t ticked_ms_ = base::boot_ms();
   StreamPtr stream_;
   bool served_ = false;        // a member has served these watches
@@ -576,6 +580,9 @@ std::size_t Watcher::size() const {
 }
 std::uint64_t Watcher::silent_ms() const {
   return impl_->silent_ms();
+}
+std::uint64_t Watcher::untold_ms() const {
+  return impl_->untold_ms();
 }
 std::uint64_t Watcher::pauses() const {
   return impl_->pauses();

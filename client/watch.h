@@ -69,7 +69,8 @@ class Watcher {
   /// - kTooLarge: the same if they do not fit into a message, without `any_size` or at a member of
   ///   0.3.0 or older.
   /// - kOverloaded: there is no room for this watch, at the member or in its user's share.
-  /// - kRolledBack: the cluster was restored or recovered, so it may lack what this watch has seen.
+  /// - kRolledBack: the cluster was recovered, so it may lack what this watch has seen.
+  /// - kOtherHistory: another cluster answers at the addresses of most members.
   /// - kInvalidArgument: the watch itself is not valid, or its callback has failed. In the second
   ///   case a new watch from `resume` gets the batch of the failure again.
   /// - any other: the watch cannot be served.
@@ -93,6 +94,8 @@ class Watcher {
   /// For how long no member has told these watches anything; 0 if there are none. A member that
   /// serves them says something twice a second.
   std::uint64_t silent_ms() const;
+  /// The same, but pauses of this process count, too.
+  std::uint64_t untold_ms() const;
   /// How often a watch was paused because its callback was slow.
   std::uint64_t pauses() const;
   /// How often the watches went on over another connection, after one that had served them.

@@ -8,8 +8,8 @@
 //
 // Client, Watch, Lease and Lock are handles: copies stand for the same thing. When the last copy
 // goes, the thing is given up, and the cluster is told so. For a Lease and a Lock this waits for
-// the answer, which takes some seconds if the cluster cannot be reached. A handle that was moved
-// from must not be used.
+// the answer, for at most 3 s. A handle that was moved from must not be used. Handles may be
+// globals: for their sake the library turns OpenSSL's cleanup at exit off, before main() begins.
 //
 // Errors are values. Result<T> is what a read returns, Written<T> what a write returns. Only one
 // mistake throws (std::logic_error): to ask for the value() or the error() that is not there.
@@ -29,6 +29,7 @@
 #include <future>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <utility>
 #include <variant>
@@ -44,7 +45,8 @@ using LeaseId = std::uint64_t;
 struct Options {
   /// Some members of the cluster, as "host:port" of their client ports. They name the others.
   std::vector<std::string> endpoints = {"127.0.0.1:7400"};
-  /// For one question to the cluster, with all its attempts.
+  /// For one question to the cluster, with all its attempts. With the default of 5 s, a question
+  /// already fails once nobody has led for 1.5 s. With any other value it waits through an outage.
   std::chrono::milliseconds timeout{5000};
   /// The folder with ca.crt, tls.crt and tls.key, as `holdfast cert client` makes it. Empty: the
   /// members have no certificates.
@@ -57,13 +59,13 @@ enum class Reason : std::uint8_t {
   kInvalid,         // the call is wrong or above a limit: repeating it does not help
   kUnavailable,     // no member could serve the call in time: it may work later
   kUnknownOutcome,  // a write was sent, and nobody has said whether it was applied
-  kConflict,        // compare_and_swap(): the key has changed in the meantime
+  kConflict,        // compare_and_swap(): the key has changed; update(): the function declined
   kFenced,          // the write relies on a lock that is not held any more
   kLeaseNotFound,   // there is no such lease, or it has ended
   kCompacted,       // that part of the history is not kept any more
   kOtherHistory,    // the cluster was set back to an older state: make a new Client to accept that
   kTimedOut,        // the caller's own time was over, for example while another one held the lock
-  kClosed,          // the watch, lock or client was given up in the meantime
+  kClosed,          // the watch, lease, lock or client was given up in the meantime
   kFailed,          // anything else
 };
 
@@ -86,6 +88,10 @@ class [[nodiscard]] Result {
 
   bool ok() const { return state_.index() == 0; }
   const T& value() const& {
+    if (!ok()) internal::no_value(*std::get_if<1>(&state_));
+    return *std::get_if<0>(&state_);
+  }
+  T& value() & {
     if (!ok()) internal::no_value(*std::get_if<1>(&state_));
     return *std::get_if<0>(&state_);
   }
@@ -310,13 +316,21 @@ struct LockOptions {
   std::string value{};  // what the key of the lock holds meanwhile; in an election, who leads
   /// How long others wait for the lock if this process dies. At least 500 ms.
   std::chrono::milliseconds ttl{10'000};
-  /// How long to wait for the lock. Without a value there is no limit.
+  /// How long to wait for others (kTimedOut). Without a value there is no limit. A free lock is
+  /// taken however short this is, which has the time of Options::timeout. So 0 tries once.
   std::optional<std::chrono::milliseconds> patience{};
   /// Called on the library's thread before each renewal. It must return at once, and must not call
   /// the library. While it returns false the lock is not renewed, so that a program that hangs
   /// loses its lock.
   std::function<bool()> healthy{};
+  /// A stop request ends the wait (kClosed), and gives up the place in the queue. It does nothing
+  /// to a lock that lock() has returned.
+  std::stop_token stop{};
 };
+
+/// Makes the new value of a key from the present one, which is missing if the key is. To leave the
+/// key as it is, it returns nothing.
+using Update = std::function<std::optional<std::string>(const std::optional<KeyValue>& present)>;
 
 // ---- Handles ----
 
@@ -331,6 +345,9 @@ class Watch {
   ///   keys again.
   /// - kClosed: close() was called.
   Result<Changes> next(std::optional<std::chrono::milliseconds> timeout = {});
+  /// For how long this watch has heard no member. Members send a heartbeat twice a second, so after
+  /// some seconds a cache may be old. Asks nobody. If the watch has ended, the error says why.
+  Result<std::chrono::milliseconds> silence() const;
   /// Ends the watch. A next() that waits on another thread returns.
   void close();
 
@@ -348,6 +365,10 @@ class Lease {
   LeaseId id() const;
   /// Whether the members surely have not ended the lease yet.
   bool held() const;
+  /// Waits until the lease is lost or given up, and says why. Nothing: it is still held when the
+  /// timeout is over. An outage of about one TTL loses it, too. It is never renewed after that, so
+  /// grant a new one, and put the keys again.
+  std::optional<Error> wait_until_lost(std::optional<std::chrono::milliseconds> timeout = {}) const;
   /// Ends the lease now. Returns false if no member has confirmed that in time: then it ends by
   /// itself once its time is over.
   bool revoke();
@@ -427,11 +448,27 @@ class Client {
   /// for a key that does not exist. kConflict if the key has changed; then nothing was written.
   Written<Revision> compare_and_swap(std::string key, Revision modify_revision, std::string value,
                                      const WriteOptions& options = {});
+  /// Reads the key, calls `change`, and puts its result unless the key has changed meanwhile. If it
+  /// has, this backs off and begins again, so `change` may run several times, on the caller's
+  /// thread. Unknown outcomes are resolved, so at most one of its results is written: the last.
+  ///
+  /// The key keeps its lease, unless `options` names another.
+  ///
+  /// No attempt begins after Options::timeout, but each question of the last one has its own time.
+  /// - kNotApplied: nothing was written. kConflict: `change` declined. kTimedOut: others were
+  /// faster.
+  /// - kUnknown: the last write could not be resolved. Call resolve() before you try again.
+  Written<Revision> update(const std::string& key, const Update& change,
+                           const WriteOptions& options = {});
   /// The outcome kApplied means that the transaction ran. `succeeded` says which of its two lists.
   Written<TransactionResult> write(Transaction transaction);
   /// As write(), but does not wait. One thread can have thousands of writes under way like this. A
   /// Client has up to 16,384 calls under way, and refuses more (kUnavailable). If its last copy
   /// goes before the answer has come, the outcome is unknown, and resolve() cannot find it out.
+  ///
+  /// Writes are sent in the order of their calls, also when they wait for a new leader. But a write
+  /// can pass an earlier one that is repeated, or that an overloaded member holds back. If the
+  /// order matters, wait for the earlier one, or put both into one transaction.
   std::future<Written<TransactionResult>> write_async(Transaction transaction);
   /// Finds out what became of a write whose outcome is unknown. It may be a write of another
   /// process. If it was not applied so far, the cluster refuses it from now on. If it was applied,
@@ -470,7 +507,7 @@ class Client {
   /// nobody leads the cluster, this fails within Options::timeout, whatever the patience. A caller
   /// that already waits for another outlasts an outage, but may lose its place.
   ///
-  /// Each lock has connections of its own, and a member takes 1,024 from all its clients. To hold
+  /// Each lock has connections of its own, and a member takes 4,096 from all its clients. To hold
   /// hundreds of keys at once, put them with one lease, each by write() with Compare::missing().
   Result<Lock> lock(std::string name, const LockOptions& options = {});
 

@@ -5,6 +5,8 @@
 #include <stdexcept>
 #include <utility>
 
+#include "client/known_cluster.h"
+
 namespace holdfast {
 namespace {
 
@@ -145,8 +147,10 @@ client::Options to_client(const Options& options) {
   converted.endpoints = options.endpoints;
   // Members are told in 32 bits how much time is left.
   constexpr std::uint64_t kLongestMs = std::numeric_limits<std::uint32_t>::max() / 2;
-  converted.timeout_ms =
-      static_cast<std::uint32_t>(std::clamp<std::uint64_t>(to_ms(options.timeout), 1, kLongestMs));
+  if (options.timeout != Options().timeout)
+    converted.choose_timeout(static_cast<std::uint32_t>(
+        std::clamp<std::uint64_t>(to_ms(options.timeout), 1, kLongestMs)));
+  converted.known = client::KnownCluster::of(converted);
   return converted;
 }
 

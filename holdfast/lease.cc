@@ -1,7 +1,6 @@
 // Leases that renew themselves: Client::grant() and the class Lease.
 #include <atomic>
 
-#include "base/clock.h"
 #include "holdfast/client.h"
 #include "holdfast/conversion.h"
 #include "holdfast/worker.h"
@@ -11,17 +10,17 @@ namespace {
 
 /// Grants a lease and begins to renew it.
 kj::Promise<Result<LeaseId>> grant_and_keep(Inside& inside, std::uint64_t ttl_ms) {
-  const std::uint64_t asked_ms = base::boot_ms();
-  return inside.client->grant(ttl_ms).then(
-      [&inside, ttl_ms, asked_ms](client::Outcome&& outcome) -> Result<LeaseId> {
-        if (!outcome.status.is_ok()) return error_of(outcome.status);
-        const auto& results = outcome.result.results;
-        const auto* granted =
-            results.size() == 1 ? std::get_if<kv::GrantResult>(&results.front()) : nullptr;
-        if (granted == nullptr) return Error{Reason::kFailed, "the answer names no lease"};
-        inside.keeper().keep(granted->lease, ttl_ms, asked_ms);
+  return client::grant_to_keep(*inside.client, ttl_ms)
+      .then([&inside, ttl_ms](base::Result<client::Granted>&& granted) -> Result<LeaseId> {
+        if (!granted.is_ok()) return error_of(granted.status());
+        inside.leases.try_emplace(granted->lease.value);
+        inside.keeper().keep(granted->lease, ttl_ms, granted->asked_ms);
         return granted->lease.value;
       });
+}
+
+Error lease_given_up() {
+  return {Reason::kClosed, "the lease was given up"};
 }
 
 }  // namespace
@@ -30,16 +29,19 @@ struct Lease::State {
   State(std::shared_ptr<Worker> its_worker, LeaseId its_id)
       : worker(std::move(its_worker)), id(its_id) {}
   ~State() {
-    if (!given_up) revoke();
+    if (!given_up) revoke(std::chrono::milliseconds(client::kGiveBackMs));
   }
   State(const State&) = delete;
   State& operator=(const State&) = delete;
 
   void stop_renewing() {
     given_up = true;
-    worker->post([id = id](Inside& inside) { inside.keeper().release(base::LeaseId(id)); });
+    worker->post([id = id](Inside& inside) {
+      inside.keeper().release(base::LeaseId(id));
+      if (auto found = inside.leases.extract(id)) found.mapped().tell(lease_given_up());
+    });
   }
-  bool revoke() {
+  bool revoke(std::optional<std::chrono::milliseconds> timeout = {}) {
     stop_renewing();
     const auto revoked = worker->wait(
         worker->ask<Result<bool>>([id = id](Inside& inside, const AnswerPtr<Result<bool>>& answer) {
@@ -48,7 +50,8 @@ struct Lease::State {
                                     return outcome.status.is_ok() ||
                                            outcome.status.code() == base::Code::kLeaseNotFound;
                                   }));
-        }));
+        }),
+        timeout, Result<bool>(false));
     return revoked.ok() && revoked.value();
   }
 
@@ -76,6 +79,15 @@ bool Lease::held() const {
         answer->give(inside.keeper().holds(base::LeaseId(id)));
       }));
   return held.ok() && held.value();
+}
+
+std::optional<Error> Lease::wait_until_lost(
+    std::optional<std::chrono::milliseconds> timeout) const {
+  return state_->worker->wait_for_loss(timeout, lease_given_up(),
+                                       [id = state_->id](Inside& inside) {
+                                         const auto at = inside.leases.find(id);
+                                         return at == inside.leases.end() ? nullptr : &at->second;
+                                       });
 }
 
 bool Lease::revoke() {

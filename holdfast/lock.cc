@@ -1,6 +1,8 @@
 // Locks and elections: Client::lock() and the class Lock.
 #include <string>
 
+#include "base/cause.h"
+#include "base/clock.h"
 #include "holdfast/client.h"
 #include "holdfast/conversion.h"
 #include "holdfast/worker.h"
@@ -31,36 +33,43 @@ Error loss_of(const base::Status& why) {
   }
   // A watch cannot tell a revoked lease from a deleted key, and programs know this reason.
   if (error.reason == Reason::kFenced) error = {Reason::kLeaseNotFound, why.detail()};
+  if (why.code() == base::Code::kStalled) error.message = base::cause_of(why);
   return error;
 }
 
-void tell_of_loss(Locked& locked, const Error& why) {
-  if (!locked.lost) locked.lost = why;
-  for (const AnswerPtr<Result<Loss>>& waiting : std::exchange(locked.waiting, {}))
-    waiting->give(Loss{locked.lost});
+Error lock_released() {
+  return {Reason::kClosed, "the lock was released"};
 }
 
-void acquire(Inside& inside, std::uint64_t id, client::LockOptions options,
+void acquire(Inside& inside, std::uint64_t id, const client::LockOptions& options,
              const AnswerPtr<Token>& answer) {
-  auto made = client::Lock::make(
-      inside.loop, inside.options, std::move(options), [&inside, id](const base::Status& why) {
+  client::Options calls = inside.options;
+  calls.seen = inside.client->seen();  // a program that cannot write must not lead
+  auto made =
+      client::Lock::make(inside.loop, calls, options, [&inside, id](const base::Status& why) {
         if (const auto at = inside.locks.find(id); at != inside.locks.end())
-          tell_of_loss(at->second, loss_of(why));
+          at->second.loss.tell(loss_of(why));
       });
   if (!made.is_ok()) return answer->give(error_of(made.status()));
   client::Lock& lock = *made.value();
   inside.locks[id].lock = std::move(made).value();
-  inside.give(answer, lock.acquire().then([](base::Result<base::Revision>&& token) -> Token {
-    if (!token.is_ok()) return loss_of(token.status());
-    return token.value().value;
-  }));
+  auto convert = [wait_ms = options.wait_ms,
+                  began_ms = base::boot_ms()](base::Result<base::Revision>&& token) -> Token {
+    if (token.is_ok()) return token.value().value;
+    const base::Status why = token.status();
+    if (why.code() == base::Code::kLocked ||
+        (why.retryable() && base::boot_ms() - began_ms >= wait_ms))
+      return Error{Reason::kTimedOut, "the wait for the lock is over: " + base::cause_of(why)};
+    return loss_of(why);
+  };
+  inside.give(answer, lock.acquire().then(kj::mv(convert)));
 }
 
 /// Gives up the lock, or the place in the line.
 void release_lock(Inside& inside, std::uint64_t id, const AnswerPtr<Result<bool>>& answer) {
   auto found = inside.locks.extract(id);
   if (found.empty()) return answer->give(true);
-  tell_of_loss(found.mapped(), {Reason::kClosed, "the lock was released"});
+  found.mapped().loss.tell(lock_released());
   const std::shared_ptr<client::Lock> lock = std::move(found.mapped().lock);
   // The lock must live until it has heard that it is released.
   inside.give(answer, lock->release().then([lock](base::Status&& status) -> Result<bool> {
@@ -68,30 +77,21 @@ void release_lock(Inside& inside, std::uint64_t id, const AnswerPtr<Result<bool>
   }));
 }
 
-void wait_for_loss(Inside& inside, std::uint64_t id, const AnswerPtr<Result<Loss>>& answer) {
-  const auto at = inside.locks.find(id);
-  if (at == inside.locks.end())
-    return answer->give(Loss{Error{Reason::kClosed, "the lock was released"}});
-  Locked& locked = at->second;
-  if (locked.lost) return answer->give(Loss{locked.lost});
-  std::erase_if(locked.waiting, [](const auto& waiting) { return waiting->given(); });
-  locked.waiting.push_back(answer);
-}
-
 }  // namespace
 
 struct Lock::State {
   State(std::shared_ptr<Worker> its_worker, std::string its_name)
       : worker(std::move(its_worker)), id(worker->next_id()), name(std::move(its_name)) {}
-  ~State() { release(); }
+  ~State() { release(std::chrono::milliseconds(client::kGiveBackMs)); }
   State(const State&) = delete;
   State& operator=(const State&) = delete;
 
-  bool release() {
+  bool release(std::optional<std::chrono::milliseconds> timeout = {}) {
     const auto released = worker->wait(
         worker->ask<Result<bool>>([id = id](Inside& inside, const AnswerPtr<Result<bool>>& answer) {
           release_lock(inside, id, answer);
-        }));
+        }),
+        timeout, Result<bool>(false));
     return released.ok() && released.value();
   }
 
@@ -107,14 +107,18 @@ Result<Lock> Client::lock(std::string name, const LockOptions& options) {
   wanted.value = options.value;
   wanted.ttl_ms = to_ms(options.ttl);
   wanted.healthy = guarded(options.healthy);
-  const Error late{Reason::kTimedOut, "the lock '" + name + "' was not acquired in time"};
+  if (options.patience) wanted.wait_ms = to_ms(*options.patience);
+  Error stopped{Reason::kClosed, "the wait for the lock '" + name + "' was stopped"};
+  if (options.stop.stop_requested()) return stopped;
   // If there is no lock to return, the end of `state` gives up the place in the line.
   auto state = std::make_shared<Lock::State>(worker_, std::move(name));
   const auto answer = worker_->ask<Token>(
       [id = state->id, wanted = std::move(wanted)](Inside& inside, const AnswerPtr<Token>& token) {
         acquire(inside, id, wanted, token);
       });
-  const Token token = worker_->wait(answer, options.patience, Token(late));
+  const std::stop_callback on_stop(
+      options.stop, [&] { worker_->post([answer, stopped](Inside&) { answer->give(stopped); }); });
+  const Token token = worker_->wait(answer);
   if (!token.ok()) return token.error();
   state->token = token.value();
   return Lock(std::move(state));
@@ -130,12 +134,10 @@ bool Lock::held() const {
 }
 
 std::optional<Error> Lock::wait_until_lost(std::optional<std::chrono::milliseconds> timeout) const {
-  const auto answer = state_->worker->ask<Result<Loss>>(
-      [id = state_->id](Inside& inside, const AnswerPtr<Result<Loss>>& loss) {
-        wait_for_loss(inside, id, loss);
-      });
-  const Result<Loss> loss = state_->worker->wait(answer, timeout, Result<Loss>(Loss()));
-  return loss.ok() ? loss.value().why : loss.error();
+  return state_->worker->wait_for_loss(timeout, lock_released(), [id = state_->id](Inside& inside) {
+    const auto at = inside.locks.find(id);
+    return at == inside.locks.end() ? nullptr : &at->second.loss;
+  });
 }
 
 Fence Lock::fence() const {

@@ -101,11 +101,14 @@ Result<Watch> Client::watch(KeyRange keys, const WatchOptions& options) {
   if (options.from == 0) {
     // The member would begin when the request arrives there. By then the caller may have written
     // already, and would wait for ever for a change that came too early. So this asks for the
-    // revision of now, and begins after it. Every answer names it, so any key will do.
+    // revision of now, and begins after it. Every answer names it, and whoever may watch a range
+    // may read its first key.
     ReadOptions only_the_revision;
     only_the_revision.limit = 1;
     only_the_revision.keys_only = true;
-    const Result<Range> now = get_range({std::string(1, '\0'), ""}, only_the_revision);
+    const std::string first = wanted.range.begin.substr(0, kv::Limits().key_bytes);
+    const Result<Range> now =
+        get_range({first.empty() ? std::string(1, '\0') : first, ""}, only_the_revision);
     if (!now.ok()) return now.error();
     wanted.from = base::Revision(now.value().revision + 1);
   }
@@ -126,6 +129,15 @@ Next Watch::next(std::optional<std::chrono::milliseconds> timeout) {
         take_changes(inside, id, wanted);
       });
   return state_->worker->wait(answer, timeout, Next(Changes()));
+}
+
+Result<std::chrono::milliseconds> Watch::silence() const {
+  using Time = Result<std::chrono::milliseconds>;
+  return state_->worker->wait(
+      state_->worker->ask<Time>([id = state_->id](Inside& inside, const AnswerPtr<Time>& answer) {
+        if (const auto& ended = inside.watches.at(id)->ended) return answer->give(*ended);
+        answer->give(std::chrono::milliseconds(inside.watcher().untold_ms()));
+      }));
 }
 
 void Watch::close() {

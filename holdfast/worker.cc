@@ -14,6 +14,12 @@ namespace {
 
 constexpr std::uint32_t kCloseSessionMs = 300;  // the end of the last Client waits so long for it
 
+/// A Client in a global still gives its locks back after main() has returned. By the time that it
+/// is made, the program may have used OpenSSL for something else.
+[[gnu::constructor(101)]] void before_all_globals() {
+  net::keep_tls_until_exit();
+}
+
 /// While this exists, new threads begin with all signals blocked. So the application's handlers run
 /// on the application's own threads.
 class BlockedSignals {
@@ -47,6 +53,17 @@ void run(client::Options options, const std::string& certs, std::promise<Inside*
 
 }  // namespace
 
+void LossNotice::tell(const Error& why) {
+  if (!lost_) lost_ = why;
+  for (const auto& waiting : std::exchange(waiting_, {})) waiting->give(Loss{lost_});
+}
+
+void LossNotice::wait(const AnswerPtr<Result<Loss>>& answer) {
+  if (lost_) return answer->give(Loss{lost_});
+  std::erase_if(waiting_, [](const auto& waiting) { return waiting->given(); });
+  waiting_.push_back(answer);
+}
+
 Inside::Inside(client::Options its_options, const std::string& certs)
     : options(std::move(its_options)), tasks_(*this) {
   if (!certs.empty()) {
@@ -70,8 +87,12 @@ client::Watcher& Inside::watcher() {
 }
 
 client::LeaseKeeper& Inside::keeper() {
-  // Lease::held() asks the keeper, so nobody needs to be told of a loss.
-  const auto lost = [](base::LeaseId, const base::Status&) {};
+  const auto lost = [this](base::LeaseId lease, const base::Status& why) {
+    Error error = error_of(why);
+    if (error.reason == Reason::kUnknownOutcome)
+      error = {Reason::kLeaseNotFound, "the lease may have expired: " + why.detail()};
+    leases.at(lease.value).tell(error);
+  };
   if (keeper_ == nullptr) keeper_ = std::make_unique<client::LeaseKeeper>(loop, options, lost);
   return *keeper_;
 }
@@ -84,7 +105,7 @@ void Inside::run() {
   (void)loop.wait(client->close_session().ignoreResult(), kCloseSessionMs);
 }
 
-Worker::Worker(const Options& options) {
+Worker::Worker(const Options& options) : timeout_(options.timeout) {
   std::promise<Inside*> started;
   std::future<Inside*> inside = started.get_future();
   try {
@@ -117,6 +138,17 @@ Worker::~Worker() {
 void Worker::post(std::function<void(Inside&)> task) {
   if (inside_ == nullptr) return;
   inside_->loop.post([inside = inside_, task = std::move(task)] { task(*inside); });
+}
+
+std::optional<Error> Worker::wait_for_loss(std::optional<std::chrono::milliseconds> timeout,
+                                           const Error& given_up,
+                                           const std::function<LossNotice*(Inside&)>& find) {
+  const auto answer = ask<Result<Loss>>([given_up, find](Inside& inside, const auto& wanted) {
+    LossNotice* notice = find(inside);
+    notice != nullptr ? notice->wait(wanted) : wanted->give(Loss{given_up});
+  });
+  const Result<Loss> loss = wait(answer, timeout, Result<Loss>(Loss()));
+  return loss.ok() ? loss.value().why : loss.error();
 }
 
 std::optional<Error> Worker::refusal() const {

@@ -83,16 +83,26 @@ struct Watched {
   std::optional<Error> ended;
 };
 
-/// Why a lock was lost. Nothing if it was not lost.
+/// Why a lock or a lease was lost. Nothing if it was not lost.
 struct Loss {
   std::optional<Error> why;
+};
+
+/// Tells those who wait for a loss. The first reason counts.
+class LossNotice {
+ public:
+  void tell(const Error& why);
+  void wait(const AnswerPtr<Result<Loss>>& answer);
+
+ private:
+  std::optional<Error> lost_;
+  std::vector<AnswerPtr<Result<Loss>>> waiting_;
 };
 
 /// A lock, as the worker sees it: from the moment when somebody asked for it until it is released.
 struct Locked {
   std::unique_ptr<client::Lock> lock;
-  std::optional<Error> lost;
-  std::vector<AnswerPtr<Result<Loss>>> waiting;  // for the loss
+  LossNotice loss;
 };
 
 /// Everything that the worker's thread uses. Made, used and destroyed on that thread.
@@ -120,6 +130,7 @@ class Inside final : private kj::TaskSet::ErrorHandler {
   bool has_unknown_writes = false;  // somebody may still ask for their outcomes
   std::map<std::uint64_t, std::shared_ptr<Watched>> watches;
   std::map<std::uint64_t, Locked> locks;
+  std::map<LeaseId, LossNotice> leases;  // until the program gives them up
 
  private:
   /// A task that fails drops its answer, and the answer tells the caller.
@@ -168,6 +179,13 @@ class Worker {
     return future.get();
   }
 
+  /// Waits at the notice that `find` returns. If there is none any more, the answer is `given_up`.
+  std::optional<Error> wait_for_loss(std::optional<std::chrono::milliseconds> timeout,
+                                     const Error& given_up,
+                                     const std::function<LossNotice*(Inside&)>& find);
+
+  /// Options::timeout.
+  std::chrono::milliseconds timeout() const { return timeout_; }
   /// A new number for a watch or a lock.
   std::uint64_t next_id() { return ++last_id_; }
 
@@ -175,6 +193,7 @@ class Worker {
   /// Why the worker cannot be asked anything. Nothing if it can.
   std::optional<Error> refusal() const;
 
+  const std::chrono::milliseconds timeout_;
   std::atomic<std::uint64_t> last_id_ = 0;
   std::optional<Error> failure_;
   Inside* inside_ = nullptr;

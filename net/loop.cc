@@ -47,7 +47,12 @@ void repeat(std::shared_ptr<Repeating> repeating) {
 
 class Loop::Impl {
  public:
-  Impl() : port(io), kj_loop(port), scope(kj_loop), timer(io) { port.attach(&kj_loop); }
+  Impl() : port(io), kj_loop(port), scope(kj_loop), timer(io) {
+    // Asio opens its descriptors for the first timer. If there are none, it must throw here, and
+    // not in a handler.
+    const asio::steady_timer first(io);
+    port.attach(&kj_loop);
+  }
 
   ~Impl() {
     closing = true;

@@ -236,12 +236,26 @@ struct TlsCallbacks {
 
 // ---- One connection ----
 
+namespace {
+Status cannot_begin() {
+  return {Code::kUnavailable, "TLS cannot begin: OpenSSL lacks memory, or was shut down"};
+}
+}  // namespace
+
+void keep_tls_until_exit() {
+  OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
+}
+
 Tls::Tls(std::shared_ptr<const void> context, ssl_st* ssl)
     : context_(std::move(context)), ssl_(ssl) {
-  CHECK(ssl_ != nullptr, "there is no memory for TLS");
   BIO* in = BIO_new(BIO_s_mem());
   BIO* out = BIO_new(BIO_s_mem());
-  CHECK(in != nullptr && out != nullptr, "there is no memory for TLS");
+  if (ssl_ == nullptr || in == nullptr || out == nullptr) {
+    BIO_free(in);
+    BIO_free(out);
+    SSL_free(std::exchange(ssl_, nullptr));  // so the handshake fails
+    return;
+  }
   BIO_set_mem_eof_return(in, -1);  // an empty buffer means "later", not "the end"
   SSL_set_bio(ssl_, in, out);
   SSL_set_ex_data(ssl_, slot_of_tls(), this);
@@ -335,6 +349,7 @@ Status Tls::failure() const {
 }
 
 Result<bool> Tls::shake_hands(std::string_view received, std::vector<char>& to_send) {
+  if (ssl_ == nullptr) return cannot_begin();
   if (fails_ && !received.empty())
     return Status(Code::kUnavailable, "an injected fault lets this TLS handshake fail");
   if (!received.empty())
@@ -435,7 +450,7 @@ struct Credentials::Loaded {
     loaded->stamp = stamp_of(folder);
     loaded->context.reset(SSL_CTX_new(TLS_method()));
     SSL_CTX* context = loaded->context.get();
-    CHECK(context != nullptr, "there is no memory for TLS");
+    if (context == nullptr) return cannot_begin();
     const std::string authority = folder + "/ca.crt";
     Status status = load_authority(context, authority);
     const std::string certificate = folder + "/tls.crt", key = folder + "/tls.key";
@@ -580,6 +595,7 @@ std::unique_ptr<Tls> Credentials::make_tls() const {
   auto tls = std::make_unique<Tls>(current, SSL_new(current->context.get()));
   tls->credentials_ = shared_from_this();
   tls->own_ = current->own;
+  if (tls->ssl_ == nullptr) return tls;
   X509_VERIFY_PARAM_set_time(SSL_get0_param(tls->ssl_), static_cast<std::time_t>(now_s()));
   return tls;
 }
@@ -590,6 +606,7 @@ std::unique_ptr<Tls> Credentials::for_dialling(std::string address) {
     (void)refresh();  // if the new files cannot be used, the old certificate may still be valid
   }
   auto tls = make_tls();
+  if (tls->ssl_ == nullptr) return tls;
   tls->address_ = std::move(address);
   SSL_set_connect_state(tls->ssl_);
   SSL_set_verify(tls->ssl_, SSL_VERIFY_PEER, TlsCallbacks::verify);
@@ -598,6 +615,7 @@ std::unique_ptr<Tls> Credentials::for_dialling(std::string address) {
 
 std::unique_ptr<Tls> Credentials::for_accepting(Admits admits) const {
   auto tls = make_tls();
+  if (tls->ssl_ == nullptr) return tls;
   tls->admits_ = admits;
   tls->fails_ = draw_failure();
   SSL_set_accept_state(tls->ssl_);

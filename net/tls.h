@@ -109,7 +109,7 @@ class Tls {
   void note_proved_refusal() const;
 
   const std::shared_ptr<const void> context_;  // the certificates, which `ssl_` uses
-  ssl_st* const ssl_;
+  ssl_st* ssl_;                                // null: TLS could not begin
   std::shared_ptr<const Credentials> credentials_;
   Admits admits_ = Admits::kMembers;
   Identity own_;
@@ -214,5 +214,9 @@ class Credentials : public std::enable_shared_from_this<Credentials> {
 /// before the first loop is made; null: no TLS.
 void set_process_credentials(std::shared_ptr<Credentials> credentials);
 std::shared_ptr<Credentials> process_credentials();
+
+/// OpenSSL frees its tables in an exit handler, while other threads may still use them. This
+/// prevents that, if it comes before each other call of OpenSSL.
+void keep_tls_until_exit();
 
 }  // namespace net

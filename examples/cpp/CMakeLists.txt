@@ -1,4 +1,4 @@
-# Builds the example against an installed Holdfast:
+# Builds the examples against an installed Holdfast:
 #
 #   cmake -B build -DCMAKE_PREFIX_PATH=WHERE-HOLDFAST-IS-INSTALLED && cmake --build build
 cmake_minimum_required(VERSION 3.16)
@@ -8,3 +8,6 @@ find_package(Holdfast REQUIRED)
 
 add_executable(example main.cc)
 target_link_libraries(example PRIVATE Holdfast::client)
+
+add_executable(service service.cc)
+target_link_libraries(service PRIVATE Holdfast::client)

@@ -1,4 +1,4 @@
-// A tour of the C++ client: put, get, compare-and-swap, a watch, and a lock.
+// A tour of the C++ client: a counter, a watch, and a lock.
 //
 //   example [HOST:PORT]
 //
@@ -21,25 +21,13 @@ int fail(const std::string& what, const holdfast::Error& error) {
 
 /// Adds one to a number that other programs may change at the same time.
 int count(holdfast::Client& store, const std::string& key) {
-  for (;;) {
-    const auto seen = store.get(key);
-    if (!seen.ok()) return fail("get", seen.error());
-    const bool exists = seen.value().has_value();
-    const int next = exists ? std::stoi(seen.value()->value) + 1 : 1;
-    const auto written = store.compare_and_swap(key, exists ? seen.value()->modify_revision : 0,
-                                                std::to_string(next));
-    switch (written.outcome()) {
-      case Outcome::kApplied:
-        std::cout << key << " is " << next << " now\n";
-        return 0;
-      case Outcome::kNotApplied:
-        if (written.error().reason == holdfast::Reason::kConflict) continue;  // somebody was faster
-        return fail("compare-and-swap", written.error());
-      case Outcome::kUnknown:
-        // To try again could count twice. store.resolve(written.id()) asks what became of it.
-        return fail("compare-and-swap", written.error());
-    }
-  }
+  std::string next;
+  const auto written = store.update(key, [&](const std::optional<holdfast::KeyValue>& present) {
+    return next = std::to_string(present ? std::stoi(present->value) + 1 : 1);
+  });
+  if (written.outcome() != Outcome::kApplied) return fail("update", written.error());
+  std::cout << key << " is " << next << " now\n";
+  return 0;
 }
 
 /// Changes a key and is told of the change, as any other program that watches the key.

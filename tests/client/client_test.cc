@@ -51,6 +51,29 @@ TEST_F(ClientTest, FollowsTheHintWithTheSameSequence) {
   expect_one_identity_a_key();
 }
 
+TEST_F(ClientTest, WritesThatWaitForANewLeaderKeepTheirOrder) {
+  make_three();
+  open();
+  ASSERT_TRUE(put("first", "v").status.is_ok());
+  std::size_t leader = 0;
+  for (const std::string old_leader : {"names the new one", "names nobody", "freezes"}) {
+    FakeMember &old = member(leader), &next = member((leader + 1) % 3);
+    leader = (leader + 1) % 3;
+    old.leads = false;
+    old.frozen = old_leader == "freezes";
+    if (old_leader == "names the new one") old.leader_hint = next.address();
+    next.leads = true;
+    next.term = old.term + 1;
+    next.writes.clear();
+    kj::Vector<kj::Promise<void>> puts;
+    for (int i = 0; i < 10; ++i) puts.add(client_->put(std::to_string(i), "v").ignoreResult());
+    ASSERT_TRUE(run(kj::joinPromises(puts.releaseAsArray()), 5000));
+    std::string order;
+    for (const Arrival& each : next.writes) order += each.key;
+    EXPECT_EQ(order, "0123456789") << "the old leader " << old_leader;
+  }
+}
+
 /// The address of a member may later belong to a member of another cluster, while a follower still
 /// names it as the leader's address.
 TEST_F(ClientTest, AMemberOfAnotherClusterGetsNoWrite) {

@@ -42,8 +42,11 @@ class FakeLeader {
   }
 
   const std::string& address() const { return address_; }
-  void behave(Submit submit) {
-    on_loop([this, submit] { member_->submit = submit; });
+  void behave(Submit submit, std::uint32_t times = 0) {
+    on_loop([=, this] {
+      member_->submit = submit;
+      member_->times = times;
+    });
   }
   std::string value_of(const std::string& key) {
     std::string value;
@@ -99,6 +102,22 @@ TEST_F(Outcomes, AWriteIsUnknownIfTheLeaderIsLostBeforeItsAnswer) {
   const auto settled = patient_.resolve(lost.id());
   ASSERT_EQ(settled.outcome(), Outcome::kApplied) << settled.error().message;
   EXPECT_EQ(settled.value().revision, 2u);
+}
+
+TEST_F(Outcomes, AnUpdateWhoseTimeRunsOutSaysWhatIsKnown) {
+  int calls = 0;
+  const auto update = [&](Submit submit, std::uint32_t times) {
+    return store_->update("b", [&](const auto&) {
+      leader_.behave(submit, times);
+      return std::to_string(++calls);
+    });
+  };
+  EXPECT_EQ(update(Submit::kHold, 1).outcome(), Outcome::kNotApplied) << "it was resolved";
+  const auto lost = update(Submit::kApplyAndDrop, 0);
+  ASSERT_EQ(lost.outcome(), Outcome::kUnknown);
+  EXPECT_EQ(calls, 2);
+  leader_.behave(Submit::kServe);
+  EXPECT_EQ(patient_.resolve(lost.id()).outcome(), Outcome::kApplied);
 }
 
 TEST_F(Outcomes, AWriteThatNeverArrivedIsSettledForGood) {
