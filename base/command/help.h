@@ -19,8 +19,8 @@ inline std::string value_name(const CLI::Option& flag) {
   static const std::vector<std::pair<std::string, std::vector<std::string>>> endings = {
       {"FORMAT", {"-write-out"}},
       {"DURATION",
-       {"-timeout", "-ttl", "-wait", "-staleness", "-age", "-pause", "-for", "-delay", "-by",
-        "-ms"}},
+       {"-timeout", "-ttl", "-wait", "-staleness", "-age", "-pause", "-for", "-delay", "-by", "-ms",
+        "-patience"}},
       {"SIZE", {"-bytes", "-bytes-max"}},
       {"FILE",
        {"-cacert", "-cert", "-key", "-snapshot", "-mark", "-chrome", "-html", "-server",

@@ -16,6 +16,7 @@
 #include "cli/print.h"
 #include "cli/report.h"
 #include "client/client.h"
+#include "lab/act.h"
 
 namespace client::ctl::playground {
 namespace {
@@ -67,6 +68,28 @@ class PlaygroundEnvVerb final : public PlaygroundShowVerb {
   }
 
   const bool had_certs_ = std::getenv("HOLDFAST_CERTS") != nullptr;  // before take_control()
+};
+
+class PlaygroundAddressVerb final : public PlaygroundShowVerb {
+ public:
+  explicit PlaygroundAddressVerb(CLI::App& app) : PlaygroundShowVerb(app) {
+    app.add_option("NODE", node_, "n1, 1, leader or follower")->required();
+    app.add_option("--port", port_, "client (default), etcd or http")
+        ->check(CLI::IsMember({"client", "etcd", "http"}));
+    app.footer("holdfast get KEY --pinned --endpoints $(holdfast playground address follower)");
+  }
+
+ private:
+  int show(const State& state, const Global& global) override {
+    net::Loop loop;
+    const auto cluster = combine(ask_members(loop, state.endpoints(), kMemberMs));
+    const auto found = lab::resolve_node(node_, state.names(), cluster.leader);
+    if (!found.is_ok()) return report("playground address", found.status(), global.format);
+    const auto node = nlohmann::json::parse(json_of(state, cluster))["nodes"][found.value()];
+    return answer(global, "address", node.value(port_ == "client" ? "endpoint" : port_, ""));
+  }
+
+  std::string node_, port_ = "client";
 };
 
 class PlaygroundPageVerb final : public PlaygroundShowVerb {
@@ -133,6 +156,7 @@ void add_playground(Verbs& to) {
   playground.add<PlaygroundStatusVerb>("status", "processes, roles and endpoints");
   playground.add<PlaygroundEnvVerb>("env",
                                     "print shell variables that lead holdfast to this cluster");
+  playground.add<PlaygroundAddressVerb>("address", "print the address of one member");
   playground.add<PlaygroundPageVerb>(
       "page", "serve a page that shows this cluster, where a click breaks it; print its address");
   add_down(playground);

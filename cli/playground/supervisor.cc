@@ -200,8 +200,8 @@ std::string Supervisor::store_addresses() {
   return listed.status.is_ok() ? "" : listed.status.to_string();
 }
 
-/// Adds the first learner that the cluster does not have yet. Returns what it did; empty: there is
-/// no such learner, or nobody leads.
+/// Adds the first learner that the cluster does not have yet. Returns what it did, or who else is
+/// no member; empty: all are members, or nobody leads.
 std::string Supervisor::add_learner(const lab::Statuses& statuses) {
   const auto leader = lab::leader_of(statuses);
   if (!leader) return "";
@@ -211,7 +211,9 @@ std::string Supervisor::add_learner(const lab::Statuses& statuses) {
     const bool is_member =
         i == *leader || std::any_of(members.begin(), members.end(),
                                     [&](const auto& each) { return each.name == node.name; });
-    if (!node.joins || is_member) continue;
+    if (is_member) continue;
+    // It was removed, but may still hear the leader.
+    if (!node.joins) return node.name + " is no member";
     client::MemberChange change;
     change.kind = client::MemberChange::Kind::kAdd;
     change.name = node.name;
