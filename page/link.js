@@ -85,3 +85,12 @@ function read_scenario(text, cluster) {
   if (!steps.length) return { wrong: "It has no step such as “500ms hang-disk leader”." };
   return { run: { cluster, steps, until: WARM_UP, pace: 1 } };
 }
+
+/// The steps of the shipped scenarios of these names, which the manual explains.
+const FAILURES = {
+  crash: ["500ms kill leader", "3.5s heal"],
+  "split-brain": ["500ms isolate leader", "3.5s heal"],
+  "clock-skew": ["500ms skew-clock leader --by -1h", "3.5s heal"],
+  "cascading-failure": ["500ms clients 256", "2s kill follower", "4s clients 16", "4s heal"],
+  "gray-failure": ["500ms hang-disk leader", "3.5s heal"],
+};

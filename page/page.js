@@ -172,6 +172,12 @@ async function open_file() {
   model.story.add(model.now, "found", `${file.name} cannot be played`, read.wrong);
   show();
 }
+function play_failure() {
+  const steps = FAILURES[element("failure").value];
+  element("failure").value = "";
+  if (IS_REAL) heal_everything();
+  begin(read_scenario(steps.join("\n"), run.cluster).run);
+}
 async function share() {
   const link = write_link({ cluster: run.cluster, steps: record.steps, until: model.now });
   // Without an event, since this page is what the link would show.
@@ -296,6 +302,7 @@ function show() {
   ring.show(model, action, first_end);
   show_story();
   guide.show(model);
+  element("failure").hidden = model.read_only || model.voters().length < 3;
   show_newest();
   draw_chart(element("chart"), model);
   write(element("hint"), hint());
@@ -346,6 +353,9 @@ function build_controls() {
     const box = make("input", { type: "checkbox", value: name, defaultChecked });
     element("protections").append(make("label", { title: about }, box, button));
   }
+  for (const name of Object.keys(FAILURES))
+    element("failure").append(make("option", { value: name }, capital(name.replace("-", " "))));
+  element("failure").onchange = play_failure;
   element("protections").onchange = switch_protections;
   element("pace").onchange = () => {
     source?.pace(pace());

@@ -131,7 +131,9 @@ class PlaygroundSource {
   /// Does the steps of this run to the cluster as it is now, at the same distances of time.
   begin({ steps }) {
     const first = steps[0][0];
-    for (const [at, words] of steps) setTimeout(() => this.act(words), (at - first) / 1000);
+    this.timers?.forEach((timer) => clearTimeout(timer));
+    const later = ([at, words]) => setTimeout(() => this.act(words), (at - first) / 1000);
+    this.timers = steps.map(later);
   }
   /// Real time has one pace.
   pace() {}

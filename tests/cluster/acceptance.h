@@ -36,7 +36,7 @@ struct AcceptanceRun {
 /// Requires: the cluster is ready.
 AcceptanceRun run_acceptance(Nodes& nodes, const AcceptanceRow& row, std::uint64_t number);
 
-/// One row for each file of tests/scenarios, sorted by name.
+/// One row for each file of tests/scenarios that begins with a fault, sorted by name.
 std::vector<AcceptanceRow> acceptance_rows();
 
 }  // namespace cluster

@@ -144,8 +144,8 @@ class Minority(Developer):
 
 class Cascade(Developer):
     def test_a_burst_outlasts_itself_only_without_shedding(self):
-        commands = re.search(r"(?m)^ +(holdfast playground narrow-link all .*\n.*)",
-                             (ROOT / "docs/playground.md").read_text())[1]
+        commands = re.search(r"(?m)^\$ (holdfast playground narrow-link all .*\n)(?:.*\n)*?\$ (.*)",
+                             (ROOT / "docs/failures/cascading-failure.md").read_text()).expand(r"\1\2")
         goodput = {}  # of the last five seconds, which offer 150 puts
         for flag in ("--no-shedding", "--no-shedding=false"):
             self.up("--keep " + flag)

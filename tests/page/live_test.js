@@ -216,6 +216,19 @@ test("one page can send more orders than a browser has connections", async (t) =
   await says(page, "All is well again.");
 });
 
+test("each of the five failures can be played", async (t) => {
+  const page = await open(t);
+  const faults = () => JSON.parse(holdfast("-w", "json", "playground", "status")).faults;
+  for (const name of await page.evaluate(() => Object.keys(FAILURES))) {
+    await says(page, /All is well/);
+    await page.locator("#failure").selectOption(name);
+    await page.waitForFunction(() => !model.is_well());
+    assert.equal(faults().length, 1, name);
+    await page.waitForFunction(() => model.is_well());
+    assert.doesNotMatch(await page.locator("#story").innerText(), /could not be done/);
+  }
+});
+
 test("the guide names a load that the page offers", async (t) => {
   const page = await open(t);
   await says(page, "All is well");

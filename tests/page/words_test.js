@@ -17,7 +17,7 @@ vm.runInContext(
   `${scripts.join("\n")}
   Object.assign(globalThis, { Model, PlaygroundSource, Record, about_of, links_cut_by, margin_of,
     orders_that_cut, read_link, read_scenario, sentence_of, with_names, with_roles, write_link,
-    write_scenario });`,
+    write_scenario, FAILURES });`,
   page,
 );
 const plain = (value) => JSON.parse(JSON.stringify(value));
@@ -42,6 +42,15 @@ test("a line across links is as few orders as possible", () => {
     cut(...parted, "n3-n4"),
     [...parted, "n3-n4"].map((link) => `cut ${link.replace("-", " ")}`),
   );
+});
+
+test("the failures that the page plays are the shipped scenarios", () => {
+  assert.equal(Object.keys(page.FAILURES).length, 5);
+  for (const [name, steps] of Object.entries(page.FAILURES)) {
+    const file = readFileSync(join(__dirname, `../scenarios/${name}.scenario`), "utf8");
+    const [played, shipped] = [steps.join("\n"), file].map((each) => page.read_scenario(each, {}));
+    assert.deepEqual(plain(played.run), plain(shipped.run), name);
+  }
 });
 
 test("orders that cut links are known from others", () => {

@@ -38,6 +38,9 @@ declare(operations.history-compacts all ALONE RUN python3 tests/operations/histo
 declare(operations.history-advice all ALONE RUN python3 tests/operations/history_test.py Advice)
 declare(operations.history-keeps all ALONE RUN python3 tests/operations/history_test.py Keeps)
 declare(operations.outlast ci COST 90 RUN python3 tests/operations/outlast_test.py Outage Login)
+declare(library.table ci COST 60 RUN python3 tests/operations/library_test.py Table)
+declare(library.services all ALONE RUN python3 tests/operations/library_test.py Services)
+declare(commands.scripts ci RUN python3 tests/operations/scripts_test.py)
 declare(operations.silence all COST 100 RUN python3 tests/operations/outlast_test.py Silence)
 declare(operations.gauges ci RUN python3 tests/operations/gauges_test.py)
 declare(operations.everyday ci RUN python3 tests/operations/everyday_test.py)
@@ -61,6 +64,8 @@ declare(operations.monitoring all ALONE RUN python3 tests/operations/monitoring_
 # It configures the build again, so nothing else may use that meanwhile.
 declare(installed ci ALONE RUN scripts/check-package)
 declare(docs.reference ci RUN scripts/reference --check)
+declare(docs.demo all ALONE RUN scripts/demo)
+declare(docs.chapters all ALONE RUN tests/runner/may-be-late docs.chapters scripts/check-readme --chapters)
 declare(docs.readme all ALONE RUN tests/runner/may-be-late docs.readme scripts/check-readme)
 
 declare(style.format ci COMPUTES RUN
