@@ -101,12 +101,22 @@ void Dispatcher::flush() {
   const std::uint64_t now = now_ms();
   const auto any = endpoints_.any(now);
   if (!for_leader_.empty()) {
-    if (const auto to = endpoints_.leader() ? endpoints_.leader() : endpoints_.relay())
-      send_queue(for_leader_, *to);
+    const auto to = endpoints_.leader() ? endpoints_.leader() : endpoints_.relay();
+    if (to && !awaits_old_leader(*to, now)) send_queue(for_leader_, *to);
   }
   if (!for_any_.empty() && any.has_value()) send_queue(for_any_, *any);
   if (!for_leader_.empty() || !for_any_.empty())
     if (!endpoints_.confirmed()) search(now);
+}
+
+/// An old leader that has refused one write is about to refuse the next. Later ones should not pass
+/// that.
+bool Dispatcher::awaits_old_leader(const std::string& leader, std::uint64_t now) const {
+  return std::ranges::any_of(attempts_, [&](const auto& each) {
+    const Attempt& attempt = *each.second;
+    return attempt.address != leader && !attempt.calls.front()->anywhere() &&
+           now < attempt.sent_ms + options_.silence_ms / 4;
+  });
 }
 
 void Dispatcher::send_queue(Queue& queue, const std::string& address) {

@@ -74,6 +74,7 @@ class Dispatcher final : private kj::TaskSet::ErrorHandler {
   void enqueue(const CallPtr& call);
   void schedule_flush();
   void flush();
+  bool awaits_old_leader(const std::string& leader, std::uint64_t now) const;
   void send_queue(Queue& queue, const std::string& address);
   std::vector<CallPtr> take_batch(Queue& queue);
   bool is_late(const Call& call) const;

@@ -74,6 +74,26 @@ TEST_F(ClientTest, WritesThatWaitForANewLeaderKeepTheirOrder) {
   }
 }
 
+TEST_F(ClientTest, AWriteDoesNotPassOneWhoseRefusalIsUnderWay) {
+  make_three();
+  open();
+  ASSERT_TRUE(put("first", "v").status.is_ok());
+  member(0).leads = false;
+  member(0).leader_hint = member(1).address();
+  member(0).before_outcomes = [this] { return time_->afterDelay(50 * kj::MILLISECONDS); };
+  member(1).leads = true;
+  member(1).term = 2;
+  kj::Vector<kj::Promise<void>> puts;
+  for (const char* key : {"a", "b", "c"}) {
+    puts.add(client_->put(key, "v").ignoreResult());
+    (void)run(kj::NEVER_DONE, 30);
+  }
+  ASSERT_TRUE(run(kj::joinPromises(puts.releaseAsArray()), 5000));
+  std::string order;
+  for (const Arrival& each : member(1).writes) order += each.key;
+  EXPECT_EQ(order, "abc");
+}
+
 /// The address of a member may later belong to a member of another cluster, while a follower still
 /// names it as the leader's address.
 TEST_F(ClientTest, AMemberOfAnotherClusterGetsNoWrite) {
