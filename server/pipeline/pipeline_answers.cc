@@ -69,7 +69,7 @@ void Pipeline::answered(std::uint64_t attempt, Answer&& answer,
   if (const auto* read = std::get_if<ReadRequest>(&call->body)) {
     if (read->serializable && call->managed && shows_old_state(call, answer)) return;
     if (!read->serializable && call->stage == Stage::kLoop && answer.status.is_ok()) {
-      floor_.note_caught_up();
+      floor_.note_caught_up(answer.header);
       ack_flag_.caught_up(answer.header.applied);
     }
   }
@@ -123,7 +123,9 @@ bool Pipeline::shows_old_state(const CallPtr& call, const Answer& answer) {
     dispatch(call);
     return true;
   }
-  const bool is_starting = clock_ms() < started_ms_ + failover_ms(0);
+  // Only this member's own log vouches for what it has acknowledged before its start.
+  const bool is_starting =
+      clock_ms() < started_ms_ + failover_ms(0) || call->stage == Stage::kLeader;
   Status status = call->floor.check_without_leader(answer.header, is_starting);
   if (status.is_ok()) return false;
   fail(call, std::move(status));

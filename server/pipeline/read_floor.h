@@ -21,8 +21,13 @@ class ReadFloor {
     if (state.applied > commit_.index) commit_ = {state.applied, state.hash};
     revision_ = std::max(revision_, revision);
   }
-  /// This member has served a linearizable read from its own state.
-  void note_caught_up() { caught_up_ = true; }
+  /// This member has served a linearizable read from its own state. That has all that earlier
+  /// processes acknowledged, so no older state will do, such as that of a leader that has
+  /// restarted.
+  void note_caught_up(const schema::Header& state) {
+    if (!caught_up_) note_answer(state, state.revision);
+    caught_up_ = true;
+  }
   bool has_caught_up() const { return caught_up_; }
   bool may_lack_earlier_writes() const { return has_ack_flag_ && !caught_up_; }
   raft::KnownCommit commit() const { return commit_; }
