@@ -30,12 +30,16 @@ function(holdfast_static_program program)
   add_dependencies(${static} ${ours})
   # By their files: as targets they would bring their shared libraries along.
   list(TRANSFORM ours REPLACE "(.+)" "$<TARGET_FILE:\\1>")
+  set(rocksdb rocksdb)
+  if(HOLDFAST_ROCKSDB_ARCHIVE)
+    set(rocksdb ${HOLDFAST_ROCKSDB_ARCHIVE})
+  endif()
   set(allocator "")
   if(HOLDFAST_ALLOCATOR IN_LIST others)
     set(allocator jemalloc_pic)
   endif()
   target_link_libraries(${static} PRIVATE -Wl,--start-group ${ours} static_spdlog ${allocator}
-                        capnp-rpc capnp kj-http kj-async kj rocksdb protobuf nghttp2 ssl crypto crypt xxhash
+                        capnp-rpc capnp kj-http kj-async kj ${rocksdb} protobuf nghttp2 ssl crypto crypt xxhash
                         snappy lz4 zstd bz2 z -Wl,--end-group)
   target_link_options(${static} PRIVATE -static-pie -Wl,--gc-sections -Wl,-z,relro,-z,now)
   add_dependencies(holdfast_static_programs ${static})
