@@ -90,6 +90,8 @@ kj::Promise<LeaseCaller::Answer> LeaseCaller::attempt(std::shared_ptr<Question> 
       [this, question](kj::Exception&& exception) -> kj::Promise<Answer> {
         if (Status same = connector_->check_not_replaced(); !same.is_ok())
           return Answer(std::move(same));
+        // What a member has said tells more than that another one is down.
+        if (question->last.code() == Code::kNoLeader) return again(question, question->last);
         return again(question, Status(Code::kUnavailable, describe(exception)));
       });
 }
