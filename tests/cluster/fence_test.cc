@@ -212,9 +212,10 @@ TEST_F(FenceTest, WhoDiesBetweenIntentAndResultIsReplacedAtOnce) {
 TEST_F(FenceTest, AMachineWhoseEarlierProgramStillRunsDoesNotBeginAgain) {
   auto first = contend(
       "n1", "power off", "60s",
-      "setsid sh -c \"touch $DIR/apart; while [ -e $DIR/used ]; do sleep 0.1; done\" & wait");
+      "setsid --wait sh -c \"while [ -e $DIR/used ]; do sleep 0.1; done &\"; touch $DIR/apart; "
+      "sleep 60");
   ASSERT_TRUE(wait_until([&] { return std::filesystem::exists(file("apart")); })) << first->log();
-  first->child.signal(SIGKILL);  // what has left the program's process group goes on
+  first->child.signal(SIGKILL);  // a daemon that has detached goes on
   auto second = contend("n1", "power off");
   EXPECT_EQ(second->exit_code(), 1) << second->log();
   EXPECT_TRUE(second->says("or its program still runs")) << second->log();
