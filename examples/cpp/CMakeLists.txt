@@ -9,5 +9,5 @@ find_package(Holdfast REQUIRED)
 add_executable(example main.cc)
 target_link_libraries(example PRIVATE Holdfast::client)
 
-add_executable(service service.cc)
+add_executable(service service/main.cc)
 target_link_libraries(service PRIVATE Holdfast::client)
