@@ -23,12 +23,13 @@ void OverloadMeter::tick(std::uint64_t now_ms, const Reading& reading) {
   if (took_ms < kSecondMs) return;
   const Second past = std::exchange(second_, {now_ms, reading.calls, reading.bytes});
   if (2 * past.held_ms > took_ms && reading.calls > past.calls) {
-    const auto* longest = std::ranges::max_element(past.stages_ms);
-    const auto stage = static_cast<Stage>(longest - past.stages_ms.data());
+    const std::uint64_t longest_ms = std::ranges::max(past.stages_ms);
+    const auto stage =
+        static_cast<Stage>(std::ranges::find(past.stages_ms, longest_ms) - past.stages_ms.begin());
     const auto rate = [&](std::uint64_t count) {
       return (count * kSecondMs + took_ms / 2) / took_ms;
     };
-    overload_ = {std::string(4 * *longest > took_ms ? name_of(stage) : ""),
+    overload_ = {std::string(4 * longest_ms > took_ms ? name_of(stage) : ""),
                  rate(reading.calls - past.calls), rate(reading.bytes - past.bytes)};
     overloaded_ms_ = now_ms;
   } else if (now_ms >= overloaded_ms_ + 2 * kSecondMs) {
