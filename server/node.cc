@@ -408,6 +408,9 @@ Result<std::unique_ptr<Node>> Node::open(const Config& config, LogSink& lines, F
   if (Status status = convert_if_old(options, lines); !status.is_ok()) return status;
   auto directory = storage::DataDirectory::open(options);
   if (!directory) return directory.status();
+  if (const std::string& why = directory.value()->warning(); !why.empty())
+    lines.write(LogLevel::kWarn, "this member will fail when it needs a snapshot",
+                {{"reason", why}});
   const storage::LogContents& log = directory.value()->log().contents();
   const bool replaceable = holds_everything(log.first(), log.quarantine.has_value());
   storage::MemoryBudget memory = memory_budget(config.memory_bytes, memory_limit());

@@ -59,17 +59,23 @@ base::Result<base::Opening> raise_epoch(const std::string& directory, bool initi
 
 class OpenDirectory final : public DataDirectory {
  public:
-  OpenDirectory(std::unique_ptr<PinnedDirectory> pinned, File lock, std::unique_ptr<RocksLog> log)
-      : pinned_(std::move(pinned)), lock_(std::move(lock)), log_(std::move(log)) {}
+  OpenDirectory(std::unique_ptr<PinnedDirectory> pinned, File lock, std::unique_ptr<RocksLog> log,
+                std::string warning)
+      : pinned_(std::move(pinned)),
+        lock_(std::move(lock)),
+        log_(std::move(log)),
+        warning_(std::move(warning)) {}
 
   LogStore& log() override { return *log_; }
   std::string member_directory() const override { return pinned_->path(); }
+  const std::string& warning() const override { return warning_; }
   base::Result<bool> probe() override { return log_->probe(); }
 
  private:
   const std::unique_ptr<PinnedDirectory> pinned_;
   const File lock_;  // released after the log is closed
   const std::unique_ptr<RocksLog> log_;
+  const std::string warning_;
 };
 
 /// Reads the directory's identity and checks it against the options. A new directory gets a new
@@ -121,7 +127,9 @@ base::Result<std::unique_ptr<DataDirectory>> open_pinned(std::unique_ptr<PinnedD
   // A killed process leaves this file. On a full volume, the databases need its room to open.
   Reserve(directory).give_back();
   // Otherwise this would only show when a snapshot is to be installed, perhaps months later.
-  if (Status status = check_exchange(directory); !status.is_ok()) return status;
+  const auto warning = check_exchange(directory);
+  if (!warning) return warning.status();
+  const std::string said = with_given_paths(warning.value());
 
   bool initialised = false;
   auto identity = identify(directory, options, &initialised);
@@ -144,7 +152,7 @@ base::Result<std::unique_ptr<DataDirectory>> open_pinned(std::unique_ptr<PinnedD
     if (Status status = write_identity(directory, identity.value()); !status.is_ok()) return status;
   }
   return std::unique_ptr<DataDirectory>(std::make_unique<OpenDirectory>(
-      std::move(pinned), std::move(lock).value(), std::move(log).value()));
+      std::move(pinned), std::move(lock).value(), std::move(log).value(), said));
 }
 
 }  // namespace

@@ -67,6 +67,8 @@ class DataDirectory {
   /// The pinned path of DIR/member (pinned_directory.h), by which all its files must be reached. It
   /// is valid while this object exists.
   virtual std::string member_directory() const = 0;
+  /// Not empty if the file system only pretends to exchange directories (files.h).
+  virtual const std::string& warning() const = 0;
   /// Looks for what other programs have done to the directory. True: the log's write-ahead file was
   /// deleted or truncated, and its entries are on the disk again. Disk thread. After an error the
   /// process must exit: kWrongMember and kLocked as EpochFence::check(); kIo, kDiskFull.

@@ -116,15 +116,6 @@ Status make_directory(const std::string& path) {
   return sync_directory(std::filesystem::path(path).parent_path());
 }
 
-base::Status exchange_directories(const std::string& one, const std::string& other) {
-  if (on_volume(one, Io::kMetadata, [&] {
-        return ::renameat2(AT_FDCWD, one.c_str(), AT_FDCWD, other.c_str(), RENAME_EXCHANGE);
-      }) != 0) {
-    return file_error("exchange with " + other, one, errno);
-  }
-  return sync_directory(std::filesystem::path(one).parent_path().string());
-}
-
 namespace {
 
 /// The type of the file system that holds `directory`, such as "nfs4", and where it is mounted.
@@ -145,28 +136,56 @@ std::string file_system_of(const std::string& directory) {
   return type + ", mounted at " + place;
 }
 
+std::string cannot_exchange(const std::string& directory) {
+  return "the file system of " + directory + " (" + file_system_of(directory) +
+         ") cannot exchange two directories in one step, which a snapshot needs: put the data "
+         "directory on ext4, XFS, Btrfs, or OpenZFS 2.2 or later";
+}
+
+/// These two return 0, or the number of the error.
+int try_rmdir(const std::string& path) {
+  return ::rmdir(path.c_str()) != 0 ? errno : 0;
+}
+int try_exchange(const std::string& one, const std::string& other) {
+  const int failed = on_volume(one, Io::kMetadata, [&] {
+    return ::renameat2(AT_FDCWD, one.c_str(), AT_FDCWD, other.c_str(), RENAME_EXCHANGE);
+  });
+  return failed != 0 ? errno : 0;
+}
+
 }  // namespace
 
-base::Status check_exchange(const std::string& directory) {
+base::Status exchange_directories(const std::string& one, const std::string& other) {
+  const std::string parent = std::filesystem::path(one).parent_path();
+  const int error_number = try_exchange(one, other);
+  // Only a plain rename minds what the other directory holds.
+  if (error_number == ENOTEMPTY) return {Code::kIo, cannot_exchange(parent)};
+  if (error_number != 0) return file_error("exchange with " + other, one, error_number);
+  return sync_directory(parent);
+}
+
+base::Result<std::string> check_exchange(const std::string& directory) {
   const std::string one = directory + "/exchange.one", other = directory + "/exchange.other";
   for (const std::string& each : {one, other}) {
     if (::mkdir(each.c_str(), 0700) != 0 && errno != EEXIST) {
       return file_error("make the directory", each, errno);
     }
+    try_rmdir(each + "/mark");  // of a process that was killed here
   }
-  const int failed = on_volume(one, Io::kMetadata, [&] {
-    return ::renameat2(AT_FDCWD, one.c_str(), AT_FDCWD, other.c_str(), RENAME_EXCHANGE);
-  });
-  const int error_number = failed != 0 ? errno : 0;
-  for (const std::string& each : {one, other}) ::rmdir(each.c_str());
-  if (error_number == 0) return Status::ok();
+  // A full volume is tried without the mark.
+  on_volume(one, Io::kMetadata, [&] { return ::mkdir((one + "/mark").c_str(), 0700); });
+  const int error_number = try_exchange(one, other);
+  // Unlike a stat, a removal is not answered from the kernel's cache of names.
+  const bool has_stayed = try_rmdir(one + "/mark") == 0;
+  try_rmdir(other + "/mark");
+  bool is_lost = false;
+  for (const std::string& each : {one, other})
+    if (try_rmdir(each) == ENOENT) is_lost = true;
+  if (error_number == 0) return has_stayed || is_lost ? cannot_exchange(directory) : std::string();
   if (error_number != EINVAL && error_number != ENOSYS) {
     return file_error("exchange with " + other, one, error_number);
   }
-  return {Code::kUnsupported,
-          "the file system of " + directory + " (" + file_system_of(directory) +
-              ") cannot exchange two directories in one step, which a snapshot needs: put the data "
-              "directory on ext4, XFS, Btrfs, or OpenZFS 2.2 or later"};
+  return Status(Code::kUnsupported, cannot_exchange(directory));
 }
 
 base::Status remove_file(const std::string& path) {

@@ -52,9 +52,10 @@ base::Status replace_file(const std::string& path, std::string_view bytes);
 /// Swaps two directories in one step: after a crash, both names are swapped or neither is. Syncs
 /// only the directory that holds `one`. Errors: kIo, also if the file system cannot swap.
 base::Status exchange_directories(const std::string& one, const std::string& other);
-/// Tries whether the file system that holds `directory` can do that. Errors: kUnsupported, naming
-/// the file system; kIo, kDiskFull.
-base::Status check_exchange(const std::string& directory);
+/// Tries whether the file system that holds `directory` can do that. Returns a warning if it only
+/// pretends to, and else an empty text. Errors: kUnsupported, naming the file system; kIo,
+/// kDiskFull.
+base::Result<std::string> check_exchange(const std::string& directory);
 /// Removes the file, if it exists. Errors: kIo.
 base::Status remove_file(const std::string& path);
 /// Removes the directory and everything in it, if it exists. Errors: kIo.

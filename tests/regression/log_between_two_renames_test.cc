@@ -28,7 +28,13 @@ std::atomic<int> renames_left{1 << 30};
 /// As on OpenZFS before 2.2, and on NFS.
 std::atomic<bool> exchanges{true};
 
+/// What a file system does that only pretends to exchange.
+enum class Pretence : std::uint8_t { kNone, kRenames, kDoesNothing };
+std::atomic<Pretence> pretence{Pretence::kNone};
+
 int rename_or_die(const char* from, const char* to, unsigned flags) {
+  if (flags == RENAME_EXCHANGE && pretence == Pretence::kDoesNothing) return 0;
+  if (pretence == Pretence::kRenames) flags = 0;
   if ((flags & RENAME_EXCHANGE) != 0 && !exchanges) {
     errno = EINVAL;
     return -1;
@@ -136,6 +142,26 @@ TEST(FileSystemWithoutExchange, IsRefusedAtTheStart) {
     EXPECT_NE(refused.detail().find(words), std::string::npos) << refused.detail();
   }
   EXPECT_TRUE(open().is_ok());
+}
+
+TEST(FileSystemWithoutExchange, OpensWithAWarningIfItPretends) {
+  const conformance::ScratchDirectory scratch;
+  const std::string member = scratch.path() + "/member";
+  for (const Pretence each : {Pretence::kRenames, Pretence::kDoesNothing, Pretence::kNone}) {
+    for (const std::string left : {"", "/exchange.one/mark", "/exchange.other/mark"}) {
+      fs::create_directories(member + left);
+      pretence = each;
+      const auto opened =
+          storage::DataDirectory::open({scratch.path(), base::ClusterId(1), base::MemberId(2)});
+      pretence = Pretence::kNone;
+      ASSERT_TRUE(opened.is_ok()) << opened.status().to_string();
+      const std::string& said = opened.value()->warning();
+      EXPECT_TRUE(each == Pretence::kNone ? said.empty()
+                                          : said.starts_with("the file system of " + member))
+          << said;
+      EXPECT_FALSE(fs::exists(member + "/exchange.one") || fs::exists(member + "/exchange.other"));
+    }
+  }
 }
 
 }  // namespace

@@ -56,7 +56,7 @@ TEST(VolumeCalls, OfARunningMemberPassTheGate) {
       {"storage/evidence.cc",
        "recursive_directory_iterator directory_iterator directory_iterator create_hard_link "
        "copy_file copy_options "},
-      {"storage/files.cc", "canonical mkdir rmdir "},
+      {"storage/files.cc", "canonical rmdir mkdir "},
       // /proc, and standard error.
       {"server/status/load_meter.cc", "ifstream ifstream "},
       {"server/status/node_metrics.cc", "opendir ifstream "},
