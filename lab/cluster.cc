@@ -17,6 +17,7 @@
 #include <span>
 
 #include "base/check.h"
+#include "base/text.h"
 #include "client/certificate_files.h"
 #include "net/tls.h"
 
@@ -33,6 +34,26 @@ std::string words_of_exit(int wait_status) {
   if (!WIFSIGNALED(wait_status)) return "exit code " + std::to_string(WEXITSTATUS(wait_status));
   const int number = WTERMSIG(wait_status);
   return "signal " + std::to_string(number) + " (" + strsignal(number) + ")";
+}
+
+std::streamoff end_of_log(const std::string& path) {
+  return std::max<std::streamoff>(0, std::ifstream(path, std::ios::ate).tellg());
+}
+
+/// The last error near the end of a log, and behind the offset `from`. It may be the loader's.
+std::string last_error_in(const std::string& path, std::streamoff from) {
+  constexpr std::streamoff kTailBytes = 8192;
+  std::ifstream log(path);
+  log.seekg(std::max(from, end_of_log(path) - kTailBytes));
+  std::string error;
+  for (std::string line; std::getline(log, line);) {
+    const std::string first = line.substr(0, line.find(' '));
+    if (first.ends_with("holdfastd:") || first.starts_with(R"({"level":"error")"))
+      error = line;
+    else if (line.starts_with(first + " error "))
+      error = line.substr(first.size() + 1);
+  }
+  return base::printable(error);
 }
 
 }  // namespace
@@ -137,6 +158,7 @@ Status Cluster::start(std::size_t i) {
   // A member that inherits our connections keeps them open after we have closed them. Then the
   // other side waits for ever.
   syscall(SYS_close_range, 3u, ~0u, CLOSE_RANGE_CLOEXEC);
+  cares_[i].log_bytes = end_of_log(log_path(i));
   const auto process = spawn({arguments(i), log_path(i), true, false, options_.launcher});
   if (process.is_ok()) {
     node.process = process.value();
@@ -145,6 +167,7 @@ Status Cluster::start(std::size_t i) {
     cares_[i].started_ms = now_ms();
   } else {
     node.last_exit = process.status().detail();
+    node.last_error.clear();
     node.state = "crashed";
     if (options_.restarts) start_later(i, Backoff::kMostMs);
   }
@@ -166,6 +189,8 @@ void Cluster::ended(std::size_t i, int wait_status) {
   node.last_exit = words_of_exit(wait_status);
   ++cares_[i].holds;
   const bool was_asked = node.state == "stopping";
+  const bool has_failed = !was_asked && WIFEXITED(wait_status) && node.exit_code != 0;
+  node.last_error = has_failed ? last_error_in(log_path(i), cares_[i].log_bytes) : "";
   node.state = was_asked ? "down" : "crashed";
   if (!was_asked && options_.restarts) {
     ++node.restarts;

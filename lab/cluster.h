@@ -33,9 +33,13 @@ struct Node {
   /// "crashed" if it ended by itself.
   std::string state = "down";
   std::uint32_t restarts = 0;  // how often it was started again after a crash
-  int exit_code = -1;     // as in a shell: 128 + the signal's number; -1: it runs, or never ran
-  std::string last_exit;  // "exit code 1", "signal 9 (Killed)"; empty if it never ended
+  int exit_code = -1;      // as in a shell: 128 + the signal's number; -1: it runs, or never ran
+  std::string last_exit;   // "exit code 1", "signal 9 (Killed)"; empty if it never ended
+  std::string last_error;  // what it logged before that end, if it failed by itself
 
+  std::string last_end() const {
+    return last_exit + (last_error.empty() ? "" : ", after: " + last_error);
+  }
   std::string endpoint() const { return "127.0.0.1:" + std::to_string(client_port); }
   std::string peer_address() const { return "127.0.0.1:" + std::to_string(peer_port); }
   std::string etcd_endpoint() const { return "127.0.0.1:" + std::to_string(etcd_port); }
@@ -201,6 +205,7 @@ class Cluster final : private kj::TaskSet::ErrorHandler {
   struct Care {
     Backoff backoff;
     std::uint64_t started_ms = 0;
+    std::streamoff log_bytes = 0;  // of its earlier starts
     /// How often pause(), resume() or starve() was called. The timers of starve() know the number
     /// of their call, and do nothing once there was a later one.
     std::uint64_t holds = 0;

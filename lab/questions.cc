@@ -47,7 +47,7 @@ std::string missing(const std::vector<Node>& nodes, const Statuses& statuses, We
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     const bool runs = static_cast<bool>(nodes[i].process);
     if (!runs && wanted != Well::kLed)
-      return nodes[i].name + " does not run: " + nodes[i].last_exit;
+      return nodes[i].name + " does not run: " + nodes[i].last_end();
     if (runs && !statuses[i]) return nodes[i].name + " does not answer";
   }
   const auto leading = leader_of(statuses);

@@ -42,7 +42,8 @@ ordered_json node_json(const lab::Node& node) {
           {"joins", node.joins},
           {"knows", node.knows},
           {"restarts", node.restarts},
-          {"last_exit", node.last_exit}};
+          {"last_exit", node.last_exit},
+          {"last_error", node.last_error}};
 }
 
 lab::Node node_of(const ordered_json& json) {
@@ -58,6 +59,7 @@ lab::Node node_of(const ordered_json& json) {
   node.knows = json.value("knows", node.knows);
   json.at("restarts").get_to(node.restarts);
   json.at("last_exit").get_to(node.last_exit);
+  node.last_error = json.value("last_error", "");
   return node;
 }
 

@@ -161,7 +161,7 @@ base::Result<std::string> Supervisor::carry_out(const lab::Order& order) {
 
 std::string Supervisor::not_ready() {
   for (const lab::Node& node : cluster_.nodes())
-    if (!node.process) return node.name + " does not run: " + node.last_exit;
+    if (!node.process) return node.name + " does not run: " + node.last_end();
   const lab::Statuses statuses = cluster_.statuses();
   const std::string adding = add_learner(statuses);
   if (!adding.empty()) return adding;

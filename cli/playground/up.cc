@@ -74,7 +74,7 @@ std::string crash_loop(const State& state, std::size_t tolerated) {
   for (const auto& node : state.nodes)
     if (node.restarts >= kCrashLoop && tolerated-- == 0)
       return node.name + " ended " + std::to_string(node.restarts) + " times, the last time with " +
-             node.last_exit + "; read " + state.log_path(node.name);
+             node.last_end() + "; read " + state.log_path(node.name);
   return "";
 }
 

@@ -140,7 +140,7 @@ class LabSystem final : public System {
     if (ends_expected_ > 0)
       --ends_expected_;
     else
-      harness_.wrong(node.name, "it ended by itself: " + node.last_exit);
+      harness_.wrong(node.name, "it ended by itself: " + node.last_end());
   }
 
   EtcdMembers etcd_members() const {

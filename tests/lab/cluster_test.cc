@@ -82,6 +82,24 @@ TEST_F(ClusterTest, EachMemberIsToldOfAllAndHasItsOwnAddresses) {
   EXPECT_EQ(cluster->arguments(third).at(cluster->arguments(third).size() - 3), "--join");
 }
 
+TEST_F(ClusterTest, KnowsWhyAMemberFailedAndBlamesNoOtherError) {
+  // All append to one log.
+  const std::pair<std::string, std::string> ends[] = {
+      {"echo T error n1: old; echo T error n1: no port; echo T info an error too; exit 1",
+       "exit code 1, after: error n1: no port"},
+      {"exit 1", "exit code 1"},
+      {"echo holdfastd: no flag; echo Try; exit 2", "exit code 2, after: holdfastd: no flag"},
+      {"echo ./holdfastd: no library; exit 127", "exit code 127, after: ./holdfastd: no library"},
+      {R"(echo '{"level":"error"}'; exit 1)", R"(exit code 1, after: {"level":"error"})"},
+      {"echo T error n1: harmless; kill -9 $$", "signal 9 (Killed)"}};
+  for (const auto& [script, said] : ends) {
+    const auto cluster = make(script);
+    ASSERT_TRUE(cluster->start_all().is_ok());
+    while (cluster->runs(0)) cluster->sleep_ms(5);
+    EXPECT_EQ(cluster->node(0).last_end(), said);
+  }
+}
+
 TEST_F(ClusterTest, KnowsHowItsMembersEnded) {
   const auto cluster = make("trap 'exit 3' TERM; echo ready; while :; do sleep 0.01; done");
   ASSERT_TRUE(cluster->start_all().is_ok());
