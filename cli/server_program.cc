@@ -7,6 +7,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/command/verbatim.h"
 #include "cli/bad_argument.h"
 #include "cli/report.h"
 #include "lab/process.h"
@@ -21,7 +22,8 @@ ServerProgramVerb::ServerProgramVerb(CLI::App& app, std::vector<std::string> wor
 }
 
 base::Status ServerProgramVerb::prepare(const Global& /*global*/) {
-  for (const std::string& word : app_.remaining()) words_.push_back(word);
+  for (const std::string& word : app_.remaining())
+    words_.push_back(base::verbatim::unshielded(word));
   return {};
 }
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/command/help.h"
+#include "base/command/verbatim.h"
 #include "base/suggestion.h"
 
 namespace base {
@@ -178,13 +179,13 @@ inline std::string false_success(const CLI::App& top, std::span<const char* cons
 /// As app.parse(), but each CLI::ParseError that it throws is worded for the user.
 inline void parse_words(CLI::App& app, int argc, const char* const* argv) {
   try {
-    app.parse(argc, argv);
+    verbatim::parse(app, {argv + std::min(argc, 1), argv + argc});
   } catch (const CLI::Success&) {
     const std::string text = usage::false_success(app, {argv, argv + argc});
     if (text.empty()) throw;
-    throw CLI::ParseError(text, CLI::ExitCodes::ExtrasError);
+    throw CLI::ParseError(verbatim::unshielded(text), CLI::ExitCodes::ExtrasError);
   } catch (const CLI::ParseError& error) {
-    throw CLI::ParseError(usage::explain(app, error), error.get_exit_code());
+    throw CLI::ParseError(verbatim::unshielded(usage::explain(app, error)), error.get_exit_code());
   }
 }
 

@@ -79,6 +79,29 @@ TEST(Verbs, PutSendsItsKeyValueLeaseAndFences) {
   expect_call({"put", "--", "-a", "--b"}, {"key = \"-a\", value = \"--b\""});
 }
 
+TEST(Verbs, WordsThatAParserMayKnowArriveAsTyped) {
+  for (const std::string word : {"++", "[[11]]", "[[]]", "[a,b]", "[]", "{}", "%%", "=", "=a", "-1",
+                                 " a ", "a,b", "get", "lease.list", "@file", "`a`", "true"}) {
+    const char* typed = word.c_str();
+    const std::string both = std::string("key = \"") + typed + "\", value = \"" + typed + "\"";
+    expect_call({"put", typed, typed}, {both.c_str()});
+    expect_call({"put", "--", typed, typed}, {both.c_str()});
+    expect_call({"put", typed, "--fence", "a:1", typed}, {both.c_str()});
+    const Parsed surplus = parse({"put", "k", "v", typed});
+    EXPECT_EQ(surplus.exit_code, kExitUsage) << word;
+    EXPECT_EQ(surplus.text.find("x00"), std::string::npos) << surplus.text;
+    EXPECT_EQ(parse({"get", "k", ("--certs=" + word).c_str()}).global.certs, word);
+  }
+}
+
+TEST(Verbs, AnEmptyValueDoesNotTakeTheNextFlag) {
+  EXPECT_TRUE(parse({"undo", "--to", "3", "--prefix=", "--yes"})
+                  .text.starts_with("holdfast: --prefix= has no value"));
+  EXPECT_EQ(parse({"undo", "--to", "3", "--prefix=", "-y"}).exit_code, kExitUsage);
+  EXPECT_EQ(parse({"undo", "--to", "3", "--prefix=a=", "--yes"}).exit_code, kExitOk);
+  EXPECT_EQ(parse({"get", "k", "--endpoints=[a:1,b:2]"}).global.client.endpoints.size(), 2u);
+}
+
 TEST(Verbs, AFenceIsANameAndAToken) {
   for (const char* wrong : {"a", "a:", ":12", "a:0", "a:-1", "a:1x", "a:99999999999999999999"})
     EXPECT_EQ(parse({"put", "k", "v", "--fence", wrong}).exit_code, kExitUsage) << wrong;
