@@ -17,8 +17,11 @@ class ScratchDirectory {
  public:
   ScratchDirectory() {
     const std::filesystem::path memory = "/dev/shm";
-    const bool use_memory =
-        std::getenv("TMPDIR") == nullptr && ::access(memory.c_str(), W_OK | X_OK) == 0;
+    // Docker gives 64 MiB. On so small a volume, the databases have other sizes.
+    constexpr std::uintmax_t kRoomBytes = 1 << 30;
+    const bool use_memory = std::getenv("TMPDIR") == nullptr &&
+                            ::access(memory.c_str(), W_OK | X_OK) == 0 &&
+                            std::filesystem::space(memory).available >= kRoomBytes;
     const auto parent = use_memory ? memory : std::filesystem::temp_directory_path();
     std::string pattern = parent / "holdfast-test-XXXXXX";
     CHECK(::mkdtemp(pattern.data()) != nullptr, "cannot make a scratch directory");

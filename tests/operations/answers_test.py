@@ -240,7 +240,7 @@ class Settings(Answers):
             self.assertEqual(self.stale_value("n1"), b64("Zoë".encode(encoding)))
 
     def test_the_etcd_port_at_0_0_0_0_serves_ipv6(self) -> None:
-        self.assertEqual(os.uname().nodename, "released", "this needs the namespaces of isolate()")
+        self.assertTrue(namespaces.is_inside(), "this needs the namespaces of isolate()")
         port = self.unused_ports.pop()
         self.addresses["n1"]["etcd"] = f"0.0.0.0:{port}"
         self.start_alone("--insecure")
@@ -250,6 +250,7 @@ class Settings(Answers):
 
 if __name__ == "__main__":
     sys.path.insert(0, str(ROOT / "tests/released"))
+    import namespaces
     from members import isolate
     isolate()
     unittest.main()

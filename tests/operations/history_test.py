@@ -3,7 +3,6 @@ import base64
 import json
 import os
 import re
-import sys
 import time
 import unittest
 import urllib.error
@@ -206,8 +205,6 @@ class Keeps(OnVolumes):
 
 
 if __name__ == "__main__":
-    if not os.environ.get("OWN_MOUNTS"):
-        as_root = ["--map-root-user"] if os.geteuid() else []
-        os.execvpe("unshare", ["unshare", *as_root, "--mount", sys.executable, *sys.argv],
-                   os.environ | {"OWN_MOUNTS": "1"})
+    import namespaces
+    namespaces.enter_as_root()
     unittest.main()

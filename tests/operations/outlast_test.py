@@ -1,7 +1,6 @@
 """Clients that live long, through an outage, a silent network and the end of their login. Each goes on, or says why."""
 import base64
 import json
-import os
 import signal
 import sys
 import time
@@ -156,7 +155,7 @@ class Login(Clients):
 
 class Silence(Clients):
     def setUp(self):
-        self.assertTrue(os.environ.get("OWN_NETWORK"), "this takes the loopback device down")
+        self.assertTrue(namespaces.is_inside("--as-root"), "this takes the loopback device down")
         super().setUp()
 
     def test_longer_than_the_kernel_waits_by_default(self):
@@ -168,8 +167,7 @@ class Silence(Clients):
 
 
 if __name__ == "__main__":
-    if not os.environ.get("OWN_NETWORK") and sys.argv[1:] in ([], ["Silence"]):
-        as_root = ["--map-root-user"] if os.geteuid() else []
-        os.execvpe("unshare", ["unshare", *as_root, "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh",
-                               sys.executable, *sys.argv], os.environ | {"OWN_NETWORK": "1"})
+    import namespaces
+    if sys.argv[1:] in ([], ["Silence"]):
+        namespaces.enter_as_root()
     unittest.main()

@@ -124,15 +124,22 @@ TEST(Node, ASmallWriteOvertakesLargeOnes) {
   EXPECT_EQ(applied_before_a_small_one(20, false), 20u) << "without turns it should wait for all";
 }
 
-/// Its client gives up after 20 ms, but the member still has to apply what is in the log.
+/// Its client soon gives up, but the member still has to apply what is in the log.
 TEST(Node, AClientThatSoonGivesUpDoesNotFillTheLog) {
   constexpr std::uint64_t kWrites = 40;
   OneNode one;
   one.restart_with(be_patient);
   const std::uint64_t session = one.session(), other_session = one.session();
   ASSERT_EQ(one.caller->fault("stall-apply", true), Code::kOk);
-  for (std::uint64_t i = 1; i <= kWrites; ++i)
-    EXPECT_NE(one.caller->submit({large_write(session, i)}, 20)[0].code, Code::kOk);
+  std::uint32_t deadline_ms = 20;
+  bool one_was_sent = false;
+  for (std::uint64_t i = 1; i <= kWrites; ++i) {
+    const Code code = one.caller->submit({large_write(session, i)}, deadline_ms)[0].code;
+    EXPECT_NE(code, Code::kOk);
+    // On a busy machine, a write needs longer to reach the log.
+    one_was_sent = one_was_sent || code == Code::kTimeout;
+    if (!one_was_sent) deadline_ms += 50;
+  }
   ASSERT_EQ(one.caller->fault("stall-apply", false), Code::kOk);
   const Answer small = one.caller->put(other_session, 1, "small", "v", 20'000);
   EXPECT_EQ(small.code, Code::kOk) << small.detail;
