@@ -27,7 +27,6 @@ dependencies:
   - jemalloc
   - gtest
   - gmock
-  - benchmark
   # for scripts and tests
   - python=3.13
   - git

@@ -50,6 +50,20 @@ class Setup(unittest.TestCase):
         self.run_setup(0, "tests")
         self.assertTrue(self.has("build/tools/etcd-client"))
 
+    def test_a_dead_source_counts_only_if_a_package_is_not_to_be_had(self):
+        self.tool("sudo", '"$@"')
+        self.tool("dpkg-deb", 'mkdir -p "$3"')
+        for name in ("tar", "find"):
+            self.tool(name, "true")
+        self.tool("realpath", 'echo "$1"')
+        for part in ("", "tests", "rocksdb", "arm64"):
+            with self.subTest(part):
+                self.tool("apt-get", "echo no such package; exit 100")
+                self.assertIn("no such package", self.run_setup(1, part))
+                self.tool("apt-get", '[[ $* != *update && $* != "-q download"* ]]')
+                self.run_setup(0, part)
+                self.tool("dpkg-query", "shift 2; printf 'installed %s\\n' \"$@\"")
+
     def test_a_system_that_cannot_work_hears_why_and_gets_nothing_installed(self):
         self.assertRegex(self.run_setup(1), "(?s)needs root or sudo.*no micromamba")
         self.tool("sudo", "exit 1")
