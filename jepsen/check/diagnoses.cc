@@ -48,6 +48,9 @@ const Truth& truth_of(const InjectedFault& fault) {
       {"fail-volume", {kMessages, {"log-failed", "dead", "unreachable"}}},
       {"fill-volume", {kLog, {"full"}, {"stalled/disk", "slow/disk"}}},
       {"no-descriptors", {kMessages, {"unserved", "unreachable", "log-failed", "dead"}}},
+      // Its clients share the narrow link. Its packets come late, but they come.
+      {"narrow-host",
+       {kMessages, {"slow/network", "unreachable"}, {"gray", "slow-link", "one-way", "partial"}}},
       {"unplug",
        {kMessages,
         {"dead", "unreachable", "slow/network"},

@@ -194,7 +194,7 @@ TEST_F(VerbsTest, AWatchDoesNotFloodItsOutputWhileNobodyAnswers) {
   Child watch;
   start(watch, "--endpoints 127.0.0.1:1 watch k");
   ASSERT_TRUE(says("trying again")) << read_file(output());
-  EXPECT_FALSE(wait_until(500, [&] { return times_in(read_file(output()), "elsewhere") > 2; }))
+  EXPECT_FALSE(wait_until(500, [&] { return times_in(read_file(output()), "trying again") > 2; }))
       << read_file(output());
 }
 

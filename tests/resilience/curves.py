@@ -137,6 +137,12 @@ class Results:
             return f"not named in {NAMED_WITHIN_S} s"
         return None
 
+    def known_miss(self, point: Point) -> str | None:
+        bound = KNOWN_SHARES.get((point.fault, point.place, point.strength), MIN_SHARE)
+        if not bound <= self.share(point) < MIN_SHARE:
+            return None
+        return f"known miss: {point}: a share of {self.share(point):.2f}, promised {MIN_SHARE} (fails below {bound})"
+
     def is_below_etcd(self, point: Point) -> bool:
         """By more than the noise of single runs."""
         etcd = replace(point, store=ETCD)

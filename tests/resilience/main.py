@@ -132,6 +132,8 @@ def report(results: Results, points: list[Point], svg: Path) -> bool:
     svg.write_text(draw(results))
     goals = [each for each in shown if each.store == HOLDFAST and each.reference]
     misses = [each for each in goals if results.miss(each)]
+    for line in filter(None, map(results.known_miss, goals)):
+        print(line)
     print(f"\nOther programs took {100 * results.others():.0f}% of the CPU time."
           + (" So the machine was not quiet, and these figures say little." if results.others() > 0.1 else ""))
     print(f"Holdfast misses at {len(misses)} of {len(goals)} points. The map: {svg}")

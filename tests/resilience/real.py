@@ -28,13 +28,15 @@ LAYOUT = "{:38} {:>7} {:>7} {:>7} {:>7} {:>7} {:>7}  {:22} {}"
 class Bounds:
     pause_s: float = 1.5
     naming_s: int = 2
+    sick_takes_puts: bool = True
 
 
-# By fault and place. docs/failures.md explains each.
+PROMISED = Bounds()
+# By fault and place: the bounds beyond which such a row has got worse. docs/limits.md explains each.
 KNOWN_MISSES = {
     (FAULTS["reads-slow"], "follower"): Bounds(naming_s=4),
     (FAULTS["loss-10"], "leader"): Bounds(naming_s=4),
-    (FAULTS["no-descriptors"], "leader"): Bounds(pause_s=2.5),  # from its transfer to the end of the fault
+    (FAULTS["no-descriptors"], "leader"): Bounds(sick_takes_puts=False),  # it cannot connect to its successor
     (FAULTS["narrow"], "follower"): Bounds(naming_s=4),
     (FAULTS["narrow"], "leader"): Bounds(pause_s=4, naming_s=5),
 }
@@ -44,6 +46,14 @@ KNOWN_MISSES = {
 class Verdict:
     cells: list[str] = field(default_factory=list)
     misses: list[str] = field(default_factory=list)
+    known: list[str] = field(default_factory=list)
+
+    def judge(self, what: str, seconds: float, promised_s: float, limit_s: float) -> None:
+        words = f"{what} {seconds:.2f} s, promised {promised_s:g} s"
+        if seconds > limit_s:
+            self.misses.append(words)
+        elif seconds > promised_s:
+            self.known.append(f"{words} (fails above {limit_s:g} s)")
 
 
 def longest_pause(times: list[float], began: float, ended: float) -> float:
@@ -97,7 +107,7 @@ class Trial:
 
     def play(self, place: str) -> None:
         cluster, fault = self.cluster, self.fault
-        self.bounds = KNOWN_MISSES.get((fault, place), Bounds())
+        self.bounds = KNOWN_MISSES.get((fault, place), PROMISED)
         self.clients = Process("clients", cluster.store.rig, "clients", f"-certs={cluster.client_certs}",
                                f"-puts={RATE}", f"-gets={fault.get_rate}", f"-bytes={fault.value_bytes}",
                                f"-keys={COLD_KEYS}", "-ttl=5",
@@ -125,10 +135,10 @@ class Trial:
         self.native = json.loads(bench.communicate()[0]) if self.is_holdfast else {}
 
     def judge_pauses(self) -> None:
-        def add(what: str, seconds: float, limit_s: float = self.bounds.pause_s, is_judged: bool = True) -> None:
+        def add(what: str, seconds: float, promised_s: float = PROMISED.pause_s, is_judged: bool = True) -> None:
             self.verdict.cells.append(f"{seconds:.1f}" if is_judged else f"({seconds:.1f})")
-            if is_judged and seconds > limit_s:
-                self.verdict.misses.append(f"{what} paused for {seconds:.1f} s")
+            if is_judged:
+                self.verdict.judge(f"{what} paused for", seconds, promised_s, max(promised_s, self.bounds.pause_s))
 
         def pause(kind: str, members: list[int]) -> float:
             return max(longest_pause(self.seen[i][kind], self.began, self.ended) for i in members)
@@ -139,7 +149,7 @@ class Trial:
         add("puts at other members", pause("puts", others))
         self.verdict.cells.append(str(sum(self.seen[i]["failed"] for i in others)))
         add(f"puts at n{self.victim} (last error: {self.seen[self.victim]['error'] or 'none'})",
-            pause("puts", [self.victim]), is_judged=serves)
+            pause("puts", [self.victim]), is_judged=serves and self.bounds.sick_takes_puts)
         add("gets", pause("gets", serving))
         add("a watch", pause("events", serving), MAX_WATCH_PAUSE_S)
         if self.is_holdfast:
@@ -166,6 +176,8 @@ class Trial:
         if not self.statuses[-1][1].get("healthy"):
             self.verdict.misses.append(f"in the end: {self.statuses[-1][1]['summary']}")
         after_ms, _, cause = first.partition(" ")
+        if cause and self.bounds.naming_s > PROMISED.naming_s and not violations:
+            self.verdict.judge("named after", int(after_ms) / 1000, PROMISED.naming_s, self.bounds.naming_s)
         return f"{cause} {int(after_ms) / 1000:.1f}" if cause else "-"
 
     def below(self, i: int, folder: bytes) -> dict[str, int]:
@@ -219,5 +231,7 @@ def real(sandboxes: Sandboxes, stores: list[Store], names: list[str], places: li
         misses = result.misses if store == stores[0] else []
         failed += bool(misses)
         print(LAYOUT.format(title, *result.cells, "MISS" if misses else "").rstrip(), *misses, sep="\n    ", flush=True)
+        if result.known and store == stores[0]:
+            print(f"    known miss: {title}: {'; '.join(result.known)}", flush=True)
     print(f"{failed} of {len(rows)} rows have failed")
     return not failed

@@ -218,7 +218,7 @@ FAULTS = {
     # Its connections to peers fall silent, and new ones pass.
     "nat-forgets": replace(DROP, inject=firewall("tcp flags syn ct mark set 1", "ct mark != 1 drop"),
                            must_be_named=False),
-    "narrow": Fault(narrowed("1mbit"), "unplug", serves=False, value_bytes=1000),
+    "narrow": Fault(narrowed("1mbit"), "narrow-host", serves=False, value_bytes=1000),
     "cpu-quota": Fault(pulsed(stopped, 0.08, 0.1), "starve"),
     "no-descriptors": Fault(no_descriptors, "no-descriptors", warm_s=SETTLED_S),
 }

@@ -11,6 +11,7 @@ sys.dont_write_bytecode = True
 from calm import Count
 from curves import ETCD, HOLDFAST, Point, Results, Run, append_run, plan, read_runs, whole_map
 from drawing import draw, y_of
+from real import Verdict
 from saturation import ROWS, Seen
 
 LOSS = Point(HOLDFAST, "loss", "leader", 5)
@@ -44,6 +45,14 @@ class Judging(unittest.TestCase):
                                    ("follower", 0.6, "below 0.7")):
             point = Point(HOLDFAST, "bandwidth", place, 20)
             self.assertEqual(Results([run_of(point, share)]).miss(point), miss)
+            known = Results([run_of(point, share)]).known_miss(point) or ""
+            self.assertEqual("0.60, promised 0.7" in known, not miss)
+
+    def test_a_figure_is_kept_or_a_known_miss_or_worse(self) -> None:
+        for seconds, limit_s, known, missed in ((1.5, 4, 0, 0), (1.6, 4, 1, 0), (4.1, 4, 0, 1), (1.6, 1.5, 0, 1)):
+            verdict = Verdict()
+            verdict.judge("puts paused for", seconds, 1.5, limit_s)
+            self.assertEqual((len(verdict.known), len(verdict.misses)), (known, missed))
 
     def test_a_fault_at_all_members_has_no_goal(self) -> None:
         point = replace(LOSS, place="all")

@@ -69,7 +69,8 @@ declare(docs.chapters all ALONE RUN tests/runner/may-be-late docs.chapters scrip
 declare(docs.readme all ALONE RUN tests/runner/may-be-late docs.readme scripts/check-readme)
 
 declare(style.format ci COMPUTES RUN
-        bash -o pipefail -c "git ls-files -z '*.h' '*.cc' | xargs -0 clang-format --dry-run -Werror")
+        bash -o pipefail -c "git ls-files -z '*.h' '*.cc' |
+        PATH=$PATH:build/tools/formatter/bin xargs -0 clang-format-14 --dry-run -Werror")
 declare(style.continuations ci RUN tests/tidy/continuations)
 declare(style.lint ci ALONE RUN scripts/lint --last 6)
 declare(mutants all ALONE RUN tests/mutants/run --check)
@@ -102,6 +103,7 @@ nightly(fuzz 200 "holdfast-fuzz --seconds 1800 --seed ${day}" SHORT 3 "holdfast-
 nightly(simulator 830 "holdfast-sim --seeds 1..100000 --jobs 2" SHORT 3 "holdfast-sim --seeds 1..300 --jobs 2")
 nightly(drawn-worlds 8 "holdfast-sim --seeds 1..5000 --short --worlds drawn --jobs 2"
         SHORT 1 "holdfast-sim --seeds 1..300 --short --worlds drawn --jobs 2")
+nightly(diagnoses 15 "tests/sim/fresh-diagnoses 2000" SHORT 2 "tests/sim/fresh-diagnoses 300")
 nightly(matrices 4 "HOLDFAST_MATRICES=all raft_test --gtest_filter=Matrices.*" SHORT)
 nightly(survival 10 "HOLDFAST_SURVIVAL=all sim_test --gtest_filter=Survival.*"
         SHORT 1 "sim_test --gtest_filter=Survival.*")
@@ -129,11 +131,9 @@ nightly(patroni-move 3 "tests/patroni/run --move" SHORT NEEDS ${go} setup:patron
 nightly(bench 5 "scripts/bench --short --same-client" SHORT NEEDS ${go})
 nightly(resilience 25 "scripts/resilience"
         SHORT 2 "scripts/resilience --no-etcd --at leader --only fsync --only loss --only bandwidth" NEEDS ${hosts})
-nightly(real-faults 12 "scripts/resilience real --no-etcd" SHORT 5 "scripts/resilience real --no-etcd --at leader"
-        NEEDS /dev/fuse /dev/loop-control ${hosts})
+nightly(real-faults 12 "scripts/resilience real --no-etcd" SHORT NEEDS /dev/fuse /dev/loop-control ${hosts})
 nightly(worlds 5 "scripts/resilience worlds" SHORT NEEDS ${hosts})
-nightly(saturation 2 "scripts/resilience saturation --no-etcd --only steady-70 --only burst-70 --only catch-up"
-        SHORT NEEDS ${hosts})
+nightly(saturation 4 "scripts/resilience saturation --no-etcd" SHORT NEEDS /dev/fuse ${hosts})
 nightly(calm 30 "scripts/resilience calm" SHORT 3 "scripts/resilience calm --seconds 45" NEEDS ${hosts})
 nightly(power-cuts 3 "tests/power/run" SHORT 1 "tests/power/run --cuts 20"
         NEEDS root /dev/fuse /dev/loop-control setup:power)

@@ -19,6 +19,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 PASSED, FAILED, NOT_RUN = "passed", "FAILED", "not run"
+KNOWN_MISS = "known miss: "  # a part prints such a line for each row that misses its promise, but has not got worse
 CLEANUP_S, FETCH_S = 60, 1800
 SHOWN_LINES = 30
 
@@ -90,14 +91,15 @@ def run_part(part: Part, log: Path) -> tuple[str, str]:
     took_s = time.monotonic() - began_s
     lines = log.read_text(errors="replace").splitlines()
     took = f"{took_s / 60:.1f} min"
+    notes = [line.strip() for line in lines if line.lstrip().startswith(("unsteady: ", KNOWN_MISS))]
     if process.returncode != 0:
         why = "cut off at its time limit" if took_s >= part.limit_s else f"exit code {process.returncode}"
     elif any(line.startswith(("[==========] Running 0 tests", "[  SKIPPED ]")) for line in lines):
         why = "it ran no test, or skipped one"
     else:
-        return PASSED, "\n".join([took, *(line for line in lines if line.startswith("unsteady: "))])
+        return PASSED, "\n".join([took, *notes])
     print(*(f"    {line[:400]}" for line in lines[-SHOWN_LINES:]), sep="\n")
-    return FAILED, f"{took}, {why}"
+    return FAILED, "\n".join([f"{took}, {why}", *notes])
 
 
 def run(parts: list[Part], logs: Path) -> Counter[str]:
@@ -109,6 +111,10 @@ def run(parts: list[Part], logs: Path) -> Counter[str]:
     os.environ.pop("HOLDFAST_UNITY", None)
     if os.environ.get("HOLDFAST_TIME_SCALE") == "1":
         del os.environ["HOLDFAST_TIME_SCALE"]
+    # Parts may need a proxy for what they fetch, but not for their members.
+    direct = os.environ.get("no_proxy") or os.environ.get("NO_PROXY") or "localhost"
+    if direct != "*":
+        os.environ["no_proxy"] = os.environ["NO_PROXY"] = f"{direct},localhost,127.0.0.1"
     logs.mkdir(exist_ok=True)
     key = hashlib.sha256(repr((parts, digest_of_sources())).encode()).hexdigest()
     progress = logs / f"nightly-{key[:16]}.json"
@@ -124,4 +130,5 @@ def run(parts: list[Part], logs: Path) -> Counter[str]:
     print()
     for name, (verdict, more) in verdicts.items():
         print(f"  {name:<21} {verdict:<8} {more}")
+    print(f"rows with a known miss: {sum(more.count(KNOWN_MISS) for _, more in verdicts.values())}")
     return Counter(verdict for verdict, _ in verdicts.values())

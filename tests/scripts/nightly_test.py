@@ -46,6 +46,20 @@ class Nightly(WithParts):
         self.parts("""nightly(a 1 "echo '[==========] Running 0 tests'")""")
         self.nightly("", 1, "0 passed, 1 failed")
 
+    def test_known_misses_are_shown_and_counted(self):
+        self.parts('nightly(a 1 "echo known miss: x; echo no known miss: y")',
+                   """nightly(b 1 "echo '  known miss: z'; false")""")
+        self.assertRegex(self.nightly("", 1, "1 passed, 1 failed"), "(?s)miss: x\n.*miss: z\nrows with a known miss: 2")
+
+    def test_fresh_diagnoses_forgive_few_seeds_and_nothing_but_diagnoses(self):
+        self.copy("tests/sim/fresh-diagnoses")
+        for failed, finding, end, code in ((0, "", 0, 0), (1, "lingers dead of n1", 1, 0), (1, "false alarm: ", 1, 1),
+                                           (4, "false dead of n1", 1, 1), (1, "false dead of n1", 134, 1)):
+            said = f"seed 1 FAILED: kill\n  {finding}\n  again: …\n" * failed + f"300 seeds, {failed} failed"
+            self.write("bin/holdfast-sim", f"#!/bin/sh\necho '{said}'\nexit {end}\n")
+            got, said = self.shell("PATH=$PWD/bin:$PATH tests/sim/fresh-diagnoses 300")
+            self.assertEqual((got, "known miss" in said), (code, failed > 0 and code == 0), said)
+
     def test_a_hang_is_cut_off(self):
         self.parts('nightly(a 1 "sleep 500")', "set_tests_properties(nightly.a PROPERTIES TIMEOUT 1)",
                    'nightly(b 1 "true")')
