@@ -6,6 +6,9 @@ holdfast_library(ctl DEPENDS holdfast_lab holdfast_client holdfast_guard holdfas
 target_compile_definitions(holdfast_ctl PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
 add_subdirectory(playground)
 add_executable(holdfast main.cc)
-target_link_libraries(holdfast PRIVATE holdfast_playground holdfast_ctl)
+# What bench, import and export run comes first, so that mold takes its copies of templates.
+target_link_libraries(holdfast PRIVATE holdfast_client holdfast_net holdfast_schema holdfast_kv holdfast_dump
+                      holdfast_playground holdfast_ctl)
 # In the folder of `holdfastd`, because the playground looks for it there.
 set_target_properties(holdfast PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
+holdfast_cold(holdfast_ctl holdfast_playground holdfast)

@@ -2,6 +2,7 @@
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE Release CACHE STRING "" FORCE)
 endif()
+option(HOLDFAST_QUICK "Optimize cold code, such as that of the command line, only lightly" OFF)
 set(HOLDFAST_SANITIZE "" CACHE STRING "Sanitizers, comma separated: address,undefined or thread")
 
 # Each compiler has warnings of its own. They are errors only with the one that CI uses.
@@ -97,3 +98,6 @@ if(HOLDFAST_MOLD_LINKS)
   add_link_options(-fuse-ld=mold)
 endif()
 set_property(GLOBAL PROPERTY USE_FOLDERS ON)
+
+# CMake also looks for libraries beside each entry of PATH. It would mix conda's fmt with the system's spdlog.
+set(CMAKE_FIND_USE_SYSTEM_ENVIRONMENT_PATH OFF)

@@ -2,12 +2,18 @@
 #                                   one library a folder, all its .cc files. Those of APART stay out of its
 #                                   unity unit, since only they need the code of client.capnp.
 # holdfast_test(NAME DEPENDS … [SOURCES …] [COMPUTES])
-#                                   one test program a folder of tests/, all its *_test.cc files. The code of
-#                                   the tests themselves is compiled without optimization, which halves the
-#                                   time that it takes. COMPUTES is for tests that compute much themselves:
-#                                   they are optimized, and fewer others run beside them.
-# Both glob, so that adding a file is adding a file.
+#                                   one test program a folder of tests/, all its *_test.cc files. It is optimized
+#                                   only lightly, unless it COMPUTES much. Then fewer others run beside it, too.
+# holdfast_cold(TARGET…)            with HOLDFAST_QUICK, these are optimized only lightly, which nearly halves the time
+#                                   to compile them. A program has one copy of each template: the first that it links.
+# The first two glob, so that adding a file is adding a file.
 find_package(Threads REQUIRED)
+
+function(holdfast_cold)
+  if(HOLDFAST_QUICK AND CMAKE_BUILD_TYPE STREQUAL "Release")
+    set_property(TARGET ${ARGN} APPEND PROPERTY COMPILE_OPTIONS -Og)
+  endif()
+endfunction()
 
 # Sets HOLDFAST_APART_<name> to those sources of a library that are in HOLDFAST_EDITED, so that their next edit does not
 # compile the whole unit. A change of that list does. So it changes only when the unit has an edit anyway.
@@ -53,7 +59,11 @@ function(holdfast_test name)
   set(kind computes)
   if(NOT ARG_COMPUTES)
     set(kind waits)
-    target_compile_options(${name}_test PRIVATE -O0)
+    target_compile_options(${name}_test PRIVATE $<IF:$<CONFIG:Debug>,-O0,-Og>)
+  endif()
+  # Each unit reads the same headers, which takes as long as five files. Larger ones would need too much memory.
+  if(NOT HOLDFAST_SANITIZE)
+    set_target_properties(${name}_test PROPERTIES UNITY_BUILD_BATCH_SIZE 24)
   endif()
   target_include_directories(${name}_test PRIVATE ${PROJECT_SOURCE_DIR})
   target_link_libraries(${name}_test PRIVATE ${ARG_DEPENDS} GTest::gtest GTest::gtest_main GTest::gmock)

@@ -12,4 +12,7 @@ add_custom_command(
           -P ${CMAKE_CURRENT_SOURCE_DIR}/page_files.cmake
   DEPENDS ${paths} page_files.cmake
   VERBATIM)
-target_sources(holdfast_playground PRIVATE ${made})
+# As a part of the library, the command would wait for all that the library links.
+add_library(page_files STATIC ${made})
+target_include_directories(page_files PRIVATE ${PROJECT_SOURCE_DIR})
+target_link_libraries(holdfast_playground PRIVATE page_files)

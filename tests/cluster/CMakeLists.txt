@@ -15,3 +15,4 @@ target_compile_definitions(cluster_test PRIVATE
   HOLDFAST_JEPSEN="$<TARGET_FILE:holdfast-jepsen>"
   HOLDFAST_RULES="${CMAKE_SOURCE_DIR}/packaging/prometheus/holdfast.rules.yml")
 add_dependencies(cluster_test holdfastd holdfast holdfast-jepsen)
+holdfast_cold(holdfast_cluster)

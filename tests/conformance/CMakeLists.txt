@@ -1,1 +1,2 @@
 holdfast_test(conformance COMPUTES DEPENDS holdfast_storage)
+holdfast_cold(conformance_test)

@@ -12,3 +12,4 @@ target_compile_definitions(holdfast-fuzz PRIVATE
 # Most of the compile time goes into headers that these files share.
 set_target_properties(holdfast-fuzz PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 16)
 add_dependencies(holdfast-fuzz holdfastd holdfast)
+holdfast_cold(holdfast-fuzz)

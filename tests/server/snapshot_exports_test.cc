@@ -14,8 +14,6 @@ namespace server {
 namespace {
 
 using base::Code;
-using testing::Answer;
-using testing::Caller;
 using testing::free_port;
 using testing::loopback_config;
 using testing::RunningNode;
@@ -33,7 +31,7 @@ class SnapshotExport : public ::testing::Test {
     session_ = caller_.open_session().session;
   }
   void put(const std::string& key, const std::string& value) {
-    const Answer answer = caller_.put(session_, ++sequence_, key, value);
+    const testing::Answer answer = caller_.put(session_, ++sequence_, key, value);
     ASSERT_EQ(answer.code, Code::kOk) << answer.detail;
   }
   struct Connection {
@@ -91,7 +89,7 @@ class SnapshotExport : public ::testing::Test {
   TemporaryDirectory directory_;
   RunningNode node_{without_probe()};
   net::Loop loop_;
-  Caller caller_{loop_, node_.client_port()};
+  testing::Caller caller_{loop_, node_.client_port()};
   std::uint64_t session_ = 0;
   std::uint64_t sequence_ = 0;
 };
@@ -145,13 +143,13 @@ TEST_F(SnapshotExport, AFewAtATimeAndWhoGoesMakesRoom) {
 /// A member that is behind does not know yet that somebody may not copy the state any more. Until
 /// the state is frozen it may have caught up, also with what was written after that.
 TEST_F(SnapshotExport, TheRightsInTheStateDecide) {
-  const auto change = [&](std::vector<kv::Operation> then) -> Caller::Fill {
+  const auto change = [&](std::vector<kv::Operation> then) -> testing::Caller::Fill {
     kv::Write write{kv::SessionId(session_), ++sequence_, 0, {}};
     write.transaction.then = std::move(then);
     return [write](schema::Call::Builder call) { schema::write(write, call.initWrite()); };
   };
   using Kind = kv::RightsOperation::Kind;
-  const Answer root = caller_.submit(
+  const testing::Answer root = caller_.submit(
       {change({kv::RightsOperation{.kind = Kind::kAddUser, .user = "root"},
                kv::RightsOperation{.kind = Kind::kGrantRole, .user = "root", .role = "root"}})})[0];
   ASSERT_EQ(root.code, Code::kOk) << root.detail;

@@ -17,13 +17,13 @@ constexpr Time kCost = 2 * kMillisecond;
 /// How many requests a member gets done from kBegin to kEnd, if it does nothing in vain.
 constexpr std::size_t kCapacity = (kEnd - kBegin) / kCost;
 
-struct Outcome {
+struct BurstOutcome {
   std::size_t done = 0;  // operations that ended well from kBegin to kEnd
   std::size_t leaders = 0;
   std::string violation;
 };
 
-Outcome overload(std::uint64_t seed, bool shedding) {
+BurstOutcome overload(std::uint64_t seed, bool shedding) {
   Options options;
   options.clients = 800;
   options.keys = 400;
@@ -33,7 +33,7 @@ Outcome overload(std::uint64_t seed, bool shedding) {
   Simulation simulation(seed, options);
   simulation.start();
   simulation.run_until(kEnd);
-  Outcome outcome;
+  BurstOutcome outcome;
   const History& history = simulation.history();
   outcome.done = static_cast<std::size_t>(
       std::count_if(history.begin(), history.end(), [](const Operation& operation) {
@@ -48,8 +48,8 @@ Outcome overload(std::uint64_t seed, bool shedding) {
 
 TEST(Overload, MembersThatRefuseWhatIsTooMuchGoOnWithTheRest) {
   for (std::uint64_t seed = 1; seed <= effort(3); ++seed) {
-    const Outcome with = overload(seed, true);
-    const Outcome without = overload(seed, false);
+    const BurstOutcome with = overload(seed, true);
+    const BurstOutcome without = overload(seed, false);
     std::fprintf(stderr, "seed %llu: of %zu requests, %zu with shedding, %zu without\n",
                  static_cast<unsigned long long>(seed), kCapacity, with.done, without.done);
     EXPECT_GE(with.done, kCapacity / 3) << "seed " << seed;
