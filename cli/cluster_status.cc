@@ -194,14 +194,6 @@ Answers ask_members(net::Loop& loop, const Options& options) {
   return ask_members(loop, options.endpoints, static_cast<std::uint32_t>(end_ms - now_ms));
 }
 
-ordered_json overload_json(const ClusterStatus& cluster) {
-  const auto load = cluster.overload();
-  if (!load) return nullptr;
-  return {{"bottleneck", load->bottleneck},
-          {"calls_per_second", load->calls_per_second},
-          {"bytes_per_second", load->bytes_per_second}};
-}
-
 std::string json_of(const ClusterStatus& cluster) {
   ordered_json members = ordered_json::array();
   for (const auto& row : cluster.members) members.push_back(member_json(row));

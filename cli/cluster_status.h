@@ -32,8 +32,6 @@ Answers ask_members(net::Loop& loop, const Options& options);
 std::uint32_t member_timeout_ms(const Options& options);
 
 std::string json_of(const ClusterStatus& cluster);
-/// Null if there is no overload.
-nlohmann::ordered_json overload_json(const ClusterStatus& cluster);
 /// The headline, and a line for each problem.
 std::string verdict_lines(const ClusterStatus& cluster);
 /// The same, a table of the members, and whether one member fewer would be enough for the load.

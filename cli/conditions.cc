@@ -24,6 +24,14 @@ nlohmann::ordered_json json_of(const FoundCondition& found) {
           {"found_by", found.found_by},  {"stage", condition.stage}};
 }
 
+nlohmann::ordered_json overload_json(const ClusterStatus& cluster) {
+  const auto load = cluster.overload();
+  if (!load) return nullptr;
+  return {{"bottleneck", load->bottleneck},
+          {"calls_per_second", load->calls_per_second},
+          {"bytes_per_second", load->bytes_per_second}};
+}
+
 JournalEvent event_of(const nlohmann::ordered_json& json) {
   const auto text = [&](const char* name) { return json.value(name, ""); };
   const auto number = [&](const char* name) { return json.value(name, std::uint64_t{0}); };

@@ -23,4 +23,7 @@ JournalEvent event_of(const nlohmann::ordered_json& json);
 /// The same as /health of this release has it, and `by`.
 nlohmann::ordered_json json_of(const JournalEvent& event);
 
+/// Null if there is no overload.
+nlohmann::ordered_json overload_json(const ClusterStatus& cluster);
+
 }  // namespace client::ctl

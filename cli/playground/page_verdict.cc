@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "cli/cluster_status.h"
-
 namespace client::ctl::playground {
 
 using nlohmann::ordered_json;
