@@ -2,8 +2,8 @@
 #                                   one library a folder, all its .cc files. Those of APART stay out of its
 #                                   unity unit, since only they need the code of client.capnp.
 # holdfast_test(NAME DEPENDS … [SOURCES …] [COMPUTES])
-#                                   one test program a folder of tests/, all its *_test.cc files. It is optimized
-#                                   only lightly, unless it COMPUTES much. Then fewer others run beside it, too.
+#                                   one test program a folder of tests/, all its *_test.cc files. It is not
+#                                   optimized, unless it COMPUTES much. Then fewer others run beside it, too.
 # holdfast_cold(TARGET…)            with HOLDFAST_QUICK, these are optimized only lightly, which nearly halves the time
 #                                   to compile them. A program has one copy of each template: the first that it links.
 # The first two glob, so that adding a file is adding a file.
@@ -59,7 +59,8 @@ function(holdfast_test name)
   set(kind computes)
   if(NOT ARG_COMPUTES)
     set(kind waits)
-    target_compile_options(${name}_test PRIVATE $<IF:$<CONFIG:Debug>,-O0,-Og>)
+    # glibc fortifies only optimized code, and some versions warn of that. CMake would drop a second -U_FORTIFY_SOURCE.
+    target_compile_options(${name}_test PRIVATE -O0 "SHELL:-U _FORTIFY_SOURCE")
   endif()
   # Each unit reads the same headers, which takes as long as five files. Larger ones would need too much memory.
   if(NOT HOLDFAST_SANITIZE)
