@@ -16,6 +16,12 @@
 
 namespace {
 
+#if __GLIBC_PREREQ(2, 31)
+using TimeZone = void;
+#else
+using TimeZone = struct timezone;
+#endif
+
 const std::atomic<std::int64_t>* mapped_offset = nullptr;
 
 [[gnu::constructor]] void map_offset() {
@@ -43,7 +49,7 @@ int clock_gettime(clockid_t clock_id, timespec* tp) noexcept {
 }
 
 // RocksDB reads the wall clock by these two, and waits by the third.
-int gettimeofday(timeval* tv, void*) noexcept {
+int gettimeofday(timeval* tv, TimeZone*) noexcept {
   timespec now{};
   clock_gettime(CLOCK_REALTIME, &now);
   *tv = {now.tv_sec, now.tv_nsec / 1000};
