@@ -1,6 +1,7 @@
 #include "client/verdict/partition.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "base/natural_order.h"
 
@@ -36,7 +37,7 @@ std::vector<std::vector<std::string>> partition_of(const std::vector<MemberRow>&
       const auto linked = std::ranges::stable_partition(left, [&](const MemberRow* other) {
         return !has_link_to(row, *other) && !has_link_to(*other, row);
       });
-      side.insert(side.end(), linked.begin(), linked.end());
+      std::ranges::copy(linked, std::back_inserter(side));
       left.erase(linked.begin(), linked.end());
     }
     std::sort(names.begin(), names.end(), base::NaturalOrder());
