@@ -59,8 +59,9 @@ function(holdfast_test name)
   set(kind computes)
   if(NOT ARG_COMPUTES)
     set(kind waits)
-    # glibc fortifies only optimized code, and some versions warn of that. CMake would drop a second -U_FORTIFY_SOURCE.
-    target_compile_options(${name}_test PRIVATE -O0 "SHELL:-U _FORTIFY_SOURCE")
+    # glibc may warn that it fortifies only optimized code. _FORTIFY_SOURCE must stay all the same: the size of an
+    # endpoint of Asio 1.36 depends on it.
+    target_compile_options(${name}_test PRIVATE -O0 -Wno-cpp)
   endif()
   # Each unit reads the same headers, which takes as long as five files. Larger ones would need too much memory.
   if(NOT HOLDFAST_SANITIZE)
