@@ -44,6 +44,7 @@ struct LinkView {
   Delay append = {};
   /// After a longer silence, the observer takes `peer` for silent. 0 from members before 0.7.0.
   std::uint32_t limit_ms = 0;
+  double possible_loss_ms = 0;  // LossMeter::possible_cost_ms() of what the observer sends
 };
 
 /// What a member measures of the stages that do not depend on others.

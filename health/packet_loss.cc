@@ -12,6 +12,8 @@ constexpr double kRetransmitMs = 200;
 /// A write waits for about so many segments on the leader's links: its call, its append and their
 /// answers, and those before each of them on the same connection.
 constexpr double kSegmentsOfWrite = 16;
+/// With less luck, a link that loses a few segments would have lost so many more.
+constexpr std::uint64_t kSparedSegments = 4;
 
 }  // namespace
 
@@ -24,12 +26,19 @@ void LossMeter::end_round(std::uint64_t sent, std::uint64_t lost) {
 double LossMeter::cost_ms() const {
   int lossy = 0;
   for (std::size_t i = 1; i < rounds_.size(); ++i) lossy += rounds_[i].lost > rounds_[i - 1].lost;
-  if (lossy < kMinLossyRounds) return 0;
+  return lossy < kMinLossyRounds ? 0 : cost_with(0);
+}
+
+double LossMeter::possible_cost_ms() const {
+  return rounds_.empty() ? 0 : cost_with(kSparedSegments);
+}
+
+double LossMeter::cost_with(std::uint64_t more_lost) const {
   const Totals &first = rounds_.front(), &last = rounds_.back();
   // `lost` falls when a segment turns out to have been sent again for nothing.
   if (last.lost <= first.lost || last.sent == first.sent) return 0;
-  const double share =
-      static_cast<double>(last.lost - first.lost) / static_cast<double>(last.sent - first.sent);
+  const double share = static_cast<double>(last.lost - first.lost + more_lost) /
+                       static_cast<double>(last.sent - first.sent);
   return std::min(1.0, share * kSegmentsOfWrite) * kRetransmitMs;
 }
 

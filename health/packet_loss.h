@@ -15,11 +15,15 @@ class LossMeter {
   /// By the last twenty rounds. Zero unless at least three of them lost something: one burst is no
   /// lossy link.
   double cost_ms() const;
+  /// What they would add with less luck. One lost segment is enough for this figure.
+  double possible_cost_ms() const;
 
  private:
   struct Totals {
     std::uint64_t sent = 0, lost = 0;
   };
+  double cost_with(std::uint64_t more_lost) const;
+
   std::deque<Totals> rounds_;  // the oldest first
 };
 

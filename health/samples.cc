@@ -78,8 +78,8 @@ std::optional<LinkSample> Samples::link(const Row& from, base::MemberId to) cons
   const auto is_settled = [&](const LinkView* each) {
     return each != nullptr && !is_overdue(*each) && each->heard_for_ms >= timeouts.settled_ms;
   };
-  const LinkView* view = from.find(to);
-  if (!is_settled(view) || !is_settled(other->find(from.observer))) return std::nullopt;
+  const LinkView *view = from.find(to), *back = other->find(from.observer);
+  if (!is_settled(view) || !is_settled(back)) return std::nullopt;
   const double base_ms = distance_ms(from.observer, to);
   // The cost of this member is without its own pauses already. A trip may meet two of another's.
   const double paused_ms =
@@ -87,7 +87,9 @@ std::optional<LinkSample> Samples::link(const Row& from, base::MemberId to) cons
   return LinkSample{
       without_pause(view->trip.peak_ms - base_ms, paused_ms),
       without_pause(view->append.now_ms - base_ms, paused_ms),
-      std::max({view->append.now_ms, view->append.peak_ms, view->trip.peak_ms}) - base_ms};
+      std::max({view->append.now_ms, view->append.peak_ms, view->trip.peak_ms}) - base_ms,
+      without_pause(view->append.usual_ms - base_ms, paused_ms),
+      std::max(view->possible_loss_ms, back->possible_loss_ms)};
 }
 
 }  // namespace health

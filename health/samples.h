@@ -28,9 +28,11 @@ Delay filter_appends(const Delay& timed, double loss_ms, const Row& leader, cons
 
 /// By how much a link is slower than it can be.
 struct LinkSample {
-  double trip_ms = 0;    // for health reports, at times
-  double append_ms = 0;  // for appends, now
-  double worst_ms = 0;   // for either, with the pauses
+  double trip_ms = 0;           // for health reports, at times
+  double append_ms = 0;         // for appends, now
+  double worst_ms = 0;          // for either, with the pauses
+  double usual_append_ms = 0;   // as timed, whatever was lost
+  double possible_loss_ms = 0;  // in either direction
 };
 
 /// The rows of one moment, as one member sees them. All arguments outlive this object.

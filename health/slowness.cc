@@ -65,15 +65,23 @@ double late_appends_ms(const Samples& samples, double times) {
   };
   if (leader == nullptr || std::ranges::any_of(leader->conditions, is_slow_network)) return 0;
   std::optional<double> others_ms;
+  double others_loss_ms = 0;
   for (const base::MemberId id : samples.voters) {
     const auto link = samples.link(*leader, id);
     if (!link || id == samples.own.observer) continue;
     const Row& row = *samples.row(id);
-    if (!row.has(ConditionKind::kSlow) && hindering(row.conditions, id, Purpose::kWrite).empty())
-      others_ms = std::max(others_ms.value_or(0), link->worst_ms);
+    if (row.has(ConditionKind::kSlow) || !hindering(row.conditions, id, Purpose::kWrite).empty())
+      continue;
+    others_ms = std::max(others_ms.value_or(0), link->worst_ms);
+    others_loss_ms = std::max(others_loss_ms, link->possible_loss_ms);
   }
   const auto own = samples.link(*leader, samples.own.observer);
-  return own && others_ms && own->append_ms > times * *others_ms ? own->append_ms : 0;
+  if (!own || !others_ms) return 0;
+  // If other links lose packets too, the leader may be lossy, and this link only unlucky.
+  const double own_ms = own->append_ms > times * others_loss_ms
+                            ? own->append_ms
+                            : std::min(own->append_ms, own->usual_append_ms);
+  return own_ms > times * *others_ms ? own_ms : 0;
 }
 
 /// Whether even the idle links of this follower are late, and the others take the same load easily.

@@ -343,6 +343,7 @@ struct Delay {
   nowUs @0 :UInt32;
   usualUs @1 :UInt32;
   peakUs @2 :UInt32;
+  lossUs @3 :UInt32;  # only in `trip`: what lost packets may add to a write; 0 before 0.7.0
 }
 struct LeadershipTransfer {
   # See health/cooldown.h.

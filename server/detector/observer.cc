@@ -160,6 +160,7 @@ health::Row Observer::own_row(std::uint64_t now_us, const raft::CoreStatus& core
     link.limit_ms = peer.phi.limit_ms();
     link.round_trip_ms = peer.trips.median_ms();
     link.trip = peer.trips.delay();
+    link.possible_loss_ms = peer.loss.possible_cost_ms();
     if (const auto theirs = matrix_.rows().find(id); theirs != matrix_.rows().end())
       link.append = health::filter_appends(meter_.appends_to(id), peer.loss.cost_ms(), row,
                                            theirs->second.row, timeouts_);

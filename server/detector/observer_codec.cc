@@ -77,6 +77,7 @@ void write_link(const health::LinkView& link, const SentRow& sent,
   to.setAppendAgeMs(link.append_age_ms);
   to.setHeardForMs(link.heard_for_ms);
   write_delay(link.trip, to.initTrip());
+  to.getTrip().setLossUs(bounded<std::uint32_t>(link.possible_loss_ms * 1000));
   if (sent.row.leads) write_delay(link.append, to.initAppend());
   const auto echo = std::find_if(sent.echoes.begin(), sent.echoes.end(),
                                  [&](const Echo& each) { return each.peer == link.peer; });
@@ -140,6 +141,7 @@ void read_link(schema::ObservedPeer::Reader from, SentRow& to) {
   link.append_age_ms = from.getAppendAgeMs();
   link.heard_for_ms = from.getHeardForMs();
   link.trip = read_delay(from.getTrip());
+  link.possible_loss_ms = from.getTrip().getLossUs() / 1000.0;
   link.append = read_delay(from.getAppend());
   if (from.getEchoUs() != 0) to.echoes.push_back({link.peer, from.getEchoUs(), from.getHeldUs()});
   to.row.links.push_back(link);

@@ -4,9 +4,11 @@
 #include <array>
 #include <functional>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "base/random.h"
+#include "health/packet_loss.h"
 #include "health/transfer_policy.h"
 
 namespace health {
@@ -27,6 +29,10 @@ class Leaders : public ::testing::TestWithParam<unsigned> {
  protected:
   void SetUp() override {
     for (unsigned id = 1; id <= GetParam(); ++id) voters_.emplace_back(id);
+    reset_machines();
+  }
+  void reset_machines() {
+    machines_.clear();
     for (const MemberId id : voters_) machines_[id];
   }
   Machine& at(unsigned id) { return machines_.at(MemberId(id)); }
@@ -573,6 +579,63 @@ TEST_P(Leaders, OneLateReportConfirmsWhatTheAppendsOfALeaderHaveShown) {
   edit_ = [](Row& row) { row.links[0].trip.peak_ms += row.leads ? 200 : 0; };
   run_ms(100);
   EXPECT_EQ(slow(), "n1");
+}
+
+/// With few packets, one link of a lossy leader often loses several times as many as another.
+TEST_P(Leaders, RandomLossIsBlamedOnTheLossyMemberAlone) {
+  base::Random random(1);
+  struct Connection {
+    std::uint64_t sent = 0, lost = 0;
+    LossMeter meter;
+  };
+  std::map<std::pair<MemberId, MemberId>, Connection> connections;
+  MemberId lossy;
+  double share = 0;
+  edit_ = [&](Row& row) {
+    for (LinkView& link : row.links) {
+      Connection& each = connections[{row.observer, link.peer}];
+      for (int i = 0; i < 8 && (row.leads || link.peer == leader_); ++i, ++each.sent)
+        each.lost += (row.observer == lossy || link.peer == lossy) && random.unit() < share;
+      each.meter.end_round(each.sent, each.lost);
+      link.append = filter_appends(link.append, each.meter.cost_ms(), row, Row(), Timeouts());
+      link.possible_loss_ms = each.meter.possible_cost_ms();
+    }
+  };
+  for (const auto& [loss, leads] : {std::pair(0.02, true), {0.05, true}, {0.05, false}}) {
+    int wrong = 0, right = 0;
+    for (int trial = 0; trial < 40; ++trial) {
+      share = 0;
+      run_ms(3000);
+      reset_machines();  // ends the cooldown
+      run_ms(3000);
+      share = loss;
+      lossy = leads ? leader_ : MemberId(leader_.value % GetParam() + 1);
+      std::set<std::string> named;
+      for (int second = 0; second < 6; ++second) {
+        run_ms(1000);
+        if (!slow().empty()) named.insert(slow());
+      }
+      right += named.erase(name(lossy)) > 0;
+      wrong += !named.empty();
+    }
+    EXPECT_EQ(wrong, 0) << loss;
+    if (loss < 0.05) continue;  // a mild fault need not be named
+    EXPECT_GE(right, leads ? 20 : 40) << loss;
+  }
+}
+
+TEST_P(Leaders, LossOnOtherLinksHidesNoDelayedOrNarrowFollower) {
+  edit_ = [](Row& row) {
+    for (LinkView& link : row.links) link.possible_loss_ms = 200;
+  };
+  for (const auto stage : {&Machine::link_ms, &Machine::append_ms}) {
+    run_ms(10'000);
+    ASSERT_EQ(slow(), "");
+    at(2).*stage += 20;
+    run_ms(1500);
+    EXPECT_EQ(slow(), "n2");
+    at(2).*stage -= 20;
+  }
 }
 
 TEST_P(Leaders, AFewGoodSecondsOfLossyLinksEndNoCooldown) {

@@ -341,6 +341,21 @@ TEST_F(Observers, ALeaderWhoseLinksLoseSegmentsYieldsButNotForABurstOrOneLink) {
   EXPECT_NE(member(1).yielded.front().second.find("network"), std::string::npos);
 }
 
+TEST_F(Observers, OneLostSegmentOfAFollowerIsToldToTheOthers) {
+  leads(1);
+  run_ms(500);
+  member(2).own.segments[MemberId(1)] = {100, 1};
+  run_ms(500);
+  const ObserverReport report = member(3).observer.report(now_us_);
+  std::vector<std::pair<MemberId, MemberId>> lossy;
+  for (const SeenRow& seen : report.rows) {
+    for (const health::LinkView& link : seen.row.links) {
+      if (link.possible_loss_ms > 0) lossy.emplace_back(seen.row.observer, link.peer);
+    }
+  }
+  EXPECT_EQ(lossy, (std::vector{std::pair(MemberId(2), MemberId(1))}));
+}
+
 TEST_F(Observers, OneLongPauseMakesNobodySlow) {
   leads(1);
   run_ms(10'000);
