@@ -5,6 +5,7 @@ import tempfile
 import unittest
 from dataclasses import replace
 from pathlib import Path
+from unittest import mock
 from xml.etree import ElementTree
 
 sys.dont_write_bytecode = True
@@ -12,7 +13,8 @@ from calm import Count
 from curves import ETCD, HOLDFAST, Point, Results, Run, append_run, plan, read_runs, whole_map
 from drawing import draw, y_of
 from real import Verdict
-from saturation import ROWS, Seen
+from sandbox import Sandboxes
+from saturation import KNOWN_MISSES, ROWS, Seen
 
 LOSS = Point(HOLDFAST, "loss", "leader", 5)
 KILL = Point(HOLDFAST, "kill", "leader")
@@ -99,6 +101,14 @@ class Resuming(unittest.TestCase):
         self.assertEqual([each.store for each in points], [HOLDFAST, ETCD, HOLDFAST, ETCD, HOLDFAST, HOLDFAST])
 
 
+class Running(unittest.TestCase):
+    def test_trials_run_after_a_batch_that_was_not_read_to_its_end(self) -> None:
+        sandboxes, process = Sandboxes(Path(), Path()), mock.Mock(communicate=lambda timeout: (b"result", None))
+        with mock.patch.object(sandboxes, "run", lambda *_: sandboxes.wait(process)):
+            for _ in range(2):
+                self.assertEqual(next(sandboxes.run_all([("trial", bytes)], jobs=1)), ("trial", b"result"))
+
+
 class Drawing(unittest.TestCase):
     def test_each_curve_has_a_panel(self) -> None:
         results = Results([])
@@ -121,6 +131,13 @@ class Saturation(unittest.TestCase):
         for bad in (Seen(0.59), Seen(1, get_s=1.1), Seen(1, put_s=1.6), Seen(1, recovery_s=1.6), Seen(1, failed=1),
                     Seen(1, lost_locks=1), Seen(1, terms=2), Seen(1, blames=("slow",)), Seen(1, lags=True)):
             self.assertEqual(len(bad.misses(ROWS["burst-70"])), 1, bad)
+
+    def test_a_known_miss_tells_both_figures_and_fails_if_it_gets_worse(self) -> None:
+        for name, bounds in KNOWN_MISSES.items():
+            self.assertEqual(Seen(1, get_s=2).misses(bounds), [])
+            self.assertEqual(Seen(1, get_s=2).misses(ROWS[name], "promised"), ["get 2 s, promised 1 s"])
+            for worse in (Seen(1, get_s=3.1), Seen(1, lost_locks=1), Seen(1, lags=True), Seen(1, blames=("gray",))):
+                self.assertEqual(len(worse.misses(bounds)), 1, worse)
 
 
 if __name__ == "__main__":

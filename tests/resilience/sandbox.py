@@ -86,6 +86,7 @@ class Sandboxes:
             except BaseException:
                 self.ending.set()
                 pool.shutdown(cancel_futures=True)
+                self.ending.clear()  # a caller that only stopped reading may run more trials
                 raise
 
 

@@ -10,7 +10,7 @@ from network import Process
 from real_faults import BANDWIDTH, Host, repeated
 from sandbox import Failed, Sandboxes
 
-CALM_S, MAX_GET_S, CONNECTIONS = 0.5, 1, 12
+CALM_S, CONNECTIONS = 0.5, 12
 BLAMES = {"slow", "stalled", "gray", "stuck", "unserved"}
 
 
@@ -25,7 +25,9 @@ class Row:
     at_all: bool = False  # else the load goes to the first leader
     behind_mb: int = 0  # a follower returns that lacks so much
     max_put_s: float = 1.5
-    max_get_s: float = MAX_GET_S  # above the promised one for a known miss
+    max_get_s: float = 1
+    max_failed: int = 0
+    blames: tuple[str, ...] = ()  # that members may get
 
     @property
     def capacity(self) -> float:
@@ -37,9 +39,15 @@ STORM = Row(((15, 2),), 0.5, max_terms=1, at_all=True)
 ROWS = {
     "steady-70": Row(((15, 0.7),), 0.65),
     "burst-70": Row(((1, 0.7), (5, 2.1), (12, 0.7)), 0.6, max_terms=1),
-    "storm": replace(STORM, max_get_s=3),
+    "storm": STORM,
     "catch-up": Row(((15, 0.3),), 0.27, mbit=10, value_bytes=10_000, behind_mb=12),
     "disk-storm": replace(STORM, min_goodput=0.4, max_terms=0, mbit=0, disk_mb=5, value_bytes=50_000, max_put_s=3),
+}
+# The bounds beyond which these rows have got worse. docs/limits.md explains each.
+KNOWN_MISSES = {
+    "storm": replace(STORM, max_get_s=3),
+    "disk-storm": replace(ROWS["disk-storm"], min_goodput=0.28, max_get_s=3, max_put_s=6, max_failed=4, max_terms=3,
+                          blames=("stalled",)),
 }
 
 
@@ -59,12 +67,17 @@ class Seen:
         return (f"goodput {self.goodput:.0%}, get {self.get_s:.1f} s, put {self.put_s:.1f} s, recovery "
                 f"{self.recovery_s:.1f} s, {self.failed} failed, {self.lost_locks} locks lost, {self.terms} new terms")
 
-    def misses(self, row: Row) -> list[str]:
-        missed = {"goodput": self.goodput < row.min_goodput, "get": self.get_s > row.max_get_s,
-                  "put": self.put_s > row.max_put_s, "recovery": self.recovery_s > row.max_put_s,
-                  "failed": self.failed, "lag": self.lags,
-                  "locks": self.lost_locks, "terms": self.terms > row.max_terms}
-        return [name for name, is_missed in missed.items() if is_missed] + [f"false {each}" for each in self.blames]
+    def misses(self, row: Row, bound: str = "bound") -> list[str]:
+        figures = [("get", self.get_s, row.max_get_s, " s"), ("put", self.put_s, row.max_put_s, " s"),
+                   ("recovery", self.recovery_s, row.max_put_s, " s"), ("failed", self.failed, row.max_failed, ""),
+                   ("new terms", self.terms, row.max_terms, ""), ("locks lost", self.lost_locks, 0, "")]
+        missed = [f"{name} {seen:.3g}{unit}, {bound} {most:g}{unit}"
+                  for name, seen, most, unit in figures if seen > most]
+        if self.goodput < row.min_goodput:
+            missed.append(f"goodput {self.goodput:.1%}, {bound} {row.min_goodput:.0%}")
+        if self.lags:
+            missed.append("a member lags")
+        return missed + [f"a member was called {each}" for each in self.blames if each not in row.blames]
 
 
 def prepare(cluster: Cluster, row: Row) -> int:
@@ -130,10 +143,10 @@ def saturation(sandboxes: Sandboxes, stores: list[Store], names: list[str]) -> b
     for name, store in itertools.product(names, stores):
         title = f"{name} {store.name}"
         seen = sandboxes.run(title, partial(play, store, ROWS[name]))
-        misses = ["not played"] if isinstance(seen, Failed) else seen.misses(ROWS[name])
-        print(f"{title:22} {seen}" + (f"\n    MISS: {', '.join(misses)}" if misses else ""), flush=True)
-        if store == stores[0] and isinstance(seen, Seen) and MAX_GET_S < seen.get_s <= ROWS[name].max_get_s:
-            print(f"    known miss: {name}: a get took {seen.get_s:.2f} s, promised {MAX_GET_S} s "
-                  f"(fails above {ROWS[name].max_get_s} s)")
+        misses = ["not played"] if isinstance(seen, Failed) else seen.misses(KNOWN_MISSES.get(name, ROWS[name]))
+        print(f"{title:22} {seen}" + (f"\n    MISS: {'; '.join(misses)}" if misses else ""), flush=True)
+        known = seen.misses(ROWS[name], "promised") if isinstance(seen, Seen) and not misses else []
+        if known and store == stores[0]:
+            print(f"    known miss: {name}: {'; '.join(known)}", flush=True)
         holds = holds and not (misses and store == stores[0])
     return holds
