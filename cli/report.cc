@@ -12,8 +12,12 @@
 namespace client::ctl {
 namespace {
 
-const char* advice(const base::Status& status) {
+const char* advice(const std::string& what, const base::Status& status) {
   const base::CodeTraits& code = base::traits(status.code());
+  if (code.applied == base::Applied::kUnknown && what == "move-leader") {
+    return "`holdfast status` shows who leads now, and who lags. It is safe to try again; a longer "
+           "--timeout gives the member more time to catch up.";
+  }
   if (code.applied == base::Applied::kUnknown)
     return "It may or may not have been done, and may still be. A read cannot rule that out.";
   if (code.code == base::Code::kNoLeader)
@@ -117,7 +121,7 @@ std::string failure(const std::string& what, const Outcome& outcome, Format form
     return json_line(json);
   }
   std::string text = "holdfast: " + base::printable(what + ": " + cause_of(outcome)) + "\n";
-  const char* then = advice(status);
+  const char* then = advice(what, status);
   if (then != nullptr) text += std::string(then) + "\n";
   return text;
 }

@@ -21,6 +21,9 @@ TEST(Report, AFailureSaysWhatToWhatAndWhatToDo) {
   EXPECT_NE(text.find("put"), std::string::npos);
   EXPECT_NE(text.find("n1:7400"), std::string::npos);
   EXPECT_NE(text.find("may or may not"), std::string::npos);
+  const std::string move = failure("move-leader", unknown, Format::kSimple);
+  EXPECT_EQ(move.find("may or may not"), std::string::npos) << move;
+  EXPECT_NE(move.find("shows who leads now"), std::string::npos) << move;
   const json parsed = json::parse(failure("put", unknown, Format::kJson));
   EXPECT_EQ(parsed["error"]["code"], "timeout");
   EXPECT_EQ(parsed["error"]["applied"], "unknown");
