@@ -5,7 +5,7 @@ namespace server {
 bool FairQueue::add(std::uint64_t id, std::uint64_t cost, std::size_t size_bytes,
                     const void* connection) {
   const bool is_first = !lines_.contains(connection);
-  if (!empty() && bytes_ + size_bytes > (is_first ? kMaxBytes : kMaxBytes / 2)) return false;
+  if (!empty() && bytes_ + size_bytes > (is_first ? max_bytes_ : max_bytes_ / 2)) return false;
   bytes_ += size_bytes;
   if (is_first) order_.push_back(connection);
   lines_[connection].push_back({id, cost, size_bytes});

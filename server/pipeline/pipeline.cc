@@ -175,11 +175,15 @@ void Pipeline::refuse(const CallPtr& call, const char* why) {
   counters_.refused_calls += call->has_ended();
 }
 
+/// A write that finds no room in the window returns its turn at once.
 void Pipeline::give_turns(Turns& turns) {
-  std::vector<CallPtr> due;
-  for (const std::uint64_t id : turns.take([this](auto each) { return calls_.contains(each); }))
-    due.emplace_back(calls_.at(id))->has_turn = true;
-  resume(due);
+  while (true) {
+    std::vector<CallPtr> due;
+    for (const std::uint64_t id : turns.take([this](auto each) { return calls_.contains(each); }))
+      due.emplace_back(calls_.at(id))->has_turn = true;
+    if (due.empty()) return;
+    resume(due);
+  }
 }
 
 void Pipeline::resume(const std::vector<CallPtr>& calls) {
@@ -226,8 +230,8 @@ void Pipeline::plan_flush() {
 void Pipeline::flush() {
   for (const auto& connection : std::exchange(roomy_, {})) admit_waiting(*connection);
   give_turns(read_turns_);
-  give_turns(write_turns_);
   give_room();
+  give_turns(write_turns_);
   sessions_.wake();
   ask_for_fresh_rights();
   flush_planned_ = false;

@@ -173,6 +173,7 @@ class Pipeline {
   void time_out(const CallPtr& call);
   void end(const CallPtr& call, Answer&& answer);
   void end_turn(Call& call);
+  void return_turn(Call& call);
   void record(const Call& call, const Answer& answer);
 
   const PipelineOptions options_;
@@ -185,7 +186,7 @@ class Pipeline {
   WriteWindow window_{options_.time_scale};
   /// The writes that wait for room in it. Small ones wait apart, since a follower forwards for all
   /// of its clients on one connection.
-  FairQueue small_writes_, large_writes_;
+  FairQueue small_writes_, large_writes_{2 * FairQueue::kMaxBytes};
   std::uint64_t window_bytes_ = 0, passed_bytes_ = 0;  // in flight, by Call::Room
   Passwords passwords_;
   Sessions sessions_;

@@ -352,6 +352,10 @@ void Pipeline::end(const CallPtr& call, Answer&& answer) {
 
 void Pipeline::end_turn(Call& call) {
   free_room(call);
+  return_turn(call);
+}
+
+void Pipeline::return_turn(Call& call) {
   if (!std::exchange(call.has_turn, false)) return;
   turns_of(call).ended(call.work_us);
   plan_flush();

@@ -40,6 +40,7 @@ bool Pipeline::has_room(const CallPtr& call) {
     take_room(*call, Call::Room::kPassed);
   } else {
     call->stage = Stage::kWindow;
+    return_turn(*call);  // revokes and locks need one. It gets another once it has room.
     if (!(call->is_small ? small_writes_ : large_writes_).add(call->id, bytes, bytes, &connection))
       refuse(call, "too much is queued at this member");
     return false;
@@ -83,6 +84,7 @@ void Pipeline::give_room(FairQueue& queue, Call::Room room) {
     const auto found = calls_.find(id);
     if (found == calls_.end() || found->second->stage != Stage::kWindow) return false;
     next = found->second;
+    if (next->room != Call::Room::kNone) return false;  // it was queued under two leaders
     if (!is_late(*next)) return true;
     late.push_back(next);
     return false;

@@ -21,13 +21,13 @@ constexpr std::uint64_t kWriteRangeUs = 50'000;
 constexpr std::uint64_t kOperationUs = 12;
 /// Most leases have a few keys, which go with them. Whoever releases a lock revokes one.
 constexpr std::uint64_t kRevokeUs = 2000;
-constexpr std::uint64_t kBytesAUs = 64;
 constexpr std::uint64_t kShortUs = 250;
 constexpr std::size_t kCallBytes = 64;
 constexpr std::size_t kMaxPasswordBytes = 1024;
 
-std::uint64_t work_of_write(const kv::Transaction& transaction, std::uint64_t size_bytes) {
-  std::uint64_t work_us = size_bytes / kBytesAUs;
+/// Its bytes do not count: the write window bounds those.
+std::uint64_t work_of_write(const kv::Transaction& transaction) {
+  std::uint64_t work_us = 0;
   (void)kv::any_operation(transaction, [&](const kv::Operation& each) {
     work_us += std::holds_alternative<kv::RevokeOperation>(each) ? kRevokeUs : kOperationUs;
     return false;
@@ -61,7 +61,7 @@ struct Preparation {
     if (!status.is_ok()) return status;
     write.transaction.by = call.caller->author;
     call.size_bytes += kv::size_bytes(write.transaction);
-    call.work_us = work_of_write(write.transaction, call.size_bytes);
+    call.work_us = work_of_write(write.transaction);
     call.audit = audited(write.transaction);
     return status;
   }

@@ -160,6 +160,30 @@ TEST_F(WindowOfWrites, SmallWritesLeasesAndProbesPass) {
     EXPECT_EQ(spared.call->stage, Stage::kLeader);
 }
 
+TEST_F(WindowOfWrites, WritesThatWaitForRoomKeepNobodyFromATurn) {
+  bytes_per_ms_ = 5000;
+  for (const std::size_t puts : {1, 100}) {
+    SCOPED_TRACE(::testing::Message() << puts << " puts in each write");
+    kv::Write large;
+    for (std::size_t i = 0; i < puts; ++i)
+      large.transaction.then.emplace_back(
+          kv::PutOperation{std::to_string(i), std::string(100'000 / puts, 'v')});
+    std::vector<Asked> import;
+    while (import.size() < 290) import.push_back(begin(large));
+    member_.pass(10);
+    EXPECT_EQ(import.back().call->retries, 0u) << "30 MB may wait";
+    EXPECT_EQ(write(kv::RevokeOperation{base::LeaseId(1)}).call->stage, Stage::kLeader);
+    // A lock of etcd's reads a range, so it waits for the long writes that are in flight.
+    const Asked lock = begin(
+        kv::Write{.transaction = {.then = {kv::PutOperation{"lock/1", ""},
+                                           kv::RangeOperation{.range = {"lock/", "lock0"}}}}});
+    run(300);
+    EXPECT_FALSE(lock.waits());
+    run(10'000);
+    for (const Asked& each : import) ASSERT_EQ(each.code(), Code::kOk);
+  }
+}
+
 TEST_F(WindowOfWrites, NobodyWaitsForAllOfAnImport) {
   run(3000, 100, 100'000);
   for (int i = 0; i < 30; ++i) put();
