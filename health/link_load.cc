@@ -33,12 +33,13 @@ void LinkLoad::round(const LinkRound& links, bool is_slow) {
   if (links.feeds_returned_member) rounds_.clear();
   counted_ = counts ? std::min(counted_ + 1, rounds_.size()) : 0;
   follow_slowdown();
+  const bool is_lossy = follow_loss();
   if (before_slowdown_ || has_carried_more()) {
     loaded_rounds_ = 0;
     return;
   }
   const std::size_t rounds = std::min(counted_, kRoundsPerSecond);
-  if (!is_slow || rounds < kRoundsPerSecond / 2) return;
+  if (!is_slow || is_lossy || rounds < kRoundsPerSecond / 2) return;
   const LinkRound all = sum(rounds);
   const double for_bytes_ms = all.append_ms - all.trip_ms;
   if (all.bytes * kRoundsPerSecond >= kMinBytesPerSecond * rounds &&
@@ -54,6 +55,19 @@ void LinkLoad::follow_slowdown() {
                            queue_ms(now) > 3 * queue_ms(before) + kQuickMs &&
                            now.bytes < before.bytes + before.bytes / 8;
   before_slowdown_ = is_slowdown ? std::optional(before) : std::nullopt;
+}
+
+/// Returns whether the links lose packets although they are not full. A full link drops packets,
+/// too. But then its router has a queue, or it carries much more than it did without one.
+bool LinkLoad::follow_loss() {
+  constexpr double kLossyMs = 30, kDecay = 0.9, kMoreLoad = 1.5;
+  if (rounds_.size() < kRoundsPerSecond) return false;
+  const LinkRound& now = rounds_.front();
+  const auto bytes = static_cast<double>(sum(kRoundsPerSecond).bytes);
+  if (now.sender_queue_ms < kQuickMs + now.distance_ms / 4)
+    quick_bytes_ = std::max(bytes, now.loss_ms > 0 ? quick_bytes_ : kDecay * quick_bytes_);
+  return now.loss_ms >= kLossyMs && now.router_queue_ms < kQuickMs &&
+         bytes <= kMoreLoad * quick_bytes_;
 }
 
 /// Clients that wait for their answers build no queue on a link that narrows. It only carries less.

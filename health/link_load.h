@@ -19,11 +19,15 @@ struct LinkRound {
   double append_ms = 0;
   double trip_ms = 0;      // of a small message
   double distance_ms = 0;  // the shortest trip ever
+  // The most of any link.
+  double loss_ms = 0;          // what lost packets add to a write
+  double router_queue_ms = 0;  // by which the median trip exceeds the distance
+  double sender_queue_ms = 0;  // by which appends exceed that trip, without `loss_ms`
 };
 
 /// Links are loaded if they carry much while they are slow, and appends take longer than small
-/// messages. A delay hits both alike, and a link that is broken or very narrow carries little.
-/// Nor is it the load if the links have carried as much a moment ago, and quickly.
+/// messages. A delay hits both alike, and a link that is broken or very narrow carries little. Nor
+/// is it load if they have just carried as much quickly, or lose packets without being full.
 class LinkLoad {
  public:
   static constexpr std::uint64_t kMinBytesPerSecond = 150'000;
@@ -38,12 +42,14 @@ class LinkLoad {
  private:
   void follow_slowdown();
   bool has_carried_more() const;
+  bool follow_loss();
   LinkRound sum(std::size_t rounds, std::size_t skipped = 0) const;
 
   std::deque<LinkRound> rounds_;  // the newest first
   std::size_t counted_ = 0;       // so many of them have come since the links became slow
   std::optional<LinkRound> before_slowdown_;  // the sum of half a second
-  int slow_rounds_ = 0, loaded_rounds_ = 0;   // that are left until each is forgotten
+  double quick_bytes_ = 0;  // a second, that the links have lately carried without a queue
+  int slow_rounds_ = 0, loaded_rounds_ = 0;  // that are left until each is forgotten
 };
 
 }  // namespace health

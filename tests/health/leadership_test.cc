@@ -624,6 +624,62 @@ TEST_P(Leaders, RandomLossIsBlamedOnTheLossyMemberAlone) {
   }
 }
 
+TEST_P(Leaders, LoadExcusesNoLoss) {
+  base::Random random(1);
+  MemberId lossy;
+  edit_ = [&](Row& row) {
+    for (LinkView& link : row.links) {
+      if (row.observer != lossy && link.peer != lossy) continue;
+      link.append = filter_appends(link.append, 160, row, Row(), Timeouts());
+      link.possible_loss_ms = 180;
+    }
+  };
+  // On a long link, loss also takes away TCP's bandwidth, and appends queue at the sender.
+  for (const auto& [bytes, queue_ms] : {std::pair(40'000u, 1.0), {40'000, 300}, {250'000, 20}}) {
+    for (const bool leads : {true, false}) {
+      SCOPED_TRACE(::testing::Message() << bytes << " B, " << queue_ms << " ms, " << leads);
+      const auto load = [&, mean = bytes](int rounds) {
+        for (int i = 0; i < rounds; ++i, run_ms(100))
+          log_bytes_ = random.between(mean / 2, mean * 3 / 2);
+      };
+      lossy = {};
+      everywhere(&Machine::append_ms, 0);
+      load(30);
+      reset_machines();
+      load(30);
+      lossy = leads ? leader_ : MemberId(leader_.value % GetParam() + 1);
+      at(lossy.value).append_ms = queue_ms;
+      load(30);
+      for (int second = 0; second < 30; ++second, load(10)) {
+        ASSERT_NE(leader_, lossy);
+        ASSERT_EQ(slow(), name(lossy)) << "in second " << second;
+      }
+    }
+  }
+}
+
+TEST_P(Leaders, PacketsThatAFullLinkDropsAreLoad) {
+  // A policer drops without a queue.
+  for (const auto& [before, router_ms] :
+       {std::pair(100, 20.0), {100, 0}, {20'000, 0}, {45'000, 20}}) {
+    log_bytes_ = before;
+    run_ms(20'000);
+    log_bytes_ = 60'000;
+    everywhere(&Machine::append_ms, 200);
+    edit_ = [&, ms = router_ms](Row& row) {
+      for (LinkView& link : row.links) {
+        if (!row.leads && link.peer != leader_) continue;
+        link.round_trip_ms = ms + 0.2;
+        link.trip.peak_ms = link.possible_loss_ms = 200;
+      }
+    };
+    for (int second = 0; second < 20; ++second, run_ms(1000)) ASSERT_EQ(slow(), "") << before;
+    edit_ = [](Row&) {};
+    everywhere(&Machine::append_ms, 0);
+  }
+  EXPECT_EQ(moves_, std::vector<std::string>());
+}
+
 TEST_P(Leaders, LossOnOtherLinksHidesNoDelayedOrNarrowFollower) {
   edit_ = [](Row& row) {
     for (LinkView& link : row.links) link.possible_loss_ms = 200;

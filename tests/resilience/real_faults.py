@@ -163,6 +163,8 @@ def no_descriptors(host: Host) -> Iterator[None]:
 
 unplugged = switched(lambda host: run("ip", "link", "set", host.name, "down"),
                      lambda host: run("ip", "link", "set", host.name, "up"))
+delayed = switched(lambda host: host.cluster.network.impair([host.i], delay_ms=25),
+                   lambda host: host.cluster.network.impair([]))
 stopped = switched(lambda host: host.cluster.signal(host.i, signal.SIGSTOP),
                    lambda host: host.cluster.signal(host.i, signal.SIGCONT))
 
@@ -211,7 +213,9 @@ FAULTS = {
     "drop-host": Fault(firewall("drop", clients_too=True), "unplug", serves=False),
     "reject": replace(DROP, inject=firewall("meta l4proto tcp reject with tcp reset")),
     "loss-2": Fault(firewall("numgen random mod 100 < 2 drop"), "narrow-link", must_be_named=False),
+    "loss-5": Fault(firewall("numgen random mod 100 < 5 drop"), "slightly-lossy"),
     "loss-10": replace(DROP, inject=firewall("numgen random mod 100 < 10 drop"), comes_and_goes=True),
+    "delay": Fault(delayed, "slow-link"),
     "flapping": Fault(pulsed(unplugged, 1, 2), "unplug", serves=False, seconds=7.5, comes_and_goes=True),
     "mtu": MTU,
     "mtu-long": replace(MTU, seconds=30),
@@ -222,3 +226,6 @@ FAULTS = {
     "cpu-quota": Fault(pulsed(stopped, 0.08, 0.1), "starve"),
     "no-descriptors": Fault(no_descriptors, "no-descriptors", warm_s=SETTLED_S),
 }
+# Load must excuse no fault. The four clients then put 400 kB a second.
+FAULTS |= {f"{name}-loaded": replace(FAULTS[name], value_bytes=4000)
+           for name in ("loss-5", "loss-10", "delay", "disk-slow")}
