@@ -446,8 +446,9 @@ void Checks::read(std::size_t number, base::Index applied, base::Index committed
 }
 
 void Checks::replied(const kv::Write& write, kv::Reply reply) {
-  // A session keeps a large reply without its results, and says so in the detail.
-  const bool shortened = reply.repeated && reply.code == base::Code::kOk && !reply.detail.empty();
+  // A session keeps a large reply without its results.
+  const bool shortened =
+      reply.repeated && reply.code == base::Code::kOk && reply.result.results.empty();
   reply.detail.clear();
   const std::vector<Judgement>& said = ledger_.judgements(write.session, write.sequence);
   if (said.empty() && ledger_.has_forgotten(write.session, write.sequence)) return;

@@ -9,9 +9,7 @@ Copies::Copies(EventQueue& queue, Journal& journal, Cluster& cluster, std::uint6
       journal_(journal),
       cluster_(cluster),
       options_(cluster.options()),
-      random_(seed) {
-  options_.managed_clients = 0;
-}
+      random_(seed) {}
 
 void Copies::go_on(Time end) {
   queue_.after(random_.below(options_.fault_time / 2 + 1), [this, end] {

@@ -43,7 +43,7 @@ class Copies {
   EventQueue& queue_;
   Journal& journal_;
   Cluster& cluster_;
-  Options options_;  // of the copies
+  const Options& options_;
   base::Random random_;
   std::vector<std::shared_ptr<Copy>> running_;
   /// By the nonce of the process that has it, and the number of the other node.

@@ -10,7 +10,6 @@
 #include "sim/pipeline_host.h"
 #include "sim/steps.h"
 #include "sim/verdict_check.h"
-#include "storage/codec.h"
 
 namespace sim {
 namespace {
@@ -174,12 +173,10 @@ class DiagnosisRun {
     if (network(options_.clients) >= kShare) background["all-slow/network"] = slow;
   }
 
-  /// As in the server, a leader writes once a second.
+  /// As in the server, a leader writes once a second. This entry changes nothing.
   void probe() {
-    if (const auto leader = simulation_.cluster().leader()) {
-      simulation_.cluster().node(*leader).write(storage::encode(kv::Tick{}), [](const auto&) {},
-                                                {});
-    }
+    if (const auto leader = simulation_.cluster().leader())
+      simulation_.cluster().node(*leader).call(kv::CloseSession{}, [](const auto&) {});
     simulation_.queue().after(random_.between(800, 1200) * kMillisecond, [this] { probe(); });
   }
 

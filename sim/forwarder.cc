@@ -81,7 +81,7 @@ void Forwarder::answer(std::uint64_t attempt, server::Answer&& answer) {
 
 void Forwarder::tick(std::uint64_t now_ms) {
   follow(host_.leader());
-  if (leader_) {
+  if (leader_ && host_.surroundings().network != nullptr) {  // a copy has none
     round_trip_ms_ = host_.network().round_trip(host_.number(), number_of(leader_)) / kMillisecond;
     has_failed_ = has_failed_ && !host_.network().is_up(host_.number(), number_of(leader_));
   }

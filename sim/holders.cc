@@ -85,13 +85,13 @@ void Holder::begin() {
   workload_.later(kThink.draw(random_), [this] {
     if (workload_.stopping) return;
     if (session_) return grant();
-    caller_.call([this](Node& node,
-                        const Node::Answer& answer) { workload_.judge.open_session(node, answer); },
-                 [this](const server::RequestOutcome& outcome) {
-                   session_ = outcome.reply.session;
-                   sequence_ = 0;
-                   grant();
-                 });
+    caller_.call(
+        [this](Node& node, const Node::Answer& answer) { node.call(kv::OpenSession{}, answer); },
+        [this](const server::RequestOutcome& outcome) {
+          session_ = outcome.reply.session;
+          sequence_ = 0;
+          grant();
+        });
   });
 }
 

@@ -1,40 +1,18 @@
 #include "sim/judge.h"
 
-#include <string>
 #include <utility>
-
-#include "storage/codec.h"
 
 namespace sim {
 
-void Judge::open_session(Node& node, const Node::Answer& answer) {
-  const base::SessionId drawn(random_.next());
-  node.write(storage::encode(kv::OpenSession{drawn}),
-             [this, drawn, answer](const server::RequestOutcome& outcome) {
-               if (outcome.status.is_ok() && outcome.reply.session != drawn)
-                 journal_.violation("a session has the id " +
-                                    std::to_string(outcome.reply.session.value) + ", but " +
-                                    std::to_string(drawn.value) + " was drawn");
-               answer(outcome);
-             },
-             {});
-}
-
-void Judge::close_session(Node& node, base::SessionId session, const Node::Answer& answer) {
-  node.write(storage::encode(kv::CloseSession{session}), answer, {});
-}
-
-void Judge::write(Node& node, kv::Write write, Node::Answer answer, const server::Seen& seen) {
-  std::string payload = storage::encode(write);
-  const base::SessionId session = write.session;
-  node.write(
-      std::move(payload),
-      [this, write = std::move(write),
-       answer = std::move(answer)](const server::RequestOutcome& outcome) {
+void Judge::write(Node& node, const kv::Write& write, Node::Answer answer,
+                  const server::Seen& seen) {
+  node.call(
+      write,
+      [this, write, answer = std::move(answer)](const server::RequestOutcome& outcome) {
         if (outcome.status.is_ok()) checks_.replied(write, outcome.reply);
         answer(outcome);
       },
-      session, seen);
+      seen);
 }
 
 Node::Answer Judge::judged(kv::Transaction transaction, Node::Answer answer) {

@@ -5,10 +5,8 @@
 
 #include <cstdint>
 
-#include "base/random.h"
 #include "kv/types.h"
 #include "sim/checks.h"
-#include "sim/journal.h"
 #include "sim/node.h"
 
 namespace sim {
@@ -16,16 +14,12 @@ namespace sim {
 /// Each of these is a violation when broken:
 /// - The reply to a write equals, in all its parts, what the model said to this write.
 /// - A read returns what the model holds at the index that the answer names.
-/// - A session has the id that was drawn for it.
 class Judge {
  public:
-  Judge(Journal& journal, Checks& checks, std::uint64_t seed)
-      : journal_(journal), checks_(checks), random_(seed) {}
+  explicit Judge(Checks& checks) : checks_(checks) {}
 
-  /// Draws the id of the session at random, as a member's client port does.
-  void open_session(Node& node, const Node::Answer& answer);
-  void close_session(Node& node, base::SessionId session, const Node::Answer& answer);
-  void write(Node& node, kv::Write write, Node::Answer answer, const server::Seen& seen = {});
+  void write(Node& node, const kv::Write& write, Node::Answer answer,
+             const server::Seen& seen = {});
   /// A linearizable read. Requires: the transaction has only ranges and no compares. The same holds
   /// for read_here().
   void read(Node& node, const kv::Transaction& transaction, const Node::Answer& answer,
@@ -37,9 +31,7 @@ class Judge {
  private:
   Node::Answer judged(kv::Transaction transaction, Node::Answer answer);
 
-  Journal& journal_;
   Checks& checks_;
-  base::Random random_;
 };
 
 }  // namespace sim

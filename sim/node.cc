@@ -147,7 +147,7 @@ void Node::make_process(std::unique_ptr<storage::MemoryLog> log,
   replica.tick_ms = kTickMs;
   replica.log_bytes = options_.log_bytes << (options_.uneven_logs ? 4 * (place_ % 3) : 0);
   paused_ = false;
-  process_ = std::make_unique<Process>(admission_limits(options_.shedding));
+  process_ = std::make_unique<Process>();
   process_->id = {core.incarnation, core.opening.nonce};
   process_->log =
       std::make_unique<LogDisk>(*surroundings_.queue, random_, disk_behaviour_, std::move(log),
@@ -165,8 +165,8 @@ void Node::make_process(std::unique_ptr<storage::MemoryLog> log,
       server::ReplicaPorts{process_->fenced_log.get(), process_->apply.get(),
                            process_->snapshots.get(), this, this, this});
   process_->summary = process_->replica->summary();
+  make_pipeline();
   process_->apply->report_leases();
-  if (options_.managed_clients > 0) make_pipeline();
   if (!options_.observers) return;
   server::ObserverOptions observer;
   observer.self = core.self;
@@ -187,6 +187,7 @@ void Node::make_pipeline() {
   options.has_ack_flag = told_.ack_flag;
   options.ack_flag_ms = random_.between(0, 200);
   options.limits = options_.limits;
+  options.turns = options_.turns;
   options.admission = admission_limits(options_.shedding);
   options.admission.calls_per_connection = options_.calls_per_connection;
   process_->pipeline =

@@ -14,6 +14,7 @@
 
 #include "base/random.h"
 #include "raft/copy_fence.h"
+#include "server/pipeline/call.h"
 #include "server/replica/replica.h"
 #include "server/replica/requests.h"
 #include "sim/apply_worker.h"
@@ -157,10 +158,9 @@ class Node : private server::Transport, private server::ClientPort, private serv
   void link_up(base::MemberId peer);
   void link_down(base::MemberId peer);
 
-  // Clients call these. `answer` is called once, unless the process ends before. Require:
-  // running().
-  void write(std::string payload, Answer answer, base::SessionId session,
-             const server::Seen& seen = {});
+  // Clients call these, and each call takes the pipeline. `answer` is called once, unless the
+  // process ends before. Require: running().
+  void call(server::Call::Body body, Answer answer, const server::Seen& seen = {});
   void leases(server::LeaseQuestion question, Answer answer);
   /// The changes after a revision, from this node's state; nullopt: the node serves nobody now.
   std::optional<base::Result<kv::Changes>> changes(kv::Revision after, bool previous,
@@ -173,10 +173,8 @@ class Node : private server::Transport, private server::ClientPort, private serv
   void move_leader(std::string to);
   /// Another node asks this one for its place.
   void claim(base::MemberId id, base::Incarnation incarnation);
-  /// The same, with an answer.
-  void finalize(Answer answer);
 
-  /// Null: the run has no managed clients, or they cannot reach a process here.
+  /// Null: clients cannot reach a process here.
   PipelineHost* pipeline();
   /// The highest revisions that its pipelines have told clients, since it last lost synced data.
   struct Told {
@@ -193,6 +191,7 @@ class Node : private server::Transport, private server::ClientPort, private serv
   void post(std::function<void()> work);
   std::uint64_t boot_us() const { return kBootUs + local_now(); }
   std::uint64_t apply_waits_us() const;
+  const Options& options() const { return options_; }
   const NodeSurroundings& surroundings() const { return surroundings_; }
 
   /// The newest cluster version that the installed program can apply. Processes keep the program
@@ -262,8 +261,6 @@ class Node : private server::Transport, private server::ClientPort, private serv
   /// The time on the node's own clock, which may run fast or slow. It never goes back.
   Time local_now() const;
   std::uint64_t wall_ms() const;
-  bool let_in(Answer& answer);
-  std::uint64_t take_in(Answer answer);
   Answer count_answer();
   Answer linearizable(Answer answer);
 

@@ -10,7 +10,6 @@
 #include <utility>
 #include <vector>
 
-#include "server/pipeline/admission.h"
 #include "server/status/apply_backlog.h"
 #include "sim/fenced_log.h"
 #include "sim/node.h"
@@ -22,8 +21,6 @@ inline constexpr std::uint64_t kTickMs = 10;
 
 /// Everything that ends with the process.
 struct Node::Process {
-  explicit Process(server::AdmissionLimits limits) : admission(limits) {}
-
   const std::shared_ptr<bool> alive = std::make_shared<bool>(true);
   raft::ProcessId id;
   std::unique_ptr<LogDisk> log;
@@ -33,11 +30,9 @@ struct Node::Process {
   std::unique_ptr<SnapshotWorker> snapshots;
   std::unique_ptr<server::Replica> replica;
   std::unique_ptr<Observation> observation;  // null: this run has no observers
-  std::unique_ptr<PipelineHost> pipeline;    // null: this run has no managed clients
+  std::unique_ptr<PipelineHost> pipeline;
   bool status_changed = false;               // in this turn
   std::vector<std::function<void()>> inbox;  // what has arrived during a pause
-  server::Admission admission;
-  std::size_t calls = 0;  // that were let in; all clients count as one connection
   server::ApplyBacklog backlog;
   std::map<std::uint64_t, Answer> answers;
   std::vector<std::pair<std::uint64_t, server::RequestOutcome>> finished;  // in this turn

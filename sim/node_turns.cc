@@ -7,7 +7,6 @@
 #include "server/detector/member_status.h"
 #include "sim/node.h"
 #include "sim/node_process.h"
-#include "storage/codec.h"
 #include "storage/state_verdict.h"
 
 namespace sim {
@@ -17,6 +16,23 @@ namespace {
 constexpr Time kGrace = 300 * kMillisecond;
 /// From SIGTERM to the end of the process.
 constexpr Time kDrain = 900 * kMillisecond;
+
+/// The checks compare a reply with the model's, so they need it apart from the status of its call.
+server::RequestOutcome outcome_of(server::Answer&& answer, bool is_read) {
+  server::RequestOutcome outcome;
+  outcome.header = answer.header;
+  outcome.leader = answer.leader;
+  outcome.is_read = is_read;
+  if (!answer.is_reply) {
+    outcome.status = std::move(answer.status);
+    return outcome;
+  }
+  outcome.reply = {
+      answer.status.code(), answer.status.detail(), answer.session, {}, answer.repeated};
+  (is_read ? outcome.result : outcome.reply.result) = std::move(answer.result);
+  outcome.leases = std::move(answer.leases);
+  return outcome;
+}
 
 }  // namespace
 
@@ -47,15 +63,13 @@ void Node::turn(Work work) {
   process_->turning = false;
   process_->summary = replica.summary();
   process_->backlog.note(process_->summary.commit, process_->summary.applied, boot_us());
-  process_->admission.tick(boot_us() / 1000, process_->backlog.waits_us());
   surroundings_.checks->observed(place_, process_->summary, surroundings_.queue->now());
   if (const auto index = std::exchange(process_->installed, std::nullopt)) {
     // An old snapshot may end before the log begins. Then the member waits for a newer one.
     lost_state_ = lost_state_ && process_->summary.needs_snapshot;
     surroundings_.checks->installed(place_, *index, replica.status().core);
   }
-  if (process_->pipeline != nullptr)
-    process_->pipeline->publish(std::exchange(process_->status_changed, false));
+  process_->pipeline->publish(std::exchange(process_->status_changed, false));
   auto finished = std::exchange(process_->finished, {});
   for (auto& [request, outcome] : finished) {
     const auto at = process_->answers.find(request);
@@ -79,7 +93,7 @@ void Node::tick() {
   surroundings_.queue->after(kTickMs * kMillisecond, [this, alive = process_->alive] {
     if (!*alive) return;
     if (!paused_) turn([] {});
-    if (!paused_ && process_->pipeline != nullptr) process_->pipeline->tick();
+    if (!paused_) process_->pipeline->tick();
     tick();
   });
   if (!paused_) turn([] {});
@@ -131,7 +145,7 @@ void Node::link_up(base::MemberId peer) {
 void Node::link_down(base::MemberId peer) {
   post([this, peer] {
     turn([&] { process_->replica->link_down(peer); });
-    if (process_->pipeline != nullptr) process_->pipeline->link_down(peer);
+    process_->pipeline->link_down(peer);
   });
 }
 
@@ -245,54 +259,28 @@ void Node::shut_down() {
 
 // ---- Requests ----
 
-std::uint64_t Node::take_in(Answer answer) {
-  const std::uint64_t request = process_->next_request++;
-  if (left_behind_) answer = [](const server::RequestOutcome&) {};
-  process_->answers.emplace(request, std::move(answer));
-  return request;
-}
-
-/// What the server's door does with requests of clients: if too much work waits, it refuses them.
-/// Returns false if this one was refused. Otherwise `answer` counts it until it is answered.
-bool Node::let_in(Answer& answer) {
-  if (left_behind_) return true;  // it answers nobody
-  server::Admission& admission = process_->admission;
-  if (admission.room(process_->calls) == 0) {
-    server::RequestOutcome outcome;
-    outcome.status = admission.refusal();
-    outcome.leader = process_->summary.leader;
-    answer(outcome);
-    return false;
-  }
-  admission.began(process_->calls, 1);
-  answer = [this, answer = std::move(answer)](const server::RequestOutcome& outcome) {
-    process_->admission.ended(process_->calls);
-    answer(outcome);
-  };
-  return true;
-}
-
-void Node::write(std::string payload, Answer answer, base::SessionId session,
-                 const server::Seen& seen) {
-  post([this, payload = std::move(payload), answer = std::move(answer), session, seen]() mutable {
-    if (!let_in(answer)) return;
-    turn([&] {
-      // As in the server, a full leader still takes its own probes.
-      const bool is_probe = payload == storage::encode(kv::Tick{});
-      process_->replica->write(take_in(std::move(answer)), std::move(payload), is_probe, session,
-                               seen);
-    });
-  });
+void Node::call(server::Call::Body body, Answer answer, const server::Seen& seen) {
+  const bool is_read = std::holds_alternative<server::ReadRequest>(body);
+  process_->pipeline->call_native(
+      std::move(body), seen, [this, is_read, answer = std::move(answer)](server::Answer&& told) {
+        if (!left_behind_) answer(outcome_of(std::move(told), is_read));
+      });
 }
 void Node::submit(server::ClientRequest request, Answer answer) {
   // So a retry also meets a refusal that ends its call.
   constexpr std::uint64_t kFullOneIn = 50;
   turn([&] {
     server::Replica& replica = *process_->replica;
-    const bool is_full_for_it = !full_ && random_.chance(kFullOneIn);
+    const bool is_full_for_it = options_.spurious_refusals && !full_ && random_.chance(kFullOneIn);
     if (is_full_for_it) replica.refuse_stores("no room for a moment");
-    request.id = take_in(std::move(answer));
-    server::submit(std::move(request), replica, *this, boot_us() / 1000, [](bool) { return 0; });
+    request.id = process_->next_request++;
+    process_->answers.emplace(request.id, std::move(answer));
+    // The pipeline derives an id from the name. Here the name is the id (ids.h).
+    if (auto* change = std::get_if<server::MemberChange>(&request.body))
+      (void)base::from_hex(change->name, &change->id.value);
+    server::submit(std::move(request), replica, *this, boot_us() / 1000, [this](bool) {
+      return process_->observation == nullptr ? 0 : process_->observation->operator_chose();
+    });
     if (is_full_for_it) replica.refuse_stores("");
   });
 }
@@ -327,30 +315,16 @@ void Node::leases(server::LeaseQuestion question, Answer answer) {
   // A renewal does not wait for entries that are still to be applied, so its answer need not show
   // them.
   if (!question.renew) answer = linearizable(std::move(answer));
-  post([this, question = std::move(question), answer = std::move(answer)] {
-    turn([&] { process_->replica->leases(take_in(answer), question); });
-  });
+  call(server::LeasesRequest{std::move(question)}, std::move(answer));
 }
 void Node::read(kv::Transaction transaction, Answer answer, const server::Seen& seen) {
-  if (options_.mistakes.read_without_barrier) {
-    return post([this, transaction = std::move(transaction), answer = std::move(answer)] {
-      turn([&] {
-        if (!leads()) return process_->replica->read(take_in(answer), transaction);
-        process_->replica->read_serializable(take_in(answer), transaction);
-      });
-    });
-  }
-  post([this, transaction = std::move(transaction), answer = linearizable(std::move(answer)),
-        seen]() mutable {
-    if (!let_in(answer)) return;
-    turn([&] { process_->replica->read(take_in(answer), transaction, seen); });
-  });
+  if (options_.mistakes.read_without_barrier)
+    return call(server::ReadRequest{std::move(transaction), leads()}, std::move(answer));
+  call(server::ReadRequest{std::move(transaction)}, linearizable(std::move(answer)), seen);
 }
 void Node::change_members(server::MemberChange change) {
   change.force = true;  // Raft must stay safe also through changes that no operator should make
-  post([this, change = std::move(change)] {
-    turn([&] { process_->replica->change_members(take_in(count_answer()), change); });
-  });
+  call(std::move(change), count_answer());
 }
 
 void Node::claim(base::MemberId id, base::Incarnation incarnation) {
@@ -371,26 +345,12 @@ void Node::claim(base::MemberId id, base::Incarnation incarnation) {
     const auto count = [this, what](const server::RequestOutcome& outcome) {
       surroundings_.journal->count(what + (outcome.status.is_ok() ? " granted" : " refused"));
     };
-    turn([&] { process_->replica->change_members(take_in(count), change); });
-  });
-}
-
-void Node::finalize(Answer answer) {
-  post([this, answer = std::move(answer)] {
-    server::MemberChange change;
-    change.kind = server::MemberChange::Kind::kFinalize;
-    turn([&] { process_->replica->change_members(take_in(answer), change); });
+    call(change, count);
   });
 }
 
 void Node::move_leader(std::string to) {
-  post([this, to = std::move(to)] {
-    turn([&] {
-      const std::uint32_t patience_ms =
-          process_->observation == nullptr ? 0 : process_->observation->operator_chose();
-      process_->replica->move_leader(take_in(count_answer()), to, patience_ms);
-    });
-  });
+  call(server::MoveLeaderRequest{std::move(to)}, count_answer());
 }
 
 Node::Answer Node::count_answer() {
@@ -402,13 +362,8 @@ Node::Answer Node::count_answer() {
 
 void Node::read_serializable(kv::Transaction transaction, std::uint32_t max_staleness_ms,
                              Answer answer, const server::Seen& seen) {
-  post([this, transaction = std::move(transaction), max_staleness_ms, answer = std::move(answer),
-        seen]() mutable {
-    if (!let_in(answer)) return;
-    turn([&] {
-      process_->replica->read_serializable(take_in(answer), transaction, max_staleness_ms, seen);
-    });
-  });
+  call(server::ReadRequest{std::move(transaction), true, max_staleness_ms}, std::move(answer),
+       seen);
 }
 
 void Node::flush_state() {

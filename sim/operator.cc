@@ -1,5 +1,7 @@
 #include "sim/operator.h"
 
+#include "sim/pipeline_host.h"
+
 namespace sim {
 namespace {
 
@@ -12,6 +14,8 @@ std::string name_of(const Node& node) {
 bool Operator::nothing_changes() const {
   for (std::size_t i = 0; i < cluster_.size(); ++i) {
     if (cluster_.node(i).configuration_index() > checks_.ledger().last()) return false;
+    const PipelineHost* host = cluster_.node(i).pipeline();
+    if (host != nullptr && host->carries_member_change()) return false;
   }
   return true;
 }

@@ -96,6 +96,7 @@ static void draw_sessions(base::Random random, Options& options) {
 static void draw_managed_clients(base::Random random, Options& options) {
   if (random.chance(2)) return;
   options.managed_clients = random.between(3, 7);
+  options.spurious_refusals = true;
   if (!random.chance(3)) options.managed_timeout = random.between(300, 3000) * kMillisecond;
   if (random.chance(4)) options.calls_per_connection = random.between(1, 3);
 }

@@ -115,10 +115,12 @@ struct Options {
   std::size_t writers = 1;    // clients with several writes under way at once
   std::size_t strangers = 0;  // clients that write in the sessions of others
   std::size_t readers = 1;    // clients that read at a past time, and from followers
-  /// Clients that call any member once, through its pipeline; none, or at least two.
+  /// Clients that call any member once, as those of etcd do; none, or at least two.
   std::size_t managed_clients = 0;
   Time managed_timeout = 7 * kSecond;
   std::size_t calls_per_connection = 4096;  // at a pipeline
+  /// Now and then a member refuses a request as if its mailbox or its disk were full.
+  bool spurious_refusals = false;
   kv::Limits limits{};
   Time rest = 0;               // for so long all clients pause, every two seconds
   std::size_t keys = 4;        // in use at a time
@@ -138,11 +140,13 @@ struct Options {
   Range link_delay{100, 800};
   Range sync_delay{200, 2 * kMillisecond};
   Range apply_delay{20, 300};
+  Range mailbox_delay{5, 300};  // between the door thread and the loop thread
   /// How much CPU time each write and each read takes of the apply thread. With many clients, a
   /// high cost overloads the members. It can also be changed while they run: Node::engine().
   Time request_cost = 10;
   /// Members refuse requests while too much work waits, with the server's own rule.
   bool shedding = true;
+  bool turns = true;  // false: no write window and no fair queue, as with --protections-off=turns
   /// How long the disk thread takes to cut the log. The log thread goes on meanwhile.
   Range cut_delay{50, 2 * kMillisecond};
   /// How long it takes until an installed snapshot is the state.

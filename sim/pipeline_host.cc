@@ -7,7 +7,7 @@ namespace sim {
 namespace {
 
 constexpr std::uint64_t kStatusEveryMs = 100;
-constexpr Range kMailbox{5, 300};
+constexpr Time kNativeTimeout = 5 * kSecond;
 /// One batch in so many finds the mailbox of the loop full.
 constexpr std::uint64_t kFullOneIn = 200;
 
@@ -50,16 +50,51 @@ void PipelineHost::serve(std::size_t from, server::Call::Body body, std::uint32_
   const auto call = std::make_shared<server::Call>(
       server::Call{.body = std::move(body), .caller = caller, .timeout_ms = timeout_ms});
   node_.post([this, call, done = std::move(done)] {
-    server::Admission& admission = pipeline_.admission();
-    if (admission.room(call->caller->connection->calls) == 0) call->body = admission.refusal();
-    begin(call, [this, done](server::Answer&& answer) { done(*this, std::move(answer)); });
+    admit(call, [this, done](server::Answer&& answer) { done(*this, std::move(answer)); });
   });
 }
 
+void PipelineHost::call_native(server::Call::Body body, const server::Seen& seen, Done done) {
+  const Time timeout = std::max(kNativeTimeout, node_.options().client_timeout.high);
+  const auto call = std::make_shared<server::Call>(
+      server::Call{.body = std::move(body),
+                   .caller = nullptr,
+                   .timeout_ms = static_cast<std::uint32_t>(timeout / kMillisecond),
+                   .seen = seen});
+  node_.post([this, call, done = std::move(done)] {
+    // They share a connection, as the threads of a program do, while it may have more calls.
+    if (native_->connection->calls >= node_.options().calls_per_connection)
+      native_ = std::make_shared<server::Caller>();
+    call->caller = native_;
+    admit(call, done);
+  });
+}
+
+/// As server/door/submit.cc.
+void PipelineHost::admit(const server::CallPtr& call, Done done) {
+  server::Admission& admission = pipeline_.admission();
+  const bool is_exempt = call->is<server::LeasesRequest>() || call->is<server::MemberChange>() ||
+                         call->is<server::MoveLeaderRequest>();
+  if (!is_exempt && admission.room(call->caller->connection->calls) == 0)
+    call->body = admission.refusal();
+  begin(call, std::move(done));
+}
+
 void PipelineHost::begin(const server::CallPtr& call, Done done) {
-  call->done = std::move(done);
+  call->done = [this, &body = call->body, done = std::move(done)](server::Answer&& answer) {
+    const auto* open = std::get_if<kv::OpenSession>(&body);
+    if (open != nullptr && answer.status.is_ok() && answer.session != open->session)
+      journal().violation("a session has another id than was drawn for it");
+    done(std::move(answer));
+  };
   open_.push_back(call);
   pipeline_.begin(call);
+}
+
+bool PipelineHost::carries_member_change() const {
+  return std::ranges::any_of(open_, [](const server::CallPtr& call) {
+    return call->is<server::MemberChange>() && !call->has_ended();
+  });
 }
 
 void PipelineHost::tick() {
@@ -90,12 +125,19 @@ server::Header PipelineHost::header() const {
           .lacks_writes = status_.last_write.is_missing_at(at)};
 }
 
+std::vector<schema::Member> PipelineHost::members_of(const raft::Configuration& all) const {
+  std::vector<schema::Member> members;
+  for (const base::MemberId id : all.ids())
+    members.push_back({id, all.find(id)->incarnation, "", "", "", all.find_voter(id) != nullptr});
+  return members;
+}
+
 void PipelineHost::flush_soon() {
   surroundings().queue->after(0, event([this] { pipeline_.flush(); }));
 }
 
 void PipelineHost::mail(Time& last, std::function<void()> work) {
-  last = std::max(last, surroundings().queue->now() + kMailbox.draw(random_));
+  last = std::max(last, surroundings().queue->now() + node_.options().mailbox_delay.draw(random_));
   surroundings().queue->at(last, event(std::move(work)));
 }
 
@@ -128,7 +170,7 @@ void PipelineHost::ack_flag_is_overdue(std::uint64_t) {
 }
 
 bool PipelineHost::send(std::vector<server::ClientRequest>&& requests, std::size_t) {
-  if (random_.chance(kFullOneIn)) return false;
+  if (node_.options().spurious_refusals && random_.chance(kFullOneIn)) return false;
   mail(to_loop_, [this, requests = std::move(requests)] {
     for (const server::ClientRequest& request : requests) {
       node_.submit(request, [this, id = request.id](const server::RequestOutcome& outcome) {

@@ -20,6 +20,7 @@ namespace sim {
 /// - As in the server, the pipeline sees a status that may be 100 ms old, and its requests and
 ///   their answers take a while, in order.
 /// - It is a violation if a call outlasts its deadline. The pipeline checks that it ends once.
+/// - So it is if a session has another id than the pipeline has drawn for it.
 /// - Authentication is off, and the apply thread finishes each read itself.
 class PipelineHost final : public server::SchedulerPort,
                            public server::StatusPort,
@@ -36,9 +37,14 @@ class PipelineHost final : public server::SchedulerPort,
   /// A client of the etcd port calls. Returns how it cancels the call.
   std::function<void()> call(const server::CallerPtr& caller, server::Call::Body body, Done done,
                              std::uint32_t timeout_ms = 0);
+  /// A client calls that has its own session, follows the leader, and repeats its calls.
+  void call_native(server::Call::Body body, const server::Seen& seen, Done done);
   /// The node `from` has forwarded a call.
   void serve(std::size_t from, server::Call::Body body, std::uint32_t timeout_ms,
              std::function<void(PipelineHost&, server::Answer&&)> done);
+
+  /// Whether a change of the membership has begun here, and has no answer yet.
+  bool carries_member_change() const;
 
   // The node calls these.
   void tick();
@@ -60,6 +66,7 @@ class PipelineHost final : public server::SchedulerPort,
   base::MemberId leader() const override { return status_.core.leader; }
 
  private:
+  void admit(const server::CallPtr& call, Done done);
   void begin(const server::CallPtr& call, Done done);
   /// `last`: when the message before it in the same mailbox arrives.
   void mail(Time& last, std::function<void()> work);
@@ -77,7 +84,7 @@ class PipelineHost final : public server::SchedulerPort,
   bool is_cut_off() const override { return false; }  // it matters only to the etcd port's watches
   health::LinkQueues link_queues() const override { return node_.link_queues(); }
   std::uint64_t apply_waits_us() const override { return node_.apply_waits_us(); }
-  std::vector<schema::Member> members_of(const raft::Configuration&) const override { return {}; }
+  std::vector<schema::Member> members_of(const raft::Configuration& all) const override;
   bool send(std::vector<server::ClientRequest>&& requests, std::size_t) override;
   bool send_leases(std::vector<server::ClientRequest>&& requests, std::size_t bytes) override {
     return send(std::move(requests), bytes);
@@ -107,6 +114,7 @@ class PipelineHost final : public server::SchedulerPort,
   std::uint64_t next_publish_ms_ = 0;
   Time to_loop_ = 0, from_loop_ = 0, from_disk_ = 0;
   std::map<std::size_t, server::CallerPtr> followers_;  // by their numbers
+  server::CallerPtr native_ = std::make_shared<server::Caller>();
   std::vector<server::CallPtr> open_;
   server::DoorCounters counters_;
   Forwarder forwarder_{*this};

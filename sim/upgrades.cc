@@ -2,6 +2,8 @@
 
 #include <string>
 
+#include "sim/pipeline_host.h"
+
 namespace sim {
 
 void Upgrades::go_on(Time end) {
@@ -37,20 +39,23 @@ void Upgrades::finalize() {
   const bool is_due = version == cluster_.options().old_program;
   // A leader with the old program can only answer that there is nothing left to do.
   const bool is_new = cluster_.node(*leader).program() == kv::kMaxClusterVersion;
-  cluster_.node(*leader).finalize([this, is_due, is_new](const server::RequestOutcome& outcome) {
+  PipelineHost* host = cluster_.node(*leader).pipeline();
+  if (host == nullptr) return;
+  server::MemberChange change;
+  change.kind = server::MemberChange::Kind::kFinalize;
+  host->call_native(change, {}, [this, is_due, is_new](server::Answer&& outcome) {
     if (!outcome.status.is_ok()) return journal_.count("finalize refused");
     if (!is_new) return;
     finalized_ = true;
     // A later generation may have inherited its version.
     if (!is_due || cluster_.options().generation > 0) return;
     journal_.count("upgrade finalized");
-    for (const base::MemberId id : outcome.members->ids()) {
-      const Node& node = cluster_.node(number_of(id));
-      const raft::Member* voter = outcome.members->find_voter(id);
-      const bool is_same = voter != nullptr && voter->incarnation == node.incarnation();
+    for (const schema::Member& member : outcome.members) {
+      const Node& node = cluster_.node(number_of(member.id));
+      const bool is_same = member.voter && member.incarnation == node.incarnation();
       if (is_same && !node.has_run_new_program())
         journal_.violation("finalized beside the old program of node " +
-                           std::to_string(number_of(id)));
+                           std::to_string(number_of(member.id)));
     }
   });
 }

@@ -105,7 +105,7 @@ void Client::send(Attempt attempt) {
     return try_again(workload_.options.back_off.draw(random_));
   }
   Judge& judge = workload_.judge;
-  if (opening_) return judge.open_session(node, answer);
+  if (opening_) return node.call(kv::OpenSession{}, answer);
   if (resolving_) return judge.write(node, {session_, sequence_, 0, {}, true}, answer, seen_);
   const Verb verb = operation().verb;
   if (verb == Verb::kStaleGet)

@@ -43,9 +43,7 @@ void Writer::step() {
 
 void Writer::open_session() {
   session_caller_.call(
-      [this](Node& node, const Node::Answer& answer) {
-        workload_.judge.open_session(node, answer);
-      },
+      [this](Node& node, const Node::Answer& answer) { node.call(kv::OpenSession{}, answer); },
       [this](const server::RequestOutcome& outcome) {
         session_ = outcome.reply.session;
         sequence_ = 0;
@@ -57,7 +55,7 @@ void Writer::open_session() {
 void Writer::close_session() {
   session_caller_.call(
       [this, session = session_](Node& node, const Node::Answer& answer) {
-        workload_.judge.close_session(node, session, answer);
+        node.call(kv::CloseSession{session}, answer);
       },
       [this](const server::RequestOutcome&) {
         workload_.journal.count("session closed");

@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "sim/simulation.h"
-#include "storage/codec.h"
 
 namespace sim {
 namespace {
@@ -21,7 +20,7 @@ class CallCosts : public testing::TestWithParam<std::size_t> {
     options.clients = options.holders = options.watchers = options.writers = options.readers = 0;
     options.link_delay = {kOneWay, kOneWay};
     options.sync_delay = {kOneSync, kOneSync};
-    options.apply_delay = {0, 0};
+    options.apply_delay = options.mailbox_delay = {0, 0};
     options.request_cost = 0;
     options.watched = UINT64_MAX;
     return options;
@@ -60,7 +59,7 @@ class CallCosts : public testing::TestWithParam<std::size_t> {
 
 TEST_P(CallCosts, AreThoseOfTheManual) {
   const auto write = [&](Node::Answer answer) {
-    member(0).write(storage::encode(kv::Tick{}), std::move(answer), {});
+    member(0).call(kv::OpenSession{}, std::move(answer));
   };
   EXPECT_EQ(cost(write), kOneSync + 2 * kOneWay);
   for (std::size_t at = 0; at < GetParam(); ++at) {
