@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "health/link_load.h"
-#include "health/link_queues.h"
 #include "health/samples.h"
+#include "health/write_path.h"
 
 namespace health {
 
@@ -54,7 +54,7 @@ class WriteCosts {
   /// Whether appends of `self` wait much longer on the link to this voter than on its best link.
   /// Such a member gets few entries, so it has little to do and seems cheap.
   bool is_backlogged(base::MemberId id) const;
-  LinkQueues link_queues() const;
+  WritePath write_path() const;
   /// Adds the times of the slowest link that carries entries from or to `self`.
   LinkRound with_slowest_appends(LinkRound round) const;
   /// The stage in which writes wait longest at the leader. Nothing if none takes long.
@@ -65,6 +65,7 @@ class WriteCosts {
  private:
   using Figure = double Delay::*;
 
+  double majority_ms(std::vector<double>& all_ms) const;
   std::optional<double> link_ms(const Row& row, const LinkView& link, Figure figure) const;
   std::optional<WriteCost> cost_of(const Row& row, Figure figure) const;
 

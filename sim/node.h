@@ -98,7 +98,7 @@ class Node : private server::Transport, private server::ClientPort, private serv
   server::ReplicaStatus status() const;
   bool leads() const;
   /// As server::StatusPort has it.
-  health::LinkQueues link_queues() const;
+  health::WritePath write_path() const;
   /// What its observer lists. Nothing if the process does not answer.
   std::vector<health::Condition> conditions() const;
   /// Its answer to `holdfast status`. Its client address is its name.

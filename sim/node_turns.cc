@@ -400,9 +400,9 @@ std::vector<health::Condition> Node::conditions() const {
   return process_->observation->observer().conditions();
 }
 
-health::LinkQueues Node::link_queues() const {
+health::WritePath Node::write_path() const {
   if (process_->observation == nullptr) return {};
-  return process_->observation->observer().link_queues();
+  return process_->observation->observer().write_path();
 }
 
 base::Result<schema::MemberStatus> Node::member_status() const {

@@ -283,7 +283,7 @@ ObserverReport Observer::report(std::uint64_t now_us) const {
     }
   }
   report.conditions = conditions();
-  report.link_queues = link_queues_;
+  report.write_path = write_path_;
   report.bottleneck = bottleneck_;
   report.agreement = agreement_;
   report.write_cost = policy_.judge().cost();

@@ -108,7 +108,7 @@ struct ObserverReport {
   std::optional<std::uint32_t> stops_to_outage;
   /// How busy the busiest thread would be if one member stopped (health/headroom.h).
   std::optional<double> load_after_a_stop;
-  health::LinkQueues link_queues;
+  health::WritePath write_path;
   std::optional<health::Stage> bottleneck;  // health::WriteCosts::bottleneck()
   /// What SWIM has counted. Nothing up to kMostInMatrix members, which do without it.
   std::optional<health::SwimFigures> swim;
@@ -167,7 +167,7 @@ class Observer {
   /// Those of report().
   std::vector<health::Condition> conditions() const;
   std::optional<std::uint32_t> stops_to_outage() const { return stops_to_outage_; }
-  health::LinkQueues link_queues() const { return link_queues_; }
+  health::WritePath write_path() const { return write_path_; }
   /// The compaction that this leader should propose, since the voters with room are no majority.
   struct Compaction {
     base::MemberId asked_by;
@@ -275,7 +275,7 @@ class Observer {
   std::uint64_t hindered_ms_ = 0;  // when something else than kUnserved last hindered writes here
   std::vector<Finding> findings_;  // of all members; those of this one, too
   std::optional<std::uint32_t> stops_to_outage_;
-  health::LinkQueues link_queues_;
+  health::WritePath write_path_;
   std::optional<health::Stage> bottleneck_;
   std::uint64_t sequence_ = 0;
 

@@ -10,7 +10,7 @@ void Observer::judge_cost(std::uint64_t now_us, const raft::CoreStatus& core) {
   if (core.stalled) return policy_.stalled();
   const health::WriteCosts costs(
       {matrix_, matrix_.rows().at(options_.self).row, voters_, now_us / 1000, timeouts_});
-  link_queues_ = costs.link_queues();
+  write_path_ = costs.write_path();
   bottleneck_ = costs.bottleneck();
   if (!bottleneck_ && measured_.busy) bottleneck_ = health::Stage::kCpu;
 

@@ -31,8 +31,8 @@ class PublishedStatus final : public StatusPort {
     return shared_.board.read()->replica.core.log_stall_ms;
   }
   bool is_cut_off() const override;
-  health::LinkQueues link_queues() const override {
-    return shared_.board.read()->observer.link_queues;
+  health::WritePath write_path() const override {
+    return shared_.board.read()->observer.write_path;
   }
   std::uint64_t apply_waits_us() const override { return shared_.apply_backlog.waits_us(); }
   std::vector<schema::Member> members_of(const raft::Configuration& all) const override {

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "health/link_queues.h"
+#include "health/write_path.h"
 #include "kv/rights.h"
 #include "server/replica/requests.h"
 #include "server/status/ended_request.h"
@@ -54,7 +54,7 @@ class StatusPort {
   virtual bool is_cut_off() const = 0;
   /// How long the oldest committed entry has waited to be applied.
   virtual std::uint64_t apply_waits_us() const = 0;
-  virtual health::LinkQueues link_queues() const = 0;
+  virtual health::WritePath write_path() const = 0;
   /// With the names and addresses that clients are told.
   virtual std::vector<schema::Member> members_of(const raft::Configuration& all) const = 0;
 

@@ -93,7 +93,7 @@ class HandPorts : public SchedulerPort,
   bool disk_hangs = false, disk_is_full = false;
   std::uint64_t stalls_after_ms = 600;
   bool stalled = false;
-  health::LinkQueues queues;
+  health::WritePath path;
   int overdue_flags = 0;
   std::shared_ptr<kv::Rights> users = std::make_shared<kv::Rights>();
   bool mailbox_is_full = false;
@@ -117,7 +117,7 @@ class HandPorts : public SchedulerPort,
   bool is_stalled() const override { return stalled; }
   std::uint64_t stall_ms() const override { return stalls_after_ms; }
   bool is_cut_off() const override { return false; }
-  health::LinkQueues link_queues() const override { return queues; }
+  health::WritePath write_path() const override { return path; }
   std::uint64_t apply_waits_us() const override { return waits_us; }
   std::vector<schema::Member> members_of(const raft::Configuration&) const override { return {}; }
 

@@ -43,7 +43,8 @@ class WindowOfWrites : public ManagedCall {
         free_ms_ = std::max(free_ms_, now_ms_) + size / bytes_per_ms_;
         flight_.emplace_back(free_ms_ + delay_ms_, next);
       }
-      member_.queues.to_majority = is_link_ && queue_ms() > 50;
+      member_.path.links_queue = is_link_ && queue_ms() > 50;
+      member_.path.trip_ms = delay_ms_;
       member_.pass(10);
       for (; !flight_.empty() && flight_.front().first <= now_ms_ + 10; flight_.pop_front())
         reply(flight_.front().second);
@@ -87,7 +88,7 @@ TEST(WindowOfANewLeader, ItsFirstBatchIsNotTakenForTheUsualLatency) {
     WriteWindow window(1);
     std::uint64_t now_ms = 1;
     for (int round = 0; round < 40; ++round) {
-      window.tick(now_ms, {.to_majority = true});
+      window.tick(now_ms, {.trip_ms = static_cast<double>(trip_ms), .links_queue = true});
       const std::uint64_t bytes = window.limit_bytes(), sent_ms = now_ms;
       now_ms += std::max(trip_ms, bytes / kBytesPerMs);
       window.completed({1000, round == 0 ? 0 : bytes - 1000, sent_ms}, true, now_ms);
@@ -97,7 +98,31 @@ TEST(WindowOfANewLeader, ItsFirstBatchIsNotTakenForTheUsualLatency) {
   }
 }
 
-TEST_F(WindowOfWrites, SlowWritesKeepTheirBatches) {
+TEST(WindowRule, IsThatOfItsHeader) {
+  WriteWindow window(1);
+  window.tick(0, {.trip_ms = 10, .sync_ms = 4});
+  EXPECT_EQ(window.limit_bytes() / 1000, 307u);
+  window.completed({1000, 499'000, 0}, true, 20);
+  EXPECT_EQ(window.limit_bytes(), 2'000'000u);
+  window.completed({1000, 1'999'000, 20}, true, 280);
+  EXPECT_EQ(window.limit_bytes(), 1'000'000u);
+}
+
+TEST(WindowRule, ADiskAtItsBandwidthDoesNotInflateIt) {
+  for (const std::uint64_t bytes_per_ms : {1000, 2500, 10'000}) {
+    WriteWindow window(1);
+    std::uint64_t now_ms = 0;
+    for (int round = 0; round < 100; ++round) {
+      const std::uint64_t bytes = window.limit_bytes(), sync_ms = bytes / bytes_per_ms;
+      window.tick(now_ms, {.sync_ms = static_cast<double>(sync_ms)});
+      window.completed({1000, bytes - 1000, now_ms}, true, now_ms + sync_ms);
+      now_ms += sync_ms;
+    }
+    EXPECT_LE(window.limit_bytes(), 2'500'000u) << bytes_per_ms;
+  }
+}
+
+TEST_F(WindowOfWrites, LongLinksKeepTheirBatches) {
   bytes_per_ms_ = 1e9;
   for (const auto& [bytes, writers] : {std::pair(100, 500), {50'000, 64}}) {
     for (const int delay_ms : {50, 300, 1000}) {
@@ -236,7 +261,7 @@ TEST_F(WindowOfWrites, AFollowerThatFallsBehindForwardsLess) {
   delay_ms_ = 100;
   run(5000, 200, 25'000);
   const double before = run(3000, 200, 25'000);
-  member_.queues.to_self = true;
+  member_.path.lags = true;
   EXPECT_LT(run(3000, 200, 25'000), 0.7 * before);
 }
 
