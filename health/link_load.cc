@@ -58,7 +58,8 @@ void LinkLoad::follow_slowdown() {
 }
 
 /// Returns whether the links lose packets although they are not full. A full link drops packets,
-/// too. But then its router has a queue, or it carries much more than it did without one.
+/// too. But then it carries much more than it did without a queue, or both its router and its
+/// sender have one. Late trips alone say little: a busy machine has them, too.
 bool LinkLoad::follow_loss() {
   constexpr double kLossyMs = 30, kDecay = 0.9, kMoreLoad = 1.5;
   if (rounds_.size() < kRoundsPerSecond) return false;
@@ -66,8 +67,11 @@ bool LinkLoad::follow_loss() {
   const auto bytes = static_cast<double>(sum(kRoundsPerSecond).bytes);
   if (now.sender_queue_ms < kQuickMs + now.distance_ms / 4)
     quick_bytes_ = std::max(bytes, now.loss_ms > 0 ? quick_bytes_ : kDecay * quick_bytes_);
-  return now.loss_ms >= kLossyMs && now.router_queue_ms < kQuickMs &&
-         bytes <= kMoreLoad * quick_bytes_;
+  const bool queues =
+      now.router_queue_ms >= kQuickMs &&
+      std::all_of(rounds_.begin(), rounds_.begin() + kRoundsPerSecond,
+                  [](const auto& each) { return each.sender_queue_ms >= kQuickMs; });
+  return now.loss_ms >= kLossyMs && !queues && bytes <= kMoreLoad * quick_bytes_;
 }
 
 /// Clients that wait for their answers build no queue on a link that narrows. It only carries less.

@@ -627,15 +627,20 @@ TEST_P(Leaders, RandomLossIsBlamedOnTheLossyMemberAlone) {
 TEST_P(Leaders, LoadExcusesNoLoss) {
   base::Random random(1);
   MemberId lossy;
+  double late_ms = 0;
   edit_ = [&](Row& row) {
     for (LinkView& link : row.links) {
       if (row.observer != lossy && link.peer != lossy) continue;
       link.append = filter_appends(link.append, 160, row, Row(), Timeouts());
       link.possible_loss_ms = 180;
+      if (link.round_trip_ms) *link.round_trip_ms += late_ms;
     }
   };
-  // On a long link, loss also takes away TCP's bandwidth, and appends queue at the sender.
-  for (const auto& [bytes, queue_ms] : {std::pair(40'000u, 1.0), {40'000, 300}, {250'000, 20}}) {
+  // On a long link, loss also takes away TCP's bandwidth, and appends queue at the sender. On a
+  // busy machine, round trips are late as if a router had a queue.
+  for (const auto& [bytes, queue_ms, trip_ms] :
+       {std::tuple(40'000u, 1.0, 0), {40'000, 300, 0}, {250'000, 20, 0}, {40'000, 1, 10}}) {
+    late_ms = trip_ms;
     for (const bool leads : {true, false}) {
       SCOPED_TRACE(::testing::Message() << bytes << " B, " << queue_ms << " ms, " << leads);
       const auto load = [&, mean = bytes](int rounds) {

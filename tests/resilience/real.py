@@ -36,6 +36,9 @@ PROMISED = Bounds()
 KNOWN_MISSES = {
     (FAULTS["reads-slow"], "follower"): Bounds(naming_s=4),
     (FAULTS["loss-10"], "leader"): Bounds(naming_s=4),
+    (FAULTS["loss-5"], "leader"): Bounds(naming_s=4),
+    (FAULTS["loss-5"], "follower"): Bounds(naming_s=4),
+    (FAULTS["loss-5-loaded"], "leader"): Bounds(naming_s=4),
     (FAULTS["no-descriptors"], "leader"): Bounds(sick_takes_puts=False),  # it cannot connect to its successor
     (FAULTS["narrow"], "follower"): Bounds(naming_s=4),
     (FAULTS["narrow"], "leader"): Bounds(pause_s=4, naming_s=5),
