@@ -199,13 +199,16 @@ void Losses::renew(std::size_t target, Time down, base::Incarnation incarnation)
 // ---- A directory from the past ----
 
 bool Losses::everybody_holds_everything() const {
+  const auto leader = cluster_.leader();
+  if (!leader) return false;
   for (std::size_t i = 0; i < cluster_.size(); ++i) {
     const Node& node = cluster_.node(i);
     if (!node.running() || node.paused()) return false;
     if (node.summary().durable < checks_.ledger().last()) return false;
+    // The leader has not heard of a vote in a later term. Those who have may have restarted since.
+    if (node.summary().term > cluster_.node(*leader).summary().term) return false;
   }
-  const auto leader = cluster_.leader();
-  return leader && cluster_.node(*leader).summary().can_read;
+  return cluster_.node(*leader).summary().can_read;
 }
 
 void Losses::roll_back(std::size_t target, base::Random& random) {
