@@ -62,10 +62,13 @@ std::string endless_quarantine_of(const ClusterStatus& cluster) {
   if (!cluster.leader.empty()) return "";
   std::set<std::string> voters, answering;
   std::size_t quarantined = 0;
+  const bool all_answer = std::ranges::all_of(cluster.members, &MemberRow::reachable);
   for (const MemberRow& row : cluster.members) {
     if (!row.reachable) continue;
     answering.insert(row.name);
     if (!row.belongs) continue;
+    // A member that has just started names no peers yet, so a silent endpoint may be a voter.
+    if (row.status.peers.empty() && !all_answer) return "";
     for (const PeerStatus& peer : row.status.peers)
       if (!peer.learner) voters.insert(peer.name);
     if (row.status.role == "learner") continue;
