@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <sstream>
 
+#include "base/suggestion.h"
 #include "lab/upgrades.h"
 
 namespace jepsen {
@@ -105,6 +106,22 @@ void let_last(lab::Scene& scene, lab::Effect& effect, std::uint64_t end_ms) {
   }
 }
 
+/// People try the names of the chapters in docs/failures/. Empty: nothing is close.
+std::string suggestion_for(const std::string& name) {
+  std::vector<std::string> names;
+  for (const lab::Act& act : lab::acts())
+    if (act.suits_runs()) names.emplace_back(act.name);
+  std::string meant = base::closest(name, names);
+  for (const auto& [failure, nemesis] : {std::pair{"crash", "kill"},
+                                         {"split-brain", "isolate"},
+                                         {"clock-skew", "skew-clock"},
+                                         {"cascading-failure", "narrow-link"},
+                                         {"gray-failure", "stall"}}) {
+    if (name == failure) meant = nemesis;
+  }
+  return meant.empty() ? "" : "did you mean `" + meant + "`? ";
+}
+
 }  // namespace
 
 const char* name_of(Target target) {
@@ -119,8 +136,9 @@ base::Result<std::vector<const lab::Act*>> acts_of(const std::string& nemesis) {
     if (name == "none") continue;
     const lab::Act* act = find_nemesis(name);
     if (act == nullptr || !act->suits_runs())
-      return Status(base::Code::kInvalidArgument,
-                    "there is no nemesis \"" + name + "\"; `holdfast-jepsen list` names them");
+      return Status(base::Code::kInvalidArgument, "there is no nemesis \"" + name + "\"; " +
+                                                      suggestion_for(name) +
+                                                      "`holdfast-jepsen list` names them");
     acts.push_back(act);
   }
   return acts;

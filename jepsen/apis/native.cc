@@ -55,8 +55,9 @@ class NativeApi final : public Api {
         options_at(sticks ? std::optional(number / 4 % cluster_.size()) : std::nullopt);
     options.timeout_ms = kCallMs * how_.time_scale;
     options.leaderless_ms *= how_.time_scale;
+    options.pinned_forwards = sticks;
     if (sticks)
-      options.leaderless_ms /= 3;  // mostly its member does not lead, so waiting is in vain
+      options.leaderless_ms /= 3;  // its member may be cut off, and then waiting is in vain
     options.retries = how_.retries && !sticks;
     options.seed = how_.seed * 1000 + number + 1;
     return std::make_unique<NativeStore>(cluster_.loop(), options);

@@ -427,12 +427,31 @@ void HistoryBuilder::read_lock(const Event& event, const Value& name) {
   micro(event.f == "acquire" ? Kind::kAcquire : Kind::kRelease, key(lock), 0);
 }
 
+Status HistoryBuilder::refuse_keyed_collection(const Event& event) const {
+  return wrong(event,
+               "the values of add seem to be [key value], and counters or sets with keys cannot be "
+               "checked. A history can have only one set; make a file for each key");
+}
+
+/// `add [7 1]` adds a pair to the one set, or 1 to a counter or set with the key 7. Only other
+/// calls tell: they name that key.
 Status HistoryBuilder::read_collection(const Event& event, const Value& name) {
   const std::uint32_t k = key(name);
-  if (set_key_.value_or(k) != k ||
-      (layout_.said && layout_.keyed == true && event.f == "add" && event.value.is_pair()))
+  const bool adds = event.f == "add", paired = event.value.is_pair();
+  if (set_key_.value_or(k) != k || (layout_.said && layout_.keyed == true && adds && paired))
     return wrong(event, "a history can have only one set; make a file for each key");
   set_key_ = k;
+  adds_single_ = adds_single_ || (adds && !paired);
+  reads_set_ = reads_set_ || !adds;
+  if (paired) {
+    const Value& first = event.value.items[0];
+    const auto known = keys_.find(spelling(first));
+    const bool is_key =
+        adds ? known != keys_.end() && known->second != k
+             : !adds_single_ && !first.is_pair() && firsts_added_.contains(spelling(first));
+    if (is_key) return refuse_keyed_collection(event);
+    if (adds) firsts_added_.insert(spelling(first));
+  }
   if (event.f == "members") return list(event, micro(Kind::kMembers, k, kAbsent), event.value);
   micro(Kind::kAdd, k, history_.values.number_of_element(event.value));
   return Status::ok();
@@ -458,6 +477,8 @@ Status HistoryBuilder::read_one(const Event& event) {
     return wrong(event,
                  "its value is not [key value], as in other calls. If pairs are the values "
                  "of one register, give --keys no");
+  if (keyed && !firsts_added_.empty() && firsts_added_.contains(spelling(event.value.items[0])))
+    return refuse_keyed_collection(event);
   const std::uint32_t k = key(keyed ? event.value.items[0] : name);
   const Value& of = keyed ? event.value.items[1] : event.value;
   if (f == "versions") {
@@ -489,6 +510,11 @@ void HistoryBuilder::settle_keys() {
   for (std::uint32_t k = 0; k < uses.size(); ++k)
     if (std::popcount(uses[k]) > 1 || (uses[k] == kAsLock && lock_values_.size() > 1))
       history_.doubted_keys.insert(k);
+  if (!firsts_added_.empty() && !reads_set_ && uses.size() > 1) {
+    for (std::uint32_t k = 0; k < uses.size(); ++k) history_.doubted_keys.insert(k);
+    history_.doubts.emplace_back(
+        "pairs are added, and only keys are read: counters or sets with keys cannot be checked");
+  }
   const auto mixed =
       std::ranges::find_if(uses, [](std::uint8_t use) { return std::popcount(use) > 1; });
   if (mixed != uses.end()) {

@@ -189,6 +189,7 @@ class HistoryBuilder {
   base::Status end(Event& event);
   base::Status read_end(const Event& event, Operation& operation);
   base::Status read_collection(const Event& event, const Value& name);
+  base::Status refuse_keyed_collection(const Event& event) const;
   void read_lock(const Event& event, const Value& name);
   std::int64_t register_value(const Value& value);
   std::optional<std::int64_t> read_fields(const Event& event, const Operation& operation);
@@ -213,6 +214,8 @@ class HistoryBuilder {
   std::map<std::string, std::int64_t> processes_;  // the numbers of those that have names
   std::vector<Micro> asked_;  // what the operation that now ends said when it began
   std::optional<std::uint32_t> set_key_;
+  std::set<std::string> firsts_added_;  // of the pairs that were added: they may be keys
+  bool adds_single_ = false, reads_set_ = false;
   std::set<std::string> lock_values_, other_fields_, other_notes_;
   std::int64_t index_ = -1;      // of the last event
   std::uint64_t called_ns_ = 0;  // the latest time of a call's event

@@ -87,7 +87,9 @@ std::string calls(const History& history, const Outcomes& outcomes) {
   std::map<std::string, Count> kinds;
   for (const Operation& operation : history.operations) {
     Count& count = kinds[name_of_call(history, operation)];
-    ++count.ends[static_cast<std::size_t>(operation.end)];
+    const bool missed =
+        operation.count == 1 && history.micros_of(operation).front().kind == Micro::Kind::kMiss;
+    ++count.ends[static_cast<std::size_t>(missed ? End::kFail : operation.end)];
     if (operation.end == End::kOk && operation.returned_ns > operation.invoked_ns)
       count.took_ms.push_back(static_cast<double>(operation.returned_ns - operation.invoked_ns) /
                               1e6);
@@ -108,7 +110,7 @@ std::string calls(const History& history, const Outcomes& outcomes) {
          std::to_string(outcomes.resolved) + " resolved by the store, " +
          std::to_string(outcomes.open) +
          " unresolved. Only the last count as info here. A compare-and-swap "
-         "that found another value counts as ok: it is an observation.</p>\n";
+         "that found another value counts as failed, and is checked as a read.</p>\n";
 }
 
 /// On a narrow screen, people can scroll this sideways. Otherwise it would be too small to read.

@@ -5,6 +5,8 @@
 
 #include <filesystem>
 #include <fstream>
+#include <nlohmann/json.hpp>
+#include <set>
 #include <sstream>
 #include <thread>
 
@@ -93,6 +95,24 @@ TEST(JepsenHarness, KilledAtRandomMoments) {
     kill_when("kill+isolate+hang-disk",
               [&](const std::string& history) { return count(history, "\n") > events; });
   }
+}
+
+/// Two of the clients that stay with one member are at followers.
+TEST(JepsenHarness, ClientsThatStayWithAFollowerGetWorkDone) {
+  Scratch scratch;
+  const std::string out = scratch.path() + "/run";
+  const Ended ended =
+      run({jepsen_path(), "run", "--nemesis", "none", "--duration", "3s", "--clients", "12",
+           "--out", out, "--time-scale", std::to_string(time_scale())});
+  ASSERT_EQ(ended.exit_code, 0) << ended.out << ended.err;
+  std::set<int> writers;
+  std::istringstream lines(read_file(out + "/history.jsonl"));
+  for (std::string line; std::getline(lines, line);) {
+    const auto event = nlohmann::json::parse(line);
+    if (event["type"] == "ok" && event["f"] == "write")
+      writers.insert(event["process"].get<int>() % 12);
+  }
+  for (const int client : {3, 7, 11}) EXPECT_TRUE(writers.contains(client)) << client;
 }
 
 /// The run would start it again and find everything in order, so its end alone must fail the run.

@@ -432,5 +432,31 @@ TEST(ForeignHistories, TheSimplestProofComesFirst) {
   EXPECT_EQ(judgement.findings.at(1).verdict, Verdict::kInvalid);
 }
 
+TEST(ForeignHistories, CountersAndSetsWithKeysGetNoVerdict) {
+  const auto reads_key = [](const std::string& key, const std::string& value) {
+    return edn_event("invoke", "read", "[" + key + " nil]") +
+           edn_event("ok", "read", "[" + key + " " + value + "]");
+  };
+  const std::string add = does("add", "[7 1]");
+  for (const std::string& text :
+       {add + reads_key("7", "1"), add + reads_key("7", "#{1}"), reads_key("7", "0") + add,
+        does("write", "[7 0]") + add + reads_key("7", "0"), add + reads("[7 1]"),
+        add + reads("[7 #{1}]"), does("add", "[:a 1]") + reads_key(":a", "1"),
+        does("add", "[[1 2] 1]") + reads_key("[1 2]", "1")})
+    EXPECT_EQ(verdict_on(text), "refused") << text;
+  EXPECT_TRUE(verdict_on(add + reads_key("8", "0")).starts_with("unknown"));
+}
+
+TEST(ForeignHistories, ASetMayHoldPairs) {
+  const std::string adds = does("add", "[7 1]") + does("add", "[7 2]");
+  for (const char* all : {"#{[7 1] [7 2]}", "[[7 1] [7 2]]"})
+    EXPECT_TRUE(verdict_on(adds + reads(all)).starts_with("valid")) << all;
+  EXPECT_TRUE(verdict_on(adds + reads("#{[7 1]}")).starts_with("invalid"));
+  EXPECT_TRUE(verdict_on(does("add", "7") + does("add", "[7 1]") + reads("[7 [7 1]]"))
+                  .starts_with("valid"));
+  EXPECT_TRUE(
+      verdict_on(does("write", "[:x 1]") + adds + reads("#{[7 1] [7 2]}")).starts_with("valid"));
+}
+
 }  // namespace
 }  // namespace jepsen

@@ -109,6 +109,20 @@ TEST(Plans, AreMadeOfActsThatNeedNoMoreThanAVictim) {
   EXPECT_EQ(acts_of("none+kill").value().size(), 1u);
 }
 
+TEST(Plans, SuggestTheNemesisThatWasMeant) {
+  for (const auto& [typed, meant] : {std::pair{"crash", "kill"},
+                                     {"split-brain", "isolate"},
+                                     {"clock-skew", "skew-clock"},
+                                     {"cascading-failure", "narrow-link"},
+                                     {"gray-failure", "stall"},
+                                     {"kill+isolat", "isolate"}}) {
+    const std::string said = acts_of(typed).status().detail();
+    EXPECT_NE(said.find(std::string("did you mean `") + meant + "`"), std::string::npos) << said;
+    EXPECT_TRUE(acts_of(meant).is_ok());
+  }
+  EXPECT_EQ(acts_of("flood").status().detail().find("did you mean"), std::string::npos);
+}
+
 TEST(Suites, HoldWhatThereIs) {
   Values values;
   std::set<std::string> workloads;

@@ -7,6 +7,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <regex>
 #include <sstream>
 
 #include "jepsen/report/page.h"
@@ -65,6 +66,17 @@ TEST_F(Report, HasVerdictFaultsContradictionAndLogs) {
     EXPECT_NE(html.find(part), std::string::npos) << part;
   for (const char* const part : {"<script", "http:", "https:", "<b>listening"})
     EXPECT_EQ(html.find(part), std::string::npos) << part;
+}
+
+TEST_F(Report, CountsASwapThatFoundAnotherValueAsFailedEverywhere) {
+  History history = history_of(R"(
+    {:process 0, :type :invoke, :f :write, :value [1 5]}
+    {:process 0, :type :ok, :f :write, :value [1 5]}
+    {:process 0, :type :invoke, :f :cas, :value [1 [4 6]]}
+    {:process 0, :type :fail, :f :cas, :value [1 [4 6]], :observed 5})");
+  ASSERT_TRUE(write_report(folder_, history, check(history)).is_ok());
+  const std::string text = std::regex_replace(page(), std::regex("(<[^>]*>)+"), " ");
+  EXPECT_NE(text.find("compare-and-swap 0 1 0 "), std::string::npos) << text;
 }
 
 TEST_F(Report, AKilledLeaderIsDrawnUntilItDied) {
