@@ -1,8 +1,11 @@
 #include "cli/escape.h"
 
 #include <kj/encoding.h>
+#include <unistd.h>
 
 #include <cstdint>
+
+#include "base/text.h"
 
 namespace client::ctl {
 namespace {
@@ -38,6 +41,13 @@ std::string escape(std::string_view bytes) {
     }
   }
   return text;
+}
+
+std::string escape_for_output(std::string_view bytes, bool hex) {
+  if (hex || ::isatty(STDOUT_FILENO) == 0) return escape(bytes);
+  std::string text;
+  for (const char c : bytes) text.append(c == '\\' ? 2 : 1, c);
+  return base::printable(text);
 }
 
 base::Result<std::string> unescape(std::string_view text) {

@@ -10,6 +10,8 @@ namespace client::ctl {
 
 /// Leaves printable ASCII as it is, writes a backslash as \\ and every other byte as \xNN.
 std::string escape(std::string_view bytes);
+/// For the standard output: as escape(), but a terminal gets valid UTF-8 as it is, unless `hex`.
+std::string escape_for_output(std::string_view bytes, bool hex);
 /// Reverses escape(). It understands \xNN, \\, \n, \r, \t, \0 and \"; every other byte stands for
 /// itself. Errors: kInvalidArgument for an unknown or unfinished escape.
 base::Result<std::string> unescape(std::string_view text);

@@ -35,7 +35,8 @@ class HistoryVerb final : public Verb {
     const auto& history = std::get<kv::HistoryResult>(outcome.result.results.front());
     if (history.events.empty()) hint("history: no such version is kept of " + key_, global.format);
     const bool json = global.format == Format::kJson;
-    return print(stdout, json ? json_of_history(outcome) : simple_history(history, is_prefix_),
+    return print(stdout,
+                 json ? json_of_history(outcome) : simple_history(history, is_prefix_, global.hex),
                  history.events.empty() ? kExitNotFound : kExitOk);
   }
 

@@ -46,10 +46,13 @@ class LeaseVerb : public Verb {
   int run(const Global& global) final {
     auto client = BlockingClient::open(global);
     if (!client.is_ok()) return fail("lease", client.status(), global.format);
+    hex_ = global.hex;
     return call(global.format, *client.value());
   }
 
  protected:
+  bool hex_ = false;
+
   virtual int call(Format format, BlockingClient& client) = 0;
   static int say(Format format, const ordered_json& json, const std::string& text) {
     return print(stdout, (format == Format::kJson ? json.dump() : text) + "\n", kExitOk);
@@ -127,7 +130,7 @@ class LeaseTimeToLiveVerb final : public LeaseVerb {
       text += ", attached keys([";
       for (const kv::Lease& lease : leases_of(outcome)) {
         for (const std::string& key : lease.keys) {
-          text += (json["keys"].empty() ? "" : " ") + escape(key);
+          text += (json["keys"].empty() ? "" : " ") + escape_for_output(key, hex_);
           json["keys"].push_back(base64(key));
         }
       }

@@ -232,13 +232,14 @@ std::string simple_watch(const WatchEvent& event, bool hex) {
   return text;
 }
 
-std::string simple_history(const kv::HistoryResult& history, bool with_keys) {
+std::string simple_history(const kv::HistoryResult& history, bool with_keys, bool hex) {
   std::vector<std::vector<std::string>> rows;
   for (const kv::Event& event : history.events) {
     rows.push_back({std::to_string(event.item.modify_revision.value),
                     base::format_moment(event.item.time.milliseconds()),
-                    event.deleted ? "delete" : "put", escape(event.item.value)});
-    if (with_keys) rows.back().insert(rows.back().end() - 1, escape(event.item.key));
+                    event.deleted ? "delete" : "put", escape_for_output(event.item.value, hex)});
+    if (with_keys)
+      rows.back().insert(rows.back().end() - 1, escape_for_output(event.item.key, hex));
   }
   return rows.empty() ? "" : table(rows);
 }

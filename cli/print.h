@@ -48,7 +48,8 @@ std::string json_of_watch(const WatchBatch& batch);
 std::string simple_watch(const WatchEvent& event, bool hex);
 /// One line for each version, newest first: revision, time, put or delete, and the value with
 /// escapes.
-std::string simple_history(const kv::HistoryResult& history, bool with_keys = false);
+std::string simple_history(const kv::HistoryResult& history, bool with_keys = false,
+                           bool hex = false);
 /// For people: "the last 1000 revisions, of these what is younger than 3600 s".
 std::string describe(const kv::Retention& retention);
 

@@ -79,6 +79,7 @@ class UndoVerb final : public Verb {
 
   base::Status prepare(const Global& global) override {
     json_ = global.format == Format::kJson;
+    hex_ = global.hex;
     global_words_ = global.words;
     if (!prefix_.empty()) {
       if (base::Status status = prepare_key(global, prefix_); !status.is_ok()) return status;
@@ -225,7 +226,7 @@ class UndoVerb final : public Verb {
                   [&](UndoFate fate, const std::string& key) {
                     planned_.add(fate, key);
                     if (list_ && listed && fate != UndoFate::kUnchanged)
-                      listed = say(undo_line(fate, key, json_));
+                      listed = say(undo_line(fate, key, json_, hex_));
                   },
                   {.sink = file});
     return listed ? status : unwritable();
@@ -306,13 +307,14 @@ class UndoVerb final : public Verb {
              "history --prefix` shows the revisions.\n";
     }
     std::string text =
-        "Plan: take " + (prefix_.empty() ? "ALL keys" : "the prefix " + escape(prefix_)) +
+        "Plan: take " +
+        (prefix_.empty() ? "ALL keys" : "the prefix " + escape_for_output(prefix_, hex_)) +
         " from revision " + std::to_string(plan_.from.value) + " back to revision " +
         std::to_string(plan_.to.value) +
         (time_ms_ ? ", which has the same keys there as at " + base::format_moment(*time_ms_)
                   : "") +
         ".\n\n";
-    const std::string table = planned_.table();
+    const std::string table = planned_.table(hex_);
     if (table.empty()) return text + "Nothing to undo: neither revision has such a key.\n";
     if (planned_.writes() == 0) return text + table + "\nNothing to undo.\n";
     return text + table +
@@ -337,7 +339,7 @@ class UndoVerb final : public Verb {
 
   int print_result(const UndoReport& report) const {
     if (json_) return print(stdout, json_line({{"result", {{"keys", report.json()}}}}), kExitOk);
-    return print(stdout, "Done: changed " + keys(report.writes()) + ".\n\n" + report.table(),
+    return print(stdout, "Done: changed " + keys(report.writes()) + ".\n\n" + report.table(hex_),
                  kExitOk);
   }
 
@@ -396,6 +398,7 @@ class UndoVerb final : public Verb {
   std::string saved_in_, rest_in_;  // paths of the old values, and of those that a failure has left
   std::string warning_;             // why they are not saved
   UndoPlan plan_;
+  bool hex_ = false;
   UndoReport planned_, done_;
 };
 

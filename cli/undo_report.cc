@@ -33,9 +33,7 @@ static_assert(std::size(kFateWords) == static_cast<std::size_t>(UndoFate::kUncha
 void UndoReport::add(UndoFate fate, const std::string& key) {
   constexpr std::uint64_t kExamples = 3;
   Row& row = rows_.at(static_cast<std::size_t>(fate));
-  if (++row.keys > kExamples + 1) return;
-  if (row.keys > 1) row.examples += ", ";
-  row.examples += row.keys > kExamples ? "…" : base::excerpt(escape(key), 60);
+  if (++row.keys <= kExamples) row.examples.push_back(key);
 }
 
 std::uint64_t UndoReport::writes() const {
@@ -49,11 +47,15 @@ UndoReport UndoReport::without_writes() const {
   return rest;
 }
 
-std::string UndoReport::table() const {
+std::string UndoReport::table(bool hex) const {
   std::vector<std::vector<std::string>> cells = {{"KEYS", "WHAT", "SUCH AS"}};
   for (std::size_t i = 0; i < rows_.size(); ++i) {
     if (rows_[i].keys == 0) continue;
-    cells.push_back({std::to_string(rows_[i].keys), kFateWords[i].meaning, rows_[i].examples});
+    std::string examples;
+    for (const std::string& key : rows_[i].examples)
+      examples += (examples.empty() ? "" : ", ") + base::excerpt(escape_for_output(key, hex), 60);
+    if (rows_[i].keys > rows_[i].examples.size()) examples += ", …";
+    cells.push_back({std::to_string(rows_[i].keys), kFateWords[i].meaning, examples});
   }
   return cells.size() == 1 ? "" : ctl::table(std::move(cells));
 }
@@ -64,9 +66,10 @@ nlohmann::ordered_json UndoReport::json() const {
   return counts;
 }
 
-std::string undo_line(UndoFate fate, const std::string& key, bool json) {
+std::string undo_line(UndoFate fate, const std::string& key, bool json, bool hex) {
   const std::string name = kFateWords[static_cast<std::size_t>(fate)].name;
-  return json ? json_line({{"fate", name}, {"key", base64(key)}}) : name + " " + escape(key) + "\n";
+  return json ? json_line({{"fate", name}, {"key", base64(key)}})
+              : name + " " + escape_for_output(key, hex) + "\n";
 }
 
 std::string undo_command(const std::string& prefix, base::Revision to, base::Revision from) {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <nlohmann/json_fwd.hpp>
 #include <string>
+#include <vector>
 
 #include "cli/undo_keys.h"
 
@@ -18,20 +19,20 @@ class UndoReport {
   std::uint64_t writes() const;
   UndoReport without_writes() const;
   /// A row for each fate that a key has, with the first keys. Empty if there is no key.
-  std::string table() const;
+  std::string table(bool hex = false) const;
   /// The number of keys for each fate.
   nlohmann::ordered_json json() const;
 
  private:
   struct Row {
     std::uint64_t keys = 0;
-    std::string examples;
+    std::vector<std::string> examples;
   };
   std::array<Row, static_cast<std::size_t>(UndoFate::kUnchanged) + 1> rows_;
 };
 
 /// One line of `--list`.
-std::string undo_line(UndoFate fate, const std::string& key, bool json);
+std::string undo_line(UndoFate fate, const std::string& key, bool json, bool hex = false);
 
 /// The command that takes a prefix from one revision back to another, as words for a shell.
 std::string undo_command(const std::string& prefix, base::Revision to, base::Revision from);
