@@ -65,7 +65,8 @@ ordered_json member_json(const MemberRow& row) {
                {"version", s.version},
                {"cluster_version", s.cluster_version},
                {"max_cluster_version", s.max_cluster_version},
-               {"http_address", s.http_address}});
+               {"http_address", s.http_address},
+               {"protections_off", s.protections_off}});
   json["faults"] = json_of(s.faults);
   ordered_json peers = ordered_json::array();
   for (const auto& peer : s.peers)
@@ -210,6 +211,9 @@ std::string json_of(const ClusterStatus& cluster) {
   if (const auto more = cluster.tolerates()) json["tolerates"] = *more;
   if (cluster.load_after_a_stop) json["load_after_a_stop"] = *cluster.load_after_a_stop;
   json["overloaded"] = overload_json(cluster);
+  json["protections_off"] = ordered_json::array();
+  for (const auto& [name, lacking] : protections_off(cluster))
+    json["protections_off"].push_back(name);
   json["upgrade_unfinished"] = upgrade_of(cluster).is_unfinished();
   json["conditions"] = ordered_json::array();
   for (const FoundCondition& each : cluster.conditions) json["conditions"].push_back(json_of(each));
@@ -238,7 +242,8 @@ std::string authentication_of(const ClusterStatus& cluster) {
 
 std::string verdict_lines(const ClusterStatus& cluster) {
   std::string text = base::printable(headline_of(cluster)) + "\n";
-  for (const std::string& each : details_of(cluster)) text += "  - " + base::printable(each) + "\n";
+  for (const std::string& each : lines_below_headline(cluster))
+    text += "  - " + base::printable(each) + "\n";
   return text;
 }
 

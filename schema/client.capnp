@@ -414,6 +414,7 @@ struct MemberStatus $Cxx.name("MemberStatusMessage") {
   # Not empty: during an unfinished upgrade, this very program has made a state that differed from
   # the majority's. The text says where.
   overload @41 :Overload;  # null: there is none
+  protectionsOff @42 :List(Text);  # the names of --protections-off, and stall-reactions
 
   struct Overload {
     # Clients ask this member for more than the cluster gets done. That is no fault.

@@ -175,6 +175,8 @@ struct MemberStatus {
   /// from the majority's. The text says where.
   std::string diverged{};
   std::optional<Overload> overload{};
+  std::vector<std::string>
+      protections_off{};  // the names of --protections-off, and stall-reactions
   bool leads() const { return role == "leader"; }
 };
 

@@ -165,6 +165,7 @@ MemberStatus read(MemberStatusMessage::Reader from) {
   for (const std::uint64_t id : from.getAgreedWith()) to.agreement.with.emplace_back(id);
   to.agreement.entries = from.getAgreedEntries();
   to.diverged = text(from.getDiverged());
+  for (const auto name : from.getProtectionsOff()) to.protections_off.push_back(text(name));
   if (from.hasOverload()) {
     const auto over = from.getOverload();
     to.overload = {text(over.getBottleneck()), over.getCallsPerSecond(), over.getBytesPerSecond()};
@@ -226,6 +227,9 @@ void write(const MemberStatus& from, MemberStatusMessage::Builder to) {
   for (unsigned i = 0; i < agreed.size(); ++i) agreed.set(i, from.agreement.with[i].value);
   to.setAgreedEntries(from.agreement.entries);
   to.setDiverged(from.diverged);
+  if (from.protections_off.empty()) return;
+  auto off = to.initProtectionsOff(length_of(from.protections_off.size()));
+  for (unsigned i = 0; i < off.size(); ++i) off.set(i, from.protections_off[i]);
 }
 
 std::vector<Member> read(capnp::List<MemberMessage>::Reader from) {

@@ -14,9 +14,12 @@ ordered_json verdict_json(const ClusterStatus& cluster) {
           ctl::json_of(FoundCondition{{"unreachable", row.name, "", row.error, 0, true}, {}}));
   }
   for (const FoundCondition& each : cluster.conditions) conditions.push_back(ctl::json_of(each));
-  ordered_json json = {{"summary", summary_of(cluster)}, {"headline", headline_of(cluster)},
-                       {"details", details_of(cluster)}, {"healthy", cluster.healthy()},
-                       {"stops_to_outage", nullptr},     {"conditions", std::move(conditions)}};
+  ordered_json json = {{"summary", summary_of(cluster)},
+                       {"headline", headline_of(cluster)},
+                       {"details", lines_below_headline(cluster)},
+                       {"healthy", cluster.healthy()},
+                       {"stops_to_outage", nullptr},
+                       {"conditions", std::move(conditions)}};
   if (cluster.stops_to_outage) json["stops_to_outage"] = *cluster.stops_to_outage;
   if (cluster.overload()) json["overloaded"] = overload_json(cluster);
   return json;

@@ -114,10 +114,10 @@ std::string wait_ready(const State& planned, bool has_data, std::uint32_t wait_m
   }
   if (serves_since_ms == 0)
     return "not ready after " + std::to_string(wait_ms / 1000) + " s: " + why;
-  note("playground up: warning: the cluster serves, but " + why +
-       ". To give a member a new data directory, run `" +
-       command_for("membership NAME", planned.tag) + "`, and then `" +
-       command_for("heal", planned.tag) + "`");
+  ctl::note("playground up: warning: the cluster serves, but " + why +
+            ". To give a member a new data directory, run `" +
+            command_for("membership NAME", planned.tag) + "`, and then `" +
+            command_for("heal", planned.tag) + "`");
   return "";
 }
 
@@ -141,6 +141,15 @@ std::string greeting(const State& state, const ClusterStatus& cluster, const std
   text += "End it with:    " + command_for("down", state.tag) +
           (state.keep_data ? ", which keeps its data\n" : ", which deletes its data\n");
   return text;
+}
+
+/// Kept settings stay until a flag replaces them.
+std::string how_to_protect(const ClusterStatus& cluster) {
+  auto off = protections_off(cluster);
+  std::string flags =
+      off.erase("stall-reactions") > 0 ? " --server-flag=--stall-reactions=true" : "";
+  if (!off.empty()) flags += " --no-shedding=false";
+  return ". To switch them on, give the next `up`" + flags;
 }
 
 /// Stays in the foreground until a signal comes, or until somebody else takes the playground down.
@@ -242,6 +251,9 @@ class UpVerb final : public PlaygroundVerb {
     if (running.is_ok()) state = std::move(running).value();
     net::Loop loop;
     const ClusterStatus cluster = combine(ask_members(loop, state.endpoints(), kMemberMs));
+    if (has_data) ctl::note(what + ": it has resumed the data in " + state.data);
+    if (const std::string off = describe_protections(cluster); !off.empty())
+      ctl::note(what + ": warning: " + off + (state.keep_data ? how_to_protect(cluster) : ""));
     std::string page;
     if (state.serves_page) {
       const auto address = request(state.directory, "page", kOrderSeconds);

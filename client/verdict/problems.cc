@@ -288,6 +288,30 @@ std::vector<std::string> details_of(const ClusterStatus& cluster) {
   return texts;
 }
 
+std::map<std::string, std::vector<std::string>> protections_off(const ClusterStatus& cluster) {
+  std::map<std::string, std::vector<std::string>> lacking;
+  for (const MemberRow& row : cluster.members) {
+    if (!row.belongs) continue;
+    for (const std::string& name : row.status.protections_off) lacking[name].push_back(row.name);
+  }
+  return lacking;
+}
+
+std::string describe_protections(const ClusterStatus& cluster) {
+  std::string text;
+  for (const auto& [name, members] : protections_off(cluster))
+    text +=
+        (text.empty() ? "protections off: " : "; ") + name + " at " + base::list_of_names(members);
+  return text;
+}
+
+std::vector<std::string> lines_below_headline(const ClusterStatus& cluster) {
+  std::vector<std::string> lines = details_of(cluster);
+  if (std::string off = describe_protections(cluster); !off.empty())
+    lines.push_back(std::move(off));
+  return lines;
+}
+
 std::string summary_of(const ClusterStatus& cluster) {
   std::string text = headline_of(cluster);
   const char* separator = cluster.leader.empty() && !lost_quorum_of(cluster).empty() ? "; " : ": ";

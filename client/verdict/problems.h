@@ -1,6 +1,7 @@
 // Chooses what an operator reads of a verdict, ranks it, and puts it into words. Pure.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -25,6 +26,12 @@ std::string headline_of(const ClusterStatus& cluster);
 /// The problems, and then the processes that answer but are no members. These do not make the
 /// cluster unhealthy.
 std::vector<std::string> details_of(const ClusterStatus& cluster);
+/// The members that lack each protection, by its name.
+std::map<std::string, std::vector<std::string>> protections_off(const ClusterStatus& cluster);
+/// "protections off: shedding at n1, n2 and n3". Empty: all are on.
+std::string describe_protections(const ClusterStatus& cluster);
+/// What stands below the headline: the details, and the protections that are off.
+std::vector<std::string> lines_below_headline(const ClusterStatus& cluster);
 /// The headline and the details on one line.
 std::string summary_of(const ClusterStatus& cluster);
 

@@ -78,6 +78,9 @@ schema::MemberStatus status_of(const Shared& shared, const std::string& http_add
   to.http_address = http_address;
   to.etcd_address = shared.config.etcd_address();
   to.applied_entries = replica.applied_entries;
+  for (const ProtectionRow& row : kProtections)
+    if (!(shared.config.protections.*row.on)) to.protections_off.emplace_back(row.name);
+  if (!shared.config.stall_reactions) to.protections_off.emplace_back("stall-reactions");
   if (shared.config.allow_faults && !brief) to.faults = shared.faults.list(fault_peers(shared));
   return to;
 }

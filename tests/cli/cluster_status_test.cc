@@ -341,6 +341,37 @@ TEST(ClusterStatus, AdvisesARecoveryOnlyIfNoLeaderCanEndAQuarantine) {
   }
 }
 
+TEST(ClusterStatus, AMemberThatNamesNoPeersYetIsNoClusterOfOne) {
+  MemberStatus started = member(1, "follower", 5);
+  started.quarantined = true;
+  started.peers.clear();
+  const auto advises_recovery = [](const Answers& answers) {
+    return summary_of(combine(answers)).find("holdfast recover") != std::string::npos;
+  };
+  EXPECT_FALSE(advises_recovery({{"h:1", started}, {"h:2", refused()}, {"h:3", refused()}}));
+  EXPECT_TRUE(advises_recovery({{"h:1", started}}));
+}
+
+TEST(ClusterStatus, NamesProtectionsThatAreOffAndKeepsItsVerdict) {
+  Answers answers = {{"h:1", member(1, "leader", 5)},
+                     {"h:2", member(2, "follower", 5)},
+                     {"h:3", member(3, "follower", 5)}};
+  const std::string headline = "healthy, tolerates 1 more failure, led by n1";
+  EXPECT_EQ(verdict_lines(combine(answers)), headline + "\n");
+  EXPECT_EQ(nlohmann::json::parse(json_of(combine(answers)))["protections_off"].dump(), "[]");
+
+  answers.at("h:1").value().protections_off = {"shedding", "stall-reactions"};
+  answers.at("h:3").value().protections_off = {"shedding"};
+  EXPECT_EQ(verdict_lines(combine(answers)),
+            headline + "\n  - protections off: shedding at n1 and n3; stall-reactions at n1\n");
+  const auto json = nlohmann::json::parse(json_of(combine(answers)));
+  EXPECT_EQ(json["protections_off"].dump(), R"(["shedding","stall-reactions"])");
+  EXPECT_EQ(json["members"][1]["protections_off"].dump(), "[]");
+  EXPECT_EQ(json["summary"], headline);
+  EXPECT_EQ(json["healthy"], true);
+  EXPECT_TRUE(json["conditions"].empty());
+}
+
 TEST(ClusterStatus, NamesTheSidesOfAPartition) {
   MemberStatus leader =
       with(with_stops(member(1, "leader", 5), 1), {"dead", "n3", "", "silent", 900, true});

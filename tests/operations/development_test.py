@@ -46,6 +46,25 @@ class Kept(Developer):
         self.assertIn(f"{self.data} were deleted", self.sh("holdfast playground down --delete"))
         self.assertFalse(self.data.parent.exists())
 
+    def test_up_and_status_say_what_was_kept_and_the_advice_ends_that(self):
+        def start(*flags):
+            said = self.run_holdfast("playground", "up", "--detach", "--wait=100s", *flags).stderr
+            status = self.run_holdfast("status", "--playground")
+            self.assertEqual(status.returncode, 0)
+            self.sh("holdfast playground down")
+            return said, status.stdout
+
+        said, status = start("--nodes=1", "--keep")
+        self.assertNotRegex(said + status, "resumed|protections")
+        start("--no-shedding", "--server-flag=--stall-reactions=false")
+        said, status = start()
+        off = "protections off: shedding at n1; stall-reactions at n1"
+        self.assertIn(f"resumed the data in {self.data}", said)
+        self.assertIn(off, said)
+        self.assertIn(f"\n  - {off}\n", status)
+        said, status = start(*re.search("the next `up` (.*)", said)[1].split())
+        self.assertNotIn("protections", said + status)
+
     def test_only_ports_that_are_taken_change(self):
         before = self.up("--keep")
         self.sh("holdfast put k v --playground; holdfast playground down")
@@ -125,6 +144,18 @@ class Typed(Developer):
         self.assertEqual(terminal.exit_code(), 4)
         self.assertNotIn("playground up", terminal.seen)
         Terminal(self, "holdfast", "watch", "k").shows("add --playground")
+
+    def test_a_terminal_gets_letters_and_a_pipe_gets_escapes(self):
+        lease = re.search("[0-9a-f]{16}", self.sh("holdfast lease grant 10m"))[0]
+        self.sh(f"holdfast put Zürich/a ü; holdfast del Zürich/a; holdfast put Zürich/b $'ü\\e' --lease {lease}")
+        for line in ("history --prefix Zürich/", f"lease timetolive {lease} --keys",
+                     "undo --prefix Zürich/ --to 3 --dry-run --list"):
+            with self.subTest(line):
+                terminal = Terminal(self, "holdfast", *line.split()).shows("Zürich/")
+                self.assertEqual(terminal.exit_code(), 0)
+                self.assertNotRegex(terminal.seen, r"\\xc3|\x1b")
+                self.assertIn(r"Z\xc3\xbcrich/", self.sh(f"holdfast {line}"))
+                Terminal(self, "holdfast", "--hex", *line.split()).shows(r"Z\xc3\xbcrich/")
 
     def test_a_scenario_writes_below_its_own_prefix_and_leaves_nothing(self):
         self.sh("printf '500ms heal\\n' >s; holdfast playground run s --clients 2")
