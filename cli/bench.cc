@@ -118,6 +118,7 @@ class BenchRun final : private kj::TaskSet::ErrorHandler {
       return;
     }
     ++report_.operations;
+    if (outcome.repeated) ++report_.repeated;
     report_.latency_us.record(us);
     note_gap();
     if (how_.writes) return;

@@ -50,7 +50,8 @@ std::string json_of(const BenchReport& report, const Benchmark& how) {
                                  {"longest_gap_ms", report.longest_gap_seconds * 1000},
                                  {"longest_gap_began_seconds", report.longest_gap_began_seconds},
                                  {"errors", nlohmann::ordered_json::object()},
-                                 {"retries", report.retries}};
+                                 {"retries", report.retries},
+                                 {"repeated", report.repeated}};
   for (const auto& [name, count] : report.errors) json["errors"][name] = count;
   json["endpoints"] = nlohmann::ordered_json::array();
   for (const EndpointReport& each : report.endpoints) {
@@ -100,6 +101,9 @@ std::string simple_of(const BenchReport& report, const Benchmark& how) {
   }
   for (const auto& [name, count] : report.errors)
     all += "errors      " + name + " " + std::to_string(count) + "\n";
+  if (report.repeated > 0)
+    all +=
+        "repeated    " + std::to_string(report.repeated) + " had been applied before the retry\n";
   if (report.not_found > 0) all += "not found   " + std::to_string(report.not_found) + "\n";
   return all;
 }

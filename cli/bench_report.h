@@ -31,6 +31,7 @@ struct BenchReport {
   std::map<std::string, std::uint64_t> errors;  // by the name of the code
   std::uint64_t not_found = 0;                  // gets of keys that do not exist
   std::uint64_t retries = 0;
+  std::uint64_t repeated = 0;  // puts that had been applied already when they were sent again
   /// Each endpoint once, as all clients together have seen it.
   std::vector<EndpointReport> endpoints;
   double seconds = 0;              // from the first call to the last outcome
