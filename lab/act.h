@@ -105,6 +105,8 @@ struct Act {
   std::vector<Option> options() const;
   /// Whether a Jepsen run can do this act. It can if only the victim has to be chosen.
   bool suits_runs() const;
+  /// Whether further words after NODE can only be further members, as in `kill n1 n2`.
+  bool takes_several() const;
   /// The syntax, for people: "slow-disk NODE [--delay 100ms]".
   std::string usage() const;
 };
@@ -115,6 +117,8 @@ const Act* find_act(const std::string& name);
 /// `clients COUNT`: from now on so many clients write. This changes the load and not the cluster,
 /// so it is none of acts(). Only what runs the load can carry it out.
 const Act& load_act();
+/// `load [--rate 100] …`: an open load begins (offer.h). It is none of acts(), either.
+const Act& offer_act();
 
 /// An act with the options that somebody gave: `slow-disk leader --delay 50ms`.
 struct Order {
@@ -128,8 +132,10 @@ struct Order {
   std::string text() const;
   /// The --share of `starve`, in percent. Errors: kInvalidArgument.
   base::Result<std::uint32_t> cpu_share() const;
-  /// How many clients write from now on. 0: this order does not change the load.
+  /// How many clients write from now on. 0: this order does not change that.
   std::uint32_t clients() const;
+  /// Whether it changes the load, and not the cluster.
+  bool is_load() const { return act == &load_act() || act == &offer_act(); }
 };
 /// Errors: kInvalidArgument, which says what is wrong and what would be accepted.
 base::Result<Order> parse_order(const std::vector<std::string>& words);

@@ -258,4 +258,18 @@ const Act& load_act() {
   return kLoad;
 }
 
+const Act& offer_act() {
+  static const Act kOffer =
+      row("load", "offer puts at a rate", "puts are offered at a fixed rate", Reach::kCluster,
+          {{"--rate", "new puts a second", "100"},
+           {"--duration", "how long", "10s"},
+           {"--burst-rate", "the rate of a burst that begins after 2 s", "N"},
+           {"--burst-duration", "how long it lasts", "3s"},
+           {"--value-size", "bytes in each value", "256"},
+           {"--patience", "the timeout of an attempt", "1s"},
+           {"--attempts", "how often a put is tried", "3"}},
+          0, {});
+  return kOffer;
+}
+
 }  // namespace lab

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/text.h"
+
 namespace lab {
 namespace {
 
@@ -20,14 +22,18 @@ bool is_healed_at(const Scenario& scenario, std::uint64_t at_ms) {
   for (const Step& step : scenario.steps) {
     const bool heals = step.order.act->is("heal");
     if (step.at_ms + std::uint64_t{heals} > at_ms) break;
-    if (step.order.clients() != 0 || step.order.act->is("resume")) continue;
-    const std::string node = step.order.value("NODE");
-    if (!heals) {
-      broken.push_back(node);
-    } else if (node.starts_with("broken") && !broken.empty()) {
-      broken.erase(broken.begin());
-    } else {
-      std::erase_if(broken, [&](const std::string& each) { return node == "all" || node == each; });
+    if (step.order.is_load() || step.order.act->is("resume")) continue;
+    std::vector<std::string> nodes = base::split_list(step.order.value("NODE"));
+    if (nodes.empty()) nodes.emplace_back();  // the act is done to the whole cluster
+    for (const std::string& node : nodes) {
+      if (!heals) {
+        broken.push_back(node);
+      } else if (node.starts_with("broken") && !broken.empty()) {
+        broken.erase(broken.begin());
+      } else {
+        std::erase_if(broken,
+                      [&](const std::string& each) { return node == "all" || node == each; });
+      }
     }
     healed = broken.empty();
   }
@@ -61,6 +67,21 @@ Expectation judge_time(const std::string& what, std::uint32_t within_ms, std::ui
   if (!at_ms) return {expected, false, "not by then", true};
   const std::uint64_t after_ms = ms_from(from_ms, *at_ms);
   return {expected, after_ms <= within_ms, "after " + ms_text(after_ms), true};
+}
+
+Expectation judge_goodput(const Goodput& wanted, const Observed& observed) {
+  std::uint64_t offered = 0, goodput = 0;
+  for (const auto& [at_ms, second] : observed.offered) {
+    if (at_ms < wanted.after_ms) continue;
+    offered += second.offered;
+    goodput += second.goodput;
+  }
+  return {
+      "goodput at least " + std::to_string(wanted.percent) + "% after " + ms_text(wanted.after_ms),
+      offered > 0 && goodput * 100 >= offered * wanted.percent,
+      std::to_string(goodput) + " puts succeeded in time while " + std::to_string(offered) +
+          " were offered",
+      true};
 }
 
 }  // namespace
@@ -98,6 +119,7 @@ std::vector<Expectation> judge(const Scenario& scenario, const Observed& observe
                    observed.pause_ms <= *scenario.pause_ms,
                    "they paused for " + ms_text(observed.pause_ms), true});
   }
+  for (const Goodput& each : scenario.goodput) all.push_back(judge_goodput(each, observed));
   if (scenario.healthy_ms)
     all.push_back(judge_time("healthy", *scenario.healthy_ms, scenario.steps.back().at_ms,
                              observed.healthy_ms));

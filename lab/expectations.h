@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "lab/offer.h"
 #include "lab/scenario.h"
 
 namespace lab {
@@ -29,7 +30,13 @@ struct Observed {
   /// Conditions that arose before the first fault, with the members or links that they are about.
   std::map<std::string, std::set<std::string>> found_too_early;
   std::optional<std::uint64_t> healthy_ms;  // since when, at the deadline of `expect healthy`
+  /// The seconds of the open loads, by when the scenario has them begin.
+  std::multimap<std::uint64_t, OfferSecond> offered;
 
+  /// `step_ms`: the time of its `load` in the scenario.
+  void note_offered(std::uint64_t step_ms, const OfferSecond& second) {
+    offered.emplace(step_ms + (second.number - 1) * std::uint64_t{1000}, second);
+  }
   /// To be called again and again, up to Scenario::watched_ms().
   void note_health(const Scenario& scenario, std::uint64_t at_ms, bool healthy);
   /// Likewise. `at_ms`: when the answer arrived that has them.

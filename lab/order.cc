@@ -5,6 +5,7 @@
 #include <sstream>
 
 #include "lab/act.h"
+#include "lab/offer.h"
 
 namespace lab {
 namespace {
@@ -62,6 +63,9 @@ class OrderParser {
     }
     if (order_.act == &load_act() && (order_.clients() == 0 || order_.clients() > kClientsMax))
       return bad("write a number from 1 to " + std::to_string(kClientsMax));
+    if (order_.act == &offer_act()) {
+      if (const auto offer = offer_of(order_); !offer.is_ok()) return offer.status();
+    }
     return std::move(order_);
   }
 
@@ -75,6 +79,14 @@ class OrderParser {
     return std::any_of(order_.said.begin(), order_.said.end(),
                        [&](const auto& each) { return each.first == option.name; });
   }
+  /// In `slow-disk n1 2`, the number may be meant as the delay.
+  bool is_further_member(const std::string& word) const {
+    if (words_of(word) != std::vector{word}) return false;
+    const std::size_t from = word.starts_with('n') ? 1 : 0;
+    if (from < word.size() && word[from] >= '0' && word[from] <= '9')
+      return from == 1 || order_.act->more.empty();
+    return names_by_leader(word) || word.starts_with("broken") || word.starts_with("healthy");
+  }
   base::Result<int> take_placed(const std::string& word) {
     for (const Option& option : options_) {
       const bool is_many = option.kind == Option::Kind::kMany;
@@ -82,6 +94,11 @@ class OrderParser {
       if (is_many && word.find('=') == std::string::npos)
         return bad("\"" + word + "\" is not KEY=VALUE");
       return add(option, word, 1);
+    }
+    if (order_.act->takes_several() && is_further_member(word)) {
+      std::ranges::find(order_.said, "NODE", [](const auto& each) { return each.first; })->second +=
+          "," + word;
+      return 1;
     }
     return bad("\"" + word + "\" is one word too many; write " + order_.act->usage());
   }
@@ -130,9 +147,9 @@ std::vector<Option> Act::options() const {
   if (reach == Reach::kGroups)
     all.push_back({"GROUPS", "n1,n2/n3; a member that is not named is alone"});
   else if (reach == Reach::kAnybody)
-    all.push_back({"NODE", "n1, 1, leader, follower; none: all", "all"});
+    all.push_back({"NODE", "n1, 1, leader, follower, or several: n1,n2; none: all", "all"});
   else if (reach != Reach::kCluster)
-    all.push_back({"NODE", "n1, 1, leader, follower, follower2 or all"});
+    all.push_back({"NODE", "n1, 1, leader, follower, follower2, all, or several: n1,n2"});
   all.insert(all.end(), more.begin(), more.end());
   return all;
 }
@@ -141,6 +158,11 @@ bool Act::suits_runs() const {
   const bool needs_words = std::any_of(more.begin(), more.end(),
                                        [](const Option& option) { return option.is_required(); });
   return !ends_others() && reach != Reach::kGroups && !needs_words;
+}
+
+bool Act::takes_several() const {
+  return reach != Reach::kCluster && reach != Reach::kGroups &&
+         std::ranges::none_of(more, &Option::is_placed);
 }
 
 std::string Act::usage() const {
@@ -157,7 +179,9 @@ std::string Act::usage() const {
 const Act* find_act(const std::string& name) {
   for (const Act& act : acts())
     if (name == act.name) return &act;
-  return name == load_act().name ? &load_act() : nullptr;
+  for (const Act* act : {&load_act(), &offer_act()})
+    if (name == act->name) return act;
+  return nullptr;
 }
 
 std::string Order::value(const std::string& option) const {
@@ -298,9 +322,13 @@ base::Result<Aim> aim(const Order& order, const std::vector<std::string>& names,
   }
   const std::string node = order.value("NODE");
   if (!node.empty() && node != "all") {
-    const auto member = resolve_node(node, names, leader);
-    if (!member.is_ok()) return member.status();
-    aim.victims = {member.value()};
+    std::set<std::size_t> victims;
+    for (const std::string& word : split(node + ",", ',')) {
+      const auto member = resolve_node(word, names, leader);
+      if (!member.is_ok()) return member.status();
+      victims.insert(member.value());
+    }
+    aim.victims.assign(victims.begin(), victims.end());
   }
   if (order.act->reach != Reach::kLink) return aim;
   aim.other = order.value("OTHER");

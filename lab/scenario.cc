@@ -1,6 +1,7 @@
 #include "lab/scenario.h"
 
 #include <algorithm>
+#include <charconv>
 #include <filesystem>
 #include <sstream>
 
@@ -8,6 +9,7 @@
 #include "base/duration.h"
 #include "base/text.h"
 #include "health/condition.h"
+#include "lab/offer.h"
 #include "lab/process.h"
 
 namespace lab {
@@ -68,7 +70,14 @@ class ScenarioParser {
 
   base::Result<Scenario> end() {
     if (scenario_.steps.empty()) return wrong("nothing is to happen: there is no line TIME ACT …");
-    scenario_.end_ms = std::max(scenario_.end_ms, scenario_.steps.back().at_ms);
+    if (ended_ && offered_until_ms_ > scenario_.end_ms)
+      return wrong("a `load` lasts beyond the `end`: give it a shorter --duration");
+    scenario_.end_ms =
+        std::max({scenario_.end_ms, scenario_.steps.back().at_ms, offered_until_ms_});
+    for (const Goodput& each : scenario_.goodput) {
+      if (each.after_ms + 1000 > offered_until_ms_)
+        return wrong("expect goodput: no `load` offers puts for a whole second after that time");
+    }
     if (scenario_.pause_ms && scenario_.end_ms - scenario_.first_fault_ms() <= *scenario_.pause_ms)
       return wrong("it ends before writes could pause for so long: add a later `end`");
     return std::move(scenario_);
@@ -90,12 +99,14 @@ class ScenarioParser {
       scenario_.loses_nothing = true;
       return base::Status::ok();
     }
+    if (!said.empty() && said[0] == "goodput") return expect_goodput(said);
     const bool moves = said == Words{"leader", "moves", "within", words.back()};
     const bool pauses = said == Words{"writes", "pause", "at", "most", words.back()};
     if (!moves && !pauses && (said.size() != 3 || said[1] != "within")) {
       return wrong(
           "expect: write `leader moves within TIME` or `leader stays`, `CONDITION within TIME`, "
-          "`healthy within TIME`, `writes pause at most TIME`, or `no write is lost`");
+          "`healthy within TIME`, `writes pause at most TIME`, `no write is lost`, or `goodput at "
+          "least 70% after TIME`");
     }
     const auto ms = base::parse_duration_ms(words.back());
     if (!ms.is_ok()) return ms.status();
@@ -110,6 +121,17 @@ class ScenarioParser {
     std::uint32_t& within_ms = scenario_.conditions_ms.emplace(said[0], ms.value()).first->second;
     within_ms = std::min(within_ms, ms.value());
     return base::Status::ok();
+  }
+
+  base::Status expect_goodput(const Words& said) {
+    std::uint32_t percent = 0;
+    if (said.size() == 6) std::from_chars(said[3].data(), said[3].data() + said[3].size(), percent);
+    const Words form{"goodput", "at", "least", std::to_string(percent) + "%", "after", said.back()};
+    if (said != form || percent < 1 || percent > 100)
+      return wrong("expect: write `goodput at least 70% after TIME`, with 1% to 100%");
+    const auto after_ms = time_of(said.back());
+    if (after_ms.is_ok()) scenario_.goodput.push_back({percent, after_ms.value()});
+    return after_ms.status();
   }
 
   /// Each expectation must hold, so of two times the shorter one counts.
@@ -136,12 +158,17 @@ class ScenarioParser {
       return base::Status::ok();
     }
     auto order = parse_order(Words(words.begin() + 1, words.end()));
-    if (order.is_ok()) scenario_.steps.push_back({last_ms_, std::move(order).value()});
-    return order.status();
+    if (!order.is_ok()) return order.status();
+    if (order->act == &offer_act()) {
+      const std::uint32_t until_ms = last_ms_ + offer_of(order.value())->seconds() * 1000;
+      offered_until_ms_ = std::max(offered_until_ms_, until_ms);
+    }
+    scenario_.steps.push_back({last_ms_, std::move(order).value()});
+    return base::Status::ok();
   }
 
   Scenario scenario_;
-  std::uint32_t last_ms_ = 0;
+  std::uint32_t last_ms_ = 0, offered_until_ms_ = 0;
   bool ended_ = false;
 };
 
@@ -153,7 +180,7 @@ bool Scenario::fits(std::size_t size) const {
 
 std::uint32_t Scenario::first_fault_ms() const {
   const auto fault =
-      std::ranges::find_if(steps, [](const Step& step) { return step.order.clients() == 0; });
+      std::ranges::find_if(steps, [](const Step& step) { return !step.order.is_load(); });
   return (fault == steps.end() ? steps.front() : *fault).at_ms;
 }
 

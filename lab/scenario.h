@@ -5,13 +5,15 @@
 //   nodes 3 5                                   sizes of cluster that it is meant for; default: any
 //   500ms  hang-disk leader                     an order (act.h), 500 ms after the load began
 //   2s     clients 256                          from now on so many clients write
+//   2s     load --rate 30 --duration 3s         `holdfast playground load` begins (offer.h)
 //   3.5s   heal
-//   5s     end                                  when it is over; default: with the last step
+//   5s     end                                  default: with the last step, or the last load
 //   expect leader moves within 900ms            or: expect leader stays
 //   expect stalled within 1s                    any condition
 //   expect writes pause at most 1500ms
 //   expect healthy within 8s                    counted from the last step
 //   expect no write is lost
+//   expect goodput at least 70% after 4s        of the puts that `load` offers from then on
 #pragma once
 
 #include <cstdint>
@@ -33,8 +35,13 @@ struct Step {
 /// What must become of the leadership. The time for kMoves counts from the first fault.
 enum class Leadership : std::uint8_t { kUnsaid, kMoves, kStays };
 
+/// The seconds of open loads that begin at `after_ms` or later count.
+struct Goodput {
+  std::uint32_t percent = 0, after_ms = 0;
+};
+
 /// Invariants: there is at least one step; steps are in the order of their times; end_ms is not
-/// before the last step.
+/// before the last step, or the end of an open load.
 struct Scenario {
   std::string about;
   std::vector<std::uint32_t> nodes;  // sizes of cluster that it is meant for; empty: any
@@ -45,6 +52,7 @@ struct Scenario {
   std::map<std::string, std::uint32_t> conditions_ms;  // within which each must stand
   std::optional<std::uint32_t> pause_ms, healthy_ms;
   bool loses_nothing = false;
+  std::vector<Goodput> goodput;
 
   /// When the first step is taken that does not only change the load; without one, the first step.
   std::uint32_t first_fault_ms() const;

@@ -45,7 +45,7 @@ bool spares_majority(const Statuses& statuses, const Aim& aim) {
 }  // namespace
 
 base::Result<std::string> Troubles::carry_out(const Order& said) {
-  if (said.act == &load_act())
+  if (said.is_load())
     return base::Status(base::Code::kInvalidArgument, "there is no load here that could change");
   look();
   Cluster& cluster = scene_.cluster;

@@ -179,6 +179,14 @@ function plain_words(order) {
   return [verb, ...words.map((word) => word.replace(/(?<![^,/])\d+(?![^,/])/g, "n$&"))];
 }
 
+/// The members that an order is done to, as in "kill n1,n2" or "kill n1 n2"; null: all.
+function members_in(order) {
+  const [verb, first = "all", ...more] = plain_words(order);
+  if (first === "all") return null;
+  const names_other_end = /^(cut|lossy|fault|\w+-link)$/.test(verb);
+  return [first, ...(names_other_end ? [] : more)].flatMap((word) => word.split(","));
+}
+
 /// How bad the order makes its fault, such as "100ms"; undefined: the fault has no strengths.
 function strength_in(order) {
   const { option, usual } = FAULTS[order.split(" ")[0]]?.strength ?? {};

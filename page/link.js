@@ -83,7 +83,18 @@ function read_scenario(text, cluster) {
     steps.push([WARM_UP + Number(amount) * UNITS[unit], words.join(" ")]);
   }
   if (!steps.length) return { wrong: "It has no step such as “500ms hang-disk leader”." };
-  return { run: { cluster, steps, until: WARM_UP, pace: 1 } };
+  return { run: { cluster, steps, until: WARM_UP, pace: 1, goodput: read_goodput(text, steps) } };
+}
+
+/// What a scenario with one `load` expects of it: {percent, after}, in seconds of that load.
+function read_goodput(text, steps) {
+  const loads = steps.filter(([, order]) => order.split(" ")[0] === "load");
+  if (loads.length !== 1) return [];
+  const line = /^\s*expect\s+goodput\s+at\s+least\s+(\d+)%\s+after\s+([\d.]+)(ms|s|m|h)?(?!\S)/gm;
+  return [...text.matchAll(line)].map(([, percent, amount, unit = "s"]) => ({
+    percent: Number(percent),
+    after: Math.max(0, Math.ceil((WARM_UP + Number(amount) * UNITS[unit] - loads[0][0]) / 1e6)),
+  }));
 }
 
 /// The steps of the shipped scenarios of these names, which the manual explains.
@@ -91,6 +102,13 @@ const FAILURES = {
   crash: ["500ms kill leader", "3.5s heal"],
   "split-brain": ["500ms isolate leader", "3.5s heal"],
   "clock-skew": ["500ms skew-clock leader --by -1h", "3.5s heal"],
-  "cascading-failure": ["500ms clients 256", "2s kill follower", "4s clients 16", "4s heal"],
-  "gray-failure": ["500ms hang-disk leader", "3.5s heal"],
+  "cascading-failure": [
+    "0s clients 1",
+    "0s narrow-link all --rate 500kB/s",
+    "1s load --value-size 10kB --rate 30 --burst-rate 150 --duration 12s",
+    "13s clients 16",
+    "13s heal",
+    "expect goodput at least 70% after 9s",
+  ],
+  "gray-failure": ["500ms stall leader --thread apply", "5.5s heal"],
 };

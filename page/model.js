@@ -31,6 +31,8 @@ class Model {
     this.cuts = new Map();
     /// Every fault, for the chart: {member, verb, from, to}. Links have {order, end} and no member.
     this.bands = [];
+    this.offered = []; // the seconds of the newest open load: {second, offered, goodput}
+    this.expected_goodput = []; // of that load: see read_goodput()
     this.buckets = [];
     this.now = 0;
     this.begun = null; // the time of the first frame
@@ -80,6 +82,7 @@ class Model {
     for (const [, happen] of events.sort(([a], [b]) => a - b)) happen();
     this.waited(frame.at, bucket);
     for (const [at] of frame.beside ?? []) this.answered_beside(at);
+    for (const second of frame.offered ?? []) this.offered_for_a_second(second);
     bucket.refused += frame.refused ?? 0;
     this.most = Math.max(this.most, this.recent("writes"));
     // If nothing is answered at all, there is another reason for that.
@@ -149,12 +152,13 @@ class Model {
   /// An order was carried out. It names members by their names. `leader`: who led then. `what`
   /// explains an act that has no button. `strength`: how bad the fault is.
   did(order, at, leader = this.leader, what = "see `holdfast playground --help`", strength) {
-    const [verb, word = "all"] = plain_words(order);
-    const members = word === "all" ? this.names : [word];
+    const [verb, word] = plain_words(order);
+    const members = members_in(order) ?? this.names;
     const links = links_cut_by(order, this.names);
     if (verb === "clients") return this.loaded(Number(word), at);
+    if (verb === "load") return this.offer(order, at);
     if (links) return this.cut(order, links, at);
-    if (is_cure(verb)) return this.healed(word === "all" ? null : members, at, verb);
+    if (is_cure(verb)) return this.healed(members_in(order), at, verb);
     FAULTS[verb] ??= other_fault(verb, what);
     strength ??= strength_in(order);
     for (const member of members)
@@ -181,6 +185,23 @@ class Model {
     if (this.clients === clients) return;
     this.story.loaded(at, clients, this.clients, this.is_well());
     this.clients = clients;
+  }
+  /// An open load begins.
+  offer(order, at) {
+    this.offered = [];
+    this.story.offer(at, order, this.is_well());
+  }
+  /// One of its seconds has ended.
+  offered_for_a_second({ at, second, offered, goodput, is_last }) {
+    if (second === 0) return;
+    this.offered.push({ second, offered, goodput });
+    this.story.offered(this.offered);
+    if (!is_last) return;
+    for (const { percent, after } of this.expected_goodput) {
+      const counted = this.offered.filter((each) => each.second > after);
+      const sum = (what) => counted.reduce((all, each) => all + each[what], 0);
+      this.story.expected(at, percent, after, sum("goodput"), sum("offered"));
+    }
   }
   begin_trouble() {
     const is_first = this.is_well() && !this.has_collapsed();

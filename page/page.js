@@ -132,6 +132,7 @@ function begin(next) {
   moments = [];
   if (source) failure = "";
   if (!IS_REAL) model = new Model(run.cluster);
+  model.expected_goodput = run.goodput ?? [];
   set_pace(run.pace);
   source?.begin(run);
   show_load();
@@ -142,7 +143,8 @@ function switch_protections() {
   const off = [...element("protections").querySelectorAll("input:not(:checked)")];
   const cluster = { ...run.cluster, off: off.map((input) => input.value) };
   const steps = record.again();
-  begin({ cluster, steps, until: WARM_UP, pace: 1, is_again: steps.length > 0 });
+  const { goodput } = run;
+  begin({ cluster, steps, until: WARM_UP, pace: 1, is_again: steps.length > 0, goodput });
 }
 
 /// To the moment before the visitor last did something.

@@ -85,6 +85,8 @@ class PlaygroundSource {
     this.names = frame.members.map(({ name }) => name);
     // The newest fault of a member counts. Several orders may cut links.
     this.compare(new Map(faults.map((fault) => [this.place_of(fault), fault])), at);
+    for (const { at: began, second, order } of frame.offered ?? [])
+      if (second === 0) this.on.acted({ at: began, words: order });
     const why = events.filter(({ what }) => what === "why");
     const news = events.filter(({ what }) => what !== "why");
     this.on.frame({ ...frame, at, writes, why, events: news.map(read_event) });

@@ -121,9 +121,30 @@ class Story {
   /// From now on so many clients write.
   loaded(at, clients, before, is_first) {
     const change = clients > before ? "more" : "fewer";
-    const entry = this.did(at, `${clients} clients write now`, "", is_first);
+    const who = clients === 1 ? "One client writes" : `${clients} clients write`;
+    const entry = this.did(at, `${who} now`, "", is_first);
     entry.more = `These are ${change} than before: there were ${before}.`;
     entry.kind = "step";
+  }
+  /// An open load begins. Its clients do not slow down with the cluster.
+  offer(at, order, is_first) {
+    const text = "New writes come at a fixed rate, and those that time out are tried again";
+    this.told.set("offer", this.did(at, text, quote(order), is_first));
+  }
+  offered(seconds) {
+    const entry = this.told.get("offer");
+    const newest = seconds.slice(-12);
+    const row = (what) => newest.map((second) => second[what]).join(", ");
+    if (entry) entry.more = `New in each second: ${row("offered")}. In time: ${row("goodput")}.`;
+  }
+  /// What the scenario expects of the load, `after` so many of its seconds.
+  expected(at, percent, after, goodput, offered) {
+    const is_met = offered > 0 && goodput * 100 >= offered * percent;
+    const text = is_met ? "Writes are in time, as expected" : "Too few writes are in time";
+    const more =
+      `After ${after} s of the load, ${goodput} succeeded in time while ${offered} were new. ` +
+      `The scenario expects ${percent}%.`;
+    this.add(at, is_met ? "good" : "fault", text, more);
   }
   /// The members have too much to do.
   refused(at, clients) {

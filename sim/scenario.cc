@@ -44,6 +44,7 @@ class Run {
         reign_ = reign();
         run_.observed.leader = reign_.first;
       }
+      planned_ms_[simulation_.now()] = step.at_ms;
       const base::Status taken = steps_.take(step.order);
       if (!taken.is_ok()) {
         run_.wrong = "`" + step.order.text() + "` is refused: " + taken.detail();
@@ -65,6 +66,8 @@ class Run {
         static_cast<std::int64_t>(longest_gap(simulation_.history(), start_, end_) / kMillisecond);
     steps_.heal_all();
     simulation_.run_until(simulation_.now() + kSecond);
+    for (const OfferedLoad::Second& each : steps_.take_offered())
+      run_.observed.note_offered(planned_ms_.at(each.began), each.counts);
     simulation_.finish();
     run_.wrong = run_.observed.lost = simulation_.journal().violation().value_or("");
     for (const auto& [what, count] : simulation_.journal().counts()) {
@@ -120,7 +123,8 @@ class Run {
   ScenarioRun run_;
   std::optional<std::size_t> leader_;  // who led when the first step was taken
   std::pair<std::string, base::Term> reign_;
-  Time begin_ = 0;  // of the clock of the steps
+  Time begin_ = 0;                            // of the clock of the steps
+  std::map<Time, std::uint32_t> planned_ms_;  // of the steps, by when they were taken
   Time start_ = 0;
   Time end_ = 0;
 };

@@ -13,8 +13,8 @@ namespace {
 constexpr Time kForEver = 3600 * kSecond;
 
 /// What is simulated: acts that inject nothing, faults of links, and faults of nodes.
-constexpr std::array kActs = {"kill", "stop",    "pause",  "starve",
-                              "heal", "restart", "resume", "clients"};
+constexpr std::array kActs = {"kill",    "stop",   "pause",   "starve", "heal",
+                              "restart", "resume", "clients", "load"};
 constexpr std::array kLinkFaults = {"cut-link",    "reset-link",   "slow-link", "lossy-link",
                                     "narrow-link", "corrupt-link", "drop-large"};
 constexpr std::array kNodeFaults = {
@@ -53,6 +53,7 @@ base::Status Steps::take(const lab::Order& said) {
     simulation_.set_clients(said.clients());
     return base::Status::ok();
   }
+  if (said.act == &lab::offer_act()) return offered_.begin(lab::offer_of(said).value());
   const auto leading = cluster().leader();
   const std::string leader = leading ? names_[*leading] : "";
   const lab::Order order = lab::with_broken(said, names_, leader, broken_);

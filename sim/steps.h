@@ -11,6 +11,7 @@
 
 #include "base/status.h"
 #include "lab/act.h"
+#include "sim/offered_load.h"
 #include "sim/simulation.h"
 
 namespace sim {
@@ -23,10 +24,12 @@ class Steps {
  public:
   explicit Steps(Simulation& simulation);
 
-  /// Requires: not_simulated(order) is empty. Errors: those of lab::aim() and base::parse_fault();
-  /// nothing is done then.
+  /// Requires: not_simulated(order) is empty. Errors: those of lab::aim(), base::parse_fault() and
+  /// OfferedLoad::begin(); nothing is done then.
   base::Status take(const lab::Order& order);
   void heal_all();
+  /// The seconds of open loads that have ended since the last call.
+  std::vector<OfferedLoad::Second> take_offered() { return offered_.take(); }
 
  private:
   Cluster& cluster() { return simulation_.cluster(); }
@@ -38,6 +41,7 @@ class Steps {
   void starve(std::size_t i);
 
   Simulation& simulation_;
+  OfferedLoad offered_{simulation_};
   std::vector<std::string> names_;
   std::vector<std::string> broken_;  // the nodes to which something was done, the first one first
   std::map<std::size_t, std::uint64_t> starved_;  // nodes, and their share in percent

@@ -20,6 +20,8 @@ std::string why_harmless(const lab::Order& order, const State& state) {
   for (const lab::Injection& each : injections) {
     if (each.change.name == "fail-handshakes" && state.certs.empty())
       return "it has no TLS; start one with --secure";
+    if (each.change.name.ends_with("-dns"))
+      return "its members have addresses, and look up no name";
     for (const auto& [name, value] : each.change.parameters)
       needs_peers |= name == "peer" && value != "clients";
   }
@@ -33,7 +35,10 @@ class ActVerb final : public PlaygroundVerb {
  public:
   ActVerb(CLI::App& app, const lab::Act& act) : PlaygroundVerb(app), words_{act.name} {
     app.group(act.group);
-    for (const lab::Option& option : act.options()) add_option(app, option);
+    for (lab::Option& option : act.options()) {
+      if (option.is_placed() && act.takes_several()) option.kind = lab::Option::Kind::kMany;
+      add_option(app, option);
+    }
   }
 
   base::Status prepare(const Global& /*global*/) override {

@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "cli/playground/etcd_load.h"
+#include "cli/playground/open_loop.h"
 #include "cli/playground/page_verdict.h"
 #include "cli/playground/playground.h"
 #include "cli/print.h"
@@ -92,8 +93,17 @@ class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
     if (etcd_ != nullptr) etcd_->set_clients(count);
   }
 
+  bool offers() const { return open_loop_ != nullptr; }
+  void offer(const lab::Order& order) {
+    offer_order_ = order.text();
+    open_loop_ =
+        std::make_unique<OpenLoop>(loop_, lab::offer_of(order).value(), cluster_.endpoints());
+    note_offered({});
+  }
+
   /// Returns the next frame if it is due, or an empty text.
   std::string turn() {
+    if (const auto second = offers() ? open_loop_->turn() : std::nullopt) note_offered(*second);
     for (std::size_t i = 0; i < members_.size(); ++i) {
       Member& member = members_[i];
       if (cluster_.node(i).process != member.process) {
@@ -134,6 +144,16 @@ class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
              standing.act == other.act;
     }
   };
+
+  void note_offered(const lab::OfferSecond& second) {
+    offered_.push_back({{"at", base::wall_ms() * 1000},
+                        {"order", offer_order_},
+                        {"second", second.number},
+                        {"offered", second.offered},
+                        {"goodput", second.goodput},
+                        {"is_last", open_loop_->has_ended()}});
+    if (open_loop_->has_ended()) open_loop_ = nullptr;
+  }
 
   bool have_all_answered() const {
     return std::all_of(members_.begin(), members_.end(),
@@ -211,6 +231,7 @@ class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
                          {"verdict", seen_.front().second["verdict"]},
                          {"faults", faults_json(at_ms)},
                          {"clients", clients_},
+                         {"offered", std::exchange(offered_, ordered_json::array())},
                          {"events", events_json(at_ms)},
                          {"writes", writes_json(load_.take(), written_, at_ms)},
                          {"wrong", load_.wrong()}};
@@ -339,7 +360,10 @@ class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
   bool is_story_old_ = false;       // events have come since changes_ was made
   std::size_t clients_;
   PageLoad load_;
-  std::unique_ptr<EtcdLoad> etcd_;  // null: there is no etcd cluster
+  std::unique_ptr<EtcdLoad> etcd_;       // null: there is no etcd cluster
+  std::unique_ptr<OpenLoop> open_loop_;  // null: no open load is under way
+  std::string offer_order_;
+  ordered_json offered_ = ordered_json::array();  // since the last frame
   kj::TaskSet tasks_;
 };
 
@@ -362,6 +386,14 @@ void PageFeed::watched() {
   watched_ms_ = base::boot_ms();
   if (watch_ == nullptr)
     watch_ = std::make_unique<Watch>(loop_, cluster_, troubles_, clients_, etcd_ports_, frames_);
+}
+
+base::Status PageFeed::offer(const lab::Order& order) {
+  if (watch_ == nullptr) return {base::Code::kUnavailable, "nobody watches the page"};
+  if (watch_->offers())
+    return {base::Code::kUnavailable, "another load is under way; wait for its end"};
+  watch_->offer(order);
+  return {};
 }
 
 void PageFeed::set_clients(std::size_t count) {

@@ -60,6 +60,9 @@ class PageFeed {
   void watched();
   /// From now on so many clients write while somebody watches.
   void set_clients(std::size_t count);
+  /// Begins an open load, which ends early if nobody watches any more. Errors: kUnavailable if
+  /// nobody watches, or if another one is under way.
+  base::Status offer(const lab::Order& order);
   /// The page also shows the writes of an etcd cluster, whose members serve clients at these ports.
   /// To be called before anybody watches.
   void compare_with(std::vector<std::uint16_t> etcd_ports) { etcd_ports_ = std::move(etcd_ports); }
@@ -72,6 +75,8 @@ class PageFeed {
   /// - faults: what is wrong on purpose: act (lab/acts.cc), what, the whole order, member, at_ms,
   ///   and whether the member led;
   /// - clients: how many write;
+  /// - offered: each second of an open load that has ended: at, in microseconds, order, second,
+  ///   offered, goodput, and is_last. The second 0 only tells that the load begins;
   /// - events: those of the members' journals, with `by`. A new leader also has took_ms, for how
   ///   long nobody led;
   /// - writes: when each was answered, and how long it took, in microseconds;

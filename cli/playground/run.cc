@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <filesystem>
+#include <list>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <utility>
@@ -13,6 +14,7 @@
 #include "cli/bad_argument.h"
 #include "cli/blocking_client.h"
 #include "cli/flags.h"
+#include "cli/playground/offer_step.h"
 #include "cli/playground/playground.h"
 #include "cli/playground/witness.h"
 #include "cli/report.h"
@@ -36,6 +38,10 @@ std::string seconds(std::uint64_t ms) {
   char text[32];
   std::snprintf(text, sizeof text, "%5.1f s", static_cast<double>(ms) / 1000);
   return text;
+}
+
+std::string writers(std::uint32_t clients) {
+  return std::to_string(clients) + (clients == 1 ? " client writes" : " clients write");
 }
 
 void say(const std::string& text) {
@@ -93,10 +99,15 @@ class ScenarioRun {
 
   int run() {
     if (!scenario_.about.empty()) say(scenario_.about);
-    base::Status loaded = begin_load(clients_, 0);
+    const auto sets_clients_at_once = [](const lab::Step& step) {
+      return step.at_ms == 0 && step.order.clients() != 0;
+    };
+    base::Status loaded;
+    if (std::ranges::none_of(scenario_.steps, sets_clients_at_once))
+      loaded = begin_load(clients_, 0);
     if (!loaded.is_ok()) return failed(loaded);
     start_ms_ = base::wall_ms();
-    say(seconds(0) + "  " + std::to_string(clients_) + " clients write");
+    if (!loads_.empty()) say(seconds(0) + "  " + writers(clients_));
     Witness witness(state_.endpoints(), start_ms_, scenario_.loses_nothing || scenario_.pause_ms);
     for (std::size_t i = 0; i < scenario_.steps.size(); ++i) {
       const lab::Step& step = scenario_.steps[i];
@@ -106,7 +117,12 @@ class ScenarioRun {
       if (const std::uint32_t clients = step.order.clients()) {
         loaded = begin_load(clients, step.at_ms);
         if (!loaded.is_ok()) return failed(loaded);
-        say(seconds(step.at_ms) + "  " + std::to_string(clients) + " clients write");
+        say(seconds(step.at_ms) + "  " + writers(clients));
+        continue;
+      }
+      if (step.order.act == &lab::offer_act()) {
+        offers_.emplace_back(step, state_.endpoints());
+        say(seconds(step.at_ms) + "  " + step.order.text());
         continue;
       }
       const std::string at = seconds(base::wall_ms() - start_ms_);
@@ -126,6 +142,7 @@ class ScenarioRun {
         written += (written.empty() ? "" : "\n") + std::to_string(clients) + " clients: ";
       written += load->end();
     }
+    for (OfferStep& each : offers_) written += "\n" + each.end(observed);
     const int exit_code = conclude(written, std::move(observed), witness.why_starved());
     delete_load();
     return exit_code;
@@ -213,6 +230,7 @@ class ScenarioRun {
   const lab::Scenario scenario_;
   lab::Scenario played_ = scenario_;  // with the times at which the steps were taken
   std::vector<std::pair<std::uint32_t, std::unique_ptr<Load>>> loads_;  // with their clients
+  std::list<OfferStep> offers_;
   std::uint64_t start_ms_ = 0;
   std::optional<std::string> leader_;       // at the first fault
   std::optional<std::uint64_t> exited_ms_;  // when a step ended its process

@@ -148,6 +148,11 @@ base::Result<std::string> Supervisor::carry_out(const std::string& line) {
     feed_.set_clients(clients);
     return std::to_string(clients) + " clients write while somebody watches the page";
   }
+  if (order->act == &lab::offer_act()) {
+    const base::Status begun = feed_.offer(order.value());
+    if (!begun.is_ok()) return begun;
+    return std::string("the load has begun");
+  }
   return carry_out(order.value());
 }
 

@@ -82,6 +82,7 @@ class Stage {
             {"verdict", verdict()},
             {"events", std::exchange(events_, json::array())},
             {"writes", std::exchange(writes_, json::array())},
+            {"offered", offered()},
             {"refused", refused()},
             {"hash", std::to_string(simulation_.journal().hash())},
             {"wrong", simulation_.journal().violation().value_or("")}};
@@ -132,6 +133,19 @@ class Stage {
     });
     std::sort(returned.begin(), returned.end());
     for (const auto& [at, took] : returned) writes_.push_back({at, took});
+  }
+
+  /// The seconds of open loads, as cli/playground/page_feed.h has them.
+  json offered() {
+    json seconds = json::array();
+    for (const auto& [began, counts, is_last] : steps_.take_offered()) {
+      seconds.push_back({{"at", began + counts.number * sim::kSecond},
+                         {"second", counts.number},
+                         {"offered", counts.offered},
+                         {"goodput", counts.goodput},
+                         {"is_last", is_last}});
+    }
+    return seconds;
   }
 
   /// How many calls the members have refused since the last look, because they had too much to do.

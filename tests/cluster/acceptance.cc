@@ -128,7 +128,8 @@ std::vector<AcceptanceRow> acceptance_rows() {
   for (const auto& file : std::filesystem::directory_iterator(HOLDFAST_SCENARIOS)) {
     auto scenario = lab::read_scenario(file.path());
     CHECK(scenario.is_ok(), scenario.status().to_string());
-    if (scenario->steps.front().order.clients() != 0) continue;  // the load here is fixed
+    const auto changes_load = [](const lab::Step& step) { return step.order.is_load(); };
+    if (std::ranges::any_of(scenario->steps, changes_load)) continue;  // the load here is fixed
     rows.push_back({file.path().stem(), std::move(scenario).value()});
   }
   std::sort(rows.begin(), rows.end(),

@@ -86,7 +86,9 @@ TEST(Orders, ThatMakeNoSenseAreRefusedWithWhatToWrite) {
             "\"hang-dsik\" is no fault; `holdfast playground --help` lists them");
   EXPECT_EQ(why_not("kill"), "kill: write kill NODE");
   EXPECT_EQ(why_not("cut n1"), "cut: write cut NODE OTHER [--one-way]");
-  EXPECT_EQ(why_not("kill n1 n2"), "kill: \"n2\" is one word too many; write kill NODE");
+  EXPECT_EQ(why_not("kill n1 now"), "kill: \"now\" is one word too many; write kill NODE");
+  for (const char* text : {"slow-disk n1 2", "slow-disk n1 50ms", "cut n1 n2 n3", "kill-all n1"})
+    EXPECT_NE(why_not(text).find("is one word too many"), std::string::npos) << text;
   EXPECT_EQ(why_not("pause n1 --delay 5s"), "pause: it has no --delay; write pause NODE");
   EXPECT_EQ(why_not("slow-disk n1 --delay"), "slow-disk: --delay needs a value");
   EXPECT_EQ(why_not("stall n1 --thread disk"),
@@ -108,6 +110,20 @@ TEST(Injections, AtMembers) {
   EXPECT_EQ(made("fault leader narrow-link peer=all rate=10kB/s"),
             "n2 narrow-link peer=all rate=10kB/s");
   EXPECT_EQ(made("kill n1"), "") << "`kill` sends a signal and should inject no fault";
+}
+
+TEST(Injections, AtSeveralMembers) {
+  for (const char* members : {"n1 n2", "n1,n2", "1 2", "leader,n1", "n1 leader", "n1,n2 n2"})
+    EXPECT_EQ(made(std::string("hang-disk ") + members), "n1 hang-log-sync\nn2 hang-log-sync")
+        << members;
+  EXPECT_EQ(made("slow-disk n1 --delay 5ms n3"),
+            "n1 slow-log-sync delay=5ms\nn3 slow-log-sync delay=5ms");
+  EXPECT_EQ(made("cut n1,n2 n3"), "n1 cut-link peer=n3\nn2 cut-link peer=n3");
+  EXPECT_EQ(made("cut n1,n2 n2"), "a link needs two nodes");
+  for (const char* members : {"n1,", ",", "n1,n7", "n1,all"})
+    EXPECT_TRUE(made(std::string("hang-disk ") + members).starts_with("there is no node"))
+        << members;
+  EXPECT_EQ(parse_order("kill n1 n2")->text(), "kill n1,n2");
 }
 
 TEST(Injections, AtLinks) {

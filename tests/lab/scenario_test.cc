@@ -5,6 +5,7 @@
 
 #include <filesystem>
 
+#include "lab/expectations.h"
 #include "lab/process.h"
 #include "tests/base/saved_forms.h"
 
@@ -68,6 +69,54 @@ TEST(Scenario, ChangesTheLoad) {
               "line 1: clients: write a number from 1 to 4096");
 }
 
+TEST(Scenario, OffersAnOpenLoad) {
+  const auto parsed = parse_scenario(
+      "1s load --rate 30 --burst-rate=150 --burst-duration 2s --duration 5.5s --value-size 10kB "
+      "--patience 700ms --attempts 2\n2s kill leader");
+  ASSERT_TRUE(parsed.is_ok()) << parsed.status().to_string();
+  EXPECT_EQ(parsed->end_ms, 7000u);
+  EXPECT_EQ(parsed->first_fault_ms(), 2000u);
+  const Offer offer = offer_of(parsed->steps[0].order).value();
+  std::vector<std::uint32_t> rates(offer.seconds());
+  for (std::size_t i = 0; i < rates.size(); ++i) rates[i] = offer.rate_in(i);
+  EXPECT_EQ(rates, (std::vector<std::uint32_t>{30, 30, 150, 150, 30, 30}));
+  EXPECT_EQ(std::tuple(offer.value_bytes, offer.patience_ms, offer.attempts),
+            std::tuple(10'000u, 700u, 2u));
+}
+
+TEST(Scenario, RefusesALoadOrAGoodputThatMakesNoSense) {
+  for (const auto& [text, why] : {std::pair{"0s load --rate 0", "--rate: write a number from 1"},
+                                  {"0s load --burst-rate 5x", "--burst-rate: write a number"},
+                                  {"0s load --attempts 101", "from 1 to 100"},
+                                  {"0s load --value-size 2MB", "at most 1.5MiB"},
+                                  {"0s load --patience soon", "--patience: "},
+                                  {"0s load --rate 9000 --value-size 1MB", "over 1 GB"},
+                                  {"0s load 30", "one word too many"},
+                                  {"0s load\n9s end", "beyond the `end`"},
+                                  {"1s heal\nexpect goodput at least 70% after 0s", "no `load`"},
+                                  {"0s load\nexpect goodput at least 70% after 9.5s", "no `load`"},
+                                  {"0s load\nexpect goodput at least 0% after 1s", "1% to 100%"},
+                                  {"0s load\nexpect goodput at least 70 after 1s", "1% to 100%"},
+                                  {"0s load\nexpect goodput", "1% to 100%"}})
+    EXPECT_NE(why_not(text).find(why), std::string::npos) << text << ": " << why_not(text);
+}
+
+TEST(Scenario, JudgesTheGoodputAfterItsTime) {
+  Observed observed;
+  std::uint32_t number = 0;
+  for (const std::uint64_t goodput : {0u, 0u, 6u, 8u})
+    observed.note_offered(1000, {.number = ++number, .offered = 10, .goodput = goodput});
+  for (const auto& [wanted, met] : {std::pair{"70% after 3s", true},
+                                    {"71% after 3s", false},
+                                    {"70% after 2s", false},
+                                    {"80% after 3.5s", true}}) {
+    const auto scenario =
+        parse_scenario(std::string("1s load --duration 4s\nexpect goodput at least ") + wanted);
+    EXPECT_EQ(judge(scenario.value(), observed).at(0).met, met) << wanted;
+    EXPECT_FALSE(judge(scenario.value(), {}).at(0).met) << "nothing was offered";
+  }
+}
+
 TEST(Scenario, NamesTheLineThatMakesNoSense) {
   EXPECT_EQ(why_not("# nothing\n"), "nothing is to happen: there is no line TIME ACT …");
   EXPECT_TRUE(why_not("1s heal\nsoon heal\n").starts_with("line 2: \"soon\" is not a duration"));
@@ -79,7 +128,8 @@ TEST(Scenario, NamesTheLineThatMakesNoSense) {
   EXPECT_EQ(why_not("nodes 4\n1s heal"), "line 1: nodes: 3 or 5, not 4");
   EXPECT_EQ(why_not("expect peace\n1s heal"),
             "line 1: expect: write `leader moves within TIME` or `leader stays`, `CONDITION within "
-            "TIME`, `healthy within TIME`, `writes pause at most TIME`, or `no write is lost`");
+            "TIME`, `healthy within TIME`, `writes pause at most TIME`, `no write is lost`, or "
+            "`goodput at least 70% after TIME`");
 }
 
 TEST(Scenario, DropsNoExpectation) {

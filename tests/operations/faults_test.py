@@ -119,7 +119,8 @@ class Clients(Developer):
         self.up("--nodes 1")
         for order, advice in (("flaky-handshakes n1", "--secure"), ("isolate n1", "--nodes"), ("ring n1", "--nodes"),
                               ("slow-link leader", "--nodes"), ("transfer", "--nodes"), ("client-cut n1", "^$"),
-                              ("slow-disk n1", "^$")):
+                              ("slow-disk n1", "^$"), ("fault n1 fail-dns", "no name"),
+                              ("fault n1 hang-dns", "no name"), ("fault n1 slow-dns", "no name")):
             done = self.run_holdfast("playground", *order.split())
             self.assertEqual(done.returncode, int(order.startswith(("isolate", "slow-link"))), done.stderr)
             self.assertRegex(done.stderr, advice)
@@ -144,8 +145,8 @@ class Minority(Developer):
 
 class Cascade(Developer):
     def test_a_burst_outlasts_itself_only_without_shedding(self):
-        commands = re.search(r"(?m)^\$ (holdfast playground narrow-link all .*\n)(?:.*\n)*?\$ (.*)",
-                             (ROOT / "docs/failures/cascading-failure.md").read_text()).expand(r"\1\2")
+        commands = """holdfast playground narrow-link all --rate 500kB/s
+            holdfast playground load --value-size 10kB --rate 30 --burst-rate 150 --duration 12s"""
         goodput = {}  # of the last five seconds, which offer 150 puts
         for flag in ("--no-shedding", "--no-shedding=false"):
             self.up("--keep " + flag)

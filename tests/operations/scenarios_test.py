@@ -51,6 +51,19 @@ class Expectations(Developer):
         self.assertNotIn("was busy", self.play("no", "1s kill leader; 3s end", "leader stays", under=starved))
 
 
+class Controls(Developer):
+    def test_a_lesson_fails_without_its_protection(self):
+        for name, flag, expected in (("cascading-failure", "--no-shedding", "goodput"),
+                                     ("gray-failure", "--server-flag=--stall-reactions=false", "writes pause")):
+            for flags, answer in ((flag, "no"), ("", "yes")):
+                with self.subTest(f"{name} {flags}"):
+                    self.up(flags)
+                    done = self.run_holdfast("playground", "run", name)
+                    self.assertRegex(done.stdout, f"expected: {expected}.*?: {answer}")
+                    self.assertEqual(done.returncode, int(answer == "no"), done.stdout)
+                self.sh("holdfast playground down")
+
+
 class Shipped(Developer):
     def test_each_meets_what_it_expects(self):
         files = sorted((ROOT / "tests/scenarios").glob("*.scenario"))

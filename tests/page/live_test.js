@@ -223,8 +223,9 @@ test("each of the five failures can be played", async (t) => {
     await says(page, /All is well/);
     await page.locator("#failure").selectOption(name);
     await page.waitForFunction(() => !model.is_well());
-    assert.equal(faults().length, 1, name);
+    assert.ok(faults().length > 0, name);
     await page.waitForFunction(() => model.is_well());
+    if (name === "cascading-failure") await tells(page, "Writes are in time, as expected");
     assert.doesNotMatch(await page.locator("#story").innerText(), /could not be done/);
   }
 });

@@ -53,6 +53,37 @@ test("the failures that the page plays are the shipped scenarios", () => {
   }
 });
 
+test("the page judges the goodput that a scenario expects", () => {
+  const { goodput } = page.read_scenario("1s load\nexpect goodput at least 70% after 3s", {}).run;
+  for (const [counts, text] of [
+    [[0, 0, 6, 8], "Writes are in time, as expected"],
+    [[10, 10, 6, 7], "Too few writes are in time"],
+  ]) {
+    const model = new page.Model(CLUSTER);
+    model.expected_goodput = goodput;
+    model.did("load --rate 10 --duration 4s", 0);
+    counts.forEach((count, i) => {
+      const second = { at: i + 1, second: i + 1, offered: 10, goodput: count, is_last: i === 3 };
+      model.offered_for_a_second(second);
+    });
+    assert.ok(model.is_well(), "a load is no fault");
+    assert.match(model.story.entries[0].more, new RegExp(`In time: ${counts.join(", ")}`));
+    assert.equal(model.story.entries.at(-1).text, text);
+  }
+});
+
+test("an order may name several members", () => {
+  for (const [order, broken] of [
+    ["kill n1,n2", ["n1", "n2"]],
+    ["kill 1 2", ["n1", "n2"]],
+    ["slow-link n1 n2", ["n1"]],
+  ]) {
+    const model = new page.Model(CLUSTER);
+    model.did(order, 0);
+    assert.deepEqual(plain(model.broken()), broken, order);
+  }
+});
+
 test("orders that cut links are known from others", () => {
   const links = (order) => plain(page.links_cut_by(order, FIVE));
   assert.deepEqual(links("cut n3 n1"), [["n1", "n3"]]);

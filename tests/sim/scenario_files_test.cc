@@ -115,7 +115,8 @@ TEST(ASlowFlush, MovesTheLeaderOnlyIfItIsItsOwn) {
 }
 
 TEST(AStep, ThatCannotBeTakenFailsTheRun) {
-  for (const char* text : {"0s kill n9", "0s kill all\n1s pause leader", "0s fault n1 cut-link"}) {
+  for (const char* text : {"0s kill n9", "0s kill all\n1s pause leader", "0s fault n1 cut-link",
+                           "0s load --value-size 1MB"}) {
     const Scenario what = lab::parse_scenario(text).value();
     EXPECT_NE(unmet(what, run_scenario(what, 3, 1, {.clients = 2})).find("is refused"),
               std::string::npos);
@@ -154,6 +155,18 @@ TEST(WithoutItsReaction, AStalledLeaderStays) {
 #if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
 TEST(WithoutItsReaction, ALeaderWhoseApplyStandsStillStays) {
   needs("apply-thread-stuck", no_step_down_nor_withdrawal);
+}
+TEST(WithoutItsReaction, TheGrayFailureStopsAllWrites) {
+  const Scenario what = scenario("gray-failure");
+  const ScenarioRun run =
+      run_scenario(what, 3, 1, {.clients = kClients, .tune = no_step_down_nor_withdrawal});
+  EXPECT_GE(run.observed.pause_ms, what.lasts_ms() * 9 / 10);
+}
+TEST(WithoutItsReaction, ABurstOutlastsItself) {
+  const Scenario what = scenario("cascading-failure");
+  const auto no_shedding = [](Options& options) { options.shedding = false; };
+  EXPECT_TRUE(unmet(what, run_scenario(what, 3, 1, {.clients = kClients, .tune = no_shedding}))
+                  .starts_with("expected: goodput"));
 }
 TEST(WithoutItsReaction, ASlowLeaderStays) {
   needs("slow-sync-leader", no_observers);

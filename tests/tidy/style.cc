@@ -22,7 +22,7 @@ bool may_make_threads(const std::string& path) {
   return path.ends_with("/main.cc") || path.starts_with("tests/") || path.starts_with("jepsen/") ||
          path.starts_with("holdfast/worker.") || path == "sim/campaign.cc" ||
          path == "sim/diagnosis_table.cc" || path == "cli/playground/witness.h" ||
-         path == "net/names.cc";
+         path == "cli/playground/offer_step.h" || path == "net/names.cc";
 }
 
 struct Ban {
