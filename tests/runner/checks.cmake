@@ -49,6 +49,7 @@ declare(commands.usage ci RUN python3 tests/operations/contract_test.py Usage Ke
 declare(commands.outages all ALONE RUN python3 tests/operations/contract_test.py Outages Output)
 declare(commands.kept ci RUN python3 tests/operations/development_test.py Kept)
 declare(commands.scenarios all ALONE RUN python3 tests/operations/scenarios_test.py Expectations)
+declare(commands.controls all ALONE RUN python3 tests/operations/scenarios_test.py Controls)
 declare(commands.client-faults ci RUN python3 tests/operations/faults_test.py Clients)
 declare(commands.faults all ALONE RUN python3 tests/operations/faults_test.py Table)
 declare(commands.minority all ALONE RUN python3 tests/operations/faults_test.py Minority)
@@ -64,8 +65,10 @@ declare(operations.monitoring all ALONE RUN python3 tests/operations/monitoring_
 # It configures the build again, so nothing else may use that meanwhile.
 declare(installed ci ALONE RUN scripts/check-package)
 declare(docs.reference ci RUN scripts/reference --check)
-declare(docs.demo all ALONE RUN scripts/demo)
+declare(docs.demo all ALONE RUN python3 scripts/differences.py)
 declare(docs.chapters all ALONE RUN tests/runner/may-be-late docs.chapters scripts/check-readme --chapters)
+declare(docs.chapters-slowly all ALONE
+        RUN tests/runner/may-be-late docs.chapters-slowly scripts/check-readme --chapters --slowly)
 declare(docs.readme all ALONE RUN tests/runner/may-be-late docs.readme scripts/check-readme)
 
 declare(style.format ci COMPUTES RUN
