@@ -172,7 +172,15 @@ void Losses::replace_leader(base::Random& random) {
   network.cut(*leader, heir, false);
   network.cut(heir, *leader, false);
   queue_.after(asked, [this, heir] { operator_.move_leader(heir); });
+  // Writes wait during the transfer. If they were committed within a tick of its failure, that
+  // commit would make the leader go, and hide whether it goes by itself.
+  const auto delay_appends = [&network, leader, size = cluster_.size()](Time more) {
+    for (std::size_t i = 0; i < size; ++i)
+      if (i != *leader) network.delay(*leader, i, more);
+  };
+  queue_.after(50 * kMillisecond, [delay_appends] { delay_appends(25 * kMillisecond); });
   queue_.after(runs_on, [=, this, &network, old = cluster_.node(*leader).incarnation()] {
+    delay_appends(0);
     network.mend(*leader, heir);
     network.mend(heir, *leader);
     renew_replaced(*leader, old, next);
