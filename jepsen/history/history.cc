@@ -444,13 +444,13 @@ Status HistoryBuilder::read_collection(const Event& event, const Value& name) {
   adds_single_ = adds_single_ || (adds && !paired);
   reads_set_ = reads_set_ || !adds;
   if (paired) {
-    const Value& first = event.value.items[0];
-    const auto known = keys_.find(spelling(first));
-    const bool is_key =
-        adds ? known != keys_.end() && known->second != k
-             : !adds_single_ && !first.is_pair() && firsts_added_.contains(spelling(first));
-    if (is_key) return refuse_keyed_collection(event);
-    if (adds) firsts_added_.insert(spelling(first));
+    const std::string first = spelling(event.value.items[0]);
+    const auto known = keys_.find(first);
+    (adds ? firsts_added_ : firsts_read_).insert(first);
+    const bool is_read =
+        !adds_single_ && firsts_added_.contains(first) && firsts_read_.contains(first);
+    if (is_read || (adds && known != keys_.end() && known->second != k))
+      return refuse_keyed_collection(event);
   }
   if (event.f == "members") return list(event, micro(Kind::kMembers, k, kAbsent), event.value);
   micro(Kind::kAdd, k, history_.values.number_of_element(event.value));

@@ -214,7 +214,7 @@ class HistoryBuilder {
   std::map<std::string, std::int64_t> processes_;  // the numbers of those that have names
   std::vector<Micro> asked_;  // what the operation that now ends said when it began
   std::optional<std::uint32_t> set_key_;
-  std::set<std::string> firsts_added_;  // of the pairs that were added: they may be keys
+  std::set<std::string> firsts_added_, firsts_read_;  // of pairs: they may be keys
   bool adds_single_ = false, reads_set_ = false;
   std::set<std::string> lock_values_, other_fields_, other_notes_;
   std::int64_t index_ = -1;      // of the last event

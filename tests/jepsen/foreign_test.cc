@@ -441,7 +441,8 @@ TEST(ForeignHistories, CountersAndSetsWithKeysGetNoVerdict) {
   for (const std::string& text :
        {add + reads_key("7", "1"), add + reads_key("7", "#{1}"), reads_key("7", "0") + add,
         does("write", "[7 0]") + add + reads_key("7", "0"), add + reads("[7 1]"),
-        add + reads("[7 #{1}]"), does("add", "[:a 1]") + reads_key(":a", "1"),
+        add + reads("[7 #{1}]"), reads("[7 0]") + add,
+        does("add", "[[1 2] 1]") + reads("[[1 2] 1]"), does("add", "[:a 1]") + reads_key(":a", "1"),
         does("add", "[[1 2] 1]") + reads_key("[1 2]", "1")})
     EXPECT_EQ(verdict_on(text), "refused") << text;
   EXPECT_TRUE(verdict_on(add + reads_key("8", "0")).starts_with("unknown"));
