@@ -1,5 +1,6 @@
 // Turns words into an order, and an order into faults of certain members (act.h).
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <set>
 #include <sstream>
@@ -328,6 +329,12 @@ base::Result<Aim> aim(const Order& order, const std::vector<std::string>& names,
       if (!member.is_ok()) return member.status();
       victims.insert(member.value());
     }
+    const bool is_shape =
+        std::ranges::any_of(std::array{"halves", "ring", "bridge", "chained"},
+                            [&](const char* name) { return order.act->is(name); });
+    if (is_shape && victims.size() > 1)
+      return bad(std::string(order.act->name) +
+                 " is laid out around one member; for other groups use `partition`");
     aim.victims.assign(victims.begin(), victims.end());
   }
   if (order.act->reach != Reach::kLink) return aim;

@@ -70,8 +70,6 @@ class ScenarioParser {
 
   base::Result<Scenario> end() {
     if (scenario_.steps.empty()) return wrong("nothing is to happen: there is no line TIME ACT …");
-    if (ended_ && offered_until_ms_ > scenario_.end_ms)
-      return wrong("a `load` lasts beyond the `end`: give it a shorter --duration");
     scenario_.end_ms =
         std::max({scenario_.end_ms, scenario_.steps.back().at_ms, offered_until_ms_});
     for (const Goodput& each : scenario_.goodput) {

@@ -7,7 +7,7 @@
 //   2s     clients 256                          from now on so many clients write
 //   2s     load --rate 30 --duration 3s         `holdfast playground load` begins (offer.h)
 //   3.5s   heal
-//   5s     end                                  default: with the last step, or the last load
+//   5s     end                                  not before the last step, or the end of a load
 //   expect leader moves within 900ms            or: expect leader stays
 //   expect stalled within 1s                    any condition
 //   expect writes pause at most 1500ms

@@ -206,7 +206,8 @@ function links_cut_by(order, names) {
   const [verb, first = "", second] = plain_words(order);
   if (verb === "cut" && !order.includes("--one-way")) {
     const is_end = (name) => name === second || second === "all";
-    const is_it = ([a, b]) => (a === first && is_end(b)) || (b === first && is_end(a));
+    const is_first = (name) => first.split(",").includes(name);
+    const is_it = ([a, b]) => (is_first(a) && is_end(b)) || (is_first(b) && is_end(a));
     const links = pairs_of(names).filter(is_it);
     return links.length ? links : null;
   }

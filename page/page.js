@@ -178,6 +178,8 @@ function play_failure() {
   const steps = FAILURES[element("failure").value];
   element("failure").value = "";
   if (IS_REAL) heal_everything();
+  // The failure before may have been cut short, and have left its number of clients.
+  if (IS_REAL && !LOADS.includes(model.clients)) act(`clients ${LOADS[0]}`);
   begin(read_scenario(steps.join("\n"), run.cluster).run);
 }
 async function share() {

@@ -9,12 +9,15 @@ namespace sim {
 base::Status OfferedLoad::begin(const lab::Offer& offer) {
   constexpr std::uint64_t kEntryBytes = 1000, kMaxBytes = 200'000'000;
   std::uint64_t puts = 0;
-  for (std::uint32_t i = 0; i < offer.seconds(); ++i) puts += offer.rate_in(i);
-  if (puts > kMaxBytes / (offer.value_bytes + kEntryBytes)) {
-    return {base::Code::kInvalidArgument,
-            "the simulator keeps each put in memory, and these would take over 200 MB; lower the "
-            "rate, --value-size or --duration"};
+  for (std::uint32_t i = 0; i < offer.seconds(); ++i)
+    puts += std::uint64_t{offer.rate_in(i)} * offer.attempts;
+  if (puts > (kMaxBytes - planned_bytes_) / (offer.value_bytes + kEntryBytes)) {
+    return {
+        base::Code::kInvalidArgument,
+        "the simulator keeps each attempt in memory, and these would take over 200 MB; lower the "
+        "rate, --value-size or --duration"};
   }
+  planned_bytes_ += puts * (offer.value_bytes + kEntryBytes);
   begin_second(std::make_shared<Run>(Run{offer, {.began = simulation_.now(), .counts = {}}}));
   return {};
 }

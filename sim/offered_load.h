@@ -47,7 +47,7 @@ class OfferedLoad {
 
   Simulation& simulation_;
   std::map<std::size_t, Connections> connections_;  // by node
-  std::uint64_t attempts_ = 0;
+  std::uint64_t attempts_ = 0, planned_bytes_ = 0;
   std::vector<Second> ended_;
 };
 

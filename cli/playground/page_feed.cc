@@ -93,7 +93,6 @@ class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
     if (etcd_ != nullptr) etcd_->set_clients(count);
   }
 
-  bool offers() const { return open_loop_ != nullptr; }
   void offer(const lab::Order& order) {
     offer_order_ = order.text();
     open_loop_ =
@@ -103,7 +102,8 @@ class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
 
   /// Returns the next frame if it is due, or an empty text.
   std::string turn() {
-    if (const auto second = offers() ? open_loop_->turn() : std::nullopt) note_offered(*second);
+    if (const auto second = open_loop_ != nullptr ? open_loop_->turn() : std::nullopt)
+      note_offered(*second);
     for (std::size_t i = 0; i < members_.size(); ++i) {
       Member& member = members_[i];
       if (cluster_.node(i).process != member.process) {
@@ -390,8 +390,6 @@ void PageFeed::watched() {
 
 base::Status PageFeed::offer(const lab::Order& order) {
   if (watch_ == nullptr) return {base::Code::kUnavailable, "nobody watches the page"};
-  if (watch_->offers())
-    return {base::Code::kUnavailable, "another load is under way; wait for its end"};
   watch_->offer(order);
   return {};
 }

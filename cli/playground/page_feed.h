@@ -60,8 +60,8 @@ class PageFeed {
   void watched();
   /// From now on so many clients write while somebody watches.
   void set_clients(std::size_t count);
-  /// Begins an open load, which ends early if nobody watches any more. Errors: kUnavailable if
-  /// nobody watches, or if another one is under way.
+  /// Begins an open load, which ends early if another one begins or nobody watches any more.
+  /// Errors: kUnavailable if nobody watches.
   base::Status offer(const lab::Order& order);
   /// The page also shows the writes of an etcd cluster, whose members serve clients at these ports.
   /// To be called before anybody watches.

@@ -119,6 +119,7 @@ TEST(Injections, AtSeveralMembers) {
   EXPECT_EQ(made("slow-disk n1 --delay 5ms n3"),
             "n1 slow-log-sync delay=5ms\nn3 slow-log-sync delay=5ms");
   EXPECT_EQ(made("cut n1,n2 n3"), "n1 cut-link peer=n3\nn2 cut-link peer=n3");
+  EXPECT_TRUE(made("halves n1 n2").starts_with("halves is laid out around one member"));
   EXPECT_EQ(made("cut n1,n2 n2"), "a link needs two nodes");
   for (const char* members : {"n1,", ",", "n1,n7", "n1,all"})
     EXPECT_TRUE(made(std::string("hang-disk ") + members).starts_with("there is no node"))

@@ -75,6 +75,8 @@ TEST(Scenario, OffersAnOpenLoad) {
       "--patience 700ms --attempts 2\n2s kill leader");
   ASSERT_TRUE(parsed.is_ok()) << parsed.status().to_string();
   EXPECT_EQ(parsed->end_ms, 7000u);
+  EXPECT_EQ(parse_scenario("0s load\n3s end")->end_ms, 10'000u)
+      << "as the page saves it during a load";
   EXPECT_EQ(parsed->first_fault_ms(), 2000u);
   const Offer offer = offer_of(parsed->steps[0].order).value();
   std::vector<std::uint32_t> rates(offer.seconds());
@@ -92,7 +94,6 @@ TEST(Scenario, RefusesALoadOrAGoodputThatMakesNoSense) {
                                   {"0s load --patience soon", "--patience: "},
                                   {"0s load --rate 9000 --value-size 1MB", "over 1 GB"},
                                   {"0s load 30", "one word too many"},
-                                  {"0s load\n9s end", "beyond the `end`"},
                                   {"1s heal\nexpect goodput at least 70% after 0s", "no `load`"},
                                   {"0s load\nexpect goodput at least 70% after 9.5s", "no `load`"},
                                   {"0s load\nexpect goodput at least 0% after 1s", "1% to 100%"},

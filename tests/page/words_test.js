@@ -86,6 +86,7 @@ test("an order may name several members", () => {
 
 test("orders that cut links are known from others", () => {
   const links = (order) => plain(page.links_cut_by(order, FIVE));
+  assert.equal(links("cut n1,n2 n3").length, 2);
   assert.deepEqual(links("cut n3 n1"), [["n1", "n3"]]);
   assert.equal(links("partition n1,n2/n3,n4,n5").length, 6);
   assert.equal(links("partition n1,n2").length, 9, "who is not named is alone");
