@@ -143,7 +143,7 @@ test("a line across links cuts them", async (t) => {
   await draw(page, [30, 12], [42, 24]); // only the link between n1 and n5
   await tells(page, "You cut the link n1–n5");
   // Whoever heals a member mends its links, too.
-  await page.getByText("Crash", { exact: true }).click();
+  await page.locator("#faults").getByText("Crash", { exact: true }).click();
   await page.locator("[data-member=n1]").click();
   await page.locator("[data-member=n1].trouble").waitFor();
   await page.locator("[data-member=n1]").click();
@@ -183,7 +183,7 @@ test("stepping back leads to another future, and to the same one again", async (
   await page.getByRole("button", { name: "Undo" }).click();
   await says(page, `All is well. ${first} leads`);
   const [at, trace] = await page.evaluate(() => [model.now, model.trace]);
-  await page.getByText("Crash", { exact: true }).click();
+  await page.locator("#faults").getByText("Crash", { exact: true }).click();
   await page.locator(".member.leads").click();
   await page.getByText("Real time", { exact: true }).click();
   await says(page, `took over from ${first}, which crashed`);
@@ -238,7 +238,8 @@ test("a page without its simulator says so until there is one", async (t) => {
   await says(page, "took over");
   await page.evaluate(() => source.send({ nonsense: 1 })); // as if the simulator had ended
   await says(page, "The simulation has failed");
-  await page.getByText("Crash", { exact: true }).click(); // draws the page anew
+  // This draws the page anew.
+  await page.locator("#faults").getByText("Crash", { exact: true }).click();
   await says(page, "The simulation has failed");
   await page.getByRole("button", { name: "Undo" }).click();
   await says(page, "All is well.");
@@ -259,7 +260,7 @@ test("a saved run heals the member that it has broken", async (t) => {
   const first = await leader(page);
   await page.locator(".member.leads").click();
   await says(page, "took over");
-  await page.getByText("Crash", { exact: true }).click();
+  await page.locator("#faults").getByText("Crash", { exact: true }).click();
   await page.locator(".member.follows").first().click();
   await page.locator(".member.trouble").nth(1).waitFor();
   await page.locator(`[data-member=${first}]`).click();
@@ -303,10 +304,10 @@ test("too many clients: the members refuse some writes, or collapse", async (t) 
   const calm = await rate();
   await page.locator("#load").getByText("256", { exact: true }).click();
   await tells(page, "256 clients write now");
-  await says(page, "256 clients ask for too much. The cluster is overloaded.");
+  await says(page, "256 clients ask for too much. The members refuse some writes");
   await page.waitForFunction((least) => model.recent("writes") > least, calm);
   // One member fewer makes no difference.
-  await page.getByText("Crash", { exact: true }).click();
+  await page.locator("#faults").getByText("Crash", { exact: true }).click();
   await page.locator(".member.leads").click();
   await tells(page, "The longest pause was");
   await page.waitForFunction((least) => model.recent("writes") > least, calm);
@@ -316,6 +317,16 @@ test("too many clients: the members refuse some writes, or collapse", async (t) 
   await page.locator(".clients.wait").waitFor();
   await page.waitForFunction((most) => model.recent("writes") < most, calm / 2);
   await picture(page, "collapse");
+});
+
+test("the cascading failure ends with its burst only if the members shed load", async (t) => {
+  const page = await open(t);
+  await page.locator("#failure").selectOption("cascading-failure");
+  await tells(page, "Writes are in time, as expected");
+  await picture(page, "cascade");
+  await page.getByText("Too many writes are refused").click();
+  await tells(page, "Too few writes are in time");
+  await picture(page, "cascade-without-shedding");
 });
 
 test("a finger is enough, on a phone", async (t) => {
