@@ -43,6 +43,7 @@ class Model {
     this.healed_at = -Infinity;
     this.wrong = "";
     this.most = 0; // the most writes in a second so far
+    this.most_from = 0; // fewer clients get less done, so it is measured anew from then on
     this.busy_at = Infinity; // when the members last got at least half of that done
     // When etcd, which may run beside a playground, last answered; null: there is none.
     this.beside = null;
@@ -84,7 +85,7 @@ class Model {
     for (const [at] of frame.beside ?? []) this.answered_beside(at);
     for (const second of frame.offered ?? []) this.offered_for_a_second(second);
     bucket.refused += frame.refused ?? 0;
-    this.most = Math.max(this.most, this.recent("writes"));
+    if (frame.at >= this.most_from) this.most = Math.max(this.most, this.recent("writes"));
     // If nothing is answered at all, there is another reason for that.
     const sheds = !this.off.includes("shedding") && !this.waiting();
     if (sheds && this.refuses_many()) this.story.refused(frame.at, this.clients);
@@ -184,6 +185,7 @@ class Model {
   loaded(clients, at) {
     if (this.clients === clients) return;
     this.story.loaded(at, clients, this.clients, this.is_well());
+    if (clients < this.clients) [this.most, this.most_from] = [0, at + SECOND + 2 * BUCKET];
     this.clients = clients;
   }
   /// An open load begins.

@@ -327,6 +327,10 @@ test("the cascading failure ends with its burst only if the members shed load", 
   await page.getByText("Too many writes are refused").click();
   await tells(page, "Too few writes are in time");
   await picture(page, "cascade-without-shedding");
+  const collapse_s = await page.evaluate(
+    () => (model.story.told.get("collapsed").at - model.story.begun) / 1e6,
+  );
+  assert.ok(collapse_s > 3, "fewer clients are no collapse, and the burst begins after 3 s");
 });
 
 test("a finger is enough, on a phone", async (t) => {
