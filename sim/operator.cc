@@ -9,13 +9,18 @@ std::string name_of(const Node& node) {
   return base::to_hex(node.id().value);
 }
 
+/// A change may wait in the pipeline for the one before it. All changes here are forced, so a
+/// second replacement would then push out the directory that the first has let in.
+bool has_open_change(Node& node) {
+  return node.pipeline() != nullptr && node.pipeline()->carries_member_change();
+}
+
 }  // namespace
 
 bool Operator::nothing_changes() const {
   for (std::size_t i = 0; i < cluster_.size(); ++i) {
     if (cluster_.node(i).configuration_index() > checks_.ledger().last()) return false;
-    const PipelineHost* host = cluster_.node(i).pipeline();
-    if (host != nullptr && host->carries_member_change()) return false;
+    if (has_open_change(cluster_.node(i))) return false;
   }
   return true;
 }
@@ -79,7 +84,7 @@ bool Operator::change_for(const raft::Configuration& now, std::size_t i,
 bool Operator::restore_members() {
   if (everybody_votes()) return true;
   const auto leader = cluster_.leader();
-  if (!leader) return false;
+  if (!leader || has_open_change(cluster_.node(*leader))) return false;
   if (!seat_newcomers()) return false;
   const raft::Configuration now = cluster_.node(*leader).status().core.configuration;
   for (std::size_t i = 0; i < cluster_.size(); ++i) {
@@ -118,7 +123,7 @@ void Operator::remove(std::size_t leader, base::MemberId id) {
 
 void Operator::replace_members() {
   const auto leader = cluster_.leader();
-  if (!leader) return;
+  if (!leader || has_open_change(cluster_.node(*leader))) return;
   const raft::Configuration now = cluster_.node(*leader).status().core.configuration;
   for (std::size_t i = 0; i < cluster_.size(); ++i) {
     server::MemberChange change;
