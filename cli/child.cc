@@ -84,6 +84,7 @@ base::Status Child::start(const std::vector<std::string>& command, const Variabl
 }
 
 int Child::ended(int status) {
+  was_killed_ = WIFSIGNALED(status);
   exit_code_ = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
   return exit_code_;
 }

@@ -44,6 +44,9 @@ class Child {
   void signal(int signal) const;
   /// Whom signal() reaches, as for kill(2).
   pid_t target() const { return group_ == Group::kOwn ? -pid_ : pid_; }
+  pid_t pid() const { return pid_; }
+  /// Whether a signal has ended it. The exit code does not tell, since a program may exit with any.
+  bool was_killed() const { return was_killed_; }
   bool runs() { return pid_ > 0 && poll() < 0; }
   /// Whether the process, or something of its group that it has left behind, still runs. This sees
   /// only what became a child of this process, as orphans do after prctl(PR_SET_CHILD_SUBREAPER).
@@ -56,6 +59,7 @@ class Child {
   pid_t pid_ = 0;
   Group group_ = Group::kShared;
   int exit_code_ = -1;
+  bool was_killed_ = false;
 };
 
 }  // namespace client::ctl

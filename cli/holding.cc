@@ -1,13 +1,9 @@
 #include "cli/holding.h"
 
-#include <fcntl.h>
-#include <sys/prctl.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
 #include <CLI/CLI.hpp>
 #include <asio/io_context.hpp>
 #include <asio/posix/stream_descriptor.hpp>
+#include <asio/signal_set.hpp>
 #include <csignal>
 #include <cstdio>
 #include <memory>
@@ -21,9 +17,8 @@
 #include "cli/blocking_client.h"
 #include "cli/child.h"
 #include "cli/flags.h"
-#include "cli/orphan_guard.h"
+#include "cli/job.h"
 #include "cli/print.h"
-#include "cli/process_tree.h"
 #include "cli/report.h"
 #include "cli/signals.h"
 #include "client/lock.h"
@@ -32,30 +27,8 @@
 namespace client::ctl {
 namespace {
 
-constexpr std::uint32_t kLookEveryMs = 20;  // how often to look whether the command still runs
-constexpr std::uint64_t kEndMs = 2000;      // the command has this long between SIGTERM and SIGKILL
+constexpr std::uint32_t kLookEveryMs = 20;     // how often to look whether the command still runs
 constexpr std::uint64_t kWaitNoticeMs = 2000;  // between two messages that say who holds the lock
-
-/// Whether ctrl-C reaches this process, and everything else in its process group.
-bool is_at_a_terminal() {
-  const int terminal = ::open("/dev/tty", O_RDWR | O_CLOEXEC | O_NOCTTY);
-  if (terminal < 0) return false;
-  const bool in_front = ::tcgetpgrp(terminal) == ::getpgrp();
-  ::close(terminal);
-  return in_front;
-}
-
-/// From now on, processes whose parent has ended become children of this one, if they descend from
-/// it. Nobody else waits for them, so this should not begin long before it is needed.
-void inherit_orphans() {
-  (void)::prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0);
-}
-
-/// A shell may have left some, as with `holdfast lock … > >(tee log)`.
-bool has_children() {
-  siginfo_t info{};
-  return ::waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) == 0;
-}
 
 /// Runs the command of --check, one run at a time. Until a run has ended, the answer is that of the
 /// run before. If a run takes more than 2 s, the answer is no.
@@ -76,6 +49,8 @@ class Check {
     command_.clear();
     child_.reset();
   }
+  /// Of the run that is under way; 0: none.
+  pid_t pid() const { return child_ == nullptr ? 0 : child_->pid(); }
 
  private:
   static constexpr std::uint64_t kSlowMs = 2000;
@@ -99,8 +74,13 @@ class Holder {
   Holder(const Global& global, const Holding& how)
       : global_(global),
         how_(how),
+        job_(how.verb, [this] { return check_.pid(); }),
         check_(how.check),
-        signals_(loop_, [this](int signal) { signalled(signal); }) {}
+        signals_(loop_, [this](int signal) { signalled(signal); }) {
+    for (const int each : {SIGUSR1, SIGUSR2})
+      if (!is_ignored(each)) user_signals_.add(each);
+    pass_user_signals_on();
+  }
 
   int run() {
     if (how_.fencing && !arrive()) return exit_code_;
@@ -126,11 +106,7 @@ class Holder {
     for (loop_.run(); !over_; loop_.run()) {
       if (next_) use();
     }
-    if (child_.runs()) {
-      child_.signal(SIGKILL);
-      (void)child_.wait();
-    }
-    orphan_guard_.dismiss();
+    job_.close();
     // A further signal would stop the loop, and so end the calls that give everything back.
     signals_.ignore();
     check_.end();  // the lock no longer depends on it, and give_back() would take it for a leftover
@@ -177,19 +153,10 @@ class Holder {
     const std::string token = std::to_string(lock_->token().value);
     const std::string lease = base::to_hex(lock_->lease().value);
     if (!how_.program.empty()) {
-      // Only a program in our process group can read what is typed there.
-      at_terminal_ = is_at_a_terminal();
-      if (at_terminal_) inherit_orphans();  // ctrl-C reaches the program before it reaches tell()
-      if (const base::Status guards = orphan_guard_.start(kEndMs); !guards.is_ok())
-        return end(fail(how_.verb, guards, global_.format));
-      const base::Status started =
-          child_.start(how_.program,
-                       {{"HOLDFAST_LOCK_NAME", how_.name},
-                        {"HOLDFAST_LOCK_TOKEN", token},
-                        {"HOLDFAST_LOCK_LEASE", lease}},
-                       at_terminal_ ? Child::Group::kShared : Child::Group::kOwn);
+      const base::Status started = job_.start(how_.program, {{"HOLDFAST_LOCK_NAME", how_.name},
+                                                             {"HOLDFAST_LOCK_TOKEN", token},
+                                                             {"HOLDFAST_LOCK_LEASE", lease}});
       if (!started.is_ok()) return end(fail(how_.verb, started, global_.format));
-      orphan_guard_.guard(child_.target());
       look_at_exit();
     } else {
       const std::string value = how_.is_election ? how_.value + "\n" : "";
@@ -206,7 +173,7 @@ class Holder {
 
   /// Before Linux 5.3, the next look() finds it.
   void look_at_exit() {
-    const int pidfd = base::open_pidfd(std::abs(child_.target()));
+    const int pidfd = base::open_pidfd(job_.pid());
     if (pidfd < 0) return;
     exit_.assign(pidfd);
     exit_.async_wait(asio::posix::stream_descriptor::wait_read,
@@ -221,14 +188,7 @@ class Holder {
     if (over_) return;
     if (!lost_ && lock_->token() && !lock_->held()) lost(lock_->why_late());
     if (how_.program.empty()) return;
-    const int code = child_.poll();
-    const bool others_run = unlocked_ && unlocked_->runs();
-    if (code >= 0 && !(told_ && child_.group_runs()) && !others_run)
-      return end(lost_ ? kExitFailure : code);
-    if (base::boot_ms() < kill_at_ms_) return;
-    kill_at_ms_ += kEndMs;
-    unlocked_->signal(SIGKILL);
-    child_.signal(SIGKILL);
+    if (const int code = job_.poll(); code >= 0) end(lost_ ? kExitFailure : code);
   }
 
   void lost(const base::Status& why) {
@@ -236,31 +196,22 @@ class Holder {
     // The text of this code is about a write.
     const std::string cause =
         why.code() == base::Code::kFenced ? why.detail() : base::cause_of(why);
-    fail_with(
-        kExitFailure, how_.verb,
-        {base::Code::kFenced, base::printable("lock '" + how_.name + "' is lost: " + cause +
-                                              (child_.runs() ? ". Its program gets SIGTERM" : ""))},
-        global_.format, "in part");
+    fail_with(kExitFailure, how_.verb,
+              {base::Code::kFenced,
+               base::printable("lock '" + how_.name + "' is lost: " + cause +
+                               (job_.command_runs() ? ". Its program gets SIGTERM" : ""))},
+              global_.format, "in part");
     if (how_.program.empty()) return end(kExitFailure);
-    told_ = true;
-    inherit_orphans();
-    unlocked_ = std::make_unique<ProcessTree>(at_terminal_ && !child_.runs() ? 0 : child_.target(),
-                                              at_terminal_ && !had_children_);
-    for (const std::string& process : unlocked_->signal(SIGTERM))
-      note(how_.verb + ": no permission to signal " + process +
-           "; if it runs on, stop it as its user");
-    kill_at_ms_ = base::boot_ms() + kEndMs;
+    job_.kill();
   }
 
-  /// Lets the program end, and what it has started. In `sh -c 'a; b'` the shell may end at once,
-  /// and `a` once it has tidied up. This process inherits `a` then. So look() sees when `a` ends,
-  /// and the lock is given back only after that.
-  void tell(int signal) {
-    told_ = true;
-    inherit_orphans();
-    // At a terminal the program has got its own ctrl-C, or the end of the terminal. Many programs
-    // take a second one for an order to end at once, without tidying up.
-    if (!at_terminal_ || signal == SIGTERM) child_.signal(signal);
+  /// Log rotation sends these to the main process of a service, which is this one.
+  void pass_user_signals_on() {
+    user_signals_.async_wait([this](const asio::error_code& error, int signal) {
+      if (error) return;
+      job_.pass_on(signal);
+      pass_user_signals_on();
+    });
   }
 
   int not_acquired(const base::Status& why) const {
@@ -280,15 +231,14 @@ class Holder {
   void signalled(int signal) {
     if (over_) return;
     // The program's exit code counts, also if ctrl-C has ended it before this process woke.
-    if (holds_ && !how_.program.empty()) return tell(signal);
+    if (holds_ && !how_.program.empty()) return job_.ask_to_stop(signal);
     end(holds_ ? kExitOk : 128 + signal);
   }
 
   const Global& global_;
   const Holding& how_;
   net::Loop loop_;
-  OrphanGuard orphan_guard_;
-  Child child_;
+  Job job_;
   asio::posix::stream_descriptor exit_{loop_.io()};  // readable once the child has exited
   std::unique_ptr<BlockingClient> client_;           // null without fencing
   std::unique_ptr<Fencing> fencing_;                 // null without fencing
@@ -297,15 +247,11 @@ class Holder {
   base::Revision next_;  // the token, from the moment when it is our turn until use() has ended
   bool holds_ = false;   // the program may run
   bool over_ = false;
-  const bool had_children_ = has_children();  // then not each orphan is the program's
   bool lost_ = false;
-  bool at_terminal_ = false;               // the program shares our process group
-  bool told_ = false;                      // the program was to end before it had done its work
-  std::unique_ptr<ProcessTree> unlocked_;  // the processes of the program, once the lock is lost
-  std::uint64_t kill_at_ms_ = UINT64_MAX;
   std::uint64_t noticed_ms_ = 0;
   int exit_code_ = kExitFailure;
   Signals signals_;
+  asio::signal_set user_signals_{loop_.io()};
 };
 
 }  // namespace

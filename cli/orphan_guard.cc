@@ -11,14 +11,20 @@
 #include <cerrno>
 #include <csignal>
 #include <cstring>
+#include <map>
 #include <string>
 #include <utility>
 
 #include "base/clock.h"
-#include "cli/process_tree.h"
 
 namespace client::ctl {
 namespace {
+
+/// What the holder writes into the pipe.
+struct Guarded {
+  std::int64_t pid = 0;
+  std::uint64_t started = 0;  // 0: `pid` is the target
+};
 
 /// `pkill -9` of the holder must not hit the guard, neither by the name nor by the arguments.
 void take_guard_name() {
@@ -39,12 +45,20 @@ void take_guard_name() {
   ::dup2(pipe, STDIN_FILENO);
   ::syscall(SYS_close_range, 1, ~0U, 0);  // before Linux 5.9 they stay open, until the guard exits
   pid_t target = 0;
-  while (::read(STDIN_FILENO, &target, sizeof target) > 0) {
+  std::map<pid_t, std::uint64_t> found;
+  for (Guarded told; ::read(STDIN_FILENO, &told, sizeof told) > 0;) {
+    const auto pid = static_cast<pid_t>(told.pid);
+    if (told.started == 0) {
+      target = pid;
+    } else {
+      found[pid] = told.started;
+    }
   }
-  if (target == 0) ::_exit(0);
+  if (target == 0 && found.empty()) ::_exit(0);
   // The holder's exit would send a SIGHUP to a group that the tree has stopped.
   while (::getppid() == holder) ::poll(nullptr, 0, 1);
   ProcessTree tree(target);
+  for (const auto& [pid, started] : found) tree.add(pid, started);
   tree.signal(SIGTERM);
   for (const std::uint64_t end_ms = base::boot_ms() + grace_ms; base::boot_ms() < end_ms;) {
     ::poll(nullptr, 0, kPollMs);
@@ -83,7 +97,15 @@ base::Status OrphanGuard::start(std::uint64_t grace_ms) {
 }
 
 void OrphanGuard::guard(pid_t target) const {
-  [[maybe_unused]] const ssize_t written = ::write(pipe_, &target, sizeof target);
+  const Guarded told{target};
+  [[maybe_unused]] const ssize_t written = ::write(pipe_, &told, sizeof told);
+}
+
+void OrphanGuard::guard(const ProcessTree& tree) const {
+  for (const ProcessTree::Process& each : tree.found()) {
+    const Guarded told{each.pid, each.started};
+    [[maybe_unused]] const ssize_t written = ::write(pipe_, &told, sizeof told);
+  }
 }
 
 void OrphanGuard::dismiss() {

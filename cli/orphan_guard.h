@@ -8,6 +8,7 @@
 #include <cstdint>
 
 #include "base/status.h"
+#include "cli/process_tree.h"
 
 namespace client::ctl {
 
@@ -20,10 +21,13 @@ class OrphanGuard {
 
   /// `grace_ms`: between SIGTERM and SIGKILL. Errors: kInvalidArgument: no process can be started.
   base::Status start(std::uint64_t grace_ms);
-  /// `target`: a process or a group, as for kill(2). Requires: start() has succeeded.
+  /// `target`: a process or a group, as for kill(2). 0: none. Requires: start() has succeeded.
   void guard(pid_t target) const;
+  /// Also the processes that the tree has found, which may outlive the target.
+  void guard(const ProcessTree& tree) const;
   /// Ends the guard, and waits for it. It sends no signal.
   void dismiss();
+  pid_t pid() const { return pid_; }
 
  private:
   pid_t pid_ = -1;

@@ -10,6 +10,7 @@
 #include <optional>
 #include <set>
 #include <sstream>
+#include <utility>
 
 #include "base/pidfd.h"
 
@@ -34,8 +35,8 @@ std::optional<TreeProcess> read_process(const std::string& pid) {
   std::istringstream fields(pid + text.substr(close + 1));
   std::string state, skipped;
   int threads = 0;
-  fields >> process.pid >> state >> process.parent >> process.group;
-  for (int field = 6; field < 20; ++field) fields >> skipped;
+  fields >> process.pid >> state >> process.parent >> process.group >> process.session;
+  for (int field = 7; field < 20; ++field) fields >> skipped;
   fields >> threads >> skipped >> process.started;
   process.has_exited = state == "Z" && threads <= 1;
   return fields ? std::optional(process) : std::nullopt;
@@ -68,25 +69,40 @@ int signal_process(const TreeProcess& process, int number) {
   return error;
 }
 
+bool is_reached(const TreeProcess& process, pid_t target) {
+  return target != 0 && (process.pid == target || process.group == -target);
+}
+
+std::string name_and_id(const TreeProcess& process) {
+  return process.name + " (" + std::to_string(process.pid) + ")";
+}
+
 }  // namespace
 
-ProcessTree::ProcessTree(pid_t target, bool with_orphans)
-    : target_(target), with_orphans_(with_orphans), has_proc_(has_own_proc()) {}
+ProcessTree::ProcessTree(pid_t target, IsOrphan is_orphan)
+    : target_(target), is_orphan_(std::move(is_orphan)), has_proc_(has_own_proc()) {}
 
-/// Returns whether there were any.
-bool ProcessTree::stop_new_descendants() {
+void ProcessTree::check_target() {
+  // Another process may get its id.
+  if (target_ != 0 && ::kill(target_, 0) != 0 && errno == ESRCH) target_ = 0;
+}
+
+/// Signals only those that are new. Returns whether there were any.
+bool ProcessTree::find_and_signal(int number) {
+  check_target();
+  if (!has_proc_) return false;
   const std::vector<Process> all = read_processes();
   std::erase_if(found_, [](const Process& each) { return !still_runs(each); });
   std::set<pid_t> known;
   for (const Process& each : found_) known.insert(each.pid);
   const std::size_t before = found_.size();
   for (const Process& each : all) {
-    const bool is_target = target_ != 0 && (each.pid == target_ || each.group == -target_);
-    const bool is_orphan = with_orphans_ && each.parent == ::getpid() && each.group == ::getpgrp();
-    if (each.has_exited || !(is_target || is_orphan || known.contains(each.parent)) ||
+    const bool is_orphan = each.parent == ::getpid() && is_orphan_ && is_orphan_(each);
+    if (each.has_exited ||
+        !(is_reached(each, target_) || is_orphan || known.contains(each.parent)) ||
         !known.insert(each.pid).second)
       continue;
-    signal_process(each, SIGSTOP);
+    signal_process(each, number);
     found_.push_back(each);
   }
   return found_.size() > before;
@@ -96,7 +112,7 @@ std::vector<std::string> ProcessTree::signal(int number) {
   // All stand still first. Otherwise a script could begin its next program, and leave it behind.
   for (const Process& each : found_) signal_process(each, SIGSTOP);
   constexpr int kMostScans = 10;  // one that may not be stopped could fork for ever
-  for (int scan = 0; has_proc_ && scan < kMostScans && stop_new_descendants(); ++scan) {
+  for (int scan = 0; scan < kMostScans && find_and_signal(SIGSTOP); ++scan) {
   }
   if (found_.empty() && target_ != 0) {  // /proc does not show it
     ::kill(target_, number);
@@ -105,15 +121,30 @@ std::vector<std::string> ProcessTree::signal(int number) {
   // Children first: a stopped group gets a SIGHUP if its parent exits.
   std::vector<std::string> refused;
   for (auto each = found_.rbegin(); each != found_.rend(); ++each) {
-    if (signal_process(*each, number) == EPERM)
-      refused.push_back(each->name + " (" + std::to_string(each->pid) + ")");
+    if (signal_process(*each, number) == EPERM) refused.push_back(name_and_id(*each));
     signal_process(*each, SIGCONT);
   }
   return refused;
 }
 
+void ProcessTree::add(pid_t pid, std::uint64_t started) {
+  found_.push_back({.pid = pid, .started = started, .name = ""});
+}
+
+ProcessTree ProcessTree::outside(pid_t target) const {
+  ProcessTree others(0);
+  for (const Process& each : found_)
+    if (!is_reached(each, target)) others.found_.push_back(each);
+  return others;
+}
+
+std::string ProcessTree::first_running() const {
+  const auto first = std::ranges::find_if(found_, still_runs);
+  return first == found_.end() ? "" : name_and_id(*first);
+}
+
 bool ProcessTree::runs() {
-  if (target_ != 0 && ::kill(target_, 0) != 0) target_ = 0;  // another process may get its id
+  check_target();
   return std::ranges::any_of(found_,
                              [](const Process& each) { return signal_process(each, 0) == 0; });
 }

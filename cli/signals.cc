@@ -17,10 +17,14 @@ volatile std::sig_atomic_t deferred_signal = 0;
 
 }  // namespace
 
+bool is_ignored(int signal) {
+  struct sigaction action {};
+  return ::sigaction(signal, nullptr, &action) != 0 || action.sa_handler == SIG_IGN;
+}
+
 Signals::Signals(net::Loop& loop, std::function<void(int signal)> on_signal)
     : loop_(loop), on_signal_(std::move(on_signal)), set_(loop.io(), SIGINT, SIGTERM) {
-  struct sigaction hangup {};
-  if (::sigaction(SIGHUP, nullptr, &hangup) == 0 && hangup.sa_handler != SIG_IGN) set_.add(SIGHUP);
+  if (!is_ignored(SIGHUP)) set_.add(SIGHUP);
   wait();
 }
 
@@ -47,8 +51,8 @@ void when_reader_is_gone(net::Loop& loop, std::function<void()> gone) {
 
 DeferredSignals::DeferredSignals() {
   for (const int each : {SIGINT, SIGTERM, SIGHUP}) {
+    if (is_ignored(each)) continue;
     struct sigaction action {};
-    if (::sigaction(each, nullptr, &action) != 0 || action.sa_handler == SIG_IGN) continue;
     action.sa_handler = [](int signal) { deferred_signal = signal; };
     action.sa_flags = SA_RESETHAND;
     ::sigaction(each, &action, nullptr);

@@ -9,6 +9,10 @@
 
 namespace client::ctl {
 
+/// As SIGHUP is under `nohup`. Programs that this one starts inherit that, unless it is caught
+/// here.
+bool is_ignored(int signal);
+
 /// While this object exists, the signals do not end the process. They only end the loop's wait, and
 /// are remembered. Under `nohup`, SIGHUP stays ignored.
 class Signals {
