@@ -24,6 +24,8 @@ using Token = Result<Revision>;
 constexpr std::uint32_t kLookAgainMs = 100;  // after something that failed and may pass
 /// A holder watches its key from then on. A lock that is held for less needs no watch.
 constexpr std::uint32_t kWatchAfterMs = 100;
+/// Within this time, the first waiter for a free lock takes it or leaves, unless it has crashed.
+constexpr std::uint32_t kTurnMs = 500;
 constexpr std::uint32_t kVerifyEveryMs = 1000;  // while a holder gets no watch
 
 /// Whether the key belongs to somebody who waits. Such keys are NAME/ and 16 hex digits.
@@ -165,7 +167,9 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
     tasks_.add(loop_.timer().afterDelay(kEveryMs * kj::MILLISECONDS).then([this, began_ms] {
       if (waiting_ == nullptr) return;
       const std::uint64_t waited_ms = base::boot_ms() - began_ms;
-      if (waited_ms < lock_.wait_ms || (!saw_holder_ && waited_ms <= timeout_ms_))
+      const bool may_be_free =
+          !saw_holder_ && (watch_ == 0 || base::boot_ms() < watched_ms_ + kTurnMs);
+      if (waited_ms < lock_.wait_ms || (may_be_free && waited_ms <= timeout_ms_))
         return limit_wait(began_ms);
       const std::string name = "'" + lock_.name + "'";
       if (!has_waited_ || !keeper_.holds(lease_) || watcher_.silent_ms() >= 2 * kVerifyEveryMs)
@@ -362,6 +366,7 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
 
   void wait_for(const std::string& key, Revision seen) {
     has_waited_ = true;
+    watched_ms_ = base::boot_ms();
     WatchOptions options;
     options.range = {key, ""};
     options.from = seen.next();
@@ -427,6 +432,7 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
   LeaseId lease_;
   Revision token_;
   std::uint64_t watch_ = 0;
+  std::uint64_t watched_ms_ = 0;  // when a waiter began to watch the key before it
   const std::shared_ptr<int> alive_ = std::make_shared<int>(0);  // gone when this is
   kj::TaskSet tasks_;
 };

@@ -30,7 +30,7 @@ struct LockOptions {
   std::uint64_t ttl_ms = 10'000;  // how long others wait for the lock if its holder dies
   LeaseKeeper::Healthy healthy;   // called before each renewal; false: the lock is lost in time
   /// How long to wait for others. A free lock is taken however short this is, so acquire() has at
-  /// least Options::timeout_ms until it meets a holder.
+  /// least Options::timeout_ms until it meets a holder. A waiter before it gets half a second.
   std::uint64_t wait_ms = UINT64_MAX;
 };
 

@@ -317,7 +317,8 @@ struct LockOptions {
   /// How long others wait for the lock if this process dies. At least 500 ms.
   std::chrono::milliseconds ttl{10'000};
   /// How long to wait for others (kTimedOut). Without a value there is no limit. A free lock is
-  /// taken however short this is, which has the time of Options::timeout. So 0 tries once.
+  /// taken however short this is, which has the time of Options::timeout. So 0 tries once. An
+  /// earlier waiter for a free lock is given half a second to take it.
   std::optional<std::chrono::milliseconds> patience{};
   /// Called on the library's thread before each renewal. It must return at once, and must not call
   /// the library. While it returns false the lock is not renewed, so that a program that hangs

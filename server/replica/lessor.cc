@@ -11,7 +11,7 @@ using base::LeaseId;
 
 namespace {
 
-/// Clients renew after a third or half of the time. So a lease in use gets no checkpoint.
+/// Most clients renew after a third or half of the time, so their leases get no checkpoint.
 constexpr std::uint64_t idle_ms_of(std::uint64_t ttl_ms) {
   return ttl_ms / 5 * 3;
 }
@@ -30,17 +30,16 @@ void Lessor::wake_at(std::uint64_t id, Lease& lease, std::uint64_t wakes_ms) {
   wakes_.insert({wakes_ms, id});
 }
 
-/// The lease gets its first checkpoint after `max_idle_ms` at the latest.
+/// The lease gets its first checkpoint after `idle_ms`.
 void Lessor::start(std::uint64_t id, Lease& lease, std::uint64_t now_ms, std::uint64_t left_ms,
-                   std::uint64_t max_idle_ms) {
+                   std::uint64_t idle_ms) {
   lease.since_ms = now_ms;
   lease.ends_ms = now_ms + left_ms;
-  wake_at(id, lease, now_ms + std::min({left_ms, idle_ms_of(lease.ttl_ms), max_idle_ms}));
+  wake_at(id, lease, now_ms + std::min(left_ms, idle_ms));
   if (!to_checkpoint_.empty()) to_checkpoint_.erase(place_of(id));
 }
 
 void Lessor::renew(std::uint64_t id, Lease& lease, std::uint64_t now_ms) {
-  lease.inherited = false;
   start(id, lease, now_ms, lease.ttl_ms);
   if (lease.logged && !std::exchange(lease.clearing, true)) to_clear_.insert(id);
 }
@@ -98,11 +97,10 @@ void Lessor::lead(std::uint64_t now_ms, std::uint64_t tenure_ms) {
   to_clear_.clear();
   in_flight_.clear();
   for (auto& [id, lease] : leases_) {
-    lease.inherited = true;
     lease.ending = lease.clearing = false;
     lease.logged = lease.left_ms != 0;
     start(id, lease, now_ms, lease.logged ? lease.left_ms : lease.ttl_ms,
-          std::max(kCheckpointEveryMs, tenure_ms / 3));
+          std::min(idle_ms_of(lease.ttl_ms), std::max(kCheckpointEveryMs, tenure_ms / 3)));
   }
 }
 
@@ -182,7 +180,6 @@ std::vector<kv::LeaseCheckpoint> Lessor::take_checkpoints(std::uint64_t now_ms) 
   for (std::size_t n = 0; n < kCheckpointsAtOnce && !to_checkpoint_.empty(); ++n) {
     const std::uint64_t id = to_checkpoint_.extract(to_checkpoint_.begin()).value().second;
     Lease& lease = leases_.at(id);
-    if (has_backlog_ && !lease.logged && !lease.inherited) continue;
     if (lease.ends_ms <= now_ms) continue;
     lease.logged = true;
     in_flight_.push_back({{LeaseId(id), lease.granted}, lease.ends_ms - now_ms});

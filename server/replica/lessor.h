@@ -3,7 +3,8 @@
 // of the boot-time clock (`now_ms`). Loop thread.
 //
 // Renewals are not logged, so a new leader cannot know the last one. It gives a lease its whole
-// time again, unless the log has a checkpoint: the time that an unrenewed lease had left.
+// time again, unless the log has a checkpoint: the time that an unrenewed lease had left. Only
+// leases that were neither granted nor renewed in this term get one.
 #pragma once
 
 #include <cstdint>
@@ -68,10 +69,6 @@ class Lessor {
   /// Returns what must be proposed as a kv::Checkpoint now. Unless that is nothing, it returns
   /// nothing more until checkpointed() is called. Requires: leads().
   std::vector<kv::LeaseCheckpoint> take_checkpoints(std::uint64_t now_ms);
-  /// During a backlog, a lease that was granted or renewed in this term gets no first checkpoint: a
-  /// late renewal would have to wait for the log. So a lease whose holder has died gains one term
-  /// at most.
-  void note_backlog(bool has_backlog) { has_backlog_ = has_backlog; }
   /// That entry was committed, or else refused.
   void checkpointed(bool committed);
 
@@ -95,17 +92,15 @@ class Lessor {
     bool ending = false;         // its end was proposed
     bool logged = false;         // the log may have a checkpoint that is not cleared
     bool clearing = false;       // it was renewed since
-    bool inherited = false;      // it was neither granted nor renewed in this term
   };
   std::pair<std::uint64_t, std::uint64_t> place_of(std::uint64_t id) const;
   void wake_at(std::uint64_t id, Lease& lease, std::uint64_t wakes_ms);
   void start(std::uint64_t id, Lease& lease, std::uint64_t now_ms, std::uint64_t left_ms,
-             std::uint64_t max_idle_ms = UINT64_MAX);
+             std::uint64_t idle_ms = UINT64_MAX);
   void renew(std::uint64_t id, Lease& lease, std::uint64_t now_ms);
   void remove(base::LeaseId id);
 
   bool leads_ = false;
-  bool has_backlog_ = false;
   std::unordered_map<std::uint64_t, Lease> leases_;
   std::map<std::string, std::uint64_t> by_user_;
   std::set<std::pair<std::uint64_t, std::uint64_t>> wakes_;        // time and lease

@@ -30,7 +30,6 @@
 #include "health/agreed_time.h"
 #include "kv/state_machine.h"
 #include "raft/core.h"
-#include "server/replica/commit_delay.h"
 #include "server/replica/lessor.h"
 #include "server/replica/membership.h"
 #include "server/replica/ports.h"
@@ -450,7 +449,6 @@ class Replica {
   std::uint64_t led_ms_ = 0, tenure_ms_ = 0;
   base::Index checkpoint_at_;  // the entry of kCheckpointRequest; zero: none is in the log
   std::uint64_t checkpoint_after_ms_ = 0;  // after a refusal
-  CommitDelay commit_delay_;
   /// Applied writes whose answers wait until the checkpoints of their sessions' leases are cleared.
   std::vector<std::pair<Request, RequestOutcome>> renewing_writes_;
   std::size_t lease_questions_ = 0;

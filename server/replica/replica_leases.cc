@@ -22,8 +22,6 @@ constexpr std::size_t kMaxLeaseQuestions = 4096;
 /// meanwhile the loop would send no heartbeats.
 constexpr std::size_t kLooksInTick = 20'000;
 constexpr std::uint64_t kLateCheckMs = 250;
-/// While commits take longer, the log has a backlog that a renewal should not have to pass.
-constexpr std::uint64_t kBacklogMs = 250;
 }  // namespace
 
 void Replica::leases(Request request, LeaseQuestion question) {
@@ -159,7 +157,6 @@ void Replica::follow_leadership() {
   } else if (!lessor_.leads() || leases_of_ != core.term) {
     leases_of_ = core.term;
     checkpoint_at_ = base::Index();
-    commit_delay_ = {};
     lessor_.lead(boot_ms_, tenure_ms_);
   }
 }
@@ -199,8 +196,6 @@ void Replica::follow_checkpoints() {
     lessor_.checkpointed(true);
     confirm_renewals();
   }
-  const raft::CoreSummary core = core_.summary();
-  lessor_.note_backlog(commit_delay_.measure_ms(core.last, core.commit, boot_ms_) > kBacklogMs);
   if (boot_ms_ < checkpoint_after_ms_) return;
   kv::Checkpoint checkpoint{leases_of_, lessor_.take_checkpoints(lease_clock_ms())};
   if (checkpoint.leases.empty()) return;

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "base/random.h"
+
 namespace server {
 namespace {
 
@@ -59,6 +61,31 @@ TEST(Lessor, ShortTermsGetToAllOfManyLeases) {
       checkpointed.insert(each.grant.lease);
   }
   EXPECT_EQ(checkpointed.size(), kLeases);
+}
+
+/// The bound of docs/limits.md. The first leader has led for long, and is lost just before the end.
+TEST(Lessor, AnUnrenewedLeaseEndsWithinFourTimesItsTimeWhateverTheTerms) {
+  constexpr std::uint64_t kTtlMs = 30'000;
+  base::Random random(1);
+  for (int run = 0; run < 500; ++run) {
+    Lessor lessor;
+    lessor.change({granted(1, kTtlMs)}, 0);
+    std::uint64_t began_ms = kTtlMs - 1, tenure_ms = UINT64_MAX, ends_ms = 0;
+    for (std::uint64_t now_ms = began_ms; lessor.expired() == 0; now_ms += 50) {
+      ASSERT_LT(now_ms, 4 * kTtlMs) << run;
+      if (now_ms >= ends_ms) {
+        if (lessor.leads()) tenure_ms = now_ms - std::exchange(began_ms, now_ms);
+        lessor.lead(now_ms, tenure_ms);
+        ends_ms = now_ms + random.between(300, kTtlMs >> random.between(0, 5));
+      }
+      if (!lessor.due(now_ms).empty()) lessor.change({ended(1)}, now_ms);
+      for (const auto& [grant, left_ms] : lessor.take_checkpoints(now_ms))
+        lessor.change(
+            {{.kind = LeaseChange::Kind::kCheckpointed, .lease = grant.lease, .left_ms = left_ms}},
+            now_ms);
+      lessor.checkpointed(true);
+    }
+  }
 }
 
 TEST(Lessor, KnowsWhoHasGrantedALease) {

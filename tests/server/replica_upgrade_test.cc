@@ -119,6 +119,16 @@ class ReplicaCheckpoints : public ::testing::Test {
     ASSERT_TRUE(next.leads());
     leader_ = &next;
   }
+  /// Only a leader that has inherited the lease logs a checkpoint of it.
+  void let_it_get_a_checkpoint() {
+    const std::size_t before = logged<kv::Checkpoint>(*leader_);
+    fail_over();
+    for (int step = 0; logged<kv::Checkpoint>(*leader_) == before; ++step) {
+      ASSERT_LT(step, 1000);
+      run_ms(members_, 10);
+    }
+    run_ms(members_, 30);
+  }
   std::uint64_t left_ms() {
     leader_->replica().leases(99, {.leases = {kLease}});
     run_ms(members_, 20);
@@ -140,6 +150,17 @@ TEST_F(ReplicaCheckpoints, ALeaseInUseCostsNoEntry) {
     if (request == 10) run_ms(members_, 10), fail_over();
   }
   EXPECT_EQ(logged<kv::Checkpoint>(*leader_), 0u);
+}
+
+TEST_F(ReplicaCheckpoints, ALeaseGrantedOrRenewedUnderTheLastLeaderGetsItsWholeTime) {
+  grant(9000);
+  for (std::uint64_t request = 1; request <= 3; ++request) {
+    run_ms(members_, 8500);
+    fail_over();
+    EXPECT_GT(left_ms(), 8900u) << request;
+    if (request == 2) let_it_get_a_checkpoint();
+    renew(request);
+  }
 }
 
 TEST_F(ReplicaCheckpoints, AnUnrenewedLeaseEndsHoweverOftenLeadersChange) {
@@ -175,7 +196,7 @@ TEST_F(ReplicaCheckpoints, TimeWithoutALeaderNeitherCountsNorPutsCheckpointsOff)
 TEST_F(ReplicaCheckpoints, ARenewalWaitsForTheCommitThatClearsIt) {
   grant(10'000);
   run_ms(members_, 7000);
-  ASSERT_EQ(logged<kv::Checkpoint>(*leader_), 1u);
+  let_it_get_a_checkpoint();
   hang_logs(true);
   renew(1);
   run_ms(members_, 200);
@@ -214,6 +235,7 @@ TEST_F(ReplicaCheckpoints, ABacklogPutsOffOnlyThoseOfLeasesInUse) {
 TEST_F(ReplicaCheckpoints, AWriteOfItsSessionWaitsTooAndFailsWithItsLeader) {
   grant(10'000);
   run_ms(members_, 7000);
+  let_it_get_a_checkpoint();
   const auto write = [&](std::uint64_t request) {
     leader_->replica().write(request, "payload", false, kSession);
     leader_->replica().pump();
@@ -225,14 +247,17 @@ TEST_F(ReplicaCheckpoints, AWriteOfItsSessionWaitsTooAndFailsWithItsLeader) {
   EXPECT_EQ(testing::code_of(*leader_, 1), base::Code::kOk);
 
   run_ms(members_, 7000);
+  let_it_get_a_checkpoint();
+  const std::uint64_t checkpoint_ms = left_ms();
+  ASSERT_LT(checkpoint_ms, 8000u);
   write(2);
   testing::Member& deposed = *leader_;
   members_.isolate(deposed, true);
   run_ms(members_, 1500);
   EXPECT_EQ(testing::code_of(deposed, 2), base::Code::kLeadershipLost);
   leader_ = &members_.elect();
-  EXPECT_LT(left_ms(), 4100u) << "the next leader goes on from the checkpoint";
-  EXPECT_GT(left_ms(), 2500u);
+  EXPECT_LT(left_ms(), checkpoint_ms + 100) << "the next leader goes on from the checkpoint";
+  EXPECT_GT(left_ms(), checkpoint_ms - 1500);
 }
 
 }  // namespace
