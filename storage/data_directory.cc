@@ -118,6 +118,22 @@ Status check_not_being_restored(const std::string& path) {
   return {Code::kCorrupt, path + " is being restored, or a restore was cut short: run it again"};
 }
 
+/// etcd has a --data-dir, too, and also keeps its data below member/. A new member beside them
+/// would serve an empty store, without authentication.
+Status check_not_of_etcd(const std::string& path) {
+  if (const auto identity = read_identity(path + "/member"); !identity || identity.value())
+    return Status::ok();
+  for (const char* below : {"/member/snap/db", "/member/wal", "/snap/db"}) {
+    if (::access((path + below).c_str(), F_OK) != 0) continue;
+    return {Code::kInvalidArgument,
+            path + " holds the data of etcd (" + path + below +
+                "), which a member cannot open. Convert a snapshot of etcd with `holdfast snapshot "
+                "from-etcd`, and give the result to `holdfast snapshot restore` with a new "
+                "--data-dir"};
+  }
+  return Status::ok();
+}
+
 /// Takes `pinned` only if it succeeds.
 base::Result<std::unique_ptr<DataDirectory>> open_pinned(std::unique_ptr<PinnedDirectory>& pinned,
                                                          const DataDirectoryOptions& options) {
@@ -165,6 +181,7 @@ Status above_max_cluster_version(kv::ClusterVersion version, kv::ClusterVersion 
 }
 
 Status check_directory_owner(const DataDirectoryOptions& options) {
+  if (Status status = check_not_of_etcd(options.path); !status.is_ok()) return status;
   bool initialised = false;
   return identify(options.path + "/member", options, &initialised).status();
 }
@@ -187,6 +204,7 @@ base::Result<std::unique_ptr<DataDirectory>> DataDirectory::open(
   const std::string directory = options.path + "/member";
   if (Status status = check_not_newer(directory); !status.is_ok()) return status;
   if (Status status = check_not_being_restored(options.path); !status.is_ok()) return status;
+  if (Status status = check_not_of_etcd(options.path); !status.is_ok()) return status;
   if (Status status = make_directory(options.path); !status.is_ok()) return status;
   if (Status status = make_directory(directory); !status.is_ok()) return status;
   auto pinned = PinnedDirectory::open(directory);

@@ -20,6 +20,14 @@ void ReachRecord::compare_flags(const Config& config, const raft::Configuration&
   const raft::Member* stored = configuration.find(config.self);
   const MemberConfig* flags = config.find(config.self);
   if (stored == nullptr || flags == nullptr || stored->peer_address.empty()) return;
+  if (configuration.ids().size() == 1 && config.members.size() > 1) {
+    lines_.write(
+        LogLevel::kWarn, "this member is alone, but --initial-cluster names others",
+        {{"effect", std::string("the flag adds no member to a cluster that exists. Any of them "
+                                "that runs on data of its own is another cluster")},
+         {"advice", std::string("start each with an empty directory and --join, and run "
+                                "`holdfast member add`")}});
+  }
   const bool has_client = !flags->client_address.empty();
   if (stored->peer_address == flags->peer.to_string() &&
       (!has_client || stored->client_address == flags->client_address))

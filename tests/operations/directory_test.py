@@ -37,6 +37,31 @@ class Directories(Operated):
         self.start_all()
         self.assertEqual(self.do("holdfast", "get", "started", "--rev", "2"), "yes\n")
 
+    def test_the_data_of_etcd_is_refused_and_stays_as_it_is(self):
+        self.addresses = {"n1": self.addresses["n1"]}
+        for number, file in enumerate(("member/snap/db", "member/wal/0-0.wal", "snap/db")):
+            self.show(f"etcd{number}")
+            (self.folder / "n1" / file).parent.mkdir(parents=True)
+            (self.folder / "n1" / file).touch()
+            before = set((self.folder / f"etcd{number}").rglob("*"))
+            for flags in (), ("--join",), ("--print-config",):
+                (self.folder / "n1.log").unlink(missing_ok=True)
+                self.start("n1", *flags)
+                self.assertNotEqual(self.members["n1"].wait(PATIENCE_S), 0)
+                self.assertRegex(self.log("n1"), "holds the data of etcd.*snapshot from-etcd")
+            self.assertEqual(set((self.folder / f"etcd{number}").rglob("*")), before)
+
+    def test_a_member_that_exists_starts_beside_the_data_of_etcd_and_warns_if_it_is_alone(self):
+        everybody, self.addresses = self.addresses, {"n1": self.addresses["n1"]}
+        self.start_all()
+        self.stop("n1")
+        self.assertNotIn("is alone", self.log("n1"))
+        (self.folder / "n1/member/wal").mkdir()
+        self.addresses = everybody
+        self.start("n1")
+        self.logs("n1", "warn.* is alone, but --initial-cluster names others")
+        self.assertEqual(self.do("holdfast", "get", "started"), "yes\n")
+
     def test_a_log_cleaner_at_all_members_costs_no_write(self):
         self.start_all()
         self.do("find", *NAMES, "-name", "*.log", "-delete")
@@ -50,6 +75,7 @@ class Directories(Operated):
         self.assertEqual(self.do("holdfast", "get", "later"), "too\n")
         for name in NAMES:
             self.assertNotIn("quarantined=true", self.log(name))
+            self.assertNotIn("is alone", self.log(name))
 
 
 if __name__ == "__main__":
