@@ -292,6 +292,7 @@ void Dispatcher::send(Channel& channel, std::vector<CallPtr> calls) {
   auto attempt = std::make_shared<Attempt>();
   attempt->id = ++last_id_;
   attempt->address = channel.address();
+  attempt->cluster = cluster_;
   attempt->sent_ms = now;
   attempt->calls = std::move(calls);
   attempt->relayed = !endpoints_.leader() && !attempt->calls.front()->anywhere();

@@ -57,6 +57,7 @@ class Dispatcher final : private kj::TaskSet::ErrorHandler {
   struct Attempt {
     std::uint64_t id = 0;
     std::string address;
+    base::ClusterId cluster;
     std::uint64_t sent_ms = 0;
     std::vector<CallPtr> calls;
     bool relayed = false;  // the member is a follower that forwards them
@@ -136,6 +137,8 @@ class Dispatcher final : private kj::TaskSet::ErrorHandler {
   void search(std::uint64_t now);
   void ask(Channel& channel);
   void told(Channel& channel, schema::Holdfast::StatusResults::Reader reply);
+  void admit(Channel& channel, const MemberStatus& status, std::uint64_t told_ms);
+  void leave_cluster();
 
   void taskFailed(kj::Exception&& exception) override;
   std::uint64_t now_ms() const;
@@ -144,6 +147,8 @@ class Dispatcher final : private kj::TaskSet::ErrorHandler {
   kj::Timer& timer_;
   const Options options_;
   const std::shared_ptr<KnownCluster> known_;
+  base::ClusterId cluster_;  // of the verified channels
+  bool is_served_ = false;   // by that cluster, which therefore stays
   base::Random random_;
   Endpoints endpoints_;
   std::map<std::string, std::shared_ptr<Channel>> channels_;

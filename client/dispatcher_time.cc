@@ -224,10 +224,39 @@ void Dispatcher::told(Channel& channel, schema::Holdfast::StatusResults::Reader 
   MemberStatus status;
   const base::Status read = read_message([&] { status = schema::read(reply.getStatus()); });
   if (!read.is_ok()) return eject(address, read.detail());
-  if (!known_->admit(address, status, base::boot_ms())) {
-    eject(address, "belongs to another cluster, " + base::to_hex(status.header.cluster.value));
+  admit(channel, status, now_ms());
+}
+
+/// Another cluster was chosen before this one had served anything.
+void Dispatcher::leave_cluster() {
+  std::vector<std::string> strangers;
+  for (const auto& [address, channel] : channels_) {
+    if (channel->verified() || std::ranges::count(options_.endpoints, address) == 0)
+      strangers.push_back(address);
+  }
+  for (const std::string& address : strangers)
+    eject(address, "belongs to another cluster, " + base::to_hex(cluster_.value));
+  endpoints_.forget_learned();
+}
+
+void Dispatcher::admit(Channel& channel, const MemberStatus& status, std::uint64_t told_ms) {
+  const std::string address = channel.address();
+  const auto verdict = known_->admit(address, status, base::boot_ms(), now_ms() - told_ms);
+  if (verdict == KnownCluster::Verdict::kUndecided) {
+    tasks_.add(timer_.afterDelay(KnownCluster::kAskAgainMs * kj::MILLISECONDS)
+                   .then([this, weak = std::weak_ptr(channels_.at(address)), status, told_ms] {
+                     const auto open = weak.lock();
+                     if (open != nullptr && open->state() == Channel::State::kOpen)
+                       admit(*open, status, told_ms);
+                   }));
     return;
   }
+  if (verdict == KnownCluster::Verdict::kStranger)
+    return eject(address,
+                 "belongs to another cluster, " + base::to_hex(status.header.cluster.value));
+  if (cluster_ && cluster_ != status.header.cluster) leave_cluster();
+  cluster_ = status.header.cluster;
+  if (channel.state() != Channel::State::kOpen) return;  // a learned one, which was just left
   channel.verify();
   const std::uint64_t now = now_ms();
   std::vector<std::string> members;

@@ -29,6 +29,10 @@ void Endpoints::forget_all_but(const std::vector<std::string>& members) {
   });
 }
 
+void Endpoints::forget_learned() {
+  std::erase_if(endpoints_, [](const Endpoint& each) { return !each.configured; });
+}
+
 Endpoints::Endpoint& Endpoints::find(const std::string& address) {
   learn(address);
   auto found = std::find_if(endpoints_.begin(), endpoints_.end(),

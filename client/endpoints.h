@@ -41,6 +41,8 @@ class Endpoints {
   /// Forgets the addresses that were learned, are not in `members`, and do not answer. Otherwise a
   /// client that runs for long would go on asking each member that was ever replaced.
   void forget_all_but(const std::vector<std::string>& members);
+  /// Forgets all addresses that were learned.
+  void forget_learned();
   /// The endpoint has answered something, so it is not set aside any more.
   void heard(const std::string& address, std::uint64_t now_ms);
   /// The endpoint cannot be reached, or does not answer. It is set aside, for longer after each

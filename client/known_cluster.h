@@ -1,12 +1,20 @@
 // What a program has learnt of its cluster: its id, and where its members are. Calls, watches,
 // leases and locks have connections of their own. They share this, so that a new one need not begin
 // at an endpoint that has died, or take a restored cluster for the old one. Any thread.
+//
+// An endpoint may be of another cluster, as an old machine is after a restore. So the answers of
+// the endpoints choose the cluster, in this order:
+// 1. the one of which most endpoints are members;
+// 2. the first that has a leader;
+// 3. once the others have answered or had their time, the one with the most answers.
+// The choice is final once that cluster has a leader, or has served something.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -23,14 +31,27 @@ class KnownCluster {
   static constexpr std::uint64_t kRememberMs = 10'000;
   /// A cluster that has had a leader so recently was not replaced, whoever has its other addresses.
   static constexpr std::uint64_t kAliveMs = 1000;
+  /// How long the other endpoints have to answer if a cluster has no leader, and if it has one but
+  /// too few members for half of the endpoints.
+  static constexpr std::uint64_t kLeaderlessWaitMs = 300, kSmallWaitMs = 50;
+  /// How often admit() should be called again while it is undecided.
+  static constexpr std::uint32_t kAskAgainMs = 5;
+
+  enum class Verdict : std::uint8_t { kMember, kStranger, kUndecided };
 
   /// Options::known, or else a new one. A pinned caller always gets a new one, whose members are
   /// its endpoints.
   static std::shared_ptr<KnownCluster> of(const Options& options);
 
-  /// Notes who answers at `address`. Returns false for a member of another cluster. The first
-  /// answer says which cluster is meant. Times are those of base::boot_ms().
-  bool admit(const std::string& address, const MemberStatus& status, std::uint64_t now_ms);
+  /// Notes who answers at `address`. `waited_ms`: since this answer came. Other times are those of
+  /// base::boot_ms().
+  Verdict admit(const std::string& address, const MemberStatus& status, std::uint64_t now_ms,
+                std::uint64_t waited_ms = 0);
+  /// The choice need not wait for this endpoint.
+  void unreachable(const std::string& address, std::uint64_t now_ms);
+  /// A member of `cluster` has served something. Returns false if another cluster was chosen
+  /// meanwhile: then its answer must be dropped.
+  bool served_by(base::ClusterId cluster);
   /// One address for each member.
   std::set<std::string> members() const;
   /// The address that last answered as the leader. Empty: none has.
@@ -39,9 +60,20 @@ class KnownCluster {
   base::Status check_not_replaced(std::uint64_t now_ms) const;
 
  private:
+  struct Answer {
+    base::ClusterId cluster{};  // zero: the endpoint cannot be reached
+    bool has_leader = false;
+    std::uint64_t at_ms = 0;
+  };
+  std::size_t answers_of(base::ClusterId cluster) const;
+  std::optional<base::ClusterId> choose(const MemberStatus& status, std::uint64_t waited_ms) const;
+
   mutable std::mutex mutex_;
   bool is_pinned_ = false;
-  base::ClusterId id_;
+  std::set<std::string> endpoints_;
+  std::map<std::string, Answer> answers_;  // of endpoints_, until the choice is final
+  std::optional<base::ClusterId> id_;
+  bool is_final_ = false;
   std::set<std::string> members_;
   std::string leader_;
   std::uint64_t alive_until_ms_ = 0;

@@ -157,6 +157,8 @@ kj::Promise<LeaseCaller::Answer> LeaseCaller::settle(std::shared_ptr<Question> q
                                                      const MemberConnectionPtr& connection,
                                                      Told&& told) {
   question->sent = false;
+  if (told.status.is_ok() && !connector_->served_by(*connection))
+    told.status = Status(Code::kUnavailable, "it belongs to another cluster");
   const bool was_relayed = redirected_by_.contains(connection->address());
   // As in Dispatcher::refused().
   const bool needs_login = may_log_in_again(identity_, told.status);

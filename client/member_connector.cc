@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "client/channel.h"
+#include "client/client.h"
 #include "client/member_api.h"
 #include "schema/members_codec.h"
 
@@ -75,6 +76,7 @@ kj::Promise<MemberConnectionPtr> MemberConnector::connect() {
             if (base::boot_ms() + 1 >= began_ms + options_.dial_timeout_ms) ++timeouts_;
             if (exception.getType() == kj::Exception::Type::FAILED)
               refusals_[address] = describe(exception, address);
+            known_->unreachable(address, base::boot_ms());
             silent_ = address;
             ++next_;
             tasks_.add(kj::evalLater([this] { connecting_ = nullptr; }));
@@ -98,14 +100,7 @@ kj::Promise<MemberConnectionPtr> MemberConnector::greet(MemberConnectionPtr conn
   });
   auto greeted = asked.then([this, connection, began_ms = base::boot_ms()](Reply&& reply) {
     connection->set_round_trip_ms(std::min(base::boot_ms() - began_ms, kMaxRoundTripMs));
-    const MemberStatus status = schema::read(reply.getStatus());
-    if (!known_->admit(connection->address(), status, base::boot_ms())) {
-      const std::string other = base::to_hex(status.header.cluster.value);
-      kj::throwFatalException(KJ_EXCEPTION(FAILED, "belongs to another cluster", other.c_str()));
-    }
-    connection->set_generation(status.header.generation);
-    learn(status, connection->address());
-    return connection;
+    return admit(connection, schema::read(reply.getStatus()), 0);
   });
   return greeted.catch_([connection](kj::Exception&& exception) -> MemberConnectionPtr {
     const std::string& refusal = connection->refusal();
@@ -118,6 +113,40 @@ kj::Promise<MemberConnectionPtr> MemberConnector::greet(MemberConnectionPtr conn
     kj::throwFatalException(
         KJ_EXCEPTION(DISCONNECTED, "cannot use the member", address.c_str(), why.c_str()));
   });
+}
+
+kj::Promise<MemberConnectionPtr> MemberConnector::admit(MemberConnectionPtr connection,
+                                                        MemberStatus status,
+                                                        std::uint64_t waited_ms) {
+  const auto verdict = known_->admit(connection->address(), status, base::boot_ms(), waited_ms);
+  if (verdict == KnownCluster::Verdict::kStranger) {
+    const std::string other = base::to_hex(status.header.cluster.value);
+    return KJ_EXCEPTION(FAILED, "belongs to another cluster", other.c_str());
+  }
+  if (verdict == KnownCluster::Verdict::kUndecided) {
+    if (waited_ms == 0) ask_endpoints_but(connection->address());
+    return loop_.timer()
+        .afterDelay(KnownCluster::kAskAgainMs * kj::MILLISECONDS)
+        .then([this, connection, status = std::move(status), waited_ms] {
+          return admit(connection, status, waited_ms + KnownCluster::kAskAgainMs);
+        });
+  }
+  connection->set_cluster(status.header.cluster);
+  connection->set_generation(status.header.generation);
+  learn(status, connection->address());
+  return connection;
+}
+
+/// All at once, since their answers choose the cluster.
+void MemberConnector::ask_endpoints_but(const std::string& address) {
+  for (const std::string& endpoint : options_.endpoints) {
+    if (endpoint == address) continue;
+    tasks_.add(status(loop_, endpoint, options_.dial_timeout_ms)
+                   .then([this, endpoint](base::Result<MemberStatus>&& answer) {
+                     if (!answer.is_ok()) return known_->unreachable(endpoint, base::boot_ms());
+                     known_->admit(endpoint, answer.value(), base::boot_ms());
+                   }));
+  }
 }
 
 base::Status MemberConnector::check_not_replaced() const {

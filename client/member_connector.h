@@ -28,6 +28,8 @@ class MemberConnection {
   /// The generation of the member's history. It stays the same while the member runs.
   std::uint64_t generation() const { return generation_; }
   void set_generation(std::uint64_t generation) { generation_ = generation; }
+  base::ClusterId cluster() const { return cluster_; }
+  void set_cluster(base::ClusterId cluster) { cluster_ = cluster; }
   /// How long the member took to say who it is.
   std::uint64_t round_trip_ms() const { return round_trip_ms_; }
   void set_round_trip_ms(std::uint64_t ms) { round_trip_ms_ = ms; }
@@ -41,6 +43,7 @@ class MemberConnection {
   const std::string address_;
   std::unique_ptr<net::RpcClient> rpc_;
   schema::Holdfast::Client member_;
+  base::ClusterId cluster_;
   std::uint64_t generation_ = 0;
   std::uint64_t round_trip_ms_ = 0;
 };
@@ -48,8 +51,7 @@ using MemberConnectionPtr = std::shared_ptr<MemberConnection>;
 
 /// Invariants:
 /// - A connection is never destroyed inside its own callbacks, but in a later turn of the loop.
-/// - Nobody gets a connection to a member of another cluster. The first member that answers says
-///   which cluster is meant.
+/// - Nobody gets a connection to a member of another cluster. KnownCluster says which one is meant.
 /// - It knows the configured endpoints, and the members that the program has learnt. So a user who
 ///   configured one endpoint does not depend on it.
 class MemberConnector final : private kj::TaskSet::ErrorHandler {
@@ -76,11 +78,15 @@ class MemberConnector final : private kj::TaskSet::ErrorHandler {
   std::string refusal() const;
   /// As in KnownCluster.
   base::Status check_not_replaced() const;
+  bool served_by(const MemberConnection& member) { return known_->served_by(member.cluster()); }
   bool may_forward() const { return options_.may_forward(); }
 
  private:
   kj::Promise<MemberConnectionPtr> connect();
   kj::Promise<MemberConnectionPtr> greet(MemberConnectionPtr connection, std::uint64_t dial_ms);
+  kj::Promise<MemberConnectionPtr> admit(MemberConnectionPtr connection, MemberStatus status,
+                                         std::uint64_t waited_ms);
+  void ask_endpoints_but(const std::string& address);
   std::uint32_t patience() const;
   void learn(const MemberStatus& status, const std::string& address);
   std::size_t add(const std::string& address);

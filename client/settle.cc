@@ -51,6 +51,12 @@ void Dispatcher::answered(const AttemptPtr& attempt,
   });
   // All calls that are under way on this connection are repeated on another one.
   if (!read.is_ok()) return eject(attempt->address, read.detail());
+  const auto is_ok = [](const Answer& each) { return each.outcome.status.is_ok(); };
+  if (!is_served_ && std::ranges::any_of(answers, is_ok)) {
+    // Only a read can have gone to a cluster that is no longer the chosen one.
+    is_served_ = known_->served_by(attempt->cluster);
+    if (!is_served_) return eject(attempt->address, "belongs to another cluster");
+  }
   end(*attempt);
   endpoints_.heard(attempt->address, now_ms());
   slow_answer_ms_ = std::max(now_ms() - attempt->sent_ms, slow_answer_ms_ * 15 / 16);
@@ -302,6 +308,7 @@ void Dispatcher::eject(const std::string& address, const std::string& why) {
 }
 
 void Dispatcher::leave(const std::string& address, const std::string& reason, bool refuses) {
+  known_->unreachable(address, base::boot_ms());
   endpoints_.failed(address, reason, now_ms(), refuses);
   give_up_at(address, reason, true);
 }

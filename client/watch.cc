@@ -214,6 +214,8 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
                        denial_ = with_login_failure(identity_, status);
                      }
                      if (!status.is_ok()) return failed(number, connection, base::cause_of(status));
+                     if (!connector_.served_by(*connection))
+                       return failed(number, connection, "it belongs to another cluster");
                      began(number, connection, reply.getStream());
                    })
                    .catch_([this, number, connection](kj::Exception&& exception) {

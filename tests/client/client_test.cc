@@ -116,6 +116,24 @@ TEST_F(ClientTest, AMemberOfAnotherClusterGetsNoWrite) {
   EXPECT_TRUE(other_state.sessions.empty());
 }
 
+TEST_F(ClientTest, AStrangerThatAloneAnswersAtFirstIsLeftWithTheAddressesThatItNamed) {
+  make_three();
+  member(2).cluster = 8;
+  FakeMember named(loop_, state_, 9);
+  named.cluster = 8;
+  member(2).peers = {named.address()};
+  member(0).stop();
+  member(1).stop();
+  open();
+  after(500, [&] {
+    EXPECT_GT(named.connections, 0u);
+    member(0).start();
+  });
+  EXPECT_TRUE(put("a", "1").status.is_ok());
+  EXPECT_EQ(client_->endpoints().size(), 3u);
+  EXPECT_TRUE(member(2).calls.empty());
+}
+
 /// An address can be written in several ways, for example with IPv6, and the parser returns only
 /// one of them. The client once looked up its connection under the wrong text, and the process
 /// ended.
