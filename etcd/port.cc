@@ -112,9 +112,14 @@ class Port::Impl final : private kj::TaskSet::ErrorHandler {
     return base::Status::ok();
   }
 
-  kj::Promise<void> drain() {
+  void close() {
+    if (std::exchange(is_closed_, true)) return;
     listeners_.clear();
     for (GrpcConnection* each : grpc_) each->drain();
+  }
+
+  kj::Promise<void> drain() {
+    close();
     return connections_.onEmpty().exclusiveJoin(
         loop_.timer().afterDelay(kDrainMs * kj::MILLISECONDS));
   }
@@ -159,6 +164,7 @@ class Port::Impl final : private kj::TaskSet::ErrorHandler {
     auto connection = kj::heap<GrpcConnection>(state_, std::move(socket));
     GrpcConnection* made = connection.get();
     grpc_.insert(made);
+    if (is_closed_) made->drain();
     return made->run().attach(kj::mv(connection), kj::defer([this, made] { grpc_.erase(made); }));
   }
 
@@ -241,6 +247,7 @@ class Port::Impl final : private kj::TaskSet::ErrorHandler {
   PortState state_;
   CallCounts counts_;
   std::uint64_t exposed_ = 0;  // connections; it seeds their faults
+  bool is_closed_ = false;
   PortParts port_;
   Origin pages_;  // of the reads that /health makes
   kj::TaskSet background_;
@@ -254,6 +261,9 @@ Port::Port(net::Loop& loop, PortOptions options, Host& host)
 Port::~Port() = default;
 base::Status Port::listen() {
   return impl_->listen();
+}
+void Port::close() {
+  impl_->close();
 }
 kj::Promise<void> Port::drain() {
   return impl_->drain();

@@ -41,7 +41,9 @@ class Port {
 
   /// Errors: as net::Listener::listen.
   base::Status listen();
-  /// Takes no more connections. Resolves once the calls under way have ended, or after a second.
+  /// Takes no more connections, and tells the clients of gRPC to go elsewhere.
+  void close();
+  /// Closes, and resolves once the calls under way have ended, or after a second.
   kj::Promise<void> drain();
   /// Empty while it does not listen.
   net::ListenerCounters counters() const;

@@ -114,6 +114,8 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
     turn();
     loop_.every(kLookMs, [this] {
       look_at_connections();
+      // gRPC would go on sending a share of each client's calls here.
+      if (etcd_ != nullptr && !shared_.board.read()->replica.fenced.empty()) etcd_->port().close();
       watches_.publish_use(shared_.limit_uses);
     });
     return base::Status::ok();

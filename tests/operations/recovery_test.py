@@ -1,12 +1,19 @@
 """What follows `holdfast recover`: members that return, and the way back."""
 import shutil
 import signal
+import socket
 import sys
 import unittest
 import urllib.error
 
 sys.dont_write_bytecode = True
 from operated import NAMES, Operated, commands_of, fetch
+
+
+def is_closed(address):
+    host, port = address.split(":")
+    with socket.socket() as probe:
+        return probe.connect_ex((host, int(port))) != 0
 
 
 class Fencing(Operated):
@@ -23,11 +30,8 @@ class Fencing(Operated):
     def expect_fenced(self, *names):
         for name in names:
             self.says("status", f"{name}: no-member.* is fenced, since n3 at {self.addresses['n3']['peer']}")
-        for method in ("put", "range"):
-            with self.assertRaises(urllib.error.HTTPError):
-                fetch(f"http://{self.addresses[names[0]]['etcd']}/v3/kv/{method}",
-                      {"key": "aw==", **({"serializable": True} if method == "range" else {})})
         for name in names:
+            self.until(lambda name=name: is_closed(self.addresses[name]["etcd"]))
             self.assertRaises(urllib.error.HTTPError, fetch, f"http://{self.addresses[name]['http']}/readyz?for=stale")
             self.until(lambda name=name: self.metrics(name)["holdfast_server_is_leader"] == 0)
         self.says("status", "^healthy.* led by n3")
@@ -61,6 +65,7 @@ class Fencing(Operated):
         self.start("n3")
         for name in ("n1", "n2"):
             self.stop(name)
+            self.assertRegex(self.log(name), "stopped.*clean=true")
             self.start(name)
         self.says("status", "^healthy, tolerates 1")
         self.assertEqual(self.do("holdfast", "get", "lost"), "write\n")
