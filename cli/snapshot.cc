@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
+#include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -119,6 +120,46 @@ bool is_outside_cluster(const Result<MemberStatus>& status) {
          });
 }
 
+/// After a restore, the abandoned cluster may answer among the endpoints. Returns the endpoints of
+/// the one to save: that with a leader, or else that with the most. It names the others.
+Result<std::vector<std::string>> endpoints_of_one_cluster(std::vector<std::string> endpoints,
+                                                          const Answers& statuses) {
+  struct Cluster {
+    bool has_leader = false;
+    std::size_t size = 0;
+    std::string endpoints;
+  };
+  std::map<base::ClusterId, Cluster> clusters;
+  for (const auto& [endpoint, status] : statuses) {
+    if (!status.is_ok()) continue;
+    Cluster& cluster = clusters[status->header.cluster];
+    cluster.has_leader |= status->leads() || status->leader;
+    cluster.endpoints += (cluster.size++ == 0 ? "" : ",") + endpoint;
+  }
+  if (clusters.size() < 2) return endpoints;
+  const auto chosen = std::ranges::max_element(clusters, {}, [](const auto& each) {
+    return std::pair(each.second.has_leader, each.second.size);
+  });
+  const auto name = [](const auto& each) {
+    return "cluster " + base::to_hex(each.first.value) + " at " + each.second.endpoints;
+  };
+  for (const auto& other : clusters) {
+    if (other.first == chosen->first) continue;
+    if (other.second.has_leader) {
+      return Status(Code::kWrongCluster,
+                    "two clusters have a leader: " + name(*chosen) + ", and " + name(other) +
+                        ". Nothing was saved. Give --endpoints with the addresses of one of them");
+    }
+    note("snapshot save: warning: " + name(other) + " also answers, without a leader. This saves " +
+         name(*chosen));
+  }
+  std::erase_if(endpoints, [&](const std::string& endpoint) {
+    const auto& status = statuses.at(endpoint);
+    return !status.is_ok() || status->header.cluster != chosen->first;
+  });
+  return endpoints;
+}
+
 /// After a recovery, the abandoned members may still answer.
 Status check_generation(const Header& header, const Answers& statuses) {
   for (const auto& [endpoint, status] : statuses) {
@@ -173,10 +214,12 @@ Result<Saved> fetch(net::Loop& loop, const Global& global, Consistency consisten
 /// Fetches the snapshot from the first endpoint that can give one.
 Result<Saved> fetch_from_any(net::Loop& loop, const Global& global, Consistency consistency,
                              const Answers& statuses, Destination& file) {
+  const auto endpoints = endpoints_of_one_cluster(global.client.endpoints, statuses);
+  if (!endpoints.is_ok()) return endpoints.status();
   // Only a failure for which another member may help comes to a second turn of the loop. So this
   // code means that nobody was asked yet.
   Status failure(Code::kInvalidArgument, "no endpoint given");
-  for (const std::string& endpoint : best_first(global.client.endpoints, statuses)) {
+  for (const std::string& endpoint : best_first(endpoints.value(), statuses)) {
     if (failure.code() != Code::kInvalidArgument) {
       note("snapshot save: " + base::cause_of(failure) + "; trying " + endpoint);
     }
