@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "server/offline/audit.h"
 #include "server/offline/command.h"
+#include "server/offline/living_members.h"
 #include "server/offline/recovery.h"
 #include "server/offline/restore.h"
 #include "server/offline/snapshot_export.h"
@@ -211,7 +212,19 @@ std::string warning_of_fencing(const Survivor& survivor) {
   return "warning: each other member stops serving once it reaches " +
          base::printable(survivor.member.name) +
          " at its stored address, even if a majority of them still runs. Keep down those that "
-         "cannot reach it, or run a release before 0.7.0: they would be a second cluster\n";
+         "cannot reach it, and those that are older than 0.7.0: they would be a second cluster\n";
+}
+
+void warn_of_living_members(const Survivor& survivor) {
+  std::string names;
+  for (const std::string& each : living_members(survivor))
+    names += (names.empty() ? "" : ", ") + base::printable(each);
+  if (names.empty()) return;
+  std::fprintf(stderr,
+               "warning: other members still accept connections: %s. Run `holdfast status`. If "
+               "they have a leader, do not start a recovered member: it would stop them. `holdfast "
+               "member replace` repairs a single member\n",
+               names.c_str());
 }
 
 std::string simple_of(const Survivor& survivor, std::uint64_t generation) {
@@ -241,6 +254,7 @@ int survey(const std::string& data_dir, std::uint64_t chosen, bool json) {
   const Survivor& survivor = recovery.value()->survivor();
   const auto generation = choose_generation(chosen, survivor.state.generation);
   if (!generation) return fail(json, "recover", generation.status());
+  warn_of_living_members(survivor);
   return print(simple_of(survivor, generation.value()) + warning_of_fencing(survivor) +
                warning_of_reuse(chosen, generation.value()));
 }
@@ -262,6 +276,7 @@ int carry_out(const std::string& data_dir, const std::string& reason, std::uint6
   const Survivor survivor = recovery.value()->survivor();
   const auto generation = choose_generation(chosen, survivor.state.generation);
   if (!generation) return fail(json, "recover", generation.status());
+  warn_of_living_members(survivor);
   LogSink lines({.node = survivor.member.name});
   auto recovered = recovery.value()->run(reason, generation.value());
   lines.write(LogLevel::kInfo, LogSink::kAudit,

@@ -48,7 +48,9 @@ class Fencing(Operated):
 
     def test_a_living_majority_stops_and_goes_on_once_the_recovery_is_taken_back(self):
         self.lose_a_write()
-        self.assertIn("even if a majority", self.run_holdfast("recover", "--data-dir", "n3").stdout)
+        survey = self.run_holdfast("recover", "--data-dir", "n3")
+        self.assertIn("even if a majority", survey.stdout)
+        self.assertIn(f"connections: n1 at {self.addresses['n1']['peer']}, n2 at", survey.stderr)
         self.recover("n3")
         self.start("n3")
         self.expect_fenced("n1", "n2")
@@ -74,6 +76,7 @@ class Fencing(Operated):
         self.lose_a_write()
         for name in ("n1", "n2"):
             self.stop(name, signal.SIGKILL)
+        self.assertNotIn("accept connections", self.run_holdfast("recover", "--data-dir", "n3").stderr)
         self.recover("n3")
         self.start("n3")
         self.says("status", "^healthy")

@@ -1,0 +1,35 @@
+#include "server/offline/living_members.h"
+
+#include <kj/vector.h>
+
+#include <algorithm>
+#include <memory>
+
+#include "net/connection.h"
+#include "net/loop.h"
+
+namespace server {
+
+std::vector<std::string> living_members(const Survivor& survivor) {
+  constexpr std::uint32_t kWaitMs = 1500;
+  std::vector<std::string> living;
+  net::Loop loop;
+  kj::Vector<kj::Promise<void>> dials;
+  for (const base::MemberId id : survivor.configuration.ids()) {
+    const raft::Member& member = *survivor.configuration.find(id);
+    const auto address = net::parse_address(member.peer_address);
+    if (id == survivor.identity.member || !address.is_ok()) continue;
+    dials.add(net::dial(loop, address.value(), kWaitMs, net::Admits::kPlain)
+                  .then(
+                      [&living, &member](std::shared_ptr<net::Socket>) {
+                        living.push_back(member.name + " at " + member.peer_address);
+                      },
+                      [](kj::Exception&&) {})
+                  .eagerlyEvaluate(nullptr));
+  }
+  (void)loop.wait(kj::joinPromises(dials.releaseAsArray()), kWaitMs);
+  std::ranges::sort(living);
+  return living;
+}
+
+}  // namespace server
