@@ -28,7 +28,8 @@ groups:
       # After a change of leader, the old one's last sample counts until its next scrape.
       - alert: HoldfastSplitBrain
         expr: sum by (job) (holdfast_server_is_leader) > 1
-        for: 1m
+        # The last sample of a deleted pod counts for over two scrape intervals, whose default is a minute.
+        for: 3m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }} has {{ $value }} leaders, and each takes writes that the others lack."

@@ -45,14 +45,15 @@ tests:
   - name: Two members lead, first between two scrapes, and then for good
     interval: 30s
     input_series:
-      - {series: 'holdfast_server_is_leader{job="holdfast",instance="a"}', values: '1 1 1 0 1x6'}
-      - {series: 'holdfast_server_is_leader{job="holdfast",instance="b"}', values: '0 1x9'}
-      - {series: 'holdfast_server_is_leader{job="other",instance="c"}', values: '1x10'}
+      - {series: 'holdfast_server_is_leader{job="holdfast",instance="a"}', values: '1 1 1 0 1x10'}
+      - {series: 'holdfast_server_is_leader{job="holdfast",instance="b"}', values: '0 1x13'}
+      - {series: 'holdfast_server_is_leader{job="other",instance="c"}', values: '1x14'}
     promql_expr_test:
       - {expr: *firing, eval_time: 1m}
       - {expr: *firing, eval_time: 90s}
+      - {expr: *firing, eval_time: 270s}
       - expr: *firing
-        eval_time: 3m
+        eval_time: 5m
         exp_samples:
           - {labels: '{alertname="HoldfastSplitBrain"}', value: 1}
   - name: Only the leader cannot be scraped
