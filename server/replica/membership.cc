@@ -262,7 +262,7 @@ Status check_vacancy(const raft::CoreStatus& leader, const MemberChange& claim,
 }
 
 Repetition judge_repetition(const raft::CoreStatus& leader, const MemberChange& change,
-                            std::uint64_t waited_ticks) {
+                            std::uint64_t waited_ticks, std::uint64_t lost_ticks) {
   if (change.kind != MemberChange::Kind::kReplace || change.force) return Repetition::kNo;
   const Member* member = find_member(leader.configuration, change.name);
   if (member == nullptr || !member->replaced || !member->incarnation) return Repetition::kNo;
@@ -271,6 +271,7 @@ Repetition judge_repetition(const raft::CoreStatus& leader, const MemberChange& 
   if (moved != *member) return Repetition::kNo;
   const auto peer = std::ranges::find(leader.peers, member->id, &raft::PeerStatus::id);
   if (peer == leader.peers.end()) return Repetition::kYes;  // it leads
+  if (peer->silent_ticks >= lost_ticks) return Repetition::kNo;
   // A learner may stall while it installs a snapshot.
   const bool hangs =
       peer->progress.stalled && leader.configuration.find_voter(member->id) != nullptr;

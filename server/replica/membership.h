@@ -41,9 +41,9 @@ base::Status check_vacancy(const raft::CoreStatus& leader, const MemberChange& c
 enum class Repetition : std::uint8_t { kNo, kYes, kUnproven };
 /// Whether `change` repeats a `member replace` whose new directory works. Carrying it out would bar
 /// that directory. kUnproven: it has not been heard working in the `waited_ticks` since the request
-/// came in, so it may be lost, too.
+/// came in, so it may be lost, too. After a silence of `lost_ticks` it is.
 Repetition judge_repetition(const raft::CoreStatus& leader, const MemberChange& change,
-                            std::uint64_t waited_ticks);
+                            std::uint64_t waited_ticks, std::uint64_t lost_ticks);
 
 /// Refuses `version` unless every member can apply it, and works, as in check_quorum(). A member
 /// that has synced `proof` has told its version since then. `leaders_max`: the newest version that

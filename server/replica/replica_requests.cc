@@ -172,7 +172,10 @@ bool Replica::try_change(HeldChange& held) {
   }
   if (change.kind == MemberChange::Kind::kFinalize) return try_finalize(held, core);
   const std::uint64_t waited_ticks = (boot_ms_ - held.since_ms) / options_.tick_ms;
-  const Repetition repetition = judge_repetition(core, change, waited_ticks);
+  // Followers do not hear each other, so only the silence under this leader counts.
+  const bool has_led_long = position_.term == core.term && led_ms_ >= proof_ms_;
+  const Repetition repetition = judge_repetition(
+      core, change, waited_ticks, has_led_long ? proof_ms_ / options_.tick_ms : UINT64_MAX);
   if (repetition == Repetition::kYes) return ends(Status::ok());
   if (repetition == Repetition::kUnproven && waits_for_members(held, core)) return false;
   auto next = apply_change(core.configuration, change);

@@ -196,6 +196,7 @@ TEST(MemberChange, AReplaceIsARepetitionOnlyWhileTheNewDirectoryWorks) {
       {[&] { leader.peers.clear(); }, kYes},
       {[&] { leader.peers[0].progress.needs_snapshot = true; }, kYes},
       {[&] { leader.peers[0].silent_ticks = 5; }, kUnproven},
+      {[&] { leader.peers[0].silent_ticks = 60; }, kNo},
       {[&] { leader.peers[0].progress.quarantined = true; }, kUnproven},
       {[&] { leader.peers[0].progress.stalled = true; }, kUnproven},
       {[&] { again.force = true; }, kNo},
@@ -210,7 +211,7 @@ TEST(MemberChange, AReplaceIsARepetitionOnlyWhileTheNewDirectoryWorks) {
     leader.peers.emplace_back().id = member(2).id;
     again = change(Kind::kReplace, "n2");
     row.first();
-    EXPECT_EQ(judge_repetition(leader, again, 5), row.second) << "row " << &row - rows;
+    EXPECT_EQ(judge_repetition(leader, again, 5, 60), row.second) << "row " << &row - rows;
   }
 }
 
