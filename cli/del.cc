@@ -30,6 +30,7 @@ class DelVerb final : public Verb {
     app.add_flag("--prev-kv", previous_, "also print what was there before");
     app.add_flag("--in-parts", in_parts_,
                  "delete a long range in several steps; other clients may see a half of it");
+    app.add_flag("--range", means_range_, "KEY and END are meant as a range: do not warn of it");
     add_fences(app, fences_);
     app.add_option_function<std::uint64_t>(
         "--if-rev", [this](std::uint64_t revision) { if_revision_ = revision; },
@@ -48,13 +49,19 @@ class DelVerb final : public Verb {
     if (!keys_.is_range() || spans_.empty()) return exit_code;
     const std::string prefix =
         keys_.prefix() != nullptr ? *keys_.prefix() : prefix_around(keys_.range());
-    if (keys_.prefix() == nullptr && keys_.range().end != kv::kToTheEnd)
-      hint("del: two keys name a range: all from the first, up to but without the second",
-           global.format);
+    // Also without a terminal: in scripts and over ssh, a key with a space loses its quotes.
+    const bool is_slip = keys_.prefix() == nullptr && keys_.range().end != kv::kToTheEnd &&
+                         !means_range_ && global.format != Format::kJson;
+    if (is_slip) {
+      note(
+          "del: two keys name a range: all from the first, up to but without the second. If you "
+          "mean that, add --range");
+    }
     std::string commands;
     for (const auto& [to, from] : spans_)
       commands += (commands.empty() ? "" : " && ") + undo_command(prefix, to, from) + global.words;
-    hint("del: to get the keys back, except those with a lease: " + commands, global.format);
+    const std::string undo = "del: to get the keys back, except those with a lease: " + commands;
+    is_slip ? note(undo) : hint(undo, global.format);
     return exit_code;
   }
 
@@ -142,7 +149,7 @@ class DelVerb final : public Verb {
 
   KeyFlags keys_;
   std::optional<std::uint64_t> if_revision_;
-  bool previous_ = false, in_parts_ = false;
+  bool previous_ = false, in_parts_ = false, means_range_ = false;
   std::vector<kv::Fence> fences_;
   /// The revisions before and after each run of deletes between which nobody else wrote.
   std::vector<std::pair<base::Revision, base::Revision>> spans_;

@@ -147,6 +147,27 @@ class Scripts(Operated):
             holder.wait(PATIENCE_S)
             self.assertNotIn("TERM", self.heard(name))
 
+    def test_work_that_outlives_its_killed_script_keeps_the_lock_beside_a_reader_of_the_output(self):
+        (self.folder / "stubborn").write_text(STUBBORN)
+        line = ("exec holdfast lock job -- sh -c 'echo $$ >script.log; python3 stubborn work.log near; true' "
+                "> >(exec python3 stubborn reader.log near)")
+        Terminal(self, "bash", "-c", line)
+        self.number_in("reader"), self.number_in("work")
+        os.kill(self.number_in("script"), signal.SIGKILL)
+        self.logs("work", "TERM")
+        self.assertEqual(self.run_holdfast("lock", "job", "--wait", "0", "--", "true").returncode, 3)
+        self.assertEqual(self.heard("reader"), "")
+
+    def test_what_a_stop_still_waits_for_ends_if_the_holder_is_killed(self):
+        (self.folder / "stubborn").write_text(STUBBORN)
+        holder = self.spawn("notes", "setsid", "holdfast", "lock", "job", "--", "sh", "-c",
+                            "python3 stubborn work.log apart; true")
+        work = self.number_in("work")
+        holder.terminate()
+        self.logs("work", "TERM")
+        holder.kill()
+        self.until(lambda: not runs(work))
+
     def test_a_waiter_ignores_the_signals_of_log_rotation(self):
         first = self.spawn("first", "holdfast", "lock", "job")
         self.logs("first", "token")
@@ -156,6 +177,14 @@ class Scripts(Operated):
             process.send_signal(each)
         first.terminate()
         self.assertEqual((first.wait(PATIENCE_S), waiter.wait(PATIENCE_S)), (0, 0))
+
+    def test_a_key_that_lost_its_quotes_deletes_no_range_without_a_word(self):
+        for words, warns in ("a b", True), ("a b --range", False), ("a --prefix", False), ("a --from-key", False):
+            self.do("holdfast", "put", "a1", "v")
+            done = self.run_holdfast("del", *words.split())
+            self.assertRegex(done.stdout, r"^\d\n$")
+            self.assertEqual(done.returncode, 0)
+            self.assertRegex(done.stderr, "name a range.*\n.*holdfast undo" if warns else "^$", words)
 
     def test_a_pipeline_ends_with_its_reader(self):
         for command in ("watch started --initial", "elect -l started"):
