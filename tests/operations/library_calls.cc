@@ -1,6 +1,6 @@
 // Each public call of the C++ library, for library_test.py. All its keys are below app/.
 //
-//   library-calls ENDPOINT TIMEOUT-MS [CERTS]
+//   library-calls ENDPOINT,… TIMEOUT-MS [CERTS]
 //
 // A line of standard input names calls. They run at once, and each prints its name and its result.
 // The calls that are named after `at-exit` run when main() has returned.
@@ -152,8 +152,11 @@ Text at_exit;
 int main(int argc, char** argv) try {
   std::atexit([] { holdfast::call_all(holdfast::at_exit); });
   OPENSSL_init_ssl(0, nullptr);  // as a program does that has other uses for it
+  std::vector<std::string> endpoints;
+  std::istringstream list(argv[1]);
+  for (std::string each; std::getline(list, each, ',');) endpoints.push_back(each);
   holdfast::global_store.emplace(holdfast::Options{
-      {argv[1]}, std::chrono::milliseconds(std::stoi(argv[2])), argc > 3 ? argv[3] : ""});
+      endpoints, std::chrono::milliseconds(std::stoi(argv[2])), argc > 3 ? argv[3] : ""});
   std::vector<std::jthread> lines;
   for (std::string line; std::getline(std::cin, line);) {
     if (line.starts_with("at-exit")) {

@@ -13,12 +13,13 @@ DEFAULT_MS = 5000
 
 
 class Program:
-    """library_calls.cc, which is given the address of n1 alone."""
+    """library_calls.cc, which is given the address of n1 alone, or `endpoints`."""
 
-    def __init__(self, test, timeout_ms=40_000, certs=()):
+    def __init__(self, test, timeout_ms=40_000, certs=(), endpoints=None):
+        endpoints = endpoints or test.addresses["n1"]["client"]
         self.test, self.name = test, f"program-{timeout_ms}"
         with open(test.folder / f"{self.name}.log", "wb") as log:
-            self.process = subprocess.Popen(["library-calls", test.addresses["n1"]["client"], str(timeout_ms), *certs],
+            self.process = subprocess.Popen(["library-calls", endpoints, str(timeout_ms), *certs],
                                             cwd=test.folder, stdin=subprocess.PIPE, stdout=log, stderr=log, bufsize=0)
         self.asked_at = {}
         test.addCleanup(self.process.communicate)
