@@ -67,6 +67,7 @@ ordered_json member_json(const MemberRow& row) {
                {"max_cluster_version", s.max_cluster_version},
                {"http_address", s.http_address},
                {"protections_off", s.protections_off}});
+  json["terms"] = terms_json(s);
   json["faults"] = json_of(s.faults);
   ordered_json peers = ordered_json::array();
   for (const auto& peer : s.peers)

@@ -26,4 +26,7 @@ nlohmann::ordered_json json_of(const JournalEvent& event);
 /// Null if there is no overload.
 nlohmann::ordered_json overload_json(const ClusterStatus& cluster);
 
+/// Where the newest terms begin in the member's log.
+nlohmann::ordered_json terms_json(const MemberStatus& status);
+
 }  // namespace client::ctl

@@ -80,7 +80,7 @@ interface Holdfast {
 
   status @1 (brief :Bool) -> (status :MemberStatus);
   # What this member knows of itself. Answered without the other members and without the disk.
-  # `brief`: without the faults that could be injected. Clients that search for the leader need none.
+  # `brief`: without `terms`, and the faults that could be injected. A search for the leader needs neither.
 
   fault @2 (name :Text, on :Bool, parameters :List(FaultParameter), forMs :UInt64, clear :Bool) -> (code :UInt16, detail :Text, faults :List(Fault));
   # For tests: switches an injected fault on or off, and returns all faults that there are. Works
@@ -415,6 +415,12 @@ struct MemberStatus $Cxx.name("MemberStatusMessage") {
   # the majority's. The text says where.
   overload @41 :Overload;  # null: there is none
   protectionsOff @42 :List(Text);  # the names of --protections-off, and stall-reactions
+  terms @43 :List(TermStart);  # the newest few of its log, oldest first
+
+  struct TermStart {
+    term @0 :UInt64;
+    first @1 :UInt64;  # the index of its first entry that the log still has
+  }
 
   struct Overload {
     # Clients ask this member for more than the cluster gets done. That is no fault.

@@ -133,6 +133,13 @@ struct Overload {
   std::uint64_t bytes_per_second = 0;  // of the writes among them
 };
 
+/// The first entry of a term that a member's log still has.
+struct TermStart {
+  base::Term term;
+  base::Index first;
+  bool operator==(const TermStart&) const = default;
+};
+
 /// What a member says about itself. It needs neither its disk nor a quorum for that.
 struct MemberStatus {
   Header header;
@@ -176,7 +183,8 @@ struct MemberStatus {
   std::string diverged{};
   std::optional<Overload> overload{};
   std::vector<std::string>
-      protections_off{};  // the names of --protections-off, and stall-reactions
+      protections_off{};           // the names of --protections-off, and stall-reactions
+  std::vector<TermStart> terms{};  // the newest few of its log, oldest first
   bool leads() const { return role == "leader"; }
 };
 

@@ -166,6 +166,8 @@ MemberStatus read(MemberStatusMessage::Reader from) {
   to.agreement.entries = from.getAgreedEntries();
   to.diverged = text(from.getDiverged());
   for (const auto name : from.getProtectionsOff()) to.protections_off.push_back(text(name));
+  for (const auto each : from.getTerms())
+    to.terms.push_back({base::Term(each.getTerm()), base::Index(each.getFirst())});
   if (from.hasOverload()) {
     const auto over = from.getOverload();
     to.overload = {text(over.getBottleneck()), over.getCallsPerSecond(), over.getBytesPerSecond()};
@@ -227,6 +229,13 @@ void write(const MemberStatus& from, MemberStatusMessage::Builder to) {
   for (unsigned i = 0; i < agreed.size(); ++i) agreed.set(i, from.agreement.with[i].value);
   to.setAgreedEntries(from.agreement.entries);
   to.setDiverged(from.diverged);
+  if (!from.terms.empty()) {
+    auto terms = to.initTerms(length_of(from.terms.size()));
+    for (unsigned i = 0; i < terms.size(); ++i) {
+      terms[i].setTerm(from.terms[i].term.value);
+      terms[i].setFirst(from.terms[i].first.value);
+    }
+  }
   if (from.protections_off.empty()) return;
   auto off = to.initProtectionsOff(length_of(from.protections_off.size()));
   for (unsigned i = 0; i < off.size(); ++i) off.set(i, from.protections_off[i]);

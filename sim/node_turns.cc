@@ -410,13 +410,15 @@ base::Result<schema::MemberStatus> Node::member_status() const {
   const auto known = [](base::MemberId each) {
     return server::KnownMember{member_name(each), member_name(each)};
   };
-  const raft::CoreStatus core = status().core;
+  const server::ReplicaStatus replica = status();
+  const raft::CoreStatus& core = replica.core;
   const std::uint64_t now_ms = boot_us() / 1000;
   std::vector<health::Condition> found = conditions();
   server::drop_outdated(found, id());
   schema::MemberStatus answer = server::member_status({id(), now_ms, kTickMs, known}, core, found);
   answer.header.member = id();
   answer.header.term = core.term;
+  answer.terms = replica.terms;
   answer.name = member_name(id());
   answer.role = server::role_name(core, id(), now_ms, now_ms, {});
   if (process_->observation != nullptr)

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "server/replica/log_terms.h"
 #include "storage/codec.h"
 
 namespace server {
@@ -425,6 +426,7 @@ void Replica::yield_leadership(base::MemberId to, std::string reason, std::uint3
 ReplicaStatus Replica::status() const {
   ReplicaStatus status;
   status.core = core_.status();
+  status.terms = newest_terms(core_);
   if (resigned_ && status.core.stall_cause == raft::StallCause::kUnfit) status.core.stalled = false;
   status.position = position_;
   status.pending_requests = pending_.size();

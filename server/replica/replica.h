@@ -83,6 +83,7 @@ struct ReplicaStatus {
   std::size_t pending_requests = 0;
   std::uint64_t log_bytes = 0;
   bool draining = false;
+  std::vector<schema::TermStart> terms;
   std::string fenced;  // the reason of Replica::fence(); empty: it is not
   /// Why writes that store something are refused: the disk is nearly full. Empty: they are
   /// accepted.

@@ -98,6 +98,25 @@ TEST(ReplicaUpgrade, AFinalizeToAnEarlierVersionCanBeRepeated) {
   EXPECT_EQ(leader.status().position.cluster_version, 2u);
 }
 
+TEST(ReplicaTerms, StatusTellsWhereTheNewestOnesBegin) {
+  testing::Members members(3);
+  testing::Member* leader = &members.elect();
+  std::vector<schema::TermStart> starts{{leader->status().core.term, base::Index(1)}};
+  for (std::uint64_t turn = 0; turn < 10; ++turn) {
+    for (std::uint64_t i = 0; i < turn; ++i)
+      leader->replica().write(100 * turn + i, storage::encode(kv::Tick{}));
+    run_ms(members, 20);
+    EXPECT_EQ(leader->status().terms, starts) << turn;
+    const base::Index next = leader->status().core.last.next();
+    testing::Member& other = members.at(testing::id_of(*leader).value % 3);
+    leader->replica().yield_leadership(testing::id_of(other), "test");
+    run_ms(members, 20);
+    leader = &other;
+    starts.push_back({leader->status().core.term, next});
+    if (starts.size() > 8) starts.erase(starts.begin());
+  }
+}
+
 class ReplicaCheckpoints : public ::testing::Test {
  protected:
   static constexpr base::LeaseId kLease{1};
