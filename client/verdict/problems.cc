@@ -223,6 +223,12 @@ std::vector<Problem> problems_of(const ClusterStatus& cluster) {
     for (const MemberRow& row : cluster.members)
       if (row.belongs && row.leader == leads) add_member(cluster, row, problems);
   }
+  // It is cut off, and the others have not called it silent yet.
+  for (const MemberRow& row : cluster.members) {
+    if (row.belongs && row.status.leads() && !row.leader && row.reason.empty())
+      problems.push_back({row.name + ": still leads the old term " +
+                          std::to_string(row.status.header.term.value) + ", and cannot commit"});
+  }
   add_members_without_row(cluster, problems);
   add_links(cluster, problems);
   if (std::string lost = lost_writes_of(cluster); !lost.empty())

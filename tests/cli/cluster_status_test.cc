@@ -233,6 +233,14 @@ TEST(ClusterStatus, OfTwoLeadersTheHigherTermLeads) {
   EXPECT_FALSE(cluster.members[0].leader);
 }
 
+TEST(ClusterStatus, IsNotHealthyWhileAnOldLeaderLeads) {
+  const ClusterStatus cluster = combine({{"h:1", member(1, "leader", 5)},
+                                         {"h:2", member(2, "leader", 6)},
+                                         {"h:3", member(3, "follower", 6)}});
+  EXPECT_FALSE(cluster.healthy());
+  EXPECT_EQ(details_of(cluster).at(0), "n1: still leads the old term 5, and cannot commit");
+}
+
 TEST(ClusterStatus, WhatIsNotKnownIsSaid) {
   const ClusterStatus cluster = combine({{"h:1", with_stops(member(1, "leader", 5), std::nullopt)},
                                          {"h:2", member(2, "follower", 5)},
