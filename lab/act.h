@@ -135,7 +135,8 @@ struct Order {
   /// How many clients write from now on. 0: this order does not change that.
   std::uint32_t clients() const;
   /// Whether it changes the load, and not the cluster.
-  bool is_load() const { return act == &load_act() || act == &offer_act(); }
+  bool sets_clients() const { return act == &load_act(); }
+  bool is_load() const { return sets_clients() || act == &offer_act(); }
 };
 /// Errors: kInvalidArgument, which says what is wrong and what would be accepted.
 base::Result<Order> parse_order(const std::vector<std::string>& words);

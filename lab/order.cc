@@ -62,8 +62,10 @@ class OrderParser {
       if (option.is_required() && order_.value(option.name).empty())
         return bad("write " + order_.act->usage());
     }
-    if (order_.act == &load_act() && (order_.clients() == 0 || order_.clients() > kClientsMax))
-      return bad("write a number from 1 to " + std::to_string(kClientsMax));
+    const bool is_count =
+        order_.clients() == 0 ? order_.value("COUNT") == "0" : order_.clients() <= kClientsMax;
+    if (order_.sets_clients() && !is_count)
+      return bad("write a number from 0 to " + std::to_string(kClientsMax));
     if (order_.act == &offer_act()) {
       if (const auto offer = offer_of(order_); !offer.is_ok()) return offer.status();
     }

@@ -49,7 +49,7 @@ Steps::Steps(Simulation& simulation) : simulation_(simulation) {
 }
 
 base::Status Steps::take(const lab::Order& said) {
-  if (said.clients() != 0) {
+  if (said.sets_clients()) {
     simulation_.set_clients(said.clients());
     return base::Status::ok();
   }

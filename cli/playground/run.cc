@@ -100,7 +100,7 @@ class ScenarioRun {
   int run() {
     if (!scenario_.about.empty()) say(scenario_.about);
     const auto sets_clients_at_once = [](const lab::Step& step) {
-      return step.at_ms == 0 && step.order.clients() != 0;
+      return step.at_ms == 0 && step.order.sets_clients();
     };
     base::Status loaded;
     if (std::ranges::none_of(scenario_.steps, sets_clients_at_once))
@@ -114,7 +114,8 @@ class ScenarioRun {
       wait_until(step.at_ms);
       if (!leader_ && step.at_ms == scenario_.first_fault_ms()) leader_ = leader();
       played_.steps[i].at_ms = static_cast<std::uint32_t>(base::wall_ms() - start_ms_);
-      if (const std::uint32_t clients = step.order.clients()) {
+      if (step.order.sets_clients()) {
+        const std::uint32_t clients = step.order.clients();
         loaded = begin_load(clients, step.at_ms);
         if (!loaded.is_ok()) return failed(loaded);
         say(seconds(step.at_ms) + "  " + writers(clients));
@@ -163,8 +164,8 @@ class ScenarioRun {
   base::Status begin_load(std::uint32_t clients, std::uint32_t begin_ms) {
     std::uint32_t end_ms = scenario_.end_ms;
     for (const lab::Step& step : scenario_.steps)
-      if (step.order.clients() != 0 && step.at_ms > begin_ms) end_ms = std::min(end_ms, step.at_ms);
-    if (end_ms == begin_ms) return base::Status::ok();
+      if (step.order.sets_clients() && step.at_ms > begin_ms) end_ms = std::min(end_ms, step.at_ms);
+    if (end_ms == begin_ms || clients == 0) return base::Status::ok();
     loads_.emplace_back(clients, std::make_unique<Load>(state_, clients, begin_ms, end_ms));
     return loads_.back().second->started();
   }

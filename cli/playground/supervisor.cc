@@ -144,9 +144,9 @@ base::Result<std::string> Supervisor::carry_out(const std::string& line) {
   const auto order = lab::parse_order(line);
   if (!order.is_ok()) return order.status();
   note(line);
-  if (const std::uint32_t clients = order.value().clients()) {
-    feed_.set_clients(clients);
-    return std::to_string(clients) + " clients write while somebody watches the page";
+  if (order->sets_clients()) {
+    feed_.set_clients(order->clients());
+    return std::to_string(order->clients()) + " clients write while somebody watches the page";
   }
   if (order->act == &lab::offer_act()) {
     const base::Status begun = feed_.offer(order.value());
