@@ -53,8 +53,8 @@ nlohmann::ordered_json json_of(const JournalEvent& event) {
           {"member", member},       {"other", other}};
 }
 
-ordered_json terms_json(const MemberStatus& status) {
-  ordered_json terms = ordered_json::array();
+nlohmann::ordered_json terms_json(const MemberStatus& status) {
+  auto terms = nlohmann::ordered_json::array();
   for (const auto& [term, first] : status.terms)
     terms.push_back({{"term", term.value}, {"first", first.value}});
   return terms;

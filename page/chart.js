@@ -142,7 +142,8 @@ function draw_chart(svg, model) {
         }),
       );
       const trouble = band ? FAULTS[band.verb].is : "in trouble";
-      const label = { leads: "leads", trouble }[run.kind] ?? "";
+      const label =
+        { leads: "leads", "leads troubled": `leads, ${trouble}`, trouble }[run.kind] ?? "";
       if (label && to - from > 12 + 7 * label.length)
         parts.push(shape("text", { class: `in ${run.kind}`, x: from + 7, y: y + 13 }, label));
     }

@@ -128,6 +128,19 @@ const FAULTS = {
     about: "The program still talks to the others, but finishes no work.",
     did: (member) => `You made ${member} get stuck`,
   },
+  "skew-clock": {
+    button: "Wrong clock",
+    is: "wrong clock",
+    whose: "whose clock is wrong",
+    about: "The member’s wall clock differs from those of the others.",
+    strength: {
+      option: "--by",
+      values: ["-1h", "-5s", "-100ms", "100ms", "5s", "1h"],
+      usual: "5s",
+      means: (value) => `Its clock is ${value.replace("-", "")} ${value[0] === "-" ? "behind" : "ahead"}.`,
+    },
+    did: (member) => `You set the clock of ${member} wrong`,
+  },
 };
 
 /// What the simulated members can do without, to show what it is for. The keys are names of

@@ -1,63 +1,92 @@
-// The first minute: three things to try, one after the other. Each begins with a cluster that is
-// well, and ends when the page tells what came of it.
+// Five lessons, one for each chapter of docs/failures.md. Each begins with a cluster that is well,
+// and tells what came of its fault. The fault lasts until the visitor heals it.
 "use strict";
 
+/// `steps`: those of the shipped scenario `name`, without its healing.
+/// `more`: what else to try, on the simulated page and on that of a playground.
 const LESSONS = [
   {
+    name: "crash",
     button: "Crash the leader",
     about: "All writes go through the leader. What if it crashes?",
-    victims: 1,
-    verb: "kill",
-    taught:
-      "The others noticed the silence, and voted for a new leader. Nobody had to help. " +
-      "Too fast to see? Choose “10× slower”, and try it again.",
+    steps: ["500ms kill leader"],
+    taught: "The others noticed the silence, and elected a leader. Its entries have a new term.",
   },
   {
-    button: "Hang the leader’s disk",
-    about: "The leader still talks, but cannot store writes. Who notices?",
-    victims: 1,
-    verb: "hang-disk",
+    name: "split-brain",
+    button: "Cut the leader off",
+    about: "It runs on, and does not know that the others elect a new one. Whose writes count?",
+    steps: ["500ms isolate leader"],
     taught:
-      "The others stored each write, so nobody had to wait. The leader noticed that its disk " +
-      "hangs, and handed over to a member that can store.",
+      "Only a majority commits, so the old leader confirmed nothing. When it returns, the new " +
+      "leader’s entries replace those that it could not commit: watch the logs.",
+    more: { real: "Before that, try “Put” and both kinds of get at the old leader." },
   },
   {
-    button: "Crash one too many",
-    about: (most, all) => `${capital(most)} of ${all} crash at the same moment. Is anything lost?`,
-    victims: null, // too_many()
-    verb: "kill",
+    name: "clock-skew",
+    button: "Set its clock back",
+    about: "The leader gives each write its timestamp. What if its clock is an hour behind?",
+    steps: ["500ms skew-clock leader --by -1h"],
     taught:
-      "Too few are left to keep a new write safe, so clients have to wait. Nothing is lost: heal " +
-      "one member, and writes go on.",
+      "A hybrid logical clock never runs backwards, so the timestamps stayed in order. The leader " +
+      "found that its clock differs from the majority’s, and handed over.",
+  },
+  {
+    name: "cascading-failure",
+    button: "Send a burst",
+    about: "Clients ask for three times what the links carry, and retry. Does the store recover?",
+    steps: [
+      "0s clients 1",
+      "0s narrow-link all --rate 500kB/s",
+      "1s load --value-size 10kB --rate 30 --burst-rate 150 --duration 12s",
+      "expect goodput at least 70% after 9s",
+    ],
+    taught:
+      "Retries can keep a store down long after a burst. To prevent that, members refuse the " +
+      "writes that would be too late. The story says how many were in time.",
+    more: { simulated: "Untick “Too many writes are refused” to see it without." },
+  },
+  {
+    name: "gray-failure",
+    button: "Let the leader get stuck",
+    about: "It still sends heartbeats, but finishes no work. Who notices?",
+    steps: ["500ms stall leader --thread apply"],
+    taught:
+      "Heartbeats prove only that a member runs. The leader noticed that it applies no entry, " +
+      "and handed over.",
+    more: { simulated: "Untick “Stuck members stop leading” to see it without." },
   },
 ];
 
-/// How many members must fail until nobody can write.
-const too_many = (model) => model.voters().length - model.needed + 1;
-
-const BEGIN = "Three things to try. They take a minute.";
+const BEGIN = "Five failures to try, at your own pace.";
+const HEAL = "It stays broken until you click “Heal everything”, or the next lesson.";
 const END = (most_clients) =>
-  `Now it is your turn. Let the leader get stuck, for example, or let ${most_clients} clients write.`;
-const WITHOUT = "Then untick a protection: the same happens again without it.";
+  `Now it is your turn. Crash one member too many, or let ${most_clients} clients write.`;
 
 class Guide {
-  /// `act(orders)` does something to the cluster, and `heal()` mends it. `can_switch`: the visitor
-  /// can switch off protections. `most_clients`: the largest load that the page offers.
-  constructor(root, { act, heal, can_switch, most_clients }) {
+  /// `play(steps)` does the lines of a scenario to the cluster, and `heal()` mends it.
+  /// `most_clients`: the largest load that the page offers. `slower`: how to slow time down.
+  constructor(root, { play, heal, is_real, most_clients, slower }) {
     this.root = root;
-    this.end = can_switch ? `${END(most_clients)} ${WITHOUT}` : END(most_clients);
-    this.act = act;
+    this.end = END(most_clients);
+    this.play = play;
     this.heal = heal;
-    this.next = 0; // the lesson that comes next
+    this.kind = is_real ? "real" : "simulated";
+    this.slower = slower;
+    this.next = 0; // the lesson that comes next; -1: all are done
+    this.done = new Set();
     this.chosen = null; // what the visitor chose to try, until the cluster is well
     this.shown = null; // the lesson whose end the visitor may read
+    this.victim = null; // who led when it began
     this.has_begun = false; // whether its members are broken already
     this.taught_of = null; // the members that were broken when it ended
     this.taught = make("p");
     this.about = make("p", { className: "soft" });
-    this.buttons = LESSONS.map((lesson, i) =>
-      make("button", { type: "button", onclick: () => this.choose(i) }),
-    );
+    this.buttons = LESSONS.map(({ button, about }, i) => {
+      const parts = [make("i", { ariaHidden: "true" }), make("b", {}, button)];
+      const onclick = () => this.choose(i);
+      return make("button", { type: "button", onclick }, ...parts, make("span", {}, about));
+    });
     const items = this.buttons.map((button) => make("li", {}, button));
     root.append(this.taught, this.about, make("ol", {}, ...items));
   }
@@ -70,18 +99,23 @@ class Guide {
 
   /// To be called with each frame.
   go_on(model) {
-    if (this.chosen === null || !model.is_well() || !model.leader || model.waiting()) return;
-    const { victims, verb } = LESSONS[this.chosen],
-      voters = model.voters();
+    if (this.chosen === null || !model.is_well() || !model.verdict.healthy || model.waiting())
+      return;
     this.shown = this.chosen;
+    this.victim = model.leader;
     this.has_begun = false;
-    this.next = Math.max(this.next, this.chosen + 1);
+    this.done.add(this.chosen);
+    this.next = LESSONS.findIndex((_, i) => !this.done.has(i));
     this.chosen = null;
-    const others = voters.filter((name) => name !== model.leader);
-    const most = victims ?? too_many(model);
-    // The leader comes last: when the run is repeated, somebody must lead until all are found.
-    const hit = [...others.slice(0, most - 1), model.leader];
-    this.act(hit.map((name) => `${verb} ${name}`));
+    this.play(LESSONS[this.shown].steps);
+  }
+
+  /// Whether what the lesson teaches has happened.
+  is_over(model) {
+    if (this.shown === null || model.is_well()) return false;
+    const has_load = LESSONS[this.shown].steps.some((step) => step.includes(" load "));
+    if (has_load) return model.story.told.has("offer") && !model.is_offering;
+    return model.has_settled() && model.leader !== this.victim;
   }
 
   show(model) {
@@ -89,36 +123,20 @@ class Guide {
     this.root.hidden = model.voters().length < 3;
     // What was taught counts until the visitor heals the members, or breaks something else.
     const broken = model.broken().join();
-    const is_over = this.shown !== null && !model.is_well() && model.has_settled();
-    if (is_over) this.taught_of ??= broken;
+    if (this.is_over(model)) this.taught_of ??= broken;
     const is_healed = this.has_begun && !broken;
     if (is_healed || (this.taught_of !== null && this.taught_of !== broken))
       this.shown = this.taught_of = null;
     this.has_begun = broken !== "";
-    const taught = is_over && this.shown !== null ? LESSONS[this.shown].taught : "";
-    const next =
-      this.next < LESSONS.length ? `Next: ${this.about_lesson(this.next, model)}` : this.end;
-    const is_first = !model.story.entries.length;
-    write(this.taught, taught);
-    write(this.about, is_first ? BEGIN : next);
-    this.buttons.forEach((button, i) => this.show_button(button, i, model));
-  }
-  about_lesson(i, model) {
-    const { about } = LESSONS[i];
-    if (!(about instanceof Function)) return about;
-    return about(in_letters(too_many(model)), in_letters(model.voters().length));
-  }
-  show_button(button, i, model) {
-    const { button: name } = LESSONS[i];
-    const is_done = i < this.next;
-    button.className = is_done ? "done" : i === this.next ? "next" : "";
-    const text = this.about_lesson(i, model);
-    const parts = [is_done ? "✓" : String(i + 1), name, text];
-    if (button.textContent === parts.join("")) return;
-    button.replaceChildren(
-      make("i", { ariaHidden: "true" }, parts[0]),
-      make("b", {}, name),
-      make("span", {}, text),
-    );
+    const { taught, more } = LESSONS[this.shown] ?? {};
+    const words = [taught, this.shown === 0 ? this.slower : more?.[this.kind]];
+    write(this.taught, this.taught_of === null ? "" : words.filter(Boolean).join(" "));
+    const next = LESSONS[this.next] ? `Next: ${LESSONS[this.next].about}` : this.end;
+    const about = this.shown === null ? next : HEAL;
+    write(this.about, model.story.entries.length ? about : BEGIN);
+    this.buttons.forEach((button, i) => {
+      button.className = this.done.has(i) ? "done" : i === this.next ? "next" : "";
+      write(button.firstChild, this.done.has(i) ? "✓" : String(i + 1));
+    });
   }
 }

@@ -96,19 +96,3 @@ function read_goodput(text, steps) {
     after: Math.max(0, Math.ceil((WARM_UP + Number(amount) * UNITS[unit] - loads[0][0]) / 1e6)),
   }));
 }
-
-/// The steps of the shipped scenarios of these names, which the manual explains.
-const FAILURES = {
-  crash: ["500ms kill leader", "3.5s heal"],
-  "split-brain": ["500ms isolate leader", "3.5s heal"],
-  "clock-skew": ["500ms skew-clock leader --by -1h", "3.5s heal"],
-  "cascading-failure": [
-    "0s clients 1",
-    "0s narrow-link all --rate 500kB/s",
-    "1s load --value-size 10kB --rate 30 --burst-rate 150 --duration 12s",
-    "13s clients 16",
-    "13s heal",
-    "expect goodput at least 70% after 9s",
-  ],
-  "gray-failure": ["500ms stall leader --thread apply", "5.5s heal"],
-};

@@ -8,6 +8,8 @@ const BUCKET = SECOND / 10; // each column of the chart
 const SPAN = 20 * SECOND; // how far back the chart goes at most
 /// Clients write all the time, so a pause that is longer than this has a reason.
 const LONG_PAUSE = 0.12 * SECOND;
+/// A log whose commit index has not moved for so long stands still.
+const STANDS = 0.6 * SECOND;
 /// Conditions that a member has for lack of the others.
 const LONELY = ["no-leader", "no-quorum", "isolated"];
 /// With these two a member serves no clients, but still stores writes.
@@ -15,7 +17,8 @@ const stores_nothing = ({ condition, hinders_writes }) =>
   hinders_writes && !["unserved", "apply-behind"].includes(condition);
 
 class Model {
-  constructor({ members, names, clients, off = [], read_only = false }) {
+  constructor({ members, names, clients, off = [], read_only = false, time_scale = 1 }) {
+    this.time_scale = time_scale; // members and clients are so many times slower
     this.read_only = read_only; // the page has no clients of its own, and gives no orders
     this.clients = clients;
     this.off = off; // the protections that the members lack
@@ -32,11 +35,16 @@ class Model {
     /// Every fault, for the chart: {member, verb, from, to}. Links have {order, end} and no member.
     this.bands = [];
     this.offered = []; // the seconds of the newest open load: {second, offered, goodput}
+    this.is_offering = false; // that load goes on
     this.expected_goodput = []; // of that load: see read_goodput()
     this.buckets = [];
     this.now = 0;
     this.begun = null; // the time of the first frame
-    this.leader = null;
+    this.leader = null; // of the highest term
+    this.old_leader = null; // another member that still leads
+    /// What each member has last told of its log (log.js). `is_old`: it is silent or down now.
+    /// `stands`: its commit index has been the same since `moved_at`.
+    this.logs = new Map();
     this.last_write = 0; // when the last answer came
     this.pause = 0; // the longest time without an answer since all was well
     this.gap = 0; // the same since the last fault
@@ -49,8 +57,8 @@ class Model {
     this.beside = null;
     this.pause_beside = 0; // like `pause`
     this.trace = ""; // a hash of everything that has happened, to compare runs
-    /// As the newest frame has them: {name, runs, role, term, commit, membership}. `membership` is
-    /// missing if nobody can come or go; otherwise it is "voter", "learner" or "removed".
+    /// As the newest frame has them: {name, runs, role, term, commit, log, silent, membership}.
+    /// `membership` is missing if nobody can come or go; else "voter", "learner" or "removed".
     this.members = this.names.map((name) => ({ name, runs: false }));
   }
 
@@ -71,6 +79,10 @@ class Model {
     const leaders = frame.members.filter((member) => member.role === "leader");
     leaders.sort((a, b) => b.term - a.term);
     this.leader = leaders[0]?.name ?? null;
+    // An answer from before the election proves no second leader.
+    const [newest, old] = leaders.filter(({ silent }) => !silent);
+    const is_second = old?.term < newest?.term && !old.predates_leader;
+    this.old_leader = is_second && newest.name === this.leader ? old.name : null;
     const bucket = this.bucket(frame.at);
     if (frame.revision) this.count_revisions(frame.revision, before);
     // A real cluster has faults that the page was not told of.
@@ -81,6 +93,9 @@ class Model {
       ...frame.writes.map(([at, took]) => [at, () => this.answered(at, took)]),
     ];
     for (const [, happen] of events.sort(([a], [b]) => a - b)) happen();
+    if (this.old_leader) this.story.two_leaders(frame.at, old, newest);
+    this.take_logs(frame);
+    if (this.clients === 0) this.last_write = frame.at; // nobody waits
     this.waited(frame.at, bucket);
     for (const [at] of frame.beside ?? []) this.answered_beside(at);
     for (const second of frame.offered ?? []) this.offered_for_a_second(second);
@@ -91,9 +106,25 @@ class Model {
     if (sheds && this.refuses_many()) this.story.refused(frame.at, this.clients);
     if (!this.gets_little_done()) this.busy_at = frame.at;
     if (this.has_collapsed()) this.story.collapsed(frame.at);
-    for (const { name, runs } of frame.members)
-      bucket.members[name] =
-        runs || this.read_only || this.faults.has(name) ? this.state(name).kind : "off";
+    for (const { name, runs } of frame.members) {
+      const { kind, leads } = this.state(name);
+      const shown = kind === "trouble" && leads ? "leads troubled" : kind;
+      bucket.members[name] = runs || this.read_only || this.faults.has(name) ? shown : "off";
+    }
+  }
+
+  take_logs({ at, members }) {
+    const told = members.filter(({ log }) => log).map(({ log }) => log);
+    for (const { name, runs, silent, log } of members) {
+      const before = this.logs.get(name);
+      const now = log ?? before;
+      if (!now) continue;
+      const replaced = before && log && replaced_in(before, log, told);
+      if (replaced) this.story.replaced(at, name, replaced);
+      const moved_at = before?.commit === now.commit ? before.moved_at : at;
+      const is_old = !log || !runs || silent === true;
+      this.logs.set(name, { ...now, is_old, moved_at, stands: is_old || at - moved_at > STANDS });
+    }
   }
 
   /// For stepping back to this moment.
@@ -130,7 +161,7 @@ class Model {
     const pause = at - (this.beside ?? at);
     this.beside = at;
     if (!this.is_well()) this.pause_beside = Math.max(this.pause_beside, pause);
-    if (pause > 2 * LONG_PAUSE) this.story.etcd_goes_on(at, pause / 1000);
+    if (pause > 2 * this.long_pause) this.story.etcd_goes_on(at, pause / 1000);
   }
   answered(at, took) {
     const bucket = this.bucket_of(at);
@@ -142,7 +173,7 @@ class Model {
   }
   waited(at, bucket) {
     const pause = this.last_write ? at - this.last_write : 0;
-    if (pause > LONG_PAUSE) bucket.slowest = Math.max(bucket.slowest, pause);
+    if (pause > this.long_pause) bucket.slowest = Math.max(bucket.slowest, pause);
     const is_troubled = !this.is_well() || (!this.verdict.healthy && this.story.begun !== null);
     if (is_troubled) this.pause = Math.max(this.pause, pause);
     this.gap = Math.max(this.gap, pause);
@@ -184,13 +215,16 @@ class Model {
   }
   loaded(clients, at) {
     if (this.clients === clients) return;
-    this.story.loaded(at, clients, this.clients, this.is_well());
+    // Right after a healing, the story of that failure stays.
+    const is_news = this.is_well() && !this.is_offering && at - this.healed_at > 3 * SECOND;
+    this.story.loaded(at, clients, this.clients, is_news);
     if (clients < this.clients) [this.most, this.most_from] = [0, at + SECOND + 2 * BUCKET];
     this.clients = clients;
   }
   /// An open load begins.
   offer(order, at) {
     this.offered = [];
+    this.is_offering = true;
     this.story.offer(at, order, this.is_well());
   }
   /// One of its seconds has ended.
@@ -199,6 +233,7 @@ class Model {
     this.offered.push({ second, offered, goodput });
     this.story.offered(this.offered);
     if (!is_last) return;
+    this.is_offering = false;
     for (const { percent, after } of this.expected_goodput) {
       const counted = this.offered.filter((each) => each.second > after);
       const sum = (what) => counted.reduce((all, each) => all + each[what], 0);
@@ -206,7 +241,7 @@ class Model {
     }
   }
   begin_trouble() {
-    const is_first = this.is_well() && !this.has_collapsed();
+    const is_first = this.is_well() && !this.has_collapsed() && !this.is_offering;
     if (is_first) this.pause = this.pause_beside = 0;
     this.gap = 0;
     return is_first;
@@ -271,7 +306,8 @@ class Model {
     if (this.begun === null) return [];
     return this.names.filter((name) => {
       const { runs, membership } = this.member(name);
-      return !runs || membership === "removed" || this.found(name).some(stores_nothing);
+      const is_outside = membership === "removed" || name === this.old_leader;
+      return !runs || is_outside || this.found(name).some(stores_nothing);
     });
   }
   /// Whether too few voters work, or none of them hears a majority.
@@ -296,16 +332,22 @@ class Model {
     const is_cut = this.names.some((other) => other !== name && this.is_cut(name, other));
     return !found || (is_cut && found.condition === "dead") ? FAULTS.cut : found_trouble(found);
   }
+  get long_pause() {
+    return LONG_PAUSE * this.time_scale;
+  }
+  entries_a_second() {
+    return this.recent("writes") + (this.is_offering ? (this.offered.at(-1)?.offered ?? 0) : 0);
+  }
   /// How far back the chart goes now. A young run fills it, too.
   span() {
     return Math.min(SPAN, Math.max(3 * SECOND, this.now - this.begun));
   }
   waiting() {
-    if (this.read_only) {
+    if (this.read_only || this.clients === 0) {
       const is_hindered = this.found(this.leader).some((each) => each.hinders_writes);
       return !this.leader || is_hindered || this.verdict.stops_to_outage === 0;
     }
-    return this.now - this.last_write > LONG_PAUSE;
+    return this.now - this.last_write > this.long_pause;
   }
   /// Whether the page has told what came of the last fault: writes go on, or wait for long.
   has_settled() {
@@ -337,14 +379,21 @@ class Model {
   is_troubled(name) {
     return this.faults.has(name) || this.out().includes(name) || this.found(name).length > 0;
   }
+  /// As the member has told them, such as "follower, term 2". Empty: it has not.
+  role_and_term(name) {
+    const { role, term, runs, silent } = this.member(name);
+    if (!role) return "";
+    return `${runs && !silent ? "" : "was "}${role}, term\u00a0${term}`;
+  }
   /// The state of one member in a word or two, and what it means.
   state(name) {
     if (this.begun === null) return { kind: "follows", is: "starts" };
-    const { runs, membership } = this.member(name);
-    const leads = name === this.leader && runs;
+    const { runs, silent, role, membership } = this.member(name);
+    const leads = role === "leader" && runs && !silent;
     if (this.is_troubled(name))
       return { kind: "trouble", is: this.trouble(name).is, leads };
-    if (leads) return { kind: "leads", is: "leader" };
+    if (name === this.leader) return { kind: "leads", is: "leader" };
+    if (name === this.old_leader) return { kind: "trouble", is: "old leader", leads };
     return { kind: "follows", is: membership === "learner" ? "copy, no vote" : "keeps a copy" };
   }
 }

@@ -13,7 +13,7 @@ const PACES = [
 ];
 /// For so long a button says that it has done its work.
 const TOLD_MS = 3000;
-const LOADS = IS_REAL ? [16, 128, 512] : [16, 64, 256];
+const LOADS = IS_REAL ? [0, 16, 128, 512] : [16, 64, 256];
 
 const element = (id) => document.getElementById(id);
 /// Makes an element with a text, or with children.
@@ -103,6 +103,8 @@ function heal_member(name) {
 const is_broken = () => !model.is_well() || model.out().length > 0;
 function heal_everything() {
   if (is_broken()) act("heal");
+  // A lesson may have left its number of clients.
+  if (!LOADS.includes(model.clients)) act(`clients ${CLUSTER.clients}`);
 }
 
 /// It was done, or `wrong` says why not. Only now it is part of the story. `order`: the whole line,
@@ -174,13 +176,11 @@ async function open_file() {
   model.story.add(model.now, "found", `${file.name} cannot be played`, read.wrong);
   show();
 }
-function play_failure() {
-  const steps = FAILURES[element("failure").value];
-  element("failure").value = "";
-  if (IS_REAL) heal_everything();
-  // The failure before may have been cut short, and have left its number of clients.
-  if (IS_REAL && !LOADS.includes(model.clients)) act(`clients ${LOADS[0]}`);
-  begin(read_scenario(steps.join("\n"), run.cluster).run);
+/// A lesson of one step is done to the cluster as it is. One of several has a run of its own.
+function play(lines) {
+  const { run: played } = read_scenario(lines.join("\n"), run.cluster);
+  if (played.steps.length > 1) return begin(played);
+  act(with_names(played.steps[0][1], model.names, model.leader));
 }
 async function share() {
   const link = write_link({ cluster: run.cluster, steps: record.steps, until: model.now });
@@ -306,8 +306,8 @@ function show() {
   ring.show(model, action, first_end);
   show_story();
   guide.show(model);
-  element("failure").hidden = model.read_only || model.voters().length < 3;
   show_newest();
+  draw_logs(element("logs"), model);
   draw_chart(element("chart"), model);
   write(element("hint"), hint());
   show_strength();
@@ -325,9 +325,10 @@ function speak_of_processes() {
   document.title = "Holdfast: this cluster";
   document.body.classList.add("real");
   write(element("sentence"), "Asking the cluster how it is.");
-  write(element("about"), "Your playground: real processes on this computer.");
+  const pace = model.time_scale > 1 ? `, with ${model.time_scale}× slower timers` : "";
+  write(element("about"), `Your playground: real processes on this computer${pace}.`);
   for (const id of ["share", "back", "pace", "protections"]) element(id).hidden = true;
-  if (!model.read_only) return;
+  if (!model.read_only) return offer_key(element("key"), model.names);
   document.body.classList.add("read-only");
   write(element("about"), "Your cluster. This page changes nothing.");
 }
@@ -336,6 +337,11 @@ function show_members() {
   const [title, about] = about_of(model);
   write(element("stage-title"), title);
   write(element("stage-about"), about);
+}
+
+function how_to_slow_down() {
+  if (!IS_REAL) return "Too fast to see? Choose “10× slower”, and try it again.";
+  return model.time_scale > 1 ? "" : "Too fast to see? Start the playground with --slow-motion.";
 }
 
 function build_controls() {
@@ -357,9 +363,6 @@ function build_controls() {
     const box = make("input", { type: "checkbox", value: name, defaultChecked });
     element("protections").append(make("label", { title: about }, box, button));
   }
-  for (const name of Object.keys(FAILURES))
-    element("failure").append(make("option", { value: name }, capital(name.replace("-", " "))));
-  element("failure").onchange = play_failure;
   element("protections").onchange = switch_protections;
   element("pace").onchange = () => {
     source?.pace(pace());
@@ -397,9 +400,10 @@ build_controls();
 if (IS_REAL) speak_of_processes();
 const ring = new Ring(element("ring"), model, { click: click_member, cut: cut_links });
 const guide = new Guide(element("guide"), {
-  can_switch: !IS_REAL,
+  is_real: IS_REAL,
   most_clients: LOADS.at(-1),
-  act: (orders) => act(...orders),
+  slower: how_to_slow_down(),
+  play,
   heal() {
     heal_everything();
     if (pace() !== 0) return;

@@ -52,12 +52,12 @@ class Ring {
   }
 
   add_member(name, place, click) {
-    const state = make("span");
-    const button = make("button", { type: "button" }, make("b", {}, name), " ", state);
+    const [role, state] = [make("span"), make("span")];
+    const button = make("button", { type: "button" }, make("b", {}, name), role, state);
     button.dataset.member = name;
     button.style.cssText = `left: ${place.x}%; top: ${place.y}%`;
     button.onclick = () => click(name);
-    this.buttons.set(name, { button, state });
+    this.buttons.set(name, { button, role, state });
     this.root.append(button);
   }
 
@@ -105,15 +105,17 @@ class Ring {
   /// one of its links; null: none was.
   show(model, action, end) {
     const out = model.out(),
-      waiting = model.waiting() || model.has_collapsed();
+      waiting = model.clients !== 0 && (model.waiting() || model.has_collapsed());
     this.clients.classList.toggle("wait", waiting);
     write(this.clients.firstChild, String(model.clients ?? "your"));
     write(this.clients.lastChild, waiting ? "clients wait" : "clients");
-    for (const [name, { button, state }] of this.buttons) {
+    for (const [name, { button, role, state }] of this.buttons) {
       const { kind, is, leads } = model.state(name);
-      button.className = `member ${kind} ${name === end ? "end" : ""}`;
-      write(state, leads ? `leader, ${is}` : is);
-      const label = `${name}, ${state.textContent}. ${action(name)}`;
+      button.className = `member ${kind} ${leads ? "led" : ""} ${name === end ? "end" : ""}`;
+      write(role, model.role_and_term(name));
+      write(state, kind === "trouble" || !role.textContent ? is : "");
+      const words = [name, role.textContent, state.textContent].filter(Boolean);
+      const label = `${words.join(", ")}. ${action(name)}`;
       if (button.ariaLabel !== label) button.ariaLabel = label;
     }
     const is_off = (name) => ["isolate", "kill"].includes(model.faults.get(name)?.verb);
@@ -125,7 +127,7 @@ class Ring {
       const is_cut = a && (is_off(a) || is_off(b) || model.is_cut(a, b) || is_found);
       const other = a === model.leader ? b : a;
       const copies = a && (a === model.leader || b === model.leader) && !out.includes(other);
-      const flows = !waiting && !is_cut && (a ? copies : b === model.leader);
+      const flows = !waiting && model.clients !== 0 && !is_cut && (a ? copies : b === model.leader);
       const to_clients = b === model.leader ? "to-leader" : "none";
       const kind = !a ? to_clients : is_cut ? "cut" : flows ? "copies" : "";
       base.setAttribute("class", this.is_crossed(link) ? `${kind} crossed` : kind);

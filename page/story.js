@@ -121,7 +121,7 @@ class Story {
   /// From now on so many clients write.
   loaded(at, clients, before, is_first) {
     const change = clients > before ? "more" : "fewer";
-    const who = clients === 1 ? "One client writes" : `${clients} clients write`;
+    const who = ["No client writes", "One client writes"][clients] ?? `${clients} clients write`;
     const entry = this.did(at, `${who} now`, "", is_first);
     entry.more = `These are ${change} than before: there were ${before}.`;
     entry.kind = "step";
@@ -162,6 +162,21 @@ class Story {
   etcd_goes_on(at, pause_ms) {
     if (this.begun === null) return;
     this.add(at, "step", "etcd goes on, too", `Its longest pause was ${in_words(pause_ms)}.`);
+  }
+  /// Each is {name, term}.
+  two_leaders(at, old, newest) {
+    if (this.begun === null) return;
+    const text = `Two leaders: ${old.name} in term ${old.term}, ${newest.name} in term ${newest.term}`;
+    const more = `${old.name} has not heard of the election. A majority has, so it cannot commit.`;
+    this.once(`two leaders ${newest.term}`, at, "found", text, more);
+  }
+  /// The member may have added entries since it was last asked. So `count` is a lower bound.
+  replaced(at, member, { first, count }) {
+    this.begun ??= at;
+    const [entries, were] = count === 1 ? ["entry", "It was"] : ["entries", "They were"];
+    const text = `The leader replaces at least ${count} ${entries} of ${member}`;
+    const more = `From index ${first} on. ${were} never committed, so no confirmed write is lost.`;
+    this.add(at, "step", text, more);
   }
   /// `members`: null if all were meant.
   healed(at, verb, members) {

@@ -24,6 +24,7 @@ function sentence_of(model) {
     ];
   if (model.read_only && !model.members.some(({ runs }) => runs))
     return [["No member answers.", "bad"]];
+  if (model.old_leader) return two_leaders(model);
   const out = model.out();
   const leader = out.includes(model.leader) ? null : model.leader;
   const is_whole = model.is_well() && model.verdict.healthy && !out.length;
@@ -45,6 +46,17 @@ function sentence_of(model) {
     ];
   }
   return what_is_broken(model, out, leader);
+}
+
+function two_leaders(model) {
+  const leads = (name) => `leads term ${model.member(name).term}`;
+  return [
+    ["Two leaders. "],
+    [`${model.leader} ${leads(model.leader)}`, "good"],
+    [". "],
+    [`${model.old_leader} still ${leads(model.old_leader)}`, "bad"],
+    [", but cannot commit."],
+  ];
 }
 
 function overload_of(model) {
@@ -116,7 +128,8 @@ function margin_of(model) {
     total = voters.length,
     works = model.working(),
     stops = model.verdict.stops_to_outage,
-    spare = stops - 1;
+    // The members need a moment to notice what the page has done to one of them.
+    spare = Math.min(stops - 1, works - model.needed);
   const needed = capital(in_letters(model.needed));
   if (model.begun === null) return "";
   if (model.has_collapsed()) return "Let fewer clients write, or tick the protection again.";
@@ -128,8 +141,6 @@ function margin_of(model) {
     const what = model.cuts.size && !model.faults.size ? "the links" : "a member";
     return `Every write that was confirmed is still there. Heal ${what}, and writes go on.`;
   }
-  if (spare > works - model.needed)
-    return `As the members see it, ${spare ? in_letters(spare) : "no"} more may fail.`;
   if (spare < works - model.needed)
     return `Not all members can take over for each other, so ${in_letters(spare)} may fail.`;
   // Others only keep a copy.

@@ -83,6 +83,7 @@ class ClusterFeed {
                        {"role", row.status.role},
                        {"term", row.status.header.term.value},
                        {"commit", row.status.commit.value},
+                       {"log", log_json(row.status)},
                        {"applied", row.status.header.applied.value},
                        {"state_bytes", row.status.state_bytes}});
       }

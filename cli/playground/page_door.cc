@@ -71,6 +71,7 @@ class PageDoor::Impl final : public kj::HttpService, private kj::TaskSet::ErrorH
         origin_(builder.add("Origin")),
         site_(builder.add("Sec-Fetch-Site")),
         order_(builder.add("Holdfast-Order")),
+        key_(builder.add("Holdfast-Key")),
         headers_(builder.build()),
         server_(loop.timer(), *headers_, *this),
         connections_(*this) {}
@@ -100,6 +101,8 @@ class PageDoor::Impl final : public kj::HttpService, private kj::TaskSet::ErrorH
     const std::string name = path.substr(root_.size());
     if (method == HttpMethod::POST && name == "order" && ports_.carry_out)
       return order(headers, response);
+    if (method == HttpMethod::POST && name == "key" && ports_.call_key)
+      return key(headers, response);
     if (method != HttpMethod::GET)
       return send({.status = 405, .status_text = "Method Not Allowed", .body = "GET only\n"},
                   response);
@@ -166,7 +169,8 @@ class PageDoor::Impl final : public kj::HttpService, private kj::TaskSet::ErrorH
     if (name == "cluster.js")
       return {.type = type_of(name),
               .body = "const PLAYGROUND = { members: " + std::to_string(ports_.members) +
-                      ", clients: " + std::to_string(ports_.clients) + " };\n"};
+                      ", clients: " + std::to_string(ports_.clients) +
+                      ", time_scale: " + std::to_string(ports_.time_scale) + " };\n"};
     for (const PageFile& each : page_files())
       if (each.name == (name.empty() ? "index.html" : name))
         return {.type = type_of(each.name), .body = std::string(each.text)};
@@ -183,6 +187,16 @@ class PageDoor::Impl final : public kj::HttpService, private kj::TaskSet::ErrorH
       if (done.is_ok()) return send({.body = done.value()}, response);
       return send({.status = 409, .status_text = "Conflict", .body = done.status().detail()},
                   response);
+    });
+  }
+
+  kj::Promise<void> key(const kj::HttpHeaders& headers, Response& response) {
+    const auto call = parse_key_call(value_of(headers, key_), ports_.members);
+    if (!call.is_ok())
+      return send({.status = 400, .status_text = "Bad Request", .body = call.status().detail()},
+                  response);
+    return ports_.call_key(call.value()).then([this, &response](std::string&& json) {
+      return send({.type = "application/json", .body = std::move(json)}, response);
     });
   }
 
@@ -222,7 +236,7 @@ class PageDoor::Impl final : public kj::HttpService, private kj::TaskSet::ErrorH
   net::Loop& loop_;
   const PagePorts ports_;
   const std::string root_ = "/" + make_token() + "/";
-  const kj::HttpHeaderId origin_, site_, order_;
+  const kj::HttpHeaderId origin_, site_, order_, key_;
   const kj::Own<kj::HttpHeaderTable> headers_;
   std::string host_, address_;
   kj::HttpServer server_;

@@ -7,8 +7,9 @@
 // - The Host header must name this port of 127.0.0.1, so a foreign name that was bound to 127.0.0.1
 //   leads nowhere.
 // - The browser must say that a request comes from this page, or from the address bar.
-// - An order is a header of its own. A browser asks before it sends one from another page, and is
-//   told no.
+// - An order is a header of its own, and so is a call of the visitor's key. A browser asks before
+// it
+//   sends one from another page, and is told no.
 #pragma once
 
 #include <cstddef>
@@ -37,6 +38,9 @@ struct PagePorts {
   std::function<kj::Promise<base::Result<std::string>>(std::string order)> carry_out;
   /// Of the members of a cluster that is no playground.
   const std::vector<std::string>* names = nullptr;
+  /// Puts or gets the visitor's key. Null: the page is read-only.
+  std::function<kj::Promise<std::string>(const KeyCall& call)> call_key = nullptr;
+  std::uint32_t time_scale = 1;
 };
 
 class PageDoor {

@@ -12,9 +12,11 @@
 #include "cli/playground/open_loop.h"
 #include "cli/playground/page_verdict.h"
 #include "cli/playground/playground.h"
+#include "cli/playground/reach.h"
 #include "cli/print.h"
 #include "cli/story.h"
 #include "client/client.h"
+#include "client/identity.h"
 
 namespace client::ctl::playground {
 namespace {
@@ -32,6 +34,15 @@ constexpr std::uint64_t kFirstMs = 700;
 constexpr std::uint64_t kUntoldMs = 3000;
 /// A page that is loaded anew is away for a moment.
 constexpr std::uint64_t kUnwatchedMs = 5000;
+/// After so long without an answer, what a member said last is shown as old.
+constexpr std::uint64_t kSilentMs = 700;
+
+Options page_client_options(const lab::Cluster& cluster) {
+  Options options = slowed_options(cluster.time_scale());
+  options.endpoints = cluster.endpoints();
+  options.identity = identity_of_environment();
+  return options;
+}
 
 }  // namespace
 
@@ -75,7 +86,8 @@ class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
         next_ms_(first_ms_ + kLateMs),
         members_(cluster.size()),
         clients_(clients),
-        load_(loop, cluster.endpoints(), clients),
+        load_(loop, page_client_options(cluster), clients, cluster.time_scale()),
+        key_(loop, page_client_options(cluster)),
         tasks_(*this) {
     if (!etcd_ports.empty()) etcd_ = std::make_unique<EtcdLoad>(loop, etcd_ports, clients);
     // The page also tells what followed from the faults that stand already.
@@ -92,6 +104,8 @@ class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
     load_.set_clients(count);
     if (etcd_ != nullptr) etcd_->set_clients(count);
   }
+
+  PageKey& key() { return key_; }
 
   void offer(const lab::Order& order) {
     offer_order_ = order.text();
@@ -123,6 +137,8 @@ class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
     lab::ProcessId process;
     bool is_asked = false;
     std::optional<MemberStatus> status;
+    std::uint64_t asked_ms = 0, told_ms = 0;  // for that status
+    ordered_json log;                         // outlives its process
     // Whoever is down stays what it was.
     bool has_vote = true;
     bool is_removed = false;  // the leader does not count it among the members
@@ -165,10 +181,14 @@ class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
     const std::string endpoint = cluster_.node(i).endpoint();
     using Text = base::Result<std::string>;
     return client::status(loop_, endpoint, kMemberMs)
-        .then([this, i, endpoint](base::Result<MemberStatus>&& status) -> kj::Promise<Text> {
+        .then([this, i, endpoint, asked_ms = base::boot_ms()](
+                  base::Result<MemberStatus>&& status) -> kj::Promise<Text> {
           answers_.insert_or_assign(endpoint, status);
           if (!status.is_ok()) return Text(status.status());
           members_[i].status = std::move(status).value();
+          members_[i].log = log_json(*members_[i].status);
+          members_[i].asked_ms = asked_ms;
+          members_[i].told_ms = base::boot_ms();
           note_membership(i);
           return client::health(loop_, endpoint, kMemberMs);
         })
@@ -185,7 +205,8 @@ class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
     if (status.role != "stuck") members_[asked].has_vote = status.role != "learner";
     // An earlier leader may not know yet that another one leads.
     if (!status.leads() || status.header.term < newest_term_) return;
-    newest_term_ = status.header.term;
+    if (std::exchange(newest_term_, status.header.term) < status.header.term)
+      newest_term_ms_ = base::boot_ms();
     for (std::size_t i = 0; i < members_.size(); ++i) {
       const auto is_it = [&](const PeerStatus& peer) { return peer.name == cluster_.name(i); };
       members_[i].is_removed =
@@ -257,7 +278,10 @@ class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
     ordered_json json = {{"name", cluster_.name(i)},
                          {"runs", static_cast<bool>(member.process)},
                          {"membership", membership}};
+    if (!member.log.is_null()) json["log"] = member.log;
+    json["silent"] = !member.status || base::boot_ms() > member.told_ms + kSilentMs;
     if (!member.status) return json;
+    json["predates_leader"] = member.asked_ms < newest_term_ms_;
     json["role"] = member.status->role;
     json["term"] = member.status->header.term.value;
     json["commit"] = member.status->commit.value;
@@ -347,8 +371,9 @@ class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
   const std::uint64_t first_ms_;
   std::uint64_t next_ms_;  // when the next frame is due
   std::vector<Member> members_;
-  Answers answers_;         // the newest of each member
-  base::Term newest_term_;  // of the leaders that have answered
+  Answers answers_;                   // the newest of each member
+  base::Term newest_term_;            // of the leaders that have answered
+  std::uint64_t newest_term_ms_ = 0;  // when the first did in that term
   /// The members and the verdict as they were at these times, from the moment of the newest frame
   /// on.
   std::deque<std::pair<std::uint64_t, ordered_json>> seen_;
@@ -360,6 +385,7 @@ class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
   bool is_story_old_ = false;       // events have come since changes_ was made
   std::size_t clients_;
   PageLoad load_;
+  PageKey key_;
   std::unique_ptr<EtcdLoad> etcd_;       // null: there is no etcd cluster
   std::unique_ptr<OpenLoop> open_loop_;  // null: no open load is under way
   std::string offer_order_;
@@ -392,6 +418,11 @@ base::Status PageFeed::offer(const lab::Order& order) {
   if (watch_ == nullptr) return {base::Code::kUnavailable, "nobody watches the page"};
   watch_->offer(order);
   return {};
+}
+
+kj::Promise<std::string> PageFeed::call_key(const KeyCall& call) {
+  watched();
+  return watch_->key().call(call);
 }
 
 void PageFeed::set_clients(std::size_t count) {

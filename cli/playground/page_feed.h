@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "cli/playground/page_key.h"
 #include "cli/playground/page_load.h"
 #include "cli/story.h"
 #include "lab/troubles.h"
@@ -63,6 +64,8 @@ class PageFeed {
   /// Begins an open load, which ends early if another one begins or nobody watches any more.
   /// Errors: kUnavailable if nobody watches.
   base::Status offer(const lab::Order& order);
+  /// As PageKey::call().
+  kj::Promise<std::string> call_key(const KeyCall& call);
   /// The page also shows the writes of an etcd cluster, whose members serve clients at these ports.
   /// To be called before anybody watches.
   void compare_with(std::vector<std::uint16_t> etcd_ports) { etcd_ports_ = std::move(etcd_ports); }
@@ -70,7 +73,8 @@ class PageFeed {
   /// Each frame is a line of JSON:
   /// - at_ms: the moment that it shows, in ms since 1970;
   /// - members: name, runs, membership (voter, learner or removed), and what the member said last:
-  ///   role, term, commit;
+  ///   role, term, commit and log (page_verdict.h). `silent`: that was a while ago.
+  ///   `predates_leader`: it was asked before the newest leader was seen;
   /// - verdict: see page_verdict.h;
   /// - faults: what is wrong on purpose: act (lab/acts.cc), what, the whole order, member, at_ms,
   ///   and whether the member led;

@@ -6,7 +6,6 @@
 
 #include "base/clock.h"
 #include "cli/playground/state.h"
-#include "client/identity.h"
 
 namespace client::ctl::playground {
 namespace {
@@ -29,11 +28,9 @@ bool OwnKey::is_lost(const std::string& found) const {
   return number != 0 && number < answered_ && !unknown_.contains(number);
 }
 
-PageLoad::PageLoad(net::Loop& loop, const std::vector<std::string>& endpoints, std::size_t clients)
-    : loop_(loop), random_(base::boot_us()), tasks_(*this) {
-  Options options;
-  options.endpoints = endpoints;
-  options.identity = identity_of_environment();
+PageLoad::PageLoad(net::Loop& loop, const Options& options, std::size_t clients,
+                   std::uint32_t time_scale)
+    : loop_(loop), time_scale_(time_scale), random_(base::boot_us()), tasks_(*this) {
   client_ = Client::make(loop, options).value();
   set_clients(clients);
 }
@@ -60,7 +57,7 @@ kj::Promise<void> PageLoad::write(std::size_t client) {
           written_.push_back({base::wall_ms() * 1000, base::boot_us() - begin_us});
         note(client, number, outcome);
         const std::uint64_t think_ms = kThinkMinMs + random_.below(kThinkMaxMs - kThinkMinMs);
-        return loop_.timer().afterDelay(think_ms * kj::MILLISECONDS);
+        return loop_.timer().afterDelay(think_ms * time_scale_ * kj::MILLISECONDS);
       })
       // This adds a new task, because a chain of promises would grow with each write.
       .then([this, client] {

@@ -50,7 +50,7 @@ class PageLoad final : private kj::TaskSet::ErrorHandler {
   };
 
   /// The clients begin at once, and end with this object.
-  PageLoad(net::Loop& loop, const std::vector<std::string>& endpoints, std::size_t clients);
+  PageLoad(net::Loop& loop, const Options& options, std::size_t clients, std::uint32_t time_scale);
 
   /// From now on so many clients write. Those that are too many end after their present write.
   void set_clients(std::size_t count);
@@ -66,6 +66,7 @@ class PageLoad final : private kj::TaskSet::ErrorHandler {
   void taskFailed(kj::Exception&& exception) override;
 
   net::Loop& loop_;
+  const std::uint32_t time_scale_;
   base::Random random_;
   std::vector<OwnKey> keys_;      // of every client that has written so far
   std::vector<bool> is_at_work_;  // for each of them

@@ -25,6 +25,11 @@ ordered_json verdict_json(const ClusterStatus& cluster) {
   return json;
 }
 
+ordered_json log_json(const MemberStatus& status) {
+  return {
+      {"last", status.last.value}, {"commit", status.commit.value}, {"terms", terms_json(status)}};
+}
+
 std::uint64_t at_ms_of(const ordered_json& event) {
   return event.value("at_ms", std::uint64_t{0});
 }

@@ -16,6 +16,9 @@ namespace client::ctl::playground {
 /// condition "unreachable".
 nlohmann::ordered_json verdict_json(const ClusterStatus& cluster);
 
+/// What a member tells of its log: last, commit, and terms as in `status -w json`.
+nlohmann::ordered_json log_json(const MemberStatus& status);
+
 std::uint64_t at_ms_of(const nlohmann::ordered_json& event);
 
 /// Finds the events of one journal that were not there the last time.

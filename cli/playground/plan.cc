@@ -141,6 +141,13 @@ base::Result<State> plan(const Wanted& wanted, const std::string& tag,
   state.keep_data = wanted.keep || is_named || kept.keep_data;
   state.serves_page = wanted.page.value_or(kept.serves_page);
   state.server_flags = merged_flags(kept.server_flags, wanted.server_flags);
+  constexpr std::uint32_t kSlowMotion = 10;
+  if (wanted.slow_motion) {
+    // It also replaces a kept --time-scale, but only this time.
+    if (merged_flags(wanted.server_flags, {"--time-scale"}).size() <= wanted.server_flags.size())
+      return bad("--slow-motion and --server-flag=--time-scale exclude each other");
+    state.time_scale = kSlowMotion;
+  }
   state.etcd = wanted.etcd.value_or(kept.etcd);
   if (wanted.secure.value_or(!kept.certs.empty())) state.certs = state.data + "/certs";
   state.root_token = net::draw_token();

@@ -16,6 +16,7 @@ struct Wanted {
   std::uint32_t learners = 0;  // further members without a vote; 0: as many as the data is for
   std::string data;  // the folder for state, data and logs, which is kept; empty: a default
   bool keep = false;
+  bool slow_motion = false;
   std::optional<bool> page;
   std::optional<bool> secure;   // with certificates and TLS
   std::uint16_t port_base = 0;  // the first port to use; 0: any free ports

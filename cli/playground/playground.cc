@@ -60,7 +60,7 @@ class PlaygroundEnvVerb final : public PlaygroundShowVerb {
       if (!value.empty()) {
         json[name] = value;
         text += "export " + name + "=" + base::shell_word(value) + "\n";
-      } else if (had_certs_) {
+      } else if (had_certs_ || !(name.starts_with("ETCDCTL_") || name == "HOLDFAST_CERTS")) {
         text += "unset " + name + "\n";
       }
     }

@@ -23,4 +23,9 @@ std::vector<std::string> running_tags();
 /// Errors: kUnavailable if that is not up; those of directory_of().
 base::Status reach(Global& global);
 
+/// The waits of a client whose members have this --time-scale.
+Options slowed_options(std::uint32_t time_scale);
+/// Takes what `env` of a playground in slow motion has exported out of this process's environment.
+void forget_slow_motion();
+
 }  // namespace client::ctl::playground

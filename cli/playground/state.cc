@@ -125,6 +125,7 @@ std::string to_json(const State& state) {
                              {"root_token", state.root_token},
                              {"server", state.server},
                              {"server_flags", state.server_flags},
+                             {"time_scale", state.time_scale},
                              {"etcd", state.etcd},
                              {"supervisor", process_json(state.supervisor)},
                              {"nodes", nodes},
@@ -148,6 +149,7 @@ base::Result<State> from_json(const std::string& text) {
     state.root_token = json.value("root_token", "");
     json.at("server").get_to(state.server);
     json.at("server_flags").get_to(state.server_flags);
+    state.time_scale = json.value("time_scale", state.time_scale);
     state.etcd = json.value("etcd", "");  // older playgrounds have none
     state.supervisor = process_of(json.at("supervisor"));
     for (const auto& node : json.at("nodes")) state.nodes.push_back(node_of(node));

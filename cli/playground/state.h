@@ -37,7 +37,8 @@ struct State {
   std::string root_token;
   std::string server;  // path of holdfastd
   std::vector<std::string> server_flags;
-  std::string etcd;  // path of the program that runs beside the nodes; empty: none does
+  std::uint32_t time_scale = 1;  // of `up --slow-motion`; the next `up` does not take it over
+  std::string etcd;              // path of the program that runs beside the nodes; empty: none does
   lab::ProcessId supervisor;
   std::vector<lab::Node> nodes;
   std::vector<std::string> faults;  // the orders that are in force

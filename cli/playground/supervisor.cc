@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "cli/playground/page_load.h"
+#include "cli/playground/plan.h"
 #include "cli/playground/playground.h"
 #include "lab/caller.h"
 
@@ -45,6 +46,11 @@ lab::ClusterOptions cluster_options(const State& state) {
   options.logs = state.data + "/logs";
   options.token = state.token;
   options.flags = state.server_flags;
+  options.time_scale = state.time_scale;
+  if (state.time_scale != 1) {
+    options.flags = merged_flags(state.server_flags, {"--time-scale"});
+    options.flags.pop_back();  // the cluster adds it, with its value
+  }
   options.restarts = true;
   options.etcd = true;
   options.certs = state.certs;
@@ -250,7 +256,9 @@ base::Result<std::string> Supervisor::open_page() {
                                           (*held)->fulfill(Answer(answer));
                                         }});
                     return kj::mv(promise);
-                  }});
+                  },
+              .call_key = [this](const KeyCall& call) { return feed_.call_key(call); },
+              .time_scale = state_.time_scale});
   if (!page.is_ok()) return page.status();
   page_ = std::move(page).value();
   return page_->address();

@@ -104,7 +104,7 @@ std::string wait_ready(const State& planned, bool has_data, std::uint32_t wait_m
         serves_since_ms = 0;
       } else if (serves_since_ms == 0) {
         serves_since_ms = base::boot_ms();
-      } else if (base::boot_ms() >= serves_since_ms + kStragglerMs) {
+      } else if (base::boot_ms() >= serves_since_ms + kStragglerMs * planned.time_scale) {
         break;
       }
     }
@@ -195,6 +195,8 @@ class UpVerb final : public PlaygroundVerb {
         "the program etcd: as many members of it are killed, paused and hung alike, and "
         "the page shows "
         "the writes of both");
+    app.add_flag("--slow-motion", wanted_.slow_motion,
+                 "ten times slower timers, so that one can follow an election; not kept");
     add_duration(app, "--wait", wait_ms_, "how long to wait until it is ready (default 30s)");
     app.add_flag(
         "--no-shedding", [this](std::int64_t on) { protections_off_ = on > 0 ? "shedding" : ""; },
@@ -210,6 +212,7 @@ class UpVerb final : public PlaygroundVerb {
     if (protections_off_)
       wanted_.server_flags.insert(wanted_.server_flags.end(),
                                   {"--protections-off", *protections_off_});
+    forget_slow_motion();
     Signals signals;
     State state;
     lab::ProcessId supervisor;
@@ -243,7 +246,8 @@ class UpVerb final : public PlaygroundVerb {
       if (!started.is_ok()) return report(what, started.status(), format);
       supervisor = started.value();
     }
-    const std::string why = wait_ready(state, has_data, wait_ms_, signals);
+    const std::string why =
+        wait_ready(state, has_data, wait_ms_ != 0 ? wait_ms_ : kWaitMs * state.time_scale, signals);
     if (!why.empty()) return give_up(state, why, global.format);
     if (const base::Status kept = remember(state); !kept.is_ok())
       return give_up(state, kept.detail(), format);
@@ -269,7 +273,8 @@ class UpVerb final : public PlaygroundVerb {
   Wanted wanted_;
   bool detach_ = false;
   std::optional<std::string> protections_off_;
-  std::uint32_t wait_ms_ = 30'000;
+  static constexpr std::uint32_t kWaitMs = 30'000;
+  std::uint32_t wait_ms_ = 0;  // 0: not given
 };
 
 }  // namespace

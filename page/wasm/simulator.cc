@@ -106,6 +106,9 @@ class Stage {
     member["role"] = raft::name_of(core.role);
     member["term"] = core.term.value;
     member["commit"] = core.commit.value;
+    const auto told = node.member_status();
+    member["silent"] = !told.is_ok();
+    if (told.is_ok()) member["log"] = client::ctl::playground::log_json(told.value());
     return member;
   }
 

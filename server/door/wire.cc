@@ -81,7 +81,7 @@ schema::MemberStatus status_of(const Shared& shared, const std::string& http_add
   for (const ProtectionRow& row : kProtections)
     if (!(shared.config.protections.*row.on)) to.protections_off.emplace_back(row.name);
   if (!shared.config.stall_reactions) to.protections_off.emplace_back("stall-reactions");
-  if (!brief) to.terms = status->replica.terms;
+  if (!brief) to.terms = replica.terms;
   if (shared.config.allow_faults && !brief) to.faults = shared.faults.list(fault_peers(shared));
   return to;
 }

@@ -64,9 +64,10 @@ TEST(Scenario, ChangesTheLoad) {
   EXPECT_EQ(parsed.value().steps[0].order.clients(), 0u);
   EXPECT_EQ(parsed.value().steps[1].order.clients(), 256u);
   EXPECT_EQ(parsed.value().steps[1].order.text(), "clients 256");
-  for (const char* count : {"0", "-1", "4097", "99999999999", "many", "6x"})
+  for (const char* count : {"-1", "4097", "99999999999", "many", "6x"})
     EXPECT_EQ(why_not(std::string("1s clients ") + count),
-              "line 1: clients: write a number from 1 to 4096");
+              "line 1: clients: write a number from 0 to 4096");
+  EXPECT_TRUE(parse_scenario("1s clients 0").value().steps[0].order.sets_clients());
 }
 
 TEST(Scenario, OffersAnOpenLoad) {

@@ -65,6 +65,20 @@ class Kept(Developer):
         said, status = start(*re.search("the next `up` (.*)", said)[1].split())
         self.assertNotIn("protections", said + status)
 
+    def test_slow_motion_reaches_members_and_shell_but_not_the_next_up(self):
+        def is_slow(node):
+            process = Path(f"/proc/{node['pid']}")
+            return b"--time-scale\x0010" in (process / "cmdline").read_bytes() or \
+                b"TIME_SCALE=10" in (process / "environ").read_bytes()
+
+        self.assertTrue(is_slow(self.up("--keep --nodes 1 --slow-motion")[0]))
+        env = self.sh("holdfast playground env")
+        self.assertIn("export HOLDFAST_TIME_SCALE=10\n", env)
+        again = self.sh(f"{env}holdfast playground down >&2; holdfast playground up --detach -w json")
+        self.assertFalse(is_slow(json.loads(again)["nodes"][0]))
+        self.assertIn("unset HOLDFAST_TIME_SCALE\n", self.sh(f"{env}holdfast playground env"))
+        self.assertNotIn("TIME_SCALE", self.sh("holdfast playground env"))
+
     def test_only_ports_that_are_taken_change(self):
         before = self.up("--keep")
         self.sh("holdfast put k v --playground; holdfast playground down")

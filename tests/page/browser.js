@@ -72,9 +72,28 @@ async function tab_to(page, selector) {
   }
   assert.fail(`Tab does not reach ${selector}`);
 }
+/// Clicks through the lessons. Each must leave its fault, and name only what the page has.
+async function take_lessons(page) {
+  for (const { button, taught } of await page.evaluate("LESSONS")) {
+    await page.locator("#guide .next").filter({ hasText: button }).click();
+    await page.locator("#guide", { hasText: taught }).waitFor();
+    assert.equal(await page.evaluate("model.is_well()"), false, button);
+    for (const [, name] of (await page.locator("#guide").innerText()).matchAll(/“(.*?)”/g))
+      assert.ok(await page.getByText(name, { exact: true }).isVisible(), name);
+    assert.doesNotMatch(await page.locator("#story").innerText(), /could not be done/);
+    if (button === "Send a burst") await tells(page, "Writes are in time, as expected");
+    await picture(page, `lesson-${button.replaceAll(" ", "-")}`);
+  }
+  await page.getByRole("button", { name: "Heal everything" }).click();
+  await says(page, "All is well");
+  await page.locator("#guide", { hasText: "Now it is your turn" }).waitFor();
+}
 const picture = async (page, name) => {
   if (process.env.PICTURES)
     await page.screenshot({ path: join(process.env.PICTURES, `${name}.png`), fullPage: true });
 };
 
-module.exports = { DESKTOP, PATIENCE_MS, PHONE, draw, launch, picture, says, tab_to, tells, watch };
+module.exports = {
+  ...{ DESKTOP, PATIENCE_MS, PHONE },
+  ...{ draw, launch, picture, says, tab_to, take_lessons, tells, watch },
+};

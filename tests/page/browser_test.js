@@ -16,6 +16,7 @@ const {
   picture,
   says,
   tab_to,
+  take_lessons,
   tells,
   watch,
 } = require("./browser.js");
@@ -58,23 +59,19 @@ test("the disk of the leader hangs, and another member takes over", async (t) =>
   await page.locator(".member.follows").nth(3).waitFor();
 });
 
-test("the first minute: three clicks, and each shows what it promises", async (t) => {
+test("five lessons, and each stays until the visitor heals it", async (t) => {
   const page = await open(t);
-  const next = page.locator("#guide .next");
   await picture(page, "first-minute");
-  await next.filter({ hasText: "Crash the leader" }).click();
-  await says(page, /took over from n\d, which crashed/);
-  await next.filter({ hasText: "Hang the leader’s disk" }).click();
-  await says(page, /took over from n\d, whose disk hangs/);
-  await next.filter({ hasText: "Crash one too many" }).click();
+  await take_lessons(page);
+  await page.locator("#faults").getByText("Crash", { exact: true }).click();
+  for (const name of ["n1", "n2", "n3"]) await page.locator(`[data-member=${name}]`).click();
   await says(page, "Writes wait. Two of five work, three are needed.");
-  await page.locator("#guide", { hasText: "Too few are left" }).waitFor();
   await picture(page, "too-many");
+  await page.locator("[data-log=n1].old", { hasText: "last known" }).waitFor();
   await page.locator(".member.trouble").first().click(); // heals it
   await says(page, /Writes go on/);
-  await page.getByRole("button", { name: "Heal everything" }).click();
-  await page.locator("#guide:not(:has-text('Too few are left'))").waitFor();
   assert.equal(await page.locator("#lost").textContent(), "0");
+  assert.ok(await page.locator("#key").isHidden());
 });
 
 test("a lesson keeps the pace, and its text belongs to its own failure", async (t) => {
@@ -222,12 +219,12 @@ test("a saved run can be opened again, and is a scenario for real processes", as
 test("a scenario may mean all members, and have acts without a button", async (t) => {
   const page = await open(t);
   const lines = ["500ms slow-disk all --delay 50ms", "600ms slow-disk all --delay soon"];
-  const text = [...lines, "1s skew-clock 2", "2s heal all"].join("\n");
+  const text = [...lines, "1s one-way-out 2", "2s heal all"].join("\n");
   const file = { name: "a.scenario", mimeType: "text/plain", buffer: Buffer.from(text) };
   await page.locator("#file").setInputFiles(file);
   await tells(page, "delay=soon is not understood");
   await tells(page, "You slowed the disk of n1, n2, n3, n4 and n5");
-  await tells(page, "“skew-clock” was done to n2: its wall clock is wrong");
+  await tells(page, "“one-way-out” was done to n2: no other member hears it");
   await says(page, "All is well again.");
   assert.equal(await page.locator(".member.trouble").count(), 0);
 });
@@ -287,14 +284,14 @@ test("without a protection, the same failure stops all writes", async (t) => {
   await page.getByText("Get stuck", { exact: true }).click();
   await page.locator(".member.leads").click();
   await says(page, /took over from n\d, which is stuck/);
-  await page.getByText("Stuck members stop leading").click();
+  await page.getByLabel("Stuck members stop leading").click();
   assert.equal(await page.locator("#story-title").innerText(), "The same again, without a protection");
   // What is still to come is repeated, too.
-  for (let i = 0; i < 2; ++i) await page.getByText("Too many writes are refused").click();
+  for (let i = 0; i < 2; ++i) await page.getByLabel("Too many writes are refused").click();
   await says(page, "Writes wait. The leader gets nothing done, and stays");
   await page.waitForFunction(() => model.now - model.last_write > 3e6);
   await picture(page, "without-protection");
-  await page.getByText("Stuck members stop leading").click();
+  await page.getByLabel("Stuck members stop leading").click();
   await says(page, /took over from n\d, which is stuck/);
 });
 
@@ -312,7 +309,7 @@ test("too many clients: the members refuse some writes, or collapse", async (t) 
   await tells(page, "The longest pause was");
   await page.waitForFunction((least) => model.recent("writes") > least, calm);
   await picture(page, "overload");
-  await page.getByText("Too many writes are refused").click();
+  await page.getByLabel("Too many writes are refused").click();
   await says(page, "The cluster has collapsed.");
   await page.locator(".clients.wait").waitFor();
   await page.waitForFunction((most) => model.recent("writes") < most, calm / 2);
@@ -321,10 +318,10 @@ test("too many clients: the members refuse some writes, or collapse", async (t) 
 
 test("the cascading failure ends with its burst only if the members shed load", async (t) => {
   const page = await open(t);
-  await page.locator("#failure").selectOption("cascading-failure");
+  await page.getByRole("button", { name: "Send a burst" }).click();
   await tells(page, "Writes are in time, as expected");
   await picture(page, "cascade");
-  await page.getByText("Too many writes are refused").click();
+  await page.getByLabel("Too many writes are refused").click();
   await tells(page, "Too few writes are in time");
   await picture(page, "cascade-without-shedding");
   const collapse_s = await page.evaluate(

@@ -7,7 +7,8 @@ const { once } = require("node:events");
 const { mkdtempSync, rmSync, writeFileSync } = require("node:fs");
 const { join } = require("node:path");
 const { after, afterEach, before, test } = require("node:test");
-const { DESKTOP, PHONE, draw, launch, picture, says, tells, watch } = require("./browser.js");
+const { DESKTOP, PHONE, draw, launch, picture, says, take_lessons, tells, watch } =
+  require("./browser.js");
 const { note_deaths } = require("./lateness.js");
 const { fits, is_legible, is_spoken } = require("./look.js");
 
@@ -102,10 +103,10 @@ test("what is done in a terminal shows on the page, also on a phone", async (t) 
   const page = await open(t, { ...PHONE, colorScheme: "dark" });
   await says(page, "All is well");
   holdfast("playground", "skew-clock", "n2");
-  await tells(page, "“skew-clock” was done to n2: its wall clock is wrong");
+  await tells(page, "You set the clock of n2 wrong");
   holdfast("playground", "kill", "n3");
   await tells(page, "You crashed n3");
-  await page.locator(".member.trouble", { hasText: /n2.*skew clock/ }).waitFor();
+  await page.locator(".member.trouble", { hasText: /n2.*wrong clock/ }).waitFor();
   await page.locator(".member.trouble", { hasText: /n3.*crashed/ }).waitFor();
   await picture(page, "live-phone");
   const { width } = PHONE.viewport;
@@ -216,27 +217,10 @@ test("one page can send more orders than a browser has connections", async (t) =
   await says(page, "All is well again.");
 });
 
-test("each of the five failures can be played", async (t) => {
-  const page = await open(t);
-  const faults = () => JSON.parse(holdfast("-w", "json", "playground", "status")).faults;
-  for (const name of await page.evaluate(() => Object.keys(FAILURES))) {
-    await says(page, /All is well/);
-    await page.locator("#failure").selectOption(name);
-    await page.waitForFunction(() => !model.is_well());
-    assert.ok(faults().length > 0, name);
-    await page.waitForFunction(() => model.is_well());
-    if (name === "cascading-failure") await tells(page, "Writes are in time, as expected");
-    assert.doesNotMatch(await page.locator("#story").innerText(), /could not be done/);
-  }
-});
-
-test("the guide names a load that the page offers", async (t) => {
+test("five lessons, and each stays until the visitor heals it", async (t) => {
   const page = await open(t);
   await says(page, "All is well");
-  await page.evaluate(() => {
-    model.story.add(model.now, "step", "The visitor has done all lessons");
-    guide.next = LESSONS.length;
-  });
+  await take_lessons(page);
   const hint = await page.getByText("Now it is your turn").textContent();
   const [, clients] = hint.match(/(\d+) clients write/);
   assert.equal(await page.locator("#load").getByText(clients, { exact: true }).count(), 1);
@@ -288,6 +272,10 @@ test("`holdfast page` shows a fault that it was not told of, and changes nothing
   assert.ok(await page.locator("#faults").isHidden());
   const order = { method: "POST", headers: { "Holdfast-Order": "kill all" } };
   assert.equal((await fetch(`${url}order`, order)).status, 405);
+  const put = { method: "POST", headers: { "Holdfast-Key": '{"member":0,"put":"x"}' } };
+  assert.equal((await fetch(`${url}key`, put)).status, 405);
+  assert.ok(await page.locator("#key").isHidden());
+  await page.locator(`[data-log=${name}] .run`).first().waitFor();
   holdfast("--endpoints", endpoint, "fault", "hang-log-sync");
   await says(page, `Writes go on without ${name}, which cannot store writes.`);
   await page.locator("#status").filter({ hasText: "tolerates 0 more failures" }).waitFor();

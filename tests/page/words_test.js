@@ -8,7 +8,7 @@ const { test } = require("node:test");
 const vm = require("node:vm");
 
 /// The page's scripts share their names, as in a browser.
-const names = ["source", "faults", "story", "model", "verdict", "record", "link"];
+const names = ["source", "faults", "story", "log", "model", "verdict", "record", "link", "guide"];
 const scripts = names.map((name) =>
   readFileSync(join(__dirname, `../../page/${name}.js`), "utf8").replace('"use strict";', ""),
 );
@@ -17,7 +17,7 @@ vm.runInContext(
   `${scripts.join("\n")}
   Object.assign(globalThis, { Model, PlaygroundSource, Record, about_of, links_cut_by, margin_of,
     orders_that_cut, read_link, read_scenario, sentence_of, with_names, with_roles, write_link,
-    write_scenario, FAILURES });`,
+    write_scenario, LESSONS, LogAxis, replaced_in });`,
   page,
 );
 const plain = (value) => JSON.parse(JSON.stringify(value));
@@ -44,13 +44,77 @@ test("a line across links is as few orders as possible", () => {
   );
 });
 
-test("the failures that the page plays are the shipped scenarios", () => {
-  assert.equal(Object.keys(page.FAILURES).length, 5);
-  for (const [name, steps] of Object.entries(page.FAILURES)) {
+test("the lessons are the shipped scenarios, without their healing", () => {
+  assert.equal(page.LESSONS.length, 5);
+  for (const { name, steps } of page.LESSONS) {
     const file = readFileSync(join(__dirname, `../scenarios/${name}.scenario`), "utf8");
-    const [played, shipped] = [steps.join("\n"), file].map((each) => page.read_scenario(each, {}));
+    const unhealed = file.replace(/^\S+ +(heal|clients 16)$/gm, "");
+    const [played, shipped] = [steps.join("\n"), unhealed].map((it) => page.read_scenario(it, {}));
     assert.deepEqual(plain(played.run), plain(shipped.run), name);
   }
+});
+
+/// `terms`: the first index of the terms 1, 2, …; 0: the log lacks that term.
+const log = (last, commit, ...terms) => ({
+  ...{ last, commit },
+  terms: terms.map((first, i) => ({ term: i + 1, first })).filter(({ first }) => first),
+});
+
+test("entries count as replaced only if another entry has their place", () => {
+  const [loser, winner] = [log(24, 21, 1), log(90, 80, 1, 22)];
+  for (const [name, before, now, replaced] of [
+    ["it still has them", loser, loser, null],
+    ["it grows", loser, log(30, 21, 1), null],
+    ["it only lagged", log(21, 21, 1), winner, null],
+    ["it is wiped", loser, log(0, 0), null],
+    ["appends", loser, log(22, 21, 1, 22), { first: 22, count: 3 }],
+    ["a snapshot", loser, log(90, 80, 0, 70), { first: 22, count: 3 }],
+    ["some were committed", log(24, 18, 1), winner, { first: 22, count: 3 }],
+  ])
+    assert.deepEqual(plain(page.replaced_in(before, now, [winner, now])), replaced, name);
+});
+
+test("where logs part stays in view, however many entries follow", () => {
+  for (const last of [25, 1000, 1e6, 1e12]) {
+    const loser = { ...log(24, 21, 1), stands: true };
+    const axis = new page.LogAxis([loser, log(last, last - 1, 1, 22)], 30_000);
+    assert.deepEqual(plain(axis.partings), [22]);
+    assert.ok(axis.at(22) > 5 && axis.at(25) - axis.at(22) > 5, String(last));
+    assert.ok(axis.at(last + 1) <= 100);
+  }
+});
+
+test("a second leader is told only if it leads after the first was seen", () => {
+  const second = { role: "leader", term: 2 };
+  for (const [old, is_told] of [
+    [{}, true],
+    [{ silent: true }, false],
+    [{ predates_leader: true }, false],
+    [{ role: "follower" }, false],
+  ]) {
+    const model = new page.Model(CLUSTER);
+    model.frame(frame(1e6, members(FIVE, "n1", { n1: old, n2: second })));
+    assert.equal(sentence(model).startsWith("Two leaders. n2 leads term 2. n1 still"), is_told);
+  }
+});
+
+test("a member that is down keeps the log that it told last, as an old one", () => {
+  const model = new page.Model(CLUSTER);
+  model.frame(frame(1e6, members(FIVE, "n1", { n2: { log: log(9, 8, 1) } })));
+  model.frame(frame(2e6, members(FIVE, "n1", { n2: { runs: false } }), 3));
+  assert.deepEqual([...model.logs.keys()], ["n2"]);
+  assert.ok(model.logs.get("n2").is_old && model.logs.get("n2").last === 9);
+  assert.match(page.margin_of(model), /one more may fail/, "before the members have noticed");
+});
+
+test("a healing does not drop the story of a burst", () => {
+  const model = new page.Model(CLUSTER);
+  model.did("narrow-link all", 1e6);
+  model.did("load --duration 1s", 2e6);
+  model.offered_for_a_second({ at: 3e6, second: 1, offered: 9, goodput: 9, is_last: true });
+  model.did("heal", 9e6);
+  model.did("clients 64", 9.1e6);
+  assert.ok(model.story.told.has("offer"));
 });
 
 test("the page judges the goodput that a scenario expects", () => {

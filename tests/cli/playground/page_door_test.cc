@@ -28,6 +28,9 @@ class PageDoorTest : public testing::Test {
                     return base::Result<std::string>(
                         base::Status(base::Code::kInvalidArgument, "n2 does not run"));
                   return base::Result<std::string>("done");
+                },
+                .call_key = [this](const KeyCall& call) -> kj::Promise<std::string> {
+                  return orders_.emplace_back(call.value.value_or("get"));
                 }});
     door_ = std::move(door).value();
     // http://127.0.0.1:PORT/TOKEN/
@@ -93,7 +96,7 @@ TEST_F(PageDoorTest, ThePageAndItsFilesAreThereForWhoeverHasTheAddress) {
     }
   }
   EXPECT_GT(files, 5u);
-  EXPECT_NE(ask("GET " + root_ + "cluster.js").find("{ members: 3, clients: 16 }"),
+  EXPECT_NE(ask("GET " + root_ + "cluster.js").find("{ members: 3, clients: 16,"),
             std::string::npos);
   EXPECT_TRUE(ask("GET " + root_ + "../state.json").starts_with("HTTP/1.1 404 "));
 }
@@ -132,6 +135,22 @@ TEST_F(PageDoorTest, AnotherWebPageIsRefusedEvenWithTheToken) {
   EXPECT_FALSE(asked.starts_with(kGood));
   EXPECT_EQ(asked.find("Access-Control-Allow"), std::string::npos);
   EXPECT_TRUE(orders_.empty());
+}
+
+TEST_F(PageDoorTest, TheVisitorsKeyPassesTheSameGuard) {
+  const std::string post = "POST " + root_ + "key", put = R"({"member":2,"put":"<b>"})";
+  const auto header = [](const std::string& json) { return "Holdfast-Key: " + json + "\r\n"; };
+  EXPECT_TRUE(ask("POST /key", header(put)).starts_with(kRefused));
+  EXPECT_TRUE(ask_as("attacker.example", post, header(put)).starts_with(kRefused));
+  for (const char* other : {"Origin: null\r\n", "Sec-Fetch-Site: cross-site\r\n"})
+    EXPECT_TRUE(ask(post, header(put) + other).starts_with(kRefused)) << other;
+  EXPECT_FALSE(ask("GET " + root_ + "key", header(put)).starts_with(kGood));
+  for (const char* json : {"", "[]", "{}", R"({"member":3})", R"({"member":-1})",
+                           R"({"member":0,"put":1})", R"({"member":0,"serializable":"x"})"})
+    EXPECT_TRUE(ask(post, header(json)).starts_with("HTTP/1.1 400 ")) << json;
+  EXPECT_TRUE(orders_.empty());
+  EXPECT_TRUE(ask(post, header(put)).starts_with(kGood));
+  EXPECT_EQ(orders_, std::vector<std::string>{"<b>"});
 }
 
 TEST_F(PageDoorTest, OnlyOrdersOfTheLabAreCarriedOut) {
