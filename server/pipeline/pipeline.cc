@@ -280,7 +280,7 @@ void Pipeline::tick(std::uint64_t now_ms) {
   admission_.tick(now_ms, waited_us);
   read_turns_.tick(now_ms, waited_us);
   write_turns_.tick(now_ms, waited_us);
-  window_.tick(now_ms, ports_.status.write_path());
+  window_.tick(now_ms, ports_.status.write_path(), leader == options_.self);
   sessions_.tick(now_ms);
   ack_flag_.tick(now_ms, ports_.status.logged());
   if (!unflagged_.empty()) answer_unflagged();  // the flag may be overdue by now

@@ -1,6 +1,7 @@
 #include "server/pipeline/write_window.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace server {
 
@@ -29,7 +30,7 @@ void WriteWindow::end_round(std::uint64_t now_ms) {
   round_ = {.began_ms = now_ms};
 }
 
-void WriteWindow::tick(std::uint64_t now_ms, const health::WritePath& path) {
+void WriteWindow::tick(std::uint64_t now_ms, const health::WritePath& path, bool leads) {
   constexpr std::uint64_t kLinkMemoryMs = 5000;
   constexpr double kIdleLatencies = 10;
   // The window itself empties the links' queues now and then. So a queue is remembered for as long
@@ -39,6 +40,8 @@ void WriteWindow::tick(std::uint64_t now_ms, const health::WritePath& path) {
     links_queue_until_ms_ = now_ms + std::min(now_ms - links_queue_since_ms_, kLinkMemoryMs);
   path_ = path;
   path_.links_queue |= now_ms < links_queue_until_ms_;
+  // A leader's window fills the links. Forwarded, those writes would delay its acknowledgements.
+  if (std::exchange(leads_, leads) && !leads && path_.links_queue) limit_bytes_ = kMinLinkBytes;
   // The next burst may meet another bottleneck.
   if (now_ms > used_ms_ + static_cast<std::uint64_t>(kIdleLatencies * allowed_ms()))
     limit_bytes_ = std::min(limit_bytes_, floor_bytes());
@@ -46,10 +49,10 @@ void WriteWindow::tick(std::uint64_t now_ms, const health::WritePath& path) {
 }
 
 double WriteWindow::allowed_ms() const {
-  const double sync_ms =
-      path_.links_queue ? path_.sync_ms : std::min(path_.sync_ms, kShortSyncMs * time_scale_);
-  const double queue_ms = (path_.links_queue ? 2 : 1) * kTargetMs * time_scale_;
-  return kTrips * path_.trip_ms + kSyncs * sync_ms + queue_ms;
+  const double trips_ms = kTrips * path_.trip_ms, target_ms = kTargetMs * time_scale_;
+  // Trips wait in the links' queues, too. If they were added, a queue would allow a longer one.
+  if (path_.links_queue) return std::max(trips_ms, 2 * target_ms) + kSyncs * path_.sync_ms;
+  return trips_ms + kSyncs * std::min(path_.sync_ms, kShortSyncMs * time_scale_) + target_ms;
 }
 
 std::uint64_t WriteWindow::floor_bytes() const {

@@ -63,6 +63,28 @@ class WindowOfWrites : public ManagedCall {
   std::deque<std::pair<double, Attempt>> flight_;
 };
 
+TEST(WindowOfALeader, BeginsAnewAfterAHandoverOnlyIfTheLinksQueue) {
+  for (const bool links_queue : {true, false}) {
+    WriteWindow window(1);
+    for (const bool leads : {true, true, false}) {
+      EXPECT_GE(window.limit_bytes(), WriteWindow::kMinBytes);
+      window.tick(0, {.links_queue = links_queue}, leads);
+    }
+    EXPECT_EQ(window.limit_bytes() == WriteWindow::kMinLinkBytes, links_queue);
+  }
+}
+
+TEST(WindowOfALeader, AQueueThatDelaysTripsAllowsNoLongerOne) {
+  const auto limit_with = [](double trip_ms) {
+    WriteWindow window(1);
+    window.tick(0, {.trip_ms = trip_ms, .links_queue = true}, true);
+    window.completed({.size_bytes = 200'000}, true, 400);
+    return window.limit_bytes();
+  };
+  EXPECT_EQ(limit_with(90), limit_with(1));
+  EXPECT_GT(limit_with(300), limit_with(1)) << "a distant member needs more";
+}
+
 TEST_F(WindowOfWrites, AFullBottleneckStaysBusyWithAShortQueue) {
   for (const auto& [rate, bytes, writers, is_link] : {std::tuple(600, 100'000, 64, true),
                                                       {600, 4000, 500, true},
@@ -88,7 +110,7 @@ TEST(WindowOfANewLeader, ItsFirstBatchIsNotTakenForTheUsualLatency) {
     WriteWindow window(1);
     std::uint64_t now_ms = 1;
     for (int round = 0; round < 40; ++round) {
-      window.tick(now_ms, {.trip_ms = static_cast<double>(trip_ms), .links_queue = true});
+      window.tick(now_ms, {.trip_ms = static_cast<double>(trip_ms), .links_queue = true}, true);
       const std::uint64_t bytes = window.limit_bytes(), sent_ms = now_ms;
       now_ms += std::max(trip_ms, bytes / kBytesPerMs);
       window.completed({1000, round == 0 ? 0 : bytes - 1000, sent_ms}, true, now_ms);
@@ -100,7 +122,7 @@ TEST(WindowOfANewLeader, ItsFirstBatchIsNotTakenForTheUsualLatency) {
 
 TEST(WindowRule, IsThatOfItsHeader) {
   WriteWindow window(1);
-  window.tick(0, {.trip_ms = 10, .sync_ms = 4});
+  window.tick(0, {.trip_ms = 10, .sync_ms = 4}, true);
   EXPECT_EQ(window.limit_bytes() / 1000, 307u);
   window.completed({1000, 499'000, 0}, true, 20);
   EXPECT_EQ(window.limit_bytes(), 2'000'000u);
@@ -114,7 +136,7 @@ TEST(WindowRule, ADiskAtItsBandwidthDoesNotInflateIt) {
     std::uint64_t now_ms = 0;
     for (int round = 0; round < 100; ++round) {
       const std::uint64_t bytes = window.limit_bytes(), sync_ms = bytes / bytes_per_ms;
-      window.tick(now_ms, {.sync_ms = static_cast<double>(sync_ms)});
+      window.tick(now_ms, {.sync_ms = static_cast<double>(sync_ms)}, true);
       window.completed({1000, bytes - 1000, now_ms}, true, now_ms + sync_ms);
       now_ms += sync_ms;
     }
