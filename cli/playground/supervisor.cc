@@ -171,9 +171,10 @@ base::Result<std::string> Supervisor::carry_out(const lab::Order& order) {
 }
 
 std::string Supervisor::not_ready() {
+  // First the questions: a member may end while it is asked.
+  const lab::Statuses statuses = cluster_.statuses();
   for (const lab::Node& node : cluster_.nodes())
     if (!node.process) return node.name + " does not run: " + node.last_end();
-  const lab::Statuses statuses = cluster_.statuses();
   const std::string adding = add_learner(statuses);
   if (!adding.empty()) return adding;
   const std::string missing = lab::missing(cluster_.nodes(), statuses, lab::Well::kLed);

@@ -97,7 +97,9 @@ class Kept(Developer):
         self.sh("holdfast put k v --playground")
         for loss in ("holdfast member remove n3 --playground", f"echo damaged >{self.data}/n3/member/IDENTITY"):
             self.sh(f"{loss}; holdfast playground down")
-            warning = self.sh("holdfast playground up --detach --wait 100s 2>&1 | grep 'warning.* n3'")
+            said = self.sh("holdfast playground up --detach --wait 100s 2>&1")
+            self.assertRegex(said, "warning.* n3")
+            warning = re.search("warning.* n3.*", said)[0]
             self.assertEqual(self.sh("holdfast get k --playground"), "v\n")
             self.sh("; ".join(re.findall("`(holdfast playground .*?)`", warning)).replace("NAME", "n3"))
             self.until(lambda: self.run_holdfast("status", "--playground").stdout.startswith("healthy, tolerates 1"))
