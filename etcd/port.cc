@@ -98,22 +98,14 @@ class Port::Impl final : private kj::TaskSet::ErrorHandler {
     };
   }
 
-  base::Status open() {
-    if (!listeners_.empty()) return base::Status::ok();
-    std::vector<std::unique_ptr<net::Listener>> listeners;
+  base::Status listen() {
     for (const net::Address& address : options_.listen) {
       auto listener = net::Listener::listen(
           loop_, address, options_.max_connections,
           [this](std::shared_ptr<net::Socket> socket) { connections_.add(serve(socket)); });
       if (!listener) return listener.status();
-      listeners.push_back(std::move(listener).value());
+      listeners_.push_back(std::move(listener).value());
     }
-    listeners_ = std::move(listeners);
-    return base::Status::ok();
-  }
-
-  base::Status listen() {
-    if (base::Status status = open(); !status.is_ok()) return status;
     if (state_.has_tls) background_.add(readmit_removed(state_.timer, host_));
     if (options_.joins)
       background_.add(replace_placeholder(loop_, host_, options_.member, options_.initial_cluster));
@@ -121,7 +113,7 @@ class Port::Impl final : private kj::TaskSet::ErrorHandler {
   }
 
   void close() {
-    if (listeners_.empty()) return;
+    if (std::exchange(is_closed_, true)) return;
     listeners_.clear();
     for (GrpcConnection* each : grpc_) each->drain();
   }
@@ -172,7 +164,7 @@ class Port::Impl final : private kj::TaskSet::ErrorHandler {
     auto connection = kj::heap<GrpcConnection>(state_, std::move(socket));
     GrpcConnection* made = connection.get();
     grpc_.insert(made);
-    if (listeners_.empty()) made->drain();
+    if (is_closed_) made->drain();
     return made->run().attach(kj::mv(connection), kj::defer([this, made] { grpc_.erase(made); }));
   }
 
@@ -255,6 +247,7 @@ class Port::Impl final : private kj::TaskSet::ErrorHandler {
   PortState state_;
   CallCounts counts_;
   std::uint64_t exposed_ = 0;  // connections; it seeds their faults
+  bool is_closed_ = false;
   PortParts port_;
   Origin pages_;  // of the reads that /health makes
   kj::TaskSet background_;
@@ -268,9 +261,6 @@ Port::Port(net::Loop& loop, PortOptions options, Host& host)
 Port::~Port() = default;
 base::Status Port::listen() {
   return impl_->listen();
-}
-base::Status Port::reopen() {
-  return impl_->open();
 }
 void Port::close() {
   impl_->close();

@@ -43,8 +43,6 @@ class Port {
   base::Status listen();
   /// Takes no more connections, and tells the clients of gRPC to go elsewhere.
   void close();
-  /// Undoes close(), if that was called. Errors: as listen().
-  base::Status reopen();
   /// Closes, and resolves once the calls under way have ended, or after a second.
   kj::Promise<void> drain();
   /// Empty while it does not listen.

@@ -114,7 +114,8 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
     turn();
     loop_.every(kLookMs, [this] {
       look_at_connections();
-      follow_membership();
+      // gRPC would go on sending a share of each client's calls here.
+      if (etcd_ != nullptr && !shared_.board.read()->replica.fenced.empty()) etcd_->port().close();
       watches_.publish_use(shared_.limit_uses);
     });
     return base::Status::ok();
@@ -127,7 +128,6 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
   /// There is work, which may need a tick.
   void stir() { ticker_.wake_within(kTickMs); }
   void drain_etcd(std::function<void()> then) {
-    is_draining_ = true;
     connections_.add((etcd_ == nullptr ? kj::READY_NOW : etcd_->port().drain())
                          .then([this] {
                            return drain_pipeline(base::boot_ms() +
@@ -153,16 +153,6 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
     return loop_.timer().afterDelay(2 * kj::MILLISECONDS).then([this, until_ms] {
       return drain_pipeline(until_ms);
     });
-  }
-  /// A fenced or removed member refuses all calls. While its etcd port is open, gRPC goes on
-  /// sending it a share of each client's calls. A removed one may be added again.
-  void follow_membership() {
-    if (etcd_ == nullptr || is_draining_) return;
-    const auto status = shared_.board.read();
-    const raft::CoreStatus& core = status->replica.core;
-    if (!status->replica.fenced.empty() || (core.removed && !core.leader && !core.awaits_data))
-      return etcd_->port().close();
-    (void)etcd_->port().reopen();  // if that fails, the next look tries again
   }
   /// Where the probe reaches this member. If it listens on all addresses, that includes loopback.
   net::Address own_address() const {
@@ -325,7 +315,6 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
   std::unique_ptr<ClientDoor> client_;
   HttpDoor http_;
   std::unique_ptr<EtcdDoor> etcd_;
-  bool is_draining_ = false;
   kj::TaskSet connections_;
   std::unique_ptr<net::Listener> http_listener_;
   std::unique_ptr<net::Listener> client_listener_;

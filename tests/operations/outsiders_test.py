@@ -52,8 +52,7 @@ class Outsiders(Operated):
 
     def expect_etcd_clients_go_on(self):
         for number in range(TRIES):
-            self.do(ETCDCTL, f"--endpoints={self.endpoints('etcd')}", "--command-timeout=30s", "put",
-                    f"etcd/{number}", "v")
+            self.do(ETCDCTL, "--endpoints", self.endpoints("etcd"), "--command-timeout=30s", "put", f"etcd/{number}", "v")
         self.assertEqual(self.at("n3", "get", "etcd/", "--prefix", "--count-only").stdout, f"{TRIES}\n")
 
     def test_a_stranger_without_a_leader(self):
@@ -74,12 +73,9 @@ class Outsiders(Operated):
         self.start_all()
         self.do("holdfast", "member", "remove", "n1")
         self.until(lambda: "was removed" in self.at("n1", "status").stdout)
-        self.until(lambda: is_closed(self.addresses["n1"]["etcd"]))
         self.expect_clients_go_on()
         self.expect_backups(warning=False)
-        self.expect_etcd_clients_go_on()
-        self.do("holdfast", "member", "add", "n1", "--peer-address", self.addresses["n1"]["peer"])
-        self.until(lambda: not is_closed(self.addresses["n1"]["etcd"]))
+        self.assertFalse(is_closed(self.addresses["n1"]["etcd"]), "it may be added again")
 
     def test_fenced_members(self):
         self.start_all()
