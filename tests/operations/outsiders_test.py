@@ -52,7 +52,8 @@ class Outsiders(Operated):
 
     def expect_etcd_clients_go_on(self):
         for number in range(TRIES):
-            self.do(ETCDCTL, "--endpoints", self.endpoints("etcd"), "--command-timeout=30s", "put", f"etcd/{number}", "v")
+            self.do(ETCDCTL, "--endpoints", self.endpoints("etcd"), "--command-timeout=30s",
+                    "put", f"etcd/{number}", "v")
         self.assertEqual(self.at("n3", "get", "etcd/", "--prefix", "--count-only").stdout, f"{TRIES}\n")
 
     def test_a_stranger_without_a_leader(self):
