@@ -276,7 +276,8 @@ class WatchCall final : public Call, private WatchSink, private kj::TaskSet::Err
   /// The watch cannot go on. A Go program gets no reason for that, unless the answer names the
   /// revision from which another watch can go on.
   void end(const Changed& batch) {
-    const std::int64_t id = watches_.extract(batch.watch).mapped().style.id;
+    const Watch watch = watches_.extract(batch.watch).mapped();
+    const std::int64_t id = watch.style.id;
     const base::Code why = batch.end.code();
     numbers_.erase(id);
     // The login has expired, which ends no open watch in etcd. A client that has to begin a new
@@ -288,6 +289,9 @@ class WatchCall final : public Call, private WatchSink, private kj::TaskSet::Err
     last.set_canceled(true);
     // With any revision here, a client hears "compacted".
     base::Revision resume = why == base::Code::kCompacted ? batch.resume : base::Revision();
+    // etcd names the revision of the compaction, where the keys can still be read. But a client
+    // may watch from there. If those changes are gone too, the same answer would make it loop.
+    if (resume > watch.from.next()) resume = base::Revision(resume.value - 1);
     // After a restore from a backup, the client has to read everything again.
     if (why == base::Code::kRolledBack) resume = backend_.state.revision;
     last.set_compact_revision(static_cast<std::int64_t>(resume.value));
