@@ -46,13 +46,15 @@ std::uint64_t db_quota_bytes(const Shared& shared) {
   return db_bytes(shared) + free - std::min(free, shared.space.reserve_bytes());
 }
 
-void etcd_metrics(base::MetricsText& text, const Shared& shared) {
+void etcd_metrics(base::MetricsText& text, const Shared& shared, std::uint64_t watches) {
   const auto status = shared.board.read();
   const ReplicaStatus& replica = status->replica;
   const raft::CoreStatus& core = replica.core;
   const std::uint64_t loop_ms = shared.activities.loop.at_ms.load(std::memory_order_relaxed);
   const auto role = role_name(core, shared.config.self, loop_ms, base::boot_ms(), shared.limits);
   const auto real = [](std::uint64_t value) { return static_cast<double>(value); };
+  text.family("etcd_server_id", "1, with the id of this member.", "gauge");
+  text.sample("etcd_server_id", {{"server_id", base::to_hex(shared.config.self.value)}}, 1);
   text.gauge("etcd_server_has_leader", "1 if a leader is known.", core.leader ? 1 : 0);
   text.gauge("etcd_server_is_leader", "1 if this member leads.", role == "leader" ? 1 : 0);
   text.gauge("etcd_server_is_learner", "1 if this member is a learner.", role == "learner" ? 1 : 0);
@@ -72,6 +74,7 @@ void etcd_metrics(base::MetricsText& text, const Shared& shared) {
                  shared.apply_backlog.waits());
   text.gauge("etcd_debugging_mvcc_current_revision", "The newest revision.",
              real(replica.position.revision.value));
+  text.gauge("etcd_debugging_mvcc_watcher_total", "Watches of clients.", real(watches));
   if (status->keys)
     text.gauge("etcd_debugging_mvcc_keys_total", "Keys, by the last count.", real(*status->keys));
   text.gauge("etcd_mvcc_db_total_size_in_bytes", "What the state takes on the disk.",

@@ -13,6 +13,6 @@ std::uint64_t db_bytes(const Shared& shared);
 /// The size of the state at which writes are refused: the quota, or else what the volume can hold.
 std::uint64_t db_quota_bytes(const Shared& shared);
 /// Those metrics of etcd on which its usual alerts rest.
-void etcd_metrics(base::MetricsText& text, const Shared& shared);
+void etcd_metrics(base::MetricsText& text, const Shared& shared, std::uint64_t watches);
 
 }  // namespace server

@@ -456,7 +456,7 @@ std::string node_metrics(const Shared& shared, const DoorCounters& door) {
   older_health_metrics(text, shared);
   observer_metrics(text, shared, status->observer);
   fault_metrics(text, shared);
-  if (!shared.config.listen_etcd.empty()) etcd_metrics(text, shared);
+  if (!shared.config.listen_etcd.empty()) etcd_metrics(text, shared, door.watches);
   process_metrics(text, shared.started_ms);
   return text.text();
 }
