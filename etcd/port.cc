@@ -154,6 +154,7 @@ class Port::Impl final : private kj::TaskSet::ErrorHandler {
   /// The first bytes tell whether the client speaks HTTP/2.
   kj::Promise<void> serve(std::shared_ptr<net::Socket> socket) {
     static constexpr std::string_view kPreface = "PRI * HTTP/2.0";
+    socket->attach(options_.client_mark.lock());
     return socket->fill(kPreface.size()).then([this, socket](bool) -> kj::Promise<void> {
       const std::string_view all(socket->data(), socket->available());
       return all.starts_with(kPreface) ? serve_grpc(socket) : serve_http1(state_, socket);

@@ -29,6 +29,8 @@ struct PortOptions {
   bool joins = false;  // the member was started with --join
   std::vector<InitialMember> initial_cluster{};
   std::uint32_t max_connections = 4096;  // at each address
+  std::uint32_t max_txn_ops = 128;       // in each branch of a transaction
+  std::weak_ptr<void> client_mark{};     // each connection holds it
   /// A connection meets these from its first call that is no operator's. Null: there are none.
   net::LinkFaults* faults = nullptr;
 };

@@ -110,7 +110,7 @@ class Socket : public std::enable_shared_from_this<Socket> {
   /// closed.
   const std::string& refusal() const { return refusal_; }
   /// Keeps `token` until the socket is gone.
-  void attach(std::shared_ptr<void> token) { token_ = std::move(token); }
+  void attach(std::shared_ptr<void> token) { tokens_.push_back(std::move(token)); }
 
  private:
   friend class DetachedSocket;
@@ -145,7 +145,7 @@ class Socket : public std::enable_shared_from_this<Socket> {
   std::unique_ptr<Tls> tls_;              // null: nothing is encrypted
   std::shared_ptr<SocketFaults> faults_;  // null: there are none
   bool flush_awaited_ = false;            // a timer will call flush()
-  std::shared_ptr<void> token_;
+  std::vector<std::shared_ptr<void>> tokens_;
   bool open_ = true;
   std::string close_reason_;
   std::string refusal_;

@@ -48,6 +48,7 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
         options_(thread.options_),
         shared_(thread.shared_),
         max_clients_(most_clients(options_)),
+        client_mark_(thread.ports_.state.apply.client_mark()),
         ticker_(loop, [this] { turn(); }),
         host_(loop, options_.pipeline, shared_,
               {.send = thread.ports_.send,
@@ -103,7 +104,8 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
     if (!clients) return clients.status();
     client_listener_ = std::move(clients).value();
     if (!shared_.config.listen_etcd.empty()) {
-      etcd_ = std::make_unique<EtcdDoor>(loop_, *client_, http_, client_listener_->port());
+      etcd_ = std::make_unique<EtcdDoor>(loop_, *client_, http_, client_listener_->port(),
+                                         client_mark_);
       if (base::Status status = etcd_->port().listen(); !status.is_ok()) return status;
     }
     if (shared_.config.auto_join) connections_.add(claim_place(loop_, shared_));
@@ -171,6 +173,7 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
         return {base::Code::kOverloaded, "this member has too many clients: use another one"};
       }
       met->attach(clients_);
+      met->attach(client_mark_.lock());
       if (shared_.config.allow_faults) {
         met->meet(std::make_shared<net::SocketFaults>(shared_.faults.links(), net::kClients, seed));
       }
@@ -299,6 +302,7 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
   Shared& shared_;
   DoorCounters counters_;
   const std::uint32_t max_clients_;
+  const std::weak_ptr<void> client_mark_;
   net::Ticker ticker_;
   std::uint64_t next_bounding_ms_ = 0;
   std::uint64_t connections_met_ = 0;

@@ -30,7 +30,7 @@ std::string_view audit_of(int code) {
 }
 
 etcd::PortOptions port_options(const Config& config, net::LinkFaults& faults,
-                               std::uint16_t client_port) {
+                               std::uint16_t client_port, std::weak_ptr<void> client_mark) {
   const std::string& host = config.listen_client.host;
   const bool everywhere = host == "0.0.0.0" || host == "::";
   etcd::PortOptions options{
@@ -41,7 +41,9 @@ etcd::PortOptions port_options(const Config& config, net::LinkFaults& faults,
       .member = config.self,
       .cluster_token = config.cluster_token,
       .time_scale = config.time_scale,
-      .joins = config.join};
+      .joins = config.join,
+      .max_txn_ops = config.max_txn_ops,
+      .client_mark = std::move(client_mark)};
   if (config.allow_faults) options.faults = &faults;
   // IPv6 too, as in etcd, unless that has addresses of its own.
   const bool has_ipv6 = std::ranges::any_of(options.listen, [](const net::Address& each) {
@@ -59,12 +61,14 @@ etcd::PortOptions port_options(const Config& config, net::LinkFaults& faults,
 }  // namespace
 
 EtcdDoor::EtcdDoor(net::Loop& loop, ClientDoor& clients, const HttpDoor& http,
-                   std::uint16_t client_port)
+                   std::uint16_t client_port, std::weak_ptr<void> client_mark)
     : loop_(loop),
       clients_(clients),
       parts_(clients.parts()),
       http_(http),
-      port_(loop, port_options(parts_.shared.config, parts_.shared.faults.links(), client_port),
+      port_(loop,
+            port_options(parts_.shared.config, parts_.shared.faults.links(), client_port,
+                         std::move(client_mark)),
             *this) {}
 
 etcd::MemberView EtcdDoor::view() const {

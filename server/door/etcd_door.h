@@ -11,7 +11,8 @@ namespace server {
 class EtcdDoor final : private etcd::Host {
  public:
   /// `client_port`: the number of it. Requires: the configuration has `listen_etcd`.
-  EtcdDoor(net::Loop& loop, ClientDoor& clients, const HttpDoor& http, std::uint16_t client_port);
+  EtcdDoor(net::Loop& loop, ClientDoor& clients, const HttpDoor& http, std::uint16_t client_port,
+           std::weak_ptr<void> client_mark);
 
   etcd::Port& port() { return port_; }
 

@@ -48,8 +48,9 @@ struct Config {
   net::Address listen_http{"127.0.0.1", 7402};
   std::vector<net::Address> listen_etcd;  // empty: this member does not serve etcd's API
   std::optional<net::Address> advertise_etcd;
-  std::string certs;      // the folder with this member's certificates; empty: no TLS
-  bool insecure = false;  // without TLS, it may listen where other machines reach it
+  std::uint32_t max_txn_ops = 128;  // at the etcd port; 1 … 4,000
+  std::string certs;                // the folder with this member's certificates; empty: no TLS
+  bool insecure = false;            // without TLS, it may listen where other machines reach it
   /// false: the client ports also take a password without a certificate.
   bool client_cert_auth = true;
   LogFormat log_format = LogFormat::kConsole;

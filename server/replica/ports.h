@@ -94,6 +94,9 @@ class ApplyPort {
   virtual base::Index durable_applied() const = 0;
   /// Whether somebody waits here for changes as they come. Then entries should not come late.
   virtual bool watched() const = 0;
+  /// Whether a client is connected here. It may read a key right after another member has
+  /// acknowledged its put.
+  virtual bool has_clients() const { return false; }
 };
 
 /// Snapshots of the state, which members send to each other. On the apply thread and the disk

@@ -34,7 +34,8 @@ void Replica::receive(raft::Message message) {
         }
       },
       message.body);
-  step(raft::Receive{std::move(message), !pending_.empty() || ports_.apply->watched()});
+  const bool waits = !pending_.empty() || ports_.apply->has_clients() || ports_.apply->watched();
+  step(raft::Receive{std::move(message), waits});
 }
 
 /// Proposes the upgrade, or finishes its request. Returns false if it has to wait for the members.

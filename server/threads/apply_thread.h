@@ -114,6 +114,9 @@ class ApplyThread : public ApplyPort {
     return has_waiting_pull_.load(std::memory_order_relaxed) ||
            base::boot_ms() < watched_until_ms_.load(std::memory_order_relaxed);
   }
+  bool has_clients() const override { return clients_.use_count() > 1; }
+  /// Each connection of a client holds this for as long as it is open. Any thread.
+  std::weak_ptr<void> client_mark() const { return clients_; }
   /// Freezes the state once everything is applied that was handed over before, and gives it to
   /// `take`, on the apply thread.
   void freeze(std::function<void(kv::StateSnapshot)> take) {
@@ -217,6 +220,7 @@ class ApplyThread : public ApplyPort {
   const Fatal fatal_;
   Activity& activity_;
   ProcessFaults& faults_;
+  const std::shared_ptr<void> clients_ = std::make_shared<char>();
   std::atomic<std::uint64_t> sessions_{0};
   std::atomic<std::uint64_t> durable_applied_{0};
   std::uint64_t next_learning_ms_ = 0;

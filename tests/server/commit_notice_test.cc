@@ -45,6 +45,14 @@ TEST_F(CommitNotice, IsNotSentUntilAWatchBegins) {
   EXPECT_TRUE(is_current());
 }
 
+TEST_F(CommitNotice, IsSentWhileAClientIsConnected) {
+  for (const bool is_connected : {true, false}) {
+    follower_.is_connected = is_connected;
+    write();
+    EXPECT_EQ(is_current(), is_connected);
+  }
+}
+
 TEST_F(CommitNotice, EndsAReadThatCameBeforeTheAcknowledgement) {
   follower_.log_hangs = true;
   write();

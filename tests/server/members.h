@@ -45,6 +45,7 @@ class Member : public LogPort,
   void flush() override { ++flushes; }
   base::Index durable_applied() const override { return durable; }
   bool watched() const override { return is_watched; }
+  bool has_clients() const override { return is_connected; }
   // SnapshotPort
   void read(raft::SnapshotReadRequest request) override { snapshot_reads.push_back(request); }
   void drop(base::MemberId peer) override { snapshot_drops.push_back(peer); }
@@ -83,7 +84,8 @@ class Member : public LogPort,
   int flushes = 0;
   bool log_hangs = false;
   bool apply_hangs = false;
-  bool is_watched = true;  // so that followers apply at once
+  bool is_watched = true;     // so that followers apply at once
+  bool is_connected = false;  // a client is
 
  private:
   void follow_command(const raft::Entry& entry);
