@@ -41,6 +41,10 @@ GrpcStatus grpc_status_of(const base::Status& status) {
   return {kUnavailable, "etcdserver: no leader"};
 }
 
+GrpcStatus too_many_operations() {
+  return {kInvalidArgument, "etcdserver: too many operations in txn request"};
+}
+
 GrpcStatus message_too_large(std::size_t max_bytes) {
   return {kResourceExhausted, "grpc: received message larger than max (" +
                                   std::to_string(max_bytes) + " bytes): request is too large"};

@@ -39,6 +39,7 @@ GrpcStatus grpc_status_of(const base::Status& status);
 
 /// What gRPC itself says of a message above the limit of the port.
 GrpcStatus message_too_large(std::size_t max_bytes);
+GrpcStatus too_many_operations();
 
 /// The status of HTTP under which etcd's JSON gateway reports this code.
 int http_status_of(int code);

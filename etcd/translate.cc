@@ -116,7 +116,7 @@ GrpcStatus add(const Request& from, std::vector<kv::Operation>& to) {
 }
 
 GrpcStatus to_operations(const google::protobuf::RepeatedPtrField<rpc::RequestOp>& from,
-                         std::vector<kv::Operation>& to) {
+                         std::vector<kv::Operation>& to, std::size_t max_txn_ops) {
   for (const rpc::RequestOp& each : from) {
     GrpcStatus status;
     if (each.has_request_range()) {
@@ -127,7 +127,7 @@ GrpcStatus to_operations(const google::protobuf::RepeatedPtrField<rpc::RequestOp
       status = add<kv::DeleteOperation>(each.request_delete_range(), to);
     } else if (each.has_request_txn()) {
       kv::Transaction inner;
-      status = to_transaction(each.request_txn(), inner);
+      status = to_transaction(each.request_txn(), inner, max_txn_ops);
       to.emplace_back(std::move(inner));
     } else {
       status = grpc_status_of({base::Code::kKeyNotFound, ""});  // as etcd says it
@@ -174,17 +174,17 @@ GrpcStatus to_operation(const rpc::DeleteRangeRequest& from, kv::DeleteOperation
   return {};
 }
 
-GrpcStatus to_transaction(const rpc::TxnRequest& from, kv::Transaction& to) {
-  const int most = static_cast<int>(kv::Limits().operations);
-  if (from.compare_size() > most || from.success_size() > most || from.failure_size() > most) {
-    return {kInvalidArgument, "etcdserver: too many operations in txn request"};
-  }
+GrpcStatus to_transaction(const rpc::TxnRequest& from, kv::Transaction& to,
+                          std::size_t max_txn_ops) {
+  if (std::cmp_greater(from.compare_size(), std::min(max_txn_ops, kv::Limits().operations)) ||
+      std::cmp_greater(std::max(from.success_size(), from.failure_size()), max_txn_ops))
+    return too_many_operations();
   for (const rpc::Compare& each : from.compare()) {
     GrpcStatus status = to_compare(each, to.compares.emplace_back());
     if (!status.is_ok()) return status;
   }
-  GrpcStatus status = to_operations(from.success(), to.then);
-  return status.is_ok() ? to_operations(from.failure(), to.otherwise) : status;
+  GrpcStatus status = to_operations(from.success(), to.then, max_txn_ops);
+  return status.is_ok() ? to_operations(from.failure(), to.otherwise, max_txn_ops) : status;
 }
 
 bool needs_all(const RangeRequest& request) {

@@ -13,7 +13,9 @@ namespace etcd {
 GrpcStatus to_operation(const rpc::RangeRequest& from, kv::RangeOperation& to);
 GrpcStatus to_operation(const rpc::PutRequest& from, kv::PutOperation& to);
 GrpcStatus to_operation(const rpc::DeleteRangeRequest& from, kv::DeleteOperation& to);
-GrpcStatus to_transaction(const rpc::TxnRequest& from, kv::Transaction& to);
+/// `max_txn_ops`: for each branch. The result may need fold().
+GrpcStatus to_transaction(const rpc::TxnRequest& from, kv::Transaction& to,
+                          std::size_t max_txn_ops = kv::Limits().operations);
 
 void to_response(kv::KeyValue from, rpc::KeyValue& to);
 void to_response(const kv::PutResult& from, rpc::PutResponse& to);

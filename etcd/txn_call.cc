@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "etcd/folding.h"
 #include "etcd/long_answer.h"
 #include "etcd/translate.h"
 #include "kv/size.h"
@@ -69,21 +70,22 @@ class TxnCall : public std::enable_shared_from_this<TxnCall> {
 
   kj::Promise<Answer> run() {
     kv::Transaction transaction;
-    if (GrpcStatus status = to_transaction(*request_, transaction); !status.is_ok())
-      return refuse(std::move(status));
+    GrpcStatus status = to_transaction(*request_, transaction, backend_.port.options.max_txn_ops);
+    if (!status.is_ok()) return refuse(std::move(status));
     writes_ = kv::writes(transaction);
     if (lists_previous_ && !drop_previous(transaction))
       return refuse(grpc_status_of({base::Code::kTooLarge, ""}));
-    if (writes_) {
-      return backend_.store->write(std::move(transaction), backend_.deadline_ms)
-          .then([this](client::Outcome&& outcome) { return take(outcome); });
-    }
     // A range without a limit counts its keys while it reads them.
-    for (int i = 0; i < request_->success_size(); ++i) {
+    for (int i = 0; !writes_ && i < request_->success_size(); ++i) {
       if (auto* range =
               std::get_if<kv::RangeOperation>(&transaction.then[static_cast<unsigned>(i)]))
         range->uncounted =
             !range->count_only && (!counts_ || request_->success(i).request_range().limit() <= 0);
+    }
+    if (fold(transaction) > kv::Limits().all_operations) return refuse(too_many_operations());
+    if (writes_) {
+      return backend_.store->write(std::move(transaction), backend_.deadline_ms)
+          .then([this](client::Outcome&& outcome) { return take(outcome); });
     }
     const Source source =
         is_serializable(*request_) ? Source::kSerializable : Source::kLinearizable;
@@ -144,7 +146,7 @@ class TxnCall : public std::enable_shared_from_this<TxnCall> {
   /// results are missing.
   bool add(const rpc::TxnRequest& asked, kv::TransactionResult& result, rpc::TxnResponse& to) {
     const auto& list = result.succeeded ? asked.success() : asked.failure();
-    if (result.results.size() != static_cast<std::size_t>(list.size())) return false;
+    if (!unfold(result, static_cast<std::size_t>(list.size()))) return false;
     to.set_succeeded(result.succeeded);
     for (int i = 0; i < list.size(); ++i) {
       kv::OperationResult& each = result.results[static_cast<std::size_t>(i)];
@@ -214,7 +216,8 @@ class TxnCall : public std::enable_shared_from_this<TxnCall> {
       parts.push_back(std::move(range));
     } else {
       std::vector<kv::KeyRange> written;
-      for (std::size_t i = 0; i < next_; ++i) {
+      // No earlier operation has written the key of a put.
+      for (std::size_t i = 0; i < next_ && !ran.asked.has_request_put(); ++i) {
         if (ran_[i].wrote()) written.push_back(ran_[i].written());
       }
       parts = parts_between_writes(range, std::move(written), result_.revision);

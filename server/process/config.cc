@@ -199,6 +199,8 @@ Status read_numbers(const Texts& texts, Config* config) {
     return wrong("memory-bytes",
                  "at least " + std::to_string(kLeastMemoryBytes) + ", or 0 for the default");
   }
+  status = read_number("max-txn-ops", texts.max_txn_ops, 1u, 4000u, &config->max_txn_ops);
+  if (!status.is_ok()) return status;
   status = read_number("probe-ms", texts.probe_ms, 0u, 3'600'000u, &config->probe_ms);
   if (!status.is_ok()) return status;
   status = read_number("scrub-ms", texts.scrub_ms, 0u, 2'000'000'000u, &config->scrub_ms);

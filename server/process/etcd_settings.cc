@@ -28,7 +28,8 @@ std::string advice_on_etcd_setting(std::string_view key) {
        "use certs, a folder with ca.crt, tls.crt and tls.key"},
       {" force-new-cluster ", "run `holdfast recover`"},
       {" logger log-outputs ", "a member logs to stderr; see log-format"},
-      {" max-request-bytes max-txn-ops ", "leave it out, since the limits are fixed"},
+      {" max-request-bytes ", "leave it out, since a request has at most about 1.5 MiB"},
+      {" max-txn-ops ", "use max-txn-ops, with at most 4000"},
       {" auth-token pre-vote strict-reconfig-check enable-grpc-gateway ", "leave it out"},
   };
   constexpr std::string_view kOfVariable = "etcd-";

@@ -20,6 +20,7 @@ struct Texts {
   std::string certs;                                    // empty: no TLS
   std::string client_cert_auth = "true";
   std::string insecure = "false";
+  std::string max_txn_ops = "128";
   std::string log_format = "console";
   std::string log_level = "info";
   std::string allow_faults = "false";
@@ -73,6 +74,9 @@ inline constexpr OptionRow kOptions[] = {
     {kAdvertiseEtcd, &Texts::advertise_etcd,
      "HOST:PORT that clients of etcd are told (default: the first of --listen-etcd\nthat is not "
      "loopback)"},
+    {"max-txn-ops", &Texts::max_txn_ops,
+     "operations in each branch of a transaction at the etcd port (1 to 4000);\n"
+     "compares stay at 128, and 4096 bounds them and both branches together"},
     {"certs", &Texts::certs,
      "the folder with ca.crt, tls.crt and tls.key of this member, or the one in which\n"
      "`holdfast cert member` has made it; all ports then use TLS"},

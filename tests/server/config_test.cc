@@ -136,6 +136,8 @@ TEST(Config, RefusesWithExitCode2AndSaysWhy) {
       {with({"--listen-etcd", "h:1", "--advertise-etcd", "0.0.0.0:1"}), "name one host"},
       {with({"--listen-etcd", "h:1", "--advertise-etcd", "h:0"}), "name one host"},
       {with({"--listen-etcd", "h:1", "--advertise-etcd", "a:1,b:2"}), "takes one address"},
+      {with({"--max-txn-ops", "0"}), "--max-txn-ops"},
+      {with({"--max-txn-ops", "4001"}), "4000"},
       {with({"--auto-join"}), "the client address of 'n2'"},
       {{"--name", "n1", "--data-dir", "/d", "--cluster-token", "t", "--initial-cluster",
         "n1=127.0.0.1:1@127.0.0.1:2", "--auto-join"},
