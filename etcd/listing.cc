@@ -94,14 +94,19 @@ void Listing::add(Pager::Items items, const Snapshot::Sizes& sizes) {
   const bool needs_values = sorts_ && request_.sort_target() == rpc::RangeRequest::VALUE;
   const bool has_room =
       others_bytes_ + held_bytes_ <= kKeptBytes && !backend_.state.memory.is_short();
-  if (holds_values_ && (!has_room || expects_too_much()) && !needs_values) drop_values();
+  if (holds_values_ && !has_room && !needs_values) drop_values();
+  if (holds_values_ && expects_too_much()) {
+    holds_values_ = false;
+    pager_.mark();
+  }
   counted_.set(held_bytes_);
 }
 
-/// Large values are cheap to measure, and dear to read twice. So they are not kept on the chance
-/// that the range ends soon.
+/// Large values are cheap to measure. So only the first ones are kept on the chance that the range
+/// ends soon, and the second pass goes on behind them.
 bool Listing::expects_too_much() const {
-  if (sorts_ || size_ == 0 || is_measured() || !pager_.has_snapshot()) return false;
+  constexpr std::size_t kFirstBytes = 3 << 20;
+  if (sorts_ || held_bytes_ < kFirstBytes || is_measured() || !pager_.has_snapshot()) return false;
   const std::size_t item_bytes = encoded_bytes_ / size_;
   return item_bytes >= kv::kLargeValueBytes && limit_ > kKeptBytes / item_bytes;
 }
@@ -130,22 +135,23 @@ kj::Promise<Pager::Page> Listing::next() {
 }
 
 kj::Promise<Pager::Page> Listing::next_items() {
-  if (held_.empty()) {
+  if (sent_ >= held_.size()) {
     if (pager_.is_done()) return Pager::Page(base::Status(base::Code::kInternal, "keys are gone"));
     return pager_.next(0);
   }
   Pager::Items items;
   std::vector<std::string> keys;
+  const bool has_values = holds_values_ || !sorts_;
   for (std::size_t i = sent_, bytes = 0;
        i < held_.size() && bytes < kPageBytes && keys.size() < kv::Limits().operations; ++i) {
     bytes += held_[i].encoded_bytes;
-    if (holds_values_) {
+    if (has_values) {
       items.push_back(std::move(held_[i].item));
     } else {
       keys.push_back(held_[i].item.key);
     }
   }
-  return holds_values_ ? kj::Promise<Pager::Page>(std::move(items)) : pager_.fetch(keys);
+  return has_values ? kj::Promise<Pager::Page>(std::move(items)) : pager_.fetch(keys);
 }
 
 Pager::Page Listing::sending(Pager::Page page) {

@@ -61,7 +61,7 @@ class Listing {
   std::size_t others_bytes_ = 0;
   std::uint64_t visited_ = 0, passed_ = 0, size_ = 0, sent_ = 0;
   std::size_t encoded_bytes_ = 0;
-  std::vector<Held> held_;  // all items, or only their keys, or none
+  std::vector<Held> held_;  // all items, or the first ones, or all keys, or none
   bool holds_values_ = true;
   std::size_t held_bytes_ = 0;
   HeldBytes counted_;

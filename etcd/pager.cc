@@ -60,11 +60,6 @@ void Pager::skip(const kv::RangeResult& page) {
   }
 }
 
-void Pager::rewind() {
-  part_ = 0;
-  next_.clear();
-}
-
 kj::Promise<Pager::Page> Pager::fetch(const std::vector<std::string>& keys) {
   std::vector<kv::RangeOperation> ranges;
   for (const std::string& key : keys) {

@@ -3,6 +3,8 @@
 
 #include <memory>
 #include <string>
+#include <tuple>
+#include <utility>
 #include <vector>
 
 #include "etcd/backend.h"
@@ -27,7 +29,9 @@ class Pager {
   kj::Promise<Page> next(std::uint64_t limit, Snapshot::Sizes sizes = nullptr);
   /// Goes on as if next() had returned this.
   void skip(const kv::RangeResult& page);
-  void rewind();
+  /// rewind() goes back to this place, or else to the beginning.
+  void mark() { mark_ = {part_, next_}; }
+  void rewind() { std::tie(part_, next_) = mark_; }
   /// The first of these keys, at least one. Requires: next() has returned them.
   kj::Promise<Page> fetch(const std::vector<std::string>& keys);
 
@@ -40,6 +44,7 @@ class Pager {
   std::shared_ptr<Snapshot> snapshot_;
   std::size_t part_ = 0;
   std::string next_;  // where that part goes on; empty: at its beginning
+  std::pair<std::size_t, std::string> mark_;
 };
 
 /// The parts of `range` as a transaction has seen it, after it had changed the keys of `written`.

@@ -23,8 +23,14 @@ namespace {
 
 using base::Status;
 
-/// Half a block. A long read needs the block of such a row only once, so it passes the cache by.
+/// Half a block. A long read needs the block of such a row only once.
 constexpr std::size_t kLargeRowBytes = 2048;
+
+/// How much of the block cache long reads may fill with large rows in a second. A short list that
+/// is read again and again then comes from the cache, and a long one evicts little.
+std::int64_t list_cache_bytes(const MemoryBudget& memory) {
+  return static_cast<std::int64_t>(memory.block_cache_bytes() / 8);
+}
 
 /// If so much of a new file are removals, RocksDB soon merges it with the rows that they remove.
 /// Where values are only replaced, it is a little more than half (SweepPace).
@@ -180,6 +186,7 @@ base::Result<std::shared_ptr<RocksInstance>> RocksInstance::open(const std::stri
   const Volume volume = volume_at(path);
   auto instance = std::make_shared<RocksInstance>();
   instance->memtable_bytes = storage::memtable_bytes(volume, memory);
+  instance->list_cache_bytes = storage::list_cache_bytes(memory);
   instance->marks_removals =
       rocksdb::NewCompactOnDeletionCollectorFactory(1 << 20, SIZE_MAX, kMostlyRemovals);
   auto [options, descriptors] = state_options(volume, memory);
@@ -273,6 +280,7 @@ void RocksEngine::follow_free_room() {
 /// those below. It does all of this on threads of its own.
 std::uint64_t RocksEngine::reclaim(bool urgent) {
   follow_free_room();
+  instance_->list_cache_bytes = list_cache_bytes(memory_);
   rocksdb::DB& db = *instance_->db;
   std::uint64_t changes = 0, removals = 0;
   for (const kv::Space space : {kv::Space::kLatest, kv::Space::kHistory}) {  // those with values
@@ -371,9 +379,11 @@ class RocksSnapshot final : public kv::EngineSnapshot {
     if (instance_->db == nullptr) return gone();
     rocksdb::ReadOptions options;
     options.snapshot = snapshot_;
-    options.fill_cache = !reads_large_rows_;
+    options.fill_cache = !reads_large_rows_ || instance_->list_cache_bytes > 0;
     auto row = storage::read(*instance_, space, key, options);
     reads_large_rows_ = row && row.value() && row.value()->size() >= kLargeRowBytes;
+    if (reads_large_rows_ && options.fill_cache)
+      instance_->list_cache_bytes -= static_cast<std::int64_t>(row.value()->size());
     return row;
   }
   Status scan(

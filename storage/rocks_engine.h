@@ -7,6 +7,7 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -49,6 +50,8 @@ struct RocksInstance {
   std::vector<rocksdb::ColumnFamilyHandle*> families;  // by space; owned, closed before db
   std::optional<BottommostCompactor> bottommost;
   std::uint64_t memtable_bytes = 0;
+  /// So many more bytes of large rows may long reads put into the block cache, until reclaim().
+  std::atomic<std::int64_t> list_cache_bytes{0};
   std::shared_mutex in_use;                      // keeps close() away from readers on other threads
   std::mutex mutex;                              // never held while the disk is used
   std::set<const rocksdb::Snapshot*> snapshots;  // not released yet; guarded by mutex
