@@ -367,6 +367,19 @@ Reading::Reading(std::vector<Operation> operations, TransactionResult result, co
   }
 }
 
+void Reading::derive_count(Counts& counts) {
+  for (std::size_t i = 0; i < operations_.size() && !counting_; ++i) {
+    auto* range = std::get_if<RangeOperation>(&operations_[i]);
+    if (range == nullptr || range->uncounted || range->range.end.empty() ||
+        range->time != HybridTime() || range->revision > past_.revision)
+      continue;
+    counting_ = i;
+    derived_ = counts.derive(range->range, range->revision ? range->revision : past_.revision);
+    range->uncounted = derived_.has_value();
+  }
+  if (derived_) counts.record_from(past_.revision);
+}
+
 Status Reading::begin(RowReader& rows, std::size_t slice_bytes, const IsLate& is_late) {
   CHECK(running_ == 0 && !range_ && !history_ && !snapshot_, "a reading begins once");
   return slice(rows, slice_bytes, is_late);
@@ -419,7 +432,14 @@ Status Reading::slice_range(RowReader& rows, ReadBudget& budget) {
   }
   const Status status = range_->advance(rows, budget);
   if (!status.is_ok() || !range_->done()) return status;
-  results_.emplace_back(range_->take());
+  RangeResult found = range_->take();
+  if (running_ == counting_ && derived_) {
+    found.count = *derived_;
+  } else if (running_ == counting_ && tell_count_) {
+    const Revision at = operation.revision ? operation.revision : past_.revision;
+    tell_count_({operation.range, at, found.count});
+  }
+  results_.emplace_back(std::move(found));
   range_.reset();
   ++running_;
   return Status::ok();

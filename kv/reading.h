@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "kv/counts.h"
 #include "kv/engine.h"
 #include "kv/row.h"
 #include "kv/types.h"
@@ -177,6 +178,14 @@ class Reading {
   Reading(const Reading&) = delete;
   Reading& operator=(const Reading&) = delete;
 
+  /// Spares the first operation that counts a range its walk, if `counts` can derive the count.
+  /// Call it before begin().
+  void derive_count(Counts& counts);
+  /// Whether derive_count() has found such an operation.
+  bool counts_keys() const { return counting_.has_value(); }
+  /// If that operation has to walk, `tell` gets its count, on the thread that runs its last slice.
+  void tell_count(std::function<void(RangeCount)> tell) { tell_count_ = std::move(tell); }
+
   /// Runs the first slice. Errors: kIo, kCorrupt, kNewerFormat, kCompacted, kFutureRevision.
   base::Status begin(RowReader& rows, std::size_t slice_bytes, const IsLate& is_late = nullptr);
   /// Sets the snapshot for the later slices. Requires: begin() was called, !done(), and nothing was
@@ -196,7 +205,7 @@ class Reading {
   base::Status list(RowReader& rows);
   base::Status add_users();
 
-  const std::vector<Operation> operations_;
+  std::vector<Operation> operations_;
   const Past past_;
   const UsersResult users_;
   TransactionResult result_;
@@ -207,6 +216,9 @@ class Reading {
   std::optional<RangeScan> range_;
   std::optional<HistoryScan> history_;
   std::unique_ptr<EngineSnapshot> snapshot_;
+  std::optional<std::size_t> counting_;  // the place of the operation of derive_count()
+  std::optional<std::uint64_t> derived_;
+  std::function<void(RangeCount)> tell_count_;
 };
 
 }  // namespace kv

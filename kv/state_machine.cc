@@ -58,6 +58,7 @@ class Machine final : public StateMachine {
   Result<std::unique_ptr<Reading>> begin_read(const Transaction& transaction,
                                               std::size_t slice_bytes,
                                               const IsLate& is_late) override;
+  void remember(RangeCount count) override { counts_.remember(std::move(count)); }
   Result<Changes> changes(Revision after, bool previous, std::size_t slice_bytes,
                           const std::vector<KeyRange>& ranges,
                           std::optional<std::uint32_t> fragment_from) override;
@@ -105,7 +106,7 @@ class Machine final : public StateMachine {
   }
   void take(Executed executed);
   /// What a transaction of `author` needs to know.
-  Basis basis(const Author& author, SessionId session) const;
+  Basis basis(const Author& author, SessionId session);
   void add(LeaseChange change);
   Result<UsersResult> users_for(const std::vector<Operation>& operations, const Author& by) const;
   Status load_leases();
@@ -119,6 +120,7 @@ class Machine final : public StateMachine {
   std::function<Status(ClusterVersion)> gate_ = [](ClusterVersion) { return Status::ok(); };
   Overlay overlay_;
   Sessions sessions_;
+  Counts counts_;
   Position position_;
   bool pending_ = false;  // something has changed since the last commit
   RetentionRule retention_;
@@ -171,7 +173,7 @@ void Machine::add(LeaseChange change) {
   lease_changes_.push_back(std::move(change));
 }
 
-Basis Machine::basis(const Author& author, SessionId session) const {
+Basis Machine::basis(const Author& author, SessionId session) {
   const auto own = leases_of_.find(author.user);
   return {past(),
           position_.retention,
@@ -180,7 +182,8 @@ Basis Machine::basis(const Author& author, SessionId session) const {
           leases_,
           own == leases_of_.end() ? 0 : own->second,
           *rights_,
-          position_.cluster_version};
+          position_.cluster_version,
+          &counts_};
 }
 
 /// Checks that the history ends at the revision of the position. If it went on, the next
@@ -221,6 +224,7 @@ Status Machine::install(std::unique_ptr<IncomingEngine> incoming) {
   if (!status.is_ok()) return fail(status);
   position_ = Position();
   status = load();
+  counts_.reset(position_.revision);
   return status.is_ok() ? status : fail(status);
 }
 
@@ -516,6 +520,7 @@ Result<std::unique_ptr<Reading>> Machine::begin_read(const Transaction& transact
   if (!users.is_ok()) return users.status();
   auto reading = std::make_unique<Reading>(std::move(operations), std::move(chosen->result), past(),
                                            limits_, std::move(users).value());
+  reading->derive_count(counts_);
   status = reading->begin(overlay_, slice_bytes, is_late);
   if (!status.is_ok()) return status;
   if (reading->done()) return reading;
@@ -524,6 +529,7 @@ Result<std::unique_ptr<Reading>> Machine::begin_read(const Transaction& transact
   auto frozen = engine_->snapshot();
   if (!frozen.is_ok()) return frozen.status();
   reading->freeze(std::move(frozen).value());
+  if (reading->counts_keys()) counts_.record_from(position_.revision);
   return reading;
 }
 

@@ -100,6 +100,8 @@ class StateMachine {
   virtual base::Result<std::unique_ptr<Reading>> begin_read(const Transaction& transaction,
                                                             std::size_t slice_bytes,
                                                             const IsLate& is_late = nullptr) = 0;
+  /// Takes what Reading::tell_count() has told, so that later counts of that range need no walk.
+  virtual void remember(RangeCount count) = 0;
   /// The whole read at once.
   base::Result<TransactionResult> read(const Transaction& transaction);
   /// The changes after a revision, as kv::changes() reads them from the latest state. Compacted

@@ -78,6 +78,7 @@ class Execution {
         cluster_version_(basis.cluster_version),
         index_(basis.index),
         session_(basis.session),
+        counts_(basis.counts),
         leases_(basis.leases),
         own_leases_(basis.own_leases),
         by_(by),
@@ -148,6 +149,7 @@ class Execution {
   const ClusterVersion cluster_version_;
   const Index index_;
   const SessionId session_;
+  Counts* const counts_;
   std::uint64_t leases_;      // how many there are
   std::uint64_t own_leases_;  // how many of them the author has granted
   const Author& by_;
@@ -440,6 +442,8 @@ void Execution::write(Event event, const Version& replaced) {
   effects_.add(std::uint64_t{event.deleted}).add(item.key).add(item.value);
   effects_.add(item.create_revision.value).add(item.modify_revision.value).add(item.version);
   effects_.add(item.lease.value).add(item.time.value);
+  if (counts_ != nullptr && (event.deleted || item.version == 1))
+    counts_->add(revision_, item.key, !event.deleted);
   store_event(std::move(event), replaced, cluster_version_, overlay_);
 }
 
@@ -486,6 +490,7 @@ Result<Executed> execute(const Transaction& transaction, const Basis& basis, con
     const Status status = std::visit(execution, *operation);
     if (is_refusal(status.code())) {
       overlay.roll_back();
+      if (basis.counts != nullptr) basis.counts->roll_back(basis.past.revision.next());
       executed.refusal = status;
       return executed;
     }

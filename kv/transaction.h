@@ -25,6 +25,7 @@ struct Basis {
   std::uint64_t own_leases = 0;        // how many of them the author has granted
   const Rights& rights = kNotChecked;  // before the transaction
   ClusterVersion cluster_version = kFirstClusterVersion;
+  Counts* counts = nullptr;  // hears of creates and deletes; null: nobody does
 };
 
 /// The result of a transaction, and how the state has changed.

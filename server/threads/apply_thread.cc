@@ -187,6 +187,10 @@ Status ApplyThread::serve(Work& work) {
   if (auto* freeze_work = std::get_if<FreezeWork>(&work)) return serve_freeze(*freeze_work);
   if (auto* install_work = std::get_if<InstallWork>(&work)) return serve_install(*install_work);
   if (auto* pull_work = std::get_if<PullWork>(&work)) return serve_pull(*pull_work);
+  if (auto* count = std::get_if<kv::RangeCount>(&work)) {
+    machine_->remember(std::move(*count));
+    return Status::ok();
+  }
   if (const auto* failed = std::get_if<FailedRead>(&work))
     return is_answer(failed->status.code()) ? Status::ok() : failed->status;
   return flush_for_cut();
@@ -348,6 +352,7 @@ Status ApplyThread::serve_read(ReadWork& work) {
   } else if (begun.value()->done()) {
     answer_read(work.request, begun.value()->take(), machine_->position());
   } else {
+    begun.value()->tell_count([this](kv::RangeCount count) { queue_.push(std::move(count)); });
     auto frozen = machine_->snapshot();
     if (!frozen) return frozen.status();
     auto state = std::make_shared<kv::StateSnapshot>(std::move(frozen).value());

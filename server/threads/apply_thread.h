@@ -177,8 +177,8 @@ class ApplyThread : public ApplyPort {
     ChangesPull pull;
     std::function<void(PulledChanges)> done;
   };
-  using Work =
-      std::variant<ApplyWork, ReadWork, FailedRead, FlushWork, FreezeWork, InstallWork, PullWork>;
+  using Work = std::variant<ApplyWork, ReadWork, FailedRead, FlushWork, FreezeWork, InstallWork,
+                            PullWork, kv::RangeCount>;
 
   static bool merge(Work& work, Work& next);
   base::Status serve(Work& work);

@@ -5,6 +5,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -79,6 +80,35 @@ func podWrites(c *contest) {
 	c.memory("after the updates")
 }
 
+func podCounts(c *contest) {
+	const row = "count the pods again, while one comes and goes"
+	counts := 0
+	c.measureReads("count the pods for the first time", "a count", 1, func(ctx context.Context, s *store) error {
+		counts++ // each range begins at another place before the first pod
+		got, err := s.client.Get(ctx, fmt.Sprint(pods, ".", counts), clientv3.WithRange(pods.key(len(s.pods))),
+			clientv3.WithCountOnly())
+		if err != nil {
+			return err
+		}
+		return expect("the count of the pods", int(got.Count), len(s.pods))
+	})
+	// The client asks the members in turn, so each sees a write between two of its counts. The figure includes it.
+	c.measure(row, "a count", func(s *store, _ int) (int, error) {
+		extra, members := pods.key(len(s.pods)), len(s.Endpoints)
+		countAtEach := func(ctx context.Context, wanted int) (err error) {
+			for i := 0; i < members && err == nil; i++ {
+				_, err = s.count(ctx, string(pods), wanted)
+			}
+			return err
+		}
+		done, err := repeat(turnLength, 1, func(ctx context.Context, _, _ int) error {
+			return cmp.Or(s.put(ctx, extra, smallBytes), countAtEach(ctx, len(s.pods)+1),
+				errorOf(s.client.Delete(ctx, extra)), countAtEach(ctx, len(s.pods)))
+		})
+		return done * 2 * members, err
+	})
+}
+
 func podReads(c *contest) {
 	createPods(c)
 	get := func(ctx context.Context, s *store) error {
@@ -91,9 +121,7 @@ func podReads(c *contest) {
 	}
 	c.measureReads("get a pod, 64 readers", "a get", 64, get)
 	c.measureReads("get a pod, 1 reader", "a get", 1, get)
-	c.measureReads("count the pods", "a count", 1, func(ctx context.Context, s *store) error {
-		return errorOf(s.count(ctx, string(pods), len(s.pods)))
-	})
+	podCounts(c)
 	c.measureReads("first page of the pods, with their count", "a page", 1, func(ctx context.Context, s *store) error {
 		return errorOf(pods.page(ctx, s, 0, len(s.pods), pageKeys))
 	})
