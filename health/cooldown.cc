@@ -11,7 +11,7 @@ namespace {
 constexpr int kMaxSteps = 4, kStepsOfHelping = 3;
 /// The share of its predecessor's load that a successor must carry.
 constexpr double kSameLoad = 0.6;
-/// A link that loses packets has good seconds, so it needs so many in a row.
+/// A lossy link is fast at times. So it counts as good only after so many good seconds in a row.
 constexpr int kGoodLinkSeconds = 5;
 
 /// 15 s, a minute, and so on up to an hour.
@@ -49,7 +49,8 @@ void Cooldown::begin_round(const Samples& samples, std::uint64_t led_term) {
 }
 
 void Cooldown::end_round(const LeaderRound& round) {
-  // The bytes of a burst are logged before its bad rounds, which may have lulls between them.
+  // A burst is logged before its rounds turn bad, and good rounds may lie between the bad ones. So
+  // the highest load is kept until no round was bad for this long.
   constexpr std::uint64_t kLullMs = 3000;
   if (round.is_worse) trial_.bad_ms = now_ms_;
   slow_load_ = std::max(round.log_bytes, now_ms_ <= trial_.bad_ms + kLullMs ? slow_load_ : 0);
@@ -65,14 +66,16 @@ void Cooldown::end_round(const LeaderRound& round) {
 }
 
 bool Cooldown::holds(Stage stage) const {
-  // After a transfer in vain it holds all stages, or two of them could take turns.
+  // After a transfer that did not help, the cooldown covers all stages. Otherwise leaders could go
+  // on transferring by blaming two stages in turn.
   const bool covers = stage == last_.stage || (last_.in_vain > 0 && !trial_.has_helped);
   const int steps = last_.in_vain - (trial_.has_helped ? kStepsOfHelping : 0);
   return is_on_trial() && covers && now_ms_ < trial_.began_ms + cooldown_ms(steps);
 }
 
 bool Cooldown::holds_full_links(std::uint64_t rate) const {
-  // Only the successor knows how the trial went. A later leader may be the narrow one again.
+  // Only the direct successor sees whether a transfer has helped. A later leader may be the member
+  // with the narrow links again, so it remembers the rate only for a minute.
   const bool remembers = is_on_trial() || now_ms_ < trial_.began_ms + cooldown_ms(1);
   const bool is_same =
       last_.stage == Stage::kNetwork && rate > last_.log_bytes / 2 && rate < 2 * last_.log_bytes;

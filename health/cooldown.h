@@ -1,12 +1,13 @@
-// Keeps leadership from circling. Pure.
+// Keeps members from passing leadership around when no transfer helps. Pure.
 //
-// The load can make one stage slow wherever the leader is: if all links are narrow, each leader
-// finds its own worst, since only it sends appends. So after a transfer for slowness, the successor
-// takes that stage for load: for 15 s, and four times as long after each transfer in vain.
+// The load can make one stage slow wherever the leader is. If all links are narrow, each leader
+// finds its own links the slowest, since only it sends appends. So after a transfer for slowness,
+// the new leader does not transfer because of the same stage for 15 s. Each further transfer that
+// does not help makes this cooldown four times as long.
 //
-// If it carries the same load well, the transfer has helped. That may be luck, so it takes only
-// three steps off the cooldown. All is forgotten if the predecessor stays slow as a follower, or
-// after an hour without a bad round.
+// If the new leader carries the same load well, the transfer has helped. That may be luck, so the
+// cooldown is only shortened by three steps. It is reset if the old leader stays slow as a
+// follower, or after an hour without a bad round.
 #pragma once
 
 #include <cstdint>
@@ -33,7 +34,8 @@ class Cooldown {
   bool holds(Stage stage) const;
   /// Whether about this rate has filled the links of the last leader, too.
   bool holds_full_links(std::uint64_t rate) const;
-  /// By an operator. Then only a fault moves this leader, and not its distance.
+  /// Whether an operator may have chosen this leader. It then transfers for a fault, but not
+  /// because another member is closer to a majority.
   bool may_be_chosen() const { return chosen_term_ == led_term_ || has_oldest_release_; }
   /// What this leader tells its successor, if it transfers for this stage now.
   Transfer next(Stage stage) const;

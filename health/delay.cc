@@ -10,9 +10,10 @@ constexpr std::size_t kRounds = 20;
 constexpr std::size_t kIdleRounds = 3;
 /// A figure expires after so many rounds, unless it is one of the last kIdleRounds.
 constexpr std::uint64_t kLocalLife = 60, kRemoteLife = kRounds;
-/// In fewer rounds, one lost packet would pass for what is usual.
+/// A link needs so many rounds for a median and a peak. With fewer, one lost packet would set both.
 constexpr std::size_t kMinRemoteRounds = 8;
-/// A longer wait for earlier work tells of a backlog, which a member has after any fault.
+/// Waiting behind earlier work counts only up to this time. A longer wait comes from a backlog,
+/// which a member has after any fault, and does not show that this stage is slow.
 constexpr std::uint64_t kMaxQueueUs = 50'000;
 constexpr std::size_t kMaxPending = 4096;
 /// Large values and a member that catches up take time anywhere. So each byte that is pending may
@@ -28,7 +29,7 @@ double middle(std::vector<double> rounds) {
   return rounds.empty() ? 0 : rounds[rounds.size() / 2];
 }
 
-/// A crest is where the figures stop rising. Zero unless there are two.
+/// The second highest local maximum of the figures. Zero unless there are two.
 double second_crest(const std::vector<double>& rounds) {
   std::vector<double> crests;
   for (std::size_t i = 0; i < rounds.size(); ++i) {
@@ -118,7 +119,8 @@ void DelayMeter::end_round(std::uint64_t now_us) {
   for (Window* window : {&means_, &nows_}) window->expire(round_ - std::min(round_, life));
   now_ms = std::max(now_ms, age_ms);
   const bool is_too_few = place_ == Place::kRemote && nows_.ms.size() < kMinRemoteRounds;
-  // The ages of long work are below its duration.
+  // `nows_` has the ages of pending work, which understate how long it takes. So the median of
+  // completed work counts, too.
   const double usual_ms =
       is_too_few ? now_ms : std::max({now_ms, middle(nows_.ms), middle(means_.ms)});
   delay_ = {now_ms, usual_ms, std::max(usual_ms, is_too_few ? 0 : second_crest(nows_.ms))};

@@ -8,13 +8,13 @@
 
 namespace health {
 
-/// A member is judged by its own `now_ms`, and by the other two figures of the others. So noise
-/// that all of them have, as on a busy machine, speaks against nobody. Those two are of the last
-/// twenty rounds with work that are not too old, and never below `now_ms`.
+/// A member compares its own `now_ms` with the `usual_ms` and `peak_ms` of the others. So jitter
+/// that all members have, as on a busy machine, makes none of them slow. `usual_ms` and `peak_ms`
+/// are of the last twenty recent rounds with work, and are never below `now_ms`.
 struct Delay {
   double now_ms = 0;    // in the last round
   double usual_ms = 0;  // the median
-  double peak_ms = 0;   // the second highest crest: one hiccup does not count, however long it is
+  double peak_ms = 0;   // the second highest spike: a single one does not count, however long
   bool operator==(const Delay&) const = default;
 };
 

@@ -10,8 +10,9 @@
 
 namespace health {
 
-/// Disks are loaded if much is logged, and even the best other member's syncs take much longer
-/// than without that. A member that stays slower than the others is excused only for one flush.
+/// The disks are loaded if much is logged, and even the best other member syncs much more slowly
+/// than when idle. This verdict lasts as long as one flush, so a member that stays slower than the
+/// others is still found.
 class DiskLoad {
  public:
   void round(std::uint64_t log_bytes_per_second, double own_ms, double best_other_ms) {

@@ -12,7 +12,8 @@ void DiskWatch::round(const base::DiskCalls& calls, std::uint64_t now_us, std::u
                       std::uint64_t shared_ms) {
   constexpr std::array kNames = {" a read", " a write", " a sync", " a metadata call"};
   if (now_us - std::exchange(round_us_, now_us) > stall_ms * 1000) awake_us_ = now_us;
-  // A read that has hung, or has stood still with the process, says nothing of the usual ones.
+  // A read that has hung, or that waited while the process was paused, does not show how slow reads
+  // usually are. So it is skipped.
   if (awake_us_ == now_us || !hung_call_.empty()) reads_ = calls.reads;
   judge_reads(calls.reads);
   hung_call_.clear();
@@ -37,9 +38,11 @@ void DiskWatch::round(const base::DiskCalls& calls, std::uint64_t now_us, std::u
 }
 
 void DiskWatch::judge_reads(const base::DiskReads& reads) {
-  // Fewer slow ones are the tail of a busy disk, or a thread that has waited for the CPU.
+  // Reads are slow only if one in twenty is. A few slow ones are normal on a busy disk, or if a
+  // thread has waited for the CPU.
   constexpr std::uint64_t kSlowOneIn = 20, kMinWaitUs = 40'000;
-  // A figure lasts until the next such read can have ended, but one read never makes a second.
+  // The verdict lasts until the next slow read can have ended, but for less than a second. So a
+  // single read cannot make a member slow.
   constexpr std::uint64_t kRoundUs = 100'000, kMinRounds = 3, kMaxRounds = 7;
   const base::DiskReads before = std::exchange(reads_, reads);
   const std::uint64_t slow = reads.slow - before.slow;

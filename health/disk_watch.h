@@ -3,7 +3,8 @@
 //
 // A sound disk may take seconds over a sync of a compaction, or over the reads of a backup. So only
 // the reads that clients wait for can be slow, and all other calls get much longer to return.
-// Members flush and compact at the same time, so those do not hang while they take long elsewhere.
+// Members flush and compact at the same time. So such a call does not count as hung while it takes
+// about as long at a majority.
 #pragma once
 
 #include <cstdint>

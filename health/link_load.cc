@@ -24,7 +24,7 @@ double queue_ms(const LinkRound& all) {
 
 void LinkLoad::round(const LinkRound& links, bool is_slow) {
   loaded_rounds_ = std::max(0, loaded_rounds_ - 1);
-  // The bytes of the first slow round may be from before a fault.
+  // The first slow round is left out, since its bytes may have passed before a fault began.
   const bool counts = slow_rounds_ > 0;
   slow_rounds_ = is_slow ? static_cast<int>(kRoundsPerSecond) : std::max(0, slow_rounds_ - 1);
   if (links.feeds_returned_member && is_slow) loaded_rounds_ = kLoadedRounds;
@@ -74,7 +74,8 @@ bool LinkLoad::follow_loss() {
   return now.loss_ms >= kLossyMs && !queues && bytes <= kMoreLoad * quick_bytes_;
 }
 
-/// Clients that wait for their answers build no queue on a link that narrows. It only carries less.
+/// Whether the links have lately carried much more without a queue. That shows a link which has
+/// narrowed under clients that wait for each answer, and so build no queue.
 bool LinkLoad::has_carried_more() const {
   for (std::size_t skipped = kHalf; skipped + kHalf <= rounds_.size(); skipped += kHalf) {
     const LinkRound now = sum(kHalf), before = sum(kHalf, skipped);

@@ -6,7 +6,8 @@ namespace health {
 
 void LogLag::note_commit(std::uint64_t now_ms, base::Index commit) {
   if (!commit) return;
-  // A member that has just started does not know how old the entries are. Many cannot all be new.
+  // A member that has just started does not know when the entries were committed. So it takes all
+  // but the newest few for old ones.
   constexpr std::uint64_t kNewEntries = 64;
   if (commits_.empty()) due_ = base::Index(commit.value - std::min(commit.value, kNewEntries));
   commits_.emplace_back(now_ms, commit);

@@ -12,7 +12,7 @@ constexpr double kRetransmitMs = 200;
 /// A write waits for about so many segments on the leader's links: its call, its append and their
 /// answers, and those before each of them on the same connection.
 constexpr double kSegmentsOfWrite = 16;
-/// With less luck, a link that loses a few segments would have lost so many more.
+/// A link that has lost a few segments could by chance have lost so many more.
 constexpr std::uint64_t kSparedSegments = 4;
 
 }  // namespace

@@ -1,6 +1,6 @@
-// What lost packets add to a write. Times show a lossy link late: it is fast, except that it stands
-// still now and then, as a busy machine does. TCP's own count of lost segments has no such noise.
-// Pure.
+// What lost packets add to a write. Latency reveals a lossy link only late: most messages are fast,
+// and the rare stalls look like those of a busy machine. So this uses TCP's own count of lost
+// segments. Pure.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +15,8 @@ class LossMeter {
   /// By the last twenty rounds. Zero unless at least three of them lost something: one burst is no
   /// lossy link.
   double cost_ms() const;
-  /// What they would add with less luck. One lost segment is enough for this figure.
+  /// The cost if the link had by chance lost a few more segments. One lost segment is enough for
+  /// this figure.
   double possible_cost_ms() const;
 
  private:

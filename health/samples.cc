@@ -10,7 +10,7 @@ constexpr std::uint32_t kRowLives = 3;
 /// TCP resends after 200 ms at the earliest. Rounds see such a wait as at least this long.
 constexpr double kStallMs = 80;
 
-/// It leaves room for the noise that a median hides.
+/// Release 0.1.0 reports only a median, which hides jitter. So its peaks are guessed generously.
 Delay from_median(std::optional<double> median_ms) {
   const double high_ms = 4 * median_ms.value_or(0) + 2;
   return {median_ms.value_or(0), high_ms, high_ms};
@@ -40,7 +40,8 @@ bool holds_up_appends(const Row& row) {
 
 Delay filter_appends(const Delay& timed, double loss_ms, const Row& leader, const Row& follower,
                      const Timeouts& timeouts) {
-  // Appends count as missing while heartbeats are late, although a long fsync may hold them.
+  // A follower that pauses, or whose fsyncs are long, acknowledges late. That time is subtracted,
+  // since it is not the link's.
   const Delay disk = delays_of(follower).disk;
   const double stall_ms = kStallMs * timeouts.time_scale;
   const double held_ms = pause_ms(follower) + (disk.now_ms > stall_ms ? 2 * disk.peak_ms : 0);
@@ -74,14 +75,15 @@ double Samples::distance_ms(base::MemberId from, base::MemberId to) const {
 std::optional<LinkSample> Samples::link(const Row& from, base::MemberId to) const {
   const Row* other = row(to);
   if (other == nullptr || holds_up_appends(from) || holds_up_appends(*other)) return std::nullopt;
-  // A link that has just come back delivers what was waiting.
+  // A link that has just recovered delivers old messages, whose delays say nothing of it now.
   const auto is_settled = [&](const LinkView* each) {
     return each != nullptr && !is_overdue(*each) && each->heard_for_ms >= timeouts.settled_ms;
   };
   const LinkView *view = from.find(to), *back = other->find(from.observer);
   if (!is_settled(view) || !is_settled(back)) return std::nullopt;
   const double base_ms = distance_ms(from.observer, to);
-  // The cost of this member is without its own pauses already. A trip may meet two of another's.
+  // Pauses of this member are subtracted from its cost elsewhere. A round trip can be delayed by
+  // two pauses of another member, so those are subtracted here.
   const double paused_ms =
       2 * without_pause(std::max(pause_ms(from), pause_ms(*other)), pause_ms(own));
   return LinkSample{

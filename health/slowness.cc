@@ -13,7 +13,8 @@ constexpr double kSlowAnywhereMs = 100;
 constexpr std::uint64_t kLoadBytes = 1000;  // a second; probes alone log less
 constexpr double kFewMessagesMs = 15;
 
-/// The stage that costs most above `other`, unless pauses explain it: any stage may include two.
+/// The stage that costs most above `other`. But the CPU is blamed if two pauses of the event loop,
+/// which can fall into any stage, explain the difference.
 BadRound blame(const WriteCost& own, double paused_ms, const Estimate& other) {
   const Stage worst = own.worst_beside(other.peak);
   if (2 * (paused_ms - other.peak[Stage::kCpu]) >= own[worst] - other.peak[worst])
@@ -21,7 +22,7 @@ BadRound blame(const WriteCost& own, double paused_ms, const Estimate& other) {
   return {worst, own[worst], other.usual[worst]};
 }
 
-/// The one comparison. Nothing unless `own` is clearly worse.
+/// All verdicts use this comparison. Returns nothing unless `own` is clearly worse than `other`.
 std::optional<BadRound> compare(const Samples& samples, const WriteCost& own,
                                 const std::optional<Estimate>& other) {
   if (!other) return std::nullopt;
@@ -43,8 +44,8 @@ bool is_grave(Stage stage, const WriteCost& own, const Estimate& other) {
          own[stage] > 2 * other.peak[stage] + kSlowAnywhereMs;
 }
 
-/// How late health reports are on most links of this member. The appends of a leader have shown
-/// that of most links already, so reports on any one confirm it.
+/// How late health reports are on most links of this member. For a leader that sends appends, the
+/// latest link is enough: its appends have already shown that most links are slow.
 double late_reports_ms(const Samples& samples, bool sends_appends) {
   std::vector<double> trips_ms;
   for (const base::MemberId id : samples.voters) {
@@ -59,7 +60,8 @@ double late_reports_ms(const Samples& samples, bool sends_appends) {
 /// How late appends reach this follower, if they reach all sound followers so many times sooner.
 double late_appends_ms(const Samples& samples, double times) {
   const Row* leader = samples.leader();
-  // Connections share a leader's full link unevenly.
+  // If the leader's own link is slow, its connections share that unevenly. A follower that gets
+  // less is then not to blame.
   const auto is_slow_network = [](const Condition& each) {
     return each.kind == ConditionKind::kSlow && each.stage == Stage::kNetwork;
   };
@@ -121,7 +123,8 @@ LeaderRound Slowness::round(const WriteCosts& costs, const Workload& load,
                now.best && compare(now.samples, now.own, now.best) &&
                    now.own.worst_beside(now.best->peak) == Stage::kNetwork);
 
-  // Appends show a leader's bad links sooner than reports. Once these agree, those rounds count.
+  // Appends show a leader's bad links sooner than health reports do. Once the reports confirm it,
+  // the rounds in which only appends were late count, too.
   const std::optional<BadRound> bad = fault(now);
   const bool agree = bad && bad->stage == Stage::kNetwork && leader_.last &&
                      leader_.last->blamed.stage == Stage::kNetwork &&
@@ -151,18 +154,21 @@ bool Slowness::is_load(const Moment& now, Stage stage, const Estimate& other) co
   return !is_grave(stage, now.own, other) && (now.load.busy || now.cooldown.holds(stage));
 }
 
-/// A link has two ends, so the network counts only as far as it is slow at this one.
+/// The bad round of this member, if any. A slow link may be the fault of its other end. So network
+/// time counts only as far as most links of this member, or its appends alone, are late.
 std::optional<BadRound> Slowness::fault(const Moment& now) const {
   const bool has_appends = now.log_bytes >= kLoadBytes;
   double late_ms = std::max(late_reports_ms(now.samples, has_appends && led_term_ != 0),
                             has_appends ? late_appends_ms(now.samples, 2) : 0);
-  // Where all links are narrow, a few messages in a row take a few times the shortest trip.
+  // On narrow links, a few messages in a row take several times the shortest round trip. So a delay
+  // of that size is ignored.
   if (late_ms < std::min(4 * now.own.distance_ms, kFewMessagesMs)) late_ms = 0;
   WriteCost share = now.own;
   share[Stage::kNetwork] = std::min(share[Stage::kNetwork], share.distance_ms + late_ms);
   const auto bad = compare(now.samples, share, now.best);
   if (!bad || !now.best || is_load(now, bad->stage, *now.best)) return std::nullopt;
-  // A write that truncates the log takes two fsyncs, and on slow disks that fills a second.
+  // A write that truncates the log takes two fsyncs. Where all disks are slow, that alone gives a
+  // second of bad rounds, so only a much slower disk counts.
   const bool may_truncate = bad->stage == Stage::kDisk && bad->best_ms > kSlowAnywhereMs;
   return may_truncate && !is_grave(bad->stage, share, *now.best) ? std::nullopt : bad;
 }
@@ -172,7 +178,8 @@ bool Slowness::follow_successor(const Moment& now, const std::optional<Estimate>
   leader_.last.reset();
   const auto bad = compare(now.samples, now.own, successor);
   const double cost_ms = now.own.total_ms();
-  // Every leader waits for the disks of a majority, and so does the election.
+  // If the disks of a majority are slower still, a transfer gains nothing: each commit and the
+  // election itself wait for them.
   if (!bad || !successor || kTimesWorse * cost_ms <= now.majority[Stage::kDisk]) return false;
   if (now.cooldown.may_be_chosen() &&
       !compare(now.samples, now.own, successor->at_distance(now.own.distance_ms)))
@@ -193,7 +200,8 @@ void Slowness::follow_all_slow(const Moment& now) {
   const bool is_bad = cost.total_ms() >= kSlowAnywhereMs * now.samples.timeouts.time_scale &&
                       !leader_.last && !now.load.busy;
   leader_.all_slow.round(is_bad, now.load.rounds);
-  // A disk that all members share has its hiccups, so this takes two seconds to begin.
+  // A disk that all members share is slow for a moment at times. So `all-slow` needs two bad
+  // seconds to begin.
   std::string& why = leader_.why_all_slow;
   if (leader_.all_slow.bad_rounds() < (why.empty() ? 2 : 1) * SlowScore::kSlowRounds)
     return why.clear();

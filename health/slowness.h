@@ -36,8 +36,8 @@ struct Workload {
 struct Outdone {
   BadRound blamed;
   double cost_ms = 0;  // of a write here
-  /// If it only has full links: the bytes that it logs in a second. The successor's may be as
-  /// narrow.
+  /// Set if the only reason is that its links are full: the bytes that it logs in a second. The
+  /// successor's links may be just as narrow.
   std::optional<std::uint64_t> full_rate = {};
 };
 
@@ -46,7 +46,7 @@ class Slowness {
   /// `successor`: what a write would cost at the best one, if this member leads and has one.
   LeaderRound round(const WriteCosts& costs, const Workload& load,
                     const std::optional<Estimate>& successor, const Cooldown& cooldown);
-  /// A stall says nothing of speed.
+  /// Drops the recent bad rounds. Call it during a stall, whose delays say nothing of speed.
   void forget();
 
   const SlowStages& slow() const { return slow_; }

@@ -7,13 +7,14 @@ namespace {
 
 /// A put is in the write-ahead file, the log's tables, the history and perhaps the latest rows.
 constexpr std::uint64_t kCopiesOfAPut = 4;
-/// Fewer are a trial after a start, and have filled nothing.
+/// Puts count as the cause only above this size. A few puts after a start have not filled the
+/// volume.
 constexpr std::uint64_t kMinLatePutBytes = 256 << 10;
 
 }  // namespace
 
 void FillWatch::add(const Reading& reading) {
-  // For the puts that come until a compaction has freed something.
+  // Room for the puts that arrive before a compaction has freed any space.
   const std::uint64_t margin = std::clamp(reading.reserve_bytes / 4 * 3, reading.total_bytes / 20,
                                           reading.total_bytes / 20 * 3);
   is_low_ = reading.free_bytes < reading.reserve_bytes + 2 * margin;

@@ -27,7 +27,8 @@ class FillWatch {
   };
   void add(const Reading& reading);
 
-  /// Holds well before is_filled_by_puts(). So when one of equal members is filled, all are low.
+  /// This holds well before is_filled_by_puts(). So when puts have filled one of several equal
+  /// volumes, the others are low already, and no transfer to them is tried.
   bool is_low() const { return is_low_; }
   bool is_filled_by_puts() const;
 

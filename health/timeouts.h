@@ -11,7 +11,7 @@ struct Timeouts {
   std::uint32_t time_scale = 1;
   std::uint32_t election_ms = 300;  // T, the lowest election timeout, before scaling
 
-  // These follow T: whoever raises it has asked for patience.
+  // These grow with T, since an operator raises T to tolerate longer delays.
 
   /// Between these two, phi decides when a peer is silent (phi.h).
   std::uint32_t min_silence_ms = std::max(600U, 2 * election_ms) * time_scale;

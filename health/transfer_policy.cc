@@ -16,14 +16,15 @@ constexpr std::uint64_t kRestMs = 60'000;
 /// A successor has the time of so many writes to catch up.
 constexpr double kPatienceWrites = 8, kMaxPatienceMs = 10'000;
 
-/// What speaks against a successor. It ranks by the last one that it has, and then by its cost.
+/// What speaks against a successor, from the least to the most serious. Successors rank by their
+/// most serious drawback, and then by their cost.
 enum Drawback : std::uint8_t {
-  kHasLittleRoom = 1,  // it only rules out, and does not rank
-  kFailsProbes = 2,    // which may be this leader's fault
+  kHasLittleRoom = 1,  // it bars a transfer for space, and is ignored in the ranking
+  kFailsProbes = 2,    // its probes fail, which may be this leader's fault
   kRests = 4,          // it has transferred lately
-  kIsSlow = 8,         // more so than this leader, or also when it led
-  kNeedsRoom = 16,     // it would transfer again
-  kHasBacklog = 32,    // it gets few entries, so it only seems cheap
+  kIsSlow = 8,         // it is slower than this leader, or was slow as a leader, too
+  kNeedsRoom = 16,     // its volume is nearly full, so it would transfer again
+  kHasBacklog = 32,    // behind a saturated link it is nearly idle, so its cost is too low
   kStutters = 64,
 };
 
@@ -31,7 +32,8 @@ enum class Reason : std::uint8_t { kFull, kUnserved, kSlow, kFullLinks, kNearlyF
 
 struct Rule {
   Reason reason;
-  /// If the same cause has hit the others, they have said so by then.
+  /// The leader waits so long first. If the same cause has hit the others, their health reports
+  /// show it by then.
   std::uint64_t wait_ms;
   int ruled_out;  // successors with these drawbacks
   /// If nothing is wrong with the leader, writes go on for so long while the successor catches up.
@@ -98,7 +100,7 @@ std::string explain(const Rule& rule, const Grounds& grounds, const Estimate& th
   const auto lasting = [&](ConditionKind kind) -> std::string {
     const auto own = std::ranges::find(samples.own.conditions, kind, &Condition::kind);
     if (own == samples.own.conditions.end()) return "";
-    // What it had as a follower may have been its predecessor's fault.
+    // Only the time as a leader counts: the old leader may have caused this condition before.
     const std::uint64_t since_ms = std::max(own->since_ms, grounds.led_since_ms);
     if (samples.now_ms < since_ms + rule.wait_ms * samples.timeouts.time_scale) return "";
     return to_string(*own) + "; " + name + " is healthy";
@@ -159,7 +161,8 @@ bool TransferPolicy::attempts(std::size_t rule, std::uint64_t now_ms) {
   if (rule < term_.rule) term_ = {term_.began_ms, rule, kFirstBackoffMs};
   if (now_ms < term_.retry_ms) return false;
   CHECK(term_.backoff_ms >= kFirstBackoffMs, "writes must go on between two attempts");
-  // The first attempt may be refused at once, so the second does not wait for its end.
+  // The first attempt may be refused at once, so the second follows soon. Later ones also wait
+  // until the attempt before them has timed out.
   term_.retry_ms = now_ms + term_.backoff_ms * time_scale_;
   if (term_.backoff_ms > kFirstBackoffMs) term_.retry_ms += patience_ms();
   term_.backoff_ms = std::min(2 * term_.backoff_ms, kRestMs);

@@ -1,7 +1,8 @@
 // Act: when a leader transfers leadership, and to whom. Pure.
 //
-// A transfer stops writes for a moment, so it needs a reason, and a successor that lacks that
-// reason. The leader takes the first reason of a table that has one, and the best of one ranking.
+// A transfer stops writes for a moment. So it needs a reason, and a successor that does not have
+// the same problem. The leader takes the most urgent reason for which there is such a successor,
+// and transfers to the best of them. The table of reasons is kRules.
 //
 // For example, the syncs of n1 take 60 ms, and those of n2 and n3 take 1. After a second the judge
 // finds n1 outdone (slowness.h). n2 has stuttered, so n3 ranks first, and leads. If its syncs now

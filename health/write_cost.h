@@ -51,8 +51,8 @@ class WriteCosts {
   std::optional<Estimate> of(base::MemberId id) const;
   /// The cheapest of the other voters, if it were as far from a majority as `self` is.
   std::optional<Estimate> best_other() const;
-  /// Whether appends of `self` wait much longer on the link to this voter than on its best link.
-  /// Such a member gets few entries, so it has little to do and seems cheap.
+  /// Whether appends of `self` wait much longer on the link to this voter than on its best link. A
+  /// follower behind a saturated link is nearly idle, so its measured latency is too low.
   bool is_backlogged(base::MemberId id) const;
   WritePath write_path() const;
   /// Adds the times of the slowest link that carries entries from or to `self`.

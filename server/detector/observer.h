@@ -218,7 +218,6 @@ class Observer {
 
   bool is_quiet() const;
   std::uint64_t scaled_us(std::uint64_t ms) const { return ms * 1000 * options_.time_scale; }
-  std::uint64_t scaled_ms(std::uint64_t ms) const { return ms * options_.time_scale; }
   bool is_fresh(const health::Matrix::Known& known, std::uint64_t now_us) const {
     return known.age_ms(now_us / 1000) <= timeouts_.fresh_ms;
   }

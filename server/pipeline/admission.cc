@@ -27,7 +27,7 @@ base::Status Admission::refusal() {
                                                 : "too many calls of this connection"};
 }
 
-/// How many calls at once the member should get done soon, as fast as it has been of late.
+/// How many calls the member can finish within AdmissionLimits::ahead_ms, at its recent rate.
 std::size_t Admission::fitting() const {
   const std::size_t soon = fastest_ * limits_.ahead_ms / kReviewEveryMs;
   return std::clamp(soon, limits_.calls_at_once, limits_.most_calls);

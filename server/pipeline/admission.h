@@ -19,8 +19,8 @@ struct AdmissionLimits {
   std::size_t most_calls = 16'384;     // the limit while the member is not overloaded
   std::size_t calls_of_everybody = 8;  // each connection may have so many, whatever the limit
   std::size_t calls_per_connection = 4096;
-  /// If more calls are under way than the member gets done in this time, the limit begins at once,
-  /// and not when they have waited. So many calls are always let in.
+  /// If more calls are under way than the member finishes in `ahead_ms`, and more than
+  /// `calls_at_once`, it counts as overloaded at once, before any of them has waited long.
   std::uint32_t ahead_ms = 300;
   std::size_t calls_at_once = 1024;
 };
@@ -64,8 +64,8 @@ class Admission {
   std::size_t calls_;            // the present limit
   std::size_t under_way_ = 0;    // of all connections
   std::size_t connections_ = 0;  // that have calls under way
-  /// The most of them at once in the period before the last review. A client that has just got all
-  /// of its answers still counts.
+  /// The highest number of such connections in the period before the last review. So a client that
+  /// has just got all of its answers keeps its share.
   std::size_t sharers_ = 0;
   std::size_t fastest_ = 0;  // how many calls ended between two reviews; the most of late
   std::uint64_t next_review_ms_ = 0;

@@ -5,7 +5,8 @@
 namespace server {
 namespace {
 
-/// With the other codes the state machine says that it has not looked the write up, or not run it.
+/// Whether the session has recorded the outcome of a write with this code. The other codes mean
+/// that the state machine has not looked the write up, or has not run it.
 bool is_recorded(base::Code code) {
   return code != base::Code::kUnknownSession && code != base::Code::kSequenceForgotten &&
          code != base::Code::kSequenceTooFar;

@@ -104,7 +104,7 @@ struct Call {
   bool is() const {
     return std::holds_alternative<Request>(body);
   }
-  /// If so, its outcome is unknown once its answer is lost.
+  /// Whether the call changes anything. Its outcome is then unknown once its answer is lost.
   bool has_effect() const {
     const auto* change = std::get_if<MemberChange>(&body);
     return !is<ReadRequest>() && !is<LeasesRequest>() && !is<LogInRequest>() &&

@@ -10,11 +10,12 @@ namespace {
 using base::Code;
 using base::Status;
 
-/// The names for which passwords are tried that belong to nobody take as long as all others.
+/// A login under an unknown name is checked against this, so that it takes as long as any other.
 constexpr char kNoPassword[] = "";
 /// For so long, the same password gets the same token again.
 constexpr std::uint64_t kProofMs = 3'600'000;
-/// After so many others it is forgotten. To compare with it is quick, which would help to guess.
+/// The remembered password is forgotten after so many wrong ones. Comparing with it is quick, so an
+/// attacker could otherwise guess at that speed.
 constexpr int kMaxMisses = 20;
 
 }  // namespace
@@ -25,7 +26,7 @@ Passwords::Passwords(const PipelinePorts& ports, Fresh fresh, Done done)
       fresh_(std::move(fresh)),
       done_(std::move(done)) {}
 
-/// Without the salt, which never leaves this process, nobody can compute it.
+/// A fast hash of a login. Nobody else can compute it, since its salt never leaves this process.
 std::string Passwords::quick_hash(const LogInRequest& login) const {
   return ports_.secrets.hash_token(salt_ + login.user + '\0' + login.password);
 }

@@ -17,7 +17,8 @@ constexpr std::size_t kMaxBatchBytes = 4 << 20;
 /// While fewer reads of ranges are under way, each connection may have one without a turn.
 constexpr std::size_t kMaxRangeReads = 128;
 
-/// Most of its work is on the reader thread, where connections take turns by the slice.
+/// Whether a call only reads a range. Most of that work is on the reader thread, where connections
+/// take turns after each slice.
 bool is_plain_range(const Call& call) {
   const auto* read = std::get_if<ReadRequest>(&call.body);
   return read != nullptr && read->transaction.compares.empty() &&
@@ -126,7 +127,7 @@ void Pipeline::dispatch(const CallPtr& call) {
   const bool is_misdirected = !call->managed && !forwards && leader != options_.self;
   if (!is_misdirected && !has_room(call)) return;
   const bool has_session = call->managed && call->is<kv::Write>();
-  // Now, so that the flag is synced while the write is.
+  // The flag is raised before the write is sent, so that both syncs run at the same time.
   if (has_session && leader) ack_flag_.raise(clock_ms());
   if (has_session && !sessions_.number(call)) {
     call->stage = Stage::kSession;
@@ -146,7 +147,8 @@ bool Pipeline::goes_to_leader(const Call& call, base::MemberId leader) const {
   if (call.local || !leader || leader == options_.self) return false;
   if (!call.managed) return call.relayed && !call.is<ReadRequest>();
   if (!call.is<ReadRequest>() || call.prefers_leader) return true;
-  // Nothing would take a long read back from a reader thread that hangs.
+  // On a stalled member the reader thread may hang, and a long read that has begun there cannot
+  // move to the leader.
   const bool may_hang = call.reads_range && ports_.status.is_stalled();
   return (may_hang || lag_.lags(max_wait_ms(call), clock_ms())) && !ports_.leader.has_failed();
 }
@@ -215,7 +217,7 @@ void Pipeline::send_batch(Batch& batch) {
   Batch leaving = std::exchange(batch, {});
   const auto send = &batch == &lease_batch_ ? &ReplicaPort::send_leases : &ReplicaPort::send;
   if ((ports_.replica.*send)(std::move(leaving.requests), leaving.size_bytes)) return;
-  // A mailbox takes nothing of what it refuses.
+  // The mailbox has refused the whole batch, so none of these requests was sent.
   for (const ClientRequest& each : leaving.requests) {
     ++counters_.refused_calls;
     answered(each.id,
@@ -247,7 +249,8 @@ void Pipeline::flush() {
 void Pipeline::follow_leader(std::uint64_t now_ms) {
   constexpr std::uint64_t kGraceMs = 500;
   if (leader_ == options_.self) return;
-  // Their clients should hear now that they must go elsewhere.
+  // Native clients find the leader themselves. Their queued writes are refused now, so that they go
+  // there without waiting for the window.
   std::vector<CallPtr> misdirected;
   for (const auto& [id, call] : calls_) {
     if (call->stage == Stage::kWindow && !call->managed && !call->relayed)
@@ -256,7 +259,8 @@ void Pipeline::follow_leader(std::uint64_t now_ms) {
   std::ranges::sort(misdirected, {}, &Call::id);
   resume(misdirected);
   if (!leader_) return;
-  // Those that nobody repeats must not keep the window shut.
+  // Writes that the pipeline does not resend free their room. Otherwise they would block the window
+  // until the old leader answers.
   for (const auto& [attempt, sent] : sent_) {
     if (!sent.is_forwarded && (!sent.call->managed || sent.call->done == nullptr))
       free_room(*sent.call);

@@ -2,10 +2,10 @@
 // its answer back. The pipeline has no clock, socket, thread or log of its own (ports.h), so the
 // simulator runs it, too. Door thread.
 //
-//   Cap'n Proto --+                                             +-> loop -> apply -> reader
-//                 +-> admission -> rights -> turn -> session ---+
-//   gRPC, JSON ---+                            ^                +-> forwarder -> the leader
-//                                              +------- retry -------+
+//   Cap'n Proto -+                                                    +-> loop -> apply -> reader
+//                +-> admission -> rights -> turn -> window -> session +
+//   gRPC, JSON --+                           ^                        +-> forwarder -> the leader
+//                                            +----------- retry -----------+
 //
 // Sessions and retries are for managed calls only (call.h). A call meets these limits:
 //

@@ -106,7 +106,7 @@ bool Pipeline::awaits_ack_flag(const Call& call, const Answer& answer) {
   return !ack_flag_.is_raised();
 }
 
-/// Those that still have to wait for the flag come back.
+/// Answers that must still wait for the flag are queued again.
 void Pipeline::answer_unflagged() {
   for (auto& [attempt, answer] : std::exchange(unflagged_, {}))
     answered(attempt, std::move(answer));
@@ -123,7 +123,7 @@ bool Pipeline::shows_old_state(const CallPtr& call, const Answer& answer) {
     dispatch(call);
     return true;
   }
-  // Only this member's own log vouches for what it has acknowledged before its start.
+  // What this member acknowledged before its start is known only from its own log.
   const bool is_starting =
       clock_ms() < started_ms_ + failover_ms(0) || call->stage == Stage::kLeader;
   Status status = call->floor.check_without_leader(answer.header, is_starting);
@@ -169,7 +169,7 @@ void Pipeline::settle(const CallPtr& call, Answer&& answer) {
     write_answered_ms_ = clock_ms();
     write_timeout_ = {};
   }
-  // A session that nobody knows of does no harm.
+  // It does not matter whether a session was opened whose id nobody has learnt.
   const bool matters = call->has_effect() && !call->is<kv::OpenSession>();
   answer.status = call->attempts.conclude(answer.status, matters, answer.recorded);
   end(call, std::move(answer));
@@ -184,7 +184,7 @@ bool Pipeline::retries(const CallPtr& call, const Answer& answer) {
   }
   if (code == Code::kOk) return false;
   if (call->is<kv::Write>() && (code == Code::kUnknownSession || code == Code::kSequenceReused)) {
-    // The second one proves that no attempt was applied. After the first, nobody can tell.
+    // kSequenceReused proves that no attempt was applied. After the other code, nobody can tell.
     if (code == Code::kSequenceReused) call->attempts.rule_out();
     sessions_.release(*call, true);
     if (call->may_be_applied()) return false;
@@ -259,7 +259,8 @@ void Pipeline::look_at(const CallPtr& call, std::uint64_t now_ms) {
                          call->stage == Stage::kWindow ||
                          call->attempts.refusal().code() == Code::kOverloaded;
   if (call->managed && is_queued && !call->may_be_applied() && call->done != nullptr) {
-    // Among many connections, each has its turn rarely.
+    // With many connections, a call may wait long for its turn. So its deadline moves while other
+    // calls of its connection succeed.
     const std::uint64_t moved_ms =
         std::max(call->caller->connection->answered_ms, window_.is_full() ? write_applied_ms_ : 0);
     call->deadline_ms = std::max(call->deadline_ms, moved_ms + call->timeout_ms);
@@ -269,7 +270,8 @@ void Pipeline::look_at(const CallPtr& call, std::uint64_t now_ms) {
     call->deadline_ms = std::max(call->deadline_ms, now_ms + call->timeout_ms);
   }
   if (call->repetition != nullptr) {
-    // Not until the deadline: the client should at least learn that its write was applied.
+    // The wait for the first attempt ends before the deadline, so that the client at least learns
+    // that its write was applied.
     const std::uint64_t until_ms = call->deadline_ms - call->timeout_ms / 4;
     if (call->first_attempt != 0 && now_ms < until_ms) return wake_at(*call, until_ms);
     return settle(call, std::move(*call->repetition));
@@ -313,7 +315,8 @@ void Pipeline::time_out(const CallPtr& call) {
 void Pipeline::cancel(const CallPtr& call) {
   call->done = nullptr;
   if (call->has_ended() || (call->attempt != 0 && !call->is<LeasesRequest>())) return;
-  // The read of fresh rights is its work, and a client could pile that up.
+  // The call counts for its connection until the read of fresh rights has ended. Otherwise a client
+  // could pile up such reads.
   if (call->stage == Stage::kRights) return;
   call->trace = 0;
   const Status cancelled(Code::kTimeoutBeforeSend, "the client has cancelled it");
@@ -331,7 +334,8 @@ void Pipeline::end(const CallPtr& call, Answer&& answer) {
   counters_.failed_logins +=
       call->is<LogInRequest>() && code == Code::kUnauthenticated && call->stage != Stage::kLeader;
   call->stage = Stage::kEnded;
-  // Otherwise a client with short deadlines would fill the log with work for minutes.
+  // A write that was sent keeps its turn until it is applied. Otherwise a client with short
+  // deadlines could fill the log with minutes of work.
   if (call->attempt == 0 || call->is<ReadRequest>()) end_turn(*call);
   if (call->managed && call->is<kv::Write>()) sessions_.release(*call);
   if (call->managed && answer.status.is_ok())

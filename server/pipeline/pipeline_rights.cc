@@ -20,12 +20,13 @@ using base::Status;
 
 bool Pipeline::rights_may_be_lost(const kv::Author& author) const {
   const ReplayPoint& recovered = options_.recovered_rights;
-  // The first question is for the empty state, and spares most members the lock of the board.
+  // The first check needs no lock, and is false at most members. Only the others read their
+  // position from the board.
   return !author.own && recovered.is_missing_at({}) &&
          recovered.is_missing_at(ports_.status.position());
 }
 
-/// If not, the call has failed, or waits for fresh rights.
+/// Returns false if the call has been refused, or waits for fresh rights.
 bool Pipeline::is_allowed(const CallPtr& call) {
   if (call->allowed) return true;
   const bool may_be_lost = rights_may_be_lost(call->caller->author);

@@ -7,10 +7,12 @@
 namespace server {
 namespace {
 
-/// While the small writes of a connection are no more than this, they pass those that wait.
+/// While the small writes of a connection add up to at most this, they skip the queue of the
+/// window.
 constexpr std::size_t kSmallWriteBytes = 2 << 10;
 
-/// Probes, grants and revokes of leases, and what operators ask for.
+/// Whether a write always skips that queue: probes, grants and revokes of leases, and what
+/// operators ask for.
 bool is_spared(const Call& write) {
   return write.size_bytes <= WriteWindow::kMinLinkBytes &&
          !kv::any_operation(std::get<kv::Write>(write.body).transaction,
@@ -48,15 +50,17 @@ bool Pipeline::has_room(const CallPtr& call) {
   return true;
 }
 
-/// The last write may exceed the window, so that a large one travels while another is committed.
-/// Those that pass never keep out all others.
+/// Whether the next queued write may begin. It may exceed the window, so that a large write travels
+/// while another is committed. One queued write may always be in flight, so that the writes which
+/// skip the queue cannot starve the others.
 bool Pipeline::is_open() const {
   return window_bytes_ == 0 || window_bytes_ + passed_bytes_ < window_.limit_bytes();
 }
 
 void Pipeline::take_room(Call& write, Call::Room room) {
   write.room = room;
-  // A write that passes must not make the smallest window look like a queue.
+  // Writes that skip the queue can exceed the window. The next window is computed from the bytes in
+  // flight, so that excess is not counted.
   write.ahead_bytes = std::min(window_bytes_ + passed_bytes_, window_.limit_bytes());
   (room == Call::Room::kInTurn ? window_bytes_ : passed_bytes_) += write.size_bytes;
 }
@@ -102,9 +106,9 @@ void Pipeline::give_room(FairQueue& queue, Call::Room room) {
   resume(due);
 }
 
-/// Whether the client would give up before the answer comes. If a connection has lost a write in
-/// this way, it asks for more than it gets, and each write at the front of its queue would be about
-/// to expire. So those must then have half of their time left.
+/// Whether the client would give up before the answer comes. After one such drop, the other queued
+/// writes of that connection are dropped once half of their timeout has passed. The connection
+/// sends more than the cluster takes, so otherwise each write would begin just before it expires.
 bool Pipeline::is_late(const Call& write) const {
   const std::uint64_t deadline_ms = write.managed ? write.client_deadline_ms : write.deadline_ms;
   if (deadline_ms == 0) return false;
@@ -117,7 +121,8 @@ bool Pipeline::is_late(const Call& write) const {
   return clock_ms() + needed_ms >= deadline_ms;
 }
 
-/// In an outage calls pile up, too. But then no write is applied.
+/// Calls also pile up in an outage, which is no overload. So this requires that a write was applied
+/// lately.
 bool Pipeline::holds_back() const {
   constexpr std::uint64_t kPauseMs = 1000;
   if (clock_ms() > write_applied_ms_ + kPauseMs + window_.latency_ms()) return false;

@@ -32,7 +32,8 @@ class ReadFloor {
   bool may_lack_earlier_writes() const { return has_ack_flag_ && !caught_up_; }
   raft::KnownCommit commit() const { return commit_; }
 
-  /// If not, and there is a leader, the read must be linearizable.
+  /// Whether this state is new enough. If it is not, and there is a leader, the read must be
+  /// linearizable.
   bool is_reached_by(const schema::Header& state) const {
     return caught_up_ && state.applied >= commit_.index;
   }

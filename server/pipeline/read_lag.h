@@ -11,7 +11,8 @@ class ReadLag {
   /// So long after a read was last seen to wait, reads are tried here again.
   static constexpr std::uint64_t kRememberMs = 1000;
 
-  /// How long a read may wait here. One of a range is patient: it could cost the leader much.
+  /// How long a read may wait here. A read of a range waits longer, since it could cost the leader
+  /// much.
   static std::uint64_t max_wait_ms(bool is_range, std::uint64_t round_trip_ms) {
     return (is_range ? 250 : 50) + 4 * round_trip_ms;
   }

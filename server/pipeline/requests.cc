@@ -25,7 +25,8 @@ constexpr std::uint64_t kShortUs = 250;
 constexpr std::size_t kCallBytes = 64;
 constexpr std::size_t kMaxPasswordBytes = 1024;
 
-/// Its bytes do not count: the write window bounds those.
+/// The estimated apply time of a write. Its size does not count, since the write window bounds
+/// bytes.
 std::uint64_t work_of_write(const kv::Transaction& transaction) {
   std::uint64_t work_us = 0;
   (void)kv::any_operation(transaction, [&](const kv::Operation& each) {

@@ -84,7 +84,8 @@ void Sessions::tick(std::uint64_t now_ms) {
   next_look_ms_ = now_ms + kIdleMs / 6;
   std::erase_if(sessions_, [&](const auto& each) {
     const Session& session = each.second;
-    // That of nobody stays: there is only one, and a member that is idle should not write.
+    // The session for calls without a user is never closed: there is only one, and an idle member
+    // should not write.
     if (each.first.first.empty() || now_ms < session.used_ms + kIdleMs || session.opens ||
         !session.waiting.empty() || session.sequences.any_open()) {
       return false;

@@ -49,7 +49,8 @@ class Sessions {
     CallerPtr user;  // who has used it last
     std::uint64_t used_ms = 0;
   };
-  /// With the password, so that who has an old one keeps nobody else from getting a session.
+  /// The user, and the entry that set its password. So a caller with an old password cannot keep
+  /// others from opening a session.
   using Key = std::pair<std::string, base::Index>;
 
   static Key key_of(const Call& call);

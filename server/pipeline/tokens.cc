@@ -43,7 +43,8 @@ std::optional<base::Result<kv::Author>> find_login(const PipelinePorts& ports,
   }
   const std::string hash = token_hash(ports.secrets, token);
   const auto rights = ports.status.rights();
-  // At the time 0, because kv would judge a renewed token by its first login.
+  // The time is given as 0, since kv would let a renewed token expire by its first login. Its age
+  // is checked below.
   const auto found = kv::find_login(*rights, hash, {});
   if (found && age_ms(*rights, *found, hash, position) <= kv::kLoginLastsMs)
     return base::Result<kv::Author>(*found);

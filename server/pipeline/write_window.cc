@@ -42,7 +42,7 @@ void WriteWindow::tick(std::uint64_t now_ms, const health::WritePath& path, bool
   path_.links_queue |= now_ms < links_queue_until_ms_;
   // A leader's window fills the links. Forwarded, those writes would delay its acknowledgements.
   if (std::exchange(leads_, leads) && !leads && path_.links_queue) limit_bytes_ = kMinLinkBytes;
-  // The next burst may meet another bottleneck.
+  // An unused window returns to its floor, since the next burst may meet a narrower bottleneck.
   if (now_ms > used_ms_ + static_cast<std::uint64_t>(kIdleLatencies * allowed_ms()))
     limit_bytes_ = std::min(limit_bytes_, floor_bytes());
   limit_bytes_ = std::max(limit_bytes_, min_bytes());
