@@ -1,5 +1,7 @@
 #include "sim/operator.h"
 
+#include <algorithm>
+
 #include "sim/pipeline_host.h"
 
 namespace sim {
@@ -77,6 +79,10 @@ bool Operator::change_for(const raft::Configuration& now, std::size_t i,
   const Node& node = cluster_.node(i);
   const bool claims = cluster_.options().claims && (!node.running() || node.summary().awaits_data);
   if (claims && !cluster_.has_twin(i)) return false;
+  // While a replacement is joint, the old directory is still an outgoing voter. A second
+  // replacement would bar the new one.
+  const auto learner = std::ranges::find(now.learners, node.id(), &raft::Member::id);
+  if (learner != now.learners.end()) member = &*learner;
   change.kind = server::MemberChange::Kind::kReplace;
   return member->incarnation && member->incarnation != cluster_.node(i).incarnation();
 }
