@@ -97,7 +97,7 @@ std::string simple_of(const BenchReport& report, const Benchmark& how) {
     if (each.breaker == Breaker::kClosed && each.refused == 0) continue;
     all += "endpoint    " + each.address + ": breaker " + std::string(name_of(each.breaker)) +
            ", " + std::to_string(each.sent) + " calls sent, " + std::to_string(each.refused) +
-           " refused for want of time; " + each.note + "\n";
+           " refused as overloaded; " + each.note + "\n";
   }
   for (const auto& [name, count] : report.errors)
     all += "errors      " + name + " " + std::to_string(count) + "\n";

@@ -12,6 +12,23 @@
 namespace client::ctl {
 namespace {
 
+constexpr char kFenceNotes[] =
+    R"(holdfast fence NAME --device ./power [-- CMD ARG…] is `lock NAME` for something that
+cannot check tokens, such as a shared disk. CMD runs only once the machine that held the
+lock last has given it back, or was turned off. The device finds HOLDFAST_FENCE_TARGET,
+HOLDFAST_FENCE_INCARNATION and HOLDFAST_FENCE_REVISION, which is the revision of the intent.
+
+A holder gives the lock back when CMD has exited, unless a child of CMD still runs two seconds
+later. Otherwise the next holder
+1. commits an intent in the key NAME/fence, which only the holder of the lock can do;
+2. calls the device with `off`, at most three times;
+3. calls it with `is-off`, and believes it only if it says so twice;
+4. commits the result. If the machine may still run, CMD does not start, and the exit code is 1.
+At most one machine is turned off within --pause, so two cannot turn each other off in turns.
+
+`holdfast history NAME/fence` shows every step. `holdfast del NAME/fence` says that you made
+sure by hand. `holdfast del NAME/fence/pause` ends the pause.)";
+
 class FenceVerb final : public Verb {
  public:
   explicit FenceVerb(CLI::App& app) {
@@ -33,12 +50,7 @@ class FenceVerb final : public Verb {
     add_age(app, "--pause", fencing_.pause_ms,
             "turn off at most one machine in this time (default 10m)");
     add_holding_flags(app, holding_);
-    app.footer(
-        "holdfast fence NAME --device ./power [-- CMD ARG…] is `lock NAME` for something that\n"
-        "cannot check tokens, such as a shared disk. CMD runs only once the machine that held the\n"
-        "lock last has given it back, or was turned off. The device finds HOLDFAST_FENCE_TARGET,\n"
-        "HOLDFAST_FENCE_INCARNATION and HOLDFAST_FENCE_REVISION. `holdfast history NAME/fence`\n"
-        "shows every step. `holdfast del NAME/fence` says that you made sure by hand.");
+    app.footer(kFenceNotes);
   }
 
   std::vector<std::string>* program() override { return &holding_.program; }

@@ -155,6 +155,24 @@ class ImportVerb : public Verb {
   std::uint64_t shown_ms_ = 0;
 };
 
+constexpr char kImportEtcdNotes[] =
+    R"(Copies the keys as they are at one revision, and then compares each of them with etcd.
+It changes nothing in etcd, and deletes nothing in Holdfast. --timeout also bounds each call to
+etcd. docs/from-etcd.md has all steps.
+
+1. It compares. If a key has another value in Holdfast, it writes nothing without --overwrite.
+It also writes nothing if a key is longer than 4 KiB, or a value than 1.5 MiB.
+2. It writes the missing keys in many transactions, so readers can see a part of the import.
+3. It reads both stores again, and compares each key, value and lease. Only then is the exit
+code 0.
+If it is interrupted, run it again: it writes only what is still missing. It fails if etcd
+compacts the revision that is being read.
+
+With --with-leases, each lease that has a key in the prefix keeps its id, and begins its time to
+live anew. A time above ten years becomes ten years. The import renews the leases until it ends;
+afterwards their holders must. It writes nothing if Holdfast uses the id of a lease with another
+time to live, or if a lease would get more keys than the limit.)";
+
 class ImportEtcdVerb final : public ImportVerb {
  public:
   explicit ImportEtcdVerb(CLI::App& app) : ImportVerb(app) {
@@ -182,11 +200,7 @@ class ImportEtcdVerb final : public ImportVerb {
     for (CLI::Option* each : {verify, at})
       each->transform(CLI::Validator(base::tidy_unsigned, ""))
           ->check(CLI::Range(std::int64_t{1}, INT64_MAX).description(""));
-    app.footer(
-        "Copies the keys as they are at one revision, and then compares each of them with etcd.\n"
-        "It changes nothing in etcd, and deletes nothing in Holdfast. If it is interrupted, run "
-        "it\n"
-        "again. --timeout also bounds each call to etcd. docs/from-etcd.md has all steps.");
+    app.footer(kImportEtcdNotes);
   }
 
   base::Status prepare(const Global& global) override {

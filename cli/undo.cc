@@ -53,6 +53,47 @@ std::optional<std::string> read_answer(BlockingClient& client) {
   return base::lower_case(base::trimmed(line));
 }
 
+constexpr char kUndoNotes[] = R"(holdfast undo --prefix app/ --to -10m --dry-run
+Shows a plan, asks, and writes the old values back as new revisions. It is not atomic.
+All changes between --to and --from are undone, also the good ones. --timeout bounds each call.
+
+A plain number after --to is a revision. From 1,000,000,000 on it is a time since 1970,
+unless the store has such a revision.
+
+What happens to a key, and its name in --list and JSON:
+- recreate: it was deleted. It comes back with a new create revision, and version 1.
+- revert: it has another value, and gets its old one.
+- newer_key: it did not exist at --to, and stays. With --delete-newer its name is delete.
+- leased: it has a lease at either revision, and is left to the holder of that lease.
+- newer_write: it was put or deleted after --from, and is left as it is.
+- already_undone: the same, and it is as at --to. unchanged: it is equal at both revisions.
+If a key is put and deleted again right before the undo writes it, it is back for a moment.
+It stays if the undo dies in that moment.
+
+The old values are first saved in $TMPDIR, in a file of `export` that only you can read.
+The plan names it, and a finished undo removes it. If something goes wrong:
+- The leader fails: the undo goes on. After six times --timeout it exits with 4 or 5, and
+prints the command that resumes it.
+- --to is compacted: it is refused, and the error names the oldest revision that can be read.
+- A compaction overtakes the undo: it goes on from its file, and watches what others delete.
+If that watch has missed a compacted revision, the undo stops rather than recreate a key.
+- The store is full: it waits while space returns, and gives up after six times --timeout
+without any. You may compact meanwhile.
+- It fails or gets ctrl-C after its first write, or after a compaction: the file stays, with
+the remaining values; after SIGKILL with all. If --to is compacted, run the `import file`
+that it prints. That overwrites newer writes, and deletes no key.
+- The file would take over half of the free space: it warns, and goes on without one. A
+compaction then stops it for good, so save a snapshot first.
+- You may not read and write the whole prefix: it is refused before the first write.
+--dry-run needs only the permission to read.
+- There is no terminal: give --yes, or pipe in y. Any other answer, or none within 15 s,
+changes nothing, and the exit code is 1.
+
+The exit code is 0 when the plan is done, also if keys were skipped. -w json prints one line
+with `plan` before the question, and one with `result` at the end. Both count the keys by the
+names above. plan.resume is the command that resumes. plan.file is the file, or plan.warning
+says why there is none. After a failure, error.file and error.import are for the remaining keys.)";
+
 class UndoVerb final : public Verb {
  public:
   explicit UndoVerb(CLI::App& app) : app_(app) {
@@ -70,11 +111,7 @@ class UndoVerb final : public Verb {
     app.add_flag("--dry-run", dry_run_, "only show the plan");
     app.add_flag("--list", list_, "print each key that differs before the plan");
     app.add_flag("-y,--yes", yes_, "do not ask");
-    app.footer(
-        "holdfast undo --prefix app/ --to -10m --dry-run\n"
-        "Shows a plan, asks, and writes the old values back as new revisions. It is not atomic.\n"
-        "It leaves out keys with leases, and keys that are written after the plan. --timeout\n"
-        "bounds each call. docs/data-model.md has the details.");
+    app.footer(kUndoNotes);
   }
 
   base::Status prepare(const Global& global) override {

@@ -81,6 +81,25 @@ struct TypedEndpoints {
   etcd::source::Endpoint files;
 };
 
+constexpr char kRunNotes[] =
+    R"(Each member has four clients, which call in waves and mostly at two busy keys, so that their calls
+meet. One of the four stays with its member. The library's retries of a call are one operation in
+the history. With --no-retries, many more outcomes are unknown.
+
+With the nemesis upgrade or swap, the cluster begins with the program of --old-server. upgrade
+restarts each member with the new program, and then each with the old one. swap changes the
+program of one member, so other faults meet a mixed cluster. Both end with a finalize under load.
+
+With --endpoints, the faults take turns, and every second one hits the leader. --fault and --heal
+get the victim as JEPSEN_MEMBER (1 is the first endpoint), JEPSEN_HOST and JEPSEN_ENDPOINT. They
+have no terminal, must exit within a minute, and write to nemesis.log. Before each fault, all
+endpoints must serve reads. --heal also runs if --fault fails, and after ctrl-C, SIGTERM or
+SIGHUP; the run is then not valid. After kill -9, heal and remove the keys yourself.
+
+With `-- COMMAND…` at the end, your program takes the place of the workload. It calls
+$ETCDCTL_ENDPOINTS or $HOLDFAST_ENDPOINTS for $JEPSEN_SECONDS, and appends its history
+to the file $JEPSEN_HISTORY as JSON lines. docs/jepsen.md has examples.)";
+
 void add_run_subjects(CLI::App& verb, RunArguments& run, TypedEndpoints& typed) {
   verb.add_option("--api", run.api, "what the clients speak: holdfast (default) or etcd")
       ->check(CLI::IsMember({"holdfast", "etcd"}));
@@ -104,10 +123,7 @@ void add_run_subjects(CLI::App& verb, RunArguments& run, TypedEndpoints& typed) 
   verb.add_option("--heal", run.external.heals,
                   "the shell command that ends it; one for each fault")
       ->allow_extra_args(false);
-  verb.footer(
-      "With `-- COMMAND…` at the end, your program takes the place of the workload. It calls\n"
-      "$ETCDCTL_ENDPOINTS or $HOLDFAST_ENDPOINTS for $JEPSEN_SECONDS, and appends its history\n"
-      "to the file $JEPSEN_HISTORY as JSON lines. docs/jepsen.md has examples.");
+  verb.footer(kRunNotes);
 }
 
 /// The first of these flags that was given, with `why` behind it. Empty: none was.
@@ -191,6 +207,30 @@ Value value_of_word(const std::string& word) {
   return whole && !symbol ? std::move(edn).value() : Value::text_of(word);
 }
 
+constexpr char kCheckNotes[] =
+    R"(FILE has one map after the other, or one array of them. A history that was not understood, or not
+read to its end, is never valid. Lines that begin with `note:` name what was left out.
+
+Values, keys and processes may be of any type, and 1, 1.0 and "1" differ. In registers, nil and
+-1 mean "absent". A history that is valid only if a written -1 equals its nil is unknown.
+A transaction needs no `f`, as in Elle's examples.
+
+A key stands in a field `key`, or in the value as [key value]. The reads show which is meant.
+--keys says it, also for the values of acquire and release. A file has at most one set, so make
+one file for each key. Counters and sets with [key value] are refused if reads name the keys.
+If one read returns all keys as pairs, the file is judged as a set of pairs.
+
+A read of nil means "absent" or, as in Knossos, "anything". If the verdict depends on that, it
+is unknown until --nil-reads decides.
+
+Refused, with the line: an unknown `f`, a missing `value`, a field twice, a completion that
+differs from its invocation, zero bytes, and truncated EDN.
+Unknown: truncated JSON, a history of Holdfast that lacks events, a key that is used as two
+kinds of object, and a history that is valid in the order of its lines but not of its times.
+
+A file without an enclosing array looks whole if it is cut between two events. A call that is
+open there counts as one of unknown outcome, with a note, so the history can be valid.)";
+
 void add_check(CLI::App& app, Arguments& to) {
   CheckArguments& check = to.check;
   auto* verb = app.add_subcommand("check", "judges recorded histories, JSON lines or EDN");
@@ -218,6 +258,7 @@ void add_check(CLI::App& app, Arguments& to) {
   verb->add_option("--html", check.html, "draw the history and its verdict into this page");
   verb->add_flag("--expect", check.expect,
                  "a file in a folder `good` must be valid, one in `bad` invalid");
+  verb->footer(kCheckNotes);
 }
 
 void add_suite(CLI::App& app, Arguments& to) {
@@ -250,7 +291,7 @@ void add_generate(CLI::App& app, Arguments& to) {
                    "how many of a thousand writes have an unknown end")
       ->check(CLI::Range(0, 1000));
   verb->add_option("--lies", how.lies, "how many reads return an old value");
-  verb->add_option("--seed", how.seed, "");
+  verb->add_option("--seed", how.seed, "decides the history");
   verb->add_flag("--repeated-values", how.repeated_values, "five values instead of unique ones");
 }
 

@@ -1,5 +1,30 @@
 // Keeps a copy of a member's data directory from displacing the member. The transport asks it
-// before the core sees a message. docs/rationale.md has the argument. Pure.
+// before the core sees a message. Pure.
+//
+// To Raft, a copy looks like a restart. But a directory is locked while its process runs. So two
+// processes with one incarnation that are alive at the same moment have two directories.
+//
+// 1. Each connection begins with the caller's incarnation and nonce. A peer that has another
+//    process of this incarnation on the link that it dials ignores the caller, and asks on that
+//    link again.
+// 2. An answer proves that both were alive, and the caller is refused. Raft has seen nothing of it,
+//    and no link has followed it. The peer remembers the nonce, so the copy also stays out while
+//    the original restarts.
+// 3. If the link fails instead, the caller is heard, and Raft checks its epoch and ordinal as
+//    always. A restart does not wait longer for this: replies travel on the dialled link, so none
+//    could have reached the new process before.
+// 4. A peer that has just started hears no caller until its own first dial to that member has
+//    ended.
+// 5. A refused process sends and accepts nothing more, except to say that it is a copy. So the
+//    refusal outlives a restart of all peers, and copies form no cluster among themselves. It does
+//    not exit: a supervisor would give it a new nonce.
+// 6. A process in quarantine keeps nobody out, unless it is at the stored address. It may be an old
+//    copy itself.
+// 7. After a caller was heard by rule 3, the link does not return to the earlier process for a few
+//    seconds. Raft may have accepted the newer opening, and then both would be shut out.
+//
+// These rules only drop messages, which Raft tolerates. Nothing is stored, so a copy that starts
+// while a peer cannot reach the original passes for it.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,15 @@
 // How well the failure detector does, over the seeds of the campaign that checks diagnoses. It
-// compares two versions of the detector where both pass each seed. Pure.
+// compares two versions of the detector where both pass each seed. Take the difference between two
+// sets of seeds as its noise. Pure.
+//
+// - False: diagnoses that are untrue or linger. Also each `dead` of a member that has stuttered for
+//   25 s; two of these fail the seed.
+// - Missed: faults that were named late, or never.
+// - Named after: the time from a fault until another member names it.
+// - Needless transfers: changes away from a leader that had no fault of its own. Full links cost
+//   one.
+// - Pause: a seed's longest time without a commit, while clients write and a majority has no fault.
+//   Slow worlds count, too.
 #pragma once
 
 #include <cstdint>

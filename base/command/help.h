@@ -29,7 +29,7 @@ inline std::string value_name(const CLI::Option& flag) {
       {"ADDRESS", {"-listen", "-client", "-peer", "-http", "-etcd"}},
       {"COMMAND", {"-check", "-device", "-fault", "-heal"}},
       {"LIST", {"-cluster", "-off", "-only"}},
-      {"BOOL", {"-auth", "-reactions"}},
+      {"BOOL", {"-auth", "-reactions", "-when-full"}},
       {"TARGET", {"-to"}},
       {"N", {"-scale", "-version"}}};
   const std::string type = flag.get_type_name(), name = flag.get_name();

@@ -237,6 +237,17 @@ class ScenarioRun {
   std::optional<std::uint64_t> exited_ms_;  // when a step ended its process
 };
 
+constexpr char kRunNotes[] =
+    R"(`expect leader stays` fails if the leader loses its term while a fault is in force.
+A condition does not count if it stood before the first fault. A paused member is `unreachable`
+only after 1 s. Loads add up.
+For the expectations on writes, one more client writes new keys. It reads them back in the end,
+which needs a quorum, and deletes them.
+If only time limits were missed while the run lacked the CPU, a note says so. The exit code is
+still 1.
+
+Shipped scenarios:)";
+
 class RunVerb final : public PlaygroundVerb {
  public:
   explicit RunVerb(CLI::App& app) : PlaygroundVerb(app) {
@@ -247,7 +258,7 @@ class RunVerb final : public PlaygroundVerb {
         ->check(CLI::Range(1, 4096));
     app.footer("");
     app.footer([] {
-      std::string text = "Shipped scenarios:";
+      std::string text = kRunNotes;
       for (const auto& [name, path] : shipped_scenarios()) text += "\n  " + name;
       return text;
     });

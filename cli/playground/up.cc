@@ -170,6 +170,21 @@ int stay(const State& state, pid_t supervisor, Signals& signals) {
   return ended ? kExitOk : kExitFailure;
 }
 
+constexpr char kUpNotes[] =
+    R"(Data and logs are below ~/.local/state/holdfast/playground/, or $XDG_STATE_HOME.
+- `up`: `down` deletes them.
+- `up --keep`: `down` keeps them, and `up` comes back with its settings. `down --delete` deletes.
+- `up --data DIR`: nothing deletes them. Come back with --data DIR and the same flags.
+- `up --data DIR --keep`: `up` alone comes back, unless the tag has kept data of its own.
+`down --delete` only forgets DIR.
+
+A flag that you give replaces that kept setting, such as --secure=false, --page=false,
+--beside '', or a --server-flag of the same name. The number of members is fixed. Each port stays
+unless another program has taken it.
+
+Kept data comes up as long as somebody leads. The faults bit-flip, truncate, wipe, lose-volume
+and old-copy are refused there, unless they spare a healthy majority.)";
+
 class UpVerb final : public PlaygroundVerb {
  public:
   explicit UpVerb(CLI::App& app) : PlaygroundVerb(app) {
@@ -203,6 +218,7 @@ class UpVerb final : public PlaygroundVerb {
         "members queue all calls under overload, to show a cascading failure");
     app.add_option("--server-flag", wanted_.server_flags,
                    "passed to every node, as --server-flag=--time-scale=5");
+    app.footer(kUpNotes);
   }
 
  private:

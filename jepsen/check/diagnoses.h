@@ -5,6 +5,24 @@
 // - Complete: a fault that can be observed is named in time, and is still named when it is healed.
 // - It clears: nothing is said for long after the healing.
 //
+// These are allowed, since they are true, or nobody can observe better:
+// - `no-leader` and `unserved` at the faulty member, or anywhere if the leader or a majority is
+//   hit.
+// - `catching-up` if a log or a link of this member or of the leader is hit.
+// - `no-quorum` and `isolated` where the faults can silence a majority.
+// - `dead` for a member that nobody hears. Its peers cannot tell; `status` says `unheard`.
+// - `slow` at either end of a slow link, and `gray` for a member that hears nobody.
+// - `all-slow` while the world and the load are slow.
+// - A brief `no-leader` on links below 24 Mbit/s: a leader with full links tries a transfer.
+// - A slow or one-way link of a healed member, up to 8 Mbit/s: catching up fills that link.
+// - A brief `stalled` in a run with a kill or a pause, if each fsync takes 300 ms: a new process
+//   has not yet learnt that its fsyncs are slow.
+// - No diagnosis of a fault that does not double the cost of a write, of a narrow link, or of loss
+//   that is below 15%, idle or in a slow world. It hides in the jitter, or too few packets meet it.
+// - No diagnosis of loss that follows bad links at another member: during its cooldown, a new
+//   leader does not report its own packet loss.
+// - No diagnosis beside a second fault of the same member, or without a sound majority.
+//
 // A cause is the name of a condition, with its stage if it has one: "dead", "slow/disk".
 #pragma once
 

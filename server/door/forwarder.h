@@ -1,5 +1,9 @@
 // Passes calls to the leader that Raft knows. Each identity has a connection of its own, so
 // the leader decides what it may do. Door thread.
+//
+// The connections go to the leader's peer port, which members can always reach. There the loop
+// thread reads a greeting and gives the socket to the door thread, so no client delays a heartbeat.
+// Lease renewals have a further connection, and so have reads while writes queue.
 #pragma once
 
 #include <cstdint>

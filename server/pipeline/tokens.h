@@ -1,4 +1,9 @@
 // Tokens: what a client gets for its password, and shows from then on. Door thread.
+//
+// A token is random, and the state holds its hash. A signing key would be a secret in the log. A
+// token names the entry that made it, so a member that lags can wait for that entry. It expires by
+// the log's timestamps. While it is in use, the leader repeats the entry twice a day, so all
+// members judge it alike.
 #pragma once
 
 #include <optional>

@@ -2,6 +2,10 @@
 // restored from a file, or recovered after the loss of a quorum. A data directory of another
 // generation holds another history, so messages from such a member are dropped. A member that
 // finds a newer generation also stops serving (Replica::fence). Loop thread.
+//
+// A member believes only a peer that it has dialled at its stored address, so the copy of a restore
+// drill cannot stop the original. A fenced member stores no mark, since the recovery may be the
+// mistake. It does not exit, since it may hold the only copy of acknowledged writes.
 #pragma once
 
 #include <cstdint>

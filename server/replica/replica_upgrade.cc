@@ -1,6 +1,10 @@
 // How a leader raises the cluster version (kv/cluster_version.h): at the request of an operator, or
 // by itself in a new cluster. It does so only if every member can apply the new version, learners
 // included. Loop thread.
+//
+// Each member must show that by an answer after the request, since an older report may be from
+// before a rollback. A member that is rolled back in the last moment exits at the entry, and says
+// why. Until then it counts as stalled, so it is not promoted.
 #include <algorithm>
 #include <string>
 #include <utility>

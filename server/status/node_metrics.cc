@@ -99,19 +99,35 @@ void traffic_metrics(base::MetricsText& text, const Shared& shared, const NodeSt
   }
 }
 
-void peer_metrics(base::MetricsText& text, const Shared& shared, const NodeStatus& status) {
-  using net::peer::LinkCounters;
-  const std::pair<const char*, std::uint64_t LinkCounters::*> families[] = {
-      {"holdfast_network_peer_sent_messages_total", &LinkCounters::sent},
-      {"holdfast_network_peer_dropped_messages_total", &LinkCounters::dropped},
-      {"holdfast_network_peer_received_messages_total", &LinkCounters::received},
-      {"holdfast_network_peer_refused_messages_total", &LinkCounters::refused}};
-  for (const auto& [name, member] : families) {
-    text.family(name, "Messages of this peer's links.", "counter");
-    for (const auto& [id, counters] : status.links) {
-      text.sample(name, {{"peer", known_member(shared, id).name}}, number(counters.*member));
-    }
+void peer_message_metrics(base::MetricsText& text, const Shared& shared, const NodeStatus& status) {
+  text.family("holdfast_network_peer_sent_messages_total", "Messages sent to this peer.",
+              "counter");
+  for (const auto& [id, counters] : status.links) {
+    text.sample("holdfast_network_peer_sent_messages_total",
+                {{"peer", known_member(shared, id).name}}, number(counters.sent));
   }
+  text.family("holdfast_network_peer_dropped_messages_total",
+              "Messages to this peer that were dropped.", "counter");
+  for (const auto& [id, counters] : status.links) {
+    text.sample("holdfast_network_peer_dropped_messages_total",
+                {{"peer", known_member(shared, id).name}}, number(counters.dropped));
+  }
+  text.family("holdfast_network_peer_received_messages_total", "Messages received from this peer.",
+              "counter");
+  for (const auto& [id, counters] : status.links) {
+    text.sample("holdfast_network_peer_received_messages_total",
+                {{"peer", known_member(shared, id).name}}, number(counters.received));
+  }
+  text.family("holdfast_network_peer_refused_messages_total",
+              "Messages from this peer that were refused.", "counter");
+  for (const auto& [id, counters] : status.links) {
+    text.sample("holdfast_network_peer_refused_messages_total",
+                {{"peer", known_member(shared, id).name}}, number(counters.refused));
+  }
+}
+
+void peer_metrics(base::MetricsText& text, const Shared& shared, const NodeStatus& status) {
+  peer_message_metrics(text, shared, status);
   text.counter("holdfast_network_stranger_refused_messages_total",
                "Refused messages of senders that are no members here. Most are of another cluster.",
                number(status.refused_from_strangers));

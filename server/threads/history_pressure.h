@@ -1,6 +1,10 @@
 // Keeps the default history from filling the volume: has it sampled while room is short, asks the
 // leader for a compaction, and as the leader reports one. A member with room does none of that.
 // Loop thread.
+//
+// An exact count of old versions would need a new format, and would tax each write. So each member
+// estimates it for its own volume. The estimate leaves out the newest deletes and the largest one.
+// Otherwise a wrong `del --prefix` would set off the compaction that prevents its undo.
 #pragma once
 
 #include <cstdint>

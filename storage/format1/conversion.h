@@ -7,6 +7,21 @@
 //   up-to-date log of all, with every committed entry.
 // - The last entry gets a new index, which is higher the more up-to-date the log is, and differs
 //   between voters. So every other member is behind the leader, and installs its snapshot.
+//   That index is (term * 1,000,000 + index) * 16 + rank, counted within its generation. The rank
+//   is a voter's place by id, from 1, and 0 for a learner, which applies no further entry.
+// - A joint configuration keeps the voters of both sets.
+//
+// What format 1 has, and what becomes of it:
+// - Position format 2, which marks its snapshot files: the byte is changed.
+// - No sub-index in a key, and no replaced version in an event: both are taken from `versions`.
+// - No index in a session or a lease: a session gets its id, which was that index, and a lease 1.
+// - No hash in an outcome: it is taken from the log, unless that was cut.
+// - A first write at revision 1: that becomes the oldest revision.
+// - One column family in the log, no ids in `openSession`, no grants in `expire`, and 64 bytes for
+//   an item: the entries are applied as they were meant, and an empty log begins.
+//
+// The new directory is built in DIR/before-conversion/, compared row by row with the original, and
+// exchanged with it in one step. No file of the original changes.
 #pragma once
 
 #include <string>

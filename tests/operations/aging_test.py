@@ -4,6 +4,11 @@
 
 The programs are those in PATH, or else of the release build. The test moves the member's clocks between its calls, so
 a slow machine sees the same life. Only a life of two days or more judges CPU time.
+
+The lives are: idle; a write every 5 s; a lease and a login every minute; a restart each day. The test judges files,
+disk, descriptors, threads, heap, sessions, leases, tokens, the journal and the CPU time of a write. The gate runs about
+an hour of each life, and `scripts/nightly aging` a month. Timers keep their real length, so the member probes itself
+less often than it would.
 """
 import argparse
 import base64

@@ -1,4 +1,8 @@
-"""Counts the leader changes in clusters that have no cause for one, and beside a fault that comes and goes."""
+"""Counts the leader changes in clusters that have no cause for one, and beside a fault that comes and goes.
+
+The leader must stay for ten minutes: in a quiet cluster, under threefold overload, and beside 20 busy processes. With a
+fault that is on and off for 5 s each, it may change three times in five minutes.
+"""
 import json
 import subprocess
 import time

@@ -1,4 +1,10 @@
-"""Switches the faults of curves.FAULTS on and off. All but `apply` come from outside the process."""
+"""Switches the faults of curves.FAULTS on and off. All but `apply` come from outside the process.
+
+  fsync                   a seccomp filter holds only these calls
+  delay, loss, bandwidth  a relay on a tun device, in each direction of each link; a narrow link queues 100 ms
+  cpu                     SIGSTOP and SIGCONT, ten times a second; the strength is the share in which it runs
+  apply                   `holdfast fault slow-apply`; etcd has no such fault
+"""
 import signal
 import subprocess
 import threading

@@ -1,4 +1,7 @@
-"""The longest gap between acknowledged writes when the leader is killed, and when its disk hangs."""
+"""The longest gap between acknowledged writes when the leader is killed, and when its disk hangs.
+
+Holdfast misses if its median gap is more than 10 ms above the longest gap of the other build.
+"""
 import statistics
 import time
 from functools import partial

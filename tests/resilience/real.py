@@ -1,4 +1,15 @@
-"""Whether the promises hold for the faults of real_faults.py, while clients call each member, the sick one too."""
+"""Whether the promises hold for the faults of real_faults.py, while clients call each member, the sick one too.
+
+At each member, etcd's Go client gets, watches, holds a lock, and begins 25 puts a second, whatever became of the
+earlier ones. Holdfast's own client writes beside them. A member that exits is started again after 2 s. The rows
+`…-loaded` repeat loss, delay and a slow disk under 400 kB of puts a second. Holdfast misses unless:
+
+- puts and gets pause for at most 1.5 s, watches for 4 s, and the lock is kept, at each member with working links;
+- `status` names the cause within 2 s, says nothing false, and clears (jepsen/check/diagnoses.h);
+- each member and each watch has each acknowledged write.
+
+A row of KNOWN_MISSES fails only beyond its own bounds.
+"""
 import base64
 import itertools
 import json

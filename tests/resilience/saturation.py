@@ -1,4 +1,16 @@
-"""Ordinary load that fills the links or the disks of equal, healthy members, and what modest clients see meanwhile."""
+"""Ordinary load that fills the links or the disks of equal, healthy members, and what modest clients see meanwhile.
+
+Puts come at a fixed rate. Each waits 2 s, and has three attempts. Beside them, a modest client at each member gets,
+puts and holds a lock.
+
+  steady-70          70% of the capacity of links of 5 Mbit/s
+  burst-70           the same, tripled for 5 s
+  storm, disk-storm  200% of these links, or of disks of 5 MB/s
+  catch-up           30% of links of 10 Mbit/s, while a follower fetches 12 MB
+
+A row holds if the modest clients stay fast and keep their locks, goodput stays up, no member is blamed, and the leader
+stays. Full links may move it once.
+"""
 import itertools
 import os
 import time

@@ -1,4 +1,9 @@
-"""Faults that all members share. No other leader would do better, so each reaction can only do harm."""
+"""Faults that all members share. No other leader would do better, so each reaction can only do harm.
+
+They are slow syncs, slow flushes, slow reads after a restart, little CPU, and five members under full load. Each call
+must succeed, some member must stay ready, and `status` must say nothing false. The leader may change twice; once if
+only flushes are slow, and never without a fault.
+"""
 import itertools
 import subprocess
 import time

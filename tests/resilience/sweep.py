@@ -1,4 +1,11 @@
-"""Runs the points of the map: a new cluster for each, a baseline, the fault, and the rate that is left."""
+"""Runs the points of the map: a new cluster for each, a baseline, the fault, and the rate that is left.
+
+Sixteen writers call only members without the fault. A point's share is the rate from 3 to 6 s after the fault began,
+divided by the lower of two rates: before the fault, and with that member killed. With a fault at one member, Holdfast
+misses if the share is below 0.7. It also misses if the leader changes and `status` does not name the member within 5 s.
+A point that misses is run three times, and its median counts. What loss costs depends on the machine's TCP congestion
+control.
+"""
 import os
 import threading
 import time

@@ -1,4 +1,9 @@
-"""Worlds in which all disks or all links are slow. In each, a cluster must live through the same steps."""
+"""Worlds in which all disks or all links are slow. In each, a cluster must live through the same steps.
+
+With all fsyncs at 200, 700 or 1,500 ms, round trips of 150, 280 or 400 ms, or links of 10 Mbit/s, it must form, serve
+at each member, fail over, and repair a member by snapshot. At 10 Mbit/s no link may carry more than 1.3 times the
+values, or the snapshot. Only the snapshot needs a flag, --log-bytes-max.
+"""
 import os
 import subprocess
 import time

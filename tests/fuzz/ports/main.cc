@@ -1,6 +1,12 @@
 // holdfast-fuzz attacks the ports of real members with damaged and absurd messages, and checks that
 // no harm remains. A second cluster runs beside the attacked one, without an attack. It shows what
 // a busy machine alone does to a cluster.
+//
+// It records real traffic, and replays it damaged. It also makes well-formed calls with absurd
+// values from the schema, so a new method only needs a use in record_clients(). No member may exit,
+// a bystander must get right answers, and leadership, sockets and memory must stay as they were.
+// These members have no certificates, so at the peer port it only checks that nothing exits or
+// leaks. `--server build/asan/bin/holdfastd` uses members under ASan.
 #include <gtest/gtest.h>
 
 #include <cstdio>
