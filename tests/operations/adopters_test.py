@@ -65,21 +65,27 @@ class Adopters(Answers):
                 ({"success": puts(1000) + puts(1)}, TWICE),
                 ({"success": [*puts(1000), {"request_delete_range": below("k")}]}, TWICE),
                 ({"success": puts(1000) + puts(1, folder="l", lease=7)}, (5, "etcdserver: requested lease not found")),
-                ({"success": puts(3000, "v" * 500)}, (3, "etcdserver: request is too large"))):
+                ({"success": puts(3000, "v" * 460)}, (3, "etcdserver: request is too large"))):
             self.assertEqual(self.refusal(**transaction), expected)
         self.assertNotIn("kvs", self.must("n1", "kv/range", **below("k")))
         self.must("n1", "kv/txn", compare=compares(128), success=puts(3000), failure=puts(900))
 
     def test_a_compacted_watch_is_told_where_it_can_read_and_does_not_loop(self) -> None:
-        def put(value: str = "v") -> int:
-            return int(self.must("n1", "kv/put", key=b64("k"), value=b64(value))["header"]["revision"])
+        def put(key: str = "k", value: str = "v") -> int:
+            return int(self.must("n1", "kv/put", key=b64(key), value=b64(value))["header"]["revision"])
 
         self.start_alone()
-        first, _, compacted = put(), put("v" * 1_200_000), put()
+        first = put()
+        for number in range(3):
+            put(f"k/{number:04}", "v" * 1_000_000)
+        compacted = int(self.must("n1", "kv/txn", success=puts(3))["header"]["revision"])
         self.must("n1", "kv/compaction", revision=compacted)
         self.assertEqual(int(self.until(lambda: self.watch(first).get("compact_revision"))), compacted)
         self.must("n1", "kv/range", key=b64("k"), revision=compacted)
-        later = put()  # now the large value goes, and with it the changes of the compacted revision
+        later = put()  # now the large values go, and with them the changes of the compacted revision
+        self.stop("n1")  # or else the member would still have them in memory
+        self.restart("n1")
+        self.must("n1", "kv/range", key=b64("k"))
         self.assertEqual(int(self.until(lambda: self.watch(compacted).get("compact_revision"))), later)
         self.assertEqual(int(self.watch(later)["events"][0]["kv"]["mod_revision"]), later)
 
