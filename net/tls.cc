@@ -396,12 +396,11 @@ bool Tls::is_version_1_2() const {
 Status Tls::decrypt(std::string_view received, std::vector<char>& plain) {
   if (!received.empty())
     BIO_write(SSL_get_rbio(ssl_), received.data(), static_cast<int>(received.size()));
+  char record[kRecordBytes];  // to read into `plain` would zero that much for each small message
   for (;;) {
-    const std::size_t before = plain.size();
-    plain.resize(before + kRecordBytes);
     ERR_clear_error();
-    const int got = SSL_read(ssl_, plain.data() + before, kRecordBytes);
-    plain.resize(before + static_cast<std::size_t>(std::max(got, 0)));
+    const int got = SSL_read(ssl_, record, kRecordBytes);
+    plain.insert(plain.end(), record, record + std::max(got, 0));
     if (got > 0) continue;
     const int error = SSL_get_error(ssl_, got);
     // OpenSSL has written a refusal. It would go on, and the refusals would pile up.
