@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include <google/protobuf/io/coded_stream.h>
 
@@ -18,12 +19,18 @@ std::size_t number_bytes(std::uint64_t number) {
 std::size_t text_bytes(std::size_t size) {
   return number_bytes(size) + size;
 }
-/// As an rpc::KeyValue in a repeated field.
-std::size_t encoded_bytes_of(const kv::KeyValue& item, std::size_t value_bytes) {
-  return text_bytes(text_bytes(item.key.size()) + text_bytes(value_bytes) +
-                    number_bytes(item.create_revision.value) +
-                    number_bytes(item.modify_revision.value) + number_bytes(item.version) +
-                    number_bytes(item.lease.value));
+/// As an rpc::KeyValue.
+std::size_t message_bytes(const kv::KeyValue& item, std::size_t value_bytes) {
+  return text_bytes(item.key.size()) + text_bytes(value_bytes) +
+         number_bytes(item.create_revision.value) + number_bytes(item.modify_revision.value) +
+         number_bytes(item.version) + number_bytes(item.lease.value);
+}
+
+void append_number(int tag, std::uint64_t number, std::string& to) {
+  if (number == 0) return;
+  to += static_cast<char>(tag);
+  for (; number >= 0x80; number >>= 7) to += static_cast<char>(number | 0x80);
+  to += static_cast<char>(number);
 }
 
 std::size_t memory_bytes(const kv::KeyValue& item) {
@@ -31,6 +38,26 @@ std::size_t memory_bytes(const kv::KeyValue& item) {
 }
 
 }  // namespace
+
+void encode_items(const Pager::Items& items, char tag, std::string& to) {
+  using Field = rpc::KeyValue;
+  constexpr int kTypeBits = 3, kWithLength = 2;
+  std::size_t bytes = to.size();
+  for (const kv::KeyValue& item : items)
+    bytes += text_bytes(message_bytes(item, item.value.size()));
+  to.reserve(bytes);
+  for (const kv::KeyValue& item : items) {
+    append_number(tag, message_bytes(item, item.value.size()), to);
+    append_number(Field::kKeyFieldNumber << kTypeBits | kWithLength, item.key.size(), to);
+    to += item.key;
+    append_number(Field::kCreateRevisionFieldNumber << kTypeBits, item.create_revision.value, to);
+    append_number(Field::kModRevisionFieldNumber << kTypeBits, item.modify_revision.value, to);
+    append_number(Field::kVersionFieldNumber << kTypeBits, item.version, to);
+    append_number(Field::kValueFieldNumber << kTypeBits | kWithLength, item.value.size(), to);
+    to += item.value;
+    append_number(Field::kLeaseFieldNumber << kTypeBits, item.lease.value, to);
+  }
+}
 
 Listing::Listing(Backend& backend, rpc::RangeRequest request, Pager pager)
     : backend_(backend),
@@ -83,7 +110,8 @@ void Listing::add(Pager::Items items, const Snapshot::Sizes& sizes) {
     kv::KeyValue& item = items[i];
     if (!passes(request_, item) || (++passed_ > limit_ && !sorts_)) continue;
     const std::size_t value_bytes = sizes != nullptr ? sizes->at(i) : item.value.size();
-    const std::size_t bytes = encoded_bytes_of(item, request_.keys_only() ? 0 : value_bytes);
+    const std::size_t bytes =
+        text_bytes(message_bytes(item, request_.keys_only() ? 0 : value_bytes));
     ++size_;
     encoded_bytes_ += bytes;
     if (!holds_values_ && !sorts_) continue;
@@ -142,6 +170,8 @@ kj::Promise<Pager::Page> Listing::next_items() {
   Pager::Items items;
   std::vector<std::string> keys;
   const bool has_values = holds_values_ || !sorts_;
+  if (has_values)
+    items.reserve(std::min(held_.size() - sent_, size_ * kPageBytes / encoded_bytes_ + 1));
   for (std::size_t i = sent_, bytes = 0;
        i < held_.size() && bytes < kPageBytes && keys.size() < kv::Limits().operations; ++i) {
     bytes += held_[i].encoded_bytes;

@@ -3,12 +3,17 @@
 // the thread of the port.
 #pragma once
 
+#include <deque>
 #include <optional>
-#include <vector>
+#include <string>
 
 #include "etcd/pager.h"
 
 namespace etcd {
+
+/// Appends the items as rpc::KeyValue, each in a field with this tag. Protobuf's own classes would
+/// allocate each key and value once more, and zero the room for them first.
+void encode_items(const Pager::Items& items, char tag, std::string& to);
 
 /// Few items stay in memory between the two passes. Of others the first pass reads only the sizes.
 /// To sort those takes their keys, and only a sort by values takes the values. It must outlive its
@@ -61,7 +66,7 @@ class Listing {
   std::size_t others_bytes_ = 0;
   std::uint64_t visited_ = 0, passed_ = 0, size_ = 0, sent_ = 0;
   std::size_t encoded_bytes_ = 0;
-  std::vector<Held> held_;  // all items, or the first ones, or all keys, or none
+  std::deque<Held> held_;  // all items, or the first ones, or all keys, or none
   bool holds_values_ = true;
   std::size_t held_bytes_ = 0;
   HeldBytes counted_;

@@ -110,15 +110,14 @@ class Sender {
 
   std::string encode(Pager::Items items) {
     std::string bytes;
+    if (!reply_.is_json()) {
+      encode_items(items, frame_.tags.at(next_), bytes);
+      return bytes;
+    }
     rpc::KeyValue message;
     for (kv::KeyValue& item : items) {
       to_response(std::move(item), message);
-      if (reply_.is_json()) {
-        bytes += (std::exchange(is_first_item_, false) ? "" : ",") + reply_.encode(message);
-      } else {
-        bytes += frame_.tags.at(next_) + varint(message.ByteSizeLong());
-        (void)message.AppendToString(&bytes);  // fails only above 2 GiB
-      }
+      bytes += (std::exchange(is_first_item_, false) ? "" : ",") + reply_.encode(message);
     }
     return bytes;
   }
