@@ -10,6 +10,7 @@ void WriteWindow::completed(const Sample& write, bool others_wait, std::uint64_t
   round_.byte_ms += static_cast<double>(write.size_bytes * (now_ms - write.sent_ms));
   round_.max_flight_bytes = std::max(round_.max_flight_bytes, write.ahead_bytes + write.size_bytes);
   round_.others_waited |= others_wait;
+  is_large_ = write.size_bytes > kLargeBytes;
   if (write.sent_ms >= round_.began_ms) end_round(now_ms);
 }
 
@@ -51,7 +52,8 @@ void WriteWindow::tick(std::uint64_t now_ms, const health::WritePath& path, bool
 double WriteWindow::allowed_ms() const {
   const double trips_ms = kTrips * path_.trip_ms, target_ms = kTargetMs * time_scale_;
   // Trips wait in the links' queues, too. If they were added, a queue would allow a longer one.
-  if (path_.links_queue) return std::max(trips_ms, 2 * target_ms) + kSyncs * path_.sync_ms;
+  const double queue_ms = (!leads_ && is_large_ ? 3 : 2) * target_ms;
+  if (path_.links_queue) return std::max(trips_ms, queue_ms) + kSyncs * path_.sync_ms;
   return trips_ms + kSyncs * std::min(path_.sync_ms, kShortSyncMs * time_scale_) + target_ms;
 }
 

@@ -74,6 +74,20 @@ TEST(WindowOfALeader, BeginsAnewAfterAHandoverOnlyIfTheLinksQueue) {
   }
 }
 
+// Otherwise one large write would be in flight at a time, and the leader's links would idle while
+// it travels to the leader.
+TEST(WindowOfAFollower, AllowsForTheWayOfALargeWriteToTheLeader) {
+  const auto has_room_for_a_second = [](std::uint64_t size_bytes, bool leads) {
+    WriteWindow window(1);
+    window.tick(0, {.links_queue = true}, leads);
+    window.completed({.size_bytes = size_bytes}, true, 230);
+    return window.limit_bytes() > size_bytes;
+  };
+  EXPECT_TRUE(has_room_for_a_second(100'000, false));
+  EXPECT_FALSE(has_room_for_a_second(100'000, true));
+  EXPECT_FALSE(has_room_for_a_second(25'000, false)) << "a small one has waited in a queue";
+}
+
 TEST(WindowOfALeader, AQueueThatDelaysTripsAllowsNoLongerOne) {
   const auto limit_with = [](double trip_ms) {
     WriteWindow window(1);
