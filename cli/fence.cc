@@ -17,13 +17,17 @@ constexpr char kFenceNotes[] =
 cannot check tokens, such as a shared disk. CMD runs only once the machine that held the
 lock last has given it back, or was turned off. The device finds HOLDFAST_FENCE_TARGET,
 HOLDFAST_FENCE_INCARNATION and HOLDFAST_FENCE_REVISION, which is the revision of the intent.
+An incarnation is one life of a machine. A machine that comes back first calls `on`
+with its new one.
 
 A holder gives the lock back when CMD has exited, unless a child of CMD still runs two seconds
-later. Otherwise the next holder
+later. If the lock was not given back, the next holder
 1. commits an intent in the key NAME/fence, which only the holder of the lock can do;
 2. calls the device with `off`, at most three times;
 3. calls it with `is-off`, and believes it only if it says so twice;
-4. commits the result. If the machine may still run, CMD does not start, and the exit code is 1.
+4. commits the result. If the machine may still run, CMD does not start, and the exit code is
+   1.
+
 At most one machine is turned off within --pause, so two cannot turn each other off in turns.
 
 `holdfast history NAME/fence` shows every step. `holdfast del NAME/fence` says that you made

@@ -161,10 +161,10 @@ It changes nothing in etcd, and deletes nothing in Holdfast. --timeout also boun
 etcd. docs/from-etcd.md has all steps.
 
 1. It compares. If a key has another value in Holdfast, it writes nothing without --overwrite.
-It also writes nothing if a key is longer than 4 KiB, or a value than 1.5 MiB.
+   It also writes nothing if a key is longer than 4 KiB, or a value than 1.5 MiB.
 2. It writes the missing keys in many transactions, so readers can see a part of the import.
 3. It reads both stores again, and compares each key, value and lease. Only then is the exit
-code 0.
+   code 0.
 If it is interrupted, run it again: it writes only what is still missing. It fails if etcd
 compacts the revision that is being read.
 

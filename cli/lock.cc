@@ -17,17 +17,19 @@ holdfast lock backup -- sh -c 'holdfast put done yes --fence backup:$HOLDFAST_LO
 holdfast lock backup --wait 30s -- ./backup.sh
 CMD does not get HOLDFAST_PASSWORD; let it log in with HOLDFAST_PASSWORD_FILE.
 CMD finds HOLDFAST_LOCK_NAME, HOLDFAST_LOCK_TOKEN and HOLDFAST_LOCK_LEASE; its exit code is
-that of `lock`. If the lock is lost it gets SIGTERM, after two seconds SIGKILL (exit code 1).
-So do its descendants. If `lock` itself is killed, the process `lockwait` sends these signals.
+that of `lock`. If the lock is lost, CMD and its descendants get SIGTERM, and after two seconds
+SIGKILL (exit code 1). `lock` starts a second process, `lockwait`, which sends these signals if
+`lock` itself is killed.
 
 While the lock is held, nothing gets SIGKILL:
 - CMD exits, with any code: the lock is given back. What CMD has left behind runs on.
 - A signal ends CMD: what is left of its process group gets one SIGTERM, with its descendants.
-The lock is kept until they have ended.
+  The lock is kept until they have ended.
 - `lock` gets SIGTERM, SIGINT or SIGHUP: it hands the signal on to the process group of CMD.
-Once CMD has ended, the descendants that got no signal get SIGTERM. The lock is kept until all
-have ended. A SIGHUP that CMD survives for half a second stops nothing.
+  Once CMD has ended, the descendants that got no signal get SIGTERM. The lock is kept until
+  all have ended. A SIGHUP that CMD survives for half a second stops nothing.
 - `lock` gets SIGUSR1 or SIGUSR2: it hands the signal on to CMD alone. A waiter ignores it.
+
 In the foreground of a terminal, ctrl-C reaches CMD by itself, and a SIGTERM goes to CMD alone
 at first.)";
 

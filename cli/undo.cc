@@ -66,28 +66,31 @@ What happens to a key, and its name in --list and JSON:
 - newer_key: it did not exist at --to, and stays. With --delete-newer its name is delete.
 - leased: it has a lease at either revision, and is left to the holder of that lease.
 - newer_write: it was put or deleted after --from, and is left as it is.
-- already_undone: the same, and it is as at --to. unchanged: it is equal at both revisions.
+- already_undone: it was changed after --from, and is as at --to again.
+- unchanged: it is equal at both revisions.
+
 If a key is put and deleted again right before the undo writes it, it is back for a moment.
 It stays if the undo dies in that moment.
 
 The old values are first saved in $TMPDIR, in a file of `export` that only you can read.
 The plan names it, and a finished undo removes it. If something goes wrong:
 - The leader fails: the undo goes on. After six times --timeout it exits with 4 or 5, and
-prints the command that resumes it.
-- --to is compacted: it is refused, and the error names the oldest revision that can be read.
+  prints the command that resumes it.
+- The revision of --to is compacted: it is refused, and the error names the oldest revision
+  that can be read.
 - A compaction overtakes the undo: it goes on from its file, and watches what others delete.
-If that watch has missed a compacted revision, the undo stops rather than recreate a key.
+  If that watch has missed a compacted revision, the undo stops rather than recreate a key.
 - The store is full: it waits while space returns, and gives up after six times --timeout
-without any. You may compact meanwhile.
+  without any. You may compact meanwhile.
 - It fails or gets ctrl-C after its first write, or after a compaction: the file stays, with
-the remaining values; after SIGKILL with all. If --to is compacted, run the `import file`
-that it prints. That overwrites newer writes, and deletes no key.
+  the remaining values. After SIGKILL it has all values. If --to is compacted, run the `import
+  file` that it prints. That overwrites newer writes, and deletes no key.
 - The file would take over half of the free space: it warns, and goes on without one. A
-compaction then stops it for good, so save a snapshot first.
-- You may not read and write the whole prefix: it is refused before the first write.
---dry-run needs only the permission to read.
+  compaction then stops it for good, so save a snapshot first.
+- You may not read and write the whole prefix: it is refused before the first write. A dry run
+  needs only the permission to read.
 - There is no terminal: give --yes, or pipe in y. Any other answer, or none within 15 s,
-changes nothing, and the exit code is 1.
+  changes nothing, and the exit code is 1.
 
 The exit code is 0 when the plan is done, also if keys were skipped. -w json prints one line
 with `plan` before the question, and one with `result` at the end. Both count the keys by the

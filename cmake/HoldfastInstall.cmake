@@ -1,5 +1,5 @@
 # What `cmake --install` copies, in two components. `programs` is what an operator needs. `library` is the C++
-# client, and what find_package(Holdfast) reads. docs/install.md lists the files.
+# client, and what find_package(Holdfast) reads.
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 

@@ -173,10 +173,11 @@ int stay(const State& state, pid_t supervisor, Signals& signals) {
 constexpr char kUpNotes[] =
     R"(Data and logs are below ~/.local/state/holdfast/playground/, or $XDG_STATE_HOME.
 - `up`: `down` deletes them.
-- `up --keep`: `down` keeps them, and `up` comes back with its settings. `down --delete` deletes.
+- `up --keep`: `down` keeps them, and `up` comes back with its settings. `down --delete`
+  deletes.
 - `up --data DIR`: nothing deletes them. Come back with --data DIR and the same flags.
 - `up --data DIR --keep`: `up` alone comes back, unless the tag has kept data of its own.
-`down --delete` only forgets DIR.
+  `down --delete` only forgets DIR.
 
 A flag that you give replaces that kept setting, such as --secure=false, --page=false,
 --beside '', or a --server-flag of the same name. The number of members is fixed. Each port stays
@@ -207,9 +208,8 @@ class UpVerb final : public PlaygroundVerb {
         "also serve a page that shows the cluster, and print its address");
     app.add_option_function<std::string>(
         "--beside", [this](const std::string& path) { wanted_.etcd = path; },
-        "the program etcd: as many members of it are killed, paused and hung alike, and "
-        "the page shows "
-        "the writes of both");
+        "the path of etcd: run an etcd cluster of the same size, give it the same kills, pauses "
+        "and hangs, and show the writes of both on the page");
     app.add_flag("--slow-motion", wanted_.slow_motion,
                  "ten times slower timers, so that one can follow an election; not kept");
     add_duration(app, "--wait", wait_ms_, "how long to wait until it is ready (default 30s)");

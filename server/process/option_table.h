@@ -76,7 +76,7 @@ inline constexpr OptionRow kOptions[] = {
      "loopback)"},
     {"max-txn-ops", &Texts::max_txn_ops,
      "operations in each branch of a transaction at the etcd port (1 to 4000);\n"
-     "compares stay at 128, and 4096 bounds them and both branches together"},
+     "at most 128 compares, and 4096 compares and operations in all"},
     {"certs", &Texts::certs,
      "the folder with ca.crt, tls.crt and tls.key of this member, or the one in which\n"
      "`holdfast cert member` has made it; all ports then use TLS"},
