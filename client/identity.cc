@@ -58,7 +58,7 @@ kj::Promise<base::Status> log_in(net::Loop& loop, IdentityPtr identity) {
 }
 
 bool may_log_in_again(const IdentityPtr& identity, const base::Status& refusal) {
-  constexpr std::uint64_t kPauseMs = 5000;  // each wrong password costs the leader a hash
+  constexpr std::uint64_t kPauseMs = 5000;  // a wrong password can cost the leader a hash
   return refusal.code() == base::Code::kUnauthenticated && identity != nullptr &&
          !identity->password.empty() &&
          (identity->refused_ms == 0 || base::boot_ms() >= identity->refused_ms + kPauseMs);

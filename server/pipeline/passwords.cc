@@ -1,5 +1,6 @@
 #include "server/pipeline/passwords.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "server/pipeline/tokens.h"
@@ -17,6 +18,7 @@ constexpr std::uint64_t kProofMs = 3'600'000;
 /// The remembered password is forgotten after so many wrong ones. Comparing with it is quick, so an
 /// attacker could otherwise guess at that speed.
 constexpr int kMaxMisses = 20;
+constexpr std::size_t kMaxVerdicts = 256;
 
 }  // namespace
 
@@ -105,16 +107,25 @@ void Passwords::check(std::uint64_t id, const LogInRequest& login) {
   const bool known = user != rights->users.end();
   const base::Index password_set = known ? user->second.password_set : base::Index();
   const std::string hash = known ? user->second.password : kNoPassword;
+  const std::string question = quick_hash(login) + hash;
+  const auto earlier = std::ranges::find(verdicts_, question, &Verdict::question);
+  if (earlier != verdicts_.end()) return judge(id, earlier->fits, password_set);
   const auto fits = std::make_shared<base::Result<bool>>(false);
   ports_.passwords([&secrets = ports_.secrets, fits, hash,
                     password = login.password] { *fits = secrets.is_password(password, hash); },
-                   [this, id, fits, password_set, name = login.user] {
+                   [this, id, fits, password_set, question] {
                      if (!fits->is_ok()) return end(id, {fits->status()});
-                     if (fits->value())
-                       return end(id, {.status = Status::ok(), .password_set = password_set});
-                     ports_.record.login_failed(*calls_.at(id)->caller, name);
-                     end(id, {{Code::kUnauthenticated, "the name or the password is wrong"}});
+                     if (verdicts_.size() == kMaxVerdicts) verdicts_.pop_front();
+                     verdicts_.push_back({question, fits->value()});
+                     judge(id, fits->value(), password_set);
                    });
+}
+
+void Passwords::judge(std::uint64_t id, bool fits, base::Index password_set) {
+  if (fits) return end(id, {.status = Status::ok(), .password_set = password_set});
+  const Call& call = *calls_.at(id);
+  ports_.record.login_failed(*call.caller, std::get<LogInRequest>(call.body).user);
+  end(id, {{Code::kUnauthenticated, "the name or the password is wrong"}});
 }
 
 void Passwords::end(std::uint64_t id, Worked worked) {

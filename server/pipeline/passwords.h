@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
@@ -45,10 +46,18 @@ class Passwords {
     int misses = 0;  // other passwords that were tried since
   };
 
+  /// What the slow hash has said of a login. On a busy machine, logins time out while they wait for
+  /// each other. If each retry needed a hash of its own, none would ever get an answer.
+  struct Verdict {
+    std::string question;  // a quick hash of the login, and the stored hash it was checked against
+    bool fits = false;
+  };
+
   std::string quick_hash(const LogInRequest& login) const;
   void begin_next();
   void hash(std::uint64_t id, const std::string& password);
   void check(std::uint64_t id, const LogInRequest& login);
+  void judge(std::uint64_t id, bool fits, base::Index password_set);
   void end(std::uint64_t id, Worked worked);
 
   const PipelinePorts& ports_;
@@ -59,6 +68,7 @@ class Passwords {
   std::map<std::uint64_t, CallPtr> calls_;  // by the numbers that turns_ has
   std::uint64_t last_id_ = 0;
   std::map<std::string, Proof> proofs_;  // by user
+  std::deque<Verdict> verdicts_;         // the oldest first
 };
 
 }  // namespace server

@@ -1,4 +1,4 @@
-// When a repeated login gets the same token again.
+// When a repeated login gets the same token again, or the same verdict.
 #include "tests/server/managed_call.h"
 
 namespace server {
@@ -73,6 +73,43 @@ TEST_F(ManagedLogin, AnswersThoseThatWaitWithTheSameNameAndPassword) {
   }
   EXPECT_TRUE(wrong.waits());
   EXPECT_TRUE(other.waits());
+}
+
+/// On a busy machine a login can time out during its hash, and so would each retry.
+TEST_F(ManagedLogin, ARetryGetsTheVerdictOfALoginThatHasTimedOut) {
+  member_.users->users["bob"].password = "#right";
+  const std::tuple<std::string, std::string, Code> logins[] = {
+      {"bob", "wrong", Code::kUnauthenticated},
+      {"nobody", "right", Code::kUnauthenticated},
+      {"bob", "right", Code::kOk}};
+  for (const auto& [user, password, code] : logins) {
+    SCOPED_TRACE(user + " " + password);
+    const Asked first = begin(LogInRequest{user, password});
+    serve(member_.take());
+    ASSERT_EQ(member_.work.size(), 1u) << "another name or password needs its own hash";
+    member_.pass(kTimeoutMs + 10);
+    ASSERT_EQ(first.code(), Code::kTimeoutBeforeSend);
+    const Asked retry = begin(LogInRequest{user, password});
+    member_.run_work();
+    serve(member_.take());
+    ASSERT_TRUE(member_.work.empty()) << "it needs no second hash";
+    if (code == Code::kOk) member_.answer(member_.take(), RequestOutcome());
+    EXPECT_EQ(retry.code(), code);
+  }
+}
+
+TEST_F(ManagedLogin, NoVerdictOutlastsAChangeOfThePassword) {
+  const auto try_password = [&](const char* password) {
+    const Asked asked = begin(LogInRequest{"ada", password});
+    serve(member_.take());
+    member_.run_work();
+    if (asked.waits()) member_.answer(member_.take(), RequestOutcome());
+    return asked.code();
+  };
+  EXPECT_EQ(try_password("next"), Code::kUnauthenticated);
+  member_.users->users["ada"] = {.password = "#next"};
+  EXPECT_EQ(try_password("secret"), Code::kUnauthenticated);
+  EXPECT_EQ(try_password("next"), Code::kOk);
 }
 
 }  // namespace
