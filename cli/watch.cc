@@ -119,8 +119,9 @@ class WatchVerb final : public Verb {
       }
       end(fail("watch", why, global.format));
       if (resume && global.format == Format::kSimple)
-        std::fprintf(stderr, "It can go on with --rev %llu; what came before is gone.\n",
-                     static_cast<unsigned long long>(resume.value));
+        std::fprintf(stderr, "It can go on with --rev %llu%s.\n",
+                     static_cast<unsigned long long>(resume.value),
+                     why.code() == base::Code::kCompacted ? "; what came before is gone" : "");
     };
     WatchOptions options;
     options.range = keys_.range();

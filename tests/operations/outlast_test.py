@@ -100,6 +100,7 @@ class Clients(Operated):
                     if not name.startswith("etcd"):
                         self.assertNotEqual(self.clients[name].wait(PATIENCE_S), 0)
                     self.assertEqual(self.log(name).count("acquired\n"), int(role == "holder"))
+                    self.assertNotIn("is gone", self.log(name), "nothing was compacted")
                 elif role == "watch":
                     self.logs(name, f"after|{b64('after')}")
                     self.assertEqual(self.log(name).count(b64("before") if "etcd" in name else "before\n"), 1)
