@@ -65,7 +65,7 @@ Outcome wait_for_vote(BlockingClient& client, const std::string& name, Outcome o
     if (member == nullptr || has_arrived(*member) || base::boot_ms() >= end_ms) break;
     if (waited_ms % kProgressEveryMs == 0) {
       std::fprintf(stderr, "holdfast: member: waiting until %s %s\n", base::printable(name).c_str(),
-                   member->incarnation ? "has caught up" : "is started");
+                   member->incarnation ? "has caught up" : "answers");
     }
     client.sleep_ms(kAskEveryMs);
     if (Outcome next = client.members({}); next.status.is_ok()) outcome = std::move(next);

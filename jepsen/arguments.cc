@@ -20,7 +20,7 @@ namespace {
 
 void add_releases(CLI::App& verb, std::string& releases) {
   verb.add_option("--releases", releases,
-                  "who may release a lock in the history (default: both must be valid)")
+                  "who may release a lock in the history (default: unknown, if it matters)")
       ->check(CLI::IsMember({"owner", "anyone"}));
 }
 
@@ -118,7 +118,7 @@ void add_run_subjects(CLI::App& verb, RunArguments& run, TypedEndpoints& typed) 
   verb.add_option("--prefix", run.external.prefix,
                   "write below this and a random name in that cluster (default holdfast-jepsen/)");
   verb.add_option("--fault", run.external.faults,
-                  "a shell command that begins a fault at $JEPSEN_ENDPOINT; may be repeated")
+                  "a shell command that begins a fault at $JEPSEN_ENDPOINT")
       ->allow_extra_args(false);
   verb.add_option("--heal", run.external.heals,
                   "the shell command that ends it; one for each fault")
@@ -248,7 +248,8 @@ void add_check(CLI::App& app, Arguments& to) {
   verb->add_option_function<std::string>(
           "--nil-reads",
           [&check](const std::string& word) { check.nil_is_absent = word == "absent"; },
-          "what a read of nil has seen (default: both must be valid; with --initial, anything)")
+          "what a read of nil has seen (default: unknown, if it matters; anything, if --initial is "
+          "not nil)")
       ->check(CLI::IsMember({"absent", "anything"}));
   add_releases(*verb, check.releases);
   add_ignore_tokens(*verb, check.ignores_tokens);
