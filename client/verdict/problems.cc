@@ -225,7 +225,8 @@ std::vector<Problem> problems_of(const ClusterStatus& cluster) {
   }
   // It is cut off, and the others have not called it silent yet.
   for (const MemberRow& row : cluster.members) {
-    if (row.belongs && row.status.leads() && !row.leader && row.reason.empty())
+    if (row.belongs && row.status.leads() && !row.leader &&
+        std::ranges::all_of(ranked_conditions(cluster, row.name), is_standing))
       problems.push_back({row.name + ": still leads the old term " +
                           std::to_string(row.status.header.term.value) + ", and cannot commit"});
   }

@@ -234,11 +234,13 @@ TEST(ClusterStatus, OfTwoLeadersTheHigherTermLeads) {
 }
 
 TEST(ClusterStatus, IsNotHealthyWhileAnOldLeaderLeads) {
-  const ClusterStatus cluster = combine({{"h:1", member(1, "leader", 5)},
-                                         {"h:2", member(2, "leader", 6)},
-                                         {"h:3", member(3, "follower", 6)}});
-  EXPECT_FALSE(cluster.healthy());
-  EXPECT_EQ(details_of(cluster).at(0), "n1: still leads the old term 5, and cannot commit");
+  const MemberStatus old = member(1, "leader", 5);
+  for (const MemberStatus& first : {old, with(old, {"exposed", "n1", "", "", 12'000})}) {
+    const ClusterStatus cluster = combine(
+        {{"h:1", first}, {"h:2", member(2, "leader", 6)}, {"h:3", member(3, "follower", 6)}});
+    EXPECT_FALSE(cluster.healthy());
+    EXPECT_EQ(details_of(cluster).at(0), "n1: still leads the old term 5, and cannot commit");
+  }
 }
 
 TEST(ClusterStatus, WhatIsNotKnownIsSaid) {
