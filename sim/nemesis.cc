@@ -372,11 +372,28 @@ void Nemesis::change_members() {
   // If one of two voters has lost its log, only the other one counts. It is no majority alone, and
   // the cluster could not go on.
   if (!losses_.nobody_counts_for_nothing()) return;
-  // If the leader is isolated first, nobody else gets the change, and the next leader overwrites
-  // it.
   const auto leader = cluster_.leader();
-  if (leader && random_.chance(3)) isolate(*leader);
+  if (leader && random_.chance(3)) {
+    strand_change(*leader, cluster_.node(*leader).configuration_index(),
+                  queue_.now() + 100 * kMillisecond, base::Random(random_.next()));
+  }
   operator_.remove_member(random_);
+}
+
+/// Isolates the leader once its log has a new configuration, and drops the messages under way. So
+/// nobody else gets the change, and the next leader overwrites it. A leader that is isolated sooner
+/// appends nothing: it first checks the operator's rights by a linearizable read.
+void Nemesis::strand_change(std::size_t leader, base::Index before, Time until,
+                            base::Random random) {
+  constexpr Time kLook = 100;
+  if (queue_.now() >= std::min(until, end_) || losses_.waits_for_word()) return;
+  if (cluster_.node(leader).configuration_index() == before)
+    return queue_.after(kLook, [=, this] { strand_change(leader, before, until, random); });
+  random_ = random;
+  for (std::size_t peer = 0; peer < cluster_.size(); ++peer) {
+    if (peer != leader) cluster_.network().reset(leader, peer);
+  }
+  isolate(leader);
 }
 
 void Nemesis::mend_losses() {

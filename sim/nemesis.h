@@ -52,6 +52,7 @@ class Nemesis {
   /// another member has lost.
   void end(std::size_t target, Crash how, Time down);
   void change_members();
+  void strand_change(std::size_t leader, base::Index before, Time until, base::Random random);
   /// Repairs losses every half second, as an operator would who was called in.
   void mend_losses();
   std::size_t victim();
