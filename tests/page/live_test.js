@@ -202,15 +202,15 @@ test("one page can send more orders than a browser has connections", async (t) =
   const page = await open(t);
   await says(page, "All is well");
   await page.getByText("Freeze", { exact: true }).click();
+  // A member can look troubled by an earlier freeze. Only its label says what a click does.
+  const n1 = (action) => page.locator(`[data-member=n1][aria-label$="${action}"]`);
   for (let i = 0; i < 5; ++i) {
-    await page.locator("[data-member=n1]").click();
-    await page.locator("[data-member=n1].trouble").waitFor();
-    await page.locator("[data-member=n1]").click();
-    await page.locator("[data-member=n1]:not(.trouble)").waitFor();
+    await n1("Freeze").click();
+    await n1("Heal it").click();
   }
   // Nobody can tell a frozen member to cut a link. That must not hold up what comes next.
-  await page.locator("[data-member=n1]").click();
-  await page.locator("[data-member=n1].trouble").waitFor();
+  await n1("Freeze").click();
+  await n1("Heal it").waitFor();
   await page.evaluate(() => act("cut n1 n2"));
   await tells(page, "n1 stands still, and so nobody can tell it of a fault");
   await page.getByRole("button", { name: "Heal everything" }).click();
