@@ -59,8 +59,16 @@ func createPods(c *contest) {
 func (s *store) updatePods(n, writers int) (int, error) {
 	w, watch := openWatches(s.client), prefixWatch(string(pods))
 	defer w.end(nil)
-	watch.PrevKv, watch.StartRevision = true, slices.Max(s.pods)+1
-	if _, err := each(1, 1, func(ctx context.Context, _, _ int) error { return w.add(ctx, 0, watch) }); err != nil {
+	begin := func(ctx context.Context, _, _ int) error {
+		// Other loads write under this prefix, too. So the watch begins after the store's revision, not the pods'.
+		now, err := s.get(ctx, pods.key(0), clientv3.WithKeysOnly())
+		if err != nil {
+			return err
+		}
+		watch.PrevKv, watch.StartRevision = true, now.Header.Revision+1
+		return w.add(ctx, 0, watch)
+	}
+	if _, err := each(1, 1, begin); err != nil {
 		return 0, err
 	}
 	chosen := rand.Perm(len(s.pods))[:min(n, len(s.pods))]
