@@ -15,6 +15,9 @@ constexpr std::size_t kMinRemoteRounds = 8;
 /// Waiting behind earlier work counts only up to this time. A longer wait comes from a backlog,
 /// which a member has after any fault, and does not show that this stage is slow.
 constexpr std::uint64_t kMaxQueueUs = 50'000;
+/// Work that took so long is the peak until other work has ended. All disks may have become slow at
+/// once, and a member that needs two fsyncs in a row would be blamed before the second spike ends.
+constexpr double kLongWorkMs = 500;
 constexpr std::size_t kMaxPending = 4096;
 /// Large values and a member that catches up take time anywhere. So each byte that is pending may
 /// take what it takes at 25 MB/s.
@@ -124,6 +127,8 @@ void DelayMeter::end_round(std::uint64_t now_us) {
   const double usual_ms =
       is_too_few ? now_ms : std::max({now_ms, middle(nows_.ms), middle(means_.ms)});
   delay_ = {now_ms, usual_ms, std::max(usual_ms, is_too_few ? 0 : second_crest(nows_.ms))};
+  if (place_ == Place::kLocal && !means_.ms.empty() && means_.ms.back() >= kLongWorkMs)
+    delay_.peak_ms = std::max(delay_.peak_ms, means_.ms.back());
   sum_ms_ = 0;
   count_ = 0;
 }

@@ -14,7 +14,7 @@ namespace health {
 struct Delay {
   double now_ms = 0;    // in the last round
   double usual_ms = 0;  // the median
-  double peak_ms = 0;   // the second highest spike: a single one does not count, however long
+  double peak_ms = 0;   // the second highest spike: a single one that is over does not count
   bool operator==(const Delay&) const = default;
 };
 

@@ -45,6 +45,33 @@ TEST_F(Delays, ThePeakIsWhatHasHappenedTwice) {
   EXPECT_EQ(meter_.delay().peak_ms, 1);
 }
 
+// All disks have just become slow. A member whose write takes two fsyncs is compared with this one.
+TEST(LongDelay, IsThePeakUntilOtherWorkHasEnded) {
+  for (const bool is_idle : {false, true}) {
+    SCOPED_TRACE(is_idle ? "no work follows" : "the next fsync is pending");
+    DelayMeter meter;
+    std::uint64_t now_us = 0;
+    const auto round = [&] {
+      meter.end_round(now_us += 100'000);
+      return meter.delay();
+    };
+    for (int i = 0; i < 20; ++i) {
+      meter.add(0);
+      round();
+    }
+    meter.begin(1, 0, now_us);
+    for (int i = 0; i < 15; ++i) round();
+    meter.end(1, now_us);
+    if (!is_idle) meter.begin(2, 0, now_us);
+    for (int i = 0; i < 14; ++i) EXPECT_EQ(round().peak_ms, 1500) << "round " << i;
+  }
+}
+
+TEST_F(Delays, ALongHiccupIsNoPeakOnceQuickWorkHasEnded) {
+  for (const double ms : {1, 1, 1, 1500}) round(ms);
+  EXPECT_EQ(round(1).peak_ms, 1);
+}
+
 TEST_F(Delays, ManyBytesMayTakeTheirTime) {
   meter_.begin(1, 1'000'000, now_us_);
   meter_.begin(2, 1'000'000, now_us_);
