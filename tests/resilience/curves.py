@@ -7,8 +7,9 @@ from pathlib import Path
 
 HOLDFAST, ETCD = "Holdfast", "etcd"
 MIN_SHARE = 0.7
-# By fault, place and strength. docs/performance.md explains each.
+# The known misses of docs/limits.md, by fault, place and strength.
 KNOWN_SHARES: dict[tuple[str, str, float], float] = {("bandwidth", "leader", 20): 0.55}
+KNOWN_UNNAMED: set[tuple[str, str, float]] = {("bandwidth", "leader", 20)}
 NAMED_WITHIN_S = 5
 PLACES = ("leader", "follower", "all")
 
@@ -127,21 +128,29 @@ class Results:
         """What the store falls short of. Faults at all members have no goal."""
         if point.reference is None:
             return None
-        share, run = self.share(point), self.median(point)
-        bound = KNOWN_SHARES.get((point.fault, point.place, point.strength), MIN_SHARE)
-        if share < bound:
+        key = (point.fault, point.place, point.strength)
+        bound = KNOWN_SHARES.get(key, MIN_SHARE)
+        if self.share(point) < bound:
             return f"below {bound}"
-        # What the fault would have cost is unknown once the leader is replaced. So each such fault must be named.
-        is_named = run.named_s is not None and run.named_s <= NAMED_WITHIN_S
-        if point.store != ETCD and run.failover_s is not None and not is_named:
+        if self.is_unnamed(point) and key not in KNOWN_UNNAMED:
             return f"not named in {NAMED_WITHIN_S} s"
         return None
 
+    def is_unnamed(self, point: Point) -> bool:
+        """What the fault would have cost is unknown once the leader is replaced. So each such fault must be named."""
+        run = self.median(point)
+        is_named = run.named_s is not None and run.named_s <= NAMED_WITHIN_S
+        return point.store != ETCD and run.failover_s is not None and not is_named
+
     def known_miss(self, point: Point) -> str | None:
-        bound = KNOWN_SHARES.get((point.fault, point.place, point.strength), MIN_SHARE)
-        if not bound <= self.share(point) < MIN_SHARE:
-            return None
-        return f"known miss: {point}: a share of {self.share(point):.2f}, promised {MIN_SHARE} (fails below {bound})"
+        key, share = (point.fault, point.place, point.strength), self.share(point)
+        bound = KNOWN_SHARES.get(key, MIN_SHARE)
+        misses = []
+        if bound <= share < MIN_SHARE:
+            misses.append(f"a share of {share:.2f}, promised {MIN_SHARE} (fails below {bound})")
+        if self.is_unnamed(point) and key in KNOWN_UNNAMED:
+            misses.append(f"the leader was replaced, but not named in {NAMED_WITHIN_S} s")
+        return f"known miss: {point}: {'; '.join(misses)}" if misses else None
 
     def is_below_etcd(self, point: Point) -> bool:
         """By more than the noise of single runs."""

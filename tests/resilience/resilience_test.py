@@ -50,6 +50,14 @@ class Judging(unittest.TestCase):
             known = Results([run_of(point, share)]).known_miss(point) or ""
             self.assertEqual("0.60, promised 0.7" in known, not miss)
 
+    def test_only_one_point_may_go_unnamed_and_says_so(self) -> None:
+        for strength, named_s, is_known, is_miss in ((20, None, True, False), (20, 2, False, False),
+                                                     (5, None, False, True)):
+            point = Point(HOLDFAST, "bandwidth", "leader", strength)
+            results = Results([replace(run_of(point, 1), failover_s=1, named_s=named_s)])
+            self.assertEqual("not named" in (results.known_miss(point) or ""), is_known)
+            self.assertEqual(results.miss(point) is not None, is_miss)
+
     def test_a_figure_is_kept_or_a_known_miss_or_worse(self) -> None:
         for seconds, limit_s, known, missed in ((1.5, 4, 0, 0), (1.6, 4, 1, 0), (4.1, 4, 0, 1), (1.6, 1.5, 0, 1)):
             verdict = Verdict()

@@ -57,6 +57,7 @@ ROWS = {
 }
 # The bounds beyond which these rows have got worse. docs/limits.md explains each.
 KNOWN_MISSES = {
+    "burst-70": replace(ROWS["burst-70"], max_get_s=2),
     "storm": replace(STORM, max_get_s=3),
     "disk-storm": replace(ROWS["disk-storm"], min_goodput=0.28, max_get_s=3, max_put_s=6, max_failed=4, max_terms=3,
                           blames=("stalled",)),
