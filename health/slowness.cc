@@ -44,6 +44,13 @@ bool is_grave(Stage stage, const WriteCost& own, const Estimate& other) {
          own[stage] > 2 * other.peak[stage] + kSlowAnywhereMs;
 }
 
+/// Some writes take two fsyncs, such as one that truncates the log. Where all disks are slow, that
+/// alone gives a second of bad rounds, so only a much slower disk counts.
+bool may_be_two_fsyncs(const BadRound& bad, const WriteCost& own, const Estimate& other) {
+  return bad.stage == Stage::kDisk && bad.best_ms > kSlowAnywhereMs &&
+         !is_grave(bad.stage, own, other);
+}
+
 /// How late health reports are on most links of this member. For a leader that sends appends, the
 /// latest link is enough: its appends have already shown that most links are slow.
 double late_reports_ms(const Samples& samples, bool sends_appends) {
@@ -167,10 +174,7 @@ std::optional<BadRound> Slowness::fault(const Moment& now) const {
   share[Stage::kNetwork] = std::min(share[Stage::kNetwork], share.distance_ms + late_ms);
   const auto bad = compare(now.samples, share, now.best);
   if (!bad || !now.best || is_load(now, bad->stage, *now.best)) return std::nullopt;
-  // A write that truncates the log takes two fsyncs. Where all disks are slow, that alone gives a
-  // second of bad rounds, so only a much slower disk counts.
-  const bool may_truncate = bad->stage == Stage::kDisk && bad->best_ms > kSlowAnywhereMs;
-  return may_truncate && !is_grave(bad->stage, share, *now.best) ? std::nullopt : bad;
+  return may_be_two_fsyncs(*bad, share, *now.best) ? std::nullopt : bad;
 }
 
 /// Returns whether this leader costs clearly more, even if the load explains that.
@@ -181,6 +185,7 @@ bool Slowness::follow_successor(const Moment& now, const std::optional<Estimate>
   // If the disks of a majority are slower still, a transfer gains nothing: each commit and the
   // election itself wait for them.
   if (!bad || !successor || kTimesWorse * cost_ms <= now.majority[Stage::kDisk]) return false;
+  if (may_be_two_fsyncs(*bad, now.own, *successor)) return false;
   if (now.cooldown.may_be_chosen() &&
       !compare(now.samples, now.own, successor->at_distance(now.own.distance_ms)))
     return false;

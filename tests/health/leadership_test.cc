@@ -520,6 +520,15 @@ TEST_P(Leaders, OnSlowDisksTwoFsyncsForOneWriteAreNoFault) {
   }
 }
 
+TEST_P(Leaders, OnSlowDisksTwoFsyncsForOneWriteMoveNoLeader) {
+  everywhere(&Machine::disk_ms, 400);
+  for (const auto& [ms, moves] : {std::pair(800, 0u), {1000, 1u}}) {
+    at(1).disk_ms = ms;
+    run_ms(5000);
+    EXPECT_EQ(moves_.size(), moves);
+  }
+}
+
 TEST_P(Leaders, OnNarrowLinksAFewMessagesInARowAreNoFault) {
   everywhere(&Machine::link_ms, 1.5);
   for (const auto& [ms, named] : {std::pair(1.5, ""), {10, ""}, {30, "n2"}}) {
