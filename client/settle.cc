@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/cause.h"
+#include "base/clock.h"
 #include "client/dispatcher.h"
 #include "client/identity.h"
 #include "client/wire.h"

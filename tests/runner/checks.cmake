@@ -151,6 +151,7 @@ nightly(jepsen 120 "ls -dt build/jepsen-nightly/*/ 2>/dev/null | tail -n +3 | xa
 nightly(asan 30 "scripts/test --no-setup --preset asan --skip tidy,ctl,guard,playground,lab,jepsen,paper,golden")
 nightly(tsan 20 "scripts/test --no-setup --preset tsan --gate --only base,net,storage,server,holdfast,cluster")
 nightly(fuzz-asan 215 "scripts/build asan && build/asan/bin/holdfast-fuzz --seconds 1800 --seed ${day}")
+nightly(sources-alone 20 "tests/tidy/sources-alone")
 nightly(same-trace 60 "scripts/same-trace --seeds 1..300")
 nightly(mutants 120 "tests/mutants/run")
 nightly(run-mutants 60 "tests/mutants/run --jepsen")
