@@ -83,6 +83,7 @@ struct Check {
   std::string_view operator()(const TimeoutNow&) const { return {}; }
   std::string_view operator()(const Refusal& body) const {
     if (body.heard.epoch > kMostOpenings) return "heard";
+    if (body.commit > most) return "commit";
     return possible(body.remembered) ? "" : "remembered";
   }
   std::string_view operator()(const InstallSnapshot& body) const {

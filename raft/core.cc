@@ -418,6 +418,8 @@ void Core::Impl::release_messages() {
     } else if (deferred_.size() < kDeferredMessages) {
       // Not always the last place: an acknowledgement of older entries waits for an earlier write.
       deferred_.insert(std::upper_bound(deferred_.begin(), deferred_.end(), after), after);
+      // The receiver must hear of the write that it counts, or it would not notice its loss.
+      out.message.durable = after;
       output_.send_once_persisted.push_back({after, std::move(out.message)});
     }
   }

@@ -124,8 +124,9 @@ struct Propose {
 /// in between where one is needed, so `next` must have no `outgoing` voters.
 ///
 /// Refused unless `before` is the configuration in force, so that the change cannot undo another
-/// one that its author has not seen. Each voter in `next` must have an incarnation. A learner with
-/// `promote` becomes a voter without another request, once it has caught up.
+/// one that its author has not seen. Each voter in `next` must have an incarnation, and one that
+/// votes already must keep its own. A learner with `promote` becomes a voter without another
+/// request, once it has caught up.
 ///
 /// The ProposalOutcome tells of the first entry that the change appends. The change has taken
 /// effect once an entry that holds `next` itself is applied.
@@ -401,11 +402,14 @@ struct CoreStatus : CoreSummary {
   std::string stall_reason;
   std::uint32_t log_stall_ms = 0;  // a log write that is pending for so long counts as stalled
   std::string quarantine_reason;
+  std::vector<Member> awaited;  // the quarantine lasts at least until these have told their terms
   /// The leader refuses this data directory, because it knows another one under the name of this
   /// member. Without a leader: any other member does.
   bool unknown_directory = false;
   std::string step_down_reason;  // why this member last gave up leadership; empty: it never has
   Configuration configuration;
+  /// The one before it, while `configuration` is not known to be committed. That one is committed.
+  std::optional<Configuration> previous_configuration;
   std::vector<PeerStatus> peers;
 };
 

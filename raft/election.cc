@@ -173,6 +173,7 @@ void Core::Impl::tick_election() {
     // This member cannot campaign. It only forgets a leader that has been silent for so long.
     reset_election_timer();
     if (follower() == nullptr || follower()->leader) role_ = Follower();
+    ask_whether_removed();
     return;
   }
   if (resend != nullptr && ++*resend >= options_.heartbeat_ticks) {
@@ -316,7 +317,7 @@ void Core::Impl::on_message(const Message& message, const RequestVote& body) {
   // A candidate that gets the pre-vote has a log at least as new as ours. Perhaps that log holds a
   // configuration that has it back, so it is not told that it was removed.
   if (!granted && body.pre_vote && excludes(message.from)) {
-    reply(message, Refusal{RefusalReason::kNoMember, Ordinal()});
+    reply(message, Refusal{RefusalReason::kNoMember, Ordinal(), Opening(), commit_});
   }
   if (granted && body.pre_vote) {
     // The grant names the term in which the candidate would stand. Nobody is in that term yet.

@@ -190,9 +190,10 @@ struct LogCheck {
 
 /// How many of the conditions for the end of a quarantine are met (quarantine.cc lists them).
 struct Repair {
-  std::set<MemberId> heard;  // members that have told their term since the quarantine began
-  Term term;                 // of the leader that told `target`; zero: none has
-  Index target;              // where that leader's log ended
+  /// The data directories that have told their term since the quarantine began.
+  std::set<std::pair<MemberId, Incarnation>> heard;
+  Term term;     // of the leader that told `target`; zero: none has
+  Index target;  // where that leader's log ended
   Term matched_term;
   Index matched;                  // our log equals that of the leader of matched_term up to here
   std::optional<Ordinal> ending;  // the quarantine is over once this log write is durable
@@ -304,7 +305,8 @@ class Core::Impl {
   void enter_quarantine(const std::string& reason);
   void on_rolled_back(MemberId by, const Refusal& refusal);
   void tick_quarantine();
-  bool terms_are_known() const;
+  std::vector<Member> awaited() const;
+  bool tells_awaited_term(const Message& message) const;
   void note_term_of(const Message& message);
   void note_repair_target(const Message& message, const Heartbeat& body);
   void note_match(Index match);
@@ -423,7 +425,10 @@ class Core::Impl {
   Peer* find_peer(const Message& message);
   void on(const ChangeMembership& change);
   bool may_change() const;
+  const Configuration* previous_configuration() const;
   bool excludes(MemberId id) const;
+  void ask_whether_removed();
+  bool believes_removal(const Refusal& refusal) const;
   void begin_change(const Configuration& next);
   void settle_membership();
   void tick_membership();

@@ -24,6 +24,15 @@ std::vector<Member>::iterator place_of(std::vector<Member>& members, MemberId id
                           [](const Member& each, MemberId other) { return each.id < other; });
 }
 
+/// Only one directory of a member is heard at a time. If a joint configuration had a voter with
+/// two, the answers of the new one would count for the old one, too.
+bool rebinds_a_voter(const Configuration& from, const Configuration& to) {
+  return std::ranges::any_of(to.voters, [&](const Member& voter) {
+    const Member* before = from.find_voter(voter.id);
+    return before != nullptr && before->incarnation != voter.incarnation;
+  });
+}
+
 }  // namespace
 
 // ---- Peers ----
@@ -59,6 +68,9 @@ void Core::Impl::configuration_changed() {
     }
     if (Leader* lead = leader()) lead->progress.try_emplace(id, Progress(log_.last().next()));
   }
+  // A pre-candidate still takes the entries of the leader that it no longer supports.
+  if (std::holds_alternative<PreCandidate>(role_) && !is_voter())
+    become_follower(term(), MemberId(), "");
 }
 
 /// The record of a member outside of the configuration that is heard now. If there are too many
@@ -91,6 +103,7 @@ std::optional<Peer> Core::Impl::take_stranger(MemberId id) {
 ///   copy.
 /// - The leader that this member follows, if it says that this member has lost data or its
 ///   directory. The lost entries may be those that made the leader a member.
+/// - A voter that is leaving, if it tells this member the term that its quarantine waits for.
 Peer* Core::Impl::find_peer(const Message& message) {
   const bool leads = std::holds_alternative<AppendEntries>(message.body) ||
                      std::holds_alternative<Heartbeat>(message.body) ||
@@ -98,10 +111,11 @@ Peer* Core::Impl::find_peer(const Message& message) {
                      std::holds_alternative<TimeoutNow>(message.body);
   const bool asks = std::holds_alternative<RequestVote>(message.body);
   const auto* refusal = std::get_if<Refusal>(&message.body);
-  const bool tells =
+  const bool tells_loss =
       refusal != nullptr && refusal->reason != RefusalReason::kNoMember &&
       (message.from == known_leader() ||
        (configuration().voters.empty() && refusal->reason == RefusalReason::kRolledBack));
+  const bool tells = tells_loss || tells_awaited_term(message);
   const Member* member = configuration().find(message.from);
   if (member == nullptr) return leads || asks || tells ? &stranger(message.from) : nullptr;
   Peer& peer = peers_.at(message.from);
@@ -123,6 +137,8 @@ void Core::Impl::on(const ChangeMembership& change) {
   if (const Leader* lead = leader(); lead != nullptr && !lead->handover_reason) {
     outcome.code = base::Code::kInvalidArgument;
     outcome.detail = check_next(change.next);
+    if (outcome.detail.empty() && rebinds_a_voter(change.before, change.next))
+      outcome.detail = "a voter cannot get another data directory: it must be a learner first";
     if (outcome.detail.empty() && !may_change()) {
       outcome.code = base::Code::kUnavailable;
       outcome.detail = "another change of the membership is under way, or this leader is new";
@@ -150,10 +166,44 @@ bool Core::Impl::may_change() const {
   return can_read() && !configuration().joint() && configurations_.back().index <= commit_;
 }
 
+/// The configuration before the one in force, while that one is not known to be committed; else
+/// null. It is itself committed, because a leader appends a configuration only after the commit of
+/// the one before.
+const Configuration* Core::Impl::previous_configuration() const {
+  if (configurations_.back().index <= commit_) return nullptr;
+  return &configurations_.at(configurations_.size() - 2).configuration;
+}
+
 /// Whether the configuration in force is committed and does not have the member `id`.
 bool Core::Impl::excludes(MemberId id) const {
   const bool committed = configurations_.back().index <= commit_ && !configuration().unbound();
   return committed && !configuration().voters.empty() && configuration().find(id) == nullptr;
+}
+
+/// Called when a member that cannot campaign, such as a learner, has heard no leader for an
+/// election timeout. A removed member is told so when its pre-vote is refused. This pre-vote is for
+/// term zero, so nobody grants it, and it delays nobody's campaign.
+void Core::Impl::ask_whether_removed() {
+  // In these cases it serves no reads anyway.
+  if (!has_data_ || quarantined_ || excludes(options_.self)) return;
+  for (const Member& voter : configuration().voters) {
+    if (voter.id == options_.self) continue;
+    send(voter.id, RequestVote{true, false, log_.last(), log_.last_term()}).message.term = Term();
+  }
+}
+
+/// A member that lags may not have the entry that added this one. Releases up to 0.8.0 do not say
+/// how far they are, so only a voter believes them: it would never learn of its removal otherwise.
+bool Core::Impl::believes_removal(const Refusal& refusal) const {
+  if (!refusal.commit) return is_voter();
+  Index added;
+  bool was_member = false;
+  for (const auto& [index, each] : configurations_) {
+    const bool is_member = each.find(options_.self) != nullptr;
+    if (is_member && !was_member) added = index;
+    was_member = is_member;
+  }
+  return refusal.commit >= added;
 }
 
 void Core::Impl::begin_change(const Configuration& next) {
@@ -175,6 +225,9 @@ void Core::Impl::settle_membership() {
     trace(TraceKind::kConfigurationChanging, log_.last().next(), MemberId(), "joint no more");
     append_own(EntryKind::kConfiguration, HybridTime(), encode(last));
     replicate_all();
+    // The round of reads may have waited only for the voters that leave, which are no longer heard.
+    close_round();
+    open_round();
   } else if (!is_voter() && !leader()->handover_reason) {
     leader()->requested_successor = MemberId();
     stop_writes("it is no voter any more");

@@ -126,6 +126,7 @@ struct Refusal {
   RefusalReason reason = RefusalReason::kRolledBack;
   Ordinal remembered;  // the highest ordinal that the refused member was heard to call durable
   Opening heard = {};  // the newest opening of the refused member that was heard
+  Index commit = {};   // kNoMember: the sender's commit index; zero: it does not say
 };
 
 /// Where a snapshot stands in the log: it is the state right after the entry at `index` was

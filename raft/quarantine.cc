@@ -5,7 +5,7 @@
 // Invariant: a member leaves quarantine only when it can no longer vote twice in one term, and
 // again holds every committed entry that it had ever acknowledged. That is so once all of these are
 // true:
-// 1. Every other voter has told its term to this opening.
+// 1. Every other member that could be a candidate has told its term to this opening (awaited()).
 // 2. A leader has told this opening where the leader's log ends (the target).
 // 3. This log equals that leader's log up to the target, durably, and the term is still the same.
 #include <algorithm>
@@ -61,26 +61,47 @@ void Core::Impl::on_rolled_back(MemberId by, const Refusal& refusal) {
 void Core::Impl::tick_quarantine() {
   if (!quarantined_ || ++repair_.ask_ticks < options_.heartbeat_ticks) return;
   repair_.ask_ticks = 0;
-  if (terms_are_known()) return;
-  for (const auto& [id, peer] : peers_) {
-    if (repair_.heard.contains(id)) continue;
-    Outgoing& out = send(id, RequestVote{true, false, log_.last(), log_.last_term(), true});
+  for (const Member& member : awaited()) {
+    Outgoing& out = send(member.id, RequestVote{true, false, log_.last(), log_.last_term(), true});
     out.message.term = term().next();
   }
 }
 
-bool Core::Impl::terms_are_known() const {
-  const auto known = [&](const Member& voter) {
-    return voter.id == options_.self || repair_.heard.contains(voter.id);
+/// The members that could be candidates and have not told their term yet. Those are:
+/// - the voters, of both sets in a joint configuration;
+/// - each learner that is to vote, because it may be a candidate already, by a configuration that
+///   only it holds;
+/// - the same of the previous configuration until the one in force is committed, because a member
+///   that still holds the previous one can be elected by it.
+/// Only the data directory that a configuration binds can answer for its member.
+std::vector<Member> Core::Impl::awaited() const {
+  std::vector<Member> found;
+  const auto add = [&](const Member& member) {
+    const auto is_it = [&](MemberId id, Incarnation incarnation) {
+      return id == member.id && (!member.incarnation || incarnation == member.incarnation);
+    };
+    const auto has_told = [&](const auto& each) { return is_it(each.first, each.second); };
+    const auto is_listed = [&](const Member& each) { return is_it(each.id, each.incarnation); };
+    if (member.id != options_.self && std::ranges::none_of(repair_.heard, has_told) &&
+        std::ranges::none_of(found, is_listed))
+      found.push_back(member);
   };
-  // A learner that is to vote may be a candidate already, by a configuration that only it holds.
-  const auto is_no_candidate = [&](const Member& learner) {
-    return !learner.promote || !learner.incarnation || known(learner);
-  };
-  const Configuration& now = configuration();
-  return !now.voters.empty() && std::all_of(now.voters.begin(), now.voters.end(), known) &&
-         std::all_of(now.outgoing.begin(), now.outgoing.end(), known) &&
-         std::all_of(now.learners.begin(), now.learners.end(), is_no_candidate);
+  for (const Configuration* each : {&configuration(), previous_configuration()}) {
+    if (!quarantined_ || each == nullptr) continue;
+    std::ranges::for_each(each->voters, add);
+    std::ranges::for_each(each->outgoing, add);
+    for (const Member& learner : each->learners) {
+      if (learner.promote && learner.incarnation) add(learner);
+    }
+  }
+  return found;
+}
+
+bool Core::Impl::tells_awaited_term(const Message& message) const {
+  return std::holds_alternative<RequestVoteReply>(message.body) &&
+         std::ranges::any_of(awaited(), [&](const Member& member) {
+           return member.id == message.from && member.incarnation == message.incarnation;
+         });
 }
 
 /// Takes note that the sender has told its term. Called after this member has adopted that term if
@@ -95,7 +116,7 @@ void Core::Impl::note_term_of(const Message& message) {
   const bool no_term = std::holds_alternative<Refusal>(message.body) ||
                        std::holds_alternative<RequestVote>(message.body) ||
                        (reply != nullptr && reply->pre_vote && reply->granted);
-  if (!no_term) repair_.heard.insert(message.from);
+  if (!no_term) repair_.heard.emplace(message.from, message.incarnation);
   end_quarantine_when_repaired();
 }
 
@@ -125,7 +146,8 @@ void Core::Impl::end_quarantine_when_repaired() {
   if (!quarantined_ || repair_.hopeless || repair_.ending) return;
   if (!log_reaches_state_ || repair_.term != term()) return;
   if (repair_.matched_term != term()) return;
-  if (!terms_are_known() || !persistence_.hard_state_durable()) return;
+  if (configuration().voters.empty() || !awaited().empty()) return;
+  if (!persistence_.hard_state_durable()) return;
   if (repair_.matched < repair_.target || persistence_.durable_index() < repair_.target) return;
   repair_.ending = persistence_.end_quarantine(hard_state_);
 }

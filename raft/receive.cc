@@ -202,7 +202,7 @@ void Core::Impl::on(const Disowned& disowned) {
 
 void Core::Impl::on_message(const Message& message, const Refusal& body) {
   if (body.reason == RefusalReason::kNoMember) {
-    on(Disowned{message.from});
+    if (believes_removal(body)) on(Disowned{message.from});
   } else if (body.reason == RefusalReason::kRolledBack) {
     on_rolled_back(message.from, body);
   } else if (unknown_to_.insert(message.from).second) {

@@ -93,10 +93,13 @@ CoreStatus Core::Impl::status() const {
   status.stall_reason = stall_reason_;
   status.log_stall_ms = stall_.log_limit(options_.stall_ticks + cpu_wait_) * options_.tick_ms;
   status.quarantine_reason = quarantine_reason_;
+  status.awaited = awaited();
   status.unknown_directory =
       known_leader() ? unknown_to_.contains(known_leader()) : !unknown_to_.empty();
   status.step_down_reason = step_down_reason_;
   status.configuration = configuration();
+  if (const Configuration* previous = previous_configuration())
+    status.previous_configuration = *previous;
   for (const auto& [id, peer] : peers_) {
     PeerStatus known{id,         links_up_.contains(id), Index(), Index(), peer.silent_ticks, 0,
                      peer.report};

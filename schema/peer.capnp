@@ -221,6 +221,7 @@ struct Refusal {
   # 3 no member: it is not part of the committed configuration
   remembered @1 :Ordinal;  # the highest ordinal that the refused member once called durable
   heard @2 :Opening;       # the newest opening of the refused member that was heard of
+  commit @3 :UInt64;       # with reason 3: the sender's commit index. Since 0.9.0.
 }
 struct SnapshotMeta {
   # The state right after the entry at `index`.

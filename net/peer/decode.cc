@@ -120,7 +120,8 @@ std::optional<raft::Refusal> read(schema::Refusal::Reader from) {
       reason != raft::RefusalReason::kNoMember) {
     return {};
   }
-  return raft::Refusal{reason, get(from.getRemembered()), get(from.getHeard())};
+  return raft::Refusal{reason, get(from.getRemembered()), get(from.getHeard()),
+                       base::Index(from.getCommit())};
 }
 
 /// nullopt if this version does not know the body, or if one of its values is impossible.

@@ -132,6 +132,7 @@ struct Writer {
     to.setReason(static_cast<std::uint8_t>(from.reason));
     put(from.remembered, to.initRemembered());
     put(from.heard, to.initHeard());
+    to.setCommit(from.commit.value);
   }
   void operator()(const raft::InstallSnapshot& from) {
     auto to = body.initInstallSnapshot();

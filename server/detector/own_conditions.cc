@@ -75,6 +75,14 @@ std::string why_no_member(const raft::CoreStatus& core, const SelfReading& readi
          "again with an empty data directory: `holdfast member add`";
 }
 
+std::string why_quarantined(const raft::CoreStatus& core) {
+  if (core.awaited.empty()) return core.quarantine_reason;
+  std::vector<std::string> names;
+  for (const raft::Member& member : core.awaited) names.push_back(member.name);
+  return core.quarantine_reason + "; it waits to hear from " +
+         base::list_of_names(std::move(names));
+}
+
 /// The very first election needs every voter. Names those that have not been heard.
 std::string awaited(const raft::CoreStatus& core) {
   if (!core.configuration.unbound()) return "";
@@ -149,7 +157,7 @@ std::vector<Condition> own_conditions(const ReplicaStatus& status, const SelfRea
   add(ConditionKind::kDraining, status.draining, "this member is shutting down");
   add_if(ConditionKind::kNoMember, status.fenced);
   if (!status.fenced.empty()) return found;  // a lost quorum would suggest a second recovery
-  add(ConditionKind::kQuarantined, core.quarantined, core.quarantine_reason);
+  add(ConditionKind::kQuarantined, core.quarantined, why_quarantined(core));
   add_if(ConditionKind::kNoMember, why_no_member(core, reading));
   add(ConditionKind::kNeedsSnapshot, core.needs_snapshot,
       "the state has lost data and waits for a snapshot from the leader");

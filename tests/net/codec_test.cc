@@ -168,6 +168,8 @@ TEST(Codec, HeartbeatsAndRefusalsGoAround) {
   const auto refusal = around(raft::Refusal{raft::RefusalReason::kUnknownIncarnation, {6, 7}});
   EXPECT_EQ(refusal.reason, raft::RefusalReason::kUnknownIncarnation);
   EXPECT_EQ(refusal.remembered, (base::Ordinal{6, 7}));
+  EXPECT_EQ(around(raft::Refusal{raft::RefusalReason::kNoMember, {}, {}, base::Index(8)}).commit,
+            base::Index(8));
 }
 
 TEST(Codec, SnapshotsGoAround) {

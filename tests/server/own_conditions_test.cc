@@ -68,6 +68,8 @@ TEST(OwnConditions, EachHasItsReason) {
   status.core.quarantined = true;
   status.core.quarantine_reason = "lost entries 5 to 9";
   EXPECT_EQ(first(status), "quarantined: lost entries 5 to 9");
+  status.core.awaited = {{base::MemberId(4), {}, "n4"}, {base::MemberId(3), {}, "n3"}};
+  EXPECT_EQ(first(status), "quarantined: lost entries 5 to 9; it waits to hear from n3 and n4");
   status = healthy_follower();
   status.core.needs_snapshot = true;
   EXPECT_TRUE(first(status).starts_with("needs-snapshot: "));
