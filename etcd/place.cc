@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <set>
 #include <utility>
 
 #include "etcd/watches.h"
@@ -21,16 +22,34 @@ bool is_older(const kv::KeyValue& a, const kv::KeyValue& b) {
   return a.create_revision < b.create_revision;
 }
 
-/// Writes another value into the key of a place that the lease had before.
-kj::Promise<GrpcStatus> change_value(std::shared_ptr<Place> place) {
+kv::Compare is_unchanged(const Place& place, base::Revision revision) {
+  return {.key = place.key, .target = kv::CompareTarget::kModifyRevision, .number = revision.value};
+}
+
+kv::KeyRange range_of(const std::string& name) {
+  constexpr char kAfterSlash = '/' + 1;
+  return {name + '/', name + kAfterSlash};
+}
+
+kj::Promise<GrpcStatus> enter(std::shared_ptr<Place> place);
+
+/// Writes the key of a place that the lease had before. From then on, leave() of an earlier call
+/// deletes nothing. `seen` is the key's modify revision.
+kj::Promise<GrpcStatus> take_over(std::shared_ptr<Place> place, base::Revision seen) {
   kv::Transaction transaction;
-  transaction.compares.push_back({.key = place->key,
-                                  .target = kv::CompareTarget::kCreateRevision,
-                                  .number = place->created.value});
+  transaction.compares = {is_unchanged(*place, seen)};
   transaction.then.emplace_back(kv::PutOperation{place->key, place->value, false, place->lease});
-  return place->backend.store->write(std::move(transaction)).then([place](Outcome&& outcome) {
-    return place->backend.judge(outcome);
-  });
+  return place->backend.store->write(std::move(transaction))
+      .then([place](Outcome&& outcome) -> kj::Promise<GrpcStatus> {
+        GrpcStatus status = place->backend.judge(outcome);
+        if (!status.is_ok()) return kj::mv(status);
+        if (outcome.result.succeeded) {
+          place->written = outcome.result.revision;
+        } else if (!place->abandoned) {
+          return enter(place);  // an earlier call has deleted or written the key meanwhile
+        }
+        return GrpcStatus();
+      });
 }
 
 /// Puts the key. If the lease has a place in this queue already, it keeps that one.
@@ -44,25 +63,45 @@ kj::Promise<GrpcStatus> enter(std::shared_ptr<Place> place) {
       .then([place](Outcome&& outcome) -> kj::Promise<GrpcStatus> {
         GrpcStatus status = place->backend.judge(outcome);
         if (!status.is_ok()) return kj::mv(status);
-        place->is_new = outcome.result.succeeded;
         place->created = place->revision = outcome.result.revision;
-        if (place->is_new) return GrpcStatus();
+        if (outcome.result.succeeded) place->written = outcome.result.revision;
+        // If the caller has gone, the key may be that of its next call.
+        if (outcome.result.succeeded || place->abandoned) return GrpcStatus();
         const auto& found = std::get<kv::RangeResult>(outcome.result.results.at(0)).items.at(0);
         place->created = found.create_revision;
-        if (found.value == place->value) return GrpcStatus();
-        return change_value(place);
+        const bool had_turn = place->backend.state.granted_places.contains(place->created);
+        if (had_turn && found.value == place->value) return GrpcStatus();
+        return take_over(place, found.modify_revision);
       });
 }
 
-/// Deletes the key in the background, since nobody waits for that.
+/// Deletes the key in the background, unless a later call has taken it over.
 void leave(const Place& place) {
-  if (!place.is_new) return;
+  if (!place.written) return;
+  kv::Operation remove = kv::DeleteOperation{{place.key, ""}};
+  if (place.written != place.created) {
+    // An earlier call may have had its turn, unless an older key is still in the queue.
+    const kv::KeyRange queue = range_of(place.name);
+    const kv::Compare is_first{.key = queue.begin,
+                               .target = kv::CompareTarget::kCreateRevision,
+                               .result = kv::CompareResult::kGreater,
+                               .number = place.created.value - 1,
+                               .end = queue.end};
+    remove = kv::Transaction{.compares = {is_first}, .otherwise = {std::move(remove)}};
+  }
   kv::Transaction transaction;
-  transaction.compares.push_back({.key = place.key,
-                                  .target = kv::CompareTarget::kCreateRevision,
-                                  .number = place.created.value});
-  transaction.then.emplace_back(kv::DeleteOperation{{place.key, ""}});
+  transaction.compares = {is_unchanged(place, place.written)};
+  transaction.then.push_back(std::move(remove));
   place.backend.detach(place.backend.store->write(std::move(transaction)).ignoreResult());
+}
+
+/// Remembers that no call will delete the key any more. A repeated call can then leave the key as
+/// it is, as in etcd. If the place is forgotten, that call costs one more revision.
+void note_turn(const Place& place) {
+  constexpr std::size_t kMaxPlaces = 4096;
+  std::set<base::Revision>& granted = place.backend.state.granted_places;
+  if (granted.size() == kMaxPlaces) granted.erase(granted.begin());
+  granted.insert(place.created);
 }
 
 /// Resolves once `key` was deleted after the revision `seen`, or once that cannot be told any more.
@@ -123,7 +162,7 @@ class Guard {
   }
   Guard(const Guard&) = delete;
   Guard& operator=(const Guard&) = delete;
-  void keep() { place_ = nullptr; }
+  void keep() { note_turn(*std::exchange(place_, nullptr)); }
 
  private:
   std::shared_ptr<Place> place_;
@@ -158,8 +197,7 @@ kj::Promise<GrpcStatus> wait_for_turn(std::shared_ptr<Place> place) {
 
 std::shared_ptr<WholeRange> queue_of(Backend& backend, const std::string& name, bool values) {
   auto queue = std::make_shared<WholeRange>(backend.state);
-  constexpr char kAfterSlash = '/' + 1;
-  queue->wanted.range = {name + '/', name + kAfterSlash};
+  queue->wanted.range = range_of(name);
   queue->wanted.keys_only = !values;
   return queue;
 }

@@ -12,8 +12,12 @@
 
 namespace etcd {
 
-/// Invariant: if the caller goes away before it has its turn, the key is deleted again. Otherwise
-/// the others would wait for the end of its lease.
+/// Invariants:
+/// - Once a call was told that it has its turn, no other call of the same lease deletes the key,
+///   at whichever member and however late that call ends.
+/// - Otherwise the key is deleted if its last caller goes away, so that the others need not wait
+/// for
+///   the end of its lease. It stays if it is first in the queue and an earlier call has made it.
 struct Place {
   Place(Backend& at, std::string queue, base::LeaseId owner, std::string text);
 
@@ -24,7 +28,7 @@ struct Place {
   const std::string key;
   base::Revision created{};   // the key's create revision; 0: there is no key yet
   base::Revision revision{};  // at which the caller had its turn
-  bool is_new = false;        // this call has made the key, not an earlier one of the same lease
+  base::Revision written{};   // at which this call has put the key; 0: it has not
   bool abandoned = false;     // the caller is gone
 };
 

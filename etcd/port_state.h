@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -103,6 +104,8 @@ struct PortState {
   std::vector<InitialMember> initial_cluster{};
   base::Revision revision{};  // the newest one that any caller was told
   base::Term term{};          // the highest one
+  /// The create revisions of the newest places whose turn this port has announced (place.h).
+  std::set<base::Revision> granted_places{};
   Memory memory{kHeldBytes};
   std::function<void(const Method& method, Origin& origin)> begins = [](const Method&, Origin&) {};
   /// Called when a call of a client at `address` has ended. kCanceled: nobody waited for its end.

@@ -1,4 +1,4 @@
-// For tests of the transports, whose methods call no store.
+// For tests that call no store, or bring their own.
 #pragma once
 
 #include "etcd/backend.h"
@@ -14,6 +14,8 @@ class NoMember final : private Host, private kj::TaskSet::ErrorHandler {
     };
   }
   ~NoMember() noexcept override {}  // NOLINT(modernize-use-equals-default): a TaskSet's may throw
+
+  PortParts& parts() { return port_; }
 
   std::string token;  // of the last call
 
