@@ -19,6 +19,8 @@ constexpr std::uint64_t kProofMs = 3'600'000;
 /// attacker could otherwise guess at that speed.
 constexpr int kMaxMisses = 20;
 constexpr std::size_t kMaxVerdicts = 256;
+/// Long enough for a client to repeat a login that has timed out.
+constexpr std::uint64_t kVerdictMs = 60'000;
 
 }  // namespace
 
@@ -29,8 +31,10 @@ Passwords::Passwords(const PipelinePorts& ports, Fresh fresh, Done done)
       done_(std::move(done)) {}
 
 /// A fast hash of a login. Nobody else can compute it, since its salt never leaves this process.
+/// A name may hold any byte, so only its length can say where the password begins.
 std::string Passwords::quick_hash(const LogInRequest& login) const {
-  return ports_.secrets.hash_token(salt_ + login.user + '\0' + login.password);
+  return ports_.secrets.hash_token(salt_ + std::to_string(login.user.size()) + ':' + login.user +
+                                   login.password);
 }
 
 std::optional<std::string> Passwords::known_token(const LogInRequest& login) {
@@ -108,17 +112,21 @@ void Passwords::check(std::uint64_t id, const LogInRequest& login) {
   const base::Index password_set = known ? user->second.password_set : base::Index();
   const std::string hash = known ? user->second.password : kNoPassword;
   const std::string question = quick_hash(login) + hash;
+  const std::uint64_t now_ms = ports_.scheduler.now_ms();
+  std::erase_if(verdicts_, [now_ms](const Verdict& each) { return each.until_ms <= now_ms; });
   const auto earlier = std::ranges::find(verdicts_, question, &Verdict::question);
   if (earlier != verdicts_.end()) return judge(id, earlier->fits, password_set);
   const auto fits = std::make_shared<base::Result<bool>>(false);
-  ports_.passwords([&secrets = ports_.secrets, fits, hash,
-                    password = login.password] { *fits = secrets.is_password(password, hash); },
-                   [this, id, fits, password_set, question] {
-                     if (!fits->is_ok()) return end(id, {fits->status()});
-                     if (verdicts_.size() == kMaxVerdicts) verdicts_.pop_front();
-                     verdicts_.push_back({question, fits->value()});
-                     judge(id, fits->value(), password_set);
-                   });
+  ports_.passwords(
+      [&secrets = ports_.secrets, fits, hash, password = login.password] {
+        *fits = secrets.is_password(password, hash);
+      },
+      [this, id, fits, password_set, question] {
+        if (!fits->is_ok()) return end(id, {fits->status()});
+        if (verdicts_.size() == kMaxVerdicts) verdicts_.pop_front();
+        verdicts_.push_back({question, fits->value(), ports_.scheduler.now_ms() + kVerdictMs});
+        judge(id, fits->value(), password_set);
+      });
 }
 
 void Passwords::judge(std::uint64_t id, bool fits, base::Index password_set) {

@@ -51,6 +51,7 @@ class Passwords {
   struct Verdict {
     std::string question;  // a quick hash of the login, and the stored hash it was checked against
     bool fits = false;
+    std::uint64_t until_ms = 0;
   };
 
   std::string quick_hash(const LogInRequest& login) const;

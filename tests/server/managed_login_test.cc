@@ -98,6 +98,27 @@ TEST_F(ManagedLogin, ARetryGetsTheVerdictOfALoginThatHasTimedOut) {
   }
 }
 
+/// Whether a login needs a hash shows in its time, so that must not depend on who exists.
+TEST_F(ManagedLogin, AVerdictIsOnlyForItsOwnNameAndPasswordAndExpires) {
+  const auto needs_hash = [&](const std::string& user, const std::string& password) {
+    const Asked asked = begin(LogInRequest{user, password});
+    serve(member_.take());
+    const bool hashes = !member_.work.empty();
+    member_.run_work();
+    EXPECT_EQ(asked.code(), Code::kUnauthenticated);
+    return hashes;
+  };
+  const std::string zero(1, '\0');
+  for (const std::string name : {"ada", "nobody"}) {
+    EXPECT_TRUE(needs_hash(name + zero + "x", "y"));
+    EXPECT_TRUE(needs_hash(name, "x" + zero + "y")) << name;
+    EXPECT_TRUE(needs_hash(name + "x", zero + "y")) << name;
+    EXPECT_FALSE(needs_hash(name, "x" + zero + "y")) << name;
+    member_.pass(61'000);
+    EXPECT_TRUE(needs_hash(name, "x" + zero + "y")) << name;
+  }
+}
+
 TEST_F(ManagedLogin, NoVerdictOutlastsAChangeOfThePassword) {
   const auto try_password = [&](const char* password) {
     const Asked asked = begin(LogInRequest{"ada", password});
