@@ -156,8 +156,13 @@ class MemberVerb final : public Verb {
     const Member* changed = find_member(outcome.members, change_.name);
     const bool late = waits_ && (changed == nullptr || !has_arrived(*changed));
     const int exit_code = late ? not_yet(change_.name, changed, global.format) : kExitOk;
+    if (change_.kind == Kind::kList && !outcome.open_change.empty()) {
+      note(
+          "member: " + outcome.open_change +
+          " is not committed yet, and may or may not take effect. This list has what is committed");
+    }
     if (format == Format::kJson)
-      return print(stdout, json_members(outcome.members, remark_), exit_code);
+      return print(stdout, json_members(outcome.members, remark_, outcome.open_change), exit_code);
     if (late) return exit_code;
     if (change_.kind != Kind::kList) {
       const std::string text = what_now(change_, outcome.members);

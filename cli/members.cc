@@ -55,7 +55,8 @@ std::string simple_members(const std::vector<Member>& members) {
   return table(rows);
 }
 
-std::string json_members(const std::vector<Member>& members, const std::string& note) {
+std::string json_members(const std::vector<Member>& members, const std::string& note,
+                         const std::string& open_change) {
   ordered_json list = ordered_json::array();
   for (const Member& each : members) {
     list.push_back({{"id", base::to_hex(each.id.value)},
@@ -69,6 +70,7 @@ std::string json_members(const std::vector<Member>& members, const std::string& 
   }
   ordered_json json = {{"members", list}};
   if (!note.empty()) json["note"] = note;
+  if (!open_change.empty()) json["open_change"] = open_change;
   return json_line(json);
 }
 

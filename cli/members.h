@@ -24,8 +24,9 @@ base::Status check_member(BlockingClient& client, const std::string& name);
 
 /// One line for each member: id, name, role, addresses.
 std::string simple_members(const std::vector<Member>& members);
-/// `note`: for people; left out if it is empty.
-std::string json_members(const std::vector<Member>& members, const std::string& note = "");
+/// `note` is for people, and `open_change` is as in Outcome. Each is left out if it is empty.
+std::string json_members(const std::vector<Member>& members, const std::string& note = "",
+                         const std::string& open_change = "");
 /// What the member may do, for people, such as "voter" or "learner, to be promoted".
 std::string role_of(const Member& member);
 

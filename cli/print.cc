@@ -195,7 +195,10 @@ std::string simple_txn(const Outcome& outcome, const std::vector<kv::Operation>&
 
 std::string json_of_resolve(const char* became, const Outcome& outcome) {
   ordered_json json = {{"header", header_json(outcome.header)}, {"outcome", became}};
-  if (outcome.status.is_ok()) json["revision"] = outcome.result.revision.value;
+  if (outcome.status.is_ok()) {
+    json["revision"] = outcome.result.revision.value;
+    json["succeeded"] = outcome.result.succeeded;
+  }
   return json_line(json);
 }
 

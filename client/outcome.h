@@ -40,8 +40,11 @@ struct Outcome {
   /// Names a write for Client::resolve(). Zero if the write was never sent.
   base::SessionId session;
   std::uint64_t sequence = 0;
-  std::uint64_t trace = 0;  // members keep slow and failed calls under this id; 0: it has none
-  std::string secret = {};  // after Client::log_in() and hash_password()
+  std::uint64_t trace = 0;     // members keep slow and failed calls under this id; 0: it has none
+  std::string secret = {};     // after Client::log_in() and hash_password()
+  bool lacks_results = false;  // those of its operations were too large to keep or to send
+  /// After a list of the members: a change that is not committed yet, such as "the removal of n3".
+  std::string open_change = {};
 };
 
 /// The circuit breaker of an endpoint. It opens when the endpoint fails or stays silent. Then no

@@ -27,6 +27,8 @@ Outcome read_outcome(schema::Outcome::Reader from) {
     outcome.status = base::Status(code, schema::text(from.getDetail()));
     return outcome;
   }
+  outcome.lacks_results = from.getDetail().size() > 0;
+  outcome.open_change = schema::text(from.getOpenChange());
   auto result = schema::read(from.getResult());
   if (result.is_ok())
     outcome.result = std::move(result).value();

@@ -229,11 +229,25 @@ kj::Promise<Answer> own_list(Backend& backend) {
   });
 }
 
-kj::Promise<Answer> list_of_leader(Backend& backend, bool or_own = false) {
+kj::Promise<Answer> list_of_leader(Backend& backend, bool or_own) {
   if (or_own && !backend.state.member().has_leader) return own_list(backend);
-  return backend.store->members({}).then([&backend, or_own](Outcome&& outcome) {
+  MemberChange newest;
+  newest.uncommitted = true;
+  return backend.store->members(newest).then([&backend, or_own](Outcome&& outcome) {
     if (or_own && backend.say(outcome.status).code == kUnavailable) return own_list(backend);
     return answer_with_members<rpc::MemberListResponse>(backend, kj::mv(outcome));
+  });
+}
+
+/// etcd's answer cannot name an open change, so this waits for its commit.
+kj::Promise<Answer> committed_list(Backend& backend, std::uint32_t looks) {
+  return backend.store->members({}).then([&backend, looks](Outcome&& outcome) {
+    if (outcome.open_change.empty())
+      return answer_with_members<rpc::MemberListResponse>(backend, kj::mv(outcome));
+    if (looks == 0) return refuse({kUnavailable, "etcdserver: request timed out"});
+    return backend.state.timer.afterDelay(50 * kj::MILLISECONDS).then([&backend, looks] {
+      return committed_list(backend, looks - 1);
+    });
   });
 }
 
@@ -242,8 +256,10 @@ kj::Promise<Answer> list(Backend& backend, std::unique_ptr<rpc::MemberListReques
   if (!request->linearizable())
     return list_of_leader(backend, !backend.port.host.members().empty());
   return backend.newest(Source::kLinearizable).then([&backend](Outcome&& outcome) {
+    constexpr std::uint32_t kLooks = 140;
     GrpcStatus status = backend.judge(outcome);
-    return status.is_ok() ? list_of_leader(backend) : refuse(std::move(status));
+    return status.is_ok() ? committed_list(backend, kLooks * backend.port.options.time_scale)
+                          : refuse(std::move(status));
   });
 }
 

@@ -257,6 +257,9 @@ struct MemberChange $Cxx.name("MemberChangeMessage") {
   learner @4 :Bool;        # with `add`: the member stays a learner until it is promoted
   force @5 :Bool;          # change even if the members that work are no majority afterwards
   incarnation @6 :UInt64;  # with `claim`
+  uncommitted @7 :Bool;
+  # With `list`: the members of the newest entry in the leader's log, and not the committed ones.
+  # Members before 0.9.0 always answer like this.
 }
 struct Member $Cxx.name("MemberMessage") {
   id @0 :UInt64;
@@ -313,6 +316,7 @@ struct Outcome {
   result @5 :Model.TransactionResult;
   # Answers `read` and `write`. Only if the code is ok. Results that are too large for the message
   # are left out: a read is then answered `too-large`, but a write stays ok, since it was applied.
+  # It then has a `detail`. The same holds for a repeated write whose results were too large to keep.
   repeated @6 :Bool;       # the write had been applied before; this is its first outcome again
   leaderAddress @7 :Text;  # HOST:PORT of the leader for clients; empty: unknown
   members @8 :List(Member);  # answers `members`: all members, after the change
@@ -320,6 +324,9 @@ struct Outcome {
   recorded @10 :Bool;
   # The session has recorded this answer to a `write`, so no other attempt of it ends differently.
   # Members before 0.4.0 never set it.
+  openChange @11 :Text;
+  # Answers a list of the members. Names a change that is in the leader's log and is not committed
+  # yet, such as "the removal of n3". It may or may not take effect. Since 0.9.0.
 }
 
 struct FaultParameter {

@@ -75,6 +75,7 @@ struct MemberChange {
   base::MemberId id;
   bool force = false;  // change even if the members that work are no majority afterwards
   base::Incarnation incarnation{};  // kClaim
+  bool uncommitted = false;  // kList: the newest members in the log, and not the committed ones
 };
 
 /// How long a lease has left.

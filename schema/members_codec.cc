@@ -109,6 +109,7 @@ base::Result<MemberChange> read(MemberChangeMessage::Reader from) {
   change.client_address = from.getClientAddress().cStr();
   change.learner = from.getLearner();
   change.force = from.getForce();
+  change.uncommitted = from.getUncommitted();
   change.incarnation = base::Incarnation(from.getIncarnation());
   return change;
 }
@@ -120,6 +121,7 @@ void write(const MemberChange& from, MemberChangeMessage::Builder to) {
   to.setClientAddress(from.client_address);
   to.setLearner(from.learner);
   to.setForce(from.force);
+  to.setUncommitted(from.uncommitted);
   to.setIncarnation(from.incarnation.value);
 }
 

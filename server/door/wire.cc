@@ -23,6 +23,7 @@ void write_answer(const Answer& answer, const Shared& shared, schema::Outcome::B
   if (!answer.status.is_ok()) return;
   if (answer.lacks_results) to.setDetail("applied, but its results are too large to return");
   to.setSession(answer.session.value);
+  if (!answer.open_change.empty()) to.setOpenChange(answer.open_change);
   if (!answer.secret.empty()) to.setSecret(answer.secret);
   schema::write(answer.result, to.initResult());
 }

@@ -20,11 +20,15 @@ Answer answer_of(RequestOutcome&& outcome, const StatusPort& member) {
   answer.leader = outcome.leader;
   answer.index = outcome.index;
   if (outcome.members != nullptr) answer.members = member.members_of(*outcome.members);
+  answer.open_change = std::move(outcome.open_change);
   answer.status = std::move(outcome.status);
   if (!answer.status.is_ok()) return answer;
   answer.is_reply = true;
-  if (outcome.reply.code != base::Code::kOk)
+  if (outcome.reply.code != base::Code::kOk) {
     answer.status = {outcome.reply.code, std::move(outcome.reply.detail)};
+  } else {
+    answer.lacks_results = !outcome.reply.detail.empty();  // see kv::encode_outcome()
+  }
   answer.recorded = !outcome.is_read && is_recorded(outcome.reply.code);
   answer.repeated = outcome.reply.repeated;
   answer.session = outcome.reply.session;

@@ -12,10 +12,9 @@ namespace server {
 
 /// `session` is the one that was opened.
 struct Answer : client::Outcome {
-  bool is_reply = false;       // the status is that of an entry that was applied
-  bool lacks_results = false;  // they did not fit into the message
-  base::MemberId leader;       // whom to ask instead; zero: unknown
-  base::Index index;           // of its entry; zero: it has none here
+  bool is_reply = false;  // the status is that of an entry that was applied
+  base::MemberId leader;  // whom to ask instead; zero: unknown
+  base::Index index;      // of its entry; zero: it has none here
   std::vector<LeaseTime> leases;
   std::shared_ptr<void> counted;  // as RequestOutcome::counted
   /// What a long read has seen. More of it can be read (Reader::read).

@@ -261,6 +261,48 @@ Status check_vacancy(const raft::CoreStatus& leader, const MemberChange& claim,
       "another process runs under this name, with the member's data directory: end one of the two");
 }
 
+const Configuration& committed_members(const raft::CoreStatus& leader) {
+  const auto& previous = leader.previous_configuration;
+  return previous && !previous->unbound() ? *previous : leader.configuration;
+}
+
+std::string describe_open_change(const raft::CoreStatus& leader) {
+  Configuration from = committed_members(leader), to = leader.configuration;
+  if (from == to && !from.joint()) return "";
+  to.outgoing.clear();
+  if (from.joint()) from.voters = std::exchange(from.outgoing, {});
+  for (const base::MemberId id : from.ids()) {
+    if (to.find(id) == nullptr) return "the removal of " + shown_name(*from.find(id));
+  }
+  for (const base::MemberId id : to.ids()) {
+    const Member *before = from.find(id), &after = *to.find(id);
+    const std::string name = shown_name(after);
+    if (to.find_voter(id) != nullptr && from.find_voter(id) == nullptr)
+      return "the promotion of " + name;
+    if (before == nullptr) return "the addition of " + name;
+    if (before->replaced != after.replaced) return "the replacement of " + name;
+    if (before->promote != after.promote) return "the promotion of " + name;
+    if (before->incarnation != after.incarnation) return "the new data directory of " + name;
+    if (*before != after) return "the new address of " + name;
+  }
+  return "a change of the revoked certificates";
+}
+
+std::optional<std::string> revocations_in_quarantine(const raft::CoreStatus& member) {
+  if (member.awaited.empty()) return std::nullopt;
+  const auto leader = std::ranges::find(member.peers, member.leader, &raft::PeerStatus::id);
+  if (leader == member.peers.end() || leader->progress.last < member.configuration_index ||
+      leader->progress.commit >= member.configuration_index)
+    return std::nullopt;
+  net::Revocations revoked(member.configuration.revoked);
+  for (const Member& each : member.awaited) {
+    if (!revoked.has_member(each.id)) continue;
+    revoked.remove_member(each.id);
+    return revoked.text();
+  }
+  return std::nullopt;
+}
+
 Repetition judge_repetition(const raft::CoreStatus& leader, const MemberChange& change,
                             std::uint64_t waited_ticks, std::uint64_t lost_ticks) {
   if (change.kind != MemberChange::Kind::kReplace || change.force) return Repetition::kNo;

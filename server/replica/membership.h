@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "base/ids.h"
@@ -37,6 +38,18 @@ base::Status check_quorum(const raft::CoreStatus& leader, const raft::Configurat
 /// than an empty one. Errors: kInvalidArgument.
 base::Status check_vacancy(const raft::CoreStatus& leader, const MemberChange& claim,
                            std::uint64_t waited_ticks);
+
+/// The newest configuration that the leader knows to be committed. A new cluster has none, and then
+/// this is its first one.
+const raft::Configuration& committed_members(const raft::CoreStatus& leader);
+/// The change that has begun and is not committed to its end, such as "the removal of n3". Empty:
+/// there is none.
+std::string describe_open_change(const raft::CoreStatus& leader);
+
+/// After a restart, a member refuses the certificate of a voter whose removal is in its log. But
+/// its quarantine needs that voter's term while the leader has not committed the removal. Returns
+/// the certificates to refuse in that case, and otherwise nothing.
+std::optional<std::string> revocations_in_quarantine(const raft::CoreStatus& member);
 
 enum class Repetition : std::uint8_t { kNo, kYes, kUnproven };
 /// Whether `change` repeats a `member replace` whose new directory works. Carrying it out would bar

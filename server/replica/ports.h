@@ -146,6 +146,7 @@ struct RequestOutcome {
   /// Whoever counts the memory of results learns from its end that this one is gone.
   std::shared_ptr<void> counted = nullptr;
   std::shared_ptr<UnfinishedRead> unfinished = nullptr;  // as in ReadDone
+  std::string open_change = {};                          // as in client::Outcome
 };
 
 /// Takes answers back to the clients. `request` is the id that the request came with.

@@ -89,6 +89,7 @@ void Replica::advance(std::uint64_t boot_ms, std::uint64_t wall_ms,
                       std::optional<health::ClockVerdict> agreed) {
   wall_ms_ = wall_ms;
   agreed_ = agreed;
+  if (agreed && agreed->state != health::ClockState::kUnknown) boot_time_ms_ = now_ms() - boot_ms;
   if (!started_) {
     started_ = true;
     boot_ms_ = boot_ms;

@@ -315,7 +315,8 @@ class Replica {
   void try_held_changes();
   void step_of_change(Request request, const raft::Entry& entry, base::Term term);
   void finish_changes(const raft::Entry& entry, base::Term term);
-  void finish_members(Request request, const raft::Configuration& configuration, base::Term term);
+  void finish_members(Request request, const raft::Configuration& configuration, base::Term term,
+                      std::string open_change = "");
   void follow_moves(const raft::TraceEvent& event);
 
   // Results of the ports (replica.cc, and ReadDone in replica_reads.cc).
@@ -390,6 +391,7 @@ class Replica {
   std::uint64_t now_ms() const;
   bool has_time() const;
   bool is_time_ahead() const;
+  bool is_state_within(std::uint32_t age_ms) const;
   std::string describe_time_ahead() const;
   base::HybridTime stamp();
   void bound_stamps();
@@ -415,6 +417,8 @@ class Replica {
   std::uint64_t boot_ms_ = 0;  // boot-time clock, as far as the core has got ticks for it
   std::uint64_t wall_ms_ = 0;
   std::optional<health::ClockVerdict> agreed_;  // none: the wall clock is trusted as it is
+  /// When the boot-time clock was zero, by the last agreed time. None: there has been none yet.
+  std::optional<std::uint64_t> boot_time_ms_;
   std::uint64_t next_bound_ms_ = 0;
   bool started_ = false;  // advance() was called
   std::uint64_t next_cut_ms_ = 0;

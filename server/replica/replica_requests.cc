@@ -122,11 +122,9 @@ void Replica::read_serializable(Request request, kv::Transaction transaction,
   if (core.leader && last_write_.is_missing_at(position_))
     return read_linearizable(request, std::move(transaction), seen);
   // The newest entry is too old. Either this member is behind, or nobody has written since. Only a
-  // linearizable read can tell. And a timestamp that is ahead tells no age.
-  const std::uint64_t applied_ms = position_.time.milliseconds();
-  if (max_staleness_ms != 0 && (now_ms() > applied_ms + max_staleness_ms || is_time_ahead())) {
+  // linearizable read can tell.
+  if (max_staleness_ms != 0 && !is_state_within(max_staleness_ms))
     return read_linearizable(request, std::move(transaction), seen);
-  }
   Pending* pending = take_in(request, Kind::kRead, kv::size_bytes(transaction));
   if (pending == nullptr) return;
   pending->transaction = std::move(transaction);
@@ -166,7 +164,11 @@ bool Replica::try_change(HeldChange& held) {
   if (core.role != raft::Role::kLeader) {
     return ends({core.leader ? Code::kNotLeader : Code::kNoLeader, ""});
   }
-  if (change.kind == MemberChange::Kind::kList) return ends(Status::ok());
+  if (change.kind == MemberChange::Kind::kList) {
+    finish_members(held.request, change.uncommitted ? core.configuration : committed_members(core),
+                   core.term, describe_open_change(core));
+    return true;
+  }
   if (core.configuration.joint()) {
     return ends({Code::kUnavailable, "another change of the membership is under way"});
   }
@@ -360,8 +362,10 @@ void Replica::finish_changes(const raft::Entry& entry, Term term) {
   }
 }
 
-void Replica::finish_members(Request request, const raft::Configuration& configuration, Term term) {
+void Replica::finish_members(Request request, const raft::Configuration& configuration, Term term,
+                             std::string open_change) {
   RequestOutcome outcome;
+  outcome.open_change = std::move(open_change);
   outcome.members = std::make_shared<const raft::Configuration>(configuration);
   outcome.header = header(term);
   finish(request, std::move(outcome));

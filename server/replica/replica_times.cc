@@ -63,6 +63,17 @@ bool Replica::is_time_ahead() const {
   return started_ && position_.time.milliseconds() > latest_ms + 2 * kClocksDifferMs;
 }
 
+/// Whether the newest applied entry is surely no older than `age_ms`. This member's wall clock may
+/// be wrong. So if it is cut off, it counts on from the last agreed time with its boot-time clock.
+bool Replica::is_state_within(std::uint32_t age_ms) const {
+  const bool is_cut_off = agreed_ && agreed_->state == ClockState::kUnknown;
+  if (is_cut_off && !boot_time_ms_) return false;
+  const std::uint64_t now = is_cut_off ? *boot_time_ms_ + boot_ms_ : now_ms();
+  const std::uint64_t applied = position_.time.milliseconds();
+  // A timestamp that is ahead tells no age.
+  return now <= applied + age_ms && applied <= now + 2 * kClocksDifferMs;
+}
+
 std::string Replica::describe_time_ahead() const {
   constexpr std::uint64_t kHourMs = 3'600'000;
   const std::uint64_t ahead_ms = position_.time.milliseconds() - now_ms();

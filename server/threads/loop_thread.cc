@@ -358,6 +358,8 @@ class LoopThread::Host : private LogPort,
   }
 
   void follow_revocations(const raft::CoreStatus& core) {
+    if (const auto fewer = revocations_in_quarantine(core); fewer && fewer != revoked_)
+      refuse_certificates(revoked_.emplace(*fewer));
     const std::string& revoked = core.configuration.revoked;
     const bool settled = !core.configuration.joint() && core.configuration_index <= core.commit;
     const std::uint64_t now_ms = now_us_ / 1000;

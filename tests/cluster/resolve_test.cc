@@ -94,5 +94,41 @@ TEST_F(Resolve, SaysWhatBecameOfAWriteAndItStaysSo) {
   EXPECT_EQ(stranger.out, "forgotten\n");
 }
 
+TEST_F(Resolve, TellsOfTheWriteAndNotOfItself) {
+  ASSERT_TRUE(nodes_.wait_ready());
+  loop_ = std::make_unique<net::Loop>();
+  client::Options options;
+  options.endpoints = nodes_.endpoints();
+  client_ = client::Client::make(*loop_, options).value();
+  ASSERT_TRUE(put(std::string(100'000, 'v')).status.is_ok());
+  const auto expect = [&](kv::Transaction transaction, int exit_code, const std::string& text) {
+    (void)loop_->wait(client_->write(std::move(transaction)).then([this](client::Outcome&& told) {
+      session_ = std::to_string(told.session.value);
+      sequence_ = std::to_string(told.sequence);
+    }),
+                      kPatienceMs);
+    const Ended became = resolve(sequence_);
+    EXPECT_EQ(became.exit_code, exit_code) << became.out << became.err;
+    EXPECT_NE((became.out + became.err).find(text), std::string::npos) << became.out << became.err;
+  };
+  const kv::Compare fails{.key = "k", .target = kv::CompareTarget::kExistence, .number = 0};
+  const kv::Operation writes = kv::PutOperation{"other", "v"};
+  const kv::Operation finds_nothing = kv::DeleteOperation{{"missing", ""}};
+  const kv::Operation reads_much = kv::RangeOperation{.range = {"k", ""}};
+  expect({.compares = {fails}, .then = {writes}}, 3, "nothing was written");
+  expect({.compares = {fails}, .otherwise = {finds_nothing}}, 3, "nothing was written");
+  expect({.compares = {fails}, .otherwise = {writes}}, 0, "else branch wrote");
+  expect({.compares = {fails}, .otherwise = {kv::Transaction{.then = {writes}}}}, 0, "else branch");
+  expect({.compares = {fails}, .otherwise = {reads_much, writes}}, 5, "too large to keep");
+  expect({.then = {reads_much, writes}}, 0, "applied at revision");
+  expect({.then = {kv::PutOperation{"other", "v", false, base::LeaseId(7)}}}, 3, "no such lease");
+
+  for (std::size_t i = 0; i < 3; ++i) nodes_.signal(i, SIGKILL);
+  const Ended silent = nodes_.holdfast({"--timeout", "300ms", "resolve", session_, sequence_});
+  EXPECT_EQ(silent.exit_code, 5) << silent.err;
+  EXPECT_NE(silent.err.find("ask again"), std::string::npos) << silent.err;
+  EXPECT_EQ(silent.err.find("safe to try"), std::string::npos) << silent.err;
+}
+
 }  // namespace
 }  // namespace cluster

@@ -248,5 +248,58 @@ TEST(MemberChange, PromoteAndUpdate) {
   EXPECT_EQ(apply_change(now, change(Kind::kList, "")).value(), now);
 }
 
+TEST(RevocationsInQuarantine, LeaveOutAnAwaitedVoterOnlyWhileItsRemovalIsOpenAtTheLeader) {
+  const base::MemberId leader(1), leaving(2), gone(3);
+  net::Revocations revoked;
+  revoked.add_member(gone);
+  const std::string before = revoked.text();
+  revoked.add_member(leaving);
+  raft::CoreStatus core;
+  core.configuration.revoked = revoked.text();
+  core.configuration_index = base::Index(7);
+  core.awaited = {{leaving}};
+  core.peers.emplace_back().id = leader;
+  raft::ProgressReport& told = core.peers[0].progress;
+  told = {.last = base::Index(7), .durable = {}, .commit = base::Index(6), .applied = {}};
+  EXPECT_EQ(revocations_in_quarantine(core), std::nullopt) << "no leader is known";
+  core.leader = leader;
+  EXPECT_EQ(revocations_in_quarantine(core), before);
+  told.commit = base::Index(7);
+  EXPECT_EQ(revocations_in_quarantine(core), std::nullopt) << "this member only lags";
+  told = {};
+  EXPECT_EQ(revocations_in_quarantine(core), std::nullopt) << "the leader has not reported yet";
+}
+
+TEST(OpenChange, IsNamedAtEachOfItsSteps) {
+  const raft::Member a = member(1), b = member(2);
+  raft::Member empty = b, promoted = b, moved = b;
+  empty.replaced = std::exchange(empty.incarnation, {});
+  promoted.promote = true;
+  moved.peer_address = "elsewhere:1";
+  const raft::Configuration both{{a, b}}, one{{a}}, learning{{a}, {}, {b}};
+  const std::tuple<raft::Configuration, raft::Configuration, std::string> changes[] = {
+      {both, one, "the removal of n2"},
+      {learning, one, "the removal of n2"},
+      {one, learning, "the addition of n2"},
+      {both, {{a}, {}, {empty}}, "the replacement of n2"},
+      {learning, {{a}, {}, {promoted}}, "the promotion of n2"},
+      {{{a}, {}, {promoted}}, both, "the promotion of n2"},
+      {both, {{a, moved}}, "the new address of n2"}};
+  for (const auto& [from, to, text] : changes) {
+    const auto named = [](std::optional<raft::Configuration> previous, raft::Configuration newest) {
+      raft::CoreStatus leader;
+      leader.previous_configuration = std::move(previous);
+      leader.configuration = std::move(newest);
+      return describe_open_change(leader);
+    };
+    const raft::Configuration first = raft::step_towards(from, to);
+    EXPECT_EQ(named(from, first), text);
+    EXPECT_EQ(named(std::nullopt, to), "");
+    if (!first.joint()) continue;
+    EXPECT_EQ(named(std::nullopt, first), text);
+    EXPECT_EQ(named(first, to), text);
+  }
+}
+
 }  // namespace
 }  // namespace server

@@ -133,6 +133,43 @@ TEST_F(QuorumOfFive, CountsEachOfTwoChangesAtOnce) {
   expect_refused(ask(Change::kRemove, *followers_[3]), "1 of 2 voters");
 }
 
+TEST_F(Quorum, AListHasWhatIsCommittedAndNamesTheOpenChange) {
+  const auto list = [&](bool uncommitted = false) {
+    MemberChange question;
+    question.uncommitted = uncommitted;
+    EXPECT_TRUE(ask(question).is_ok());
+    return leader_.finished.at(request_);
+  };
+  const base::MemberId id = testing::id_of(*followers_[0]);
+  const std::string shown = leader_.status().core.configuration.find(id)->name.empty()
+                                ? name(*followers_[0])
+                                : leader_.status().core.configuration.find(id)->name;
+  MemberChange add = change_of(Change::kAdd, *followers_[0]);
+  add.id = id;
+  add.peer_address = "learner:1";
+  add.learner = true;
+  const std::pair<MemberChange, std::string> changes[] = {
+      {change_of(Change::kRemove, *followers_[0]), "the removal of " + shown},
+      {add, "the addition of " + add.name},
+      {change_of(Change::kRemove, *followers_[0]), "the removal of " + add.name}};
+  for (auto [change, text] : changes) {
+    SCOPED_TRACE(text);
+    const RequestOutcome before = list();
+    EXPECT_EQ(before.open_change, "");
+    for (testing::Member* each : followers_) each->log_hangs = true;
+    change.force = true;
+    leader_.replica().change_members(++request_, change);
+    pass(2);
+    EXPECT_EQ(*list().members, *before.members);
+    EXPECT_EQ(list().open_change, text);
+    EXPECT_NE(*list(true).members, *before.members);
+
+    for (testing::Member* each : followers_) each->log_hangs = false;
+    pass(20);
+    EXPECT_NE(list().members->find(id) == nullptr, before.members->find(id) == nullptr);
+  }
+}
+
 class QuorumOfTwo : public Quorum {
  protected:
   QuorumOfTwo() : Quorum(2) {}

@@ -64,6 +64,50 @@ class ReplicaTimes : public ::testing::Test {
   std::uint64_t request_ = 100;
 };
 
+class BoundedStaleness : public ReplicaTimes {
+ protected:
+  bool serves(Member& member, std::uint32_t max_staleness_ms) {
+    member.replica().read_serializable(++request_, kv::Transaction(), max_staleness_ms);
+    member.replica().pump();
+    members_.settle();
+    return member.finished.contains(request_) && code(member) == base::Code::kOk;
+  }
+};
+
+TEST_F(BoundedStaleness, RestsOnTheLastAgreedTimeAndNotOnTheWallClock) {
+  follower_->agreed = verdict(ClockState::kAgreed, 0);
+  write();
+  run(10);
+  members_.isolate(*follower_, true);
+  follower_->agreed = health::ClockVerdict();
+  run(300);
+  const std::uint64_t right_ms = members_.wall_ms;
+  for (const std::int64_t off_ms : {-3'600'000, -3'000, 0, 3'600'000}) {
+    members_.wall_ms = right_ms + off_ms;
+    run(1);
+    EXPECT_FALSE(serves(*follower_, 1000)) << off_ms;
+    EXPECT_TRUE(serves(*follower_, 60'000)) << off_ms;
+  }
+}
+
+TEST_F(BoundedStaleness, NeedsALeaderUntilTheMembersHaveAgreedOnATime) {
+  Members members(3);
+  for (std::size_t i = 0; i < 3; ++i) members.at(i).agreed = health::ClockVerdict();
+  Member& leader = members.elect();
+  Member& follower = follower_of(members, leader);
+  leader.agreed = verdict(ClockState::kAgreed, 0);
+  members.tick();
+  leader.replica().write(1, "payload");
+  leader.replica().pump();
+  for (int i = 0; i < 10; ++i) members.tick();
+  members.isolate(follower, true);
+  for (int i = 0; i < 100; ++i) members.tick();
+  follower.replica().read_serializable(2, kv::Transaction(), 60'000);
+  follower.replica().pump();
+  members.settle();
+  EXPECT_EQ(code_of(follower, 2), base::Code::kNoLeader);
+}
+
 TEST_F(ReplicaTimes, StampsAreWithinTheAgreedTime) {
   leader_->agreed = verdict(ClockState::kAgreed, 300'000);
   run(1);
