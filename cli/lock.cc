@@ -17,21 +17,29 @@ holdfast lock backup -- sh -c 'holdfast put done yes --fence backup:$HOLDFAST_LO
 holdfast lock backup --wait 30s -- ./backup.sh
 CMD does not get HOLDFAST_PASSWORD; let it log in with HOLDFAST_PASSWORD_FILE.
 CMD finds HOLDFAST_LOCK_NAME, HOLDFAST_LOCK_TOKEN and HOLDFAST_LOCK_LEASE; its exit code is
-that of `lock`. If the lock is lost, CMD and its descendants get SIGTERM, and after two seconds
-SIGKILL (exit code 1). `lock` starts a second process, `lockwait`, which sends these signals if
-`lock` itself is killed.
+that of `lock`.
 
-While the lock is held, nothing gets SIGKILL:
-- CMD exits, with any code: the lock is given back. What CMD has left behind runs on.
-- A signal ends CMD: what is left of its process group gets one SIGTERM, with its descendants.
-  The lock is kept until they have ended.
-- `lock` gets SIGTERM, SIGINT or SIGHUP: it hands the signal on to the process group of CMD.
-  Once CMD has ended, the descendants that got no signal get SIGTERM. The lock is kept until
-  all have ended. A SIGHUP that CMD survives for half a second stops nothing.
-- `lock` gets SIGUSR1 or SIGUSR2: it hands the signal on to CMD alone. A waiter ignores it.
+The job is CMD with its descendants. A daemon, which has a session of its own and has lost its
+parent, is no part of it, unless its session belonged to the job when a stop began or the lock was
+lost. Nor is what --check or a reader of the output leaves behind. Only the job gets signals.
 
-In the foreground of a terminal, ctrl-C reaches CMD by itself, and a SIGTERM goes to CMD alone
-at first.)";
+- CMD exits, with any code, and `lock` was never sent SIGINT, SIGTERM or SIGHUP: the lock is given
+  back at once, and what CMD has left behind runs on. Otherwise the lock is kept until the job has
+  ended. A signal that kills CMD unasked counts as a SIGTERM to `lock`.
+- `lock` gets SIGINT, SIGTERM or SIGHUP: it sends that signal and SIGCONT to the process group of
+  CMD, unless the terminal has sent it there. Any other process that runs at that moment gets
+  SIGTERM, with its group, once it has lost its parent. What starts later is waited for. No process
+  gets two signals from `lock` for one request, and none gets SIGKILL.
+- CMD survives a SIGHUP: what it leaves at its end gets SIGTERM, but no sooner than 10 s after that
+  SIGHUP.
+- `lock` gets SIGUSR1 or SIGUSR2: it sends the signal to CMD alone. A waiter ignores it.
+- The lock is lost: the job gets SIGTERM, and SIGKILL at most 2 s later (exit code 1). If renewals
+  or --check have failed, SIGKILL comes just before the lease can end, so the job has a tenth of
+  --ttl less 0.1 s: 0.9 s by default, and 2 s from --ttl 21s on.
+- `lock` is killed: a second process, `lockwait`, sends SIGTERM and SIGKILL in its place.
+
+If `lock` is suspended, or a process of the job belongs to another user, the job can outlast its
+lock. Use the fencing token against that.)";
 
 class LockVerb final : public Verb {
  public:

@@ -37,6 +37,14 @@ def fetch(url: str, body: dict[str, Any] | None = None, tls: ssl.SSLContext | No
         return answer.read().decode()
 
 
+def runs(pid: int) -> bool:
+    """A zombie does not."""
+    try:
+        return Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0] != "Z"
+    except OSError:
+        return False
+
+
 class Operated(unittest.TestCase):
     def setUp(self) -> None:
         self.folder = Path(tempfile.mkdtemp(prefix="holdfast-operations-"))

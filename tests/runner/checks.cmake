@@ -43,6 +43,7 @@ declare(operations.outlast ci COST 90 RUN python3 tests/operations/outlast_test.
 declare(library.table ci COST 60 RUN python3 tests/operations/library_test.py Table)
 declare(library.services all ALONE RUN python3 tests/operations/library_test.py Services)
 declare(commands.scripts ci RUN python3 tests/operations/scripts_test.py)
+declare(commands.jobs ci RUN python3 tests/operations/jobs_test.py)
 declare(operations.silence all COST 100 RUN python3 tests/operations/outlast_test.py Silence)
 declare(operations.gauges ci RUN python3 tests/operations/gauges_test.py)
 declare(operations.everyday ci RUN python3 tests/operations/everyday_test.py)
