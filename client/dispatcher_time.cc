@@ -254,6 +254,8 @@ void Dispatcher::admit(Channel& channel, const MemberStatus& status, std::uint64
   if (verdict == KnownCluster::Verdict::kStranger)
     return eject(address,
                  "belongs to another cluster, " + base::to_hex(status.header.cluster.value));
+  if (verdict == KnownCluster::Verdict::kFalseLeader)
+    return eject(address, KnownCluster::kWhyFalseLeader);
   if (cluster_ && cluster_ != status.header.cluster) leave_cluster();
   cluster_ = status.header.cluster;
   if (channel.state() != Channel::State::kOpen) return;  // a learned one, which was just left

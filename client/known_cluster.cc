@@ -4,79 +4,164 @@
 #include <utility>
 
 namespace client {
+namespace {
+
+/// A member without a leader may have an old list of the members, or none.
+bool is_current(const MemberStatus& status) {
+  return status.leads() || status.leader;
+}
+
+bool knows_of_its_removal(const MemberStatus& status) {
+  return std::ranges::any_of(status.conditions, [&](const Condition& each) {
+    return each.kind == "no-member" && each.member == status.name;
+  });
+}
+
+/// One address for each member that the one at `address` knows.
+std::set<std::string> addresses_in(const MemberStatus& status, const std::string& address) {
+  std::set<std::string> found{address};
+  for (const PeerStatus& peer : status.peers) {
+    if (peer.member != status.header.member && !peer.client_address.empty())
+      found.insert(peer.client_address);
+  }
+  return found;
+}
+
+}  // namespace
 
 std::shared_ptr<KnownCluster> KnownCluster::of(const Options& options) {
   if (options.known != nullptr && !options.pinned) return options.known;
   auto known = std::make_shared<KnownCluster>();
   known->is_pinned_ = options.pinned;
-  known->endpoints_.insert(options.endpoints.begin(), options.endpoints.end());
-  if (options.pinned) known->members_ = known->endpoints_;
+  known->max_wait_ms_ = std::min<std::uint64_t>(kLeaderlessWaitMs, options.timeout_ms / 2);
+  for (const std::string& each : options.endpoints) {
+    if (!known->is_endpoint(each)) known->endpoints_.push_back(each);
+  }
+  if (options.pinned) known->members_.insert(options.endpoints.begin(), options.endpoints.end());
   return known;
 }
+
+bool KnownCluster::is_endpoint(const std::string& address) const {
+  return std::ranges::count(endpoints_, address) > 0;
+}
+
+// ---- Which cluster ----
 
 std::size_t KnownCluster::answers_of(base::ClusterId cluster) const {
   return static_cast<std::size_t>(std::ranges::count_if(
       answers_, [&](const auto& each) { return cluster && each.second.cluster == cluster; }));
 }
 
-/// Returns nothing while the other endpoints should be waited for.
-std::optional<base::ClusterId> KnownCluster::choose(const MemberStatus& status,
-                                                    std::uint64_t waited_ms) const {
-  const base::ClusterId its = status.header.cluster;
-  base::ClusterId most = id_.value_or(its), led;
+KnownCluster::Score KnownCluster::score(base::ClusterId cluster) const {
+  Score found{answers_of(cluster)};
+  std::set<std::string> listed;
   for (const auto& [address, answer] : answers_) {
-    if (answers_of(answer.cluster) > answers_of(most)) most = answer.cluster;
-    if (answer.has_leader) led = answer.cluster;
+    if (answer.cluster != cluster) continue;
+    found.has_leader |= answer.has_leader;
+    listed.insert(answer.listed.begin(), answer.listed.end());
   }
-  if (2 * answers_of(most) > endpoints_.size()) return most;
-  const bool waits = answers_.size() < endpoints_.size();
-  if (status.leads() || status.leader) {
-    const bool is_small = 2 * (status.peers.size() + 1) < endpoints_.size();
-    return is_small && waits && waited_ms < kSmallWaitMs ? std::nullopt : std::optional(its);
+  for (const auto& [address, answer] : answers_) {
+    if (!answer.cluster || listed.erase(address) == 0) continue;
+    if (answer.cluster != cluster && answer.has_leader) return found;
   }
-  if (waits && waited_ms < kLeaderlessWaitMs && (id_ != its || led)) return std::nullopt;
-  return led ? led : most;
+  for (const std::string& silent : listed) found.endpoints += is_endpoint(silent);
+  return found;
+}
+
+/// Returns nothing while the other endpoints should be waited for. Only the first choice waits.
+std::optional<base::ClusterId> KnownCluster::choose(std::uint64_t waited_ms) const {
+  base::ClusterId best = id_.value_or(base::ClusterId());
+  bool any_leader = false;
+  for (const std::string& address : endpoints_) {
+    const auto answer = answers_.find(address);
+    if (answer == answers_.end() || !answer->second.cluster) continue;
+    any_leader |= answer->second.has_leader;
+    if (!best || score(answer->second.cluster) > score(best)) best = answer->second.cluster;
+  }
+  const Score won = score(best);
+  const bool is_clear = 2 * (won.has_leader ? won.endpoints : answers_of(best)) > endpoints_.size();
+  const std::uint64_t wait_ms = any_leader ? std::min(kSmallWaitMs, max_wait_ms_) : max_wait_ms_;
+  if (id_ || is_clear || answers_.size() == endpoints_.size() || waited_ms >= wait_ms) return best;
+  return std::nullopt;
 }
 
 KnownCluster::Verdict KnownCluster::admit(const std::string& address, const MemberStatus& status,
                                           std::uint64_t now_ms, std::uint64_t waited_ms) {
   const std::lock_guard lock(mutex_);
-  // A member without a leader may have an old list, or none.
-  const bool is_current = status.leads() || status.leader;
-  if (!id_) endpoints_.insert(address);
+  if (!id_ && !is_endpoint(address)) endpoints_.push_back(address);
   // An address that a member has named has no say: that member may be the stranger.
-  if (!is_final_ && endpoints_.contains(address)) {
+  if (!is_final_ && is_endpoint(address)) {
     std::erase_if(answers_,
                   [&](const auto& each) { return now_ms >= each.second.at_ms + kRememberMs; });
-    answers_[address] = {status.header.cluster, is_current, now_ms};
-    const auto chosen = choose(status, waited_ms);
+    answers_[address] = {status.header.cluster, is_current(status), now_ms,
+                         addresses_in(status, address)};
+    const auto chosen = choose(waited_ms);
     if (!chosen) return Verdict::kUndecided;
     if (std::exchange(id_, chosen) != chosen) {
       if (!is_pinned_) members_.clear();
       strangers_ms_.clear();
+      learners_.clear();
     }
   }
+  forget_witness(address);
   if (status.header.cluster != id_) {
     strangers_ms_[address] = now_ms;
     return Verdict::kStranger;
   }
+  if (is_false_leader(address, status)) return Verdict::kFalseLeader;
   strangers_ms_.erase(address);
   if (status.leads()) leader_ = address;
-  is_final_ |= is_current;
-  if (is_current) alive_until_ms_ = now_ms + kAliveMs;
-  if (is_pinned_ || (!is_current && members_.size() > 1)) return Verdict::kMember;
-  members_ = {address};
-  for (const PeerStatus& peer : status.peers) {
-    if (peer.member != status.header.member && !peer.client_address.empty())
-      members_.insert(peer.client_address);
-  }
+  is_final_ |= is_current(status);
+  if (is_current(status)) alive_until_ms_ = now_ms + kAliveMs;
+  if (is_pinned_) return Verdict::kMember;
+  if (is_current(status) || members_.size() <= 1) members_ = addresses_in(status, address);
+  if (!knows_of_its_removal(status)) note_learners(address, status);
   return Verdict::kMember;
 }
 
 void KnownCluster::unreachable(const std::string& address, std::uint64_t now_ms) {
   const std::lock_guard lock(mutex_);
-  if (!is_final_ && endpoints_.contains(address)) answers_.insert({address, {.at_ms = now_ms}});
+  if (!is_final_ && is_endpoint(address)) answers_.insert({address, {.at_ms = now_ms}});
+  forget_witness(address);
 }
+
+// ---- Who may claim to lead ----
+
+/// A learner that has a higher generation was the survivor of a `recover`.
+bool KnownCluster::is_false_leader(const std::string& address, const MemberStatus& status) const {
+  const auto found = learners_.find(address);
+  if (!status.leads() || found == learners_.end() || is_endpoint(address)) return false;
+  const Learner& learner = found->second;
+  // Nobody asks a former member again, so its word would count for ever.
+  const auto is_asked = [&](const std::string& each) {
+    return members_.contains(each) || is_endpoint(each);
+  };
+  return !learner.is_promoted && status.header.generation <= learner.generation &&
+         std::ranges::any_of(learner.witnesses, is_asked);
+}
+
+void KnownCluster::note_learners(const std::string& address, const MemberStatus& status) {
+  if (is_current(status)) {
+    std::erase_if(learners_, [&](const auto& each) { return !members_.contains(each.first); });
+    // A member's own address is not among its peers.
+    for (auto& [its_address, learner] : learners_) learner.is_promoted |= its_address != address;
+  }
+  for (const PeerStatus& peer : status.peers) {
+    if (!peer.learner || peer.member == status.leader) continue;
+    const auto [at, is_new] = learners_.try_emplace(peer.client_address);
+    Learner& learner = at->second;
+    if (is_new) learner.witnesses = addresses_in(status, address);
+    learner.witnesses.insert(address);
+    learner.generation = status.header.generation;
+    learner.is_promoted &= !is_current(status);
+  }
+}
+
+void KnownCluster::forget_witness(const std::string& address) {
+  for (auto& [its_address, learner] : learners_) learner.witnesses.erase(address);
+}
+
+// ---- What is known ----
 
 bool KnownCluster::served_by(base::ClusterId cluster) {
   const std::lock_guard lock(mutex_);

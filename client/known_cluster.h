@@ -2,12 +2,19 @@
 // leases and locks have connections of their own. They share this, so that a new one need not begin
 // at an endpoint that has died, or take a restored cluster for the old one. Any thread.
 //
-// An endpoint may be of another cluster, as an old machine is after a restore. So the answers of
-// the endpoints choose the cluster, in this order:
-// 1. the one of which most endpoints are members;
-// 2. the first that has a leader;
-// 3. once the others have answered or had their time, the one with the most answers.
+// An endpoint may be of another cluster, as an old machine is after a restore. So a new client
+// takes the cluster to which most of its endpoints belong, even if that one cannot serve it:
+// - An endpoint belongs to the cluster that answers there.
+// - One that does not answer counts for a cluster that lists it, unless another cluster has a
+// leader
+//   at an address in that list. After a restore, an old machine lists all the right addresses.
+// - In a tie, a cluster with a leader wins.
 // The choice is final once that cluster has a leader, or has served something.
+//
+// The id of a cluster is the hash of its token. So a machine that has run alone with that token
+// passes for a member, and after `member add` clients learn its address. It claims to lead, while
+// the members list it as a learner. Such a claim is believed only once none of them says so any
+// more.
 #pragma once
 
 #include <cstdint>
@@ -17,6 +24,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "base/ids.h"
 #include "base/status.h"
@@ -31,13 +39,17 @@ class KnownCluster {
   static constexpr std::uint64_t kRememberMs = 10'000;
   /// A cluster that has had a leader so recently was not replaced, whoever has its other addresses.
   static constexpr std::uint64_t kAliveMs = 1000;
-  /// How long the other endpoints have to answer if a cluster has no leader, and if it has one but
-  /// too few members for half of the endpoints.
+  /// How long a new client waits for more answers while no cluster has a leader, and if one has a
+  /// leader but too few of the endpoints. Half of the timeout of a call bounds both.
   static constexpr std::uint64_t kLeaderlessWaitMs = 300, kSmallWaitMs = 50;
   /// How often admit() should be called again while it is undecided.
   static constexpr std::uint32_t kAskAgainMs = 5;
 
-  enum class Verdict : std::uint8_t { kMember, kStranger, kUndecided };
+  /// kFalseLeader: a learnt address claims to lead, and a member lists it as a learner. Ask the
+  /// other members again, since that may have changed.
+  enum class Verdict : std::uint8_t { kMember, kStranger, kUndecided, kFalseLeader };
+  static constexpr char kWhyFalseLeader[] =
+      "it claims to lead, but the members list it as a learner: it may run on data of its own";
 
   /// Options::known, or else a new one. A pinned caller always gets a new one, whose members are
   /// its endpoints.
@@ -47,7 +59,7 @@ class KnownCluster {
   /// base::boot_ms().
   Verdict admit(const std::string& address, const MemberStatus& status, std::uint64_t now_ms,
                 std::uint64_t waited_ms = 0);
-  /// The choice need not wait for this endpoint.
+  /// Nothing waits for an answer from this address any more.
   void unreachable(const std::string& address, std::uint64_t now_ms);
   /// A member of `cluster` has served something. Returns false if another cluster was chosen
   /// meanwhile: then its answer must be dropped.
@@ -64,17 +76,37 @@ class KnownCluster {
     base::ClusterId cluster{};  // zero: the endpoint cannot be reached
     bool has_leader = false;
     std::uint64_t at_ms = 0;
+    std::set<std::string> listed{};  // the addresses of its members
   };
+  /// What speaks for a cluster. The greatest wins.
+  struct Score {
+    std::size_t endpoints = 0;
+    bool has_leader = false;
+    auto operator<=>(const Score&) const = default;
+  };
+  struct Learner {
+    /// Those that list it as a learner, and the voters that have not been asked since one did.
+    std::set<std::string> witnesses;
+    std::uint64_t generation = 0;  // of the witnesses
+    bool is_promoted = false;      // by the last word of a member that has a leader
+  };
+  bool is_endpoint(const std::string& address) const;
   std::size_t answers_of(base::ClusterId cluster) const;
-  std::optional<base::ClusterId> choose(const MemberStatus& status, std::uint64_t waited_ms) const;
+  Score score(base::ClusterId cluster) const;
+  std::optional<base::ClusterId> choose(std::uint64_t waited_ms) const;
+  bool is_false_leader(const std::string& address, const MemberStatus& status) const;
+  void note_learners(const std::string& address, const MemberStatus& status);
+  void forget_witness(const std::string& address);
 
   mutable std::mutex mutex_;
   bool is_pinned_ = false;
-  std::set<std::string> endpoints_;
+  std::uint64_t max_wait_ms_ = kLeaderlessWaitMs;
+  std::vector<std::string> endpoints_;     // each once
   std::map<std::string, Answer> answers_;  // of endpoints_, until the choice is final
   std::optional<base::ClusterId> id_;
   bool is_final_ = false;
   std::set<std::string> members_;
+  std::map<std::string, Learner> learners_;  // by address
   std::string leader_;
   std::uint64_t alive_until_ms_ = 0;
   std::map<std::string, std::uint64_t> strangers_ms_;  // when another cluster last answered there

@@ -123,6 +123,10 @@ kj::Promise<MemberConnectionPtr> MemberConnector::admit(MemberConnectionPtr conn
     const std::string other = base::to_hex(status.header.cluster.value);
     return KJ_EXCEPTION(FAILED, "belongs to another cluster", other.c_str());
   }
+  if (verdict == KnownCluster::Verdict::kFalseLeader) {
+    ask_endpoints_but(connection->address());
+    return KJ_EXCEPTION(FAILED, KnownCluster::kWhyFalseLeader);
+  }
   if (verdict == KnownCluster::Verdict::kUndecided) {
     if (waited_ms == 0) ask_endpoints_but(connection->address());
     return loop_.timer()
@@ -137,9 +141,9 @@ kj::Promise<MemberConnectionPtr> MemberConnector::admit(MemberConnectionPtr conn
   return connection;
 }
 
-/// All at once, since their answers choose the cluster.
+/// All at once, since their answers decide whether the one at `address` is believed.
 void MemberConnector::ask_endpoints_but(const std::string& address) {
-  for (const std::string& endpoint : options_.endpoints) {
+  for (const std::string& endpoint : endpoints_) {
     if (endpoint == address) continue;
     tasks_.add(status(loop_, endpoint, options_.dial_timeout_ms)
                    .then([this, endpoint](base::Result<MemberStatus>&& answer) {

@@ -315,6 +315,7 @@ void Dispatcher::leave(const std::string& address, const std::string& reason, bo
 }
 
 void Dispatcher::pass_over(const std::string& address, const std::string& reason) {
+  known_->unreachable(address, base::boot_ms());
   endpoints_.failed(address, reason, now_ms());
   give_up_at(address, reason, false);
 }

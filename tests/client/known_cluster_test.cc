@@ -3,6 +3,9 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <cctype>
+
 namespace client {
 namespace {
 
@@ -23,43 +26,205 @@ MemberStatus leaderless(std::uint64_t cluster, const std::vector<std::string>& p
   return status;
 }
 
-TEST(KnownCluster, ChoosesByTheMajorityThenByTheLeaderAndThenByTheAnswers) {
-  struct Step {
-    std::string address;
-    std::optional<MemberStatus> status;  // nothing: it cannot be reached
-    KnownCluster::Verdict verdict = kUndecided;
-    std::uint64_t waited_ms = 0;
-  };
-  const MemberStatus led = follower_of(7, {"x", "y"}), lone = follower_of(8);
-  const MemberStatus electing = leaderless(7), stranger = leaderless(8, {"x", "y"});
-  const std::uint64_t wait_ms = KnownCluster::kLeaderlessWaitMs;
-  const std::map<std::string, std::vector<Step>> rows = {
-      {"healthy", {{"a", led, kMember}, {"b", lone, kStranger}, {"c", lone, kStranger}}},
-      {"the stranger is first", {{"a", stranger}, {"b", led, kMember}, {"a", stranger, kStranger}}},
-      {"it leads alone", {{"a", lone}, {"b", led, kMember}, {"a", lone, kStranger}}},
-      {"it leads alone in an election",
-       {{"a", lone}, {"b", electing}, {"c", electing, kMember}, {"a", lone, kStranger}}},
-      {"the others are down", {{"a", lone}, {"b", {}}, {"c", {}}, {"a", lone, kMember}}},
-      {"the others are silent", {{"a", lone, kMember, KnownCluster::kSmallWaitMs}}},
-      {"no leader anywhere", {{"a", stranger}, {"b", {}}, {"c", electing, kMember}}},
-      {"one without a leader, until a leader answers",
-       {{"a", stranger, kUndecided, wait_ms - 1},
-        {"a", stranger, kMember, wait_ms},
-        {"a", stranger, kMember},
-        {"x", follower_of(9, {"y", "z"}), kStranger},
-        {"b", led, kMember},
-        {"a", stranger, kStranger}}},
-  };
-  for (const auto& [name, steps] : rows) {
-    const auto known = KnownCluster::of({.endpoints = {"a", "b", "c"}});
-    for (const Step& step : steps) {
-      if (!step.status) {
-        known->unreachable(step.address, 0);
-        continue;
-      }
-      EXPECT_EQ(known->admit(step.address, *step.status, 0, step.waited_ms), step.verdict)
-          << name << ", step " << &step - steps.data();
+/// Up to five endpoints. Each is a letter: a member (m), a member that is down (d), a stranger (s),
+/// or an address at which nobody ever was (x). The members list each other.
+struct World {
+  std::string kinds;
+  bool members_lead = false, strangers_lead = false;
+  /// The strangers are left from before a restore, and list the members' addresses as their own.
+  bool was_restored = false;
+
+  static std::string address(std::size_t i) { return std::to_string(i); }
+  std::size_t count(std::string_view letters) const {
+    return std::ranges::count_if(kinds,
+                                 [&](char each) { return letters.find(each) != letters.npos; });
+  }
+  bool answers(std::size_t i) const { return kinds[i] == 'm' || kinds[i] == 's'; }
+  MemberStatus status(std::size_t at) const {
+    const bool is_member = kinds[at] == 'm';
+    const std::string_view listed = is_member ? "md" : was_restored ? "smd" : "s";
+    std::vector<std::string> peers;
+    for (std::size_t i = 0; i < kinds.size(); ++i) {
+      if (i != at && listed.find(kinds[i]) != listed.npos) peers.push_back(address(i));
     }
+    const bool leads = is_member ? members_lead : strangers_lead;
+    return (leads ? follower_of : leaderless)(is_member ? 7 : 8, peers);
+  }
+  /// The letter of the cluster that a client must take. 0: either will do.
+  char winner() const {
+    if (count("m") == 0 || count("s") == 0) return count("m") == 0 ? 's' : 'm';
+    const std::pair members(count("md"), members_lead);
+    const std::pair strangers(count(was_restored && !members_lead ? "sd" : "s"), strangers_lead);
+    return members == strangers ? 0 : members > strangers ? 'm' : 's';
+  }
+};
+
+std::vector<World> small_worlds() {
+  std::vector<std::string> all{""};
+  for (std::size_t i = 0; all[i].size() < 5; ++i) {
+    for (const char kind : {'m', 'd', 's', 'x'}) all.push_back(all[i] + kind);
+  }
+  std::vector<World> worlds;
+  for (const std::string& kinds : all) {
+    if (kinds.find_first_of("ms") == kinds.npos) continue;
+    for (const bool members_lead : {false, true}) {
+      worlds.push_back({kinds, members_lead, false, false});
+      worlds.push_back({kinds, members_lead, true, false});
+      worlds.push_back({kinds, members_lead, false, true});
+    }
+  }
+  return worlds;
+}
+
+/// The answers come in this order, all within the time of waiting. Returns the letter of the
+/// cluster that is taken.
+char choice_in(const World& world, const std::vector<std::size_t>& order, bool is_refused_at_once) {
+  Options options;
+  for (std::size_t i = 0; i < world.kinds.size(); ++i)
+    options.endpoints.push_back(World::address(i));
+  const auto known = KnownCluster::of(options);
+  for (std::size_t i = 0; i < world.kinds.size(); ++i) {
+    if (is_refused_at_once && !world.answers(i)) known->unreachable(World::address(i), 0);
+  }
+  for (const std::size_t i : order) {
+    // A client would send its call at once.
+    if (known->admit(World::address(i), world.status(i), 0) == kMember) return world.kinds[i];
+  }
+  for (const std::size_t i : order) {
+    const auto verdict =
+        known->admit(World::address(i), world.status(i), 0, KnownCluster::kLeaderlessWaitMs);
+    EXPECT_NE(verdict, kUndecided);
+    if (verdict == kMember) return world.kinds[i];
+  }
+  return '?';
+}
+
+TEST(KnownCluster, TakesTheClusterOfMostEndpointsInEachSmallWorldAndOrder) {
+  for (const World& world : small_worlds()) {
+    std::vector<std::size_t> order;
+    for (std::size_t i = 0; i < world.kinds.size(); ++i) {
+      if (world.answers(i)) order.push_back(i);
+    }
+    do {
+      for (const bool is_refused_at_once : {false, true}) {
+        const char choice = choice_in(world, order, is_refused_at_once);
+        ASSERT_TRUE(world.winner() == 0 ? choice != '?' : choice == world.winner())
+            << choice << " in " << world.kinds << world.members_lead << world.strangers_lead
+            << world.was_restored << ", order " << ::testing::PrintToString(order);
+      }
+    } while (std::ranges::next_permutation(order).found);
+  }
+}
+
+TEST(KnownCluster, WaitsOnlyInDoubtAndOnlyBriefly) {
+  const auto wait_ms = [](std::vector<std::string> endpoints, const MemberStatus& first,
+                          std::uint32_t timeout_ms = 5000) {
+    const auto known =
+        KnownCluster::of({.endpoints = std::move(endpoints), .timeout_ms = timeout_ms});
+    std::uint64_t ms = 0;
+    while (known->admit("a", first, ms, ms) == kUndecided) ++ms;
+    return ms;
+  };
+  EXPECT_EQ(wait_ms({"a"}, leaderless(7)), 0u);
+  EXPECT_EQ(wait_ms({"a", "a"}, leaderless(7)), 0u);
+  EXPECT_EQ(wait_ms({"a", "b", "c"}, follower_of(7, {"b"})), 0u);
+  EXPECT_EQ(wait_ms({"a", "b", "c"}, follower_of(7, {"x", "y"})), 50u);
+  EXPECT_EQ(wait_ms({"a", "b", "c"}, leaderless(7, {"b", "c"})), 300u);
+  EXPECT_EQ(wait_ms({"a", "b", "c"}, leaderless(7, {"b", "c"}), 200), 100u);
+  EXPECT_EQ(wait_ms({"a", "b", "c"}, follower_of(7), 40), 20u);
+}
+
+TEST(KnownCluster, AnAddressThatWasOnlyLearntHasNoSay) {
+  const auto known = KnownCluster::of({.endpoints = {"a", "b", "c"}});
+  ASSERT_EQ(known->admit("a", leaderless(8, {"x", "y"}), 0, KnownCluster::kLeaderlessWaitMs),
+            kMember);
+  EXPECT_EQ(known->admit("x", follower_of(9, {"y", "b", "c"}), 0), kStranger);
+  EXPECT_EQ(known->admit("b", follower_of(7, {"c"}), 0), kMember);
+}
+
+/// Each member has one letter as its address and id. A capital letter is listed as a learner.
+MemberStatus view_of(char self, char leader, std::string_view members) {
+  MemberStatus status = leaderless(7);
+  status.name = std::string(1, self);
+  status.header.member = base::MemberId(self);
+  status.leader = base::MemberId(leader);
+  status.role = self == leader ? "leader" : "follower";
+  for (const char each : members) {
+    const char name = static_cast<char>(std::tolower(each));
+    if (name == self) continue;
+    PeerStatus& peer = status.peers.emplace_back();
+    peer.member = base::MemberId(name);
+    peer.client_address = std::string(1, name);
+    peer.learner = name != each;
+  }
+  return status;
+}
+
+class AddedMachine : public ::testing::Test {
+ protected:
+  void SetUp() override { ASSERT_EQ(hear('a', 'b', "abcD"), kMember); }
+  KnownCluster::Verdict hear(char self, char leader, std::string_view members) {
+    return known_->admit(std::string(1, self), view_of(self, leader, members), 0);
+  }
+  KnownCluster::Verdict claim() { return hear('d', 'd', "d"); }
+
+  std::shared_ptr<KnownCluster> known_ = KnownCluster::of({.endpoints = {"a"}});
+};
+
+TEST_F(AddedMachine, IsNotBelievedUntilNoMemberAnswers) {
+  for (const char* member : {"a", "b", "c"}) {
+    EXPECT_EQ(claim(), kFalseLeader) << member << " may still answer";
+    EXPECT_EQ(known_->members().size(), 4u);
+    EXPECT_EQ(known_->leader(), "");
+    known_->unreachable(member, 0);
+  }
+  EXPECT_EQ(claim(), kMember);
+}
+
+TEST_F(AddedMachine, IsNotBelievedInAnElectionNorAfterItHasRestarted) {
+  for (const char member : {'a', 'b', 'c'}) hear(member, 0, "abcD");
+  hear('d', 0, "d");
+  EXPECT_EQ(claim(), kFalseLeader);
+}
+
+TEST_F(AddedMachine, IsBelievedOnceAMemberNamesItAsItsLeaderWhateverALaggingOneSays) {
+  hear('b', 'd', "abcD");
+  hear('c', 0, "abcD");
+  EXPECT_EQ(hear('d', 'd', "abcd"), kMember);
+}
+
+TEST_F(AddedMachine, IsBelievedWithAHigherGeneration) {
+  MemberStatus recovered = view_of('d', 'd', "d");
+  recovered.header.generation = 1;
+  EXPECT_EQ(known_->admit("d", recovered, 0), kMember);
+}
+
+TEST_F(AddedMachine, IsBelievedBesideAMemberThatKnowsOfItsOwnRemoval) {
+  for (const char* member : {"b", "c"}) known_->unreachable(member, 0);
+  MemberStatus removed = view_of('a', 0, "abcD");
+  removed.conditions.push_back({.kind = "no-member", .member = "a", .other = "", .reason = ""});
+  known_->admit("a", removed, 0);
+  EXPECT_EQ(claim(), kMember);
+}
+
+/// The client sees each new member as a learner, and hears nothing more until it leads.
+TEST(KnownCluster, OutlivesTheReplacementOfAllMembers) {
+  const auto known = KnownCluster::of({.endpoints = {"a", "b", "c"}});
+  const auto hear = [&](char self, char leader, const std::string& members) {
+    return known->admit(std::string(1, self), view_of(self, leader, members), 0);
+  };
+  std::string voters = "abc";
+  for (char added = 'd'; added <= 'z'; ++added) {
+    ASSERT_EQ(hear(voters[2], voters[2], voters + static_cast<char>(std::toupper(added))), kMember);
+    const std::string gone = voters.substr(0, 1);
+    voters = voters.substr(1) + added;
+    ASSERT_EQ(hear(added, added, voters), kFalseLeader) << "the others must be asked first";
+    known->unreachable(gone, 0);
+    for (const char each : voters.substr(0, 2)) {
+      added % 2 == 0 ? known->unreachable(std::string(1, each), 0) : void(hear(each, 0, voters));
+    }
+    ASSERT_EQ(hear(added, added, voters), kMember) << added;
+    EXPECT_EQ(known->members().size(), 3u);
   }
 }
 

@@ -70,6 +70,38 @@ class Outsiders(Operated):
         self.assertRegex(refused.stderr, "two clusters have a leader.*--endpoints")
         self.assertEqual(list(self.folder.glob("backup*")), [])
 
+    def test_in_an_outage_new_clients_fail_and_use_no_stranger(self):
+        members = self.addresses
+        self.addresses = {"old": self.new_addresses()}
+        self.start("old", token="other")
+        self.until(lambda: self.run_holdfast("put", "k", "of the stranger").returncode == 0)
+        self.addresses, stranger = members, self.addresses
+        self.start_all()
+        self.stop("n2"), self.stop("n3")
+        self.until(lambda: self.metrics("n1")["holdfast_server_has_leader"] == 0)
+        self.addresses = members | stranger
+        # A busy machine may hold the member's answer back for longer than a client waits for it.
+        self.until(lambda: all(self.run_holdfast("--timeout", "600ms", "get", "k").returncode == 4 for _ in range(3)))
+
+    def test_an_added_machine_that_has_run_alone_gets_no_call(self):
+        members = self.addresses
+        self.addresses = {"n4": (alone := self.new_addresses())}
+        for _ in range(6):  # each start raises its term above that of the members
+            self.start_all()
+            self.stop("n4")
+        self.start_all()
+        self.addresses = members
+        self.start_all()
+        self.do("holdfast", "member", "add", "n4", "--peer-address", self.new_addresses()["peer"],
+                "--client-address", alone["client"])
+        for name in members:
+            self.until(lambda name=name: self.metrics(name)["holdfast_server_has_leader"])
+            for number in range(TRIES):
+                self.assertEqual(self.at(name, "put", f"own/{name}{number}", "v").returncode, 0)
+        self.assertEqual(self.run_holdfast("--timeout", "2s", "member", "promote", "n4", "--wait").returncode, 5)
+        self.stop("n4")
+        self.assertEqual(self.do("holdfast", "get", "own/", "--prefix", "--count-only"), f"{3 * TRIES}\n")
+
     def test_a_removed_member(self):
         self.start_all()
         self.do("holdfast", "member", "remove", "n1")
