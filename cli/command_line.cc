@@ -176,13 +176,24 @@ Parsed read_words(const std::vector<const char*>& words, const std::vector<AddVe
   }
   CommandLine line(more, lists);
   const auto no_command = line.read(static_cast<int>(words.size()), words.data());
-  return no_command ? *no_command : line.finish();
+  Parsed parsed = no_command ? *no_command : line.finish();
+  parsed.global.has_dashes = dashes != words.end();
+  return parsed;
 }
 
 Parsed read_either_way(std::vector<const char*> words, const std::vector<AddVerb*>& more) {
   if (words.size() > 1 && std::string_view(words[1]) == "help") {
     words.erase(words.begin() + 1);
     words.push_back("--help");
+  }
+  // `--value="$v"` must work for an empty value, too.
+  for (auto at = words.begin(); at != words.end() && std::string_view(*at) != "--"; ++at) {
+    if (std::string_view(*at) == "--value=") {
+      *at = "";
+      at = words.insert(at, "--value") + 1;
+    } else if (std::string_view(*at) == "--value" && at + 1 != words.end()) {
+      ++at;
+    }
   }
   // Both `status --endpoints A B` and `get --endpoints A KEY` are right. So a list takes all words
   // behind it, unless the command then lacks one of its own.

@@ -36,6 +36,19 @@ std::string what_now(const MemberChange& change, const std::vector<Member>& memb
          (member->promote ? "; once it has caught up it votes by itself\n" : "\n");
 }
 
+/// A lone member works with such an address, but the member that is added cannot reach it.
+void warn_of_wildcards(const std::vector<Member>& members) {
+  for (const Member& each : members) {
+    const std::string& address =
+        net::is_wildcard(each.peer_address) ? each.peer_address : each.client_address;
+    if (!net::is_wildcard(address)) continue;
+    note("member: warning: " + each.name + " has the address " + address +
+         ", which other machines cannot reach. Run `holdfast member update " + each.name +
+         " --peer-address HOST:PORT --client-address HOST:PORT` with the name or address of its "
+         "machine");
+  }
+}
+
 /// Waits a moment for a new member that runs already. People need not be told to start it.
 Outcome wait_until_heard(BlockingClient& client, const std::string& name, Outcome outcome) {
   for (std::uint32_t waited_ms = 0; outcome.status.is_ok(); waited_ms += kAskEveryMs) {
@@ -146,6 +159,7 @@ class MemberVerb final : public Verb {
     if (!client.is_ok()) return fail("member", client.status(), format);
     Outcome outcome = send(*client.value(), global);
     if (!remark_.empty() && format != Format::kJson) note("member: " + remark_);
+    if (change_.kind == Kind::kAdd) warn_of_wildcards(outcome.members);
     if (waits_) {
       outcome = wait_for_vote(*client.value(), change_.name, std::move(outcome),
                               global.client.timeout_ms);

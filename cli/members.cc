@@ -12,8 +12,10 @@ namespace client::ctl {
 using nlohmann::ordered_json;
 
 const Member* find_member(const std::vector<Member>& members, const std::string& name) {
+  std::uint64_t id = 0;
+  const bool may_be_id = base::from_hex(name, &id);  // etcdctl leaves out leading zeros
   const auto at = std::find_if(members.begin(), members.end(), [&](const Member& each) {
-    return each.name == name || base::to_hex(each.id.value) == name;
+    return each.name == name || (may_be_id && each.id.value == id);
   });
   return at == members.end() ? nullptr : &*at;
 }

@@ -19,13 +19,21 @@ class PutVerb final : public Verb {
  public:
   explicit PutVerb(CLI::App& app) {
     app.add_option("KEY", key_, "the key")->required();
-    app.add_option_function<std::string>(
+    CLI::Option* positional = app.add_option_function<std::string>(
         "VALUE",
         [this](const std::string& value) {
           value_ = value;
           from_stdin_ = value == "-";
         },
         "the value");
+    app.add_option_function<std::string>(
+           "--value",
+           [this](const std::string& value) {
+             value_ = value;
+             from_stdin_ = false;
+           },
+           "the value, taken as it is even if it is - or looks like a flag")
+        ->excludes(positional);
     app.add_flag("--prev-kv", previous_, "also print what was there before");
     add_lease_id(app, "--lease", lease_, "attach the key to this lease, whose end deletes it");
     add_fences(app, fences_);
@@ -59,6 +67,9 @@ class PutVerb final : public Verb {
 
   int run(const Global& global) override {
     if (from_stdin_) {
+      // Whoever writes -- expects the words after it to be taken as they are.
+      if (global.has_dashes && value_ == "-")
+        note("put: the value - reads standard input; to store a dash, write --value -");
       auto read = read_stdin(kv::Limits{}.value_bytes, "the value");
       if (!read.is_ok()) return fail("put", read.status(), global.format);
       value_ = std::move(read).value();

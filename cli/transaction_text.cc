@@ -158,6 +158,21 @@ std::optional<kv::CompareResult> take_result(std::string_view* rest) {
   return std::nullopt;
 }
 
+/// Whether the bare word behind a sign is the rest of a longer sign, as in `<=3` and `= >3`. After
+/// an equality and a space, a word such as `<none>` is a value.
+bool continues_sign(kv::CompareResult sign, std::string_view behind) {
+  constexpr std::string_view kSigns = "=<>!~";
+  const std::string_view text = trim(behind);
+  if (text.starts_with("/=")) return true;
+  const std::size_t end = std::min(text.find_first_not_of(kSigns), text.size());
+  if (end == 0) return false;
+  const bool is_equality =
+      sign == kv::CompareResult::kEqual || sign == kv::CompareResult::kNotEqual;
+  const bool is_word = end < text.size() && std::string_view("0123456789\"'` \t").find(text[end]) ==
+                                                std::string_view::npos;
+  return !(is_equality && is_word && text.data() != behind.data());
+}
+
 base::Result<kv::Compare> parse_compare(std::string_view line) {
   constexpr std::string_view kRawQuotes = "'`";  // etcdctl knows Go's backquotes only in compares
   const auto open = line.find('(');
@@ -176,6 +191,11 @@ base::Result<kv::Compare> parse_compare(std::string_view line) {
   rest.remove_prefix(1);
   const auto result = take_result(&rest);
   if (!result.has_value()) return bad("one of = != < > is missing");
+  if (continues_sign(*result, rest)) {
+    return bad(
+        "there is no such compare, only = != < and >. For <= write >, and for >= write <, and swap "
+        "the two lists of operations. Put a value that begins with a sign in quotes");
+  }
   auto against = word(&rest, kRawQuotes);
   if (!against.is_ok()) return against.status();
   if (!trim(rest).empty())

@@ -26,4 +26,8 @@ base::Result<Address> parse_address(const std::string& padded);
 /// refused unless `tls` is on, since whoever writes it relies on encryption.
 base::Result<Address> parse_typed_address(const std::string& typed, bool tls);
 
+/// Whether the host of this HOST:PORT is 0.0.0.0 or ::. A server can listen there, but a caller
+/// reaches only its own machine.
+bool is_wildcard(const std::string& address);
+
 }  // namespace net

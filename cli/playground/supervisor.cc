@@ -3,6 +3,7 @@
 #include <linux/close_range.h>
 #include <signal.h>
 #include <sys/signalfd.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -29,6 +30,12 @@ int open_signals() {
   for (int signal : {SIGTERM, SIGINT, SIGHUP}) sigaddset(&signals, signal);
   sigprocmask(SIG_BLOCK, &signals, nullptr);
   return signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
+}
+
+/// 0: there is no such file.
+std::uint64_t inode_of(const std::string& path) {
+  struct stat file = {};
+  return stat(path.c_str(), &file) == 0 ? file.st_ino : 0;
 }
 
 /// Writes a line to the supervisor's log, which is its stderr.
@@ -61,6 +68,7 @@ Supervisor::Supervisor(State state, ControlSocket socket)
     : state_(std::move(state)),
       signals_(open_signals()),
       socket_(std::move(socket)),
+      lock_file_(inode_of(state_.directory + "/lock")),
       cluster_(state_.nodes, cluster_options(state_), &loop_),
       troubles_(cluster_, std::random_device()(), state_.keep_data),
       power_(cluster_, troubles_),
@@ -73,7 +81,14 @@ Supervisor::Supervisor(State state, ControlSocket socket)
   };
 }
 
+/// False once somebody has deleted the directory. Its path may then be that of another playground.
+/// This process holds the lock file open, so no new file gets its inode.
+bool Supervisor::owns_directory() const {
+  return inode_of(state_.directory + "/lock") == lock_file_;
+}
+
 void Supervisor::save() {
+  if (!owns_directory()) return;
   state_.nodes = cluster_.nodes();
   const auto status = write_file(state_.state_path(), to_json(state_));
   if (!status.is_ok()) note(status.to_string());
@@ -84,6 +99,10 @@ void Supervisor::save() {
 void Supervisor::look() {
   signalfd_siginfo info{};
   while (read(signals_, &info, sizeof info) == static_cast<ssize_t>(sizeof info)) is_ending_ = true;
+  if (!owns_directory()) {
+    is_ending_ = true;
+    cluster_.options().restarts = false;
+  }
   cluster_.reap();
   feed_.turn();
   while (auto request = socket_.take()) {
@@ -271,6 +290,7 @@ void Supervisor::take_down() {
   page_ = nullptr;  // it would take the end of the members for a failure
   etcd_ = nullptr;
   cluster_.stop(cluster_.all(), kDownMs);
+  if (!owns_directory()) return;
   unlink(state_.socket_path().c_str());
   state_.supervisor = lab::ProcessId{};
   save();

@@ -30,7 +30,8 @@ lab::ClusterOptions cluster_options(const State& state);
 class Supervisor {
  public:
   Supervisor(State state, ControlSocket socket);
-  /// Returns after `down`, `halt` or SIGTERM. Requires: the directory's lock is held.
+  /// Returns after `down`, `halt` or SIGTERM, or once the directory is deleted. Requires: the
+  /// directory's lock is held.
   void run();
 
  private:
@@ -41,6 +42,7 @@ class Supervisor {
   };
 
   void look();
+  bool owns_directory() const;
   void save();
   base::Result<std::string> carry_out(const std::string& line);
   base::Result<std::string> carry_out(const lab::Order& order);
@@ -54,6 +56,7 @@ class Supervisor {
   State state_;
   const int signals_;
   const ControlSocket socket_;
+  const std::uint64_t lock_file_;  // its inode
   net::Loop loop_;
   lab::Cluster cluster_;
   lab::Troubles troubles_;

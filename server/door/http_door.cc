@@ -139,6 +139,11 @@ class HttpDoor::Impl final : public kj::HttpService {
     return ready_page(found);
   }
 
+  Page health_report(const HealthQuery& query) const {
+    const Page verdict = query.needs_quorum ? readyz("for=read") : Page();
+    return {verdict.status, verdict.status_text, "application/json", health_page(shared_, query)};
+  }
+
   Page votes() const {
     const auto status = shared_.board.read();
     if (status->replica.core.configuration.find_voter(shared_.config.self) != nullptr)
@@ -154,9 +159,7 @@ class HttpDoor::Impl final : public kj::HttpService {
     if (path == "/readyz/serializable_read") return serializable_read();
     if (path == "/readyz/data_corruption") return corruption();
     if (path == "/readyz/non_learner") return votes();
-    if (path == "/health") {
-      return {200, "OK", "application/json", health_page(shared_, parse_health_query(query))};
-    }
+    if (path == "/health") return health_report(parse_health_query(query));
     if (path == "/metrics") {
       return {200, "OK", "text/plain; version=0.0.4; charset=utf-8",
               node_metrics(shared_, counters_) + certificate_metrics()};

@@ -341,10 +341,12 @@ Status check_upgrade(const raft::CoreStatus& leader, kv::ClusterVersion leaders_
 }
 
 const Member* find_member(const Configuration& configuration, const std::string& name) {
+  std::uint64_t id = 0;
+  const bool may_be_id = base::from_hex(name, &id);  // etcdctl leaves out leading zeros
   for (const auto* members :
        {&configuration.voters, &configuration.outgoing, &configuration.learners}) {
     for (const Member& member : *members) {
-      if (member.name == name || base::to_hex(member.id.value) == name) return &member;
+      if (member.name == name || (may_be_id && member.id.value == id)) return &member;
     }
   }
   return nullptr;

@@ -53,8 +53,10 @@ void etcd_metrics(base::MetricsText& text, const Shared& shared, std::uint64_t w
   const std::uint64_t loop_ms = shared.activities.loop.at_ms.load(std::memory_order_relaxed);
   const auto role = role_name(core, shared.config.self, loop_ms, base::boot_ms(), shared.limits);
   const auto real = [](std::uint64_t value) { return static_cast<double>(value); };
-  text.family("etcd_server_id", "1, with the id of this member.", "gauge");
-  text.sample("etcd_server_id", {{"server_id", base::to_hex(shared.config.self.value)}}, 1);
+  text.family("etcd_server_id", "1, with the id of this member as etcdctl prints it.", "gauge");
+  const std::string hex = base::to_hex(shared.config.self.value);
+  text.sample("etcd_server_id",
+              {{"server_id", hex.substr(std::min(hex.find_first_not_of('0'), hex.size() - 1))}}, 1);
   text.gauge("etcd_server_has_leader", "1 if a leader is known.", core.leader ? 1 : 0);
   text.gauge("etcd_server_is_leader", "1 if this member leads.", role == "leader" ? 1 : 0);
   text.gauge("etcd_server_is_learner", "1 if this member is a learner.", role == "learner" ? 1 : 0);

@@ -17,6 +17,19 @@ std::string update_command(const std::string& name, const net::Address& peer,
 }  // namespace
 
 void ReachRecord::compare_flags(const Config& config, const raft::Configuration& configuration) {
+  for (const MemberConfig& each : config.members) {
+    const std::string peer = each.peer.to_string();
+    const std::string& address = net::is_wildcard(peer) ? peer : each.client_address;
+    if (config.members.size() == 1 || !net::is_wildcard(address)) continue;
+    lines_.write(
+        LogLevel::kWarn, "--initial-cluster has a wildcard address",
+        {{"of", each.name},
+         {"address", address},
+         {"effect", std::string("the cluster may store it, and other machines cannot reach it")},
+         {"advice", "write the name or address by which the others reach " + each.name +
+                        ", and give the wildcard to --listen-peer and --listen-client. If "
+                        "`holdfast member list` shows it, run `holdfast member update`"}});
+  }
   const raft::Member* stored = configuration.find(config.self);
   const MemberConfig* flags = config.find(config.self);
   if (stored == nullptr || flags == nullptr || stored->peer_address.empty()) return;

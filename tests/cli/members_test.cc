@@ -16,6 +16,14 @@ Member member(std::uint64_t id, std::string name) {
   return one;
 }
 
+TEST(FindMember, TakesAnIdWithOrWithoutItsLeadingZeros) {
+  const std::vector<Member> members = {member(0x0abc'0000'0000'0001, "n1"), member(2, "n2")};
+  for (const char* name : {"n1", "0abc000000000001", "abc000000000001"})
+    EXPECT_EQ(find_member(members, name), members.data()) << name;
+  for (const char* name : {"", "abc", "00abc000000000001"})
+    EXPECT_EQ(find_member(members, name), nullptr) << name;
+}
+
 TEST(MemberText, SaysWhoVotesAndWhoWillDo) {
   Member one = member(1, "n1");
   EXPECT_EQ(role_of(one), "learner");

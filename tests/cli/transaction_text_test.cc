@@ -2,6 +2,10 @@
 
 #include <gtest/gtest.h>
 
+#include <set>
+
+#include "base/text.h"
+
 #include <cstdio>
 
 #include "cli/print.h"
@@ -116,6 +120,26 @@ TEST(TransactionText, WhatOnlyLooksRightIsRefusedByName) {
     EXPECT_NE(txn_error(text).find("typographic quote"), std::string::npos) << text;
   EXPECT_NE(txn_error("value(\"k\") =\u00a0\"v\"").find("no-break"), std::string::npos);
   EXPECT_NE(txn_error("\ndel a –prefix").find("long dash"), std::string::npos);
+}
+
+TEST(TransactionText, NoMisspeltSignBecomesAPartOfTheValue) {
+  const std::set<std::string> known = {"=", "==", "!=", "<", ">"};
+  std::vector<std::string> signs{""};
+  for (std::size_t i = 0; signs[i].size() < 3; ++i) {
+    for (const char each : std::string("=<>!~ ")) signs.push_back(signs[i] + each);
+  }
+  signs.emplace_back("=/=");
+  for (const std::string& sign : signs) {
+    for (const std::string value : {"3", " 3", "\"3\"", " '3'"}) {
+      const auto parsed = parse_transaction("value(\"k\")" + sign + value);
+      ASSERT_EQ(parsed.is_ok(), known.contains(std::string(base::trimmed(sign)))) << sign << value;
+      EXPECT_TRUE(!parsed.is_ok() || parsed->compares.at(0).value == "3") << sign << value;
+    }
+  }
+  for (const char* text : {"value(k)<=abc", "value(k) > =abc", "value(k)=>abc", "mod(k) >= 2"})
+    EXPECT_NE(txn_error(text).find("swap"), std::string::npos) << text;
+  EXPECT_EQ(parse_transaction("value(k) = <none>")->compares.at(0).value, "<none>");
+  EXPECT_EQ(parse_transaction("value(k)<\"=3\"")->compares.at(0).value, "=3");
 }
 
 TEST(TransactionText, FlagsAreThoseOfEtcdctl) {

@@ -105,7 +105,7 @@ class Adopters(Answers):
     def test_the_metrics_name_the_member_and_count_its_watches(self) -> None:
         self.start_alone()
         member = int(self.must("n1", "kv/put", key=b64("k"))["header"]["member_id"])
-        self.assertEqual(self.metrics("n1")[f'etcd_server_id{{server_id="{member:016x}"}}'], 1)
+        self.assertEqual(self.metrics("n1")[f'etcd_server_id{{server_id="{member:x}"}}'], 1)
         self.assertEqual(self.metrics("n1")["etcd_debugging_mvcc_watcher_total"], 0)
         self.watch(1)
         self.until(lambda: self.metrics("n1", "etcd")["etcd_debugging_mvcc_watcher_total"] == 1)

@@ -1,6 +1,8 @@
 """The playground as a development cluster, and the commands that people type at it. The programs are those in PATH."""
 import json
+import os
 import re
+import signal
 import socket
 import subprocess
 import sys
@@ -8,7 +10,7 @@ import unittest
 from pathlib import Path
 
 sys.dont_write_bytecode = True
-from operated import Operated
+from operated import Operated, runs
 from terminal import CTRL_C, Terminal
 
 
@@ -27,6 +29,21 @@ class Developer(Operated):
 
 
 class Kept(Developer):
+    def test_a_deleted_playground_ends_and_leaves_the_next_one_alone(self):
+        node, = self.up("--nodes 1")
+        supervisor = int(Path(f"/proc/{node['pid']}/stat").read_text().rpartition(") ")[2].split()[1])
+        os.kill(supervisor, signal.SIGSTOP)  # so it notices only once the next one runs
+        try:
+            self.sh("mv holdfast deleted")
+            self.up("--nodes 1 --keep")
+            self.sh("holdfast put k v --playground")
+        finally:
+            os.kill(supervisor, signal.SIGCONT)
+        self.until(lambda: not runs(supervisor) and not runs(node["pid"]))
+        self.sh("holdfast playground down")
+        self.up()
+        self.assertEqual(self.sh("holdfast get k --playground"), "v\n")
+
     def test_a_plain_up_brings_back_data_settings_and_ports(self):
         first, = self.up("--nodes 1 --keep --secure --server-flag=--quota-bytes=1GB --server-flag=--log-level=warn")
         self.sh("holdfast put k v --playground; holdfast playground down")

@@ -8,9 +8,10 @@ import signal
 import sys
 import time
 import unittest
+import urllib.error
 
 sys.dont_write_bytecode = True
-from operated import ROOT, Operated
+from operated import ROOT, Operated, fetch
 
 
 class Everyday(Operated):
@@ -40,6 +41,44 @@ class Everyday(Operated):
         for line in ("put k v --ttl 0", "put k v --ttl 1h --lease 1", "put k v --if-absent --if-rev 2",
                      "put k v --if-rev ''", "del --prefix k --if-rev 2", "get --prefix k --raw"):
             self.hf(line, 2)
+
+    def test_a_value_is_taken_as_it_is_or_the_command_says_otherwise(self):
+        for value in ("-", "--", "", "-h", "--help", "--prev-kv", "--endpoints", "++", "[a,b]", "[[1]]", "=x", " a b "):
+            for words in (["--value", value, "k"], ["k", f"--value={value}"], [f"--value={value}", "--", "k"]):
+                self.hf("put k before")
+                self.assertEqual(self.run_holdfast("put", *words).stderr, "", words)
+                self.assertEqual(self.hf("get k --raw"), value, words)
+        self.hf("put k one --value two", 2)
+        for line, says in ("put -- k -", True), ("put k -", False), ("put -- k", False):
+            done = self.run_program("sh", "-c", f"printf piped | holdfast {line}")
+            self.assertEqual((self.hf("get k --raw"), "standard input" in done.stderr), ("piped", says), line)
+
+    def test_a_wildcard_address_is_accepted_with_a_warning(self):
+        port = self.addresses["n1"]["peer"].rpartition(":")[2]
+        add = f"member add n2 --learner -w json --peer-address {self.new_addresses()['peer']}"
+        self.assertEqual(self.run_holdfast(*add.split()).stderr, "")
+        self.hf(f"member update n1 --peer-address 0.0.0.0:{port}")
+        self.assertRegex(self.run_holdfast(*add.split()).stderr, "warning: n1 has the address 0.0.0.0.*member update n1")
+        self.assertNotIn("wildcard", self.log("n1"))
+        self.addresses["n2"] = self.new_addresses()
+        self.start("n2", "--join", peers={"n1": f"[::]:{port}"})
+        self.logs("n2", "--initial-cluster has a wildcard address")
+
+    def test_only_the_probe_that_asks_for_a_quorum_fails_without_one(self):
+        def page(query):
+            try:
+                return 200, json.loads(fetch(f"http://{self.addresses['n1']['http']}/health{query}"))
+            except urllib.error.HTTPError as error:
+                return error.code, json.load(error)
+
+        self.until(lambda: page("?serializable=false")[0] == 200)
+        self.addresses["n2"] = self.new_addresses()
+        self.start("n2", "--join")
+        self.hf(f"member add n2 --wait --peer-address {self.addresses['n2']['peer']}")
+        self.stop("n2", signal.SIGKILL)
+        self.until(lambda: page("?serializable=false")[0] == 503)
+        self.assertEqual([page(query)[0] for query in ("", "?exclude=NOSPACE&serializable=true")], [200, 200])
+        self.assertEqual(page("?serializable=false")[1].keys(), page("")[1].keys())
 
     def test_the_timestamp_of_a_key_reads_that_version(self):
         self.hf("put started again")
