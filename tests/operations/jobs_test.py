@@ -60,11 +60,8 @@ class Job:
 
     def draw_command(self, draws):
         trap = f"trap 'python3 -S work {self.name}-late working & exit 7' TERM INT HUP;" * self.tidies_up
-        work = self.draw(draws, 3)
-        if self.stop == "command is killed":  # its child in another session would be a daemon: see data-model.md
-            work = shell(f"{work}; true")
         self.script = (f"setsid --fork python3 -S work {self.name}-daemon serving; {trap} trap 'exit 0' USR2; "
-                       f"{beside(work)} (true &); echo $$ $PPID >{self.name}.log; wait")
+                       f"{beside(self.draw(draws, 3))} (true &); echo $$ $PPID >{self.name}.log; wait")
 
 
 class Jobs(Operated):
