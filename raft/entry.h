@@ -24,6 +24,10 @@ using base::Opening;
 using base::Ordinal;
 using base::Term;
 
+/// Lists the fields of a type, so that a test can copy and compare cores (tests/explore/fields.h).
+template <class>
+struct Fields;
+
 /// These numbers are on disks and in messages: they never change, and new ones go at the end.
 enum class EntryKind : std::uint8_t {
   kEmpty = 0,          // a new leader appends it, since it can commit only entries of its own term

@@ -213,6 +213,9 @@ class Core::Impl {
   std::optional<EntryMeta> meta_at(Index index) const;
 
  private:
+  template <class>
+  friend struct Fields;
+
   /// A message of this step, and what must be durable before it may be sent.
   struct Outgoing {
     Message message;

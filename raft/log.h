@@ -61,6 +61,9 @@ class Log {
   void evict(Index keep_from, std::size_t limit_bytes);
 
  private:
+  template <class>
+  friend struct Fields;
+
   void drop_front();
   const EntryMeta& meta(Index index) const;
 

@@ -56,6 +56,9 @@ class Persistence {
   Ordinal covering(Index index) const;
 
  private:
+  template <class>
+  friend struct Fields;
+
   struct Outstanding {
     Ordinal ordinal;
     Index last;  // the log is durable up to here once this completes; lowered by truncate()

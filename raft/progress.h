@@ -98,6 +98,9 @@ class Progress {
   void load_ended(std::uint32_t pause_ticks) { load_wait_ticks_ = pause_ticks; }
 
  private:
+  template <class>
+  friend struct Fields;
+
   /// So many writes without a pause are a load, too, though none overlaps another.
   static constexpr std::uint32_t kMaxBurst = 32;
 

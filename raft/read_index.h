@@ -56,6 +56,9 @@ class ReadIndex {
   std::vector<std::uint64_t> abandon();
 
  private:
+  template <class>
+  friend struct Fields;
+
   std::vector<std::uint64_t> waiting_;
   std::optional<Round> round_;
   std::set<MemberId> last_confirmers_;

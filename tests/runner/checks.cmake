@@ -109,6 +109,8 @@ nightly(fuzz 200 "holdfast-fuzz --seconds 1800 --seed ${day}" SHORT 3 "holdfast-
 nightly(simulator 830 "holdfast-sim --seeds 1..100000 --jobs 2" SHORT 3 "holdfast-sim --seeds 1..300 --jobs 2")
 nightly(drawn-worlds 8 "holdfast-sim --seeds 1..5000 --short --worlds drawn --jobs 2"
         SHORT 1 "holdfast-sim --seeds 1..300 --short --worlds drawn --jobs 2")
+set(searches "holdfast-explore --list paired | xargs -P2 -L1 holdfast-explore")
+nightly(explore 60 "${searches} states=6000000" SHORT 3 "${searches} states=200000")
 nightly(diagnoses 15 "tests/sim/fresh-diagnoses 2000" SHORT 2 "tests/sim/fresh-diagnoses 300")
 nightly(matrices 4 "HOLDFAST_MATRICES=all raft_test --gtest_filter=Matrices.*" SHORT)
 nightly(survival 10 "HOLDFAST_SURVIVAL=all sim_test --gtest_filter=Survival.*"
@@ -156,6 +158,7 @@ nightly(sources-alone 20 "tests/tidy/sources-alone")
 nightly(same-trace 60 "scripts/same-trace --seeds 1..300")
 nightly(mutants 120 "tests/mutants/run")
 nightly(run-mutants 60 "tests/mutants/run --jepsen")
+nightly(explore-mutants 45 "tests/mutants/run --explore")
 nightly(beside-old 60 "tests/released/beside-old")
 nightly(packages 40 "rm -rf build/packages && scripts/package" NEEDS dpkg-deb setup:image)
 nightly(installs 10 "tests/install/run packages" NEEDS root ${packages} setup:roots)

@@ -83,8 +83,9 @@ const std::regex& machine_path() {
   return kPath;
 }
 
-constexpr std::array kTestKinds = {"golden",  "paper",   "sim",  "fuzz",       "conformance",
-                                   "cluster", "mutants", "tidy", "regression", "bench"};
+constexpr std::array kTestKinds = {"golden",      "paper",   "sim",     "fuzz",
+                                   "conformance", "cluster", "mutants", "tidy",
+                                   "regression",  "bench",   "explore"};
 
 }  // namespace
 
