@@ -165,6 +165,11 @@ bool Replica::try_change(HeldChange& held) {
     return ends({core.leader ? Code::kNotLeader : Code::kNoLeader, ""});
   }
   if (change.kind == MemberChange::Kind::kList) {
+    // An earlier leader may have committed and acknowledged what is still open here.
+    const auto open =
+        core.previous_configuration ? core_.meta_at(core.configuration_index) : std::nullopt;
+    if (open && open->term != core.term && !change.uncommitted && waits_for_members(held, core))
+      return false;
     finish_members(held.request, change.uncommitted ? core.configuration : committed_members(core),
                    core.term, describe_open_change(core));
     return true;

@@ -170,6 +170,40 @@ TEST_F(Quorum, AListHasWhatIsCommittedAndNamesTheOpenChange) {
   }
 }
 
+// The successor cannot know whether the old leader has committed and acknowledged the change.
+TEST_F(Quorum, ANewLeaderListsTheMembersAfterItsFirstCommit) {
+  MemberChange add;
+  add.kind = Change::kAdd;
+  add.name = "learner";
+  add.id = base::MemberId(77);
+  add.peer_address = "learner:1";
+  add.learner = add.force = true;
+  for (testing::Member* each : followers_) each->log_hangs = true;
+  leader_.replica().change_members(++request_, add);
+  pass(2);
+  members_.isolate(leader_, true);
+  // Only the votes are synced, so the first entry of the new term stays uncommitted.
+  testing::Member* successor = nullptr;
+  for (int i = 0; i < 500 && successor == nullptr; ++i) {
+    for (testing::Member* each : followers_) {
+      each->log_hangs = false;
+      each->complete_log();
+      each->log_hangs = true;
+    }
+    pass(1);
+    for (testing::Member* each : followers_) successor = each->leads() ? each : successor;
+  }
+  ASSERT_NE(successor, nullptr);
+  ASSERT_TRUE(successor->status().core.previous_configuration);
+
+  successor->replica().change_members(++request_, {});
+  for (testing::Member* each : followers_) each->log_hangs = false;
+  pass(2);
+  const RequestOutcome list = successor->finished.at(request_);
+  EXPECT_NE(list.members->find(add.id), nullptr);
+  EXPECT_EQ(list.open_change, "");
+}
+
 class QuorumOfTwo : public Quorum {
  protected:
   QuorumOfTwo() : Quorum(2) {}
