@@ -27,9 +27,10 @@ lost. Nor is what --check or a reader of the output leaves behind. Only the job 
   back at once, and what CMD has left behind runs on. Otherwise the lock is kept until the job has
   ended. A signal that kills CMD unasked counts as a SIGTERM to `lock`.
 - `lock` gets SIGINT, SIGTERM or SIGHUP: it sends that signal and SIGCONT to the process group of
-  CMD, unless the terminal has sent it there. Any other process that runs at that moment gets
-  SIGTERM, with its group, once it has lost its parent. What starts later is waited for. No process
-  gets two signals from `lock` for one request, and none gets SIGKILL.
+  CMD. Any other process that runs at that moment gets SIGTERM, with its group, once it has lost its
+  parent. What starts later is waited for. No process gets two signals from `lock` for one request,
+  and none gets SIGKILL. In the foreground of a terminal, `lock` does not send SIGINT or SIGHUP,
+  because the terminal sends them to CMD too. From another window, use SIGTERM.
 - CMD survives a SIGHUP: what it leaves at its end gets SIGTERM, but no sooner than 10 s after that
   SIGHUP.
 - `lock` gets SIGUSR1 or SIGUSR2: it sends the signal to CMD alone. A waiter ignores it.

@@ -142,6 +142,30 @@ class Jobs(Operated):
         if job.tidies_up and job.stop in ("TERM", "INT"):
             self.assertEqual(self.signals(f"{job.name}-late"), [], "what starts later is only waited for")
 
+    def test_work_stays_in_the_job_without_the_variables_of_the_lock(self):
+        script = "echo $$ >command.log; env -u HOLDFAST_LOCK_LEASE timeout 1h python3 -S work bare working; true"
+        holder = self.spawn("notes", "setsid", "holdfast", "lock", "bare", "--check", "true", "--", "sh", "-c", script)
+        self.numbers_in("bare")
+        holder.terminate()
+        self.check_that_it_waits(holder, "bare")
+
+    def test_a_command_that_is_killed_after_a_reload_is_stopped_as_any_other(self):
+        script = ("trap 'setsid --wait python3 -S work reloaded working &' HUP; echo $$ >command.log; "
+                  "while :; do sleep 1 & wait; done")
+        holder = self.spawn("notes", "setsid", "holdfast", "lock", "reloaded", "--", "sh", "-c", script)
+        command, = self.numbers_in("command")
+        holder.send_signal(signal.SIGHUP)
+        self.numbers_in("reloaded")
+        os.kill(command, signal.SIGKILL)
+        self.check_that_it_waits(holder, "reloaded")
+
+    def check_that_it_waits(self, holder, work):
+        self.until(lambda: holder.poll() is not None or self.signals(work))
+        self.assertIsNone(holder.poll())
+        self.logs("notes", "the lock is kept")
+        (self.folder / "working").unlink()
+        holder.wait(PATIENCE_S)
+
     def test_drawn_jobs_keep_the_rules(self):
         draws = random.Random(int(os.environ.get("HOLDFAST_SEED", "1")))
         jobs = [Job(f"job{i}", STOPS[i % len(STOPS)], i % 2 == 1, draws.random() < 0.5) for i in range(JOBS)]
