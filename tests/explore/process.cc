@@ -9,7 +9,7 @@
 
 namespace raft {
 FIELDS(explore::Disk, (hard_state, ordinal, openings, marker, last, state, quarantined, has_lied),
-       ())
+       ());
 }  // namespace raft
 
 namespace explore {

@@ -58,7 +58,8 @@ class Everyday(Operated):
         add = f"member add n2 --learner -w json --peer-address {self.new_addresses()['peer']}"
         self.assertEqual(self.run_holdfast(*add.split()).stderr, "")
         self.hf(f"member update n1 --peer-address 0.0.0.0:{port}")
-        self.assertRegex(self.run_holdfast(*add.split()).stderr, "warning: n1 has the address 0.0.0.0.*member update n1")
+        self.assertRegex(self.run_holdfast(*add.split()).stderr,
+                         "warning: n1 has the address 0.0.0.0.*member update n1")
         self.assertNotIn("wildcard", self.log("n1"))
         self.addresses["n2"] = self.new_addresses()
         self.start("n2", "--join", peers={"n1": f"[::]:{port}"})

@@ -85,9 +85,11 @@ class Jobs(Operated):
         return self.run_holdfast("get", job.name).returncode == 0
 
     def begin(self, job):
-        words = ["sh", "-c", 'exec holdfast lock $0 --ttl 5m -- sh -c "$1" </dev/null 2>$0-notes.log', job.name, job.script]
+        words = ["sh", "-c", 'exec holdfast lock $0 --ttl 5m -- sh -c "$1" </dev/null 2>$0-notes.log',
+                 job.name, job.script]
         job.terminal = Terminal(self, *words) if job.at_terminal else None
-        job.holder = job.terminal.process if job.terminal else self.spawn("all", "setsid", "env", "--default-signal=INT", *words)
+        apart = "setsid", "env", "--default-signal=INT"
+        job.holder = job.terminal.process if job.terminal else self.spawn("all", *apart, *words)
 
     def end(self, job):
         command, holder = self.numbers_in(job.name)
