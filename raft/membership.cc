@@ -101,6 +101,8 @@ std::optional<Peer> Core::Impl::take_stranger(MemberId id) {
 /// - A leader that was removed, when it hands over.
 /// - While this member has no configuration: everybody who says that this data directory is an old
 ///   copy.
+/// - While it has none because it has lost its state: everybody who pulls its log. It refuses its
+///   vote to a shorter log and cannot lead, so otherwise perhaps nobody could be elected.
 /// - The leader that this member follows, if it says that this member has lost data or its
 ///   directory. The lost entries may be those that made the leader a member.
 /// - A voter that is leaving, if it tells this member the term that its quarantine waits for.
@@ -116,8 +118,9 @@ Peer* Core::Impl::find_peer(const Message& message) {
       (message.from == known_leader() ||
        (configuration().voters.empty() && refusal->reason == RefusalReason::kRolledBack));
   const bool tells = tells_loss || tells_awaited_term(message);
+  const bool pulls = std::holds_alternative<Pull>(message.body) && configuration().voters.empty();
   const Member* member = configuration().find(message.from);
-  if (member == nullptr) return leads || asks || tells ? &stranger(message.from) : nullptr;
+  if (member == nullptr) return leads || asks || tells || pulls ? &stranger(message.from) : nullptr;
   Peer& peer = peers_.at(message.from);
   const bool bound = member->incarnation ? member->incarnation == message.incarnation
                                          : member->replaced != message.incarnation;
