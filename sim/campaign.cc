@@ -30,6 +30,10 @@ double seconds_of(clockid_t clock) {
   return static_cast<double>(now.tv_sec) + static_cast<double>(now.tv_nsec) / 1e9;
 }
 
+std::size_t nodes_of(const CampaignOptions& campaign, std::uint64_t seed) {
+  return campaign.nodes != 0 ? campaign.nodes : draw_nodes(seed);
+}
+
 Options options_of(const CampaignOptions& campaign, std::uint64_t seed) {
   Options options = draw_options(seed, nodes_of(campaign, seed), campaign.length, campaign.worlds);
   options.only_faults = campaign.only_faults;
@@ -247,10 +251,6 @@ class Campaign {
 };
 
 }  // namespace
-
-std::size_t nodes_of(const CampaignOptions& options, std::uint64_t seed) {
-  return options.nodes != 0 ? options.nodes : draw_nodes(seed);
-}
 
 std::string command_of(const CampaignOptions& options, std::uint64_t seed) {
   return "holdfast-sim --seed " + std::to_string(seed) + " --nodes " +

@@ -29,8 +29,6 @@ struct CampaignOptions {
   std::optional<std::set<std::uint64_t>> only_faults;
 };
 
-/// How many nodes the cluster of this seed has: 3 or 5.
-std::size_t nodes_of(const CampaignOptions& options, std::uint64_t seed);
 /// The command that replays the seed.
 std::string command_of(const CampaignOptions& options, std::uint64_t seed);
 

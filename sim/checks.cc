@@ -55,6 +55,9 @@ void Checks::opened(std::size_t number, const raft::Recovered& recovered, base::
   if (recovered.quarantined) journal_.count("opened in quarantine");
   node.quarantined = recovered.quarantined;
   if (look_into_disks_) check_opening(number, recovered);
+  // If it has noticed its loss, it must remember that. Otherwise the lost batches held nothing.
+  if (recovered.quarantined) node.notice = Notice::kSurely;
+  if (node.notice == Notice::kIfOrdinalFell) node.lost_data = false;
 }
 
 void Checks::check_opening(std::size_t number, const raft::Recovered& recovered) {
@@ -81,18 +84,49 @@ void Checks::check_opening(std::size_t number, const raft::Recovered& recovered)
 void Checks::data_lost(std::size_t number, Notice notice) {
   Node& node = nodes_[number];
   if (!node.lost_data) node.before_loss = node.synced;
+  node.notice = node.lost_data ? std::max(node.notice, notice) : notice;
   node.lost_data = node.quarantined = true;
   node.lost_epoch = node.ordinal.epoch;
-  node.notice = notice;
+  const auto members = ledger_.configuration_at(ledger_.last());
+  node.was_out = members && !binds(*members, number);
+  rules_.lost_data(number);
+}
+
+bool Checks::binds(const raft::Configuration& members, std::size_t number) const {
+  const base::MemberId id = nodes_[number].id;
+  const raft::Member* member = members.find(id ? id : first_id_of(number));
+  return member != nullptr && member->incarnation;
+}
+
+/// A member that is added again is a new one to its peers, which forget what they knew of it. So
+/// nobody need tell it of a loss from before, and it counts with the log that it gets now.
+void Checks::members_committed(base::Index index) {
+  const raft::Configuration members = *ledger_.configuration_at(index);
+  rules_.committed(members);
+  for (std::size_t number = 0; number < members_; ++number) {
+    Node& node = nodes_[number];
+    const bool is_in = binds(members, number);
+    if (!is_in) rules_.forget(number);
+    node.was_out = node.lost_data && (node.was_out || !is_in);
+    if (!node.was_out || !is_in || node.quarantined) continue;
+    journal_.count("member added again with a loss that nobody noticed");
+    node.lost_data = false;
+    node.is_forgiven = true;
+    node.term = base::Term();
+    node.ordinal = base::Ordinal();
+    rules_.forget(number);
+  }
 }
 
 void Checks::replaced(std::size_t number, base::MemberId id, base::Incarnation incarnation) {
   Node& node = nodes_[number];
-  Synced before = std::move(node.synced);
+  auto replaced = std::move(node.replaced);
+  replaced[node.incarnation] = {node.before_loss,
+                                node.quarantined ? node.before_quarantine : node.synced};
   node = Node();
   node.id = id;
   node.incarnation = incarnation;
-  node.before_replacement = std::move(before);
+  node.replaced = std::move(replaced);
   rules_.replaced(number);
 }
 
@@ -176,6 +210,11 @@ void Checks::traced(std::size_t number, const raft::TraceEvent& event) {
     if (node.quarantined) journal_.violation(show(number) + " leads in quarantine");
   }
   if (event.kind == raft::TraceKind::kQuarantined) {
+    if (!node.lost_data && node.is_forgiven) {
+      node.lost_data = true;
+      node.notice = Notice::kPerhaps;
+      node.before_loss = node.synced;
+    }
     // Acknowledgements that it has sent are still on their way, and they were true. So was_synced()
     // needs the log as it is now.
     if (!node.quarantined) node.before_quarantine = node.synced;
@@ -250,7 +289,10 @@ void Checks::synced(std::size_t number, const std::vector<raft::PersistRequest>&
       if (look_into_disks_) check_repaired(number);
       Node& node = nodes_[number];
       node.repaired_term = request.term;
-      node.quarantined = node.lost_data = false;
+      // It may have lost a higher term that had no leader. Rules judges its votes in such a term.
+      if (leaders_.upper_bound(request.term) == leaders_.upper_bound(node.term))
+        node.term = request.term;
+      node.quarantined = node.lost_data = node.is_forgiven = false;
       node.before_loss = node.before_quarantine = {};
       // From here on no peer compares it with ordinals from before its repair.
       node.ordinal = request.ordinal;
@@ -342,6 +384,7 @@ void Checks::committed(std::size_t number, const std::vector<raft::EntryPtr>& en
     }
     check_majority(decision->second.leader, *entry, decision->second.configuration);
     check_elections(*entry, decision->second.configuration);
+    if (entry->kind == raft::EntryKind::kConfiguration) members_committed(entry->index);
   }
   decisions_.erase(decisions_.begin(), decisions_.upper_bound(ledger_.last()));
 }
@@ -356,8 +399,11 @@ bool Checks::was_replaced(const raft::Member& voter) const {
 /// Whether the voter had synced the entry, on the disk that it had when it acknowledged the entry.
 bool Checks::was_synced(const raft::Member& voter, const Holds& holds, std::size_t leader) const {
   const Node& node = node_of(voter);
-  const bool replaced = was_replaced(voter);
-  if (replaced) return holds(node.before_replacement);
+  if (was_replaced(voter)) {
+    auto old = node.replaced.find(voter.incarnation);
+    if (old == node.replaced.end()) old = node.replaced.begin();
+    return std::ranges::any_of(old->second, holds);
+  }
   if (node.lost_data && holds(node.before_loss)) return true;
   const bool known = node.lost_data && rules_.remembers_more(leader, number_of(voter.id));
   if (known) return false;

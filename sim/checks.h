@@ -143,8 +143,11 @@ class Checks {
     std::size_t member = 0;  // its number; for a displaced process the number that it had before
     base::MemberId id;       // its member id since its directory was replaced; zero: it never was
     base::Incarnation incarnation;  // of its directory; zero: it still has its first one
-    Synced before_replacement;      // the log in its previous directory
+    /// The logs in its earlier directories. The first of these has the incarnation zero here.
+    std::map<base::Incarnation, std::vector<Synced>> replaced;
     bool lost_data = false;
+    bool was_out = false;      // of the committed configuration, at some time since it lost data
+    bool is_forgiven = false;  // it came back with a loss of which a peer may still tell it
     Notice notice = Notice::kPerhaps;
     bool quarantined = false;
     base::Ordinal ordinal;  // the highest that it has synced
@@ -159,6 +162,9 @@ class Checks {
     Synced before_quarantine;  // its log when a peer told it that it had lost data
   };
 
+  /// Whether the node is a member, with a known directory.
+  bool binds(const raft::Configuration& members, std::size_t number) const;
+  void members_committed(base::Index index);
   void check_matched(std::size_t number, const raft::TraceEvent& event) const;
   void check_repaired(std::size_t number) const;
   void check_opening(std::size_t number, const raft::Recovered& recovered);

@@ -188,9 +188,6 @@ void Cluster::heal() {
   for (std::size_t i = 0; i < nodes_.size(); ++i) {
     start(i);
     heal(i);
-    // Clocks are set right, too. A member whose clock is far off does not lead, and the others may
-    // need it as their leader: it may be the only one that holds an entry, or new members may wait
-    // for a leader to add them.
     node(i).set_clock_right();
   }
 }

@@ -55,7 +55,7 @@ class Cluster {
   bool has_twin(std::size_t number) const;
   /// Ends all faults of this node: its disks are healthy, and it is not paused.
   void heal(std::size_t number);
-  /// Ends all faults of all nodes and links, and starts every node that does not run.
+  /// Ends all faults of all nodes, clocks and links, and starts every node that does not run.
   void heal();
 
  private:

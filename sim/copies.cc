@@ -28,7 +28,7 @@ void Copies::go_on(Time end) {
 
 void Copies::start(std::size_t number) {
   const Node& original = cluster_.node(number);
-  // A single voter would commit by itself, and has nobody to disturb.
+  // The copy of an only voter elects itself (docs/limits.md).
   if (!original.running() || original.status().core.configuration.voters.size() < 2) return;
   const auto copy = running_.emplace_back(std::make_shared<Copy>(queue_, cluster_.size()));
   NodeSurroundings surroundings;

@@ -77,7 +77,8 @@ int run_diagnoses(const CampaignOptions& options) {
   const auto work = [&] {
     for (std::uint64_t i = taken++; i <= options.last - options.first; i = taken++) {
       const std::uint64_t seed = options.first + i;
-      const DiagnosisSeed result = run_diagnosis(seed, nodes_of(options, seed), options.trace);
+      const std::size_t nodes = options.nodes != 0 ? options.nodes : draw_usual_nodes(seed);
+      const DiagnosisSeed result = run_diagnosis(seed, nodes, options.trace);
       const std::lock_guard lock(mutex);
       ++done;
       table.add(result.run);

@@ -9,14 +9,14 @@ constexpr Range kGoneFor{30 * kMillisecond, 400 * kMillisecond};
 
 void Disasters::spoil_state(std::size_t target, base::Random& random) {
   Node& node = cluster_.node(target);
-  if (!node.running() || !losses_.everybody_is_whole()) return;
+  if (!losses_.admit(target)) return;
   node.spoil_state();
   if (random.chance(2)) cluster_.crash(target, Crash::kKill, kGoneFor.draw(random));
 }
 
 void Disasters::replace_for_good(std::size_t target, base::Random& random) {
   Node& node = cluster_.node(target);
-  if (!node.running() || !losses_.everybody_is_whole()) return;
+  if (!losses_.admit(target)) return;
   const Time down = kGoneFor.draw(random);
   const base::Incarnation incarnation(random.next() | 1);
   cluster_.crash(target, Crash::kKill, down);

@@ -11,11 +11,10 @@
 
 namespace sim {
 
-/// Like those of Losses, each fault does nothing at a moment when Holdfast does not promise to
-/// survive it, such as a second loss before the first one is repaired.
+/// Each fault does nothing unless Losses::admit() allows it.
 class Disasters {
  public:
-  Disasters(Journal& journal, Cluster& cluster, const Losses& losses)
+  Disasters(Journal& journal, Cluster& cluster, Losses& losses)
       : journal_(journal), cluster_(cluster), losses_(losses) {}
 
   /// The state cannot be read any more. Half of the time the process goes on and notices it sooner
@@ -28,7 +27,7 @@ class Disasters {
  private:
   Journal& journal_;
   Cluster& cluster_;
-  const Losses& losses_;
+  Losses& losses_;
 };
 
 }  // namespace sim

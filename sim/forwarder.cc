@@ -14,9 +14,10 @@ namespace {
 // As in server/door/forwarder.cc and leader_connection.cc.
 constexpr std::uint64_t kOldLeaderMs = 50, kSilenceMs = 2000;
 
-/// What schema::Outcome carries of an answer.
+/// What the wire carries of an answer.
 server::Answer carried(server::Answer&& answer) {
   server::Answer to;
+  to.leases = std::move(answer.leases);
   static_cast<client::Outcome&>(to) = std::move(answer);
   if (!to.status.is_ok()) to.result = {};
   return to;

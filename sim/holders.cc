@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "sim/pipeline_host.h"
+
 namespace sim {
 namespace {
 
@@ -10,6 +12,21 @@ constexpr Range kThink{5 * kMillisecond, 60 * kMillisecond};
 constexpr std::uint64_t kFirstChosen = 100;  // below all ids that entries give
 const std::string kLock = "the-lock";
 const std::string kGuarded = "what-it-guards";
+
+/// Calls as a client of the etcd port does: at any member, and without a session.
+void call_managed(Node& node, server::Call::Body body, const Node::Answer& answer) {
+  if (node.pipeline() == nullptr) return;
+  const auto done = [answer](server::Answer&& told) {
+    const base::Status& status = told.status;
+    server::RequestOutcome outcome;
+    const bool is_final = status.applied() == base::Applied::kNo && !status.retryable();
+    if (!is_final) outcome.status = status;
+    outcome.reply = {status.code(), status.detail(), {}, std::move(told.result), told.repeated};
+    outcome.leases = std::move(told.leases);
+    answer(outcome);
+  };
+  node.pipeline()->call(std::make_shared<server::Caller>(), std::move(body), done);
+}
 
 }  // namespace
 
@@ -49,6 +66,7 @@ Holder::Holder(Workload& workload, Holders& all, std::size_t number)
     : workload_(workload),
       all_(all),
       number_(number),
+      is_managed_(number <= workload.options.managed_holders),
       random_(workload.random.next()),
       caller_(workload) {}
 
@@ -62,6 +80,7 @@ bool Holder::counts_on_lease() const {
 }
 
 void Holder::write(kv::Transaction transaction, std::function<void(const kv::Reply& reply)> done) {
+  if (is_managed_) return write_managed(std::move(transaction), std::move(done));
   ++sequence_;
   const kv::Write write{session_, sequence_, sequence_, std::move(transaction), false};
   caller_.call(
@@ -79,12 +98,26 @@ void Holder::write(kv::Transaction transaction, std::function<void(const kv::Rep
       });
 }
 
+void Holder::write_managed(kv::Transaction transaction,
+                           std::function<void(const kv::Reply& reply)> done) {
+  caller_.go_elsewhere();
+  caller_.call(
+      [this, write = kv::Write{.transaction = std::move(transaction)}](
+          Node& node, const Node::Answer& answer) mutable {
+        // The ledger takes a value that is written twice for a write that was applied twice.
+        if (auto* put = std::get_if<kv::PutOperation>(&write.transaction.then.at(0)))
+          put->value = workload_.new_value();
+        call_managed(node, write, answer);
+      },
+      [done = std::move(done)](const server::RequestOutcome& outcome) { done(outcome.reply); });
+}
+
 // ---- The life of a holder ----
 
 void Holder::begin() {
   workload_.later(kThink.draw(random_), [this] {
     if (workload_.stopping) return;
-    if (session_) return grant();
+    if (session_ || is_managed_) return grant();
     caller_.call(
         [this](Node& node, const Node::Answer& answer) { node.call(kv::OpenSession{}, answer); },
         [this](const server::RequestOutcome& outcome) {
@@ -105,9 +138,10 @@ void Holder::start_over() {
 void Holder::grant() {
   ttl_ms_ = random_.between(500, 1500);
   renewed_at_ = workload_.queue.now();
-  // Half of the time the holder chooses the id of the lease. It may have used that id before.
-  const base::LeaseId chosen(random_.chance(2) ? kFirstChosen + number_ : 0);
-  of_session_ = random_.chance(3);
+  // Half of the time the holder chooses the id of the lease. It may have used that id before. A
+  // managed holder does not, because a late try of its revoke would end the next lease.
+  const base::LeaseId chosen(random_.chance(2) && !is_managed_ ? kFirstChosen + number_ : 0);
+  of_session_ = random_.chance(3) && !is_managed_;
   kv::Transaction transaction;
   transaction.then = {kv::GrantOperation{chosen, ttl_ms_, of_session_}};
   write(std::move(transaction), [this, chosen](const kv::Reply& reply) {
@@ -128,10 +162,13 @@ void Holder::acquire() {
   write(std::move(transaction), [this](const kv::Reply& reply) {
     if (reply.code == base::Code::kLeaseNotFound) return start_over();
     if (!reply.result.succeeded) {
+      // An earlier try may have taken the lock, which then stays until this lease ends.
+      if (is_managed_ && random_.chance(8)) return start_over();
       workload_.later(kThink.draw(random_), [this] { renew(); });
       return;
     }
     token_ = reply.result.revision;
+    if (is_managed_) workload_.journal.count("lock taken by a managed holder");
     if (believes()) all_.holds(*this);
     go_on();
   });
@@ -164,8 +201,10 @@ void Holder::go_on() {
 
 void Holder::renew() {
   const Time asked = workload_.queue.now();
+  if (is_managed_) caller_.go_elsewhere();
   caller_.call(
-      [lease = lease_](Node& node, const Node::Answer& answer) {
+      [this, lease = lease_](Node& node, const Node::Answer& answer) {
+        if (is_managed_) return call_managed(node, server::LeasesRequest{{{lease}, true}}, answer);
         node.leases({{lease}, true}, answer);
       },
       [this, asked](const server::RequestOutcome& outcome) {

@@ -40,7 +40,8 @@ class Holders {
   std::vector<std::unique_ptr<Holder>> holders_;
 };
 
-/// Invariant: all tries of one write have the same session and sequence number.
+/// Invariant: all tries of one write have the same session and sequence number. A managed holder
+/// has no session, so each of its tries is a write of its own, as with a client of etcd.
 class Holder {
  public:
   Holder(Workload& workload, Holders& all, std::size_t number);
@@ -54,6 +55,7 @@ class Holder {
 
  private:
   void write(kv::Transaction transaction, std::function<void(const kv::Reply& reply)> done);
+  void write_managed(kv::Transaction transaction, std::function<void(const kv::Reply& reply)> done);
   void grant();
   void acquire();
   Time pause();
@@ -65,6 +67,7 @@ class Holder {
   Workload& workload_;
   Holders& all_;
   const std::size_t number_;
+  const bool is_managed_;
   base::Random random_;
   Caller caller_;
   base::SessionId session_;

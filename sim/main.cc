@@ -78,8 +78,9 @@ int simulate(int argc, char** argv) {
                  "Scenario files (see `holdfast playground run`): runs each with every seed, and "
                  "with three and five nodes, and prints a line of figures")
       ->check(CLI::ExistingFile);
-  app.add_option("--nodes", options.nodes, "3 or 5; by the seed if not given")
-      ->check(CLI::IsMember({3, 5}));
+  app.add_option("--nodes", options.nodes,
+                 "1 to 7; 3 or 5 with --scenario or --diagnoses; by the seed if not given")
+      ->check(CLI::Range(std::size_t{1}, sim::kMostNodes));
   app.add_flag("--short", shorter, "4 to 11 simulated seconds a seed, not 60 and more");
   app.add_option(
          "--worlds", worlds,
@@ -121,6 +122,9 @@ int simulate(int argc, char** argv) {
   if (!faults.empty() && !parse_faults(faults, options)) {
     return usage("--only-faults", "numbers with commas between them, or none", faults);
   }
+  const bool is_usual = options.nodes == 0 || options.nodes == 3 || options.nodes == 5;
+  if (!is_usual && (diagnoses || !scenarios.empty()))
+    return usage("--nodes", "3 or 5 with --scenario or --diagnoses", std::to_string(options.nodes));
   if (diagnoses) return diagnose(app, options);
   if (shrinks) return sim::shrink_seed(options, seed);
   std::signal(SIGABRT, print_last_words);

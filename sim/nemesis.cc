@@ -18,30 +18,62 @@ Nemesis::Nemesis(EventQueue& queue, Journal& journal, Checks& checks, const Opti
       journal_(journal),
       options_(options),
       cluster_(cluster),
-      operator_(cluster, checks),
-      losses_(queue, journal, checks, cluster, operator_),
+      majority_(cluster, checks),
+      operator_(journal, cluster, checks, majority_),
+      losses_(queue, journal, checks, cluster, operator_, majority_),
       disasters_(journal, cluster, losses_),
       upgrades_(queue, journal, cluster, losses_, ~seed),
       copies_(queue, journal, cluster, seed ^ 0x636f70696573u),
       planned_(plan_faults(options, seed)),
-      random_(seed) {}
+      random_(seed),
+      last_(seed ^ 0x6c61737473u) {}
 
 void Nemesis::begin() {
   end_ = queue_.now() + options_.fault_time;
   queue_.at(end_, [this] {
     cluster_.heal();
-    losses_.end_displaced_voters();
+    losses_.stop();
     journal_.line("every fault is healed");
+    leave_faults();
+  });
+  cluster_.listen([this](std::size_t number, std::string_view what) {
+    if (what == raft::name_of(raft::TraceKind::kBecameCandidate)) losses_.note_candidate(number);
+    if (what == raft::name_of(raft::TraceKind::kConfigurationChanging)) note_step_of_change();
   });
   for (const PlannedFault& planned : planned_) {
     queue_.after(planned.after, [this, &planned] { inject(planned); });
   }
-  const bool needs_operator = options_.is_live(Fault::kReplace) ||
-                              options_.is_live(Fault::kRollBack) ||
-                              options_.is_live(Fault::kNewMember);
-  if (needs_operator) mend_losses();
+  mend_losses();
   if (options_.upgrades) upgrades_.go_on(end_);
   if (options_.copies) copies_.go_on(end_);
+}
+
+/// The others must go on without one member, if they are a majority. A member whose clock is wrong
+/// does not lead, so it must not be needed for that either (docs/limits.md). The harness cannot
+/// tell which voters will be needed while the leader still holds a request for a change.
+void Nemesis::leave_faults() {
+  constexpr std::int64_t kHourMs = 3'600'000;
+  random_ = last_;
+  const std::size_t away = victim();
+  const std::size_t wrong = victim();
+  if (!operator_.is_idle()) return;
+  if (options_.member_stays_away && majority_.holds_without(away)) {
+    journal_.count("member stays away");
+    journal_.line("n" + std::to_string(away) + " stays away");
+    cluster_.node(away).pause();
+  }
+  if (options_.clock_stays_wrong && majority_.holds_without(wrong)) {
+    journal_.count("clock stays wrong");
+    journal_.line("the clock of n" + std::to_string(wrong) + " stays wrong");
+    cluster_.node(wrong).set_clock_offset(random_.chance(2) ? kHourMs : -kHourMs);
+  }
+}
+
+void Nemesis::heal_what_lasts() {
+  for (const auto& node : cluster_.nodes()) {
+    node->resume();
+    node->set_clock_right();
+  }
 }
 
 void Nemesis::heal_later(Range after, std::function<void()> heal) {
@@ -50,8 +82,9 @@ void Nemesis::heal_later(Range after, std::function<void()> heal) {
   });
 }
 
-/// Draws the node that a fault hits. It is mostly the leader.
+/// Draws the node that a fault hits. It is mostly the leader, or the voter that comes or goes.
 std::size_t Nemesis::victim() {
+  if (const auto changing = changing_voter(); changing && random_.chance(3)) return *changing;
   const auto leader = cluster_.leader();
   if (leader && !random_.chance(3)) return *leader;
   return random_.below(cluster_.size());
@@ -96,6 +129,8 @@ void Nemesis::dispatch(Fault fault) {
       return inject_loss(fault);
     case Fault::kMembers:
       return change_members();
+    case Fault::kAimAtChange:
+      return aim_at_change();
     case Fault::kMoveLeader:
       return operator_.move_leader(random_);
     case Fault::kHangTruncations:
@@ -116,6 +151,7 @@ void Nemesis::dispatch(Fault fault) {
 // ---- The network ----
 
 void Nemesis::inject_network(Fault fault) {
+  if (cluster_.size() == 1) return;
   Network& network = cluster_.network();
   const std::size_t a = random_.below(cluster_.size());
   const std::size_t b = (a + 1 + random_.below(cluster_.size() - 1)) % cluster_.size();
@@ -295,7 +331,7 @@ void Nemesis::end(std::size_t target, Crash how, Time down) {
 /// logs: the one that it has, and the one that will replace it.
 void Nemesis::make_orphan() {
   const auto leader = cluster_.leader();
-  if (!leader) return;
+  if (!leader || cluster_.size() == 1) return;
   const std::size_t target = (*leader + 1 + random_.below(cluster_.size() - 1)) % cluster_.size();
   cluster_.node(target).engine().install_delay = kLong;
   for (std::size_t peer = 0; peer < cluster_.size(); ++peer) {
@@ -351,7 +387,7 @@ void Nemesis::inject_loss(Fault fault) {
       if (random_.chance(2)) return losses_.replace_leader(random_);
       return losses_.replace(target, random_);
     case Fault::kLoseVote:
-      return losses_.lose_vote(base::Random(random_.next()), end_);
+      return losses_.lose_vote(changing_voter(), base::Random(random_.next()));
     case Fault::kSpoilState:
       return disasters_.spoil_state(target, random_);
     case Fault::kNewMember:
@@ -362,52 +398,6 @@ void Nemesis::inject_loss(Fault fault) {
         losses_.roll_back(target, own);
       });
   }
-}
-
-// ---- The membership ----
-
-/// Asks the leader to remove one of the members, or to bring one back.
-void Nemesis::change_members() {
-  if (random_.chance(2) && !operator_.restore_members()) return;
-  // If one of two voters has lost its log, only the other one counts. It is no majority alone, and
-  // the cluster could not go on.
-  if (!losses_.nobody_counts_for_nothing()) return;
-  const auto leader = cluster_.leader();
-  if (leader && random_.chance(3)) {
-    strand_change(*leader, cluster_.node(*leader).configuration_index(),
-                  queue_.now() + 100 * kMillisecond, base::Random(random_.next()));
-  }
-  operator_.remove_member(random_);
-}
-
-/// Isolates the leader once its log has a new configuration, and drops the messages under way. So
-/// nobody else gets the change, and the next leader overwrites it. A leader that is isolated sooner
-/// appends nothing: it first checks the operator's rights by a linearizable read.
-void Nemesis::strand_change(std::size_t leader, base::Index before, Time until,
-                            base::Random random) {
-  constexpr Time kLook = 100;
-  if (queue_.now() >= std::min(until, end_) || losses_.waits_for_word()) return;
-  if (cluster_.node(leader).configuration_index() == before)
-    return queue_.after(kLook, [=, this] { strand_change(leader, before, until, random); });
-  random_ = random;
-  for (std::size_t peer = 0; peer < cluster_.size(); ++peer) {
-    if (peer != leader) cluster_.network().reset(leader, peer);
-  }
-  isolate(leader);
-}
-
-void Nemesis::mend_losses() {
-  constexpr Time kLooks = 500 * kMillisecond;
-  losses_.mend();
-  (void)operator_.seat_newcomers();
-  queue_.after(kLooks, [this] {
-    if (queue_.now() < end_) mend_losses();
-  });
-}
-
-bool Nemesis::restore_members() {
-  losses_.mend();
-  return operator_.restore_members();
 }
 
 // ---- One member ----

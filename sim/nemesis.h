@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <vector>
 
 #include "base/random.h"
@@ -12,6 +13,7 @@
 #include "sim/copies.h"
 #include "sim/disasters.h"
 #include "sim/losses.h"
+#include "sim/majority.h"
 #include "sim/operator.h"
 #include "sim/schedule.h"
 #include "sim/upgrades.h"
@@ -24,13 +26,17 @@ class Nemesis {
           Cluster& cluster, std::uint64_t seed);
 
   const std::vector<PlannedFault>& planned() const { return planned_; }
-  /// Faults happen from now on for Options::fault_time. Then everything is healed.
+  /// Faults happen from now on for Options::fault_time. Then everything is healed, except for
+  /// Options::member_stays_away and Options::clock_stays_wrong.
   void begin();
+  void heal_what_lasts();
+  const SoundMajority& majority() const { return majority_; }
   /// Asks the leader to take back one member that does not vote. Returns true if all members vote.
   bool restore_members();
 
  private:
   void inject(const PlannedFault& planned);
+  void leave_faults();
   void dispatch(Fault fault);
   void inject_network(Fault fault);
   void inject_crash(Fault fault);
@@ -52,7 +58,10 @@ class Nemesis {
   /// another member has lost.
   void end(std::size_t target, Crash how, Time down);
   void change_members();
-  void strand_change(std::size_t leader, base::Index before, Time until, base::Random random);
+  void aim_at_change();
+  void note_step_of_change();
+  std::optional<std::size_t> changing_voter() const;
+  void hit_step_of_change(bool strands);
   /// Repairs losses every half second, as an operator would who was called in.
   void mend_losses();
   std::size_t victim();
@@ -64,6 +73,7 @@ class Nemesis {
   Journal& journal_;
   const Options& options_;
   Cluster& cluster_;
+  SoundMajority majority_;
   Operator operator_;
   Losses losses_;
   Disasters disasters_;
@@ -72,6 +82,9 @@ class Nemesis {
   const std::vector<PlannedFault> planned_;
   base::Random random_;  // draws the details of the fault that is being injected
   Time end_ = 0;
+  Time aims_until_ = 0;  // until then faults follow on the steps of a change
+  base::Random aim_{0};  // draws those faults
+  base::Random last_;    // draws the faults that last
 };
 
 }  // namespace sim

@@ -288,7 +288,9 @@ bool Node::lose_flushes(base::Ordinal known) {
     if (*left < known) possible.push_back(std::move(shorter));
   }
   if (possible.empty()) return false;
-  log_disk_ = possible[random_.below(possible.size())];
+  const Directory left{possible[random_.below(possible.size())], state_disk_};
+  if (takes_itself_for_the_only_voter(left, options_.limits)) return false;
+  log_disk_ = left.log;
   told_ = {};
   surroundings_.checks->data_lost(place_, Notice::kPerhaps);
   surroundings_.journal->count("loss that only peers can tell");
@@ -318,12 +320,14 @@ void Node::copy_disks() {
 bool Node::roll_back() {
   CHECK(!running());
   if (log_copy_ == nullptr || log_copy_->identity().incarnation != incarnation()) return false;
-  log_disk_ = std::exchange(log_copy_, nullptr);
-  state_disk_ = std::exchange(state_copy_, nullptr);
-  state_is_marked_ = false;
+  const Directory old{std::exchange(log_copy_, nullptr), std::exchange(state_copy_, nullptr)};
   // The copy was made while a process ran, so it is what a crash would have left at that moment.
-  log_disk_->kill(random_);
-  state_disk_->crash(random_);
+  old.log->kill(random_);
+  old.state->crash(random_);
+  if (takes_itself_for_the_only_voter(old, options_.limits)) return false;
+  log_disk_ = old.log;
+  state_disk_ = old.state;
+  state_is_marked_ = false;
   told_ = {};
   surroundings_.checks->data_lost(place_, Notice::kPerhaps);
   surroundings_.journal->count("roll-back of a directory");

@@ -54,6 +54,10 @@ struct Directory {
   std::shared_ptr<storage::MemoryStateDisk> state;
 };
 
+/// Whether the newest configuration in this directory has no other voter. An old directory of this
+/// kind elects itself before any peer can object (docs/limits.md), so no fault puts one back.
+bool takes_itself_for_the_only_voter(const Directory& directory, const kv::Limits& limits);
+
 /// What a node uses and tells outside of itself.
 struct NodeSurroundings {
   EventQueue* queue = nullptr;
@@ -87,6 +91,8 @@ class Node : private server::Transport, private server::ClientPort, private serv
   base::MemberId id() const { return log_disk_->identity().member; }
 
   bool running() const { return process_ != nullptr; }
+  /// Whether a process has ever opened the directory that the node has now.
+  bool has_run() const { return log_disk_->epoch() > 0; }
   bool paused() const { return paused_; }
   /// Whether the process runs and is about to end by itself.
   bool ends_soon() const;

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "sim/node.h"
+#include "storage/data_directory.h"
 #include "storage/state_verdict.h"
 
 namespace sim {
@@ -17,6 +18,21 @@ namespace {
 constexpr std::size_t kPendingBytes = 2000;
 
 }  // namespace
+
+bool takes_itself_for_the_only_voter(const Directory& directory, const kv::Limits& limits) {
+  const auto machine =
+      kv::StateMachine::open(std::make_unique<storage::MemoryEngine>(
+                                 std::make_shared<storage::MemoryStateDisk>(*directory.state)),
+                             limits);
+  if (!machine) return false;
+  const auto log =
+      storage::MemoryLog::open(std::make_shared<storage::MemoryLogDisk>(*directory.log), 1);
+  CHECK(log.is_ok(), log.status().to_string());
+  const auto recovered = storage::reconcile(*log.value(), machine.value()->position(), {});
+  CHECK(recovered.is_ok(), recovered.status().to_string());
+  const std::vector<raft::Member> voters = storage::newest_configuration(recovered.value()).voters;
+  return voters.size() == 1 && voters.front().id == log.value()->identity().member;
+}
 
 void Node::spoil_state() {
   if (!state_disk_->failure().is_ok()) return;

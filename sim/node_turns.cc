@@ -323,7 +323,6 @@ void Node::read(kv::Transaction transaction, Answer answer, const server::Seen& 
   call(server::ReadRequest{std::move(transaction)}, linearizable(std::move(answer)), seen);
 }
 void Node::change_members(server::MemberChange change) {
-  change.force = true;  // Raft must stay safe also through changes that no operator should make
   call(std::move(change), count_answer());
 }
 
@@ -484,8 +483,8 @@ void Node::trace(const raft::TraceEvent& event) {
 
 std::optional<kv::StateSnapshot> Node::freeze() {
   if (!running() || lost_state_ || !state_disk_->failure().is_ok()) return std::nullopt;
-  const kv::StateMachine& machine = process_->apply->machine();
-  if (!machine.position().applied) return std::nullopt;
+  // A state machine that has failed once stays failed, even if its disk was healed since.
+  if (process_->state_failed || !process_->apply->machine().position().applied) return std::nullopt;
   auto frozen = process_->apply->machine().snapshot();
   CHECK(frozen.is_ok(), frozen.status().to_string());
   return std::move(frozen).value();

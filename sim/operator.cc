@@ -1,30 +1,43 @@
 #include "sim/operator.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "sim/pipeline_host.h"
 
 namespace sim {
 namespace {
 
-std::string name_of(const Node& node) {
-  return base::to_hex(node.id().value);
-}
-
-/// A change may wait in the pipeline for the one before it. All changes here are forced, so a
-/// second replacement would then push out the directory that the first has let in.
 bool has_open_change(Node& node) {
   return node.pipeline() != nullptr && node.pipeline()->carries_member_change();
 }
 
+server::MemberChange change_of(server::MemberChange::Kind kind, base::MemberId id) {
+  server::MemberChange change;
+  change.kind = kind;
+  change.name = base::to_hex(id.value);
+  return change;
+}
+
 }  // namespace
 
+// ---- What the operator sees ----
+
+std::optional<raft::Configuration> Operator::members() const {
+  const auto leader = cluster_.leader();
+  if (!leader) return std::nullopt;
+  return cluster_.node(*leader).status().core.configuration;
+}
+
+bool Operator::is_idle() const {
+  return std::ranges::none_of(cluster_.nodes(),
+                              [](const auto& node) { return has_open_change(*node); });
+}
+
 bool Operator::nothing_changes() const {
-  for (std::size_t i = 0; i < cluster_.size(); ++i) {
-    if (cluster_.node(i).configuration_index() > checks_.ledger().last()) return false;
-    if (has_open_change(cluster_.node(i))) return false;
-  }
-  return true;
+  return is_idle() && std::ranges::all_of(cluster_.nodes(), [this](const auto& node) {
+           return node->configuration_index() <= checks_.ledger().last();
+         });
 }
 
 std::optional<raft::Configuration> Operator::settled() const {
@@ -40,21 +53,11 @@ std::optional<raft::Configuration> Operator::settled() const {
 
 bool Operator::everybody_votes() const {
   const auto now = settled();
-  if (!now || now->voters.size() != cluster_.size()) return false;
+  if (!now || now->voters.size() != cluster_.size() || !now->learners.empty()) return false;
   for (std::size_t i = 0; i < cluster_.size(); ++i) {
     const raft::Member* member = now->find_voter(cluster_.node(i).id());
     if (member == nullptr) return false;
     if (member->incarnation && member->incarnation != cluster_.node(i).incarnation()) return false;
-  }
-  return true;
-}
-
-bool Operator::knows_every_directory() const {
-  const auto now = settled();
-  if (!now || gone(*now)) return false;
-  for (std::size_t i = 0; i < cluster_.size(); ++i) {
-    const raft::Member* member = now->find(cluster_.node(i).id());
-    if (member != nullptr && member->incarnation != cluster_.node(i).incarnation()) return false;
   }
   return true;
 }
@@ -66,98 +69,82 @@ base::MemberId Operator::gone(const raft::Configuration& now) const {
   return {};
 }
 
-bool Operator::change_for(const raft::Configuration& now, std::size_t i,
-                          server::MemberChange& change) const {
-  const raft::Member* member = now.find(cluster_.node(i).id());
-  change.name = name_of(cluster_.node(i));
-  if (member == nullptr) {
-    change.kind = server::MemberChange::Kind::kAdd;
-    change.id = cluster_.node(i).id();
-    change.peer_address = "simulated:1";
-    return true;
-  }
+std::optional<Operator::Kind> Operator::step_for(const raft::Configuration& now,
+                                                 std::size_t i) const {
   const Node& node = cluster_.node(i);
-  const bool claims = cluster_.options().claims && (!node.running() || node.summary().awaits_data);
-  if (claims && !cluster_.has_twin(i)) return false;
-  // While a replacement is joint, the old directory is still an outgoing voter. A second
-  // replacement would bar the new one.
+  const raft::Member* member = now.find(node.id());
+  if (member == nullptr) return Kind::kAdd;
+  // While a replacement is joint, the old directory is still an outgoing voter.
   const auto learner = std::ranges::find(now.learners, node.id(), &raft::Member::id);
   if (learner != now.learners.end()) member = &*learner;
-  change.kind = server::MemberChange::Kind::kReplace;
-  return member->incarnation && member->incarnation != cluster_.node(i).incarnation();
-}
-
-bool Operator::restore_members() {
-  if (everybody_votes()) return true;
-  const auto leader = cluster_.leader();
-  if (!leader || has_open_change(cluster_.node(*leader))) return false;
-  if (!seat_newcomers()) return false;
-  const raft::Configuration now = cluster_.node(*leader).status().core.configuration;
-  for (std::size_t i = 0; i < cluster_.size(); ++i) {
-    server::MemberChange change;
-    if (!change_for(now, i, change)) continue;
-    cluster_.node(*leader).change_members(change);
-    break;
+  if (member->incarnation && member->incarnation != node.incarnation()) {
+    const bool claims =
+        cluster_.options().claims && (!node.running() || node.summary().awaits_data);
+    if (!claims || cluster_.has_twin(i)) return Kind::kReplace;
   }
-  return false;
+  if (learner != now.learners.end() && !learner->promote) return Kind::kPromote;
+  return std::nullopt;
 }
 
-bool Operator::seat_newcomers() {
-  const auto leader = cluster_.leader();
-  if (!leader) return false;
-  const raft::Configuration now = cluster_.node(*leader).status().core.configuration;
-  const base::MemberId left = gone(now);
-  if (!left) return true;
-  const std::size_t place = number_of(left);
-  server::MemberChange change;
-  const bool added = now.find_voter(cluster_.node(place).id()) != nullptr;
-  const bool adds_first = place % 2 == 0;
-  if (added || !adds_first) {
-    remove(*leader, left);
-  } else if (change_for(now, place, change)) {
-    cluster_.node(*leader).change_members(change);
+// ---- Requests ----
+
+void Operator::ask(Kind kind, base::MemberId id, bool as_learner) {
+  server::MemberChange change = change_of(kind, id);
+  change.learner = as_learner;
+  if (kind == Kind::kAdd) change.peer_address = "simulated:1";
+  send(std::move(change), false);
+}
+
+/// Raft must stay safe also through changes that no operator should make, so some seeds force them.
+/// Only a reckless operator forces out a voter at random while a member is not sound. For the
+/// others the server must refuse the change if it would cost the majority.
+void Operator::send(server::MemberChange change, bool takes_a_vote) {
+  const Options& options = cluster_.options();
+  const bool is_risky = takes_a_vote && !majority_.all_are_sound();
+  change.force = options.forces && (!is_risky || options.reckless);
+  if (is_risky && change.force) majority_.put_at_risk();
+  if (is_risky)
+    journal_.count(change.force ? "forced removal after a loss" : "removal after a loss");
+  if (!change.force) journal_.count("change without force");
+  if (takes_a_vote && !nothing_changes()) journal_.count("removal while a change is open");
+  cluster_.node(*cluster_.leader()).change_members(std::move(change));
+}
+
+// ---- Faults ----
+
+void Operator::change_members(base::Random& random) {
+  const auto now = members();
+  if (!now) return;
+  const std::size_t number = random.below(cluster_.size());
+  const base::MemberId id = cluster_.node(number).id();
+  if (random.chance(10)) {
+    server::MemberChange change = change_of(Kind::kUpdate, id);
+    (random.chance(2) ? change.client_address : change.peer_address) = "simulated:1";
+    if (!change.client_address.empty()) change.client_address += std::to_string(random.below(10));
+    journal_.count("update of addresses");
+    return send(std::move(change), false);
   }
-  return false;
-}
-
-void Operator::remove(std::size_t leader, base::MemberId id) {
-  server::MemberChange change;
-  change.kind = server::MemberChange::Kind::kRemove;
-  change.name = base::to_hex(id.value);
-  cluster_.node(leader).change_members(change);
-}
-
-void Operator::replace_members() {
-  const auto leader = cluster_.leader();
-  if (!leader || has_open_change(cluster_.node(*leader))) return;
-  const raft::Configuration now = cluster_.node(*leader).status().core.configuration;
-  for (std::size_t i = 0; i < cluster_.size(); ++i) {
-    server::MemberChange change;
-    if (!change_for(now, i, change) || change.kind != server::MemberChange::Kind::kReplace)
-      continue;
-    cluster_.node(*leader).change_members(change);
+  const bool may_shrink = now->voters.size() > cluster_.options().least_voters;
+  for (std::size_t i = 0, first = random.below(2 * cluster_.size()); i < cluster_.size(); ++i) {
+    if (may_shrink && first >= cluster_.size()) break;
+    const std::size_t other = (first + i) % cluster_.size();
+    const auto step = step_for(*now, other);
+    if (!step) continue;
+    const bool as_learner = *step == Kind::kAdd && random.chance(4);
+    if (as_learner) journal_.count("addition of a learner that stays one");
+    return ask(*step, cluster_.node(other).id(), as_learner);
   }
-}
-
-void Operator::remove_member(base::Random& random) {
-  const auto leader = cluster_.leader();
-  if (!leader) return;
-  const raft::Configuration now = cluster_.node(*leader).status().core.configuration;
-  if (now.voters.size() < 3) return;
-  remove(*leader, now.voters[random.below(now.voters.size())].id);
+  const std::vector<base::MemberId> ids = now->ids();
+  const base::MemberId leaving = ids[random.below(ids.size())];
+  if (random.chance(8)) return replace_member(number_of(leaving));
+  if (!may_shrink && now->find_voter(leaving) != nullptr) return;
+  if (now->voters.size() == 2 && now->find_voter(leaving) != nullptr)
+    journal_.count("removal of the last voter but one");
+  send(change_of(Kind::kRemove, leaving), true);
 }
 
 void Operator::replace_member(std::size_t node) {
-  const auto leader = cluster_.leader();
-  if (!leader) return;
-  server::MemberChange change;
-  change.kind = server::MemberChange::Kind::kReplace;
-  change.name = name_of(cluster_.node(node));
-  // Otherwise a second replacement of a member that works would be taken for a repetition.
-  const raft::Configuration now = cluster_.node(*leader).status().core.configuration;
-  const raft::Member* member = now.find(cluster_.node(node).id());
-  change.force = member != nullptr && member->replaced;
-  cluster_.node(*leader).change_members(change);
+  if (cluster_.leader()) send(change_of(Kind::kReplace, cluster_.node(node).id()), true);
 }
 
 void Operator::move_leader(base::Random& random) {
@@ -166,7 +153,48 @@ void Operator::move_leader(base::Random& random) {
 
 void Operator::move_leader(std::size_t to) {
   const auto leader = cluster_.leader();
-  if (leader) cluster_.node(*leader).move_leader(name_of(cluster_.node(to)));
+  if (leader) cluster_.node(*leader).move_leader(base::to_hex(cluster_.node(to).id().value));
+}
+
+// ---- Repairs ----
+
+bool Operator::restore_members() {
+  if (everybody_votes()) return true;
+  const auto now = members();
+  if (!now || has_open_change(cluster_.node(*cluster_.leader())) || !seat_newcomers()) return false;
+  for (std::size_t i = 0; i < cluster_.size(); ++i) {
+    const auto step = step_for(*now, i);
+    if (!step) continue;
+    ask(*step, cluster_.node(i).id());
+    break;
+  }
+  return false;
+}
+
+bool Operator::seat_newcomers() {
+  const auto now = members();
+  if (!now) return false;
+  const base::MemberId left = gone(*now);
+  if (!left) return true;
+  const std::size_t place = number_of(left);
+  const Node& newcomer = cluster_.node(place);
+  // A quarantine waits for every voter, so the runbook says to remove one that is gone.
+  const bool waits = newcomer.running() && newcomer.summary().quarantined;
+  const bool adds_first = place % 2 == 0 && !waits;
+  if (!adds_first || now->find_voter(newcomer.id()) != nullptr) {
+    ask(Kind::kRemove, left);
+  } else if (const auto step = step_for(*now, place)) {
+    ask(*step, newcomer.id());
+  }
+  return false;
+}
+
+void Operator::replace_members() {
+  const auto now = members();
+  if (!now || has_open_change(cluster_.node(*cluster_.leader()))) return;
+  for (std::size_t i = 0; i < cluster_.size(); ++i) {
+    if (step_for(*now, i) == Kind::kReplace) ask(Kind::kReplace, cluster_.node(i).id());
+  }
 }
 
 }  // namespace sim

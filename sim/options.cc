@@ -8,19 +8,34 @@ namespace sim {
 
 std::string_view name_of(Fault fault) {
   static constexpr std::array<std::string_view, kFaults> kNames = {
-      "loss",        "delay",          "reset",       "cut-one-way",
-      "partition",   "isolate-leader", "crash-one",   "crash-some",
-      "crash-all",   "hang-log",       "slow-log",    "slow-apply",
-      "hang-apply",  "fail-log",       "pause",       "clock-offset",
-      "shutdown",    "lose-data",      "lose-state",  "members",
-      "move-leader", "swizzle",        "full-log",    "clock-drift",
-      "roll-back",   "replace",        "new-leaders", "hang-truncations",
-      "rivals",      "late-answers",   "lose-vote",   "lose-flushes",
-      "spoil-state", "fail-state",     "new-member",  "orphan"};
+      "loss",         "delay",          "reset",       "cut-one-way",
+      "partition",    "isolate-leader", "crash-one",   "crash-some",
+      "crash-all",    "hang-log",       "slow-log",    "slow-apply",
+      "hang-apply",   "fail-log",       "pause",       "clock-offset",
+      "shutdown",     "lose-data",      "lose-state",  "members",
+      "move-leader",  "swizzle",        "full-log",    "clock-drift",
+      "roll-back",    "replace",        "new-leaders", "hang-truncations",
+      "rivals",       "late-answers",   "lose-vote",   "lose-flushes",
+      "spoil-state",  "fail-state",     "new-member",  "orphan",
+      "aim-at-change"};
   return kNames.at(static_cast<std::size_t>(fault));
 }
 
+/// A third of the seeds spend their time on changes of the members and losses of data.
+static bool is_focused(std::uint64_t seed) {
+  return base::Random(seed ^ 0x666f637573u).chance(3);
+}
+
 std::size_t draw_nodes(std::uint64_t seed) {
+  using Sizes = std::array<std::size_t, 16>;
+  constexpr Sizes kUsual = {1, 2, 3, 3, 3, 3, 3, 3, 3, 3, 3, 4, 5, 5, 5, 5};
+  // Three voters survive no loss while one of them leaves, so most of these clusters are larger.
+  constexpr Sizes kFocused = {2, 2, 3, 3, 3, 4, 4, 4, 4, 4, 5, 5, 5, 5, 6, kMostNodes};
+  const Sizes& sizes = is_focused(seed) ? kFocused : kUsual;
+  return sizes[base::Random(seed ^ 0x6e6f646573u).below(sizes.size())];
+}
+
+std::size_t draw_usual_nodes(std::uint64_t seed) {
   return seed % 4 == 3 ? 5 : 3;
 }
 
@@ -114,8 +129,50 @@ static void draw_deployment(std::uint64_t seed, Options& options) {
   if (watches.chance(3)) options.watched = watches.next();
 }
 
+static void draw_operator(base::Random random, Length length, Options& options) {
+  // A whole seed would spend most of its time without a majority.
+  options.reckless = random.chance(8) && length == Length::kShort;
+  options.forces = random.chance(2);
+  options.hasty = random.chance(3);
+  options.least_voters = std::min<std::size_t>(random.between(1, 3), options.nodes - 1);
+  options.managed_holders = random.below(options.holders + 1);
+  options.member_stays_away = random.chance(4);
+  options.clock_stays_wrong = random.chance(4);
+  // The faults begin before the cluster has formed.
+  if (random.chance(10)) options.calm = 0;
+}
+
+static void aim_at_live_faults(Options& options) {
+  for (std::size_t i = 0; i < kFaults; ++i) {
+    const auto fault = static_cast<Fault>(i);
+    if (options.live[i] && fault != Fault::kAimAtChange) options.aimed.push_back(fault);
+  }
+}
+
+/// Such a seed has few clients, and so few kinds of faults that each kind often hits a step of a
+/// change. A lost vote matters only in few orders of events, so it is drawn more often.
+static void focus_on_changes(base::Random random, Options& options) {
+  constexpr std::array kLosses = {Fault::kLoseData,    Fault::kLoseState,  Fault::kRollBack,
+                                  Fault::kReplace,     Fault::kLoseVote,   Fault::kLoseVote,
+                                  Fault::kLoseFlushes, Fault::kSpoilState, Fault::kNewMember};
+  for (bool& live : options.live) live = live && random.chance(12);
+  for (std::uint64_t kinds = random.between(1, 2); kinds > 0; --kinds)
+    options.set(kLosses[random.below(kLosses.size())]);
+  aim_at_live_faults(options);
+  if (!random.chance(3)) options.live = {};  // faults happen only at the steps
+  options.set(Fault::kAimAtChange);
+  options.fault_gap.high = random.between(150, 500) * kMillisecond;
+  options.clients = 2;
+  options.holders = options.managed_holders = 0;
+  options.writers = options.strangers = options.readers = 0;
+  options.watchers = 1;
+  options.managed_clients = std::min<std::size_t>(options.managed_clients, 2);
+  options.limits.sessions = kv::Limits().sessions;
+  options.copies = random.chance(4);
+}
+
 Options draw_options(std::uint64_t seed, std::size_t nodes, Length length, Worlds worlds) {
-  CHECK(nodes == 3 || nodes == 5);
+  CHECK(nodes >= 1 && nodes <= kMostNodes);
   base::Random random(seed ^ 0x6f7074696f6e73u);
   Options options;
   options.nodes = nodes;
@@ -178,6 +235,12 @@ Options draw_options(std::uint64_t seed, std::size_t nodes, Length length, World
   options.request_cost = base::Random(seed ^ 0x636f7374u).between(1, 500);
   // The leader then does not step down when it stalls, and its followers must notice.
   if (random.chance(4)) options.raft.step_down_on_stall = false;
+  draw_operator(base::Random(seed ^ 0x6f70657261746f72u), length, options);
+  if (is_focused(seed)) {
+    focus_on_changes(base::Random(seed ^ 0x6368616e676573u), options);
+  } else {
+    aim_at_live_faults(options);
+  }
   base::Random world(seed ^ 0x776f726c64u);
   const bool drawn = world.chance(3);
   if (worlds == Worlds::kMixed ? drawn : worlds == Worlds::kDrawn) enter_worlds(world, options);

@@ -64,8 +64,9 @@ enum class Fault : std::uint8_t {
   kFailState,    // reads and writes of the state fail until healed
   kNewMember,    // a member is gone for good; another one, with a new id, takes its place
   kOrphan,       // a member was away for long, and its leader ends while it installs the snapshot
+  kAimAtChange,  // the members change, and other faults follow right on the steps of that change
 };
-inline constexpr std::size_t kFaults = 36;
+inline constexpr std::size_t kFaults = 37;
 std::string_view name_of(Fault fault);
 
 /// How the cluster goes on after a run that ended well. The next generation begins with what the
@@ -94,6 +95,7 @@ inline constexpr Time kCalm = 1 * kSecond;
 struct Options {
   std::size_t nodes = 3;
   std::array<bool, kFaults> live{};  // the faults that may happen in this run
+  std::vector<Fault> aimed;          // those that Fault::kAimAtChange injects
   /// Of the planned faults only these happen, by their numbers. Not set: all. Used to find few
   /// faults that are enough for a failure.
   std::optional<std::set<std::uint64_t>> only_faults;
@@ -101,6 +103,15 @@ struct Options {
   Time calm = kCalm;              // the time before the first fault
   Time fault_time = 5 * kSecond;  // for how long faults happen
   Range fault_gap{50 * kMillisecond, 900 * kMillisecond};
+  /// Losses and forced removals may take away the majority (majority.h). Otherwise they avoid that,
+  /// so that the rest of the run has a cluster that works.
+  bool reckless = false;
+  bool forces = true;            // the operator changes members with --force
+  bool hasty = false;            // the operator sends several changes at once
+  std::size_t least_voters = 2;  // the operator removes voters down to so many
+  /// These faults last when all others are healed, until a write and a read have succeeded.
+  bool member_stays_away = false;
+  bool clock_stays_wrong = false;
   /// Bounds after the last fault is healed: until a write commits, and then until all members hold
   /// the same.
   Time write_bound = 3 * kSecond;
@@ -111,6 +122,8 @@ struct Options {
   std::size_t operations_min = 20;
   std::size_t clients = 5;
   std::size_t holders = 3;  // clients that take one lock in turn
+  /// So many of the holders call any member without a session, as clients of etcd do.
+  std::size_t managed_holders = 0;
   std::size_t watchers = 2;
   std::size_t writers = 1;    // clients with several writes under way at once
   std::size_t strangers = 0;  // clients that write in the sessions of others
@@ -199,8 +212,11 @@ enum class Length : std::uint8_t { kShort, kWhole };
 /// world, where most happens in a second, so that it is the best place to look for bugs in safety.
 enum class Worlds : std::uint8_t { kMixed, kFast, kDrawn };
 
-/// The number of nodes: 5 for a quarter of the seeds, otherwise 3.
+inline constexpr std::size_t kMostNodes = 7;
+/// The number of nodes, from 1 to kMostNodes. Most seeds have 3, 4 or 5.
 std::size_t draw_nodes(std::uint64_t seed);
+/// 5 for a quarter of the seeds, otherwise 3: the sizes for which diagnoses are checked.
+std::size_t draw_usual_nodes(std::uint64_t seed);
 /// The options of the next generation, after Options::ending. It is short, whatever the length of
 /// the first one.
 Options options_of_next(Options options, std::uint64_t seed);

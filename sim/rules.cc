@@ -51,9 +51,26 @@ base::Ordinal Rules::known_to_all(std::size_t number) const {
 
 void Rules::replaced(std::size_t number) {
   nodes_[number].incarnation = base::Incarnation();
+  forget(number);
+}
+
+void Rules::forget(std::size_t number) {
   for (Node& other : nodes_) {
     other.durable.erase(number);
     other.remembers_more.erase(number);
+  }
+}
+
+void Rules::lost_data(std::size_t number) {
+  for (auto& [directory, given] : votes_) {
+    for (auto& [term, ballot] : given) ballot.is_void |= number_of(ballot.candidate) == number;
+  }
+}
+
+void Rules::committed(const raft::Configuration& configuration) {
+  for (auto& [directory, given] : votes_) {
+    for (auto& [term, ballot] : given)
+      ballot.is_void |= configuration.find_voter(ballot.candidate) == nullptr;
   }
 }
 
@@ -88,8 +105,8 @@ void Rules::vote(std::size_t number, const raft::Message& message, const Ballot&
   if (remembers_more(number_of(ballot.candidate), number)) return;
   auto& given = votes_[{message.from, message.incarnation}];
   const auto [at, first] = given.try_emplace(message.term, ballot);
-  if (first || at->second == ballot) return;
   const bool another = at->second.candidate != ballot.candidate;
+  if (first || (!another && at->second.opening == ballot.opening)) return;
   journal_.violation("one vote a term: " + name_node(number) + " votes twice in term " +
                      std::to_string(message.term.value) +
                      (another ? ", for two candidates" : ", for two openings of one candidate"));
@@ -116,7 +133,10 @@ void Rules::persisted(std::size_t number, const raft::PersistRequest& request) {
   }
   if (!request.end_quarantine) return;
   for (Node& other : nodes_) other.remembers_more.erase(number);
-  const auto& given = votes_[{node.id, node.incarnation}];
+  auto& given = votes_[{node.id, node.incarnation}];
+  std::erase_if(given, [&](const auto& each) {
+    return each.first > request.term && each.second.is_void && !won_.contains(each.first);
+  });
   if (!given.empty() && given.rbegin()->first > request.term) {
     journal_.violation(name_node(number) + " ends its quarantine in term " +
                        std::to_string(request.term.value) + ", but has voted in term " +
@@ -140,6 +160,7 @@ void Rules::append(std::size_t number, const raft::Entry& entry) {
 }
 
 void Rules::observed(std::size_t number, const raft::CoreSummary& summary) {
+  if (summary.role == raft::Role::kLeader) won_.insert(summary.term);
   const raft::CoreSummary before = std::exchange(nodes_[number].before, summary);
   const bool led = before.role == raft::Role::kLeader && summary.role == raft::Role::kLeader &&
                    before.term == summary.term;

@@ -19,7 +19,9 @@ namespace sim {
 /// - A member gives one vote a term, to one candidate (Raft paper section 5.2). If the candidate
 ///   restarts, the vote does not count for its new process. A vote for a candidate that knows that
 ///   the voter has lost data is no vote.
-/// - A member that leaves quarantine is in no earlier term than any in which it has voted.
+/// - A member that leaves quarantine is in no earlier term than any in which it has voted, unless
+///   the candidate has not won and no longer can: it has lost data, or is no voter of a committed
+///   configuration.
 /// - The voters change only through a joint configuration of the old and the new ones (Raft paper
 ///   section 6).
 /// - A leader begins a change of the membership only when the one before is committed (thesis
@@ -34,6 +36,10 @@ class Rules {
   /// Another node takes over this number. The old process goes on as a node with the next free
   /// number.
   void displaced(std::size_t node) { nodes_.push_back(nodes_[node]); }
+  /// The others no longer remember what was durable at this node.
+  void forget(std::size_t node);
+  void lost_data(std::size_t node);
+  void committed(const raft::Configuration& configuration);
   void sent(std::size_t node, const raft::Message& message);
   void heard(std::size_t node, const raft::Message& message);
   void persisted(std::size_t node, const raft::PersistRequest& request);
@@ -58,7 +64,7 @@ class Rules {
   struct Ballot {
     base::MemberId candidate;
     base::Opening opening;
-    bool operator==(const Ballot&) const = default;
+    bool is_void = false;  // its candidate can no longer win with it
   };
   struct Acknowledged {
     base::Term term;
@@ -84,6 +90,7 @@ class Rules {
   std::vector<Node> nodes_;
   /// The votes that each directory has given, by term.
   std::map<std::pair<base::MemberId, base::Incarnation>, std::map<base::Term, Ballot>> votes_;
+  std::set<base::Term> won_;  // the terms that have had a leader
 };
 
 }  // namespace sim

@@ -138,15 +138,47 @@ void Simulation::plan_worlds() {
 void Simulation::write_in_the_last_world() {
   constexpr int kWrites = 8;
   cluster_.enter(options_.worlds.back());
-  for (int i = 0; i < kWrites && !journal_.violation(); ++i) {
+  for (int i = 0; i < kWrites && goes_on(); ++i) {
     // A leader takes no answer from a directory that it refuses, and so it goes on probing.
     if (nemesis_.restore_members()) cluster_.network().check_traffic();
     const Time since = now();
     await_write_after(since);
     if (first_write_after(since) != kOpen) continue;
-    journal_.violation("liveness: writes stop without a fault, in a world with " +
-                       to_string(options_.worlds.back()));
+    stands_still("writes stop without a fault, in a world with " +
+                 to_string(options_.worlds.back()));
   }
+}
+
+void Simulation::stands_still(const std::string& what) {
+  if (!goes_on()) return;
+  const SoundMajority& majority = nemesis_.majority();
+  if (!majority.is_lost()) return journal_.violation("liveness: " + what + majority.describe());
+  has_lost_majority_ = true;
+  journal_.count("majority lost");
+  journal_.line("the cluster has lost its majority");
+  if (options_.ending != Ending::kRecovery) return;
+  if (auto recovered = succession_.recover()) inheritance_ = std::move(recovered);
+}
+
+bool Simulation::has_read_after(Time time) const {
+  return std::ranges::any_of(workload_.history, [time](const Operation& each) {
+    return each.invoked >= time && !each.writes() && each.is_current() && !each.open();
+  });
+}
+
+/// The members are still those that the faults have left, because a change might hide a standstill.
+void Simulation::await_progress() {
+  const Time healed_at = now();
+  await_write_after(healed_at);
+  if (first_write_after(healed_at) == kOpen)
+    return stands_still("no write commits within the bound after the last fault");
+  journal_.count("simulated milliseconds to a write after the last fault",
+                 (now() - healed_at) / kMillisecond);
+  const Time end = now() + options_.write_bound;
+  while (goes_on() && !has_read_after(healed_at) && now() < end)
+    run_until(std::max(now() + kStep, queue_.next_at()));
+  if (!has_read_after(healed_at))
+    stands_still("no read is answered within the bound after the last fault");
 }
 
 void Simulation::run() {
@@ -157,18 +189,12 @@ void Simulation::run() {
   plan_worlds();
   run_until(began_ + options_.calm + options_.fault_time);
   if (journal_.violation()) return;
-  const Time healed_at = now();
-  await_write_after(healed_at);
-  if (first_write_after(healed_at) == kOpen) {
-    journal_.violation("liveness: no write commits within the bound after the last fault");
-  }
-  journal_.count("simulated milliseconds to a write after the last fault",
-                 (now() - healed_at) / kMillisecond);
+  await_progress();
+  nemesis_.heal_what_lasts();
   if (!options_.worlds.empty()) write_in_the_last_world();
   run_until(now() + kSecond / 2);
   const Time enough = now() + 60 * kSecond + 20 * options_.write_time();
-  while (!journal_.violation() && workload_.history.size() < options_.operations_min &&
-         now() < enough) {
+  while (goes_on() && workload_.history.size() < options_.operations_min && now() < enough) {
     run_until(std::max(now() + kStep, queue_.next_at()));
   }
   finish();
@@ -199,11 +225,19 @@ void Simulation::finish() {
   const auto& ledger = checks_.ledger();
   // Members are taken back one at a time, each with several writes.
   constexpr Time kWrites = 40;
-  const Time end = now() + options_.converge_bound + kWrites * options_.write_time() +
-                   2 * time_to_copy() + (ledger.last() - ledger.before()) * kEntry;
+  // The leader grants one claim at a time, after the old directory has been silent for 1.8 s.
+  constexpr Time kClaim = 2500 * kMillisecond;
+  const auto empty =
+      static_cast<Time>(std::ranges::count_if(cluster_.nodes(), [](const auto& node) {
+        return node->running() && node->summary().awaits_data;
+      }));
+  const Time further_claims = options_.claims && empty > 1 ? (empty - 1) * kClaim : 0;
+  const Time end = now() + options_.converge_bound + further_claims +
+                   kWrites * options_.write_time() + 2 * time_to_copy() +
+                   (ledger.last() - ledger.before()) * kEntry;
   bool restored = false;
   Time ask_at = now();
-  while (!journal_.violation() && !(restored && unsettled().empty()) && now() < end) {
+  while (goes_on() && !(restored && unsettled().empty()) && now() < end) {
     if (now() >= ask_at) {
       restored = nemesis_.restore_members();
       ask_at = now() + kAsk;
@@ -211,12 +245,10 @@ void Simulation::finish() {
     run_until(std::max(now() + kStep, queue_.next_at()));
   }
   const std::string why = restored ? unsettled() : "not all nodes are members";
-  if (!journal_.violation() && !why.empty()) {
-    journal_.violation("liveness: the members do not converge within the bound: " + why);
-  }
-  if (options_.managed_clients > 0) put_at_each_member();
-  if (!journal_.violation()) let_leases_end();
-  if (!journal_.violation()) read_everything();
+  if (!why.empty()) stands_still("the members do not converge within the bound: " + why);
+  if (goes_on() && options_.managed_clients > 0) put_at_each_member();
+  if (goes_on()) let_leases_end();
+  if (goes_on()) read_everything();
   if (!journal_.violation()) check_history();
 }
 
@@ -298,7 +330,8 @@ void Simulation::check_history() {
     happened[i] = operation.writes() && run != nullptr;
     if (happened[i] && run->wrote) resolved[i] = run->reply.result.revision;
   }
-  if (size < 20) journal_.violation("fewer than 20 operations: such a short history shows nothing");
+  if (size < 20 && !has_lost_majority_)
+    journal_.violation("fewer than 20 operations: such a short history shows nothing");
   if (auto wrong = check_revisions(workload_.history, resolved)) {
     journal_.violation("not linearizable by revisions: " + *wrong);
   }

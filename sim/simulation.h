@@ -53,9 +53,9 @@ class Simulation {
   Simulation(std::uint64_t seed, Options options)
       : Simulation(seed, std::move(options), 0, nullptr) {}
 
-  /// The whole run: it is calm at first, then faults happen and are healed. After that a write must
-  /// succeed and all members must come to hold the same. At the end everything is read once more
-  /// and the history is checked.
+  /// The whole run: it is calm at first, then faults happen and are healed. After that a write and
+  /// a read must succeed, and all members must come to hold the same. At the end everything is read
+  /// once more and the history is checked.
   void run();
 
   // The parts of run(), for scenarios and tests.
@@ -92,6 +92,12 @@ class Simulation {
   /// `from`: what the generation before left when it ended at `begin`; null: this is the first.
   Simulation(std::uint64_t seed, Options options, Time begin, const Inheritance* from);
   static std::vector<PlannedFault> plan(std::uint64_t seed, const Options& options);
+  /// Whether the run has neither a violation nor a cluster that has lost its majority.
+  bool goes_on() const { return !journal_.violation() && !has_lost_majority_; }
+  /// The cluster makes no progress. That is a violation, unless it has lost its majority.
+  void stands_still(const std::string& what);
+  void await_progress();
+  bool has_read_after(Time time) const;
   void await_write_after(Time healed_at);
   Time time_to_copy() const;
   /// Lets all worlds but the first and the last begin while faults happen.
@@ -134,6 +140,7 @@ class Simulation {
   Readers readers_;
   ManagedClients managed_;
   Succession succession_;
+  bool has_lost_majority_ = false;
   std::optional<Inheritance> inheritance_;  // what the next generation begins with
   std::unique_ptr<Simulation> next_;
 };

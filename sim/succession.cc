@@ -48,22 +48,6 @@ storage::SnapshotFile open_file(const std::string& bytes) {
       }));
 }
 
-/// Whether the newest configuration in this directory has no other voter. The survivor may know of
-/// more voters, because a leader sends its entries before it has synced them itself.
-bool takes_itself_for_the_only_voter(const Directory& directory, const kv::Limits& limits) {
-  const auto machine =
-      kv::StateMachine::open(std::make_unique<storage::MemoryEngine>(
-                                 std::make_shared<storage::MemoryStateDisk>(*directory.state)),
-                             limits);
-  if (!machine) return false;
-  const auto log =
-      sound(storage::MemoryLog::open(std::make_shared<storage::MemoryLogDisk>(*directory.log), 1));
-  const raft::Recovered recovered =
-      sound(storage::reconcile(*log, machine.value()->position(), {}));
-  const std::vector<raft::Member> voters = storage::newest_configuration(recovered).voters;
-  return voters.size() == 1 && voters.front().id == log->identity().member;
-}
-
 }  // namespace
 
 // ---- One survivor ----
@@ -128,18 +112,21 @@ bool Succession::is_left_behind(base::Index applied) {
 }
 
 void Succession::fill_up(Inheritance& inheritance, const server::Survivor& survivor) {
-  // One old process alone must not be a majority of its generation, or it would go on serving.
+  // One old process alone must not be a majority of its generation, or it would go on serving
+  // ("After a `recover`, an old member is fenced only if" in docs/limits.md).
   const bool harmless =
       survivor.configuration.voters.size() > 1 && !survivor.configuration.unbound();
   for (std::size_t i = 0; i < cluster_.size(); ++i) {
     if (inheritance.directories[i].log != nullptr) continue;
     const Node& node = cluster_.node(i);
     // An old directory must hold entries to be left behind. An empty one belongs to no generation
-    // yet, so the new members would hear it.
+    // yet, so the new members would hear it. The harness cannot tell whether a damaged one still
+    // does.
     const bool holds_entries = checks_.committed_and_synced(i) > checks_.ledger().before();
     const bool whole = node.running() && !node.lost_data() && !node.lost_state();
     if (harmless && whole && holds_entries && !inheritance.left_behind && random_.chance(2)) {
       const Directory old = node.directory_after_crash(random_);
+      // The survivor may know of more voters, because a leader sends entries before it syncs them.
       if (!takes_itself_for_the_only_voter(old, limits_)) {
         inheritance.left_behind = i;
         inheritance.directories[i] = old;

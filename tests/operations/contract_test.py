@@ -62,7 +62,7 @@ lock db --ttl soon -- true; lock db --ttll 5 -- df -h; lock -- df -h; fence f --
 heal; get k --tag dev; get k --playground=dev; playground down --tag a --playground-tag b
 member add; snapshot restore f; get k --playground --endpoints a:1; get k --playground; playground kill n1"""),
     "holdfastd", "holdfastd --nmae n1", "holdfast-jepsen", "holdfast-jepsen run --nemisis kill",
-    "holdfast-sim --nodes 4"]
+    "holdfast-sim --nodes 8"]
 
 
 @functools.cache

@@ -16,7 +16,7 @@ class Diagnoses : public ::testing::TestWithParam<std::uint64_t> {};
 TEST_P(Diagnoses, AreTrueCompleteAndClear) {
   for (std::uint64_t i = 0; i < (is_full_effort() ? kSeedsOfPart : 1); ++i) {
     const std::uint64_t seed = GetParam() + i;
-    const DiagnosisSeed result = run_diagnosis(seed, draw_nodes(seed));
+    const DiagnosisSeed result = run_diagnosis(seed, draw_usual_nodes(seed));
     ASSERT_EQ(result.violations, std::vector<std::string>())
         << result.about << "\nagain: holdfast-sim --diagnoses --seed " << seed;
   }

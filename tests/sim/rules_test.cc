@@ -149,6 +149,38 @@ TEST_F(RulesTest, AQuarantineEndsNotBeforeTheLastVote) {
   EXPECT_TRUE(says("ends its quarantine in term 4, but has voted in term 5")) << said();
 }
 
+TEST_F(RulesTest, AVoteIsVoidOnceItsCandidateHasLeftOrLostData) {
+  grant(5, 2, {1, 10});
+  grant(6, 3, {1, 10});
+  rules_.committed({members({1, 3})});
+  rules_.lost_data(number_of(MemberId(3)));
+  end_quarantine(4);
+  EXPECT_EQ(said(), "");
+}
+
+TEST_F(RulesTest, AVoidVoteIsStillTheOnlyOneOfItsTerm) {
+  grant(5, 2, {1, 10});
+  rules_.lost_data(number_of(MemberId(2)));
+  grant(5, 3, {1, 10});
+  EXPECT_TRUE(says("votes twice")) << said();
+}
+
+TEST_F(RulesTest, AVoteThatHasWonIsNeverVoid) {
+  grant(5, 1, {4, 44});
+  lead(5, 1, 1);
+  rules_.lost_data(kNode);
+  end_quarantine(4);
+  EXPECT_TRUE(says("has voted in term 5")) << said();
+}
+
+TEST_F(RulesTest, AVoteForAnOutgoingVoterStillCounts) {
+  grant(5, 2, {1, 10});
+  rules_.committed({members({1, 3}), members({1, 2, 3})});
+  rules_.lost_data(kNode);
+  end_quarantine(4);
+  EXPECT_TRUE(says("has voted in term 5")) << said();
+}
+
 TEST_F(RulesTest, VotersChangeThroughBothSets) {
   append(1, {members({1, 2, 3}, 0)});
   append(2, {members({1, 2, 3})});  // now bound to their directories

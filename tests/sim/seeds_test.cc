@@ -73,6 +73,7 @@ constexpr const char* kToMeet[] = {"answer leadership-lost",
                                    "managed answer timeout",
                                    "managed answer timeout-before-send",
                                    "managed answer unknown-session",
+                                   "loss before the first commit",
                                    "loss of synced data",
                                    "loss that only peers can tell",
                                    "loss of the state",
@@ -145,14 +146,39 @@ constexpr const char* kToMeetOften[] = {"member replaced by one with a new id",
                                         "start refused by a failing disk",
                                         "state set aside"};
 
+/// So must these: losses that meet changes of the members or each other, and unusual changes.
+constexpr const char* kToMeetInChanges[] = {"addition of a learner that stays one",
+                                            "change without force",
+                                            "clock stays wrong",
+                                            "damage in a power cut",
+                                            "fault at a step of a change",
+                                            "forced removal after a loss",
+                                            "lock taken by a managed holder",
+                                            "loss at a learner",
+                                            "loss at a stopped member",
+                                            "loss at a second member",
+                                            "loss at no member",
+                                            "loss during a change of the members",
+                                            "majority lost",
+                                            "member stays away",
+                                            "removal after a loss",
+                                            "removal of the last voter but one",
+                                            "removal while a change is open",
+                                            "second loss at one voter",
+                                            "step of a change stranded",
+                                            "update of addresses",
+                                            "vote lost"};
+
 TEST(Seeds, AThousandKeepEveryPromiseAndMeetEverything) {
   std::map<std::string, std::uint64_t, std::less<>> met;
+  std::map<std::size_t, std::uint64_t> of_size;
   for (std::uint64_t seed = 1; seed <= effort(1000); ++seed) {
     const Options options = draw_options(seed, draw_nodes(seed));
     Simulation simulation(seed, options);
     simulation.run();
     ASSERT_FALSE(simulation.journal().violation().has_value()) << explain(seed, options);
     for (const auto& [what, times] : simulation.journal().counts()) met[what] += times;
+    ++of_size[options.nodes];
   }
   if (!is_full_effort()) return;
   for (std::size_t i = 0; i < kFaults; ++i) {
@@ -161,6 +187,10 @@ TEST(Seeds, AThousandKeepEveryPromiseAndMeetEverything) {
   }
   for (const char* what : kToMeet) EXPECT_GE(met[what], 3u) << what;
   for (const char* what : kToMeetOften) EXPECT_GE(met[what], 50u) << what;
+  for (const char* what : kToMeetInChanges) EXPECT_GE(met[what], 10u) << what;
+  for (std::size_t nodes = 1; nodes <= kMostNodes; ++nodes) EXPECT_GE(of_size[nodes], 10u) << nodes;
+  // A run without a majority checks no progress, so it must stay the exception.
+  EXPECT_LE(met["majority lost"], 100u);
   EXPECT_GE(met["committed entries lost with a quorum"], 3u);
   EXPECT_GE(met["uncommitted entries kept by a survivor"], 3u);
   EXPECT_GE(met["operation done"], 500'000u);
@@ -178,35 +208,16 @@ TEST(Seeds, WholeOnesAreLongAndFull) {
   }
 }
 
-// In these seeds the simulator itself was wrong.
+// In these seeds the simulator itself was wrong. They give other runs once the faults or the
+// options are drawn differently; replace them then.
 TEST(Seeds, ThatFailedOncePass) {
-  const std::pair<std::uint64_t, Length> seeds[] = {
-      // After `recover` it kept an old member running that knew of no other voter.
-      {40347, Length::kShort},
-      // It expected the last flush of a state machine to succeed although that had failed before.
-      {26, Length::kWhole},
-      // It took a voter's disk while another member still had an unfinished change on its own.
-      {80, Length::kWhole},
-      // It gave each message to two processes of one member, until the memory was full.
-      {225, Length::kWhole},
-      // It expected a write while the leader still applied 6,000 old entries again.
-      {1433, Length::kWhole}};
-  for (const auto& [seed, length] : seeds) {
-    Options options = draw_options(seed, draw_nodes(seed), length, Worlds::kFast);
-    options.managed_clients = 0;
-    options.claims = false;
-    Simulation simulation(seed, options);
-    simulation.run();
-    EXPECT_FALSE(simulation.journal().violation().has_value()) << explain(seed, options);
-  }
-}
-
-TEST(Seeds, OfDrawnWorldsThatFailedOncePass) {
-  // Late rejections flooded a link. Transfers that gained nothing left no time for writes.
-  for (const std::uint64_t seed : {771631, 772819}) {
-    Options options = draw_options(seed, 5, Length::kShort, Worlds::kDrawn);
-    options.managed_clients = 0;
-    options.claims = false;
+  const std::uint64_t seeds[] = {
+      11818,   // It gave three claims the time of one.
+      101743,  // It let a disk fall back to a time when its member was the only voter.
+      111362,  // It expected a pull of entries that a tiny cache had dropped.
+  };
+  for (const std::uint64_t seed : seeds) {
+    const Options options = draw_options(seed, draw_nodes(seed));
     Simulation simulation(seed, options);
     simulation.run();
     EXPECT_FALSE(simulation.journal().violation().has_value()) << explain(seed, options);
