@@ -63,7 +63,7 @@ kj::Promise<GrpcStatus> enter(std::shared_ptr<Place> place) {
       .then([place](Outcome&& outcome) -> kj::Promise<GrpcStatus> {
         GrpcStatus status = place->backend.judge(outcome);
         if (!status.is_ok()) return kj::mv(status);
-        place->created = place->revision = outcome.result.revision;
+        place->created = outcome.result.revision;
         if (outcome.result.succeeded) place->written = outcome.result.revision;
         // If the caller has gone, the key may be that of its next call.
         if (outcome.result.succeeded || place->abandoned) return GrpcStatus();
@@ -126,11 +126,11 @@ class Deletion final : private WatchSink {
 };
 
 /// Waits for the place right before this one, and then looks again. That place may have been given
-/// up by somebody who was still waiting. `waited`: this is not the first look.
-kj::Promise<GrpcStatus> wait_for_others(std::shared_ptr<Place> place, bool waited) {
+/// up by somebody who was still waiting.
+kj::Promise<GrpcStatus> wait_for_others(std::shared_ptr<Place> place) {
   auto queue = queue_of(place->backend, place->name, false);
   return read_all(place->backend, queue)
-      .then([place, queue, waited](GrpcStatus&& read) -> kj::Promise<GrpcStatus> {
+      .then([place, queue](GrpcStatus&& read) -> kj::Promise<GrpcStatus> {
         if (!read.is_ok()) return kj::mv(read);
         const kv::KeyValue* before = nullptr;
         bool there = false;
@@ -140,13 +140,13 @@ kj::Promise<GrpcStatus> wait_for_others(std::shared_ptr<Place> place, bool waite
           if (before == nullptr || is_older(*before, each)) before = &each;
         }
         if (!there) return GrpcStatus{kUnknown, "mutex: session is expired"};
-        if (waited) place->revision = queue->newest;
+        place->revision = queue->newest;
         if (before == nullptr) return GrpcStatus();
         return kj::newAdaptedPromise<GrpcStatus, Deletion>(place->backend, before->key,
                                                            queue->newest)
             .then([place](GrpcStatus&& gone) -> kj::Promise<GrpcStatus> {
               if (!gone.is_ok()) return kj::mv(gone);
-              return wait_for_others(place, true);
+              return wait_for_others(place);
             });
       });
 }
@@ -187,7 +187,7 @@ kj::Promise<GrpcStatus> wait_for_turn(std::shared_ptr<Place> place) {
   return entered.addBranch()
       .then([place](GrpcStatus&& status) -> kj::Promise<GrpcStatus> {
         if (!status.is_ok()) return kj::mv(status);
-        return wait_for_others(place, false);
+        return wait_for_others(place);
       })
       .then([guard](GrpcStatus&& status) {
         if (status.is_ok()) guard->keep();

@@ -137,7 +137,7 @@ class DrawnCalls {
     } else if (client.is_calling) {
       give_up(id);
     } else if (client.holds && random_.below(2) == 0) {
-      state_.run({.then = {kv::DeleteOperation{{key_of(id), ""}}}});
+      unlocked_ = state_.run({.then = {kv::DeleteOperation{{key_of(id), ""}}}}).revision;
       client.holds = false;
     } else {
       call(id);
@@ -149,14 +149,16 @@ class DrawnCalls {
     Backend& backend = *members_[random_.below(2)].backend;
     const std::string value = random_.below(4) == 0 ? "another" : "";
     client.is_calling = true;
-    client.call =
-        wait_for_turn(std::make_shared<Place>(backend, "job", base::LeaseId(id + 1), value))
-            .then([&client](GrpcStatus&& status) {
-              EXPECT_TRUE(status.is_ok()) << status.text;
-              client.is_calling = false;
-              client.holds = true;
-            })
-            .eagerlyEvaluate(nullptr);
+    const auto place = std::make_shared<Place>(backend, "job", base::LeaseId(id + 1), value);
+    client.call = wait_for_turn(place)
+                      .then([this, &client, place](GrpcStatus&& status) {
+                        EXPECT_TRUE(status.is_ok()) << status.text;
+                        EXPECT_GE(place->revision, unlocked_)
+                            << "the holder before may have written since";
+                        client.is_calling = false;
+                        client.holds = true;
+                      })
+                      .eagerlyEvaluate(nullptr);
   }
   void give_up(std::size_t id) {
     clients_[id].call = nullptr;
@@ -198,6 +200,7 @@ class DrawnCalls {
   net::Loop& loop_;
   base::Random random_;
   DrawnState state_;
+  base::Revision unlocked_;  // by the last holder
   std::array<Member, 2> members_{{{loop_, state_}, {loop_, state_}}};
   std::array<Client, 3> clients_;
 };
