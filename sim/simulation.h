@@ -92,10 +92,11 @@ class Simulation {
   /// `from`: what the generation before left when it ended at `begin`; null: this is the first.
   Simulation(std::uint64_t seed, Options options, Time begin, const Inheritance* from);
   static std::vector<PlannedFault> plan(std::uint64_t seed, const Options& options);
-  /// Whether the run has neither a violation nor a cluster that has lost its majority.
-  bool goes_on() const { return !journal_.violation() && !has_lost_majority_; }
-  /// The cluster makes no progress. That is a violation, unless it has lost its majority.
+  /// Whether the run has neither a violation nor a standstill that is excused.
+  bool goes_on() const { return !journal_.violation() && !is_excused_; }
+  /// The cluster makes no progress. That is a violation, unless docs/limits.md excuses it.
   void stands_still(const std::string& what);
+  bool needs_a_fast_disk_among_slow_ones();
   void await_progress();
   bool has_read_after(Time time) const;
   void await_write_after(Time healed_at);
@@ -140,7 +141,7 @@ class Simulation {
   Readers readers_;
   ManagedClients managed_;
   Succession succession_;
-  bool has_lost_majority_ = false;
+  bool is_excused_ = false;
   std::optional<Inheritance> inheritance_;  // what the next generation begins with
   std::unique_ptr<Simulation> next_;
 };

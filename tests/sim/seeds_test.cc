@@ -224,6 +224,15 @@ TEST(Seeds, ThatFailedOncePass) {
   }
 }
 
+// Two of six voters are gone, and four of five disks take 1.4 s for an fsync (docs/limits.md).
+TEST(Seeds, AKnownMissIsCountedAsSuch) {
+  constexpr std::uint64_t kSeed = 1228;
+  Simulation simulation(kSeed, draw_options(kSeed, 5, Length::kShort, Worlds::kMixed));
+  simulation.run();
+  EXPECT_EQ(simulation.journal().violation(), std::nullopt);
+  EXPECT_TRUE(simulation.journal().counts().contains("known miss of a fast disk among slow ones"));
+}
+
 TEST(Seeds, GoAlikeEachTime) {
   std::uint64_t last = 0;
   for (std::uint64_t seed = 301; seed <= 300 + effort(12); ++seed) {
