@@ -9,7 +9,7 @@ install(TARGETS holdfast holdfastd RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(TARGETS holdfast-jepsen holdfast-sim RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} OPTIONAL)
 
 install(DIRECTORY tests/scenarios examples/jepsen packaging/prometheus packaging/grafana packaging/compose packaging/helm
-        DESTINATION ${CMAKE_INSTALL_DATADIR}/holdfast OPTIONAL)
+        DESTINATION ${CMAKE_INSTALL_DATADIR}/holdfast USE_SOURCE_PERMISSIONS OPTIONAL)
 install(FILES README.md DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(FILES packaging/systemd/holdfast.sysusers DESTINATION lib/sysusers.d RENAME holdfast.conf)

@@ -1,12 +1,14 @@
-// Those who take part in a run besides the clients and watches: holders of a lock, and keepers of
-// leases. Each writes what happens to it into the history, as notes. Loop thread.
+// Those who take part in a run besides the clients and the steady watches: holders of a lock,
+// keepers of leases, watches that come and go, and a compactor. Each writes what happens to it into
+// the history, as notes. Loop thread.
 #pragma once
 
 #include <memory>
 #include <string>
 
 #include "base/random.h"
-#include "jepsen/recorder.h"
+#include "jepsen/actors/watch_log.h"
+#include "jepsen/harness.h"
 #include "lab/cluster.h"
 
 namespace jepsen {
@@ -29,5 +31,18 @@ class Actor {
 
 std::unique_ptr<Actor> make_holders(Stage stage);
 std::unique_ptr<Actor> make_leases(Stage stage);
+
+struct EtcdMembers;
+std::unique_ptr<Actor> make_etcd_holders(Harness& harness, const EtcdMembers& members);
+std::unique_ptr<Actor> make_etcd_leases(Harness& harness, const EtcdMembers& members);
+
+struct WatchStage {
+  Harness& harness;
+  Api& api;
+  const Workload& workload;
+  Revisions& revisions;
+};
+std::unique_ptr<Actor> make_visitors(const WatchStage& stage);
+std::unique_ptr<Actor> make_compactor(const WatchStage& stage);
 
 }  // namespace jepsen

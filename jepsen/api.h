@@ -37,17 +37,26 @@ class Store {
 
 /// A watch of all keys of the run. It resumes after a failure.
 struct WatchOrder {
-  std::optional<std::size_t> member;  // it never leaves this one; nothing: any will do
   std::uint64_t from = 1;
   bool previous = false;
   std::function<void(const client::WatchBatch& batch)> on_batch;
   client::Watcher::OnEnd on_end;
 };
 
-/// Its watch ends with it. The callbacks of the watch must not destroy it.
-class Subscription {
+struct StreamOptions {
+  std::optional<std::size_t> member;  // it never leaves this one; nothing: any will do
+  bool is_patient = false;            // it keeps its connection while the member is silent
+};
+
+/// Watches that share a connection, and end with this object. Their callbacks must not destroy it.
+class WatchStream {
  public:
-  virtual ~Subscription() = default;
+  virtual ~WatchStream() = default;
+  virtual void add(WatchOrder order) = 0;
+  /// The answer, if there is one, is a batch without events.
+  virtual void ask_for_progress() = 0;
+  /// Takes nothing from the member for so long.
+  virtual void stop_reading(std::uint64_t ms) = 0;
 };
 
 class Api {
@@ -58,7 +67,7 @@ class Api {
   virtual ~Api() = default;
   /// `sticks`: it calls one member only, even if the API can follow the leader.
   virtual std::unique_ptr<Store> connect(std::size_t number, bool sticks) = 0;
-  virtual std::unique_ptr<Subscription> watch(WatchOrder order) = 0;
+  virtual std::unique_ptr<WatchStream> open_stream(StreamOptions options) = 0;
   virtual std::vector<std::string> member_names() const = 0;
   /// Of the member that the header of an outcome names.
   virtual std::string name_of(base::MemberId member) const = 0;

@@ -39,6 +39,8 @@ void add_run(CLI::App& app, Arguments& to, std::string& duration, std::string& p
   verb->add_option("--workload", run.workload, "see `list` (default: register)");
   verb->add_option("--nemesis", run.nemesis,
                    "see `list`; several with + or commas (default: none)");
+  verb->add_flag("--overlap", run.overlaps,
+                 "let every second fault begin while the one before lasts");
   verb->add_option("--seed", run.seed, "decides what is done when, and to which member");
   verb->add_option("--runs", run.runs, "try so many seeds, and stop at the first that is not valid")
       ->check(CLI::Range(1, 1'000'000));
@@ -51,7 +53,7 @@ void add_run(CLI::App& app, Arguments& to, std::string& duration, std::string& p
   verb->add_option("--rate", run.rate, "operations a second (default 300, for sets 100)")
       ->check(CLI::Range(1, 20'000));
   verb->add_option("--clients", run.clients,
-                   "how many clients make calls (default: four for each node)")
+                   "how many clients make calls (default: four for each node, and at least 12)")
       ->check(CLI::Range(1, 200));
   verb->add_option("--watchers", run.watchers,
                    "how many clients watch (default: one for each node, and one more)")
@@ -90,6 +92,9 @@ With the nemesis upgrade or swap, the cluster begins with the program of --old-s
 restarts each member with the new program, and then each with the old one. swap changes the
 program of one member, so other faults meet a mixed cluster. Both end with a finalize under load.
 
+With --overlap, the second fault of a pair hits another member, and writes may fail for as long as
+the pair lasts. Faults that destroy data or hit the whole cluster do not overlap.
+
 With --endpoints, the faults take turns, and every second one hits the leader. --fault and --heal
 get the victim as JEPSEN_MEMBER (1 is the first endpoint), JEPSEN_HOST and JEPSEN_ENDPOINT. They
 have no terminal, must exit within a minute, and write to nemesis.log. Before each fault, all
@@ -123,6 +128,10 @@ void add_run_subjects(CLI::App& verb, RunArguments& run, TypedEndpoints& typed) 
   verb.add_option("--heal", run.external.heals,
                   "the shell command that ends it; one for each fault")
       ->allow_extra_args(false);
+  verb.add_flag("--allow-damage", run.external.allows_damage,
+                "compact that cluster, and send calls that make some versions of etcd diverge");
+  verb.add_flag("--repeat-locks", run.external.repeats_locks,
+                "let waiters in that cluster give up and call Lock again with the same lease");
   verb.footer(kRunNotes);
 }
 
@@ -138,7 +147,9 @@ std::string misplaced(const CLI::App& verb, std::initializer_list<const char*> f
 std::string read_external(const CLI::App& verb, const TypedEndpoints& typed, RunArguments& run) {
   ExternalArguments& to = run.external;
   if (verb.count("--endpoints") == 0)
-    return misplaced(verb, {"--cacert", "--cert", "--key", "--prefix", "--fault", "--heal"},
+    return misplaced(verb,
+                     {"--cacert", "--cert", "--key", "--prefix", "--fault", "--heal",
+                      "--allow-damage", "--repeat-locks"},
                      " needs --endpoints");
   if (verb.count("--api") > 0 && run.api != "etcd") return "--endpoints works only with --api etcd";
   if (run.target == "all")
@@ -344,6 +355,7 @@ Parsed parse_arguments(int argc, char** argv) {
   Parsed parsed;
   CLI::App app("Jepsen-style testing of real Holdfast clusters.", "holdfast-jepsen");
   base::use_plain_help(app);
+  app.set_version_flag("--version", "holdfast-jepsen " HOLDFAST_VERSION, "print the version");
   app.require_subcommand(1);
   app.footer("Exit codes: 0 valid; 1 not valid, or nothing was tested; 2 usage.");
   std::string duration, ports;
@@ -369,6 +381,9 @@ Parsed parse_arguments(int argc, char** argv) {
     base::parse_words(app, own_words, argv);
   } catch (const CLI::CallForHelp&) {
     parsed.text = app.help();
+    return parsed;
+  } catch (const CLI::CallForVersion& version) {
+    parsed.text = std::string(version.what()) + "\n";
     return parsed;
   } catch (const CLI::ParseError& error) {
     refuse(error.what());

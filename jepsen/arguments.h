@@ -20,6 +20,8 @@ struct ExternalArguments {
   std::vector<etcd::source::Endpoint> endpoints;  // empty: the run starts its own
   std::string prefix = "holdfast-jepsen/";        // a random name follows
   std::vector<std::string> faults, heals;         // lines for the shell, in pairs
+  bool allows_damage = false;
+  bool repeats_locks = false;
 };
 inline std::string name_of_fault(std::size_t index) {
   return "fault" + std::to_string(index + 1);
@@ -53,6 +55,13 @@ struct RunArguments {
   ExternalArguments external;
   std::vector<std::string> command;  // the user's program, in place of a workload
   std::string typed;                 // the words after `run`, without --out, --seed and --runs
+  bool overlaps = false;             // some faults begin while the one before lasts
+
+  /// Whether the run may compact, and make calls that damage a store with a known bug.
+  bool may_damage() const { return external.endpoints.empty() || external.allows_damage; }
+  /// Whether a waiter that has given up calls Lock again with the same lease. Even etcd 3.7.4 then
+  /// gives a lock to two holders, which would hide all else that a run could tell about its locks.
+  bool repeats_locks() const { return external.endpoints.empty() || external.repeats_locks; }
 };
 
 struct CheckArguments {

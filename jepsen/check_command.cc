@@ -91,6 +91,9 @@ std::string words_of(const Judgement& judgement) {
             base::printable(finding.why) + "\n";
     for (const std::string& words : finding.words) text += "      " + base::printable(words) + "\n";
   }
+  std::string kinds;
+  for (const std::string& each : judgement.anomalies) kinds += (kinds.empty() ? "" : ", ") + each;
+  if (judgement.anomalies.size() > 1) text += "  anomalies: " + base::printable(kinds) + "\n";
   for (const std::string& calls : judgement.calls)
     text += "  calls of " + base::printable(calls) + "\n";
   const Outcomes& outcomes = judgement.outcomes;

@@ -61,6 +61,7 @@ void Harness::abandon(const std::string& why) {
 void Harness::end() {
   // Nothing is left to heal, and a search may take long.
   for (const int number : {SIGINT, SIGTERM}) std::signal(number, SIG_DFL);
+  if (!cases.empty()) recorder.note("harness", "cases", cases.to_value());
   if (is_interrupted()) abandon("the run was interrupted");
   if (!is_abandoned_) recorder.note("harness", "end", Value::nil());
 }

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "jepsen/arguments.h"
+#include "jepsen/cases.h"
 #include "jepsen/cpu_notes.h"
 #include "jepsen/recorder.h"
 #include "net/loop.h"
@@ -44,6 +45,8 @@ class Harness {
   const RunArguments& how;
   net::Loop loop;
   Recorder recorder;
+  Cases cases;
+  std::uint64_t rests_until_ns = 0;  // the clients of a workload make no call until then
 
   // What the Driver tells.
   bool has_load_ended = false;

@@ -77,6 +77,7 @@ kj::Promise<void> Load::go_on(Worker& worker) {
     const std::uint64_t wave_ns = 1'000'000'000ull * options_.clients / options_.rate;
     constexpr std::uint64_t kSpreadNs = 2'000'000;
     worker.due_ns = (recorder_.now_ns() / wave_ns + 1) * wave_ns + worker.random.below(kSpreadNs);
+    if (recorder_.now_ns() < harness_.rests_until_ns) return tasks_.add(go_on(worker));
     // This adds a new task, because a chain of promises would grow with each call.
     tasks_.add(
         perform(worker, workload_.next(worker.random, worker.role)).then([this, &worker](bool) {

@@ -36,6 +36,22 @@ base::Result<std::vector<std::size_t>> victims_of(lab::Scene& scene, Target targ
                                   cluster.size()};
 }
 
+/// The leader, if one is wanted and there is one. Beside another fault it may never come.
+std::size_t second_victim(lab::Scene& scene, Target target, std::size_t spared) {
+  const auto leader = lab::leader_of(scene.cluster.statuses());
+  if (target != Target::kFollower && leader && leader != spared) return *leader;
+  return (spared + 1 + scene.random.below(scene.cluster.size() - 1)) % scene.cluster.size();
+}
+
+/// These acts touch only their victim, and need no leader to begin or end.
+bool may_overlap(const Strike& strike) {
+  constexpr const char* kActs[] = {"kill",        "pause",       "stall",      "isolate",
+                                   "one-way-in",  "one-way-out", "hang-disk",  "slow-disk",
+                                   "hang-volume", "slow-volume", "power-loss", "skew-clock"};
+  return strike.target != Target::kAll &&
+         std::ranges::any_of(kActs, [&](const char* name) { return strike.order.act->is(name); });
+}
+
 /// The target of this act: `wanted`, unless the act itself demands another one.
 Target allowed(const lab::Act& act, Target wanted) {
   if (act.reach == lab::Reach::kCluster) return Target::kAll;
@@ -191,9 +207,20 @@ std::vector<Strike> make_plan(const std::string& nemesis, const std::string& tar
   return plan;
 }
 
-void carry_out(lab::Scene& scene, Recorder& recorder, const Strike& strike, std::uint64_t number) {
+bool let_overlap(std::vector<Strike>& plan) {
+  for (std::size_t i = 1; i < plan.size(); ++i) {
+    if (plan[i - 1].overlaps || !may_overlap(plan[i - 1]) || !may_overlap(plan[i])) continue;
+    plan[i].overlaps = true;
+    plan[i - 1].bound_ms = plan[i].bound_ms = 0;
+  }
+  return std::ranges::any_of(plan, &Strike::overlaps);
+}
+
+void carry_out(lab::Scene& scene, Recorder& recorder, const Strike& strike, std::uint64_t number,
+               std::optional<std::size_t> spared, const Meanwhile& meanwhile) {
   const lab::Act& act = *strike.order.act;
-  const auto victims = victims_of(scene, strike.target);
+  const auto victims = spared ? std::vector{second_victim(scene, strike.target, *spared)}
+                              : victims_of(scene, strike.target);
   if (!victims.is_ok()) return skipped(recorder, strike, number, victims.status());
   Value value = about(number);
   value.set("fault", Value::text_of(act.name))
@@ -201,6 +228,7 @@ void carry_out(lab::Scene& scene, Recorder& recorder, const Strike& strike, std:
       .set("targets", Value::text_of(joined(scene.cluster, victims.value())))
       .set("target", Value::word(name_of(strike.target)))
       .set("bound_ms", Value::of(static_cast<std::int64_t>(strike.bound_ms)));
+  if (spared) value.set("overlaps", Value::of(1));
   recorder.note("nemesis", "begin", std::move(value));
   const auto effect =
       lab::make_effect(strike.order, {scene.cluster.names(), victims.value(), "all", {}});
@@ -212,6 +240,7 @@ void carry_out(lab::Scene& scene, Recorder& recorder, const Strike& strike, std:
     const std::uint64_t for_ms = strike.for_ms * scene.cluster.time_scale();
     let_last(scene, *effect, lab::Cluster::now_ms() + for_ms - for_ms / 10);
     write_proofs(recorder, number, effect->prove(scene));
+    if (meanwhile) meanwhile(victims->front());
   }
   const Status ended = effect->end(scene);
   recorder.note("nemesis", "end", about(number));

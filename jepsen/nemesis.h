@@ -4,6 +4,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -33,6 +35,7 @@ struct Strike {
   std::uint64_t for_ms = 0;    // how long the act lasts once it has begun
   std::uint64_t bound_ms = 0;  // how long writes may fail; 0: for as long as the act lasts
   bool is_repetition = false;  // the plan has had this act before
+  bool overlaps = false;       // it begins and ends while the one before it lasts
 };
 /// Makes a plan of acts with calm times between them. The same arguments always give the same plan,
 /// but not the same history. `target` is that of all acts, or "mixed". `bound_ms` replaces the
@@ -43,7 +46,16 @@ std::vector<Strike> make_plan(const std::string& nemesis, const std::string& tar
                               std::uint64_t duration_ms, std::uint64_t seed,
                               std::uint64_t bound_ms = 0);
 
-/// Carries out a strike, and writes notes about it (check/availability.h).
-void carry_out(lab::Scene& scene, Recorder& recorder, const Strike& strike, std::uint64_t number);
+/// Lets every second strike overlap the one before it, if both acts allow that. Such a pair may
+/// take the majority, so it has no bound. Returns whether there is any pair.
+bool let_overlap(std::vector<Strike>& plan);
+
+/// Called in the middle of a fault, with the member that it has hit.
+using Meanwhile = std::function<void(std::size_t victim)>;
+
+/// Carries out a strike, and writes notes about it (check/availability.h). It does not hit
+/// `spared`.
+void carry_out(lab::Scene& scene, Recorder& recorder, const Strike& strike, std::uint64_t number,
+               std::optional<std::size_t> spared = std::nullopt, const Meanwhile& meanwhile = {});
 
 }  // namespace jepsen

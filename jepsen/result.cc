@@ -22,6 +22,9 @@ Status write_result(const std::string& folder, const CellResult& result) {
   value.set("name", Value::text_of(result.name))
       .set("verdict", Value::text_of(result.verdict))
       .set("why", Value::text_of(result.why));
+  Value anomalies = Value::list();
+  for (const std::string& each : result.anomalies) anomalies.items.push_back(Value::text_of(each));
+  value.set("anomalies", std::move(anomalies));
   const auto number = [&](const char* key, std::uint64_t n) {
     value.set(key, Value::of(static_cast<std::int64_t>(n)));
   };
@@ -65,6 +68,7 @@ CellResult result_of(const std::string& name, const History& history, const Judg
   result.name = name;
   result.verdict = name_of(judgement.verdict);
   result.why = judgement.why;
+  result.anomalies = judgement.anomalies;
   result.operations = history.size();
   for (const Operation& operation : history.operations)
     result.ok += operation.end == End::kOk ? 1 : 0;

@@ -55,6 +55,9 @@ Value about_run(const RunArguments& how) {
   if (!how.releases.empty()) about.set("releases", Value::text_of(how.releases));
   if (how.ignores_tokens) about.set("ignore_tokens", number(1));
   if (how.serializable_reads) about.set("serializable_reads", number(1));
+  if (how.workload == "lock" && !how.repeats_locks()) about.set("new_leases", number(1));
+  if (how.overlaps) about.set("overlap", number(1));
+  if (compacts(how.workload) && !how.may_damage()) about.set("spares_store", number(1));
   if (!how.command.empty()) about.set("command", Value::text_of(how.command.front()));
   if (!how.external.endpoints.empty()) about.set("endpoints", number(how.nodes));
   return about;
@@ -68,7 +71,26 @@ std::vector<Strike> plan_of(const RunArguments& how) {
   // Nobody knows how often the user's program writes, or how soon it tries another member.
   if (!how.command.empty() && how.bound_ms == 0)
     for (Strike& strike : plan) strike.bound_ms = 0;
+  if (how.overlaps) (void)let_overlap(plan);
   return plan;
+}
+
+/// Waits through the calm before a strike. Before some kills the clients rest, because a later
+/// write may repair what the member has not stored yet. The rest is short beside the usual bounds.
+bool await_strike(Harness& harness, System& system, const Strike& strike, std::uint64_t number) {
+  constexpr std::uint64_t kRestMs = 200, kLeastBoundMs = 1500;
+  const RunArguments& how = harness.how;
+  const std::string act = strike.order.act->name;
+  const bool may_kill =
+      !how.external.faults.empty() || act.starts_with("kill") || act.starts_with("power-loss");
+  const bool rests = may_kill && number % 3 == 2 && how.command.empty() &&
+                     (how.bound_ms == 0 || how.bound_ms >= kLeastBoundMs);
+  if (!harness.let_run(strike.calm_ms - (rests ? kRestMs : 0)) || !system.await_members())
+    return false;
+  if (!rests) return true;
+  harness.rests_until_ns = harness.recorder.now_ns() + 2 * kRestMs * how.time_scale * kNsPerMs;
+  harness.cases.meet("a rest of the clients before a fault");
+  return harness.let_run(kRestMs);
 }
 
 void call_and_break(Harness& harness, System& system) {
@@ -91,12 +113,17 @@ void call_and_break(Harness& harness, System& system) {
            passed_ms() + calm_ms + strike.for_ms > planned_ms;
   };
   std::uint64_t number = 0;
-  const bool goes_on = std::ranges::all_of(plan, [&](const Strike& strike) {
-    if (is_too_late(strike, strike.calm_ms)) return true;
-    if (!harness.let_run(strike.calm_ms) || !system.await_members()) return false;
-    if (!is_too_late(strike, 0)) system.strike(strike, ++number);
-    return true;
-  });
+  bool goes_on = true;
+  for (auto at = plan.begin(); goes_on && at != plan.end(); ++at) {
+    if (at->overlaps || is_too_late(*at, at->calm_ms)) continue;
+    goes_on = await_strike(harness, system, *at, number + 1);
+    if (!goes_on || is_too_late(*at, 0)) continue;
+    system.strike(*at, ++number, std::nullopt, [&, next = at + 1](std::size_t victim) {
+      if (next == plan.end() || !next->overlaps) return;
+      harness.cases.meet("two faults at once");
+      system.strike(*next, ++number, victim, {});
+    });
+  }
   if (const std::uint64_t ms = passed_ms(); goes_on && ms < how.duration_ms)
     (void)harness.let_run(how.duration_ms - ms);
   system.recover();
@@ -144,8 +171,13 @@ Status understand(const RunArguments& how) {
     return bad("--releases needs a command, whose history has locks");
   if (how.ignores_tokens && how.command.empty())
     return bad("--ignore-tokens needs a command, whose history has tokens");
+  if (const auto acts = acts_of(how.nemesis); !acts.is_ok() && how.external.endpoints.empty())
+    return acts.status();
+  if (how.overlaps && (how.nodes < 2 || std::ranges::none_of(plan_of(how), &Strike::overlaps)))
+    return bad(
+        "--overlap: no two faults of this plan can overlap. It needs two members, and two faults "
+        "in a row such as kill, pause, isolate or hang-disk; a longer --duration gives more");
   if (!how.external.endpoints.empty()) return Status::ok();
-  if (const auto acts = acts_of(how.nemesis); !acts.is_ok()) return acts.status();
   if (!how.old_server.empty() && !swaps_programs(how.nemesis))
     return bad("--old-server needs the nemesis `upgrade` or `swap`");
   return Status::ok();
@@ -192,7 +224,7 @@ Status complete(RunArguments& how) {
   // Each read returns the whole set, so the set must not grow too fast.
   constexpr std::uint32_t kRate = 300, kRateOfSets = 100, kClientsANode = 4;
   if (how.rate == 0) how.rate = how.workload == "set" ? kRateOfSets : kRate;
-  if (how.clients == 0) how.clients = kClientsANode * how.nodes;
+  if (how.clients == 0) how.clients = kClientsANode * std::max(how.nodes, 3u);
   return Status::ok();
 }
 

@@ -114,6 +114,7 @@ class Suite {
     add("--ports", std::to_string(ports.lowest) + "-" + std::to_string(ports.highest));
     add("--out", folder(i));
     if (!how_.server.empty()) add("--server", how_.server);
+    if (cell.overlaps) words.emplace_back("--overlap");
     if (how_.secure || cell.secure()) words.emplace_back("--secure");
     return words;
   }
@@ -238,7 +239,13 @@ std::vector<Cell> cells_of(const std::string& suite) {
             {"lock", "pause+skew-clock"},
             {"lease", "kill+skew-clock"},
             by_etcd("set", "membership+transfer+kill"),
-            {"mixed", "kill+isolate+hang-volume", 5}};
+            {"mixed", "kill+isolate+hang-volume", 5},
+            by_etcd("lock", "pause+slow-disk"),
+            by_etcd("lease", "kill+isolate"),
+            {.workload = "txn",
+             .nemesis = "kill+pause+isolate+hang-disk",
+             .nodes = 5,
+             .overlaps = true}};
   }
   std::vector<Cell> cells;
   const std::vector<std::string> troubles = {
@@ -260,12 +267,13 @@ std::vector<Cell> cells_of(const std::string& suite) {
        {"register", "txn", "append", "set", "counter", "watch", "lock", "lease"}) {
     for (const std::string& trouble : troubles) {
       cells.push_back({workload, trouble, nodes, 120'000, "mixed"});
+      cells.back().overlaps = &trouble == &troubles.back();
       nodes = 8 - nodes;
     }
     // The number of troubles is even. Without this each of them would always meet the same size.
     nodes = 8 - nodes;
   }
-  // 32 of the 60 cells that etcd's API can serve. Each workload and each trouble meets both APIs.
+  // 45 of the 84 cells that etcd's API can serve. Each workload and each trouble meets both APIs.
   std::size_t served = 0;
   for (Cell& cell : cells)
     if (find_workload(cell.workload)->needs == nullptr && served++ % 15 < 8) cell.api = "etcd";

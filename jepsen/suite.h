@@ -22,12 +22,13 @@ struct Cell {
   std::uint32_t duration_ms = 20'000;
   std::string target = "mixed";
   std::string api = "holdfast";
+  bool overlaps = false;
   /// Whether everybody needs certificates, because a part of the nemesis is about them.
   bool secure() const { return nemesis.find("flaky-handshakes") != std::string::npos; }
   std::string name() const { return workload + "-" + nemesis + "-" + std::to_string(nodes); }
 };
 /// "ci" takes a few minutes; the gate has four of its cells. "nightly" has 8 workloads under 12
-/// kinds of faults, for two minutes each. A third of each suite speaks etcd's API.
+/// kinds of faults, for two minutes each. More than a third of each suite speaks etcd's API.
 std::vector<Cell> cells_of(const std::string& suite);
 
 /// Exit code 0 if all cells are valid. A cell that only lacks coverage runs a second time.

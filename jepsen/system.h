@@ -30,8 +30,9 @@ class System {
 
   /// Waits until all members serve. Returns false if no more faults can follow.
   virtual bool await_members() = 0;
-  /// Begins and ends a fault. `number` counts from 1.
-  virtual void strike(const Strike& strike, std::uint64_t number) = 0;
+  /// Begins and ends a fault. `number` counts from 1. See carry_out() for the rest.
+  virtual void strike(const Strike& strike, std::uint64_t number, std::optional<std::size_t> spared,
+                      const Meanwhile& meanwhile) = 0;
   /// Waits until all members serve again, after the last fault.
   virtual void recover() = 0;
   /// After the last call. Returns a revision that each watch must reach.
@@ -44,6 +45,9 @@ std::unique_ptr<System> make_lab_system(Harness& harness, std::vector<lab::Node>
                                         const std::string& token);
 /// Any store with etcd's API, at --endpoints.
 std::unique_ptr<System> make_external_system(Harness& harness);
+
+/// The holders or keepers that the workload has at etcd's API.
+std::vector<std::unique_ptr<Actor>> etcd_actors(Harness& harness, const EtcdMembers& members);
 
 inline constexpr char kCertificates[] = "/certs";  // in the folder of the run
 

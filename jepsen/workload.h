@@ -13,6 +13,7 @@
 
 #include "base/random.h"
 #include "jepsen/api.h"
+#include "jepsen/cases.h"
 #include "jepsen/history/event.h"
 #include "kv/types.h"
 
@@ -44,11 +45,16 @@ struct WorkloadOptions {
   std::uint32_t keys = 8;                // how many are in use at a time
   std::uint32_t operations_a_key = 200;  // after so many, another key takes its place
   std::uint64_t seed = 1;
+  /// Null: the calls are plain. Otherwise some are awkward, and this counts them.
+  Cases* cases = nullptr;
+  bool may_damage = false;  // calls may be such that a store with a known bug diverges
 };
 
 class Workload {
  public:
   virtual ~Workload() = default;
+  /// Writes of keys that belong to no operation. They are made before the first call.
+  virtual std::vector<kv::Transaction> preparations() const { return {}; }
   virtual Action next(base::Random& random, Role role) = 0;
   /// The reads that are made once all faults have ended.
   virtual std::vector<Action> last_reads() = 0;
@@ -70,6 +76,13 @@ struct WorkloadText {
   const char* needs = nullptr;
 };
 const std::vector<WorkloadText>& workload_texts();
+inline bool has_watches(const std::string& workload) {
+  return workload == "watch" || workload == "mixed";
+}
+/// Whether the workload compacts the store, if it may.
+inline bool compacts(const std::string& workload) {
+  return workload == "watch" || workload == "txn";
+}
 /// Null if there is no workload of that name.
 const WorkloadText* find_workload(const std::string& name);
 

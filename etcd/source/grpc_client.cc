@@ -25,7 +25,8 @@ std::string with_prefix(const std::string& message) {
 struct Call {
   std::string unsent;
   GrpcReply reply;
-  bool stays_open = false, ended = false, too_large = false;
+  std::int32_t stream = 0;
+  bool stays_open = true, ended = false, too_large = false;
 };
 
 Call& call_of(void* user_data) {
@@ -39,10 +40,11 @@ std::string_view text_of(const std::uint8_t* bytes, std::size_t size) {
 ssize_t give_request(nghttp2_session*, std::int32_t, std::uint8_t* to, std::size_t room,
                      std::uint32_t* flags, nghttp2_data_source*, void* user_data) {
   std::string& unsent = call_of(user_data).unsent;
+  const bool stays_open = call_of(user_data).stays_open;
+  if (unsent.empty() && stays_open) return NGHTTP2_ERR_DEFERRED;
   const std::size_t given = unsent.copy(reinterpret_cast<char*>(to), room);
   unsent.erase(0, given);
-  if (unsent.empty()) *flags |= NGHTTP2_DATA_FLAG_EOF;
-  if (call_of(user_data).stays_open) *flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
+  if (unsent.empty() && !stays_open) *flags |= NGHTTP2_DATA_FLAG_EOF;
   return static_cast<ssize_t>(given);
 }
 
@@ -109,7 +111,7 @@ base::Result<GrpcReply> finish(GrpcReply reply) {
 
 /// HTTP/2 on a channel.
 struct GrpcClient::Connection {
-  explicit Connection(Channel opened) : channel(std::move(opened)) {
+  Connection(Channel opened, std::uint32_t window_bytes) : channel(std::move(opened)) {
     nghttp2_session_callbacks* callbacks = nullptr;
     CHECK(nghttp2_session_callbacks_new(&callbacks) == 0, "nghttp2 has no memory");
     nghttp2_session_callbacks_set_on_header_callback(callbacks, take_header);
@@ -117,11 +119,11 @@ struct GrpcClient::Connection {
     nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, take_end);
     CHECK(nghttp2_session_client_new(&session, callbacks, &call) == 0, "nghttp2 has no memory");
     nghttp2_session_callbacks_del(callbacks);
-    // With the usual window, a far server would wait for a round trip after each 64 KiB.
     const nghttp2_settings_entry settings[] = {
-        {NGHTTP2_SETTINGS_ENABLE_PUSH, 0}, {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, kMostReplyBytes}};
+        {NGHTTP2_SETTINGS_ENABLE_PUSH, 0}, {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, window_bytes}};
     nghttp2_submit_settings(session, NGHTTP2_FLAG_NONE, settings, std::size(settings));
-    nghttp2_session_set_local_window_size(session, NGHTTP2_FLAG_NONE, 0, kMostReplyBytes);
+    nghttp2_session_set_local_window_size(session, NGHTTP2_FLAG_NONE, 0,
+                                          static_cast<std::int32_t>(window_bytes));
   }
   ~Connection() { nghttp2_session_del(session); }
 
@@ -150,8 +152,8 @@ struct GrpcClient::Connection {
   nghttp2_session* session = nullptr;
 };
 
-GrpcClient::GrpcClient(Endpoint endpoint, std::uint32_t timeout_ms)
-    : endpoint_(std::move(endpoint)), timeout_ms_(timeout_ms) {}
+GrpcClient::GrpcClient(Endpoint endpoint, std::uint32_t timeout_ms, std::uint32_t window_bytes)
+    : endpoint_(std::move(endpoint)), timeout_ms_(timeout_ms), window_bytes_(window_bytes) {}
 
 GrpcClient::~GrpcClient() = default;
 
@@ -159,13 +161,11 @@ base::Status GrpcClient::connect() {
   if (connection_ != nullptr) return {};
   base::Result<Channel> channel = Channel::open(endpoint_, base::boot_ms() + timeout_ms_);
   if (!channel) return channel.status();
-  connection_ = std::make_unique<Connection>(std::move(channel).value());
+  connection_ = std::make_unique<Connection>(std::move(channel).value(), window_bytes_);
   return {};
 }
 
-base::Status GrpcClient::submit(const std::string& path, const std::string& request,
-                                const std::string& token, bool stays_open) {
-  const std::uint64_t deadline_ms = base::boot_ms() + timeout_ms_;
+base::Status GrpcClient::begin(const std::string& path, const std::string& token) {
   if (base::Status connected = connect(); !connected.is_ok()) return connected;
   const std::string authority = endpoint_.address();
   std::vector<nghttp2_nv> headers = {header(":method", "POST"),
@@ -175,18 +175,26 @@ base::Status GrpcClient::submit(const std::string& path, const std::string& requ
                                      header("content-type", "application/grpc"),
                                      header("te", "trailers")};
   if (!token.empty()) headers.push_back(header("token", token));
-  connection_->call = {with_prefix(request), {}, stays_open};
+  connection_->call = {};
   const nghttp2_data_provider body{{}, give_request};
-  if (nghttp2_submit_request(connection_->session, nullptr, headers.data(), headers.size(), &body,
-                             nullptr) < 0)
-    return no_grpc();
-  return connection_->flush(deadline_ms);
+  // The headers leave together with the first request.
+  connection_->call.stream = nghttp2_submit_request(connection_->session, nullptr, headers.data(),
+                                                    headers.size(), &body, nullptr);
+  return connection_->call.stream < 0 ? no_grpc() : base::Status();
+}
+
+base::Status GrpcClient::send(const std::string& request, bool is_last) {
+  connection_->call.unsent += with_prefix(request);
+  connection_->call.stays_open = !is_last;
+  (void)nghttp2_session_resume_data(connection_->session, connection_->call.stream);
+  return connection_->flush(base::boot_ms() + timeout_ms_);
 }
 
 base::Result<GrpcReply> GrpcClient::call(const std::string& path, const std::string& request,
                                          const std::string& token) {
   const std::uint64_t deadline_ms = base::boot_ms() + timeout_ms_;
-  base::Status status = submit(path, request, token, /*stays_open=*/false);
+  base::Status status = begin(path, token);
+  if (status.is_ok()) status = send(request, /*is_last=*/true);
   while (status.is_ok() && !connection_->call.ended) status = connection_->advance(deadline_ms);
   base::Result<GrpcReply> reply =
       status.is_ok() ? finish(std::move(connection_->call.reply)) : status;
@@ -194,24 +202,16 @@ base::Result<GrpcReply> GrpcClient::call(const std::string& path, const std::str
   return reply;
 }
 
-base::Status GrpcClient::stream(const std::string& path, const std::string& request,
-                                const std::stop_token& stop, const TakeResponse& take) {
-  constexpr std::uint64_t kLookMs = 50;
-  base::Status status = submit(path, request, "", /*stays_open=*/true);
-  const std::unique_ptr<Connection> connection = std::move(connection_);
-  std::uint64_t deadline_ms = base::boot_ms() + timeout_ms_;
-  while (status.is_ok() && !stop.stop_requested()) {
-    Call& open = connection->call;
-    while (const auto message = next_message(open.reply.message)) {
-      if (!take(*message)) return {};
-    }
-    if (open.ended || open.reply.code >= 0) break;
-    const std::uint64_t now_ms = base::boot_ms();
-    if (now_ms < deadline_ms && !connection->channel.await_input(now_ms + kLookMs)) continue;
-    status = connection->advance(deadline_ms);
-    deadline_ms = base::boot_ms() + timeout_ms_;
+base::Result<std::optional<std::string>> GrpcClient::receive(std::uint64_t wait_ms) {
+  const std::uint64_t end_ms = base::boot_ms() + wait_ms;
+  for (Call& open = connection_->call;;) {
+    if (auto message = next_message(open.reply.message)) return message;
+    if (open.ended || open.reply.code >= 0)
+      return base::Status(base::Code::kUnavailable, "the call has ended: " + open.reply.text);
+    if (!connection_->channel.await_input(end_ms)) return std::optional<std::string>();
+    const base::Status status = connection_->advance(base::boot_ms() + timeout_ms_);
+    if (!status.is_ok()) return status;
   }
-  return status;
 }
 
 }  // namespace etcd::source

@@ -1,11 +1,10 @@
-// Makes calls of gRPC that have one request, one call at a time. One thread.
+// Makes calls of gRPC, one call at a time. One thread.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <memory>
-#include <stop_token>
+#include <optional>
 #include <string>
 
 #include "base/status.h"
@@ -25,7 +24,10 @@ class GrpcClient {
   /// Bounds the memory that a server can make this process use.
   static constexpr std::size_t kMostReplyBytes = 64 << 20;
 
-  GrpcClient(Endpoint endpoint, std::uint32_t timeout_ms);
+  /// The server may send `window_bytes` that were not received yet. With the usual window of
+  /// HTTP/2, a far server would wait for a round trip after each 64 KiB.
+  GrpcClient(Endpoint endpoint, std::uint32_t timeout_ms,
+             std::uint32_t window_bytes = kMostReplyBytes);
   ~GrpcClient();
 
   /// Connects first if there is no connection. `token` proves who calls, and may be empty. An error
@@ -36,21 +38,18 @@ class GrpcClient {
   /// Does nothing if there is a connection. Errors: those of Channel.
   base::Status connect();
 
-  /// Returns whether more responses are wanted.
-  using TakeResponse = std::function<bool(const std::string& message)>;
-  /// Sends the request on a stream that stays open, and hands over the responses. Returns when
-  /// either side has ended it, or on `stop`. Closes the connection. Errors: as call(); the timeout
-  /// bounds each silence.
-  base::Status stream(const std::string& path, const std::string& request,
-                      const std::stop_token& stop, const TakeResponse& take);
+  // A call in steps, for a stream or for an answer that may never come. It ends with this object.
+  // Errors: as call(). After one, only begin() may follow.
+  base::Status begin(const std::string& path, const std::string& token = "");
+  base::Status send(const std::string& request, bool is_last = false);
+  /// The next response; nothing if none arrives within `wait_ms`. The end of the call is an error.
+  base::Result<std::optional<std::string>> receive(std::uint64_t wait_ms);
 
  private:
   struct Connection;
-  base::Status submit(const std::string& path, const std::string& request, const std::string& token,
-                      bool stays_open);
 
   const Endpoint endpoint_;
-  const std::uint32_t timeout_ms_;
+  const std::uint32_t timeout_ms_, window_bytes_;
   std::unique_ptr<Connection> connection_;  // null: there is none
 };
 

@@ -4,6 +4,7 @@
 #include <memory>
 #include <vector>
 
+#include "jepsen/actors/watch_log.h"
 #include "jepsen/api.h"
 #include "jepsen/harness.h"
 #include "jepsen/workload.h"
@@ -16,30 +17,28 @@ class Watches {
  public:
   Watches(Harness& harness, Api& api, const Workload& workload, std::uint64_t from);
 
-  /// The feed has told of all revisions up to this one.
-  std::uint64_t fed() const { return fed_; }
+  Revisions& revisions() { return revisions_; }
   /// Waits until all were told of this revision, ends them, and writes down how far the feed has
   /// told. Without that, nobody would miss what follows its last change.
   void reach(std::uint64_t revision);
 
  private:
   struct Watch {
-    std::string name, node;
-    std::optional<std::size_t> member;
+    WatchLog log;
+    std::unique_ptr<WatchStream> stream;
     std::uint64_t told = 0;
   };
   void begin(Watch& watch, std::uint64_t from);
-  void take(Watch& watch, const client::WatchBatch& batch);
+  void lose_feed(const base::Status& why, base::Revision resume);
   void feed(const client::WatchBatch& batch);
   void note_feed(Value changes, Value others);
 
   Harness& harness_;
-  Api& api_;
   const Workload& workload_;
-  std::uint64_t fed_ = 0;
+  Revisions revisions_;
   std::vector<Watch> watches_;
-  std::vector<std::unique_ptr<Subscription>> subscriptions_;  // also those that have ended
-  std::unique_ptr<Subscription> feed_;
+  std::unique_ptr<WatchStream> feed_;
+  bool is_feed_lost_ = false;
 };
 
 }  // namespace jepsen

@@ -1,10 +1,12 @@
 #include "jepsen/apis/etcd.h"
 
-#include <chrono>
+#include <cerrno>
+#include <cstring>
 #include <thread>
 #include <utility>
 
 #include "jepsen/apis/etcd_messages.h"
+#include "jepsen/apis/etcd_watch.h"
 
 namespace jepsen {
 namespace {
@@ -76,59 +78,6 @@ class EtcdStore final : public Store {
   std::jthread thread_;
 };
 
-class EtcdWatch final : public Subscription {
- public:
-  EtcdWatch(net::Loop& loop, const EtcdMembers& members, WatchOrder order)
-      : loop_(loop),
-        members_(members),
-        order_(std::make_shared<const WatchOrder>(std::move(order))),
-        told_(order_->from - 1),
-        thread_([this](const std::stop_token& stop) { follow(stop); }) {}
-
- private:
-  /// Resumes after the last event whenever the stream breaks or falls silent.
-  void follow(const std::stop_token& stop) {
-    constexpr std::chrono::milliseconds kPause(50);
-    for (std::size_t turn = 0; !stop.stop_requested() && !is_compacted_; ++turn) {
-      if (turn > 0) std::this_thread::sleep_for(kPause);
-      GrpcClient grpc(members_.endpoints[order_->member.value_or(turn % members_.endpoints.size())],
-                      members_.timeout_ms);
-      const EtcdCall call = etcd_watch_call(told_.value + 1, order_->previous, members_.prefix);
-      (void)grpc.stream(call.path, call.request, stop,
-                        [this](const std::string& message) { return take(message); });
-    }
-  }
-
-  bool take(const std::string& message) {
-    EtcdWatchReply reply = etcd_watch_reply_of(message, members_.prefix);
-    if (!reply.events.empty()) {
-      const base::Revision last = reply.events.back().event.item.modify_revision;
-      client::WatchBatch batch{std::exchange(told_, last), last, std::move(reply.events), {}};
-      tell([batch = std::move(batch)](const WatchOrder& order) { order.on_batch(batch); });
-    }
-    is_compacted_ = reply.compacted != 0;
-    if (is_compacted_) {
-      tell([resume = base::Revision(reply.compacted + 1)](const WatchOrder& order) {
-        order.on_end({base::Code::kCompacted, "the store was compacted"}, resume);
-      });
-    }
-    return !reply.has_ended && !is_compacted_;
-  }
-
-  void tell(std::function<void(const WatchOrder&)> task) {
-    loop_.post([order = std::weak_ptr(order_), task = std::move(task)] {
-      if (const auto wanted = order.lock()) task(*wanted);
-    });
-  }
-
-  net::Loop& loop_;
-  const EtcdMembers& members_;
-  const std::shared_ptr<const WatchOrder> order_;
-  base::Revision told_;  // this and the next belong to thread_
-  bool is_compacted_ = false;
-  std::jthread thread_;
-};
-
 }  // namespace
 
 std::vector<std::string> etcdctl_variables(const std::vector<etcd::source::Endpoint>& endpoints) {
@@ -148,8 +97,8 @@ std::unique_ptr<Store> EtcdApi::connect(std::size_t number, bool /*sticks*/) {
   return std::make_unique<EtcdStore>(loop_, members_, (size % 2 == 0 ? number / 4 : number) % size);
 }
 
-std::unique_ptr<Subscription> EtcdApi::watch(WatchOrder order) {
-  return std::make_unique<EtcdWatch>(loop_, members_, std::move(order));
+std::unique_ptr<WatchStream> EtcdApi::open_stream(StreamOptions options) {
+  return open_etcd_stream(loop_, members_, options, threads_);
 }
 
 std::string EtcdApi::name_of(base::MemberId member) const {
@@ -166,14 +115,20 @@ client::Outcome EtcdApi::call(std::size_t member, kv::Operation operation) {
   return outcome;
 }
 
-bool EtcdApi::leads(std::size_t member) {
-  EtcdStore store(loop_, members_, member);
-  bool is_leader = false;
-  (void)loop_.wait(store.send(etcd_status_call()).then([&](const base::Result<GrpcReply>& reply) {
-    is_leader = reply && etcd_member_leads(reply.value());
-  }),
-                   kUntilAnsweredMs);
-  return is_leader;
+EtcdApi::Standing EtcdApi::standing_of(std::size_t member, std::uint32_t timeout_ms) {
+  EtcdMembers hurried = members_;
+  hurried.timeout_ms = timeout_ms;
+  EtcdStore store(loop_, hurried, member);
+  Standing standing = Standing::kSilent;
+  const auto take = [&](const base::Result<GrpcReply>& reply) {
+    if (reply) {
+      standing = etcd_member_leads(reply.value()) ? Standing::kLeads : Standing::kFollows;
+    } else if (reply.status().detail().ends_with(std::strerror(ECONNREFUSED))) {
+      standing = Standing::kRefusesConnections;
+    }
+  };
+  (void)loop_.wait(store.send(etcd_status_call()).then(take), kUntilAnsweredMs);
+  return standing;
 }
 
 }  // namespace jepsen

@@ -7,6 +7,7 @@
 
 #include "etcd/source/channel.h"
 #include "jepsen/api.h"
+#include "jepsen/apis/threads.h"
 #include "net/loop.h"
 
 namespace jepsen {
@@ -27,17 +28,21 @@ class EtcdApi final : public Api {
   EtcdApi(net::Loop& loop, EtcdMembers members) : loop_(loop), members_(std::move(members)) {}
 
   std::unique_ptr<Store> connect(std::size_t number, bool sticks) override;
-  std::unique_ptr<Subscription> watch(WatchOrder order) override;
+  std::unique_ptr<WatchStream> open_stream(StreamOptions options) override;
   std::vector<std::string> member_names() const override { return members_.names; }
   std::string name_of(base::MemberId member) const override;
 
+  const EtcdMembers& members() const { return members_; }
+
+  enum class Standing : std::uint8_t { kLeads, kFollows, kSilent, kRefusesConnections };
   // These two run the loop until one member has answered.
   client::Outcome call(std::size_t member, kv::Operation operation);
-  bool leads(std::size_t member);
+  Standing standing_of(std::size_t member, std::uint32_t timeout_ms);
 
  private:
   net::Loop& loop_;
   const EtcdMembers members_;
+  Threads threads_;  // of the streams
 };
 
 }  // namespace jepsen

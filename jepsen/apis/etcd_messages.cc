@@ -1,5 +1,6 @@
 #include "jepsen/apis/etcd_messages.h"
 
+#include <array>
 #include <utility>
 
 #include "base/excerpt.h"
@@ -13,6 +14,7 @@ namespace {
 namespace pb = etcd::rpc;
 
 constexpr char kRangePath[] = "/etcdserverpb.KV/Range";
+constexpr char kCompactPath[] = "/etcdserverpb.KV/Compact";
 constexpr char kPutPath[] = "/etcdserverpb.KV/Put";
 
 template <class Request>
@@ -26,8 +28,11 @@ void encode_range(const kv::KeyRange& range, const std::string& prefix, Request&
 }
 
 void encode_compare(const kv::Compare& from, const std::string& prefix, pb::Compare& to) {
-  CHECK(from.result == kv::CompareResult::kEqual, "the workloads compare only for equality");
-  to.set_key(prefix + from.key);
+  // In the order of kv::CompareResult.
+  constexpr std::array kResults = {pb::Compare::EQUAL, pb::Compare::NOT_EQUAL, pb::Compare::LESS,
+                                   pb::Compare::GREATER};
+  to.set_result(kResults.at(static_cast<std::size_t>(from.result)));
+  encode_range({from.key, from.end}, prefix, to);
   if (from.target == kv::CompareTarget::kValue) {
     to.set_target(pb::Compare::VALUE);
     to.set_value(from.value);
@@ -43,11 +48,13 @@ void encode_operation(const kv::Operation& from, client::Consistency consistency
                       const std::string& prefix, pb::RequestOp& to) {
   if (const auto* range = std::get_if<kv::RangeOperation>(&from)) {
     encode_range(range->range, prefix, *to.mutable_request_range());
+    to.mutable_request_range()->set_revision(static_cast<std::int64_t>(range->revision.value));
     to.mutable_request_range()->set_keys_only(range->keys_only);
     to.mutable_request_range()->set_serializable(consistency == client::Consistency::kSerializable);
   } else if (const auto* put = std::get_if<kv::PutOperation>(&from)) {
     to.mutable_request_put()->set_key(prefix + put->key);
     to.mutable_request_put()->set_value(put->value);
+    to.mutable_request_put()->set_lease(static_cast<std::int64_t>(put->lease.value));
   } else {
     encode_range(std::get<kv::DeleteOperation>(from).range, prefix,
                  *to.mutable_request_delete_range());
@@ -74,6 +81,7 @@ bool decode_response(const std::string& path, const std::string& message, pb::Tx
   };
   if (path == kRangePath) return decode_single(to.add_responses()->mutable_response_range());
   if (path == kPutPath) return decode_single(to.add_responses()->mutable_response_put());
+  if (pb::CompactionResponse compacted; path == kCompactPath) return decode_single(&compacted);
   return to.ParseFromString(message);
 }
 
@@ -89,6 +97,10 @@ base::Code code_of_refusal(const etcd::source::GrpcReply& reply) {
       return base::Code::kUnauthenticated;
     case etcd::kUnimplemented:
       return base::Code::kUnsupported;
+    case etcd::kOutOfRange:
+      if (reply.text.ends_with("has been compacted")) return base::Code::kCompacted;
+      if (reply.text.ends_with("is a future revision")) return base::Code::kFutureRevision;
+      return base::Code::kTimeout;
     default:
       return reply.text == "etcdserver: too many requests" ? base::Code::kOverloaded
                                                            : base::Code::kTimeout;
@@ -99,6 +111,13 @@ base::Code code_of_refusal(const etcd::source::GrpcReply& reply) {
 
 EtcdCall etcd_call_of(const kv::Transaction& transaction, client::Consistency consistency,
                       const std::string& prefix) {
+  if (transaction.then.size() == 1) {
+    if (const auto* compact = std::get_if<kv::CompactOperation>(&transaction.then.front())) {
+      pb::CompactionRequest request;
+      request.set_revision(static_cast<std::int64_t>(compact->revision.value));
+      return {kCompactPath, request.SerializeAsString()};
+    }
+  }
   pb::TxnRequest request;
   for (const kv::Compare& each : transaction.compares)
     encode_compare(each, prefix, *request.add_compare());
@@ -146,19 +165,75 @@ bool etcd_member_leads(const etcd::source::GrpcReply& status) {
          response.leader() == response.header().member_id();
 }
 
-EtcdCall etcd_watch_call(std::uint64_t from, bool previous, const std::string& prefix) {
+EtcdCall etcd_grant_call(std::uint64_t ttl_s) {
+  pb::LeaseGrantRequest request;
+  request.set_ttl(static_cast<std::int64_t>(ttl_s));
+  return {"/etcdserverpb.Lease/LeaseGrant", request.SerializeAsString()};
+}
+
+std::optional<std::int64_t> etcd_lease_of(const std::string& granted) {
+  pb::LeaseGrantResponse response;
+  if (!response.ParseFromString(granted) || response.id() == 0) return std::nullopt;
+  return response.id();
+}
+
+EtcdCall etcd_revoke_call(std::int64_t lease) {
+  pb::LeaseRevokeRequest request;
+  request.set_id(lease);
+  return {"/etcdserverpb.Lease/LeaseRevoke", request.SerializeAsString()};
+}
+
+EtcdCall etcd_renew_call(std::int64_t lease) {
+  pb::LeaseKeepAliveRequest request;
+  request.set_id(lease);
+  return {"/etcdserverpb.Lease/LeaseKeepAlive", request.SerializeAsString()};
+}
+
+std::optional<std::int64_t> etcd_ttl_of(const std::string& renewed) {
+  pb::LeaseKeepAliveResponse response;
+  if (!response.ParseFromString(renewed)) return std::nullopt;
+  return response.ttl();
+}
+
+EtcdCall etcd_lock_call(const std::string& name, std::int64_t lease, const std::string& prefix) {
+  pb::LockRequest request;
+  request.set_name(prefix + name);
+  request.set_lease(lease);
+  return {"/v3lockpb.Lock/Lock", request.SerializeAsString()};
+}
+
+std::optional<EtcdLock> etcd_lock_of(const std::string& message, const std::string& prefix) {
+  pb::LockResponse response;
+  if (!response.ParseFromString(message) || !response.key().starts_with(prefix))
+    return std::nullopt;
+  return EtcdLock{response.key().substr(prefix.size()),
+                  decode_revision(response.header().revision()).value};
+}
+
+std::string etcd_progress_request() {
+  pb::WatchRequest request;
+  request.mutable_progress_request();
+  return request.SerializeAsString();
+}
+
+std::string etcd_watch_request(std::uint64_t from, bool previous, const std::string& prefix) {
   pb::WatchRequest request;
   pb::WatchCreateRequest& create = *request.mutable_create_request();
   encode_range(all_keys(), prefix, create);
   create.set_start_revision(static_cast<std::int64_t>(from));
   create.set_prev_kv(previous);
-  return {"/etcdserverpb.Watch/Watch", request.SerializeAsString()};
+  return request.SerializeAsString();
 }
 
 EtcdWatchReply etcd_watch_reply_of(const std::string& message, const std::string& prefix) {
   pb::WatchResponse response;
   if (!response.ParseFromString(message)) return {{}, true};
-  EtcdWatchReply reply{{}, response.canceled(), decode_revision(response.compact_revision()).value};
+  EtcdWatchReply reply{{},
+                       response.canceled(),
+                       decode_revision(response.compact_revision()).value,
+                       response.created(),
+                       response.watch_id(),
+                       decode_revision(response.header().revision())};
   for (const pb::Event& each : response.events()) {
     client::WatchEvent told{{0, each.type() == pb::Event::DELETE, decode_item(each.kv(), prefix)},
                             {}};

@@ -3,6 +3,8 @@
 #include <map>
 #include <utility>
 
+#include "base/clock.h"
+
 namespace jepsen {
 namespace {
 
@@ -25,21 +27,32 @@ class NativeStore final : public Store {
   std::unique_ptr<client::Client> client_;
 };
 
-class NativeWatch final : public Subscription {
+class NativeStream final : public WatchStream {
  public:
-  NativeWatch(net::Loop& loop, const client::Options& options, WatchOrder order)
-      : watcher_(loop, options) {
+  NativeStream(net::Loop& loop, const client::Options& options)
+      : loop_(loop), watcher_(loop, options) {}
+
+  void add(WatchOrder order) override {
     const kv::KeyRange all{std::string(1, '\x01'), std::string(kv::kToTheEnd)};
-    (void)watcher_.watch(
-        {all, base::Revision(order.from), order.previous},
-        [take = std::move(order.on_batch)](const client::WatchBatch& batch) -> kj::Promise<void> {
-          take(batch);
-          return kj::READY_NOW;
-        },
-        std::move(order.on_end));
+    const auto on_batch =
+        [this, take = std::move(order.on_batch)](client::WatchBatch&& batch) -> kj::Promise<void> {
+      if (const std::uint64_t now_ms = base::boot_ms(); now_ms < reads_from_ms_) {
+        return loop_.timer()
+            .afterDelay((reads_from_ms_ - now_ms) * kj::MILLISECONDS)
+            .then([take, batch = std::move(batch)] { take(batch); });
+      }
+      take(batch);
+      return kj::READY_NOW;
+    };
+    (void)watcher_.watch({all, base::Revision(order.from), order.previous}, on_batch,
+                         std::move(order.on_end));
   }
+  void ask_for_progress() override { watcher_.request_progress(); }
+  void stop_reading(std::uint64_t ms) override { reads_from_ms_ = base::boot_ms() + ms; }
 
  private:
+  net::Loop& loop_;
+  std::uint64_t reads_from_ms_ = 0;
   client::Watcher watcher_;
 };
 
@@ -62,9 +75,11 @@ class NativeApi final : public Api {
     options.seed = how_.seed * 1000 + number + 1;
     return std::make_unique<NativeStore>(cluster_.loop(), options);
   }
-  std::unique_ptr<Subscription> watch(WatchOrder order) override {
-    const client::Options options = options_at(order.member);
-    return std::make_unique<NativeWatch>(cluster_.loop(), options, std::move(order));
+  std::unique_ptr<WatchStream> open_stream(StreamOptions asked) override {
+    constexpr std::uint32_t kHourMs = 3'600'000;
+    client::Options options = options_at(asked.member);
+    if (asked.is_patient) options.silence_ms = kHourMs;
+    return std::make_unique<NativeStream>(cluster_.loop(), options);
   }
   std::vector<std::string> member_names() const override { return cluster_.names(); }
   std::string name_of(base::MemberId member) const override {

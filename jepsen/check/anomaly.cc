@@ -1,6 +1,7 @@
 #include "jepsen/check/anomaly.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <utility>
 
@@ -60,6 +61,11 @@ class Observation {
              (witness.empty() || at(other.first).invoked > at(witness[0]).returned);
     });
     if (newer == others_.end()) return true;
+    // If a read has shown the newer value, the proof also needs the write of that value.
+    if (const auto writer = written_.at(newer->second);
+        writer != newer->first &&
+        std::ranges::none_of(history_.micros_of(at(newer->first)), &Micro::writes))
+      witness.push_back(writer);
     witness.push_back(newer->first);
     const std::string overwritten = ", which was overwritten before the call began";
     // Either of the two may be wrong. Revisions tell which.
@@ -88,7 +94,7 @@ class Observation {
       if (other.end == End::kFail && is_in_time) failed_.push_back(number);
     }
     if (micro.writes() && other.end != End::kFail && other.invoked < reader.invoked)
-      written_.insert(micro.value);
+      written_.insert_or_assign(micro.value, number);
     if (other.end != End::kOk || other.stale || micro.value == value_) return;
     if (micro.kind == Kind::kCas && micro.expected == value_ && other.returned < reader.returned)
       swappers_.push_back(number);
@@ -105,7 +111,7 @@ class Observation {
   /// Left another value, and ended before the reader began. A value that nobody has written
   /// overwrites nothing.
   std::vector<std::pair<std::uint32_t, std::int64_t>> others_;
-  std::set<std::int64_t> written_;  // by calls that began before the reader
+  std::map<std::int64_t, std::uint32_t> written_;  // by the last call that began before the reader
   bool writes_it_later_ = false;
 };
 

@@ -71,6 +71,7 @@ std::vector<Episode> episodes_of(const History& history) {
       episode.fault = text(note.value, "fault");
       episode.targets = text(note.value, "targets");
       episode.bound_ms = number(note.value, "bound_ms");
+      episode.overlaps = number(note.value, "overlaps") != 0;
       episode.begin_ns = note.time_ns;
       continue;
     }
@@ -130,7 +131,8 @@ Finding check_availability(const History& history, const std::vector<Episode>& e
       finding.why = "the run ended during " + episode.fault + " of " + episode.targets;
       continue;
     }
-    if (episode.proofs.empty() && !episode.skipped &&
+    // Without a majority, nothing may reach the disk or the link that the fault has broken.
+    if (episode.proofs.empty() && !episode.skipped && !episode.overlaps &&
         fails("ineffective fault: ", episode, "the member shows no sign of it",
               why_starved(history, episode.begin_ns, episode.end_ns, UINT64_MAX)))
       return finding;

@@ -18,8 +18,9 @@ namespace jepsen {
 struct Episode {
   std::string fault, targets;
   std::uint64_t begin_ns = 0, end_ns = 0;
-  bool ended = false;    // whether the fault was ended; false: the run died before that
-  bool skipped = false;  // whether the fault could not be injected after all
+  bool ended = false;     // whether the fault was ended; false: the run died before that
+  bool skipped = false;   // whether the fault could not be injected after all
+  bool overlaps = false;  // it began while another one lasted
   std::uint64_t bound_ms = 0;
   std::vector<std::string> proofs;
   std::uint64_t writes = 0;  // how many succeeded while it lasted

@@ -90,8 +90,12 @@ Finding check_run(const History& history) {
   finding.verdict = history.ended ? Verdict::kValid : Verdict::kUnknown;
   finding.why = history.ended ? "completed; all members recovered, and none exited unexpectedly"
                               : "the run did not complete";
-  if (history.ended && history.about.contains("endpoints"))
-    finding.why = "completed; all members recovered, and the test keys were removed";
+  if (history.ended && history.about.contains("endpoints")) {
+    const bool has_left_keys = std::ranges::count(history.notes, "keys-left", &Event::f) > 0;
+    finding.why = has_left_keys
+                      ? "completed; all members recovered, but the test keys remain"
+                      : "completed; all members recovered, and the test keys were removed";
+  }
   std::string reasons;
   for (const Event& note : history.notes)
     if (note.f == "abandoned") reasons += (reasons.empty() ? "" : "; ") + note.value.text;
@@ -114,6 +118,20 @@ void note_limits(const History& history, Judgement& judgement) {
     remarks.emplace_back(
         "--serializable-reads: the store may answer with old data, and the checkers do not allow "
         "for that");
+  for (std::string& each : remarks_on_cases(history)) remarks.push_back(std::move(each));
+  if (history.about.contains("spares_store"))
+    remarks.emplace_back(
+        "left out: compactions, and writes that read a compacted or future revision. They can "
+        "damage the store, so they need --allow-damage");
+  if (history.about.contains("new_leases"))
+    remarks.emplace_back("left out: a second Lock with the same lease, which needs --repeat-locks");
+  for (const Event& note : history.notes) {
+    if (note.f == "keys-left") remarks.push_back(note.value.text);
+    if (const Value* after = note.value.find("after"); note.f == "feed-lost" && after != nullptr)
+      remarks.push_back("not checked: watches and exactly-once writes after revision " +
+                        std::to_string(after->number) +
+                        ", because somebody else compacted the store");
+  }
   if (history.about.empty() || history.has_all_writes()) return;
   if (history.about.contains("command"))
     remarks.emplace_back(
@@ -182,7 +200,8 @@ class Judge {
     judgement_.episodes = episodes_of(history_);
     judgement_.outcomes = resolve_unknown(history_, options_.initial);
     auto feed = read_feed(history_);
-    if (!feed.is_ok()) {
+    const bool has_feed = feed.is_ok();
+    if (!has_feed) {
       Finding finding;
       finding.checker = "feed";
       finding.verdict = Verdict::kInvalid;
@@ -201,8 +220,10 @@ class Judge {
     if (shape.lists) take(check_appends(history_));
     if (shape.sets) take(check_sets(history_));
     take(check_exactly_once(history_, feed.value()));
-    take(check_watches(history_, feed.value()));
-    take(check_locks(history_));
+    // A feed that cannot be read would make each event of a watch look wrong.
+    if (has_feed)
+      for (Finding& each : check_watches(history_, feed.value())) take(std::move(each));
+    for (Finding& each : check_locks(history_)) take(std::move(each));
     take(check_leases(history_));
     if (!observed.anything) withhold_passes(advice_on_empty(history_, observed, counts_nil));
     take(check_availability(history_, judgement_.episodes, options_.time_scale));
@@ -263,6 +284,12 @@ class Judge {
     }
     judgement_.verdict = worst == nullptr ? Verdict::kEmpty : worst->verdict;
     if (worst != nullptr) judgement_.why = worst->checker + ": " + worst->why;
+    for (const Finding& finding : judgement_.findings) {
+      const std::string kind = anomaly_of(finding);
+      if (finding.verdict == Verdict::kInvalid &&
+          std::ranges::count(judgement_.anomalies, kind) == 0)
+        judgement_.anomalies.push_back(kind);
+    }
     const bool is_safe = std::ranges::all_of(judgement_.findings, [](const Finding& finding) {
       return !is_about_safety(finding) || finding.verdict == Verdict::kValid;
     });

@@ -42,9 +42,10 @@ inline constexpr std::size_t kStatesBesideRevisions = 200'000;
 
 struct Judgement {
   Verdict verdict = Verdict::kEmpty;
-  std::string why;                 // comes from the finding that decided
-  std::vector<Finding> findings;   // from all checkers that had something to check
-  std::vector<std::string> calls;  // how those of each `f` have ended
+  std::string why;                     // comes from the finding that decided
+  std::vector<Finding> findings;       // from all checkers that had something to check
+  std::vector<std::string> anomalies;  // each kind that a checker has found, once
+  std::vector<std::string> calls;      // how those of each `f` have ended
   Outcomes outcomes;
   std::vector<Episode> episodes;
   std::vector<std::string> remarks;  // what was left out or assumed

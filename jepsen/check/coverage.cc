@@ -86,7 +86,7 @@ std::uint64_t past_buffered_lines(const History& history, std::uint64_t at_ns) {
 std::string why_blind(const History& history, const std::vector<Episode>& episodes,
                       const Observed& observed) {
   if (episodes.empty()) return "";
-  const Episode& last = episodes.back();
+  const Episode& last = *std::ranges::max_element(episodes, {}, &Episode::end_ns);
   const std::string healed =
       " the last fault (" + last.fault + ") was healed at " + seconds(last.end_ns);
   if (observed.first_effect_ns > last.end_ns)
@@ -113,6 +113,23 @@ std::string why_blind(const History& history, const std::vector<Episode>& episod
     return "no process contended for a held lock after" + healed;
   if ((!tests_lock || observed.last_read_ns) && observed.last_read_ns <= from_ns)
     return "no call read a written key after" + healed;
+  return "";
+}
+
+/// The part `field` of the note `cases`; nil if there is none.
+Value cases_of(const History& history, const char* field) {
+  const auto note = std::ranges::find(history.notes, "cases", &Event::f);
+  const Value* found = note == history.notes.end() ? nullptr : note->value.find(field);
+  return found == nullptr ? Value::nil() : *found;
+}
+
+/// A hard case that the workload was meant to cause, and did not. Empty: there is none.
+std::string missing_case(const History& history) {
+  const Value met = cases_of(history, "met"), demanded = cases_of(history, "demanded");
+  for (const Value& name : demanded.items) {
+    const Value* times = met.find(name.text);
+    if (times == nullptr || times->number == 0) return name.text;
+  }
   return "";
 }
 
@@ -198,7 +215,10 @@ Finding check_coverage(const History& history, const std::vector<Episode>& episo
     return weak("only " + count_of(answered.size(), "member") + " served calls");
   const bool shared_keys = history.keys.size() * 20 < history.size();
   if (shared_keys && contended < kContendedPermille)
-    return weak("only " + percent(contended) + " of the writes were contended");
+    return weak("only " + percent(contended) +
+                " of the writes were contended; raise --clients, or lower --keys");
+  if (const std::string missing = missing_case(history); !missing.empty())
+    return weak("the run never met " + missing + "; raise --duration");
   if (const std::string missing = missing_fault(history, episodes); !missing.empty())
     return weak(missing + " was asked for, and never happened");
   if (const std::string idle = idle_fault(episodes); !idle.empty())
@@ -209,6 +229,21 @@ Finding check_coverage(const History& history, const std::vector<Episode>& episo
                 percent(contended) + " of writes contended; " + percent(unknown_permille) +
                 " of calls indeterminate";
   return finding;
+}
+
+std::vector<std::string> remarks_on_cases(const History& history) {
+  const Value all = cases_of(history, "met");
+  std::string met, unmet;
+  for (std::size_t i = 0; i + 1 < all.items.size(); i += 2) {
+    const std::int64_t times = all.items[i + 1].number;
+    std::string& list = times > 0 ? met : unmet;
+    list += (list.empty() ? "" : "; ") + all.items[i].text;
+    if (times > 0) list += " (" + std::to_string(times) + ")";
+  }
+  std::vector<std::string> remarks;
+  if (!met.empty()) remarks.push_back("hard cases met: " + met);
+  if (!unmet.empty()) remarks.push_back("hard cases not met: " + unmet);
+  return remarks;
 }
 
 std::string remark_on_early_exit(const History& history) {

@@ -1,5 +1,6 @@
 #include "jepsen/check/exactly_once.h"
 
+#include <algorithm>
 #include <unordered_map>
 
 #include "jepsen/check/written.h"
@@ -22,6 +23,23 @@ Finding wrong(const History& history, std::string why, std::vector<std::uint32_t
 
 std::string at(std::uint64_t revision) {
   return "at revision " + std::to_string(revision);
+}
+
+/// The feed lacks this write. If a crash has undone an earlier write that the feed had told of, the
+/// store has used that revision again, and it is the earlier write that is lost.
+Finding lost(const History& history, const std::vector<Fate>& fates, std::uint32_t missing) {
+  const Operation& later = history.operations[missing];
+  for (const Fate& fate : fates) {
+    const Operation& earlier = history.operations[fate.operation];
+    if (later.revision == 0 || fate.revision != later.revision || earlier.end != End::kOk ||
+        earlier.returned > later.invoked)
+      continue;
+    return wrong(history,
+                 "lost write: it was acknowledged " + at(fate.revision) +
+                     ", and then the store gave that revision to a later write",
+                 {missing, fate.operation});
+  }
+  return wrong(history, "lost write: it was acknowledged, but never applied", {missing});
 }
 
 }  // namespace
@@ -65,15 +83,18 @@ Finding check_exactly_once(const History& history, const Feed& feed) {
       return wrong(history, "unexpected write: a failed write was applied " + at(change.revision),
                    {fate.operation});
   }
-  for (const auto& [written, fate] : fates) {
+  std::vector<Fate> in_order;
+  for (const auto& [written, fate] : fates) in_order.push_back(fate);
+  std::ranges::sort(in_order, {}, &Fate::operation);
+  for (const Fate& fate : in_order) {
     const Operation& operation = history.operations[fate.operation];
     if (operation.end != End::kOk) continue;
     ++finding.checked;
     // If the run came to no end, a write without a revision may lie beyond the feed.
-    const bool is_covered = operation.revision != 0 ? operation.revision <= feed.end
-                                                    : history.ended || history.about.empty();
-    if (fate.revision == 0 && is_covered)
-      return wrong(history, "lost write: it was acknowledged, but never applied", {fate.operation});
+    const bool is_covered = operation.revision != 0
+                                ? operation.revision <= feed.end
+                                : (history.ended || history.about.empty()) && !feed.is_lost;
+    if (fate.revision == 0 && is_covered) return lost(history, in_order, fate.operation);
     if (fate.revision != 0 && operation.revision != 0 && operation.revision != fate.revision)
       return wrong(history,
                    "wrong revision: a write was acknowledged with another revision than it has, " +

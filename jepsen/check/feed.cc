@@ -29,6 +29,7 @@ base::Result<Feed> read_feed(History& history) {
   std::map<std::string, std::uint32_t> keys;
   for (std::uint32_t i = 0; i < history.keys.size(); ++i) keys[history.keys[i]] = i;
   for (const Event& note : history.notes) {
+    feed.is_lost = feed.is_lost || note.f == "feed-lost";
     if (note.f != "feed") continue;
     const Value* end = note.value.find("end");
     const Value* changes = note.value.find("changes");
@@ -43,7 +44,8 @@ base::Result<Feed> read_feed(History& history) {
       if (added) history.keys.push_back(key->first);
       const auto revision = static_cast<std::uint64_t>(each.items[0].number);
       if (!feed.changes.empty() && feed.changes.back().revision > revision)
-        return Status(Code::kCorrupt, "the feed goes back at revision " + std::to_string(revision));
+        return Status(Code::kCorrupt, "reordered event: the feed goes back at revision " +
+                                          std::to_string(revision));
       feed.changes.push_back({revision, key->second, each.items[2].number});
     }
     for (const Value& each : others->items)

@@ -24,6 +24,7 @@ struct Change {
 struct Feed {
   bool known = false;
   std::uint64_t end = 0;  // the feed tells of all revisions up to this one
+  bool is_lost = false;   // somebody else has compacted the changes after `end`
   std::vector<Change> changes;
   std::vector<std::uint64_t> others;  // revisions that changed nothing in this history
   bool explains(std::uint64_t revision) const;

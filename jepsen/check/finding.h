@@ -19,11 +19,17 @@ Verdict worse(Verdict a, Verdict b);
 struct Finding {
   std::string checker;
   Verdict verdict = Verdict::kValid;
-  std::string why;                     // "ANOMALY: a sentence"; if valid: what that rests on
-  std::vector<std::string> words;      // if invalid: the contradiction, step by step
-  std::vector<std::uint32_t> witness;  // if invalid: the few operations that contradict each other
-  std::uint64_t checked = 0;           // how many operations
+  std::string why{};                 // "ANOMALY: a sentence"; if valid: what that rests on
+  std::vector<std::string> words{};  // if invalid: the contradiction, step by step
+  std::vector<std::uint32_t>
+      witness{};              // if invalid: the few operations that contradict each other
+  std::uint64_t checked = 0;  // how many operations
 };
+
+/// The kind of anomaly with which an invalid finding begins, such as "stale read".
+inline std::string anomaly_of(const Finding& finding) {
+  return finding.why.substr(0, finding.why.find(':'));
+}
 
 /// "1 fault", "2 faults".
 std::string count_of(std::uint64_t count, const std::string& noun);

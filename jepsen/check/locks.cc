@@ -1,5 +1,6 @@
 #include "jepsen/check/locks.h"
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <utility>
@@ -18,7 +19,7 @@ std::string name(const Event& note, const char* key) {
   return value->is_int() ? std::to_string(value->number) : value->text;
 }
 
-/// Goes through all notes, and stops at the first one that is wrong.
+/// Goes through all notes.
 class Notes {
  public:
   Notes(const History& history, std::string checker) : history_(history) {
@@ -31,8 +32,9 @@ class Notes {
     finding_.why = why;
     for (const std::size_t place : places) {
       const Event& note = history_.notes[place];
+      const std::uint64_t token = number(note, "token");
       finding_.words.push_back(note.actor + " " + note.f + " at " + seconds(note.time_ns) +
-                               ", token " + std::to_string(number(note, "token")));
+                               (token == 0 ? "" : ", token " + std::to_string(token)));
     }
     return false;
   }
@@ -44,16 +46,27 @@ class Locks final : private Notes {
  public:
   explicit Locks(const History& history) : Notes(history, "lock") {}
 
-  Finding run() {
+  std::vector<Finding> run() {
+    std::vector<Finding> anomalies;
+    const auto keep = [&] {
+      Finding found = std::exchange(finding_, Finding{.checker = finding_.checker});
+      if (std::ranges::count(anomalies, anomaly_of(found), anomaly_of) == 0)
+        anomalies.push_back(std::move(found));
+    };
     for (std::size_t i = 0; i < history_.notes.size(); ++i)
-      if (!take(i)) return finding_;
+      if (!take(i)) keep();
     // If the run died, nobody may have had the time to take the lock.
     for (const auto& [name, lock] : locks_) {
       if (!lock.last_turn || !history_.ended) continue;
       (void)fail("deadlock: nobody could take the lock any more, although all faults had ended",
                  {*lock.last_turn});
-      return finding_;
+      keep();
     }
+    return anomalies.empty() ? std::vector{summary()} : anomalies;
+  }
+
+ private:
+  Finding summary() {
     finding_.checked = acquired_ + resources_ + fenced_;
     if (acquired_ == 0) {
       finding_.verdict = Verdict::kEmpty;
@@ -66,13 +79,15 @@ class Locks final : private Notes {
     return finding_;
   }
 
- private:
   struct Lock {
     std::optional<std::size_t> holder;            // the note of who holds it now
     std::map<std::uint64_t, std::size_t> tokens;  // the note of the acquisition of each token
     std::optional<std::size_t> visitor;  // the note of the last one that the resource admitted
     std::map<std::uint64_t, std::size_t> written;  // the note of each fenced write, by revision
     std::optional<std::size_t> last_turn;  // since this note, somebody must take the lock once more
+    /// For each waiter that revokes its lease: the note of the one who has held the lock meanwhile,
+    /// and the waiter's own last note.
+    std::map<std::string, std::pair<std::size_t, std::size_t>> shut_out;
   };
 
   bool take(std::size_t i) {
@@ -82,6 +97,12 @@ class Locks final : private Notes {
     if (note.f == "released" || note.f == "lost") {
       Lock& lock = locks_[name(note, "lock")];
       if (lock.holder && history_.notes[*lock.holder].actor == note.actor) lock.holder.reset();
+    } else if (note.f == "revoking" || note.f == "revoked" || note.f == "answered") {
+      return lose_lease(locks_[name(note, "lock")], i);
+    } else if (note.f == "robbed") {
+      const Lock& lock = locks_[name(note, "lock")];
+      return fail("lost lock: the key of a holder is gone, although its lease lasts",
+                  {lock.holder.value_or(i), i});
     } else if (note.f == "resource") {
       return visit(locks_[name(note, "lock")], i);
     } else if (note.f == "fenced") {
@@ -93,9 +114,9 @@ class Locks final : private Notes {
   bool acquire(Lock& lock, std::size_t i) {
     ++acquired_;
     const std::uint64_t token = number(history_.notes[i], "token");
-    if (lock.holder)
-      return fail("mutual exclusion violated: two processes hold one lock at once",
-                  {*lock.holder, i});
+    lock.last_turn.reset();
+    if (const auto before = std::exchange(lock.holder, i))
+      return fail("mutual exclusion violated: two processes hold one lock at once", {*before, i});
     if (!lock.tokens.empty() && lock.tokens.rbegin()->first >= token)
       return fail("fencing violated: a later acquisition has no higher token",
                   {lock.tokens.rbegin()->second, i});
@@ -107,8 +128,22 @@ class Locks final : private Notes {
               std::to_string(after->first),
           {i, after->second});
     lock.tokens[token] = i;
-    lock.holder = i;
-    lock.last_turn.reset();
+    return true;
+  }
+
+  /// A late answer alone proves nothing, since the waiter may have had the lock before its lease
+  /// ended. It cannot have if one other holder had the lock during the whole revoke.
+  bool lose_lease(Lock& lock, std::size_t i) {
+    const Event& note = history_.notes[i];
+    const auto before = lock.shut_out.extract(note.actor);
+    if (note.f == "answered") {
+      return !before || fail(
+                            "lock without a lease: a waiter got the lock, although its lease had "
+                            "ended while another held it",
+                            {before.mapped().first, before.mapped().second, i});
+    }
+    if (lock.holder && (note.f == "revoking" || (before && before.mapped().first == lock.holder)))
+      lock.shut_out[note.actor] = {*lock.holder, i};
     return true;
   }
 
@@ -211,7 +246,7 @@ class Leases final : private Notes {
 
 }  // namespace
 
-Finding check_locks(const History& history) {
+std::vector<Finding> check_locks(const History& history) {
   return Locks(history).run();
 }
 

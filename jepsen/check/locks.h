@@ -15,15 +15,20 @@ namespace jepsen {
 ///   resource {admitted}      it used the outside resource, which admitted or refused it
 ///   fenced {applied}         it wrote with its token as a fence; the note's `revision` is that of
 ///                            the write
+///   robbed                   its key is gone, although its lease lasts
+///   revoking, revoked        it waits for the lock, and begins or ends to revoke its lease
+///   answered                 after that, it was told that it has the lock
 ///   last-turn                all faults have ended, and the run waits for one more acquisition
 /// This must hold:
 /// - by the holders' own account, no two of them hold a lock at the same time;
 /// - each token has one holder, and a later acquisition has a higher token;
 /// - the resource admits nobody after it has admitted a higher token;
 /// - no write with a token happens after somebody has acquired the lock with the next token;
+/// - nobody is robbed, and nobody gets the lock whose lease has ended while another held it;
 /// - once all faults have ended, somebody acquires the lock again.
-/// kEmpty: nobody acquired a lock.
-Finding check_locks(const History& history);
+/// Returns one finding for each kind of anomaly, or else a single one. kEmpty: nobody acquired a
+/// lock.
+std::vector<Finding> check_locks(const History& history);
 
 /// The notes about a lease have the value {lease}, and further fields:
 ///   granted, renewed {ttl_ms asked_ns}   the call that began at asked_ns keeps it for ttl_ms

@@ -230,10 +230,15 @@ bool Replay::reads_hold(Number number) {
       std::string what = history_.values.name(cell.value);
       if (collections_.contains(micro.key))
         what = std::to_string(cell.elements.size()) + " elements, the last of them " + what;
+      const bool is_same_value = micro.kind != Kind::kCas && !micro.has_list() &&
+                                 micro.value == cell.value && micro.modified != cell.modified &&
+                                 micro.modified != 0;
+      const std::string read = is_same_value ? "the read says that it was written at revision " +
+                                                   std::to_string(micro.modified)
+                                             : "something else was read";
       return fail("inconsistent read: at revision " + std::to_string(operation.revision) +
                       " the key " + history_.key_name(micro.key) + " held " + what +
-                      ", written at revision " + std::to_string(cell.modified) +
-                      ", and something else was read",
+                      ", written at revision " + std::to_string(cell.modified) + ", and " + read,
                   std::move(witness));
     }
     if (micro.writes() && operation.count > 1) {

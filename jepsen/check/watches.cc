@@ -26,7 +26,7 @@ std::uint64_t number(const Value* value) {
 class Watches {
  public:
   Watches(const History& history, const Feed& feed) : history_(history), feed_(feed) {}
-  Finding run();
+  std::vector<Finding> run();
 
  private:
   struct Watch {
@@ -34,27 +34,37 @@ class Watches {
     std::size_t fed = 0;     // the next of the feed's changes that it must be told of
     std::unordered_map<std::string, std::int64_t> values;
     std::uint64_t batches = 0, events = 0;
-    bool begun = false;
+    std::uint64_t from = 0;
+    bool begun = false, has_left = false, has_failed = false;
   };
   bool begin(Watch& watch, std::size_t place);
   bool take(Watch& watch, std::size_t place);
   bool take_event(Watch& watch, const Told& told, std::size_t place);
-  bool nothing_left_out(Watch& watch, std::uint64_t to, std::size_t place);
-  bool reaches_the_end();
+  bool nothing_left_out(Watch& watch, std::uint64_t to, const std::string& how, const char* anomaly,
+                        std::size_t place);
+  void reach_the_end();
+  /// If the run died, it did not wait until the feed and the watches had caught up.
+  bool is_feed_whole() const { return history_.ended && !feed_.is_lost; }
   bool fail(const std::string& what, std::size_t place, const char* anomaly = "wrong event");
 
   const History& history_;
   const Feed& feed_;
   std::map<std::string, Watch> watches_;
-  Finding finding_;
+  std::vector<Finding> anomalies_;  // the first of each kind
 };
 
 bool Watches::fail(const std::string& what, std::size_t place, const char* anomaly) {
   const Event& note = history_.notes[place];
-  finding_.verdict = Verdict::kInvalid;
-  finding_.why = anomaly + (": " + note.actor) + ": " + what;
-  finding_.words.push_back(note.actor + (note.node.empty() ? "" : ", at " + note.node) + ", at " +
-                           seconds(note.time_ns) + ": " + what);
+  const auto is_of_this_kind = [&](const Finding& each) { return anomaly_of(each) == anomaly; };
+  if (std::ranges::any_of(anomalies_, is_of_this_kind)) return false;
+  Finding& finding = anomalies_.emplace_back();
+  finding.checker = "watch";
+  finding.verdict = Verdict::kInvalid;
+  finding.why = anomaly + (": " + note.actor) + ": " + what;
+  const std::string who = note.actor + (note.node.empty() ? "" : ", at " + note.node);
+  if (const std::uint64_t from = watches_[note.actor].from; from != 0)
+    finding.words.push_back(who + " watches from revision " + std::to_string(from) + " on");
+  finding.words.push_back(who + ", at " + seconds(note.time_ns) + ": " + what);
   return false;
 }
 
@@ -64,6 +74,7 @@ bool Watches::begin(Watch& watch, std::size_t place) {
     return fail("it begins anew at revision " + std::to_string(from) + ", which it had received",
                 place);
   watch.begun = true;
+  watch.from = from;
   watch.told = from == 0 ? 0 : from - 1;
   watch.values.clear();
   for (watch.fed = 0;
@@ -78,8 +89,9 @@ bool Watches::begin(Watch& watch, std::size_t place) {
 bool Watches::take_event(Watch& watch, const Told& told, std::size_t place) {
   const std::string what =
       "revision " + std::to_string(told.revision) + ", " + told.key + " = " + text(told.value);
-  // If the run died, the feed may end before the watch.
-  if (told.revision > feed_.end && !history_.ended) return true;
+  if (told.revision > feed_.end && !is_feed_whole()) return true;
+  if (!nothing_left_out(watch, told.revision - 1, "it received " + what + ",", "lost event", place))
+    return false;
   if (watch.fed >= feed_.changes.size()) return fail(what + " is not in the change feed", place);
   const Change& change = feed_.changes[watch.fed];
   const std::string& key = history_.key_name(change.key);
@@ -100,14 +112,21 @@ bool Watches::take_event(Watch& watch, const Told& told, std::size_t place) {
   return true;
 }
 
-bool Watches::nothing_left_out(Watch& watch, std::uint64_t to, std::size_t place) {
-  if (watch.fed < feed_.changes.size() && feed_.changes[watch.fed].revision <= to &&
-      to <= feed_.end)
-    return fail("it reached revision " + std::to_string(to) + " without the event of " +
-                    history_.key_name(feed_.changes[watch.fed].key) + " at revision " +
-                    std::to_string(feed_.changes[watch.fed].revision),
-                place, "lost event");
-  return true;
+bool Watches::nothing_left_out(Watch& watch, std::uint64_t to, const std::string& how,
+                               const char* anomaly, std::size_t place) {
+  const auto first = feed_.changes.begin() + static_cast<std::ptrdiff_t>(watch.fed);
+  const auto end = std::find_if(first, feed_.changes.end(),
+                                [to](const Change& each) { return each.revision > to; });
+  if (first == end) return true;
+  const bool only_deletes =
+      std::all_of(first, end, [](const Change& each) { return each.value == kAbsent; });
+  const bool is_event = std::string_view(anomaly) == "lost event";
+  const auto others = static_cast<std::uint64_t>(end - first - 1);
+  return fail(how + " without the " + (first->value == kAbsent ? "delete" : "event") + " of " +
+                  history_.key_name(first->key) + " at revision " +
+                  std::to_string(first->revision) +
+                  (others == 0 ? "" : ", and " + count_of(others, "later change")),
+              place, is_event && only_deletes ? "lost delete" : anomaly);
 }
 
 bool Watches::take(Watch& watch, std::size_t place) {
@@ -120,7 +139,13 @@ bool Watches::take(Watch& watch, std::size_t place) {
     return fail("a batch follows revision " + std::to_string(previous) +
                     ", and the last one ended at " + std::to_string(watch.told),
                 place);
-  if (revision < previous) return fail("a batch goes back", place);
+  const bool is_progress = events->items.empty();
+  const std::string reached =
+      (is_progress ? "it was told of progress to revision " : "it reached revision ") +
+      std::to_string(revision);
+  if (is_progress && revision < previous)
+    return fail(reached + ", so it would resume before revision " + std::to_string(previous + 1),
+                place, "backward progress");
   ++watch.batches;
   const Told* last = nullptr;
   std::vector<Told> all;
@@ -134,56 +159,66 @@ bool Watches::take(Watch& watch, std::size_t place) {
   for (const Told& told : all) {
     const bool in_order = last == nullptr || last->revision < told.revision ||
                           (last->revision == told.revision && last->sub < told.sub);
+    if (told.revision < watch.from)
+      return fail("it received revision " + std::to_string(told.revision), place,
+                  "event before the start");
     if (!in_order || told.revision <= watch.told || told.revision > revision)
-      return fail("out of order: revision " + std::to_string(told.revision), place,
-                  "reordered event");
+      return fail("out of order: revision " + std::to_string(told.revision) + " after " +
+                      std::to_string(last != nullptr ? last->revision : watch.told),
+                  place, "reordered event");
     if (!take_event(watch, told, place)) return false;
     last = &told;
   }
   watch.told = revision;
-  return nothing_left_out(watch, revision, place);
+  return nothing_left_out(watch, revision, reached,
+                          is_progress ? "premature progress" : "lost event", place);
 }
 
-bool Watches::reaches_the_end() {
+void Watches::reach_the_end() {
   for (const auto& [name, watch] : watches_) {
+    if (watch.has_left || watch.has_failed) continue;
     if (watch.told >= feed_.end || watch.fed >= feed_.changes.size()) continue;
     std::size_t last = 0;
     for (std::size_t i = 0; i < history_.notes.size(); ++i)
       if (history_.notes[i].actor == name) last = i;
-    return fail("it never received " + std::to_string(feed_.changes.size() - watch.fed) +
-                    " changes after revision " + std::to_string(watch.told),
-                last, "lost event");
+    (void)fail("it never received " + std::to_string(feed_.changes.size() - watch.fed) +
+                   " changes after revision " + std::to_string(watch.told),
+               last, "lost event");
   }
-  return true;
 }
 
-Finding Watches::run() {
-  finding_.checker = "watch";
+std::vector<Finding> Watches::run() {
   for (std::size_t i = 0; i < history_.notes.size(); ++i) {
     const Event& note = history_.notes[i];
-    if (note.f != "watch" && note.f != "batch") continue;
+    if (note.f != "watch" && note.f != "batch" && note.f != "unwatch") continue;
     Watch& watch = watches_[note.actor];
-    if (!(note.f == "watch" ? begin(watch, i) : take(watch, i))) return finding_;
+    watch.has_left = note.f == "unwatch";
+    if (watch.has_left) watch.values = {};
+    if (watch.has_left || watch.has_failed) continue;
+    watch.has_failed = !(note.f == "watch" ? begin(watch, i) : take(watch, i));
   }
   std::uint64_t batches = 0, events = 0;
   for (const auto& [name, watch] : watches_) batches += watch.batches, events += watch.events;
-  finding_.checked = events;
-  if (events == 0 || !feed_.known) {
-    finding_.verdict = Verdict::kEmpty;
-    finding_.why = events == 0 ? "no watch received an event" : "there is no feed to compare with";
-    return finding_;
+  const bool is_empty = events == 0 || !feed_.known;
+  if (!is_empty && is_feed_whole()) reach_the_end();
+  if (!anomalies_.empty()) return anomalies_;
+  Finding finding;
+  finding.checker = "watch";
+  finding.checked = events;
+  if (is_empty) {
+    finding.verdict = Verdict::kEmpty;
+    finding.why = events == 0 ? "no watch received an event" : "there is no feed to compare with";
+    return {finding};
   }
-  // If the run died, it did not wait until the watches had caught up.
-  if (history_.ended && !reaches_the_end()) return finding_;
-  finding_.why = std::to_string(watches_.size()) + " watches received " + std::to_string(events) +
-                 " events in " + std::to_string(batches) +
-                 " batches; none lost, duplicated or reordered";
-  return finding_;
+  finding.why = std::to_string(watches_.size()) + " watches received " + std::to_string(events) +
+                " events in " + std::to_string(batches) +
+                " batches; none lost, duplicated or reordered";
+  return {finding};
 }
 
 }  // namespace
 
-Finding check_watches(const History& history, const Feed& feed) {
+std::vector<Finding> check_watches(const History& history, const Feed& feed) {
   return Watches(history, feed).run();
 }
 

@@ -14,9 +14,11 @@ namespace jepsen {
 ///   batch  {previous revision events}     events: [[revision sub key value old]…]; if there are
 ///                                         none, this is a mark of progress. old: the value
 ///                                         before; "?" if it is unknown
-/// A watch must have been told exactly what the feed has, from its beginning to its last batch. If
-/// the run came to its end, the watch must also have reached the end of the feed. kEmpty: no watch
-/// was told anything.
-Finding check_watches(const History& history, const Feed& feed);
+///   unwatch                               its client has left
+/// A watch must have been told exactly what the feed has, from its beginning to its last batch. A
+/// mark of progress promises that no event up to its revision is still to come. If the run came to
+/// its end, a watch whose client has not left must also have reached the end of the feed. Returns
+/// one finding for each kind of anomaly, or else a single one. kEmpty: no watch was told anything.
+std::vector<Finding> check_watches(const History& history, const Feed& feed);
 
 }  // namespace jepsen

@@ -11,9 +11,9 @@ class WorkloadDriver final : public Driver {
   WorkloadDriver(Harness& harness, System& system)
       : harness_(harness),
         system_(system),
-        workload_(
-            make_workload(harness.how.workload, values_,
-                          {harness.how.keys, harness.how.operations_a_key, harness.how.seed})),
+        workload_(make_workload(harness.how.workload, values_,
+                                {harness.how.keys, harness.how.operations_a_key, harness.how.seed,
+                                 &harness.cases, harness.how.may_damage()})),
         load_(harness, system.api(), *workload_),
         watches_(harness, system.api(), *workload_, system.first_revision()),
         actors_(system.actors()) {
@@ -23,7 +23,12 @@ class WorkloadDriver final : public Driver {
              std::to_string(counters.unknown) + " unknown";
     };
     // The checkers need every change. So nothing is compacted before the feed was told of it.
-    harness.compactable = [this] { return watches_.fed(); };
+    harness.compactable = [this] { return watches_.revisions().fed; };
+    prepare();
+    const WatchStage stage{harness, system.api(), *workload_, watches_.revisions()};
+    if (has_watches(harness.how.workload)) actors_.push_back(make_visitors(stage));
+    if (compacts(harness.how.workload) && harness.how.may_damage())
+      actors_.push_back(make_compactor(stage));
     for (auto& actor : actors_) actor->begin();
     load_.begin();
   }
@@ -47,6 +52,13 @@ class WorkloadDriver final : public Driver {
   }
 
  private:
+  /// A write that fails is left out. The calls are then a little less awkward.
+  void prepare() {
+    const auto store = system_.api().connect(0, false);
+    for (const kv::Transaction& each : workload_->preparations())
+      (void)harness_.loop.wait(store->write(each).ignoreResult(), kPatienceMs);
+  }
+
   Harness& harness_;
   System& system_;
   Values values_;

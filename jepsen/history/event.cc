@@ -12,6 +12,20 @@ std::uint64_t number(const Value& value) {
   return value.is_int() && value.number > 0 ? static_cast<std::uint64_t>(value.number) : 0;
 }
 
+/// Translates the verbs of a key-value store. A delete is a write of no value.
+void read_store_verb(Event& event) {
+  if (event.actor == "nemesis") return;
+  if (event.f == "put") event.f = "write";
+  if (event.f == "get") event.f = "read";
+  if (event.f != "del" && event.f != "delete") return;
+  const bool names_key = event.value.is_pair() && event.value.items[1].is_nil();
+  // Any other value of an invocation may be meant as the key, so it is refused later.
+  if (event.type == Type::kInvoke && !names_key && !event.value.is_nil()) return;
+  event.f = "write";
+  event.has_value = true;
+  if (!names_key) event.value = Value::nil();
+}
+
 }  // namespace
 
 const char* name_of(Type type) {
@@ -81,6 +95,7 @@ base::Result<Event> to_event(Value value) {
       event.more.set(key, std::move(of));
     }
   }
+  read_store_verb(event);
   // Elle's examples leave it out.
   const auto& parts = event.value.items;
   if (event.f.empty() && event.of_client() && !parts.empty() && parts[0].is_sequence() &&

@@ -1,5 +1,6 @@
 #include "jepsen/history/files.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -121,6 +122,47 @@ class KeyFiles {
   std::map<std::string, Lines> lines_;
 };
 
+/// The transactions as Elle reads them: steps are keywords, an absent key is nil, and no read may
+/// be stale. Elle checks either lists or registers, so a run that has both gives it the lists.
+class ElleFile {
+ public:
+  void add(const Event& event) {
+    if (!event.of_client() || event.f != "txn" || is_stale_read(event)) return;
+    Event& kept = events_.emplace_back(Event{.process = event.process,
+                                             .type = event.type,
+                                             .f = event.f,
+                                             .value = event.value,
+                                             .time_ns = event.time_ns});
+    for (Value& step : kept.value.items) {
+      if (step.items.size() != 3) continue;
+      step.items[0] = Value::word(step.items[0].text);
+      if (step.items[2].is_int() && step.items[2].number == kAbsent) step.items[2] = Value::nil();
+      if (step.items[0].text == "w") registers_.insert(spelling(step.items[1]));
+      if (step.items[0].text == "append") lists_.insert(spelling(step.items[1]));
+    }
+  }
+  /// Returns how many files it has written.
+  Result<std::size_t> write(const std::string& path) const {
+    if (events_.empty()) return std::size_t{0};
+    const auto& keys = lists_.empty() ? registers_ : lists_;
+    const auto is_wanted = [&](const Value& step) {
+      return step.items.size() == 3 && keys.contains(spelling(step.items[1]));
+    };
+    std::ofstream file(path, std::ios::binary);
+    std::uint64_t index = 0;
+    for (const Event& event : events_) {
+      if (std::ranges::any_of(event.value.items, is_wanted))
+        file << edn_line(event, index++, event.value) << "\n";
+    }
+    if (!file.flush()) return Status(Code::kIo, path + " cannot be written");
+    return std::size_t{1};
+  }
+
+ private:
+  std::vector<Event> events_;
+  std::set<std::string> lists_, registers_;
+};
+
 /// Writes one line for each operation. Those that did not return come last, without an end.
 class Calls {
  public:
@@ -187,19 +229,23 @@ Result<std::size_t> export_history(const std::string& path) {
   std::ofstream edn(base + "/history.edn", std::ios::binary);
   Calls calls(base + "/calls.jsonl");
   KeyFiles keys(base + "/keys");
+  ElleFile elle;
   std::uint64_t index = 0;
   std::ifstream file(path, std::ios::binary);
   const auto read = read_events(path, file, [&](const Event& event, std::size_t) {
     edn << edn_line(event, index++, event.value) << "\n";
     keys.add(event);
     calls.add(event);
+    elle.add(event);
     return Status::ok();
   });
   if (!read.is_ok()) return read.status();
   const auto written = keys.write();
   if (!written.is_ok()) return written;
   if (!edn.flush() || !calls.finish()) return Status(Code::kIo, base + " cannot be written");
-  return written.value() + 2;
+  const auto for_elle = elle.write(base + "/elle.edn");
+  if (!for_elle.is_ok()) return for_elle;
+  return written.value() + for_elle.value() + 2;
 }
 
 }  // namespace jepsen

@@ -207,7 +207,33 @@ void HistoryBuilder::look_at_order(const Event& event) {
   called_ns_ = std::max(called_ns_, event.time_ns);
 }
 
+/// Times with a point or in quotes say in which order the calls were made, as integers do. Their
+/// unit is not known, so no lease is measured by them.
+void HistoryBuilder::read_loose_time(Event& event) {
+  if (event.has_time && layout_.time_factor == 1) return;
+  const Value* const time = event.more.find("time");
+  const auto number =
+      event.has_time ? std::optional<long double>(event.time_ns) : loose_time_of(event);
+  if (number) {
+    event.time_ns = static_cast<std::uint64_t>(std::min(*number * layout_.time_factor, 0x1p63L));
+    event.has_time = false;
+    Value rest = Value::map();
+    for (std::size_t i = 0; i + 1 < event.more.items.size(); i += 2)
+      if (event.more.items[i].text != "time")
+        rest.set(event.more.items[i].text, event.more.items[i + 1]);
+    event.more = std::move(rest);
+  } else if (time != nullptr && time->is_name() && is_call(event)) {
+    // Dates in the form of ISO 8601 are in order as texts, but a Z would come after a fraction.
+    const std::string text = time->text.substr(0, time->text.find('Z'));
+    if (text < std::exchange(time_text_, text) && history_.doubts.empty())
+      history_.doubts.push_back(
+          "the time of event " + std::to_string(history_.events) +
+          " seems to go back. Sort the file by time, or give times as numbers");
+  }
+}
+
 Status HistoryBuilder::add(Event event) {
+  read_loose_time(event);
   history_.end_ns = std::max(history_.end_ns, event.time_ns);
   if (history_.events == kOpen - 1) return {Code::kTooLarge, "too many events"};
   if (event.process >= kFirstNamedProcess)
@@ -470,7 +496,9 @@ Status HistoryBuilder::read_one(const Event& event) {
   if (!is_operation(f))
     return wrong(event,
                  "it is not known what it does; f is one of read, write, cas, txn, add, "
-                 "members, versions, acquire and release");
+                 "members, versions, acquire and release. A delete is a write of null");
+  if (f == "cas" && event.value.is_list() && event.value.items.size() == 3)
+    return wrong(event, "the value of a cas is [old new], or with a key [key [old new]]");
   const bool paired = has_key(f, event.value);
   const bool keyed = f == "versions" ? paired : layout_.keyed.value_or(paired);
   if (keyed && !paired)

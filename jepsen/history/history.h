@@ -183,6 +183,7 @@ class HistoryBuilder {
     std::optional<std::int64_t> token{};
   };
   bool is_call(const Event& event) const;
+  void read_loose_time(Event& event);
   void look_at_order(const Event& event);
   base::Status wrong(const Event& event, const std::string& what) const;
   base::Status begin(Event& event);
@@ -219,6 +220,7 @@ class HistoryBuilder {
   std::set<std::string> lock_values_, other_fields_, other_notes_;
   std::int64_t index_ = -1;      // of the last event
   std::uint64_t called_ns_ = 0;  // the latest time of a call's event
+  std::string time_text_;        // the last time of a call that is no number
   std::string gap_;              // the first place where an index does not follow the one before
 };
 

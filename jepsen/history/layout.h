@@ -15,7 +15,11 @@ struct Layout {
   bool said = false;     // the user has said it; it then also tells whether values name locks
   bool guessed = false;  // `keyed` is true, but the history would also make sense without keys
   bool set = false;      // elements are added, so a read without a key reads the set
+  std::uint64_t time_factor = 1;  // makes whole numbers of times that have a point
 };
+
+/// The time of an event that is a number, but no integer: it has a point, or stands in quotes.
+std::optional<long double> loose_time_of(const Event& event);
 
 /// Whether `value` has the form of a key and what the call `f` does to it.
 bool has_key(const std::string& f, const Value& value);

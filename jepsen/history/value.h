@@ -29,6 +29,7 @@ struct Value {
     value.kind = Kind::kInt, value.number = number;
     return value;
   }
+  static Value of_count(std::uint64_t count) { return of(static_cast<std::int64_t>(count)); }
   static Value text_of(std::string text) {
     Value value;
     value.kind = Kind::kText, value.text = std::move(text);

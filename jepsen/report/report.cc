@@ -131,7 +131,9 @@ std::string findings(const History& history, const Judgement& judgement) {
     if (finding.words.empty()) continue;
     const std::vector last(finding.witness.end() - (finding.witness.empty() ? 0 : 1),
                            finding.witness.end());
-    html += "<h2>Anomaly: " + finding.checker + "</h2>\n<p>" + escaped(finding.why) + "</p>\n" +
+    html += "<h2>Anomaly: " +
+            escaped(finding.verdict == Verdict::kInvalid ? anomaly_of(finding) : finding.checker) +
+            "</h2>\n<p>" + escaped(finding.why) + "</p>\n" +
             wide(draw_timeline(history, finding.witness, last, "the anomaly")) + "<pre>";
     for (const std::string& words : finding.words) html += escaped(words) + "\n";
     html += "</pre>\n";

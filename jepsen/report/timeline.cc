@@ -58,7 +58,12 @@ std::string draw_timeline(const History& history, const std::vector<std::uint32_
   }
   return "<svg class=timeline" + attribute("width", kNames + columns.size() * step) +
          attribute("height", rows.size() * kRow + kMargin) + " role=img aria-label=\"" +
-         escaped(label) + "\">\n" + svg + "</svg>\n";
+         escaped(label) + "\">\n" + svg +
+         "</svg>\n<p class=faint>Each bar is a call, from its beginning to its end. " +
+         (marked.empty()
+              ? ""
+              : "<b style=\"color:var(--bad)\">This colour</b> marks what cannot be explained. ") +
+         "Calls that did not succeed begin with \"failed\" or \"unknown\".</p>\n";
 }
 
 }  // namespace jepsen

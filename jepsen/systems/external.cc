@@ -1,7 +1,10 @@
 // A cluster that somebody else runs. The run touches only keys below a new prefix, and the user's
 // own commands are its nemesis.
+#include <map>
+#include <set>
 #include <utility>
 
+#include "base/clock.h"
 #include "base/system_random.h"
 #include "base/text.h"
 #include "jepsen/apis/etcd.h"
@@ -55,16 +58,21 @@ class ExternalSystem final : public System {
     return all;
   }
 
+  std::vector<std::unique_ptr<Actor>> actors() override {
+    return etcd_actors(harness_, api_->members());
+  }
+
   bool await_members() override {
     recover();
     return harness_.goes_on();
   }
 
-  void strike(const Strike& strike, std::uint64_t number) override {
+  void strike(const Strike& strike, std::uint64_t number, std::optional<std::size_t> spared,
+              const Meanwhile& meanwhile) override {
     // Every second strike hits the leader, and each fault should get its turn at that.
     const std::size_t count = how_.faults.size(), turn = number - 1;
     const std::size_t fault = (turn + (count % 2 == 0 ? turn / count : 0)) % count;
-    const std::size_t victim = victim_of(strike.target);
+    const std::size_t victim = victim_of(strike.target, spared);
     const std::string name = name_of_fault(fault);
     harness_.say(name + " of " + names_[victim] + ", " + harness_.progress());
     Value about = Value::map();
@@ -72,20 +80,29 @@ class ExternalSystem final : public System {
     const auto note = [&](const char* f, const Value& value) {
       harness_.recorder.note("nemesis", f, value);
     };
-    note("begin", Value(about)
-                      .set("fault", Value::text_of(name))
-                      .set("targets", Value::text_of(names_[victim]))
-                      .set("bound_ms", Value::of(harness_.how.bound_ms)));
+    note("begin",
+         Value(about)
+             .set("fault", Value::text_of(name))
+             .set("targets", Value::text_of(names_[victim]))
+             .set("bound_ms", Value::of(strike.bound_ms == 0 ? 0 : harness_.how.bound_ms)));
     const std::string failure = run(how_.faults[fault], victim, /*yields=*/true);
     if (failure.empty()) {
       note("proof", Value(about).set("text", Value::text_of("its command exited with 0")));
-      (void)harness_.let_run(strike.for_ms);
+      // A process that the command has asked to stop may take a moment.
+      constexpr std::uint64_t kStopsMs = 1500;
+      (void)harness_.let_run(kStopsMs);
+      may_be_down_.merge(who_refuses());
+      if (harness_.let_run(strike.for_ms - kStopsMs) && meanwhile) meanwhile(victim);
     } else if (!is_interrupted()) {
       harness_.abandon("the command of " + name + " " + failure);
     }
     // A command that has failed may have done a part of its work.
     if (is_interrupted()) harness_.say("interrupted; healing " + names_[victim]);
+    const std::set<std::size_t> refused = who_refuses();
     const std::string unhealed = run(how_.heals[fault], victim, /*yields=*/false);
+    // The healing may restart members, too.
+    for (const std::size_t each : who_refuses())
+      if (each == victim || !refused.contains(each)) may_be_down_.insert(each);
     if (!unhealed.empty())
       harness_.abandon(names_[victim] + " may still have " + name +
                        ", so heal it by hand: --heal " + unhealed);
@@ -94,8 +111,11 @@ class ExternalSystem final : public System {
 
   void recover() override {
     std::string why;
-    if (!persist([&] { return (why = why_unready()).empty(); }))
+    if (has_crash_) return;
+    if (!persist([&] { return (why = why_unready()).empty() || finds_crash(); }))
       harness_.abandon("the cluster does not recover: " + why);
+    may_be_down_.clear();
+    refuses_since_ms_.clear();
   }
 
   std::optional<std::uint64_t> settle() override {
@@ -105,14 +125,58 @@ class ExternalSystem final : public System {
     return std::nullopt;
   }
 
+  /// Keys that remain say nothing about the store's consistency, so they change no verdict.
   void close() override {
-    const client::Outcome removed = write_anywhere(kv::DeleteOperation{all_keys()});
-    if (removed.status.is_ok()) return harness_.say("removed the keys below " + prefix_);
-    harness_.abandon("the keys of the run may remain: " + removed.status.detail() +
-                     "; remove them with `etcdctl del --prefix " + base::shell_word(prefix_) + "`");
+    client::Outcome removed;
+    std::size_t turn = 0;
+    const auto remove = [&] {
+      removed = api_->call(turn++ % names_.size(), kv::DeleteOperation{all_keys()});
+      return removed.status.is_ok();
+    };
+    if (harness_.wait_until(remove, kHurriedMs))
+      return harness_.say("removed the keys below " + prefix_);
+    const std::string left = "the keys of the run may remain: " + removed.status.detail() +
+                             "; remove them with `etcdctl del --prefix " +
+                             base::shell_word(prefix_) + "`";
+    harness_.say(left);
+    harness_.recorder.note("harness", "keys-left", Value::text_of(left));
   }
 
  private:
+  using Standing = EtcdApi::Standing;
+
+  bool refuses(std::size_t member) {
+    constexpr std::uint32_t kGlanceMs = 100;
+    return api_->standing_of(member, kGlanceMs) == Standing::kRefusesConnections;
+  }
+
+  std::set<std::size_t> who_refuses() {
+    std::set<std::size_t> all;
+    for (std::size_t i = 0; i < names_.size(); ++i)
+      if (refuses(i)) all.insert(i);
+    return all;
+  }
+
+  /// Whether a member that no fault has ended has refused connections for some seconds.
+  bool finds_crash() {
+    constexpr std::uint64_t kGoneMs = 5000;
+    for (std::size_t i = 0; i < names_.size() && !has_crash_; ++i) {
+      if (may_be_down_.contains(i) || !refuses(i)) {
+        refuses_since_ms_.erase(i);
+        continue;
+      }
+      const std::uint64_t since_ms =
+          refuses_since_ms_.try_emplace(i, base::boot_ms()).first->second;
+      if (base::boot_ms() - since_ms < kGoneMs * harness_.how.time_scale) continue;
+      has_crash_ = true;
+      const std::string why =
+          "it refuses connections, although no fault has ended it; read its log";
+      harness_.recorder.note("crashed member", "wrong", Value::text_of(names_[i] + ": " + why));
+      harness_.abandon(names_[i] + " has crashed, or somebody else has stopped it");
+    }
+    return has_crash_;
+  }
+
   bool persist(const std::function<bool()>& succeeds) {
     for (std::uint64_t ms = 0; ms < kPatienceMs; ms += kHurriedMs) {
       if (harness_.wait_until(succeeds, kHurriedMs)) return true;
@@ -145,11 +209,14 @@ class ExternalSystem final : public System {
   }
 
   /// Any member, if none has the wanted role.
-  std::size_t victim_of(Target target) {
-    const std::size_t first = random_.below(names_.size());
+  std::size_t victim_of(Target target, std::optional<std::size_t> spared) {
+    std::size_t first = random_.below(names_.size());
+    if (first == spared) first = (first + 1) % names_.size();
     for (std::size_t i = 0; i < names_.size() && target != Target::kRandom; ++i) {
       const std::size_t member = (first + i) % names_.size();
-      if (api_->leads(member) == (target == Target::kLeader)) return member;
+      if (member == spared) continue;
+      const bool leads = api_->standing_of(member, api_->members().timeout_ms) == Standing::kLeads;
+      if (leads == (target == Target::kLeader)) return member;
     }
     return first;
   }
@@ -175,9 +242,19 @@ class ExternalSystem final : public System {
   std::vector<std::string> names_;
   std::uint64_t first_revision_ = 0;
   std::unique_ptr<EtcdApi> api_;
+  std::set<std::size_t> may_be_down_;  // by the faults since the last recovery
+  std::map<std::size_t, std::uint64_t> refuses_since_ms_;
+  bool has_crash_ = false;
 };
 
 }  // namespace
+
+std::vector<std::unique_ptr<Actor>> etcd_actors(Harness& harness, const EtcdMembers& members) {
+  std::vector<std::unique_ptr<Actor>> all;
+  if (harness.how.workload == "lock") all.push_back(make_etcd_holders(harness, members));
+  if (harness.how.workload == "lease") all.push_back(make_etcd_leases(harness, members));
+  return all;
+}
 
 std::unique_ptr<System> make_external_system(Harness& harness) {
   return std::make_unique<ExternalSystem>(harness);

@@ -65,6 +65,7 @@ class LabSystem final : public System {
   std::vector<std::unique_ptr<Actor>> actors() override {
     const Stage stage{cluster_, harness_.recorder, how_.out, how_.seed};
     std::vector<std::unique_ptr<Actor>> all;
+    if (how_.api == "etcd") return etcd_actors(harness_, static_cast<EtcdApi&>(*api_).members());
     if (how_.workload == "mixed" || how_.workload == "lock") all.push_back(make_holders(stage));
     if (how_.workload == "mixed" || how_.workload == "lease") all.push_back(make_leases(stage));
     return all;
@@ -72,13 +73,14 @@ class LabSystem final : public System {
 
   bool await_members() override { return becomes(lab::Well::kWhole, "it does not recover: "); }
 
-  void strike(const Strike& strike, std::uint64_t number) override {
+  void strike(const Strike& strike, std::uint64_t number, std::optional<std::size_t> spared,
+              const Meanwhile& meanwhile) override {
     harness_.say(strike.order.text() + " of " + name_of(strike.target) + ", " +
                  harness_.progress());
     const std::size_t victims = strike.target == Target::kAll ? cluster_.size() : 1;
     ends_expected_ = is_fatal(*strike.order.act) ? victims : 0;
     lab::Scene scene{cluster_, random_, harness_.compactable};
-    carry_out(scene, harness_.recorder, strike, number);
+    carry_out(scene, harness_.recorder, strike, number, spared, meanwhile);
     ends_expected_ = 0;
   }
 

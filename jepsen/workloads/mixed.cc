@@ -5,6 +5,7 @@ namespace jepsen {
 Mixed::Mixed(Values& values, const WorkloadOptions& options) {
   WorkloadOptions fewer = options;
   fewer.keys = options.keys / 2 + 1;
+  fewer.cases = nullptr;
   for (const char* const name : {"watch", "txn", "append", "set", "counter"})
     parts_.push_back(make_workload(name, values, fewer));
 }

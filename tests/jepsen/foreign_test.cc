@@ -161,10 +161,61 @@ TEST(ForeignHistories, NoCallIsDropped) {
   EXPECT_EQ(verdict_on(does("add", "1") + reads("[1]") + does("add", "1") + reads("[1]")), "valid");
 }
 
+TEST(ForeignHistories, TheVerbsOfAStoreAreWritesAndReads) {
+  const auto gets = [](const std::string& value) {
+    return edn_event("invoke", "get", "nil") + edn_event("ok", "get", value);
+  };
+  CheckOptions absent;
+  absent.nil_reads = CheckOptions::NilReads::kNoValue;
+  for (const char* verb : {"del", "delete"}) {
+    const std::string deleted = does("put", "1") + gets("1") + edn_event("invoke", verb, "nil") +
+                                edn_event("ok", verb, "1");
+    EXPECT_EQ(verdict_on(deleted + gets("nil"), {}, absent), "valid");
+    EXPECT_EQ(verdict_on(deleted + gets("1"), {}, absent), "invalid");
+  }
+}
+
+// The files of two clients are joined, so only the times show whether the read is stale.
+TEST(ForeignHistories, TimesOfEachFormOrderTheCalls) {
+  using Spell = std::string (*)(int);
+  const Spell forms[] = {[](int s) { return std::to_string(s); },
+                         [](int s) { return "170000000" + std::to_string(s) + ".25"; },
+                         [](int s) { return "170000000000" + std::to_string(s) + ".5"; },
+                         [](int s) { return std::to_string(s) + (s % 2 == 0 ? ".5" : ""); },
+                         [](int s) { return "\"" + std::to_string(s) + "000000000\""; },
+                         [](int s) {
+                           return "\"2024-01-01T00:00:0" + std::to_string(s / 2) +
+                                  (s % 2 == 0 ? "Z\"" : ".5Z\"");
+                         },
+                         [](int s) { return "\"2024-01-01T00:00:0" + std::to_string(s) + "Z\""; }};
+  for (const Spell spell : forms) {
+    const auto call = [&](const char* process, const char* f, const char* value, int began) {
+      return edn_event("invoke", f, *f == 'r' ? "nil" : value, ":time " + spell(began), process) +
+             edn_event("ok", f, value, ":time " + spell(began + 1), process);
+    };
+    const auto verdict = [&](int read_at, int written_at) {
+      return verdict_on(call("0", "write", "1", 1) + call("0", "read", "1", read_at) +
+                        call("1", "write", "2", written_at));
+    };
+    EXPECT_TRUE(verdict(7, 4).starts_with("unknown")) << spell(1);
+    EXPECT_TRUE(verdict(4, 7).starts_with("valid")) << spell(1);
+  }
+}
+
+TEST(ForeignHistories, TheProofOfAStaleReadHasTheWriteThatOverwroteTheValue) {
+  std::istringstream file(does("write", "0") + edn_event("invoke", "write", "1", "", "3") +
+                          reads("1", "", "1") + reads("0", "", "2") +
+                          edn_event("ok", "write", "1", "", "3"));
+  History history = read_history("file", file, {}).value();
+  EXPECT_NE(words_of(check(history)).find("process 3 wrote 1"), std::string::npos);
+}
+
 TEST(ForeignHistories, WhatIsNotUnderstoodDoesNotPass) {
   const std::string one = does("write", "1");
   for (const std::string& text : {
-           one + edn_event("invoke", "get", "nil", "", "\"c1\""),
+           one + edn_event("invoke", "fetch", "nil", "", "\"c1\""),
+           one + does("delete", ":x"),
+           does("cas", "[:x 1 2]"),
            one + edn_event("invoke", "read", "nil") + "{:process 0 :type :ok :f :read :result 2}",
            one + edn_event("invoke", "write", "2") + edn_event("ok", "write", "3"),
            one + reads("2", ":value 1"),

@@ -87,7 +87,18 @@ TEST(Coverage, CallsThatNeverMeetTellNothing) {
     for (const char* const type : {"invoke", "ok"})
       alone += "{:process 0, :f :write, :value [1 " + std::to_string(i) + "], :type :" + type +
                ", :node \"n1\", :time " + std::to_string((i * 5 + 1) * 1'000'000LL) + "}";
-  EXPECT_EQ(coverage(alone), "only 0.0% of the writes were contended");
+  EXPECT_EQ(coverage(alone),
+            "only 0.0% of the writes were contended; raise --clients, or lower --keys");
+}
+
+TEST(Coverage, OnlyAHardCaseThatIsDemandedMustBeMet) {
+  const auto with = [](const std::string& value) {
+    return coverage(about("none") + pairs(50, "ok") +
+                    "{:process :harness :type :info :f :cases :value " + value + "}");
+  };
+  EXPECT_EQ(with(R"({:met {"a" 1 "b" 0} :demanded ["a"]})"), "valid");
+  EXPECT_EQ(with(R"({:met {"a" 1 "b" 0} :demanded ["b"]})"),
+            "the run never met b; raise --duration");
 }
 
 std::string judged(const std::string& edn, std::vector<std::string> required = {}) {
@@ -171,7 +182,7 @@ TEST(Judgement, WhatLiesBeyondTheFeedOfARunThatDiedIsNotHeldAgainstIt) {
   };
   const auto watch = [&](const std::string& edn) {
     History history = history_of(edn);
-    return check_watches(history, read_feed(history).value()).verdict;
+    return check_watches(history, read_feed(history).value()).front().verdict;
   };
   EXPECT_EQ(watch(begin + batch("[1 0 1 5 -1]")), Verdict::kValid);
   EXPECT_EQ(watch(begin + batch("[1 0 1 5 -1]") + kEnd), Verdict::kInvalid);

@@ -22,6 +22,22 @@ std::string text_of(const std::vector<Strike>& plan) {
   return text;
 }
 
+TEST(Plans, OverlapInPairsThatHaveNoBound) {
+  for (std::uint64_t seed = 1; seed <= 50; ++seed) {
+    const auto plain = make_plan("kill+isolate+wipe+kill-all", "mixed", 60'000, seed);
+    auto plan = plain;
+    ASSERT_TRUE(let_overlap(plan));
+    EXPECT_EQ(text_of(plan), text_of(plain));
+    for (std::size_t i = 0; i < plan.size(); ++i) {
+      const bool is_paired = plan[i].overlaps || (i + 1 < plan.size() && plan[i + 1].overlaps);
+      EXPECT_FALSE(plain[i].overlaps);
+      EXPECT_EQ(plan[i].bound_ms, is_paired ? 0 : plain[i].bound_ms);
+      EXPECT_TRUE(!is_paired || plan[i].order.act->is("kill") || plan[i].order.act->is("isolate"));
+      EXPECT_FALSE(plan[i].overlaps && plan[i - 1].overlaps);
+    }
+  }
+}
+
 TEST(Plans, AreTheSameForTheSameSeed) {
   const auto plan = [](std::uint64_t seed) {
     return text_of(make_plan("kill+isolate+hang-disk", "mixed", 60'000, seed));

@@ -63,7 +63,7 @@ std::string watch(const std::string& batches) {
                  "{:process :harness, :type :info, :f :end}");
   const auto all = read_feed(history);
   EXPECT_TRUE(all.is_ok());
-  const std::string why = told(check_watches(history, all.value()));
+  const std::string why = told(check_watches(history, all.value()).front());
   return why.substr(0, why.find(','));
 }
 
@@ -76,9 +76,10 @@ TEST(Watches, WhatIsRightPasses) {
 
 TEST(Watches, WhatIsWrongIsTold) {
   const std::string first = batch(0, 1, "[1 0 7 5 -1]");
-  EXPECT_EQ(watch(first + batch(1, 3, "[3 0 8 -1 1]")), "wrong event: watch-1: revision 3");
+  EXPECT_EQ(watch(first + batch(1, 3, "[3 0 8 -1 1]")),
+            "lost event: watch-1: it received revision 3");
   EXPECT_EQ(watch(first + batch(1, 3, "[2 0 7 6 5] [2 1 8 1 -1]")),
-            "lost event: watch-1: it reached revision 3 without the event of 8 at revision 3");
+            "lost delete: watch-1: it reached revision 3 without the delete of 8 at revision 3");
   EXPECT_EQ(
       watch(first + batch(1, 2, "[2 0 7 6 5]")),
       "lost event: watch-1: it reached revision 2 without the event of 8 at revision 2");  // half
@@ -94,6 +95,56 @@ TEST(Watches, WhatIsWrongIsTold) {
   EXPECT_EQ(watch(first), "lost event: watch-1: it never received 3 changes after revision 1");
 }
 
+std::string note(const std::string& who, const std::string& f, const std::string& value = "nil") {
+  return "{:process :" + who + ", :type :info, :f :" + f + ", :value " + value + "}";
+}
+std::string batch_of(const std::string& who, int previous, int revision,
+                     const std::string& events = "") {
+  return note(who, "batch",
+              "{:previous " + std::to_string(previous) + ", :revision " + std::to_string(revision) +
+                  ", :events [" + events + "]}");
+}
+std::string begins(const std::string& who, int from) {
+  return note(who, "watch", "{:from " + std::to_string(from) + "}");
+}
+/// The kinds of anomaly in these notes, beside a watch that is told everything.
+std::vector<std::string> anomalies(const std::string& notes) {
+  History history = history_of(
+      note("feed", "feed", "{:end 3, :changes [[1 7 5] [2 7 -1] [3 8 1]], :others []}") +
+      begins("steady", 1) + batch_of("steady", 0, 3, "[1 0 7 5 -1] [2 0 7 -1 5] [3 0 8 1 -1]") +
+      notes + note("harness", "end"));
+  std::vector<std::string> kinds;
+  for (const Finding& each : check_watches(history, read_feed(history).value()))
+    if (each.verdict != Verdict::kValid) kinds.push_back(anomaly_of(each));
+  return kinds;
+}
+using Kinds = std::vector<std::string>;
+
+TEST(Watches, ProgressPromisesThatNoEarlierEventIsToCome) {
+  const std::string leaves = note("a", "unwatch");
+  EXPECT_EQ(anomalies(begins("a", 3) + batch_of("a", 2, 2) + leaves), Kinds{});
+  EXPECT_EQ(anomalies(begins("a", 3) + batch_of("a", 2, 3) + leaves), Kinds{"premature progress"});
+  EXPECT_EQ(anomalies(begins("a", 3) + batch_of("a", 2, 4) + leaves), Kinds{"premature progress"});
+  EXPECT_EQ(anomalies(begins("a", 2) + batch_of("a", 1, 2) + leaves), Kinds{"premature progress"});
+  EXPECT_EQ(anomalies(begins("a", 9) + batch_of("a", 8, 3) + leaves), Kinds{"backward progress"});
+}
+
+TEST(Watches, OnlyOneWhoseClientHasLeftOrWhoseFeedIsLostMayEndEarly) {
+  EXPECT_EQ(anomalies(begins("a", 2) + note("a", "unwatch")), Kinds{});
+  EXPECT_EQ(anomalies(begins("a", 2)), Kinds{"lost event"});
+  const std::string beyond = begins("a", 4) + batch_of("a", 3, 4, "[4 0 8 2 1]");
+  EXPECT_EQ(anomalies(beyond), Kinds{"wrong event"});
+  EXPECT_EQ(anomalies(beyond + note("feed", "feed-lost", "{:after 3}")), Kinds{});
+}
+
+TEST(Watches, EachKindOfAnomalyIsToldOnce) {
+  const auto skips = [](const std::string& who, int from) {
+    return begins(who, from) + batch_of(who, from - 1, 3, "[3 0 8 1 -1]");
+  };
+  EXPECT_EQ(anomalies(skips("a", 2) + skips("b", 2) + skips("c", 1) + skips("d", 9)),
+            (Kinds{"lost delete", "lost event", "event before the start"}));
+}
+
 std::string holder(int number, const std::string& f, const std::string& more,
                    const std::string& revision = "") {
   return "{:process :holder-" + std::to_string(number) + ", :type :info, :f :" + f +
@@ -101,7 +152,21 @@ std::string holder(int number, const std::string& f, const std::string& more,
          "}";
 }
 std::string locks(const std::string& edn) {
-  return told(check_locks(history_of(edn)));
+  return told(check_locks(history_of(edn)).front());
+}
+
+TEST(Locks, ALateAnswerIsWrongOnlyIfAnotherHeldTheLockDuringTheWholeRevoke) {
+  const std::string held = holder(1, "acquired", ":token 3"), freed = holder(1, "released", "");
+  const std::string begun = holder(2, "revoking", ""), ended = holder(2, "revoked", "");
+  const std::string late = holder(2, "answered", ":token 9");
+  EXPECT_TRUE(locks(held + begun + ended + freed + late).starts_with("lock without a lease: "));
+  EXPECT_EQ(locks(held + begun + ended + freed), "valid");
+  EXPECT_EQ(locks(held + begun + freed + ended + late), "valid");
+  EXPECT_EQ(locks(begun + held + ended + freed + late), "valid");
+  EXPECT_EQ(locks(held + begun + freed + holder(3, "acquired", ":token 8") + ended + late),
+            "valid");
+  EXPECT_EQ(locks(held + begun + ended + freed + begun + ended + late), "valid");
+  EXPECT_TRUE(locks(held + holder(1, "robbed", ":token 3")).starts_with("lost lock: "));
 }
 
 TEST(Locks, OneAtATimeByTheirOwnAccount) {

@@ -60,7 +60,7 @@ TEST_F(Report, HasVerdictFaultsContradictionAndLogs) {
   const std::string html = page();
   for (const char* const part :
        {"register × kill, 3 nodes", "class=\"badge invalid\"", "garbage read: ",
-        "Anomaly: linearizable", "aria-label=\"the anomaly\"", "&lt;script&gt;gone",
+        "Anomaly: garbage read", "aria-label=\"the anomaly\"", "&lt;script&gt;gone",
         "holdfast-jepsen run --workload register --nemesis kill --nodes 3 --seed 7", "--no-retries",
         "&lt;b&gt;listening", "</html>"})
     EXPECT_NE(html.find(part), std::string::npos) << part;
@@ -107,7 +107,7 @@ TEST_F(Report, ASuiteGoesOnWhereItWasLeft) {
   how.out = folder_;
   how.resume = true;
   EXPECT_EQ(run_suite(how), 0) << "all cells have been run, so the suite should end at once";
-  EXPECT_NE(page().find("18 of 18 runs valid"), std::string::npos);
+  EXPECT_NE(page().find("21 of 21 runs valid"), std::string::npos);
   EXPECT_NE(page().find("href=\"register-kill-3/index.html\""), std::string::npos) << page();
   write("set-membership+transfer+kill-3/result.json",
         R"({"name":"set-membership+transfer+kill-3","verdict":"unknown","why":"too little"})");

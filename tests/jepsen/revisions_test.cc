@@ -140,6 +140,18 @@ Finding exactly_once(const std::string& edn) {
   return check_exactly_once(history, feed.value());
 }
 
+TEST(ExactlyOnce, OfTwoWritesWithOneRevisionTheEarlierOneIsLost) {
+  const Finding finding = exactly_once(R"(
+    {:process 0, :type :invoke, :f :write, :value [1 5]}
+    {:process 0, :type :ok, :f :write, :value [1 5], :revision 2}
+    {:process 1, :type :invoke, :f :write, :value [2 6]}
+    {:process 1, :type :ok, :f :write, :value [2 6], :revision 2}
+    {:process :feed, :type :info, :f :feed, :value {:end 2, :changes [[2 1 5]], :others []}})");
+  EXPECT_TRUE(finding.why.starts_with("lost write: it was acknowledged at revision 2, and then"));
+  ASSERT_FALSE(finding.witness.empty());
+  EXPECT_EQ(finding.witness.back(), 0u) << "the report marks the last one";
+}
+
 TEST(ExactlyOnce, TwiceNeverAndLost) {
   const std::string write = R"({:process 0, :type :invoke, :f :write, :value [1 5]}
     {:process 0, :type :%, :f :write, :value [1 5] ^})";

@@ -1,6 +1,8 @@
 """holdfast-jepsen with serializable reads, with a program of the user, and against etcd. It is the one in PATH."""
 import base64
+import contextlib
 import json
+import os
 import re
 import shlex
 import signal
@@ -44,7 +46,8 @@ class Example(Runs):
         self.expect("valid", "calls ran during a fault", *words, "safe")
 
     def test_flags_that_would_be_ignored_are_refused(self):
-        for words, why in (("--api etcd --workload lock", '"lock"'), ("--fault true --heal true", "needs --endpoints"),
+        for words, why in (("--api etcd --workload counter", '"counter"'), ("--allow-damage", "needs --endpoints"),
+                           ("--fault true --heal true", "needs --endpoints"), ("--overlap", "no two faults"),
                            ("--endpoints 127.0.0.1:1 --fault true", "one --heal"), ("--", "must follow"),
                            ("--endpoints 127.0.0.1:1 --nemesis kill", "--nemesis"), ("--rate 5 -- true", "--rate")):
             done = self.run_program(*RUN, *words.split())
@@ -137,6 +140,8 @@ class Files(Runs):
 
 
 class External(Runs):
+    kept_revisions = (0, 2)
+
     def setUp(self):
         super().setUp()
         self.etcd = Etcd(self.folder, secure=True, program=ROOT / "build/tools/etcd-server/usr/bin/etcd")
@@ -158,7 +163,7 @@ class External(Runs):
     def tearDown(self):
         """All members serve, the keys are as they were, and nothing was compacted."""
         for member in range(3):
-            for revision in (0, 2):
+            for revision in self.kept_revisions:
                 found = self.etcd.call(member, "kv/range", {"key": "AA==", "range_end": "AA==", "revision": revision})
                 self.assertEqual([each["key"] for each in found["kvs"]], [self.theirs])
 
@@ -182,7 +187,34 @@ class External(Runs):
         return self.log("run")
 
     def test_etcd_is_valid(self):
-        self.assertRegex(self.beside("--workload", "watch"), r"(?s)2 faults.*not checked[^\n]*digests.*\nvalid: ")
+        """This version has bugs that the calls behind --allow-damage would show."""
+        self.assertRegex(self.beside("--workload", "txn"),
+                         r"(?s)2 faults.*left out: compactions.*not checked[^\n]*digests.*\nvalid: ")
+
+    def test_a_compaction_by_somebody_else_voids_nothing(self):
+        """The feed is at the first member, so it falls behind while that one is paused."""
+        self.kept_revisions = (0,)
+        run = self.spawn("run", *RUN, *self.flags, "--fault", "kill -STOP $(cat pid1); touch paused",
+                         "--heal", "kill -CONT $(cat pid1)")
+        self.until((self.folder / "paused").exists, lambda: self.log("run"))
+
+        def has_exited():
+            with contextlib.suppress(OSError):
+                revision = self.etcd.call(1, "kv/put", {"key": self.theirs})["header"]["revision"]
+                self.etcd.call(1, "kv/compaction", {"revision": revision})
+            return run.poll() is not None
+
+        self.until(has_exited, lambda: self.log("run"))
+        self.assertRegex(self.log("run"), r"(?s)because somebody else compacted the store.*\nvalid: ")
+
+    def test_a_member_that_ends_without_a_fault_has_crashed(self):
+        run = self.spawn("run", *RUN, *self.flags, "--duration", "5s")
+        self.until(lambda: "writing below" in self.log("run"), lambda: self.log("run"))
+        self.until(lambda: len(self.etcd.call(0, "kv/range", {"key": "AA==", "range_end": "AA=="})["kvs"]) > 3, str)
+        os.kill(self.etcd.pids()[2], signal.SIGKILL)
+        self.assertEqual(run.wait(PATIENCE_S), 1)
+        self.assertRegex(self.log("run"), r"\ninvalid: run: crashed member: ")
+        self.etcd.heal()
 
     def test_its_serializable_reads_are_stale(self):
         """A read must meet a member that lags, and no fault here makes that certain."""
@@ -199,6 +231,33 @@ class External(Runs):
     def test_a_fault_that_fails_is_healed_and_proves_nothing(self):
         self.expect("unknown", "exited with code 7", *self.flags, "--fault", "exit 7", "--heal", "touch healed")
         self.assertTrue((self.folder / "healed").exists())
+
+
+class Launcher(Operated):
+    """examples/jepsen/etcd_cluster.py"""
+
+    def launch(self, program, *words):
+        done = self.run_program(sys.executable, ROOT / "examples/jepsen/etcd_cluster.py", program, *words,
+                                "--out", self.folder / "run")
+        return done.returncode, done.stderr + done.stdout
+
+    def test_an_old_etcd_shows_the_bugs_of_its_watches(self):
+        code, said = self.launch(ROOT / "build/tools/etcd-server/usr/bin/etcd", "--faults", "none", "--",
+                                 "--workload", "watch", "--duration", "8s")
+        self.assertEqual(code, 1, said)
+        found = json.loads((self.folder / "run/result.json").read_text())["anomalies"]
+        self.assertLessEqual({"premature progress", "backward progress"}, set(found), said)
+
+    def test_holdfast_is_valid_while_two_faults_overlap(self):
+        code, said = self.launch("holdfastd", "--faults", "cut,kill", "--", "--workload", "watch", "--overlap",
+                                 "--duration", "1s")
+        self.assertEqual(code, 0, said)
+        self.assertRegex(said, r"hard cases met: .*two faults at once")
+
+    def test_a_program_that_does_not_start_is_named(self):
+        code, said = self.launch("false", "--")
+        self.assertEqual(code, 1)
+        self.assertIn("m1 has ended by itself", said)
 
 
 if __name__ == "__main__":

@@ -7,7 +7,7 @@ foreach(cell watch-kill+lag-3 txn-halves+slow-disk-3 register-hang-disk-3 append
 endforeach()
 declare(runs.ci all ALONE RUN holdfast-jepsen suite ci --jobs 2 --out build/jepsen/ci)
 declare(runs.Example ci COST 60 RUN python3 tests/jepsen/runs_test.py Example)
-foreach(part Lock Commands Files External)
+foreach(part Lock Commands Files External Launcher)
   declare(runs.${part} all ALONE RUN python3 tests/jepsen/runs_test.py ${part})
 endforeach()
 
@@ -149,6 +149,7 @@ nightly(power-cuts 3 "tests/power/run" SHORT 1 "tests/power/run --cuts 20"
 nightly(jepsen 120 "ls -dt build/jepsen-nightly/*/ 2>/dev/null | tail -n +3 | xargs -r rm -rf
         holdfast-jepsen suite nightly --jobs 2 --resume --out build/jepsen-nightly/$(git rev-parse --short HEAD)"
         SHORT 4 "holdfast-jepsen suite ci --secure --jobs 2 --out build/jepsen/secure")
+nightly(scorecard 35 "tests/jepsen/scorecard" NEEDS go strace)
 
 # These need builds of their own, whose time their minutes include.
 nightly(asan 30 "scripts/test --no-setup --preset asan --skip tidy,ctl,guard,playground,lab,jepsen,paper,golden")

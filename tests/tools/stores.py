@@ -30,9 +30,9 @@ def free_ports(count):
     return ports
 
 
-def build(name, package):
-    """Builds a program of Go that tests/tools/go.mod names, and returns its path. Go fetches the sources."""
-    program, here = TOOLS / "bin" / name, ROOT / "tests/tools"
+def build(name, package, module="."):
+    """Builds a program of Go that tests/tools/MODULE/go.mod names, and returns its path. Go fetches the sources."""
+    program, here = TOOLS / "bin" / name, ROOT / "tests/tools" / module
     if not program.exists() or program.stat().st_mtime < (here / "go.mod").stat().st_mtime:
         if not shutil.which("go"):
             raise RuntimeError(f"there is no Go, which builds {name}; install it from https://go.dev/dl/")
