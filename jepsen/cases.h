@@ -20,9 +20,9 @@ class Cases {
 
   /// The value of the note `cases` (check/coverage.h).
   Value to_value() const {
-    Value met = Value::map(), demanded = Value::list();
+    Value met = Value::list(), demanded = Value::list();
     for (const auto& [name, each] : all_) {
-      met.set(name, Value::of_count(each.times));
+      met.items.push_back(Value::list({Value::text_of(name), Value::of_count(each.times)}));
       if (each.is_demanded) demanded.items.push_back(Value::text_of(name));
     }
     return Value::map().set("met", std::move(met)).set("demanded", std::move(demanded));

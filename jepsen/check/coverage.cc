@@ -127,8 +127,10 @@ Value cases_of(const History& history, const char* field) {
 std::string missing_case(const History& history) {
   const Value met = cases_of(history, "met"), demanded = cases_of(history, "demanded");
   for (const Value& name : demanded.items) {
-    const Value* times = met.find(name.text);
-    if (times == nullptr || times->number == 0) return name.text;
+    const auto is_met = [&](const Value& each) {
+      return each.is_pair() && each.items[0].text == name.text && each.items[1].number > 0;
+    };
+    if (std::ranges::none_of(met.items, is_met)) return name.text;
   }
   return "";
 }
@@ -234,10 +236,11 @@ Finding check_coverage(const History& history, const std::vector<Episode>& episo
 std::vector<std::string> remarks_on_cases(const History& history) {
   const Value all = cases_of(history, "met");
   std::string met, unmet;
-  for (std::size_t i = 0; i + 1 < all.items.size(); i += 2) {
-    const std::int64_t times = all.items[i + 1].number;
+  for (const Value& each : all.items) {
+    if (!each.is_pair()) continue;
+    const std::int64_t times = each.items[1].number;
     std::string& list = times > 0 ? met : unmet;
-    list += (list.empty() ? "" : "; ") + all.items[i].text;
+    list += (list.empty() ? "" : "; ") + each.items[0].text;
     if (times > 0) list += " (" + std::to_string(times) + ")";
   }
   std::vector<std::string> remarks;

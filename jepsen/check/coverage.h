@@ -25,7 +25,7 @@ Finding check_coverage(const History& history, const std::vector<Episode>& episo
 std::string remark_on_early_exit(const History& history);
 
 /// Says which hard cases the run has met, and which not. They stand in the note `cases`, as {met:
-/// {name times}, demanded: [name…]}. check_coverage() fails if a demanded one was not met.
+/// [[name times]…], demanded: [name…]}. check_coverage() fails if a demanded one was not met.
 std::vector<std::string> remarks_on_cases(const History& history);
 
 }  // namespace jepsen

@@ -96,8 +96,8 @@ TEST(Coverage, OnlyAHardCaseThatIsDemandedMustBeMet) {
     return coverage(about("none") + pairs(50, "ok") +
                     "{:process :harness :type :info :f :cases :value " + value + "}");
   };
-  EXPECT_EQ(with(R"({:met {"a" 1 "b" 0} :demanded ["a"]})"), "valid");
-  EXPECT_EQ(with(R"({:met {"a" 1 "b" 0} :demanded ["b"]})"),
+  EXPECT_EQ(with(R"({:met [["a" 1] ["b" 0]] :demanded ["a"]})"), "valid");
+  EXPECT_EQ(with(R"({:met [["a" 1] ["b" 0]] :demanded ["b"]})"),
             "the run never met b; raise --duration");
 }
 

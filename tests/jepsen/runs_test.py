@@ -208,7 +208,7 @@ class External(Runs):
         self.assertRegex(self.log("run"), r"(?s)because somebody else compacted the store.*\nvalid: ")
 
     def test_a_member_that_ends_without_a_fault_has_crashed(self):
-        run = self.spawn("run", *RUN, *self.flags, "--duration", "5s")
+        run = self.spawn("run", *RUN[:2], *self.flags, "--duration", "5s")
         self.until(lambda: "writing below" in self.log("run"), lambda: self.log("run"))
         self.until(lambda: len(self.etcd.call(0, "kv/range", {"key": "AA==", "range_end": "AA=="})["kvs"]) > 3, str)
         os.kill(self.etcd.pids()[2], signal.SIGKILL)
