@@ -394,9 +394,12 @@ void Nemesis::inject_loss(Fault fault) {
       return disasters_.replace_for_good(target, random_);
     default:
       cluster_.node(target).copy_disks();
-      return heal_later(kLong, [this, target, own = base::Random(random_.next())]() mutable {
+      heal_later(kLong, [this, target, own = base::Random(random_.next())]() mutable {
         losses_.roll_back(target, own);
       });
+      // After one restart, the copy will open with an epoch that the peers already know.
+      if (random_.chance(2)) end(target, Crash::kKill, kShort.low);
+      return;
   }
 }
 
