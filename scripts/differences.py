@@ -51,13 +51,13 @@ def only_the_counter_rises(said: str) -> bool:
 
 
 def pauses_briefly(said: str) -> bool:
-    """The put of the first half has failed after 5 s or more, as its exit code shows."""
+    """Without the defence, the put fails after 5 s or more."""
     return [each < 2.5 for each in numbers(r"^real\s+0m([\d.]+)s", said)] == [True]
 
 
 # By the page, and the headings of the sections that have the two halves.
 SECTIONS: dict[tuple[str, ...], Differs] = {
-    ("README.md", "A leader that is stuck, and says `ok`"): pauses_briefly,
+    ("README.md", "A leader that is stuck"): pauses_briefly,
     ("docs/failures/crash.md", "A lost answer, with a blind and an idempotent retry"):
         has(r"history order\n(.* pizza\n){2}\$", ": 6 operations", "^repeated +1 ", "^6$"),
     ("docs/failures/crash.md", "Heartbeats and elections"): has("^ *200 OK$"),
