@@ -52,6 +52,10 @@ int usage(const char* option, const char* expected, const std::string& found) {
   return 2;
 }
 
+bool is_usual(std::size_t nodes) {
+  return nodes == 0 || nodes == 3 || nodes == 5;
+}
+
 int diagnose(const CLI::App& app, const sim::CampaignOptions& options) {
   for (const char* flag : {"--scenario", "--short", "--worlds", "--resume", "--only-faults",
                            "--shrink", "--each", "--print-coverage"}) {
@@ -122,8 +126,7 @@ int simulate(int argc, char** argv) {
   if (!faults.empty() && !parse_faults(faults, options)) {
     return usage("--only-faults", "numbers with commas between them, or none", faults);
   }
-  const bool is_usual = options.nodes == 0 || options.nodes == 3 || options.nodes == 5;
-  if (!is_usual && (diagnoses || !scenarios.empty()))
+  if ((diagnoses || !scenarios.empty()) && !is_usual(options.nodes))
     return usage("--nodes", "3 or 5 with --scenario or --diagnoses", std::to_string(options.nodes));
   if (diagnoses) return diagnose(app, options);
   if (shrinks) return sim::shrink_seed(options, seed);

@@ -129,6 +129,21 @@ static void draw_deployment(std::uint64_t seed, Options& options) {
   if (watches.chance(3)) options.watched = watches.next();
 }
 
+/// The disk thread may cut the log long after it was asked to, and an installation may take longer
+/// than an election.
+static void draw_threads(base::Random threads, Options& options) {
+  if (threads.chance(2)) options.cut_delay.high = threads.between(10, 1500) * kMillisecond;
+  options.flushes_often = threads.chance(2);
+  // The log is so small that each member cuts it right after the last applied entry.
+  if (threads.chance(5)) options.log_bytes = threads.between(100, 1000);
+  if (threads.chance(2)) {
+    options.install_delay = {20 * kMillisecond, threads.between(100, 1500) * kMillisecond};
+  }
+  // The only member that is missing for a majority may have an unreadable state. It then installs a
+  // snapshot in vain, ends, and installs another one.
+  options.write_bound += 2 * options.install_delay.high;
+}
+
 static void draw_operator(base::Random random, Length length, Options& options) {
   // A whole seed would spend most of its time without a majority.
   options.reckless = random.chance(8) && length == Length::kShort;
@@ -212,20 +227,7 @@ Options draw_options(std::uint64_t seed, std::size_t nodes, Length length, World
     options.raft.check_quorum_ticks = 2 * options.raft.election_ticks;
   }
   options.ending = draw_ending(seed, 0);
-  // The disk thread may cut the log long after it was asked to, and an installation may take longer
-  // than an election. These options have a random generator of their own, so that adding them did
-  // not change the other options of each seed.
-  base::Random threads(seed ^ 0x74687265616473u);
-  if (threads.chance(2)) options.cut_delay.high = threads.between(10, 1500) * kMillisecond;
-  options.flushes_often = threads.chance(2);
-  // The log is so small that each member cuts it right after the last applied entry.
-  if (threads.chance(5)) options.log_bytes = threads.between(100, 1000);
-  if (threads.chance(2)) {
-    options.install_delay = {20 * kMillisecond, threads.between(100, 1500) * kMillisecond};
-  }
-  // The only member that is missing for a majority may have an unreadable state. It then installs a
-  // snapshot in vain, ends, and installs another one.
-  options.write_bound += 2 * options.install_delay.high;
+  draw_threads(base::Random(seed ^ 0x74687265616473u), options);
   options.uneven_logs = base::Random(seed ^ 0x756e6576656eu).chance(2);
   options.observers = base::Random(seed ^ 0x6f62736572766572u).chance(2);
   draw_deployment(seed, options);

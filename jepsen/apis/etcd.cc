@@ -120,14 +120,14 @@ EtcdApi::Standing EtcdApi::standing_of(std::size_t member, std::uint32_t timeout
   hurried.timeout_ms = timeout_ms;
   EtcdStore store(loop_, hurried, member);
   Standing standing = Standing::kSilent;
-  const auto take = [&](const base::Result<GrpcReply>& reply) {
+  auto take = [&](const base::Result<GrpcReply>& reply) {
     if (reply) {
       standing = etcd_member_leads(reply.value()) ? Standing::kLeads : Standing::kFollows;
     } else if (reply.status().detail().ends_with(std::strerror(ECONNREFUSED))) {
       standing = Standing::kRefusesConnections;
     }
   };
-  (void)loop_.wait(store.send(etcd_status_call()).then(take), kUntilAnsweredMs);
+  (void)loop_.wait(store.send(etcd_status_call()).then(std::move(take)), kUntilAnsweredMs);
   return standing;
 }
 
