@@ -63,7 +63,7 @@ kj::Promise<GrpcStatus> enter(std::shared_ptr<Place> place) {
       .then([place](Outcome&& outcome) -> kj::Promise<GrpcStatus> {
         GrpcStatus status = place->backend.judge(outcome);
         if (!status.is_ok()) return kj::mv(status);
-        place->created = outcome.result.revision;
+        place->created = place->revision = outcome.result.revision;
         if (outcome.result.succeeded) place->written = outcome.result.revision;
         // If the caller has gone, the key may be that of its next call.
         if (outcome.result.succeeded || place->abandoned) return GrpcStatus();
@@ -140,7 +140,11 @@ kj::Promise<GrpcStatus> wait_for_others(std::shared_ptr<Place> place) {
           if (before == nullptr || is_older(*before, each)) before = &each;
         }
         if (!there) return GrpcStatus{kUnknown, "mutex: session is expired"};
-        place->revision = queue->newest;
+        // Another holder may have left since the key was put. etcd writes nothing to take a key
+        // over, so that write alone does not change the answer.
+        const bool only_took_over =
+            queue->newest == place->written && place->written == place->revision.next();
+        if (!only_took_over) place->revision = queue->newest;
         if (before == nullptr) return GrpcStatus();
         return kj::newAdaptedPromise<GrpcStatus, Deletion>(place->backend, before->key,
                                                            queue->newest)
