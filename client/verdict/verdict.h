@@ -50,9 +50,11 @@ struct ClusterStatus {
   std::vector<MemberRow> members;  // in the order of their names
   std::string leader;              // by its own word or a follower's; empty if nobody leads
   std::size_t size = 0;            // how many members the cluster has, as far as that is known
-  /// The smallest number of members that must stop until nobody can write. This comes from the
-  /// leader, or else from the reachable member with the highest term. Nothing if it is not known.
+  /// The smallest number of members that must stop until nobody can write. Nothing if it is not
+  /// known. The leader estimates it, or else the reachable member with the highest term. That
+  /// estimate follows a failure only after a second, so the other answers can lower it.
   std::optional<std::uint32_t> stops_to_outage;
+  std::vector<std::string> out;  // the voters that those answers show not to help with writes
   /// How busy the busiest thread would be if one member stopped, by the same member's word.
   std::optional<double> load_after_a_stop;
   std::vector<FoundCondition> conditions;  // what is wrong with the members of the cluster

@@ -4,6 +4,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/random.h"
+
 namespace client::ctl {
 namespace {
 
@@ -82,12 +84,67 @@ TEST(ClusterStatus, AnUnreachableMemberIsARowWithItsName) {
 
 TEST(ClusterStatus, OfAnUnreachableMemberItSaysWhatTheOthersFound) {
   const Condition suspected{"suspected", "n3", "", "no ack came", 2000, false};
+  MemberStatus leader = with(member(1, "leader", 5), suspected);
+  for (PeerStatus& peer : leader.peers) peer.link_up = true;
   const ClusterStatus cluster =
-      combine({{"h:1", with(with_stops(member(1, "leader", 5), 2), suspected)},
-               {"h:2", member(2, "follower", 5)},
-               {"h:3", refused()}});
+      combine({{"h:1", leader}, {"h:2", member(2, "follower", 5)}, {"h:3", refused()}});
   EXPECT_EQ(summary_of(cluster),
             "degraded, tolerates 1 more failure, led by n1: n3 unreachable, suspected");
+}
+
+/// Five members and a learner, n6, all with links. Each still estimates that two may fail.
+Answers five_voters() {
+  Answers answers;
+  for (std::uint64_t id = 1; id <= 6; ++id) {
+    const char* role = id == 1 ? "leader" : id == 6 ? "learner" : "follower";
+    MemberStatus status = with_stops(member(id, role, 5), 3);
+    status.peers.clear();
+    for (std::uint64_t other = 1; other <= 6; ++other) {
+      if (other == id) continue;
+      PeerStatus& peer = status.peers.emplace_back();
+      peer.member = base::MemberId(other);
+      peer.name = "n" + std::to_string(other);
+      peer.client_address = "h:" + std::to_string(other);
+      peer.link_up = true;
+      peer.learner = other == 6;
+    }
+    answers.emplace("h:" + std::to_string(id), status);
+  }
+  return answers;
+}
+
+/// The leader's estimate follows a failure late. Each voter that the answers show to be out lowers
+/// the count at once, and nothing else does.
+TEST(ClusterStatus, ToleratesOnlyWhatTheVotersThatWorkCanBear) {
+  enum : std::uint8_t { kKilled, kPaused, kDeposed, kLeaderless, kCutOff, kStalled, kHarmless };
+  enum : std::uint8_t { kOutOfOurReach = kHarmless, kSlandered, kSlow, kWell, kFates };
+  for (std::uint64_t seed = 1; seed <= 2000; ++seed) {
+    base::Random random(seed);
+    Answers answers = five_voters();
+    MemberStatus& leader = answers.at("h:1").value();
+    std::uint32_t out = 0;
+    for (PeerStatus& peer : leader.peers) {
+      const std::uint64_t fate = random.chance(2) ? std::uint64_t{kWell} : random.below(kFates);
+      MemberStatus its = answers.at(peer.client_address).value();
+      const auto says = [&](const char* kind, const std::string& about, bool hinders) {
+        its = with(its, {kind, about, "", "", 10, hinders});
+      };
+      peer.link_up = fate != kKilled && fate != kCutOff;
+      if (fate == kPaused) peer.silent_ms = 1500;
+      if (fate == kDeposed || fate == kLeaderless) its.header.term = base::Term(4);
+      if (fate == kDeposed) its.role = "leader";
+      if (fate == kLeaderless) says("no-leader", its.name, true);
+      if (fate == kCutOff) says("no-quorum", its.name, true);
+      if (fate == kStalled) says("stalled", its.name, true);
+      if (fate == kSlandered) says("dead", "n1", true);
+      if (fate == kSlow) says("slow", its.name, false);
+      answers.insert_or_assign(peer.client_address, its);
+      if (fate == kKilled || fate == kPaused || fate == kOutOfOurReach)
+        answers.insert_or_assign(peer.client_address, refused());
+      if (fate < kHarmless && !peer.learner) ++out;
+    }
+    ASSERT_EQ(combine(answers).tolerates(), 2 - std::min(out, 2u)) << "seed " << seed;
+  }
 }
 
 /// The two followers do not hear each other. All three members are healthy, but if the leader
@@ -205,7 +262,8 @@ TEST(ClusterStatus, AMemberWithoutAClientAddressIsShown) {
     return combine(
         {{"h:1", leader}, {"h:2", member(2, "follower", 5)}, {"h:3", member(3, "follower", 5)}});
   };
-  EXPECT_EQ(summary_of(cluster()), "degraded, tolerates 1 more failure, led by n1: n4 unreachable");
+  EXPECT_EQ(summary_of(cluster()),
+            "degraded, tolerates 0 more failures, led by n1: n4 unreachable");
   EXPECT_EQ(nlohmann::json::parse(json_of(cluster()))["members"][3]["name"], "n4");
   leader.peers.back().link_up = true;
   EXPECT_TRUE(cluster().healthy());
