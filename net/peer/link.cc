@@ -147,7 +147,8 @@ void Link::connected(std::shared_ptr<Socket> socket) {
   calls_.add(rpc_->on_disconnect().then([this, mine = connection_] {
     if (mine == connection_) lost();
   }));
-  why_ = "it hangs up without an answer: check that this is its peer port";
+  why_ = "it hangs up without an answer";
+  if (!has_answered_) why_ += ": check that this is its peer port";
   identify([this](const Identified& found) { identified(found); });
   // The first message may be a large one, and the peer must know whom to tell of its progress.
   if (socket_names_nobody) tell_receiving(0);
@@ -185,6 +186,7 @@ void Link::redial() {
 
 void Link::identified(const Identified& found) {
   process_ = found.process;
+  has_answered_ = true;
   exchanges_ = found.exchanges;
   if (found.reads_packed && options_.limits.reads_packed) rpc_->pack();
   if (at_other_ && !std::exchange(other_answers_, true)) {

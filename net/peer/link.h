@@ -129,6 +129,7 @@ class Link : private kj::TaskSet::ErrorHandler {
   raft::ProcessId process_;
   bool exchanges_ = false;         // as in Identified
   bool knows_generation_ = false;  // of the peer
+  bool has_answered_ = false;      // ever, so the port is the right one
   bool is_up_ = false;
   bool pauses_ = false;                  // between two dials
   bool hurried_ = false;                 // since the last check()

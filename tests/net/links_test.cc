@@ -456,6 +456,21 @@ TEST_F(LinksTest, EachFailureToReachAPeerHasItsReason) {
   EXPECT_TRUE(a.links->reach(MemberId(2)).failures.empty());
 }
 
+TEST_F(LinksTest, ThePortOfAPeerThatHasAnsweredIsNotDoubted) {
+  const std::uint16_t port = ports_[MemberId(2)];
+  Linked& a = start(1);
+  {
+    const DeafListener other(loop_, port, true);
+    EXPECT_TRUE(fails_with(a, "peer port"));
+  }
+  start(2);
+  ASSERT_TRUE(run_until(loop_, [&] { return has(a, "up 2"); }));
+  members_.erase(2);
+  const DeafListener other(loop_, port, true);
+  ASSERT_TRUE(fails_with(a, "hangs up"));
+  EXPECT_EQ(a.links->reach(MemberId(2)).failures.at(0).reason, "it hangs up without an answer");
+}
+
 TEST_F(LinksTest, APeerIsFoundAtItsFirstAddressIfAnotherHasTakenTheStoredOne) {
   Linked& a = start(1);
   start(3);
