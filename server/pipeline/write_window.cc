@@ -50,11 +50,11 @@ void WriteWindow::tick(std::uint64_t now_ms, const health::WritePath& path, bool
 }
 
 double WriteWindow::allowed_ms() const {
-  const double trips_ms = kTrips * path_.trip_ms, target_ms = kTargetMs * time_scale_;
+  const double trips_ms = kTrips * path_.trip_ms;
   // Trips wait in the links' queues, too. If they were added, a queue would allow a longer one.
-  const double queue_ms = (!leads_ && is_large_ ? 3 : 2) * target_ms;
+  const double queue_ms = (!leads_ && is_large_ ? 3 : 2) * kTargetMs;
   if (path_.links_queue) return std::max(trips_ms, queue_ms) + kSyncs * path_.sync_ms;
-  return trips_ms + kSyncs * std::min(path_.sync_ms, kShortSyncMs * time_scale_) + target_ms;
+  return trips_ms + kSyncs * std::min(path_.sync_ms, kShortSyncMs * time_scale_) + kTargetMs;
 }
 
 std::uint64_t WriteWindow::floor_bytes() const {
