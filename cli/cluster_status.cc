@@ -68,6 +68,7 @@ ordered_json member_json(const MemberRow& row) {
                {"http_address", s.http_address},
                {"protections_off", s.protections_off}});
   json["terms"] = terms_json(s);
+  json["voted_for"] = s.voted_for;
   json["faults"] = json_of(s.faults);
   ordered_json peers = ordered_json::array();
   for (const auto& peer : s.peers)

@@ -398,6 +398,7 @@ struct CoreStatus : CoreSummary {
   /// durably committed, or a follower needs it right after the snapshot that it is receiving.
   Index cut_limit;
   ChainHash last_hash;
+  MemberId vote;  // for whom this member has voted in `term`; zero: for nobody
   StallCause stall_cause = StallCause::kNone;
   std::string stall_reason;
   std::uint32_t log_stall_ms = 0;  // a log write that is pending for so long counts as stalled

@@ -89,6 +89,7 @@ CoreStatus Core::Impl::status() const {
   status.cut_floor = cut_floor();
   status.cut_limit = cut_limit();
   status.last_hash = log_.last_hash();
+  status.vote = hard_state_.vote;
   status.stall_cause = stall_cause_;
   status.stall_reason = stall_reason_;
   status.log_stall_ms = stall_.log_limit(options_.stall_ticks + cpu_wait_) * options_.tick_ms;

@@ -1,18 +1,35 @@
 @0xec4791408411c93e;
 # The protocol between clients and a Holdfast member. These comments and those of data.capnp are all
-# that a client in another language needs. A comment stands behind or below what it describes.
+# that a client in another language needs. A comment stands behind or below what it describes. Both
+# files import /capnp/c++.capnp, which comes with Cap'n Proto, so your compiler must be able to find
+# it. With pycapnp, give `capnp.load` the folder above its package as `imports`.
 #
 # Connecting: open a TCP connection to the client port of any member (7400 by default) and speak
 # standard two-party Cap'n Proto RPC. The bootstrap capability is `Holdfast`. If the members have
 # certificates, speak TLS and show a certificate that their authority has signed. A message may have
-# up to 4 MiB; a larger one ends the connection.
+# up to 4 MiB; a larger one ends the connection. So does a tail call. Each Text that a member sends is
+# valid UTF-8.
 #
 # Reading: send a `Call.read` with `submit`, to any member.
 #
 # Writing: first send `Call.openSession` and keep the session's id. Then send each `Call.write` with
 # this id and a sequence number: 1 for the first write, 2 for the next, and so on. The sequence
 # number is what makes repeating safe: the cluster applies each number of a session once. So after a
-# lost connection or an unknown outcome, send the same write again, with the same number.
+# lost connection or an unknown outcome, send the same write again, with the same number. Also set
+# `Write.acknowledgedBelow`, because otherwise the session's write number 4,096 is refused.
+#
+# Retrying: a member that is paused or cut off never answers, whatever `deadlineMs` says. So give each
+# call a timeout of your own, which is a little longer than `deadlineMs`, and then go to another
+# member. Pause between attempts, and longer each time, because refusals come at once and an election
+# takes some hundred milliseconds.
+#
+# Noticing another history: the cluster behind your addresses can be restored from a backup, or wiped
+# and started anew. Its revisions, sessions and leases then mean something else. To notice that,
+# - keep `Header.cluster` of the first answer that is ok, and give up if a later answer has another;
+# - send `Seen` with each `submit`;
+# - make a linearizable read with `Seen` after each new connection, before you go on with a watch or
+#   renew a lease there. Those calls have no `Seen`, and the id of the cluster is not enough, because
+#   a cluster that was wiped and started with its old token has the same id.
 #
 # Finding the leader: reads and watches work at every member. Everything else that concerns the
 # cluster (sessions, writes, `members`, `moveLeader`, `leases`) must go to the leader. Other members
@@ -20,7 +37,8 @@
 # that address sets `forward`.
 #
 # Users: a cluster may check who its clients are. The name in a client's certificate is that of a
-# user. Without one, send `Call.logIn` once, and `identify` first on each new connection.
+# user. Without one, send `Call.logIn` once, and `identify` first on each new connection. Wait for
+# the answer to `identify` before the next call, which otherwise runs without that user.
 #
 # Codes: each answer has a `code`; 0 is ok. An RPC exception means a malformed request, a lost
 # connection or a bug. These are the codes, grouped by what a client should do:
@@ -46,8 +64,8 @@
 # answers: if an earlier attempt of a write had an unknown outcome, a `not-leader` for the next one
 # says nothing about the earlier one. Likewise, `unknown-session` for the very first attempt means
 # that the write was not applied: open another session and send it there. The cluster keeps 10,000
-# sessions; to open more, it ends old ones of the user who has most of them. base/status.h has a
-# sentence about each code.
+# sessions; to open more, it ends old ones of the user who has most of them. The `detail` of an answer
+# explains its code in words.
 #
 # Names: a revision counts the transactions that changed keys. An index is a place in the Raft log.
 # Ids of members, clusters and leases are shown to people as 16 hex digits. 0 stands for "none" in
@@ -55,7 +73,7 @@
 #
 # Changing this file: only append. Never reuse, retype or renumber a field.
 #
-# `$Cxx.name` concerns C++ alone: there, the short name belongs to a plain struct of schema/members.h.
+# `$Cxx.name` concerns C++ alone: there, the short name belongs to another type.
 using Cxx = import "/capnp/c++.capnp";
 using Model = import "data.capnp";
 $Cxx.namespace("schema");
@@ -101,7 +119,7 @@ interface Holdfast {
 
   traces @5 () -> (json :Text, code :UInt16, detail :Text);
   # The newest calls that were slow or failed at this member, and where each of them waited, as
-  # JSON (server/status/request_traces.h).
+  # the JSON that `holdfast trace` reads.
 
   leases @6 (ids :List(UInt64), renew :Bool, deadlineMs :UInt32, forward :Bool)
       -> (code :UInt16, detail :Text, header :Header, leader :UInt64, leaderAddress :Text, leases :List(LeaseTime));
@@ -110,9 +128,10 @@ interface Holdfast {
   # `leaderAddress`, if they know it. `deadlineMs`: at most 60,000; 0 means 1,000. `forward`: as in `submit`.
   # Where rights are checked, a lease can be renewed by the user who has granted it, and by `root`.
   # For others who try that there is no such lease.
-  # These calls do not queue behind those of `submit`, so a busy member still renews leases. After a
-  # failure the leases may or may not have been renewed. Count the time left from when you sent the
-  # call, not from when the answer came.
+  # Renew on a connection of its own. A member stops reading a connection while that has over 8 MiB of
+  # unanswered calls, so a renewal could wait behind large writes until its lease has ended.
+  # After a failure the leases may or may not have been renewed. Count the time left from when you
+  # sent the call, not from when the answer came.
 
   watch @7 (receiver :WatchReceiver) -> (code :UInt16, detail :Text, stream :WatchStream);
   # Opens a stream that can carry many watches. The member calls `receiver` with the changes. It
@@ -146,7 +165,8 @@ struct WatchRequest {
   generation @5 :UInt64;
   # The `Header.generation` of the answer from which the client knows the revision `from`. A member
   # of another generation answers `rolled-back`, since its revisions mean something else. 0: do not
-  # check.
+  # check. A cluster that was never restored has the generation 0, so this does not notice a first
+  # restore. The top of this file says what does.
   fragments @6 :Bool;
   # Send a revision that is too large for one message in fragments. Without this, and at `events`,
   # such a revision ends the watch with `too-large`.
@@ -194,7 +214,7 @@ interface WatchReceiver {
 }
 
 interface Snapshot {
-  # The bytes of a snapshot file (storage/snapshot_file.h), as `holdfast snapshot save` writes it.
+  # The bytes of a snapshot file, as `holdfast snapshot save` writes it.
   # The member drops the frozen state when the client releases this capability.
   read @0 () -> (code :UInt16, detail :Text, data :Data, checksum :UInt64, done :Bool,
                  fileBytes :UInt64);
@@ -284,7 +304,7 @@ struct Read {
 
 struct Header $Cxx.name("HeaderMessage") {
   # Who answered, and from which state.
-  cluster @0 :UInt64;
+  cluster @0 :UInt64;     # follows from the cluster's token; 0 in an answer that has no header
   generation @1 :UInt64;  # counts how often the cluster was restored, or recovered by force
   member @2 :UInt64;
   revision @3 :UInt64;
@@ -298,8 +318,10 @@ struct Header $Cxx.name("HeaderMessage") {
 }
 
 struct Seen $Cxx.name("SeenMessage") {
-  # The newest state that the client has seen: copy the `Header` with the highest `applied` of all
-  # answers so far, and the highest `time`. `applied` 0: nothing was seen yet.
+  # The newest state that the client has seen. Among the answers that were ok (code 0), copy the
+  # `Header` with the highest `applied`, and the highest `time`. Never copy the header of a refusal:
+  # that of `other-history` describes the other history, which the next call would then accept.
+  # `applied` 0: nothing was seen yet.
   generation @0 :UInt64;
   applied @1 :UInt64;
   hash @2 :UInt64;
@@ -358,7 +380,7 @@ struct PeerStatus $Cxx.name("PeerStatusMessage") {
 
 struct Condition $Cxx.name("ConditionMessage") {
   # Something that is wrong with a member, or with the link between two members.
-  kind @0 :Text;           # such as "stalled", see health/condition.h; the names never change
+  kind @0 :Text;           # such as "stalled"; the manual lists the names, which never change
   member @1 :Text;         # whom it is about
   other @2 :Text;          # the other end of a link; empty if it is about a member alone
   reason @3 :Text;         # for people, with figures
@@ -423,6 +445,9 @@ struct MemberStatus $Cxx.name("MemberStatusMessage") {
   overload @41 :Overload;  # null: there is none
   protectionsOff @42 :List(Text);  # the names of --protections-off, and stall-reactions
   terms @43 :List(TermStart);  # the newest few of its log, oldest first
+  votedFor @44 :Text;
+  # The name of the member for which it has voted in `header.term`. Empty if it has not voted in that
+  # term, and before 0.9.0.
 
   struct TermStart {
     term @0 :UInt64;

@@ -177,8 +177,10 @@ struct Operation {
 struct Fence {
   # Demands that a lock is still held by the same holder. A lock is a key that has a lease, and its
   # token is the key's createRevision. A holder that was paused and lost the lock without noticing
-  # has an old token, so its transaction is refused (`fenced`) and changes nothing. client/lock.h
-  # describes how to acquire a lock.
+  # has an old token, so its transaction is refused (`fenced`) and changes nothing.
+  # To acquire a lock, put its key with your lease if the key does not exist; the revision of that
+  # transaction is your token. Otherwise watch the key until it is deleted, and try again. The clients
+  # of `holdfast lock` respect such a holder, but they also queue, so they may get the lock first.
   name @0 :Data;     # the lock's key
   token @1 :UInt64;
 }
@@ -261,6 +263,7 @@ struct LeasesResult {
   more @1 :Bool;  # there are more leases, or more keys of the last one
 }
 struct User {
+  # If the name of a user or a role was not given as UTF-8, each invalid byte is listed as U+FFFD.
   name @0 :Text;
   roles @1 :List(Text);
 }

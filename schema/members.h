@@ -186,6 +186,7 @@ struct MemberStatus {
   std::vector<std::string>
       protections_off{};           // the names of --protections-off, and stall-reactions
   std::vector<TermStart> terms{};  // the newest few of its log, oldest first
+  std::string voted_for{};         // in its present term; empty: nobody, or it does not tell
   bool leads() const { return role == "leader"; }
 };
 

@@ -3,8 +3,13 @@
 #include <algorithm>
 #include <cmath>
 
+#include "base/text.h"
+
 namespace schema {
 namespace {
+
+// A Text must be UTF-8. Names, addresses and reasons can hold any bytes of a flag or a path.
+using base::printable;
 
 PeerStatus read_peer(PeerStatusMessage::Reader from) {
   return {.member = base::MemberId(from.getMember()),
@@ -20,13 +25,13 @@ PeerStatus read_peer(PeerStatusMessage::Reader from) {
 
 void write_peer(const PeerStatus& from, PeerStatusMessage::Builder to) {
   to.setMember(from.member.value);
-  to.setName(from.name);
+  to.setName(printable(from.name));
   to.setLinkUp(from.link_up);
   to.setMatch(from.match.value);
   to.setSilentMs(from.silent_ms);
   to.setStalled(from.stalled);
   to.setQuarantined(from.quarantined);
-  to.setClientAddress(from.client_address);
+  to.setClientAddress(printable(from.client_address));
   to.setLearner(from.learner);
 }
 
@@ -42,9 +47,9 @@ Condition read_condition(ConditionMessage::Reader from) {
 
 void write_condition(const Condition& from, ConditionMessage::Builder to) {
   to.setKind(from.kind);
-  to.setMember(from.member);
-  to.setOther(from.other);
-  to.setReason(from.reason);
+  to.setMember(printable(from.member));
+  to.setOther(printable(from.other));
+  to.setReason(printable(from.reason));
   to.setForMs(from.for_ms);
   to.setStage(from.stage);
   to.setHindersWrites(from.hinders_writes);
@@ -167,6 +172,7 @@ MemberStatus read(MemberStatusMessage::Reader from) {
   for (const std::uint64_t id : from.getAgreedWith()) to.agreement.with.emplace_back(id);
   to.agreement.entries = from.getAgreedEntries();
   to.diverged = text(from.getDiverged());
+  to.voted_for = text(from.getVotedFor());
   for (const auto name : from.getProtectionsOff()) to.protections_off.push_back(text(name));
   for (const auto each : from.getTerms())
     to.terms.push_back({base::Term(each.getTerm()), base::Index(each.getFirst())});
@@ -179,10 +185,10 @@ MemberStatus read(MemberStatusMessage::Reader from) {
 
 void write(const MemberStatus& from, MemberStatusMessage::Builder to) {
   write(from.header, to.initHeader());
-  to.setName(from.name);
+  to.setName(printable(from.name));
   to.setRole(from.role);
   to.setLeader(from.leader.value);
-  to.setLeaderName(from.leader_name);
+  to.setLeaderName(printable(from.leader_name));
   to.setFirst(from.first.value);
   to.setLast(from.last.value);
   to.setDurable(from.durable.value);
@@ -190,9 +196,9 @@ void write(const MemberStatus& from, MemberStatusMessage::Builder to) {
   to.setReady(from.ready);
   to.setStalled(from.stalled);
   to.setQuarantined(from.quarantined);
-  to.setReason(from.reason);
+  to.setReason(printable(from.reason));
   to.setUnreadyForMs(from.unready_for_ms);
-  to.setStepDownReason(from.step_down_reason);
+  to.setStepDownReason(printable(from.step_down_reason));
   to.setLeaderChanges(from.leader_changes);
   to.setLogSyncs(from.log_syncs);
   to.setLogBytes(from.log_bytes);
@@ -204,8 +210,8 @@ void write(const MemberStatus& from, MemberStatusMessage::Builder to) {
   to.setKeepRevisions(from.retention.revisions);
   to.setKeepAgeMs(from.retention.age_ms);
   to.setVersion(from.version);
-  to.setHttpAddress(from.http_address);
-  to.setEtcdAddress(from.etcd_address);
+  to.setHttpAddress(printable(from.http_address));
+  to.setEtcdAddress(printable(from.etcd_address));
   to.setAuthentication(from.authentication);
   auto peers = to.initPeers(length_of(from.peers.size()));
   for (unsigned i = 0; i < peers.size(); ++i) write_peer(from.peers[i], peers[i]);
@@ -230,7 +236,8 @@ void write(const MemberStatus& from, MemberStatusMessage::Builder to) {
   auto agreed = to.initAgreedWith(length_of(from.agreement.with.size()));
   for (unsigned i = 0; i < agreed.size(); ++i) agreed.set(i, from.agreement.with[i].value);
   to.setAgreedEntries(from.agreement.entries);
-  to.setDiverged(from.diverged);
+  to.setDiverged(printable(from.diverged));
+  if (!from.voted_for.empty()) to.setVotedFor(printable(from.voted_for));
   if (!from.terms.empty()) {
     auto terms = to.initTerms(length_of(from.terms.size()));
     for (unsigned i = 0; i < terms.size(); ++i) {
@@ -263,9 +270,9 @@ void write(const std::vector<Member>& from, capnp::List<MemberMessage>::Builder 
     const Member& member = from[i];
     to[i].setId(member.id.value);
     to[i].setIncarnation(member.incarnation.value);
-    to[i].setName(member.name);
-    to[i].setPeerAddress(member.peer_address);
-    to[i].setClientAddress(member.client_address);
+    to[i].setName(printable(member.name));
+    to[i].setPeerAddress(printable(member.peer_address));
+    to[i].setClientAddress(printable(member.client_address));
     to[i].setVoter(member.voter);
     to[i].setOutgoing(member.outgoing);
     to[i].setPromote(member.promote);
@@ -287,10 +294,10 @@ std::vector<Fault> read(capnp::List<FaultMessage>::Reader from) {
 
 void write(const std::vector<Fault>& from, capnp::List<FaultMessage>::Builder to) {
   for (unsigned i = 0; i < to.size(); ++i) {
-    to[i].setName(from[i].name);
+    to[i].setName(printable(from[i].name));
     to[i].setOn(from[i].on);
     to[i].setHits(from[i].hits);
-    to[i].setParameter(from[i].parameter);
+    to[i].setParameter(printable(from[i].parameter));
     to[i].setLeftMs(from[i].left_ms);
     to[i].setWhat(from[i].what);
   }

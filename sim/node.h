@@ -215,6 +215,7 @@ class Node : private server::Transport, private server::ClientPort, private serv
     clock_offset_ms_ = offset_ms;
     kept_time_ = kept_time_ && offset_ms == 0;
   }
+  std::uint64_t wall_ms() const;
   /// The wall clock also loses what it has gained by drift.
   void set_clock_right() {
     const auto gained = static_cast<std::int64_t>(local_now() - surroundings_.queue->now());
@@ -266,7 +267,6 @@ class Node : private server::Transport, private server::ClientPort, private serv
   void count_crash(const raft::CoreStatus& core);
   /// The time on the node's own clock, which may run fast or slow. It never goes back.
   Time local_now() const;
-  std::uint64_t wall_ms() const;
   Answer count_answer();
   Answer linearizable(Answer answer);
 

@@ -417,6 +417,7 @@ base::Result<schema::MemberStatus> Node::member_status() const {
   schema::MemberStatus answer = server::member_status({id(), now_ms, kTickMs, known}, core, found);
   answer.header.member = id();
   answer.header.term = core.term;
+  answer.header.time = replica.position.time;
   answer.terms = replica.terms;
   answer.name = member_name(id());
   answer.role = server::role_name(core, id(), now_ms, now_ms, {});

@@ -21,6 +21,7 @@ schema::PeerStatus peer_status_of(const raft::PeerStatus& peer, const MemberView
 void tell_core(const raft::CoreStatus& core, const MemberView& view, schema::MemberStatus& to) {
   to.leader = core.leader;
   to.leader_name = view.known(core.leader).name;
+  to.voted_for = view.known(core.vote).name;
   to.first = core.first;
   to.last = core.last;
   to.durable = core.durable;

@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/excerpt.h"
+#include "base/text.h"
 #include "net/password.h"
 #include "schema/members_codec.h"
 #include "server/door/open_call.h"
@@ -224,7 +225,7 @@ class ClientDoor::Capability final : public Cancellable<schema::Holdfast> {
   template <class Results>
   static void answer(const Status& status, Results to) {
     to.setCode(static_cast<std::uint16_t>(status.code()));
-    to.setDetail(status.detail());
+    to.setDetail(base::printable(status.detail()));
   }
   /// Fills in the fields `code` and `detail`. A method whose results have none fails.
   static void refuse(std::uint16_t method, const Status& why, AnyContext context) {
@@ -237,11 +238,11 @@ class ClientDoor::Capability final : public Cancellable<schema::Holdfast> {
       auto results =
           context.getResults(capnp::MessageSize{64, 0}).initAs<capnp::DynamicStruct>(type);
       results.set(*code, static_cast<std::uint16_t>(why.code()));
-      results.set("detail", why.detail().c_str());
+      results.set("detail", base::printable(why.detail()).c_str());
     } else {
       // KJ_EXCEPTION would add the C++ expression to the text.
       kj::throwFatalException(kj::Exception(kj::Exception::Type::FAILED, __FILE__, __LINE__,
-                                            kj::str(why.to_string().c_str())));
+                                            kj::str(base::printable(why.to_string()).c_str())));
     }
   }
   void keep_token_alive() {

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/hash.h"
+#include "base/text.h"
 #include "kv/rights.h"
 #include "schema/members_codec.h"
 #include "server/door/audit_log.h"
@@ -27,7 +28,7 @@ namespace {
 template <class Results>
 void refuse(const Status& status, Results to) {
   to.setCode(static_cast<std::uint16_t>(status.code()));
-  to.setDetail(status.detail());
+  to.setDetail(base::printable(status.detail()));
 }
 
 }  // namespace

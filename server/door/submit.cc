@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/text.h"
 #include "kv/size.h"
 #include "schema/codec.h"
 #include "schema/members_codec.h"
@@ -150,7 +151,7 @@ Call::Body decode_question(schema::Holdfast::LeasesParams::Reader params) {
 void write_leases(const Answer& answer, const Shared& shared,
                   schema::Holdfast::LeasesResults::Builder to) {
   to.setCode(static_cast<std::uint16_t>(answer.status.code()));
-  to.setDetail(answer.status.detail());
+  to.setDetail(base::printable(answer.status.detail()));
   schema::write(answer.header, to.initHeader());
   to.setLeader(answer.leader.value);
   to.setLeaderAddress(client_address_of(shared, answer.leader));

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/text.h"
 #include "schema/codec.h"
 #include "server/door/watch_stream.h"
 
@@ -19,7 +20,7 @@ namespace {
 template <class Results>
 void answer(const Status& status, Results to) {
   to.setCode(static_cast<std::uint16_t>(status.code()));
-  to.setDetail(status.detail());
+  to.setDetail(base::printable(status.detail()));
 }
 
 }  // namespace

@@ -23,7 +23,7 @@ void write_answer(const Answer& answer, const Shared& shared, schema::Outcome::B
   if (!answer.status.is_ok()) return;
   if (answer.lacks_results) to.setDetail("applied, but its results are too large to return");
   to.setSession(answer.session.value);
-  if (!answer.open_change.empty()) to.setOpenChange(answer.open_change);
+  if (!answer.open_change.empty()) to.setOpenChange(base::printable(answer.open_change));
   if (!answer.secret.empty()) to.setSecret(answer.secret);
   schema::write(answer.result, to.initResult());
 }
@@ -51,6 +51,7 @@ schema::MemberStatus status_of(const Shared& shared, const std::string& http_add
                         [&](base::MemberId id) { return known_member(shared, id); }};
   schema::MemberStatus to = member_status(view, replica.core, conditions_of(shared));
   to.header = header_of(shared);
+  to.header.term = replica.core.term;  // the role and the vote belong to this one
   to.role = role_name(replica.core, shared.config.self, loop_ms, base::boot_ms(), shared.limits);
   const bool stuck = to.role == "stuck";
   // Otherwise clients would wait for the stuck leader until their deadline.
