@@ -73,15 +73,15 @@ function draw_chart(svg, model) {
     shape("rect", { width: 6, height: 6, class: "hatch-ground" }),
     shape("rect", { width: 2, height: 6, class: "hatch-line" }),
   );
-  const parts = [hatch];
+  // As one group, bands that overlap are no darker than a single one.
+  const bands = shape("g", { class: "band" });
+  const parts = [hatch, bands];
 
   for (const band of model.bands) {
     const from = x(band.from),
       to = x(Math.min(band.to, model.now));
     if (to <= Math.max(left, from)) continue;
-    parts.push(
-      shape("rect", { class: "band", x: from, y: 4, width: to - from, height: bottom - 4 }),
-    );
+    bands.append(shape("rect", { x: from, y: 4, width: to - from, height: bottom - 4 }));
     if (from > left)
       parts.push(shape("line", { class: "begin", x1: from, x2: from, y1: 0, y2: bottom }));
   }

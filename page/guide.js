@@ -43,7 +43,7 @@ const LESSONS = [
     ],
     taught:
       "Retries can keep a store down long after a burst. To prevent that, members refuse the " +
-      "writes that would be too late. The story says how many were in time.",
+      "writes that would be too late.",
     more: { simulated: "Untick “Too many writes are refused” to see it without." },
   },
   {

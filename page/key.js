@@ -8,8 +8,8 @@ const MOST_LETTERS = 200; // of a value that is shown. Others may have put a lon
 /// [text, "good" | "bad", more]
 function answer_in_words({ outcome, value, revision, error }, is_put) {
   if (outcome === "unknown")
-    return ["No OK: the outcome is unknown", "bad", `It may still be applied. ${error}`];
-  if (outcome !== "ok") return [is_put ? "No OK: not applied" : "No answer", "bad", error];
+    return ["No OK: the outcome is unknown.", "bad", `It may still be applied. ${error}`];
+  if (outcome !== "ok") return [is_put ? "No OK: not applied." : "No answer.", "bad", error];
   const at = `at revision ${with_commas(revision)}`;
   if (is_put) return ["OK", "good", at];
   if (value === undefined) return ["No such key", "good", at];

@@ -45,6 +45,9 @@ class Model {
     /// What each member has last told of its log (log.js). `is_old`: it is silent or down now.
     /// `stands`: its commit index has been the same since `moved_at`.
     this.logs = new Map();
+    /// The last time that a member's wall clock went back: {name, at, before, after}. The last two
+    /// are its `clocks`. `after` is the first that has a newer timestamp, and null until then.
+    this.jump = null;
     this.last_write = 0; // when the last answer came
     this.pause = 0; // the longest time without an answer since all was well
     this.gap = 0; // the same since the last fault
@@ -57,7 +60,8 @@ class Model {
     this.beside = null;
     this.pause_beside = 0; // like `pause`
     this.trace = ""; // a hash of everything that has happened, to compare runs
-    /// As the newest frame has them: {name, runs, role, term, commit, log, silent, membership}.
+    /// As the newest frame has them: {name, runs, role, term, voted_for, commit, log, clocks,
+    /// silent, membership}.
     /// `membership` is missing if nobody can come or go; else "voter", "learner" or "removed".
     this.members = this.names.map((name) => ({ name, runs: false }));
   }
@@ -72,6 +76,7 @@ class Model {
     this.verdict = frame.verdict;
     this.begun ??= frame.at;
     this.last_write ||= frame.at;
+    this.take_clocks(frame);
     this.members = frame.members;
     if (frame.why?.length) this.last_day = frame.why.map(entry_of_why);
     this.wrong = frame.wrong;
@@ -103,13 +108,24 @@ class Model {
     if (frame.at >= this.most_from) this.most = Math.max(this.most, this.recent("writes"));
     // If nothing is answered at all, there is another reason for that.
     const sheds = !this.off.includes("shedding") && !this.waiting();
-    if (sheds && this.refuses_many()) this.story.refused(frame.at, this.clients);
+    if (sheds && this.refuses_many()) this.story.refused(frame.at);
     if (!this.gets_little_done()) this.busy_at = frame.at;
     if (this.has_collapsed()) this.story.collapsed(frame.at);
     for (const { name, runs } of frame.members) {
       const { kind, leads } = this.state(name);
       const shown = kind === "trouble" && leads ? "leads troubled" : kind;
       bucket.members[name] = runs || this.read_only || this.faults.has(name) ? shown : "off";
+    }
+  }
+
+  take_clocks({ at, members }) {
+    for (const { name, clocks } of members) {
+      const before = this.member(name)?.clocks;
+      if (!clocks || !before) continue;
+      if (clocks.wall_ms < before.wall_ms) this.jump = { name, at, before, after: null };
+      if (this.jump?.name !== name || this.jump.after) continue;
+      const is_newer = ["hlc_ms", "hlc_counter"].some((it) => clocks[it] !== before[it]);
+      if (is_newer && at > this.jump.at) this.jump.after = clocks;
     }
   }
 
@@ -307,6 +323,7 @@ class Model {
     return this.names.filter((name) => {
       const { runs, membership } = this.member(name);
       const is_outside = membership === "removed" || name === this.old_leader;
+      if (this.verdict.out?.includes(name)) return true;
       return !runs || is_outside || this.found(name).some(stores_nothing);
     });
   }
@@ -384,6 +401,20 @@ class Model {
     const { role, term, runs, silent } = this.member(name);
     if (!role) return "";
     return `${runs && !silent ? "" : "was "}${role}, term\u00a0${term}`;
+  }
+  /// Whom it has voted for in that term. Empty if it has not voted, or does not tell.
+  vote(name) {
+    const { role, voted_for } = this.member(name);
+    return role && voted_for ? `voted for ${voted_for === name ? "itself" : voted_for}` : "";
+  }
+  /// The readings that show what came of setting a clock back, as [title, clocks]. There are none
+  /// unless that fault is in force.
+  clock_readings() {
+    const fault = this.faults.get(this.jump?.name);
+    if (fault?.verb !== "skew-clock" || this.jump.at < fault.at - SECOND) return [];
+    const { name, before, after } = this.jump;
+    const all = [["before", before], ["just after", after], ["now", this.member(name).clocks]];
+    return all.filter(([, clocks]) => clocks);
   }
   /// The state of one member in a word or two, and what it means.
   state(name) {

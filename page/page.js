@@ -224,7 +224,7 @@ function show_sentence() {
 }
 
 const SIGNS = { fault: "✕", found: "!", step: "→", good: "✓" };
-const MOST_ENTRIES = 7;
+const MOST_ENTRIES = 30;
 /// "23:08:47.646", as `holdfast why` prints it.
 function clock_time(at) {
   const time = new Date(at / 1000);
@@ -248,12 +248,13 @@ function show_story() {
   element("story").dataset.stamp = stamp;
   const since = (at) => (at === begun ? "0 ms" : `+${in_words((at - begun) / 1000)}`);
   const time = is_day ? (at) => new Date(at / 1000).toDateString().slice(4, 10) : since;
+  const election = shown.findLast((entry) => entry.is_election);
   const clock = (at) => (IS_REAL ? [make("small", {}, clock_time(at))] : []);
   element("story").replaceChildren(
     ...shown.map((entry) =>
       make(
         "li",
-        { className: entry.kind },
+        { className: entry === election ? `${entry.kind} election` : entry.kind },
         make("time", {}, time(entry.at), ...clock(entry.at)),
         make("i", { ariaHidden: "true" }, SIGNS[entry.kind]),
         make("div", {}, make("b", {}, entry.text), make("span", {}, entry.more)),
@@ -267,6 +268,7 @@ function show_newest() {
   const size = `${story.clientHeight} ${story.scrollHeight}`;
   if (story.dataset.size === size) return;
   story.dataset.size = size;
+  story.style.setProperty("--cause", `${story.firstChild?.offsetHeight ?? 0}px`);
   story.scrollTop = story.scrollHeight;
   story.classList.toggle("has-earlier", story.scrollTop > 0);
 }
@@ -305,6 +307,8 @@ function show() {
   if (IS_REAL) show_members();
   ring.show(model, action, first_end);
   show_story();
+  draw_burst(element("burst"), model);
+  draw_clocks(element("clocks"), model);
   guide.show(model);
   show_newest();
   draw_logs(element("logs"), model);

@@ -36,10 +36,11 @@ class Ring {
   /// members stand where those of five do.
   places(count) {
     const radius = 74 / (1 + Math.max(0.5, Math.cos(Math.PI / count)));
+    const width = count > 7 ? 39 : 36; // the boxes of many members are narrower
     this.middle = { x: 50, y: 11 + radius };
     return Array.from({ length: count }, (_, i) => {
       const angle = (2 * Math.PI * i) / count - Math.PI / 2;
-      return { x: 50 + 38 * Math.cos(angle), y: this.middle.y + radius * Math.sin(angle) };
+      return { x: 50 + width * Math.cos(angle), y: this.middle.y + radius * Math.sin(angle) };
     });
   }
 
@@ -52,12 +53,12 @@ class Ring {
   }
 
   add_member(name, place, click) {
-    const [role, state] = [make("span"), make("span")];
-    const button = make("button", { type: "button" }, make("b", {}, name), role, state);
+    const [role, vote, state] = [make("span"), make("span"), make("span")];
+    const button = make("button", { type: "button" }, make("b", {}, name), role, vote, state);
     button.dataset.member = name;
     button.style.cssText = `left: ${place.x}%; top: ${place.y}%`;
     button.onclick = () => click(name);
-    this.buttons.set(name, { button, role, state });
+    this.buttons.set(name, { button, role, vote, state });
     this.root.append(button);
   }
 
@@ -108,13 +109,15 @@ class Ring {
       waiting = model.clients !== 0 && (model.waiting() || model.has_collapsed());
     this.clients.classList.toggle("wait", waiting);
     write(this.clients.firstChild, String(model.clients ?? "your"));
-    write(this.clients.lastChild, waiting ? "clients wait" : "clients");
-    for (const [name, { button, role, state }] of this.buttons) {
+    const [who, wait] = model.clients === 1 ? ["client", "waits"] : ["clients", "wait"];
+    write(this.clients.lastChild, waiting ? `${who} ${wait}` : who);
+    for (const [name, { button, role, vote, state }] of this.buttons) {
       const { kind, is, leads } = model.state(name);
       button.className = `member ${kind} ${leads ? "led" : ""} ${name === end ? "end" : ""}`;
       write(role, model.role_and_term(name));
+      write(vote, model.vote(name));
       write(state, kind === "trouble" || !role.textContent ? is : "");
-      const words = [name, role.textContent, state.textContent].filter(Boolean);
+      const words = [name, role.textContent, vote.textContent, state.textContent].filter(Boolean);
       const label = `${words.join(", ")}. ${action(name)}`;
       if (button.ariaLabel !== label) button.ariaLabel = label;
     }

@@ -72,7 +72,8 @@ const SETTLES = 2_000_000;
 
 class Story {
   constructor() {
-    /// {at, kind: "fault" | "found" | "step" | "good", text, more}, the oldest first.
+    /// {at, kind: "fault" | "found" | "step" | "good", text, more, is_election}, the
+    /// oldest first.
     this.entries = [];
     this.begun = null; // when somebody broke something while all was well, in microseconds
     this.told = new Map(); // entries that may still be added to, by what they are about
@@ -123,7 +124,7 @@ class Story {
     const change = clients > before ? "more" : "fewer";
     const who = ["No client writes", "One client writes"][clients] ?? `${clients} clients write`;
     const entry = this.did(at, `${who} now`, "", is_first);
-    entry.more = `These are ${change} than before: there were ${before}.`;
+    entry.more = `That is ${change} than the ${before} before.`;
     entry.kind = "step";
   }
   /// An open load begins. Its clients do not slow down with the cluster.
@@ -133,9 +134,8 @@ class Story {
   }
   offered(seconds) {
     const entry = this.told.get("offer");
-    const newest = seconds.slice(-12);
-    const row = (what) => newest.map((second) => second[what]).join(", ");
-    if (entry) entry.more = `New in each second: ${row("offered")}. In time: ${row("goodput")}.`;
+    const sum = (what) => seconds.reduce((all, second) => all + second[what], 0);
+    if (entry) entry.more = `${sum("goodput")} of ${sum("offered")} have succeeded in time.`;
   }
   /// What the scenario expects of the load, `after` so many of its seconds.
   expected(at, percent, after, goodput, offered) {
@@ -147,9 +147,9 @@ class Story {
     this.add(at, is_met ? "good" : "fault", text, more);
   }
   /// The members have too much to do.
-  refused(at, clients) {
+  refused(at) {
     if (this.begun === null) return;
-    const more = `${clients} clients ask for more than gets done. Refused clients try again a little later.`;
+    const more = "Clients ask for more than gets done. Those that are refused try again later.";
     this.once("refused", at, "found", "The members refuse some writes", more);
   }
   collapsed(at) {
@@ -246,7 +246,7 @@ class Story {
           ? `${list(voters)} voted for it.`
           : `Each leader begins a new term. This is term ${term}.`;
         const gap = took_ms === undefined ? more : `Nobody led for ${in_words(took_ms)}.`;
-        this.add(at, "good", `${who} leads now`, gap);
+        this.add(at, "good", `${who} leads now`, gap).is_election = true;
         this.waits_for_write = true;
         break;
       }
@@ -268,10 +268,10 @@ class Story {
     }
   }
 
-  /// The newest entries, and everything that the visitor did: causes stay.
+  /// The newest entries, everything that the visitor did, and each election.
   newest(count) {
-    let left = count - this.entries.filter((entry) => entry.kind === "fault").length;
-    const kept = this.entries.toReversed().filter((entry) => entry.kind === "fault" || left-- > 0);
+    const stays = (entry) => entry.kind === "fault" || entry.is_election;
+    const kept = this.entries.toReversed().filter((entry) => stays(entry) || count-- > 0);
     // A member may tell something late.
     return kept.toReversed().sort((a, b) => a.at - b.at);
   }

@@ -11,9 +11,13 @@ const capital = (text) => text[0].toUpperCase() + text.slice(1);
 const number_of_members = (count) =>
   `${capital(in_letters(count))} member${count === 1 ? "" : "s"}`;
 
+/// An open load has clients of its own.
+const who_asks = ({ clients, is_offering }) =>
+  is_offering || clients < 2 ? "Clients ask" : `${clients} clients ask`;
+
 /// The sentence, as pieces of [text, "good" | "bad" | undefined].
 function sentence_of(model) {
-  const { names, clients } = model;
+  const { names } = model;
   if (model.begun === null)
     return [[`${number_of_members(names.length)} ${names.length > 1 ? "are" : "is"} starting.`]];
   if (model.wrong) return [["A check has failed: ", "bad"], [model.wrong]];
@@ -32,7 +36,7 @@ function sentence_of(model) {
   if (is_whole && model.verdict.overloaded) return overload_of(model);
   if (is_whole && model.refuses_many())
     return [
-      [`${clients} clients ask for too much. `],
+      [`${who_asks(model)} for too much. `],
       ["The members refuse some writes", "bad"],
       [", and so the others are answered."],
     ];
@@ -64,7 +68,7 @@ function overload_of(model) {
   const limits = { network: "Its links", disk: "Its disks", cpu: "Its processors" };
   const who = bottleneck === "apply" ? "Its state machines" : (limits[bottleneck] ?? "Its members");
   return [
-    [model.refuses_many() ? `${model.clients} clients ask for too much. ` : ""],
+    [model.refuses_many() ? `${who_asks(model)} for too much. ` : ""],
     ["The cluster is overloaded. ", "bad"],
     [`${who} manage ${calls_per_second} calls a second.`],
   ];
@@ -74,6 +78,11 @@ function overload_of(model) {
 function what_is_broken(model, out, leader) {
   const { names, faults, cuts } = model;
   const trouble = (name) => [model.trouble(name).whose, "bad"];
+  const verbs = new Set([...faults.values()].map(({ verb }) => verb));
+  if (names.length > 1 && faults.size === names.length && verbs.size === 1) {
+    const fault = [model.trouble(names[0]).is, "bad"];
+    return [["Writes go on, although all members have a fault: "], fault, ["."]];
+  }
   // The newest fault comes last.
   const fallen =
     [...faults.keys()].findLast((name) => faults.get(name).led) ??
@@ -122,14 +131,13 @@ function why_writes_wait(model) {
   return [["Writes wait ", "bad"], ["until the members have chosen a new leader."]];
 }
 
-/// How many members may still fail.
+/// How many members may still fail. The number is that of `holdfast status`.
 function margin_of(model) {
   const voters = model.voters(),
     total = voters.length,
     works = model.working(),
     stops = model.verdict.stops_to_outage,
-    // The members need a moment to notice what the page has done to one of them.
-    spare = Math.min(stops - 1, works - model.needed);
+    spare = stops - 1;
   const needed = capital(in_letters(model.needed));
   if (model.begun === null) return "";
   if (model.has_collapsed()) return "Let fewer clients write, or tick the protection again.";
@@ -137,9 +145,13 @@ function margin_of(model) {
     return "The others could go on without this leader.";
   if (stops === null && !model.lacks_quorum()) return "It is not known how many members may fail.";
   if (spare < 0 && model.read_only) return "";
-  if (spare < 0) {
+  if (spare < 0 || (model.lacks_quorum() && !model.read_only)) {
     const what = model.cuts.size && !model.faults.size ? "the links" : "a member";
     return `Every write that was confirmed is still there. Heal ${what}, and writes go on.`;
+  }
+  if (spare > works - model.needed) {
+    const why = model.read_only ? "Some members do not answer here" : "The members have not noticed";
+    return `${why}. By the leader’s count, ${in_letters(spare)} may still fail.`;
   }
   if (spare < works - model.needed)
     return `Not all members can take over for each other, so ${in_letters(spare)} may fail.`;

@@ -82,6 +82,7 @@ class ClusterFeed {
         member.update({{"runs", true},
                        {"role", row.status.role},
                        {"term", row.status.header.term.value},
+                       {"voted_for", row.status.voted_for},
                        {"commit", row.status.commit.value},
                        {"log", log_json(row.status)},
                        {"applied", row.status.header.applied.value},

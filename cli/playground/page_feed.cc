@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/clock.h"
+#include "base/duration.h"
 #include "cli/playground/etcd_load.h"
 #include "cli/playground/open_loop.h"
 #include "cli/playground/page_verdict.h"
@@ -42,6 +43,19 @@ Options page_client_options(const lab::Cluster& cluster) {
   options.endpoints = cluster.endpoints();
   options.identity = identity_of_environment();
   return options;
+}
+
+/// The wall clock of a member is that of this machine, moved by the faults that it reports.
+ordered_json clocks_of(const MemberStatus& status) {
+  std::uint64_t wall_ms = base::wall_ms();
+  for (const schema::Fault& fault : status.faults) {
+    if (!fault.on || (fault.name != "clock-ahead" && fault.name != "clock-behind")) continue;
+    const auto by_ms = base::parse_age_ms(fault.parameter.substr(fault.parameter.find('=') + 1));
+    if (!by_ms.is_ok()) continue;
+    wall_ms = fault.name == "clock-ahead" ? wall_ms + by_ms.value()
+                                          : wall_ms - std::min(wall_ms, by_ms.value());
+  }
+  return clocks_json(wall_ms, status.header.time);
 }
 
 }  // namespace
@@ -139,6 +153,7 @@ class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
     std::optional<MemberStatus> status;
     std::uint64_t asked_ms = 0, told_ms = 0;  // for that status
     ordered_json log;                         // outlives its process
+    ordered_json clocks;
     // Whoever is down stays what it was.
     bool has_vote = true;
     bool is_removed = false;  // the leader does not count it among the members
@@ -187,6 +202,7 @@ class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
           if (!status.is_ok()) return Text(status.status());
           members_[i].status = std::move(status).value();
           members_[i].log = log_json(*members_[i].status);
+          members_[i].clocks = clocks_of(*members_[i].status);
           members_[i].asked_ms = asked_ms;
           members_[i].told_ms = base::boot_ms();
           note_membership(i);
@@ -284,7 +300,9 @@ class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
     json["predates_leader"] = member.asked_ms < newest_term_ms_;
     json["role"] = member.status->role;
     json["term"] = member.status->header.term.value;
+    json["voted_for"] = member.status->voted_for;
     json["commit"] = member.status->commit.value;
+    if (!member.clocks.is_null()) json["clocks"] = member.clocks;
     return json;
   }
 

@@ -73,8 +73,8 @@ class PageFeed {
   /// Each frame is a line of JSON:
   /// - at_ms: the moment that it shows, in ms since 1970;
   /// - members: name, runs, membership (voter, learner or removed), and what the member said last:
-  ///   role, term, commit and log (page_verdict.h). `silent`: that was a while ago.
-  ///   `predates_leader`: it was asked before the newest leader was seen;
+  ///   role, term, voted_for, commit, log and clocks (page_verdict.h). `silent`: that was a while
+  ///   ago. `predates_leader`: it was asked before the newest leader was seen;
   /// - verdict: see page_verdict.h;
   /// - faults: what is wrong on purpose: act (lab/acts.cc), what, the whole order, member, at_ms,
   ///   and whether the member led;

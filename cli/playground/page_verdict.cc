@@ -21,6 +21,8 @@ ordered_json verdict_json(const ClusterStatus& cluster) {
                        {"stops_to_outage", nullptr},
                        {"conditions", std::move(conditions)}};
   if (cluster.stops_to_outage) json["stops_to_outage"] = *cluster.stops_to_outage;
+  // Without that count, the member that was asked may be the one that is cut off.
+  if (cluster.stops_to_outage) json["out"] = cluster.out;
   if (cluster.overload()) json["overloaded"] = overload_json(cluster);
   return json;
 }
@@ -28,6 +30,11 @@ ordered_json verdict_json(const ClusterStatus& cluster) {
 ordered_json log_json(const MemberStatus& status) {
   return {
       {"last", status.last.value}, {"commit", status.commit.value}, {"terms", terms_json(status)}};
+}
+
+ordered_json clocks_json(std::uint64_t wall_ms, base::HybridTime newest) {
+  return {
+      {"wall_ms", wall_ms}, {"hlc_ms", newest.milliseconds()}, {"hlc_counter", newest.counter()}};
 }
 
 std::uint64_t at_ms_of(const ordered_json& event) {

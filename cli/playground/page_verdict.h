@@ -12,12 +12,16 @@
 namespace client::ctl::playground {
 
 /// What `holdfast status` says: summary, the same as a headline and details, healthy,
-/// stops_to_outage (null: not known), and conditions. A member that does not answer has the
+/// stops_to_outage (null: not known), out, and conditions. A member that does not answer has the
 /// condition "unreachable".
 nlohmann::ordered_json verdict_json(const ClusterStatus& cluster);
 
 /// What a member tells of its log: last, commit, and terms as in `status -w json`.
 nlohmann::ordered_json log_json(const MemberStatus& status);
+
+/// A member's wall clock, and the timestamp of the newest entry that it has applied: wall_ms,
+/// hlc_ms and hlc_counter.
+nlohmann::ordered_json clocks_json(std::uint64_t wall_ms, base::HybridTime newest);
 
 std::uint64_t at_ms_of(const nlohmann::ordered_json& event);
 

@@ -2,6 +2,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cmath>
 #include <cstdio>
 #include <filesystem>
 #include <list>
@@ -65,7 +66,7 @@ class Load {
   }
   base::Status started() const { return process_.status(); }
   /// Waits for the last calls and returns one line for people.
-  std::string end() {
+  std::string end(bool tells_pause) {
     const std::uint64_t until = base::wall_ms() + kLoadEndsMs;
     while (lab::is_alive(process_.value()) && base::wall_ms() < until) usleep(20'000);
     const auto text = lab::read_file(path_);
@@ -74,11 +75,11 @@ class Load {
     if (!json.is_object()) {
       return "the load said: " + (text.is_ok() ? text.value() : text.status().detail());
     }
-    char line[256];
-    std::snprintf(line, sizeof line,
-                  "%llu writes were acknowledged; the longest time without one was %.0f ms",
-                  json.value("operations", 0ULL), json.value("longest_gap_ms", 0.0));
-    std::string all = line;
+    std::string all = std::to_string(json.value("operations", 0ULL)) + " writes were acknowledged";
+    if (tells_pause) {
+      all += "; the longest time without one was " +
+             std::to_string(std::lround(json.value("longest_gap_ms", 0.0))) + " ms";
+    }
     for (const auto& [name, count] : json["errors"].items())
       all += "; " + count.dump() + " ended with " + name;
     return all;
@@ -141,7 +142,8 @@ class ScenarioRun {
     for (auto& [clients, load] : loads_) {
       if (loads_.size() > 1)
         written += (written.empty() ? "" : "\n") + std::to_string(clients) + " clients: ";
-      written += load->end();
+      // An expectation reports the pause of another client, and one figure is enough.
+      written += load->end(!scenario_.pause_ms);
     }
     for (OfferStep& each : offers_) written += "\n" + each.end(observed);
     const int exit_code = conclude(written, std::move(observed), witness.why_starved());

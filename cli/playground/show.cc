@@ -1,4 +1,5 @@
 // Shows a playground to people (as text) and to programs (as JSON); see playground.h.
+#include <algorithm>
 #include <nlohmann/json.hpp>
 
 #include "cli/playground/playground.h"
@@ -66,12 +67,15 @@ std::string simple_of(const State& state, const ClusterStatus& cluster) {
                      " nodes, " +
                      (cluster.leader.empty() ? "no leader" : cluster.leader + " leads") + "\n";
   const std::size_t http_width = state.certs.empty() ? 22 : 23;
-  text += pad("NAME", 4) + pad("PID", 7) + pad("STATE", 8) + pad("ROLE", 9) + pad("ENDPOINT", 15) +
-          pad("HTTP", http_width) + "CONDITION\n";
+  std::size_t role_width = 9;
+  for (const MemberRow& row : cluster.members)
+    role_width = std::max(role_width, role_of(&row).size());
+  text += pad("NAME", 4) + pad("PID", 7) + pad("STATE", 8) + pad("ROLE", role_width) +
+          pad("ENDPOINT", 15) + pad("HTTP", http_width) + "CONDITION\n";
   for (const auto& node : state.nodes) {
     const MemberRow* row = row_of(cluster, node);
     text += pad(node.name, 4) + pad(node.process ? std::to_string(node.process.pid) : "-", 7) +
-            pad(node.state, 8) + pad(role_of(row), 9) + pad(node.endpoint(), 15) +
+            pad(node.state, 8) + pad(role_of(row), role_width) + pad(node.endpoint(), 15) +
             pad(http_of(state, node), http_width) + condition_of(node, row) + "\n";
   }
   for (const std::string& order : state.faults) text += "in force: " + order + "\n";

@@ -108,7 +108,11 @@ class Stage {
     member["commit"] = core.commit.value;
     const auto told = node.member_status();
     member["silent"] = !told.is_ok();
-    if (told.is_ok()) member["log"] = client::ctl::playground::log_json(told.value());
+    if (!told.is_ok()) return member;
+    member["voted_for"] = told.value().voted_for;
+    member["log"] = client::ctl::playground::log_json(told.value());
+    member["clocks"] =
+        client::ctl::playground::clocks_json(node.wall_ms(), told.value().header.time);
     return member;
   }
 

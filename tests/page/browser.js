@@ -4,11 +4,13 @@ const assert = require("node:assert/strict");
 const { execFileSync } = require("node:child_process");
 const { join } = require("node:path");
 const { chromium } = require("playwright-core");
+const { fits, is_in_view } = require("./look.js");
 const { note_broken } = require("./lateness.js");
 
 /// A busy machine makes the time of the simulation pass slowly.
 const PATIENCE_MS = 120_000;
 const DESKTOP = { width: 1440, height: 960 };
+const LAPTOP = { width: 1366, height: 768 };
 const PHONE = {
   viewport: { width: 390, height: 844 },
   hasTouch: true,
@@ -72,28 +74,65 @@ async function tab_to(page, selector) {
   }
   assert.fail(`Tab does not reach ${selector}`);
 }
-/// Clicks through the lessons. Each must leave its fault, and name only what the page has.
-async function take_lessons(page) {
-  for (const { button, taught } of await page.evaluate("LESSONS")) {
+/// What each lesson must have shown when it ends.
+const SHOWN = {
+  async election(page) {
+    const { leader, needed } = await page.evaluate("({ leader: model.leader, needed: model.needed })");
+    await tells(page, `${leader} leads now`);
+    await page.locator(`[data-member=${leader}]`, { hasText: "voted for itself" }).waitFor();
+    const voters = page.locator(".member", { hasText: `voted for ${leader}` });
+    await voters.nth(needed - 2).waitFor();
+    await is_in_view(page, "#story .election");
+  },
+  async "clock-skew"(page) {
+    await SHOWN.election(page);
+    await page.locator("#clocks tr").nth(3).waitFor();
+    const [before, after] = (await page.evaluate("model.clock_readings()")).map((row) => row[1]);
+    assert.ok(before.wall_ms - after.wall_ms > 3_500_000, "the clock went back by an hour");
+    assert.ok((after.hlc_ms - before.hlc_ms || after.hlc_counter - before.hlc_counter) > 0);
+    await is_in_view(page, "#clocks");
+  },
+  async "cascading-failure"(page) {
+    await tells(page, /Writes are in time, as expected|Too few writes are in time/);
+    assert.match(await page.locator("#story").innerText(), /Writes are in time, as expected/);
+    for (const bars of [".offered", ".successful"])
+      assert.equal(await page.locator(`#burst svg ${bars}`).count(), 12);
+    await is_in_view(page, "#burst");
+  },
+};
+/// Clicks through the lessons on a laptop. Each must leave its fault, name only what the page has,
+/// and need no scrolling.
+async function take_lessons(page, title) {
+  await page.setViewportSize(LAPTOP);
+  await is_in_view(page, "#guide button");
+  for (const { name, button, taught } of await page.evaluate("LESSONS")) {
     await page.locator("#guide .next").filter({ hasText: button }).click();
     await page.locator("#guide", { hasText: taught }).waitFor();
     assert.equal(await page.evaluate("model.is_well()"), false, button);
     for (const [, name] of (await page.locator("#guide").innerText()).matchAll(/“(.*?)”/g))
       assert.ok(await page.getByText(name, { exact: true }).isVisible(), name);
     assert.doesNotMatch(await page.locator("#story").innerText(), /could not be done/);
-    if (button === "Send a burst") await tells(page, "Writes are in time, as expected");
-    await picture(page, `lesson-${button.replaceAll(" ", "-")}`);
+    assert.doesNotMatch(await page.locator("body").innerText(), /\b1\s+clients/);
+    await (SHOWN[name] ?? SHOWN.election)(page);
+    await is_in_view(page, ".member, [data-log], #story, #guide button, #heal");
+    for (const width of [390, LAPTOP.width]) {
+      await fits(page, width, LAPTOP.height);
+      for (const colorScheme of process.env.PICTURES ? ["dark", "light"] : []) {
+        await page.emulateMedia({ colorScheme });
+        await picture(page, `lesson-${title}-${name}-${width}-${colorScheme}`, width === 390);
+      }
+    }
   }
   await page.getByRole("button", { name: "Heal everything" }).click();
   await says(page, "All is well");
   await page.locator("#guide", { hasText: "Now it is your turn" }).waitFor();
 }
-const picture = async (page, name) => {
+const picture = async (page, name, fullPage = true) => {
   if (process.env.PICTURES)
-    await page.screenshot({ path: join(process.env.PICTURES, `${name}.png`), fullPage: true });
+    await page.screenshot({ path: join(process.env.PICTURES, `${name}.png`), fullPage });
 };
 
 module.exports = {
-  ...{ DESKTOP, PATIENCE_MS, PHONE },
+  ...{ DESKTOP, LAPTOP, PATIENCE_MS, PHONE },
   ...{ draw, launch, picture, says, tab_to, take_lessons, tells, watch },
 };

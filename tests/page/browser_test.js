@@ -62,7 +62,7 @@ test("the disk of the leader hangs, and another member takes over", async (t) =>
 test("five lessons, and each stays until the visitor heals it", async (t) => {
   const page = await open(t);
   await picture(page, "first-minute");
-  await take_lessons(page);
+  await take_lessons(page, "simulated");
   await page.locator("#faults").getByText("Crash", { exact: true }).click();
   for (const name of ["n1", "n2", "n3"]) await page.locator(`[data-member=${name}]`).click();
   await says(page, "Writes wait. Two of five work, three are needed.");

@@ -7,10 +7,10 @@ const { once } = require("node:events");
 const { mkdtempSync, rmSync, writeFileSync } = require("node:fs");
 const { join } = require("node:path");
 const { after, afterEach, before, test } = require("node:test");
-const { DESKTOP, PHONE, draw, launch, picture, says, take_lessons, tells, watch } =
+const { DESKTOP, LAPTOP, PHONE, draw, launch, picture, says, take_lessons, tells, watch } =
   require("./browser.js");
 const { note_deaths } = require("./lateness.js");
-const { fits, is_legible, is_spoken } = require("./look.js");
+const { fits, is_in_view, is_legible, is_spoken } = require("./look.js");
 
 const HOLDFAST = join(__dirname, "../../build/release/bin/holdfast");
 let browser, home, address;
@@ -220,7 +220,7 @@ test("one page can send more orders than a browser has connections", async (t) =
 test("five lessons, and each stays until the visitor heals it", async (t) => {
   const page = await open(t);
   await says(page, "All is well");
-  await take_lessons(page);
+  await take_lessons(page, "real");
   const hint = await page.getByText("Now it is your turn").textContent();
   const [, clients] = hint.match(/(\d+) clients write/);
   assert.equal(await page.locator("#load").getByText(clients, { exact: true }).count(), 1);
@@ -281,6 +281,8 @@ test("`holdfast page` shows a fault that it was not told of, and changes nothing
   await page.locator("#status").filter({ hasText: "tolerates 0 more failures" }).waitFor();
   await tells(page, `${name} cannot store writes`);
   assert.match(await page.locator("#status").innerText(), new RegExp(`\n- ${name}: stalled`));
+  await page.setViewportSize(LAPTOP);
+  await is_in_view(page, ".member, [data-log]");
   await picture(page, "any-cluster");
   holdfast("playground", "kill", name);
   await says(page, `Writes go on without ${name}, which does not answer.`);

@@ -19,6 +19,21 @@ async function fits(page, width, height = 900) {
   }
 }
 
+/// There is something that matches, and all of it can be seen without scrolling.
+async function is_in_view(page, selector) {
+  const hidden = await page.evaluate((wanted) => {
+    const all = [...document.querySelectorAll(wanted)];
+    const is_seen = (each) => {
+      const { top, bottom, height } = each.getBoundingClientRect();
+      const list = each.closest("#story")?.getBoundingClientRect();
+      const is_in_list = !list || (top >= list.top - 1 && bottom <= list.bottom + 1);
+      return height > 0 && bottom + scrollY <= innerHeight && is_in_list;
+    };
+    return all.length ? all.filter((each) => !is_seen(each)).map((it) => it.innerText) : [wanted];
+  }, selector);
+  assert.deepEqual(hidden, [], "it is not in view");
+}
+
 /// Every text stands out from its ground, as WCAG 2.1 asks for (level AA). What cannot be clicked
 /// now may be pale.
 async function is_legible(page, scheme) {
@@ -66,4 +81,4 @@ async function is_spoken(page) {
   assert.equal(await page.locator("h1").getAttribute("aria-live"), "polite");
 }
 
-module.exports = { fits, is_legible, is_spoken };
+module.exports = { fits, is_in_view, is_legible, is_spoken };

@@ -1,12 +1,13 @@
-// Follows a split brain on the page of a playground in slow motion: two real leaders, their logs, and
-// the visitor's key. Called by `scripts/page --live`. With PICTURES=FOLDER it also saves screenshots.
+// Tries the page of a playground in slow motion: two real leaders, their logs, the visitor's key, and
+// the lessons. Called by `scripts/page --live`. With PICTURES=FOLDER it also saves screenshots.
 "use strict";
 const assert = require("node:assert/strict");
 const { execFileSync, spawnSync } = require("node:child_process");
 const { mkdtempSync, rmSync } = require("node:fs");
 const { join } = require("node:path");
 const { after, before, test } = require("node:test");
-const { PATIENCE_MS, launch, picture, says, tells, watch } = require("./browser.js");
+const { LAPTOP, PATIENCE_MS, launch, picture, says, take_lessons, tells, watch } =
+  require("./browser.js");
 const { fits, is_legible, is_spoken } = require("./look.js");
 
 const HOLDFAST = join(__dirname, "../../build/release/bin/holdfast");
@@ -30,7 +31,7 @@ after(async () => {
 async function open(t, nodes) {
   const flags = ["--nodes", nodes, "--slow-motion", "--page", "--detach"];
   const { page: address } = JSON.parse(holdfast("-w", "json", "playground", "up", ...flags));
-  const page = await watch(t, browser, { viewport: { width: 1366, height: 768 } });
+  const page = await watch(t, browser, { viewport: LAPTOP });
   t.after(() => holdfast("playground", "down"));
   await page.goto(address);
   await says(page, /All is well. n\d leads/);
@@ -100,13 +101,13 @@ test("a leader that is cut off commits nothing, and its entries are replaced", a
 
   await page.getByRole("button", { name: "Cut the leader off" }).click();
   await page.locator(`[data-member=${old}].trouble`).waitFor();
-  assert.equal(await call(page, old, "Put", "lost"), "No OK: the outcome is unknown");
+  assert.equal(await call(page, old, "Put", "lost"), "No OK: the outcome is unknown.");
   await page.locator("#guide", { hasText: "Only a majority commits" }).waitFor();
   const leader = await page.locator(".member.leads").getAttribute("data-member");
   assert.equal(await call(page, leader, "Put", "new"), "OK");
   assert.equal(await call(page, old, "Serializable get"), `“${marked}”`);
-  assert.equal(await call(page, old, "Linearizable get"), "No answer");
-  assert.equal(await call(page, old, "Put", "late"), "No OK: not applied");
+  assert.equal(await call(page, old, "Linearizable get"), "No answer.");
+  assert.equal(await call(page, old, "Put", "late"), "No OK: not applied.");
   const parted = await strips(page, (logs) => logs[place].at(-1).endsWith("open"));
   const [term, first, last] = parted[place].at(-1).split(" ").map(Number);
   assert.equal(term, 1);
@@ -134,7 +135,9 @@ test("two leaders are shown while there are two, and their logs part under load"
   await page.getByText("logs part at").waitFor();
   assert.match(await page.locator(`[data-member=${old}]`).innerText(), /leader, term\s1/);
   await page.waitForFunction(() => model.now - model.story.begun > 3.5e6);
-  await picture(page, "two-leaders");
+  assert.match(await page.locator("#margin").textContent(), /so one more may fail/);
+  assert.match(await page.locator("#status").textContent(), /tolerates 1 more failure/);
+  await picture(page, "two-leaders", false);
   await page.locator("#sentence:not(:has-text('Two leaders'))").waitFor();
   await page.waitForFunction(
     (name) => model.logs.get(model.leader).last > model.logs.get(name).last + 1000,
@@ -143,4 +146,9 @@ test("two leaders are shown while there are two, and their logs part under load"
   const width_of = (run) => document.querySelector(run).offsetWidth;
   assert.ok((await page.evaluate(width_of, `[data-log=${old}] .open`)) > 20, "it stays in view");
   await look_at(page, "parted-5");
+});
+
+test("the five lessons also work in slow motion, with five members", async (t) => {
+  const [page] = await open(t, "5");
+  await take_lessons(page, "slow");
 });

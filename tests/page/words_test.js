@@ -104,7 +104,34 @@ test("a member that is down keeps the log that it told last, as an old one", () 
   model.frame(frame(2e6, members(FIVE, "n1", { n2: { runs: false } }), 3));
   assert.deepEqual([...model.logs.keys()], ["n2"]);
   assert.ok(model.logs.get("n2").is_old && model.logs.get("n2").last === 9);
-  assert.match(page.margin_of(model), /one more may fail/, "before the members have noticed");
+  assert.match(page.margin_of(model), /^The members have not noticed. By the leader’s count, two/);
+});
+
+test("the story keeps its elections, however much follows", () => {
+  const { story } = new page.Model(CLUSTER);
+  story.broke(0, "n1", "isolate", true, true);
+  story.heard({ at: 1, who: "n2", what: "became-leader", term: 2 });
+  for (let at = 2; at < 100; ++at) story.add(at, "found", `finding ${at}`);
+  const texts = plain(story.newest(2).map(({ text }) => text));
+  assert.deepEqual(texts.slice(1), ["n2 leads now", "finding 98", "finding 99"]);
+});
+
+test("clocks are shown only while one is set back", () => {
+  const model = new page.Model(CLUSTER);
+  const read = (at, wall_ms, hlc_counter) => {
+    const clocks = { wall_ms, hlc_ms: 9000, hlc_counter };
+    model.frame(frame(at, members(FIVE, "n1", { n1: { clocks } })));
+    return plain(model.clock_readings().map(([, each]) => [each.wall_ms, each.hlc_counter]));
+  };
+  assert.deepEqual(read(1e6, 9000, 0), []);
+  model.did("skew-clock n1 --by -5s", 1e6);
+  read(1.1e6, 4100, 0);
+  read(1.2e6, 4200, 7);
+  assert.deepEqual(read(1.3e6, 4300, 9).flat(), [9000, 0, 4200, 7, 4300, 9]);
+  model.did("heal", 2e6);
+  assert.deepEqual(read(2e6, 10_000, 9), []);
+  model.did("skew-clock n1 --by 5s", 9e6);
+  assert.deepEqual(read(9e6, 22_000, 9), [], "that jump was an earlier one");
 });
 
 test("a healing does not drop the story of a burst", () => {
@@ -131,7 +158,7 @@ test("the page judges the goodput that a scenario expects", () => {
       model.offered_for_a_second(second);
     });
     assert.ok(model.is_well(), "a load is no fault");
-    assert.match(model.story.entries[0].more, new RegExp(`In time: ${counts.join(", ")}`));
+    assert.match(model.story.entries[0].more, new RegExp(`^${counts.reduce((a, b) => a + b)} of 40`));
     assert.equal(model.story.entries.at(-1).text, text);
   }
 });
@@ -264,6 +291,14 @@ test("who is out of reach is told, and how many may still fail", () => {
   assert.match(sentence(model), /^All is well again/);
 });
 
+test("a member that `status` does not count is out, also if no condition says so", () => {
+  const model = new page.Model(CLUSTER);
+  const now = frame(1e6, members(FIVE, "n2"), 2);
+  now.verdict.out = ["n1"];
+  model.frame(now);
+  assert.match(page.margin_of(model), /^Four of five members work. Three are needed, so one more/);
+});
+
 test("an overload is told with its bottleneck", () => {
   const model = new page.Model(CLUSTER);
   const loaded = frame(1e6, members(FIVE, "n1"));
@@ -324,6 +359,7 @@ test("an order may mean all members, and name them by their numbers", () => {
   model.frame(frame(1e6, members(FIVE, "n1")));
   model.did("slow-disk all --delay 50ms", 1e6);
   assert.deepEqual([...model.faults.keys()], FIVE);
+  assert.equal(sentence(model), "Writes go on, although all members have a fault: slow disk.");
   model.did("heal", 1.1e6);
   assert.ok(model.is_well());
   model.did("kill 1", 1.2e6);
