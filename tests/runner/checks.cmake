@@ -67,6 +67,7 @@ declare(operations.monitoring all ALONE RUN python3 tests/operations/monitoring_
 
 # It configures the build again, so nothing else may use that meanwhile.
 declare(installed ci ALONE RUN scripts/check-package)
+declare(python.example ci COST 90 RUN build/tools/pycapnp/bin/python tests/install/python_test.py)
 declare(docs.reference ci RUN scripts/reference --check)
 declare(docs.demo all ALONE RUN python3 scripts/differences.py)
 declare(docs.chapters all ALONE RUN tests/runner/may-be-late docs.chapters scripts/check-readme --chapters)
