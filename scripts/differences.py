@@ -24,13 +24,13 @@ def has(*patterns: str) -> Differs:
 
 
 def recovers_only_with_shedding(without: list[float], with_it: list[float]) -> bool:
-    """The goodput in each of twelve seconds. The last four offer 120 puts."""
-    return len(without) == len(with_it) == 12 and sum(with_it[-4:]) >= max(84, 2 * sum(without[-4:]))
+    """The goodput in each of 20 and of 12 seconds. Four seconds offer 120 puts, and eight offer 240."""
+    return (len(without), len(with_it)) == (20, 12) and sum(with_it[-4:]) >= 84 > sum(without[-8:])
 
 
 def bursts_differ(said: str) -> bool:
     goodput = numbers(r"^ +\d+ +\d+ +(\d+) +\d+ +\d+$", said)
-    return recovers_only_with_shedding(goodput[:12], goodput[12:])
+    return recovers_only_with_shedding(goodput[:20], goodput[20:])
 
 
 def old_leader_cannot_commit(leaders: list[tuple[str, ...]]) -> bool:
@@ -63,6 +63,8 @@ SECTIONS: dict[tuple[str, ...], Differs] = {
     ("docs/failures/crash.md", "Heartbeats and elections"): has("^ *200 OK$"),
     ("docs/failures/crash.md", "Timing: phi accrual beside a fixed timeout"): has("^[1-3]$"),
     ("docs/failures/split-brain.md", "Two leaders, and quorum writes"): leaders_differ,
+    ("docs/failures/split-brain.md", "A paused holder, with and without fencing tokens"):
+        has(r"(?s)^by alice$.*stale fencing token.*^by bob$"),
     ("docs/failures/clock-skew.md", "The last write loses, or wins"): has(r"-k4.*\n.* red$", r"-k2.*\n.* blue$"),
     ("docs/failures/clock-skew.md", "Hybrid logical clocks stay in order"): only_the_counter_rises,
     ("docs/failures/clock-skew.md", "Certificates"): lambda said: numbers(r"tolerates (\d)", said) == [1, 0],
@@ -80,7 +82,8 @@ DEMO: dict[str, Differs] = {
     "crash": has("meant 1 put, and made 2", "meant 6 puts, and made 6. 1 had been applied"),
     "split-brain": lambda said: (
         old_leader_cannot_commit(re.findall(r"term (\d+): last entry (\d+), committed (\d+)", said))
-        and has(r"[1-3] got an OK. The healing leaves [1-3]", "stale fencing token")(said)),
+        and has(r"[1-3] got an OK. The healing leaves [1-3]",
+                "is by Alice", "is by Bob", "stale fencing token")(said)),
     "clock-skew": has("wall clock: blue .* then red", "hybrid timestamps: red .* then blue"),
     "cascading-failure": lambda said: recovers_only_with_shedding(
         row_of("in time, without shedding", said), row_of("in time, with shedding", said)),
