@@ -2,6 +2,7 @@
 import unittest
 
 from wake_chain import CORE, DISK, RUNS, WakeChain
+from rig import tier
 
 CLIENT, LOG, COMPACTION, IDLE = 11, 12, 13, 0
 NAMES = {CLIENT: "client", LOG: "log", COMPACTION: "compaction"}
@@ -35,6 +36,7 @@ EVENTS = [
 ]
 
 
+@tier("gate", "scripts.waits")
 class Chain(unittest.TestCase):
     def test_a_wait_lasts_from_one_answer_to_the_next(self):
         self.assertEqual(WakeChain(EVENTS, NAMES).waits_of(CLIENT), [(2, 41)])

@@ -16,6 +16,7 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "released"))
 from members import isolate
 from operator_desk import AUTHORITY, HTTP, LEAF, ROOT, TLS_1_2, TLS_1_3, TOKEN, Desk, blocks_under, cluster_of
+from rig import tier
 
 ETCDCTL = f"ETCDCTL_API=3 {ROOT}/build/tools/etcd-client/usr/bin/etcdctl --endpoints https://127.0.0.1:2379"
 PUT = {"key": "YXBwL2s=", "value": "dg=="}  # app/k, v
@@ -33,6 +34,7 @@ holdfast auth enable
 """
 
 
+@tier("all", "operations.certificates", alone=True)
 class OtherAuthorities(Desk):
     def setUp(self) -> None:
         super().setUp()
@@ -119,6 +121,7 @@ class OtherAuthorities(Desk):
         self.do("holdfast --certs pki/app put k v")
 
 
+@tier("all", "operations.certificates", alone=True)
 class OwnAuthority(Desk):
     def found(self, *numbers: int, flags: str = "") -> None:
         self.environment.update(CLUSTER=cluster_of(*numbers), HOLDFAST_CERTS="certs/me",

@@ -15,8 +15,9 @@ import unittest
 from collections.abc import Callable
 from pathlib import Path
 
+from rig import tier
+
 ROOT = Path(__file__).resolve().parents[2]
-PREFIX = Path(sys.argv.pop(1)).resolve()
 PATIENCE_S = 60
 
 
@@ -28,6 +29,7 @@ def run(*words: str | Path) -> str:
     return done.stdout
 
 
+@tier("elsewhere")
 class Files(unittest.TestCase):
     def test_scenarios_rules_and_dashboards_are_there(self) -> None:
         sources = [path for folder in ("tests/scenarios", "packaging/prometheus", "packaging/grafana")
@@ -61,6 +63,7 @@ class Files(unittest.TestCase):
             self.assertRegex(run(program, "--version"), rf"^{program} [\d.]+ \({commit}")
 
 
+@tier("elsewhere")
 class Service(unittest.TestCase):
     def start(self, abstract: bool = False, **environment: str) -> None:
         """A member with the installed config file, filled in. Returns when it has said READY."""
@@ -134,4 +137,5 @@ class Service(unittest.TestCase):
 
 
 if __name__ == "__main__":
+    PREFIX = Path(sys.argv.pop(1)).resolve()
     unittest.main()

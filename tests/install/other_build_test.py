@@ -12,10 +12,10 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "operations"))
 from operated import Operated
+from rig import tier
 
-OTHER = Path(sys.argv.pop(1)).resolve()
 
-
+@tier("elsewhere")
 class OtherBuild(Operated):
     def setUp(self):
         super().setUp()
@@ -62,4 +62,5 @@ class OtherBuild(Operated):
 
 
 if __name__ == "__main__":
+    OTHER = Path(sys.argv.pop(1)).resolve()
     unittest.main()

@@ -13,15 +13,15 @@ import tempfile
 import unittest
 from pathlib import Path
 
-import capnp
-
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "operations"))
 from operated import PATIENCE_S, ROOT, Operated
+from rig import tier
 
 ROLLED_BACK, PERMISSION_DENIED = 26, 40
 
 
+@tier("ci", "python.example", cost=90, python="build/tools/pycapnp/bin/python")
 class Example(Operated):
     @classmethod
     def setUpClass(cls):
@@ -38,7 +38,7 @@ class Example(Operated):
         async def with_client():
             client = self.example.Client([at["client"] for at in self.addresses.values()], timeout_s=timeout_s)
             await asyncio.wait_for(steps(client), 2 * PATIENCE_S)
-        asyncio.run(capnp.run(with_client()))
+        asyncio.run(self.example.capnp.run(with_client()))
 
     def start_one(self):
         self.addresses = {"n1": self.addresses["n1"]}

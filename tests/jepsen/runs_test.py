@@ -15,6 +15,7 @@ sys.path[:0] = [str(Path(__file__).resolve().parent.parent / each) for each in (
 from members import isolate
 from operated import PATIENCE_S, ROOT, Operated
 from stores import Etcd
+from rig import tier
 
 RUN = ("holdfast-jepsen", "run", "--duration", "1s")
 
@@ -38,6 +39,7 @@ class Runs(Operated):
         return self.run_program("holdfast-jepsen", "check", *words).stdout
 
 
+@tier("ci", "runs.Example", cost=60)
 class Example(Runs):
     def test_the_race_is_caught_and_the_swap_passes(self):
         words = ("--nemesis", "kill", "--", sys.executable, ROOT / "examples/jepsen/counter.py")
@@ -55,6 +57,7 @@ class Example(Runs):
             self.assertIn(why, done.stderr)
 
 
+@tier("all", "runs.Lock", alone=True)
 class Lock(Runs):
     def test_a_holder_that_pauses_is_caught_unless_it_fences(self):
         words = ("--nemesis", "kill", "--", "/usr/bin/python3", ROOT / "examples/jepsen/lock.py")
@@ -63,6 +66,7 @@ class Lock(Runs):
         self.assertRegex((out / "command.jsonl").read_text(), '"cas".*"fail"')
 
 
+@tier("all", "runs.Commands", alone=True)
 class Commands(Runs):
     def test_one_that_fails_or_records_nothing_is_not_valid(self):
         def writes(end):
@@ -110,6 +114,7 @@ class Commands(Runs):
             self.expect("unknown", "unknown: .*nanoseconds", *self.program(lease, clock, seconds=3))
 
 
+@tier("all", "runs.Files", alone=True)
 class Files(Runs):
     def test_each_run_gets_a_folder_and_a_series_stops_at_the_first_failure(self):
         self.assertIn("2 of 2 runs valid", self.do(*RUN, "--runs", "2", "--secure"))
@@ -139,6 +144,7 @@ class Files(Runs):
         self.assertIn("stale read: ", self.check(out / "history.edn"))
 
 
+@tier("all", "runs.External", alone=True)
 class External(Runs):
     kept_revisions = (0, 2)
 
@@ -233,6 +239,7 @@ class External(Runs):
         self.assertTrue((self.folder / "healed").exists())
 
 
+@tier("all", "runs.Launcher", alone=True)
 class Launcher(Operated):
     """examples/jepsen/etcd_cluster.py"""
 

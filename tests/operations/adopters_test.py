@@ -6,6 +6,7 @@ from typing import Any
 
 sys.dont_write_bytecode = True
 from answers_test import Answers, b64, below
+from rig import tier
 
 TOO_MANY = (3, "etcdserver: too many operations in txn request")
 TWICE = (3, "etcdserver: duplicate key given in txn request")
@@ -19,6 +20,7 @@ def compares(count: int) -> list[Any]:
     return [{"key": b64("absent"), "version": 0}] * count
 
 
+@tier("ci", "operations.adopters", cost=20)
 class Adopters(Answers):
     def refusal(self, **transaction: Any) -> tuple[int, str]:
         said = self.call("n1", "kv/txn", **transaction)

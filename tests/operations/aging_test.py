@@ -27,6 +27,7 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 from operated import PATIENCE_S, ROOT, Operated
+from rig import tier
 
 DAY_S = 86400
 SAMPLES = 20
@@ -43,6 +44,7 @@ def encoded(text):
     return base64.b64encode(str(text).encode()).decode()
 
 
+@tier("gate", "operations.aging", cost=60, flags="--days 0.05")
 class Aging(Operated):
     days = 2.0
 

@@ -12,6 +12,7 @@ from typing import Any
 
 sys.dont_write_bytecode = True
 from operated import NAMES, PATIENCE_S, ROOT, Operated, fetch
+from rig import tier
 
 ETCDCTL = str(ROOT / "build/tools/etcd-client/usr/bin/etcdctl")
 
@@ -65,6 +66,7 @@ class Answers(Operated):
         self.start_all(*flags)
 
 
+@tier("ci", cost=60)
 class OldStates(Answers):
     def test_a_survivor_whose_log_has_more_refuses_or_warns(self) -> None:
         def is_set_back() -> bool:
@@ -140,6 +142,7 @@ class OldStates(Answers):
         self.assertEqual(self.until(lambda: self.stale_value("n1")), b64("v"))
 
 
+@tier("ci", cost=60)
 class Outages(Answers):
     def test_a_dead_member_is_listed_and_a_lost_quorum_is_told(self) -> None:
         for name in NAMES:
@@ -157,6 +160,7 @@ class Outages(Answers):
         self.assertIn("now: unavailable", self.at("n1", "why").stdout)
 
 
+@tier("ci", cost=60)
 class Streams(Answers):
     def test_a_watch_that_nobody_can_feed_ends(self) -> None:
         self.start_all()
@@ -207,6 +211,7 @@ class Streams(Answers):
         self.assertNotIn("compact_revision", last)
 
 
+@tier("ci", cost=60)
 class Settings(Answers):
     def test_only_a_wrong_setting_exits_with_2_and_print_config_finds_it(self) -> None:
         self.start_alone()

@@ -8,8 +8,10 @@ import unittest
 
 sys.dont_write_bytecode = True
 from operated import NAMES, Operated, commands_of, fetch
+from rig import tier
 
 
+@tier("all", "operations.causes", alone=True)
 class Causes(Operated):
     def test_a_wrong_token_is_named_everywhere(self) -> None:
         for name in NAMES:

@@ -17,6 +17,7 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 from operated import PATIENCE_S, Operated
 from terminal import CTRL_C, CTRL_D, Terminal
+from rig import tier
 
 GOLDEN = Path(__file__).with_name("messages.golden")
 
@@ -112,6 +113,7 @@ class Contract(Operated):
         self.assertEqual(said, sections.get(title))
 
 
+@tier("ci", "commands.usage")
 class Usage(Contract):
     def refuses(self, name, rest, *wanted):
         with self.subTest(f"{name} {rest}"):
@@ -162,6 +164,7 @@ class Usage(Contract):
         self.assertFalse((self.folder / "data").exists())
 
 
+@tier("all", "commands.outages", alone=True)
 class Outages(Contract):
     def test_no_cluster(self):
         self.all_fail("No cluster", NEED_QUORUM + NEED_A_MEMBER)
@@ -192,6 +195,7 @@ class OneMember(Contract):
         self.start_all()
 
 
+@tier("all", "commands.outages", alone=True)
 class Output(OneMember):
     def test_output_that_is_lost_is_a_failure(self):
         (self.folder / "s.scenario").write_text("100ms heal\n")
@@ -212,6 +216,7 @@ class Output(OneMember):
                 self.assertNotEqual(Terminal(self, *self.words(line)).shows(" ").type(CTRL_C).exit_code(), 0)
 
 
+@tier("ci", "commands.usage")
 class Keyboard(OneMember):
     def test_ctrl_c_is_the_usual_end_of_some(self):
         self.do("holdfast", "lease", "grant", "600", "--id", "2f")

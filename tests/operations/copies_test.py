@@ -9,6 +9,7 @@ import urllib.error
 
 sys.dont_write_bytecode = True
 from operated import NAMES, Operated, commands_of, fetch
+from rig import tier
 
 FLAGS = ("--auto-join", "--time-scale", "2")
 
@@ -36,6 +37,7 @@ class SecondProcesses(Operated):
         self.until(lambda: fetch(f"http://{self.addresses[name]['http']}/readyz?for=vote"))
 
 
+@tier("gate", "operations.copies", cost=60)
 class Copies(SecondProcesses):
     def test_copies_stay_out_while_all_originals_restart(self):
         places = {name: self.new_addresses() for name in NAMES}
@@ -108,6 +110,7 @@ class Copies(SecondProcesses):
         self.votes("n3")
 
 
+@tier("gate", "operations.claims", cost=60)
 class Claims(SecondProcesses):
     def test_a_stranger_does_not_take_the_place_of_a_member_that_restarts(self):
         before = self.do("holdfast", "-w", "json", "member", "list")
@@ -133,6 +136,7 @@ class Claims(SecondProcesses):
             self.start("n1", *FLAGS)
 
 
+@tier("all", "operations.drill", alone=True)
 class Drill(SecondProcesses):
     def test_the_runbook_makes_a_snapshot_of_a_copy(self):
         self.copy("n1")

@@ -12,6 +12,7 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 from operated import Operated, runs
 from terminal import CTRL_C, Terminal
+from rig import tier
 
 
 class Developer(Operated):
@@ -28,6 +29,7 @@ class Developer(Operated):
         return json.loads(self.sh(f"holdfast playground up --detach --wait 100s -w json {flags}"))["nodes"]
 
 
+@tier("ci", "commands.kept")
 class Kept(Developer):
     def test_a_deleted_playground_ends_and_leaves_the_next_one_alone(self):
         node, = self.up("--nodes 1")
@@ -161,6 +163,7 @@ class Kept(Developer):
             holdfast playground down; done; test -z "$ETCDCTL_CERT" """)
 
 
+@tier("all", "commands.typed", alone=True)
 class Typed(Developer):
     def setUp(self):
         super().setUp()

@@ -4,7 +4,10 @@ import unittest
 
 from operated import NAMES, PATIENCE_S, Operated
 
+from rig import tier
 
+
+@tier("ci", "operations.directory")
 class Directories(Operated):
     def files(self):
         return {each: each.read_bytes() for each in (self.folder / "volume").rglob("*") if each.is_file()}

@@ -12,8 +12,10 @@ import urllib.error
 
 sys.dont_write_bytecode = True
 from operated import ROOT, Operated, fetch
+from rig import tier
 
 
+@tier("ci", "operations.everyday")
 class Everyday(Operated):
     def setUp(self):
         super().setUp()

@@ -7,6 +7,7 @@ import unittest
 
 sys.dont_write_bytecode = True
 from operated import ROOT, Operated
+from rig import tier
 
 ETCDCTL = str(ROOT / "build/tools/etcd-client/usr/bin/etcdctl")
 
@@ -15,6 +16,7 @@ def encoded(raw):
     return base64.b64encode(raw).decode()
 
 
+@tier("ci", "operations.export", cost=60)
 class Export(Operated):
     def setUp(self):
         super().setUp()

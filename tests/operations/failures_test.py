@@ -5,8 +5,10 @@ import unittest
 
 sys.dont_write_bytecode = True
 from operated import Operated
+from rig import tier
 
 
+@tier("ci", "operations.failures")
 class Failures(Operated):
     def setUp(self):
         super().setUp()

@@ -10,6 +10,7 @@ from answers_test import ETCDCTL
 from development_test import Developer
 from operated import ROOT
 from terminal import Terminal
+from rig import tier
 
 # An order, a command that shows its effect, and what that prints. NODE is a follower.
 DOWN = ("status", "NODE.*(unreachable|dead|stopped)")
@@ -48,6 +49,7 @@ EFFECTS = {
 OF_CLIENTS = ("client-cut", "client-loss", "client-reset")
 
 
+@tier("all", "commands.faults", alone=True)
 class Table(Developer):
     def shown(self, line):
         done = self.run_holdfast(*line.split(), *([] if line.startswith("playground") else ["--timeout", "1s"]))
@@ -77,6 +79,7 @@ class Table(Developer):
             self.environment.pop("HOLDFAST_CERTS", None)
 
 
+@tier("ci", "commands.client-faults")
 class Clients(Developer):
     def test_the_table_lacks_no_fault(self):
         manual = (ROOT / "docs/playground.md").read_text().split("| Fault |")[1].split("| `heal")[0]
@@ -127,6 +130,7 @@ class Clients(Developer):
             self.sh("holdfast playground heal")
 
 
+@tier("all", "commands.minority", alone=True)
 class Minority(Developer):
     def test_a_detour_is_noted_and_can_be_refused(self):
         nodes = {each["name"]: each["endpoint"] for each in self.up()}
@@ -143,6 +147,7 @@ class Minority(Developer):
         self.assertEqual(self.run_program(*put, "60s").stderr, "")
 
 
+@tier("all", "commands.cascade", alone=True)
 class Cascade(Developer):
     def test_a_burst_outlasts_itself_only_without_shedding(self):
         commands = """holdfast playground narrow-link all --rate 500kB/s

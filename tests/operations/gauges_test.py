@@ -4,7 +4,10 @@ import unittest
 
 from operated import Operated
 
+from rig import tier
 
+
+@tier("ci", "operations.gauges")
 class Gauges(Operated):
     def setUp(self):
         super().setUp()

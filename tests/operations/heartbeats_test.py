@@ -9,11 +9,13 @@ from concurrent.futures import ThreadPoolExecutor
 
 sys.dont_write_bytecode = True
 from operated import NAMES, PATIENCE_S, Operated, fetch
+from rig import tier
 
 HEARTBEAT_MS, LIMIT_S, TRIES = 3000, 0.7, 3
 KEY = base64.b64encode(b"k").decode()
 
 
+@tier("all", "operations.heartbeats", alone=True)
 class SlowHeartbeats(Operated):
     """With heartbeats of seconds and no probes, at the leader and at a follower."""
     at = "n1"
@@ -91,6 +93,7 @@ class SlowHeartbeats(Operated):
                         self.assertLess(time.monotonic() - began, LIMIT_S)
 
 
+@tier("all", "operations.heartbeats", alone=True)
 class SmallPackets(Operated):
     def test_five_members_with_tls_hear_one_that_loses_large_packets(self):
         self.addresses |= {name: self.new_addresses() for name in ("n4", "n5")}

@@ -9,6 +9,8 @@ import urllib.error
 
 from operated import NAMES, Operated, fetch
 
+from rig import tier
+
 MIB = 1 << 20
 VALUE = base64.b64encode(os.urandom(MIB // 4)).decode()
 
@@ -71,6 +73,7 @@ class OnVolumes(Operated):
         return json.loads(self.do("holdfast", "get", "started", "-w", "json"))["header"]["revision"]
 
 
+@tier("ci", "operations.history", cost=60)
 class Briefly(OnVolumes):
     def test_writes_go_on(self):
         self.start_on([160])
@@ -87,6 +90,7 @@ class Briefly(OnVolumes):
         self.until(lambda: int(self.call("maintenance/status")["dbSize"]) < MIB)
 
 
+@tier("all", "operations.history-advice", alone=True)
 class Advice(OnVolumes):
     def test_a_compaction_lets_a_snapshot_fit(self):
         self.start_on([2000, 160, 2000], "--log-bytes-max", "1MiB")
@@ -110,6 +114,7 @@ class Advice(OnVolumes):
         self.write(10)
 
 
+@tier("all", "operations.history-compacts", alone=True)
 class Compacts(OnVolumes):
     def test_three_members_write_five_times_their_volumes_also_after_a_restart(self):
         self.start_on([200] * 3)
@@ -145,6 +150,7 @@ class Compacts(OnVolumes):
         self.assertEqual(len(self.do("holdfast", "get", "--prefix", "kept/", "--keys-only").split()), 8)
 
 
+@tier("all", "operations.history-keeps", alone=True)
 class Keeps(OnVolumes):
     def test_with_the_flag_and_at_a_start_without_it(self):
         self.start_on([160], "--compact-when-full", "false")

@@ -10,6 +10,8 @@ from pathlib import Path
 from operated import PATIENCE_S, Operated, runs
 from terminal import CTRL_C, Terminal
 
+from rig import tier
+
 JOBS = 28
 # It notes its id, and then each signal with its sender. It ends only when the file that it names is gone.
 WORK = """
@@ -64,6 +66,7 @@ class Job:
                        f"{beside(self.draw(draws, 3))} (true &); echo $$ $PPID >{self.name}.log; wait")
 
 
+@tier("ci", "commands.jobs")
 class Jobs(Operated):
     def setUp(self):
         super().setUp()

@@ -6,6 +6,8 @@ import unittest
 
 from operated import NAMES, PATIENCE_S, Operated
 
+from rig import tier
+
 CALLS = ["put", "del", "del_range", "compare_and_swap", "update", "write", "write_async", "get", "serializable",
          "get_range", "get_timed", "get_at", "read", "read_async", "grant", "lock", "watch"]
 OF_HANDLES = ["next", "proclaim"]  # which `hold` has made before the event
@@ -67,6 +69,7 @@ class Members(Operated):
         return leader
 
 
+@tier("ci", "library.table", cost=60)
 class Table(Members):
     def test_its_one_endpoint_dies(self):
         self.start_all()
@@ -130,6 +133,7 @@ class Table(Members):
         Program(self).gets("ok", "no_descriptors").exit()
 
 
+@tier("all", "library.services", alone=True)
 class Services(Members):
     def grows(self, key):
         def count():

@@ -15,6 +15,7 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 from operated import NAMES, ROOT, RUNBOOK, Operated, commands_of, fetch
+from rig import tier
 
 PROMETHEUS = ROOT / "build/tools/prometheus/usr/bin"
 RULES = ROOT / "packaging/prometheus/holdfast.rules.yml"
@@ -22,6 +23,7 @@ RULE_TESTS = Path(__file__).resolve().parent / "alerts.test.yml"
 ALERTS = set(re.findall(r"- alert: (\w+)", RULES.read_text()))
 
 
+@tier("all", "operations.monitoring", alone=True)
 class Rules(unittest.TestCase):
     def test_each_alert_fires_when_it_should(self) -> None:
         self.assertEqual(set(re.findall(r'alertname="(\w+)"', RULE_TESTS.read_text())), ALERTS)
@@ -37,6 +39,7 @@ class Rules(unittest.TestCase):
         self.assertEqual(set(re.findall(r"`(.*?)`", "".join(re.findall(r"^\|.*?\|", table, re.M)))), kinds)
 
 
+@tier("all", "operations.monitoring", alone=True)
 class Monitored(Operated):
     def start_prometheus(self) -> None:
         """With the example configuration: only its targets and its pace differ."""

@@ -7,8 +7,10 @@ import unittest
 
 sys.dont_write_bytecode = True
 from operated import NAMES, PATIENCE_S, ROOT, Operated
+from rig import tier
 
 
+@tier("ci", "operations.one-member", cost=60)
 class OneMember(Operated):
     def start_hidden(self, *flags):
         """Nobody listens at the client addresses that the members name. Returns the leader."""

@@ -8,6 +8,8 @@ import unittest
 
 from operated import NAMES, PATIENCE_S, Operated, fetch
 
+from rig import tier
+
 TTL_S = 8
 ON, UNUSED = "goes on", "the library has no login"
 LATE, REFUSED, TOKEN = "not renewed in time", "has another password", "invalid auth token"
@@ -115,6 +117,7 @@ class Clients(Operated):
                     self.logs(name, 'acquired\n|"key"')
 
 
+@tier("ci", "operations.outlast", cost=90)
 class Outage(Clients):
     def test_longer_than_the_ttl(self):
         self.begin("outage")
@@ -137,6 +140,7 @@ class Outage(Clients):
         self.assertEqual(len({each for each in ids if 1 << 24 < each < 1 << 63}), 6)
 
 
+@tier("ci", "operations.outlast", cost=90)
 class Login(Clients):
     names = NAMES
 
@@ -156,6 +160,7 @@ class Login(Clients):
         self.end_login("new password", "another")
 
 
+@tier("all", "operations.silence", cost=100)
 class Silence(Clients):
     def setUp(self):
         self.assertTrue(namespaces.is_inside("--as-root"), "this takes the loopback device down")

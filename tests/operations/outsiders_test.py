@@ -8,9 +8,12 @@ from library_test import Program
 from operated import Operated
 from recovery_test import is_closed
 
+from rig import tier
+
 TRIES = 6
 
 
+@tier("ci", "operations.outsiders", cost=60)
 class Outsiders(Operated):
     """n1 becomes the outsider. It is the first endpoint, so each client meets it."""
 

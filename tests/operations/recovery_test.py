@@ -8,6 +8,7 @@ import urllib.error
 
 sys.dont_write_bytecode = True
 from operated import NAMES, Operated, commands_of, fetch
+from rig import tier
 
 
 def is_closed(address):
@@ -16,6 +17,7 @@ def is_closed(address):
         return probe.connect_ex((host, int(port))) != 0
 
 
+@tier("ci", "operations.fencing", cost=60)
 class Fencing(Operated):
     def at(self, name, *words):
         return self.run_holdfast("--endpoints", self.addresses[name]["client"], *words)
@@ -116,6 +118,7 @@ class Fencing(Operated):
         self.assertEqual(self.at("n1", "get", "lost").stdout, "write\n")
 
 
+@tier("ci", "operations.fencing", cost=60)
 class Quarantine(Operated):
     def test_the_advice_leads_out_when_all_members_have_lost_synced_data(self):
         for copies in (True, False):

@@ -11,6 +11,7 @@ import unittest
 
 sys.dont_write_bytecode = True
 from operated import CONSENT, NAMES, Operated
+from rig import tier
 
 
 class Repair:
@@ -78,6 +79,7 @@ class Repair:
         self.expect_repaired()
 
 
+@tier("ci", "operations.replace", cost=60)
 class Replace(Repair, Operated):
     repeated = (0, "nothing was changed")
 
@@ -111,6 +113,7 @@ class Replace(Repair, Operated):
             self.expect_repaired()
 
 
+@tier("all", "operations.repairs", alone=True)
 class Add(Repair, Operated):
     def damage(self):
         self.lose("n3")
@@ -124,6 +127,7 @@ class Add(Repair, Operated):
         self.logs("lost-n3", "was removed")
 
 
+@tier("all", "operations.repairs", alone=True)
 class Remove(Add):
     repeated = (1, "no member")
     tolerates = 0
@@ -133,6 +137,7 @@ class Remove(Add):
         return ["member", "remove", "n3"]
 
 
+@tier("all", "operations.repairs", alone=True)
 class Move(Repair, Operated):
     def damage(self):
         self.lose("n3")
@@ -147,6 +152,7 @@ class Move(Repair, Operated):
         copy.kill()
 
 
+@tier("all", "operations.repairs", alone=True)
 class Recover(Repair, Operated):
     def damage(self):
         self.do("holdfast", "move-leader", "n3")
@@ -167,6 +173,7 @@ class Recover(Repair, Operated):
             self.logs(f"lost-{name}", "is fenced")
 
 
+@tier("all", "operations.repairs", alone=True)
 class Restore(Repair, Operated):
     repeated = (1, "not empty")
     tolerates = 0
@@ -190,6 +197,7 @@ class Restore(Repair, Operated):
         self.until(lambda: self.run_holdfast("--endpoints", old, "status").stdout.startswith("split brain"))
 
 
+@tier("all", "operations.repairs", alone=True)
 class Undo(Repair, Operated):
     repeated = (0, "Nothing to undo")
 
@@ -199,6 +207,7 @@ class Undo(Repair, Operated):
         return ["undo", "--prefix", "started", "--to", str(deleted - 1), "--from", str(deleted), "--yes"]
 
 
+@tier("all", "operations.repairs", alone=True)
 class Import(Repair, Operated):
     def damage(self):
         self.do("sh", "-ec", "holdfast export started >keys; holdfast put started wrong")

@@ -8,8 +8,10 @@ import urllib.error
 
 sys.dont_write_bytecode = True
 from operated import ROOT, Operated, fetch
+from rig import tier
 
 
+@tier("ci", "operations.safe-retry")
 class SafeRetry(Operated):
     def test_a_retry_overwrites_no_later_write(self):
         self.addresses = {"n1": self.addresses["n1"]}

@@ -7,10 +7,12 @@ import unittest
 sys.dont_write_bytecode = True
 from development_test import Developer
 from operated import ROOT
+from rig import tier
 
 RUN = ("holdfast", "playground", "run", "a.scenario", "--clients", "2")
 
 
+@tier("all", "commands.scenarios", alone=True)
 class Expectations(Developer):
     def setUp(self):
         super().setUp()
@@ -51,6 +53,7 @@ class Expectations(Developer):
         self.assertNotIn("was busy", self.play("no", "1s kill leader; 3s end", "leader stays", under=starved))
 
 
+@tier("all", "commands.controls", alone=True)
 class Controls(Developer):
     def test_a_lesson_fails_without_its_protection(self):
         for name, flag, expected in (("cascading-failure", "--no-shedding", "goodput"),
@@ -64,6 +67,7 @@ class Controls(Developer):
                 self.sh("holdfast playground down")
 
 
+@tier("elsewhere")
 class Shipped(Developer):
     def test_each_meets_what_it_expects(self):
         files = sorted((ROOT / "tests/scenarios").glob("*.scenario"))

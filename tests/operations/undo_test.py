@@ -10,10 +10,12 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 from operated import PATIENCE_S, Operated
 from terminal import Terminal
+from rig import tier
 
 OLD = {f"a/{i:04}": f"old {i}" for i in range(2000)}
 
 
+@tier("ci", "operations.undo")
 class Undo(Operated):
     def setUp(self):
         """The first 1000 keys are deleted, and the others overwritten."""

@@ -164,6 +164,6 @@ class Cluster:
             return {"summary": done.stderr.strip(), "conditions": [], "members": []}
 
     def load(self, spared: list[int], *flags: str) -> Process:
-        """Writes at all other members. Each order ends a `window` of rig/load.go, and returns it."""
+        """Writes at all other members. Each order ends a `window` of go/load.go, and returns it."""
         endpoints = [f"https://{self.host_of(i)}:2379" for i in self.members if i not in spared]
         return Process("load", self.store.rig, "load", f"-certs={self.client_certs}", *flags, *endpoints)

@@ -79,7 +79,7 @@ def parse(usage: str) -> argparse.Namespace:
 
 
 def build_rig() -> Path:
-    rig, sources = TOOLS / "bin/rig", sorted(Path(__file__).with_name("rig").glob("*.go"))
+    rig, sources = TOOLS / "bin/rig", sorted(Path(__file__).with_name("go").glob("*.go"))
     if not rig.exists() or rig.stat().st_mtime < max(each.stat().st_mtime for each in sources):
         if not shutil.which("go"):
             raise Failed("there is no Go, which builds the client and etcd; install it from https://go.dev/dl/")

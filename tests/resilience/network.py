@@ -1,7 +1,7 @@
 """A network namespace for each member, around a router. Runs in a sandbox, whose own namespace is the router.
 
 Clients run on the router, so no fault touches their links. The kernel forwards between members. Only the links with a
-fault take a detour through the relay of rig/relay.go.
+fault take a detour through the relay of go/relay.go.
 """
 import itertools
 import json

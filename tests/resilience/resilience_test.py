@@ -15,6 +15,7 @@ from drawing import draw, y_of
 from real import Verdict
 from sandbox import Sandboxes
 from saturation import KNOWN_MISSES, ROWS, Seen
+from rig import tier
 
 LOSS = Point(HOLDFAST, "loss", "leader", 5)
 KILL = Point(HOLDFAST, "kill", "leader")
@@ -33,6 +34,7 @@ def sweep(results: Results, points: list[Point], ratios: dict[Point, float]) -> 
     return ran
 
 
+@tier("gate", "scripts.resilience")
 class Judging(unittest.TestCase):
     def test_a_share_is_of_the_lower_of_baseline_and_kill(self) -> None:
         for killed, share in ((1.5, 0.4), (0.5, 0.8), (0, 0.4)):
@@ -85,6 +87,7 @@ class Judging(unittest.TestCase):
         self.assertFalse(Count([1, 310, 320, 330, 340], 5, "").is_calm(flaps=True))
 
 
+@tier("gate", "scripts.resilience")
 class Resuming(unittest.TestCase):
     def test_misses_and_low_references_run_three_times(self) -> None:
         self.assertEqual(sweep(Results([]), [LOSS], {}), [KILL, LOSS])
@@ -109,6 +112,7 @@ class Resuming(unittest.TestCase):
         self.assertEqual([each.store for each in points], [HOLDFAST, ETCD, HOLDFAST, ETCD, HOLDFAST, HOLDFAST])
 
 
+@tier("gate", "scripts.resilience")
 class Running(unittest.TestCase):
     def test_trials_run_after_a_batch_that_was_not_read_to_its_end(self) -> None:
         sandboxes, process = Sandboxes(Path(), Path()), mock.Mock(communicate=lambda timeout: (b"result", None))
@@ -117,6 +121,7 @@ class Running(unittest.TestCase):
                 self.assertEqual(next(sandboxes.run_all([("trial", bytes)], jobs=1)), ("trial", b"result"))
 
 
+@tier("gate", "scripts.resilience")
 class Drawing(unittest.TestCase):
     def test_each_curve_has_a_panel(self) -> None:
         results = Results([])
@@ -132,6 +137,7 @@ class Drawing(unittest.TestCase):
         self.assertEqual([y for _, y in places], [y_of(0.5), y_of(0.05)])
 
 
+@tier("gate", "scripts.resilience")
 class Saturation(unittest.TestCase):
     def test_each_figure_alone_makes_a_miss(self) -> None:
         good = Seen(0.6, get_s=1, put_s=1.5, recovery_s=1.5, terms=1)

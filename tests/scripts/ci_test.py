@@ -12,6 +12,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
+from rig import tier
+
 ROOT = Path(__file__).resolve().parents[2]
 
 
@@ -45,6 +47,7 @@ class WithSuites(InScratch):
         shutil.rmtree(self.root / "build", ignore_errors=True)
         self.copy("scripts/test", "scripts/toolchain")
         self.copy(*(f"tests/runner/{file.name}" for file in (ROOT / "tests/runner").iterdir() if file.is_file()))
+        self.copy(*(f"tests/rig/{file.name}" for file in (ROOT / "tests/rig").glob("*.py")))
         self.write("scripts/build", "#!/bin/sh\n")
         self.write("tests/cluster/gate.txt", f"# a comment\n{gate}\n")
         build = self.root / "build/release"
@@ -66,6 +69,7 @@ class WithSuites(InScratch):
         return f"{self.RUNS}; [ -e build/tried ] && {self.OK} && exit; touch build/tried; {how}"
 
 
+@tier("gate", "scripts.runner")
 class Runner(WithSuites):
     def test_only_a_test_that_ran_and_said_ok_has_passed(self):
         for line, passed in ((f"{self.RUNS}; echo '[  SKIPPED ] A.B (0 ms)'", 0),
@@ -95,6 +99,32 @@ class Runner(WithSuites):
                               ("--only cluster.A.C,style", 2), ("--all --skip cluster", 3)):
             self.expect(passed, 0, flags)
         self.assertIn("there is no suite kw", self.expect(0, 1, "--only kw"))
+
+    def test_the_suites_of_cli_have_its_name_too(self):
+        self.given({"ctl": self.GOOD, "playground": self.GOOD, "client": self.GOOD})
+        for flags, passed in (("--only cli", 2), ("--only client,cli", 3), ("--only ctl", 1), ("--skip cli", 1)):
+            self.expect(passed, 0, flags)
+
+    def test_no_class_in_python_is_left_out(self):
+        def given(**files):
+            shutil.rmtree(self.root / "tests/x", ignore_errors=True)
+            for name, text in files.items():
+                self.write(f"tests/x/{name}_test.py", f"import unittest\nfrom rig import tier\n{text}")
+            (self.root / "tests/x/rig").symlink_to("../rig")
+            self.given({"kv": self.GOOD}, re.search(r"(?s)execute_process.*?\n\n", checks)[0])
+
+        def tests(name, mark="", base="unittest.TestCase", passes=True):
+            return f"{mark}\nclass {name}({base}):\n    def test_{name}(self):\n        assert {passes}\n"
+
+        checks, main = (ROOT / "tests/runner/checks.cmake").read_text(), "if __name__ == '__main__': unittest.main()"
+        given(a=tests("Early", "@tier('gate', 'named')") + tests("Late", "@tier('all')") + main,
+              b="from a_test import Late\n" + tests("Unmarked", base="Late")
+              + tests("Other", "@tier('elsewhere')", passes=False) + main)
+        self.assertIn("named", self.expect(2, 0))
+        self.assertIn("x.Unmarked", self.expect(3, 0, "--ci"))
+        self.expect(4, 0, "--all")
+        given(broken="import nothing_of_this_name", empty=main, mute=tests("A"), typo=tests("A", "@tier('cj')") + main)
+        self.expect(1, 4)
 
     def test_a_test_can_be_left_out_of_a_pattern(self):
         self.given({"cluster": self.GOOD}, gate="-A.C\nA.*")
@@ -137,6 +167,7 @@ class Runner(WithSuites):
             self.expect(passed, 1 - passed)
 
 
+@tier("all", "scripts.sanitizers", computes=True)
 class Sanitizers(WithSuites):
     def test_a_report_by_any_process_fails_the_test_without_a_second_try(self):
         options = (ROOT / "cmake/HoldfastOptions.cmake").as_posix()
@@ -166,6 +197,7 @@ class Sanitizers(WithSuites):
                 self.expect(0, 1)
 
 
+@tier("ci", "scripts.build")
 class Build(InScratch):
     def test_an_edited_source_leaves_its_unit_until_ci_runs(self):
         self.copy("scripts/build", "scripts/toolchain", "scripts/compile_commands.py", "cmake/HoldfastTargets.cmake",
@@ -185,6 +217,7 @@ class Build(InScratch):
             self.assertEqual("".join(re.findall(r"(\w)\.cc", unit)), joined, before)
 
 
+@tier("all", "scripts.page")
 class Page(InScratch):
     def test_it_gets_a_second_try_only_if_waits_ran_out(self):
         self.copy("scripts/page", "tests/page/lateness.js")
@@ -199,6 +232,7 @@ class Page(InScratch):
             self.assertEqual(code, expected, said)
 
 
+@tier("ci", "scripts.lint", computes=True)
 class Lint(InScratch):
     DIVIDES = "int divide(int a) {\n  int zero = 0;\n  return a / zero;\n}\n"
     PLANTED = {  # file: its text, and what must be said of it

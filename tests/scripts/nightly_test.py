@@ -7,6 +7,7 @@ import unittest
 
 sys.dont_write_bytecode = True
 from ci_test import ROOT, WithSuites
+from rig import tier
 
 COMMIT = "git add -A && git -c user.name=a -c user.email=a@example.org commit -qm a --allow-empty"
 
@@ -25,6 +26,7 @@ class WithParts(WithSuites):
         return said
 
 
+@tier("ci", "scripts.nightly")
 class Nightly(WithParts):
     def test_sizes_and_names(self):
         self.parts('nightly(a 1 "false" SHORT 1 "true")', 'nightly(a-b 1 "true" SHORT)', 'nightly(c 1 "true")')
@@ -84,6 +86,7 @@ class Nightly(WithParts):
                 self.assertEqual((self.root / "build/ran").read_text(), expected)
 
 
+@tier("ci", "scripts.nightly")
 class Changed(WithParts):
     def test_a_file_counts_if_it_is_new_edited_or_moved_away(self):
         self.parts('nightly(a 1 "false" SHORT 1 "true")', "declare(other all RUN false)")
@@ -99,6 +102,7 @@ class Changed(WithParts):
         self.assertEqual(self.shell("scripts/test --changed nowhere"), (2, "test: git knows no revision nowhere\n"))
 
 
+@tier("ci", "scripts.nightly")
 class Declared(unittest.TestCase):
     """Of this checkout. It needs the release build."""
 

@@ -6,9 +6,12 @@ import tempfile
 import unittest
 from pathlib import Path
 
+from rig import tier
+
 ROOT = Path(__file__).resolve().parent.parent.parent
 
 
+@tier("gate", "scripts.setup")
 class Setup(unittest.TestCase):
     """At first: a bare Debian 12, and a user without sudo."""
 
