@@ -6,9 +6,10 @@
 #
 # Connecting: open a TCP connection to the client port of any member (7400 by default) and speak
 # standard two-party Cap'n Proto RPC. The bootstrap capability is `Holdfast`. If the members have
-# certificates, speak TLS and show a certificate that their authority has signed. A message may have
-# up to 4 MiB; a larger one ends the connection. So does a tail call. Each Text that a member sends is
-# valid UTF-8.
+# certificates, speak TLS and show a certificate that their authority has signed. A member's own
+# certificate need not name its host, so check instead that the first OU of its subject is `member`.
+# A message may have up to 4 MiB; a larger one ends the connection. So does a tail call. Each Text
+# that a member sends is valid UTF-8.
 #
 # Reading: send a `Call.read` with `submit`, to any member.
 #

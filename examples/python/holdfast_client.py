@@ -39,6 +39,17 @@ class Session:
     waiting: set[int] = field(default_factory=set)  # the numbers that may still be sent again
 
 
+class OnlyMembers(ssl.SSLObject):
+    """A member's certificate need not name its host. It is recognized by its subject instead."""
+
+    def do_handshake(self) -> None:
+        super().do_handshake()
+        certificate: Any = self.getpeercert()
+        units = [value for part in certificate["subject"] for name, value in part if name == "organizationalUnitName"]
+        if units[:1] != ["member"]:
+            raise ssl.SSLCertVerificationError("the certificate is not that of a member")
+
+
 class Connection:
     """A connection to one member at a time."""
 
@@ -72,6 +83,7 @@ class Client:
         if certs:
             self.tls = ssl.create_default_context(cafile=f"{certs}/ca.crt")
             self.tls.load_cert_chain(f"{certs}/tls.crt", f"{certs}/tls.key")
+            self.tls.check_hostname, self.tls.sslobject_class = False, OnlyMembers
         self.calls, self.renewals = Connection(endpoints, self.tls), Connection(endpoints, self.tls)
         self.session: Session | None = None
         self.opening = asyncio.Lock()
@@ -178,7 +190,7 @@ class Client:
     async def _retry(self, connection: Connection, attempt: Callable[[Any, int], Awaitable[tuple[Any, Any, str]]],
                      until: float, writes: bool = False) -> Any:
         """Repeats a call until its answer is ok. `attempt` returns that answer, its header and the leader's address."""
-        patience_s, pause_s, is_unknown, code, detail = 1.0, 0.02, False, None, "there was no time for an attempt"
+        patience_s, pause_s, is_unknown, code, detail = 1.0, 0.02, False, None, "no member has answered"
         while (left_s := until - time.monotonic()) > 0:
             member, leader = None, ""
             try:
@@ -186,7 +198,7 @@ class Client:
                     member = await connection.open()
                     answer, header, leader = await attempt(member, int(patience_s * 1000))
             except (OSError, capnp.KjException) as error:
-                code, detail = None, f"{connection.address}: {str(error) or 'no answer'}"
+                code, detail = None, f"{connection.address}: {error}" if str(error) else detail
                 is_unknown |= writes and member is not None
                 if isinstance(error, TimeoutError):
                     patience_s = min(2 * patience_s, 60)  # the member may only be busy

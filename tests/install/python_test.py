@@ -7,6 +7,7 @@ import importlib.util
 import os
 import shutil
 import signal
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -64,6 +65,23 @@ class Example(Operated):
                 eval "$(holdfast playground env)"; "$0" "$1"; holdfast playground down''',
                            sys.executable, str(self.installed / "tour.py"))
             self.assertRegex(said, "b'hello'\n.*visit number 1\n.*\nthe lease has ended")
+
+    def test_it_takes_a_member_at_any_address_and_nobody_else(self):
+        async def steps(_):
+            await self.example.Client([self.addresses["n1"]["client"]], f"{self.folder}/certs/me").put(b"k", b"v")
+            tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            tls.load_cert_chain(self.folder / "web.crt", self.folder / "web.key")
+            async with await asyncio.start_server(lambda *_: None, "127.0.0.1", 0, ssl=tls) as server:
+                address = f"127.0.0.1:{server.sockets[0].getsockname()[1]}"
+                error = await self.fails(self.example.Client([address], f"{self.folder}/certs/me", 2).get(b"k"), None)
+            self.assertRegex(str(error), "not that of a member")
+
+        self.do("sh", "-ec", """holdfast cert ca --cluster-token operated; holdfast cert member n1
+            holdfast cert client me; openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=web -CA certs/ca.crt \\
+            -CAkey certs/ca.key -addext basicConstraints=CA:FALSE -keyout web.key -out web.crt""")
+        self.addresses = {"n1": {kind: at.replace("127.0.0.1", "127.0.0.2") for kind, at in self.addresses["n1"].items()}}
+        self.start("n1", "--certs", "certs")
+        self.play(steps)
 
     def test_it_counts_through_a_leader_that_loses_answers_and_is_killed(self):
         async def count(client):
