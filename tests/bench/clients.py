@@ -12,7 +12,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from members import Members
-from stores import ROOT, TOOLS
+from rig import ROOT
+from rig.stores import TOOLS
 
 VALUE_BYTES = 256
 FILL_OPERATIONS = 100  # in one transaction; both systems allow 128

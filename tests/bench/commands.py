@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator
 from clients import ask, connect
 from loads import Figure
 from members import Members
-from stores import Holdfast
+from rig.stores import Holdfast
 
 SAMPLES, PATIENCE_S = 15, 60
 

@@ -11,7 +11,8 @@ from pathlib import Path
 
 from clients import EtcdClient, HoldfastBench, ask, connect
 from members import Members
-from stores import ROOT, Etcd, Holdfast, Store, build
+from rig import ROOT
+from rig.stores import Etcd, Holdfast, Store, build
 
 SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)  # they end a run
 ETCD_FLAGS = ["--quota-backend-bytes", str(8 << 30), "--log-level", "warn"]

@@ -6,17 +6,13 @@ Takes holdfast, holdfastd and openssl from PATH, and etcdctl from `scripts/setup
 import http.client
 import re
 import ssl
-import sys
 import threading
 import time
 import unittest
-from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "released"))
-from members import isolate
-from operator_desk import AUTHORITY, HTTP, LEAF, ROOT, TLS_1_2, TLS_1_3, TOKEN, Desk, blocks_under, cluster_of
 from rig import tier
+from rig.namespaces import isolate
+from operator_desk import AUTHORITY, HTTP, LEAF, ROOT, TLS_1_2, TLS_1_3, TOKEN, Desk, blocks_under, cluster_of
 
 ETCDCTL = f"ETCDCTL_API=3 {ROOT}/build/tools/etcd-client/usr/bin/etcdctl --endpoints https://127.0.0.1:2379"
 PUT = {"key": "YXBwL2s=", "value": "dg=="}  # app/k, v

@@ -8,14 +8,13 @@ import signal
 import ssl
 import subprocess
 import tempfile
-import time
 import unittest
-from collections.abc import Callable
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+from rig import PATIENCE_S, ROOT
+from rig.processes import Processes
+
 TOKEN = "A-RANDOM-WORD"
-PATIENCE_S = 60
 CLIENT, PEER, HTTP, ETCD = 7400, 7401, 7402, 2379
 LEAF = "basicConstraints=CA:FALSE"
 AUTHORITY = "basicConstraints=critical,CA:TRUE"
@@ -32,15 +31,14 @@ def blocks_under(heading: str) -> list[str]:
     return re.findall(r"^```sh\n(.*?)^```$", section, re.M | re.S)
 
 
-class Desk(unittest.TestCase):
+class Desk(Processes, unittest.TestCase):
     """The member nK is on 127.0.0.K, and keeps its data in data/nK."""
 
     def setUp(self) -> None:
-        self.folder = Path(tempfile.mkdtemp(prefix="holdfast-certificates-"))
-        self.addCleanup(shutil.rmtree, self.folder)
-        self.members: dict[int, subprocess.Popen[bytes]] = {}
-        self.addCleanup(lambda: self.kill(*self.members))
-        self.environment = {**os.environ, "HOLDFAST_TIMEOUT": f"{PATIENCE_S}s", "HOLDFAST_ENDPOINTS": "127.0.0.1:7400"}
+        folder = self.enterContext(tempfile.TemporaryDirectory(prefix="holdfast-certificates-"))
+        self.begin_in(Path(folder),
+                      {**os.environ, "HOLDFAST_TIMEOUT": f"{PATIENCE_S}s", "HOLDFAST_ENDPOINTS": "127.0.0.1:7400"})
+        self.addCleanup(self.kill_everything)
         (self.folder / "data").mkdir()
 
     def shell(self, command: str) -> tuple[int, str]:
@@ -60,14 +58,6 @@ class Desk(unittest.TestCase):
         self.assertNotEqual(code, 0, f"{command}\n{said}")
         self.assertRegex(said, why)
 
-    def wait_until(self, what: str, condition: Callable[[], object]) -> None:
-        end = time.monotonic() + PATIENCE_S
-        while not condition():
-            ended = [n for n, process in self.members.items() if process.poll() is not None]
-            if ended or time.monotonic() > end:
-                self.fail(f"not seen: {what}\n" + "".join(self.log(n)[-1500:] for n in ended or self.members))
-            time.sleep(0.05)
-
     def eventually(self, command: str, pattern: str = "") -> None:
         def says() -> bool:
             code, said = self.shell(command)
@@ -85,28 +75,21 @@ class Desk(unittest.TestCase):
         """Returns when the member listens."""
         command = command.strip().replace("/var/lib/holdfast/", "data/")
         more = f"--listen-http 127.0.0.{n}:{HTTP} --listen-etcd 127.0.0.{n}:{ETCD} --election-ms 600"
-        with open(self.folder / f"n{n}.log", "wb") as log:
-            self.members[n] = subprocess.Popen(["bash", "-c", f"exec setpriv --pdeathsig KILL {command} {more}"],
-                                               cwd=self.folder, env=self.environment, stdin=subprocess.DEVNULL,
-                                               stdout=log, stderr=log)
+        (self.folder / f"n{n}.log").unlink(missing_ok=True)
+        self.members[f"n{n}"] = self.spawn(f"n{n}", "bash", "-c", f"exec {command} {more}")
         self.logs(n, " listening ")
 
     def kill(self, *numbers: int) -> None:
         for n in numbers:
-            process = self.members.pop(n)
-            process.kill()
-            process.wait()
+            self.stop(f"n{n}", signal.SIGKILL)
 
     def lose_disks(self, *numbers: int) -> None:
         self.kill(*numbers)
         for n in numbers:
             shutil.rmtree(self.folder / f"data/n{n}")
 
-    def log(self, n: int) -> str:
-        return (self.folder / f"n{n}.log").read_text(errors="replace")
-
     def logs(self, n: int, pattern: str) -> None:
-        self.wait_until(f"n{n} logs {pattern}", lambda: re.search(pattern, self.log(n)))
+        self.wait_until(f"n{n} logs {pattern}", lambda: re.search(pattern, self.log(f"n{n}")))
 
     def change_files(self, command: str) -> None:
         """Returns when all members have read the new files. After SIGHUP they look at once."""

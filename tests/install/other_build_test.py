@@ -9,10 +9,8 @@ import sys
 import unittest
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "operations"))
-from operated import Operated
 from rig import tier
+from rig.operated import Operated
 
 
 @tier("elsewhere")

@@ -14,10 +14,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "operations"))
-from operated import PATIENCE_S, ROOT, Operated
-from rig import tier
+from rig import PATIENCE_S, ROOT, tier
+from rig.operated import Operated
 
 ROLLED_BACK, PERMISSION_DENIED = 26, 40
 
@@ -28,8 +26,8 @@ class Example(Operated):
     def setUpClass(cls):
         prefix = os.environ.get("INSTALLED") or cls.enterClassContext(tempfile.TemporaryDirectory())
         if "INSTALLED" not in os.environ:
-            subprocess.run(["cmake", "--install", ROOT / "build/release", "--component", "programs", "--prefix", prefix],
-                           check=True, stdout=subprocess.DEVNULL)
+            subprocess.run(["cmake", "--install", ROOT / "build/release", "--component", "programs",
+                            "--prefix", prefix], check=True, stdout=subprocess.DEVNULL)
         cls.installed = Path(prefix) / "share/holdfast/examples/python"
         spec = importlib.util.spec_from_file_location("holdfast_client", cls.installed / "holdfast_client.py")
         cls.example = sys.modules[spec.name] = importlib.util.module_from_spec(spec)
@@ -79,7 +77,7 @@ class Example(Operated):
         self.do("sh", "-ec", """holdfast cert ca --cluster-token operated; holdfast cert member n1
             holdfast cert client me; openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=web -CA certs/ca.crt \\
             -CAkey certs/ca.key -addext basicConstraints=CA:FALSE -keyout web.key -out web.crt""")
-        self.addresses = {"n1": {kind: at.replace("127.0.0.1", "127.0.0.2") for kind, at in self.addresses["n1"].items()}}
+        self.addresses = {"n1": {kind: at.replace(".1:", ".2:") for kind, at in self.addresses["n1"].items()}}
         self.start("n1", "--certs", "certs")
         self.play(steps)
 
@@ -222,15 +220,15 @@ class Example(Operated):
             self.assertEqual((await member.identify(token)).code, 0)
             opened, keys = await member.watch(Receiver()), {"range": {"begin": odd}}
             for answer in (await call(read={"transaction": {"then": [{"range": keys}]}}),
-                           (await member.events(keys, 10)).batch.to_dict(), (await opened.stream.add(1, keys)).to_dict()):
+                           (await member.events(keys, 10)).batch.to_dict(),
+                           (await opened.stream.add(1, keys)).to_dict()):
                 self.assertEqual(answer["code"], PERMISSION_DENIED)
                 self.assertIn(r"id/\xff\xfe", answer["detail"])
 
         self.start_one()
         (self.folder / "password").write_text("pw")
         for group, flags in (("user", ["--no-password"]), ("role", [])):
-            self.assertEqual(subprocess.run(["holdfast", "--endpoints", self.addresses["n1"]["client"], group, "add", odd,
-                                             *flags], capture_output=True).returncode, 0)
+            self.do("holdfast", group, "add", odd, *flags)
         self.play(steps)
 
 

@@ -8,14 +8,11 @@ import shlex
 import signal
 import sys
 import unittest
-from pathlib import Path
 
-sys.dont_write_bytecode = True
-sys.path[:0] = [str(Path(__file__).resolve().parent.parent / each) for each in ("operations", "tools", "released")]
-from members import isolate
-from operated import PATIENCE_S, ROOT, Operated
-from stores import Etcd
-from rig import tier
+from rig import PATIENCE_S, ROOT, tier
+from rig.namespaces import isolate
+from rig.operated import Operated
+from rig.stores import Etcd
 
 RUN = ("holdfast-jepsen", "run", "--duration", "1s")
 

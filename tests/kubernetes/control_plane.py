@@ -1,4 +1,4 @@
-"""kube-apiserver and kube-controller-manager on a store of tests/tools/stores.py, and how the tests here report."""
+"""kube-apiserver and kube-controller-manager on a store of tests/rig/stores.py, and how the tests here report."""
 import base64
 import contextlib
 import http.client
@@ -6,14 +6,13 @@ import json
 import os
 import ssl
 import subprocess
-import sys
 import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-sys.path.append(str(Path(__file__).resolve().parent.parent / "tools"))
-from stores import TOOLS, Store, free_ports  # type: ignore[import-not-found]
+from rig.processes import free_ports
+from rig.stores import TOOLS, Store
 
 PROGRAMS = Path(os.environ.get("KUBERNETES", TOOLS / "kubernetes/bin"))
 TOKEN = base64.b32encode(os.urandom(20)).decode()

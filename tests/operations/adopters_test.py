@@ -1,10 +1,8 @@
 """What programs for etcd expect beyond its API: its limits, revisions and metrics. The programs are those in PATH."""
 import json
-import sys
 import unittest
 from typing import Any
 
-sys.dont_write_bytecode = True
 from answers_test import Answers, b64, below
 from rig import tier
 

@@ -25,9 +25,9 @@ import time
 import unittest
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-from operated import PATIENCE_S, ROOT, Operated
-from rig import tier
+from rig import PATIENCE_S, ROOT, tier
+from rig.namespaces import isolate
+from rig.operated import Operated
 
 DAY_S = 86400
 SAMPLES = 20
@@ -193,7 +193,5 @@ if __name__ == "__main__":
     options, for_unittest = parser.parse_known_args()
     Aging.days = options.days
     os.environ["PATH"] += f":{ROOT}/build/release/bin"
-    sys.path.insert(0, str(ROOT / "tests/released"))
-    from members import isolate
     isolate()
     unittest.main(argv=[sys.argv[0], *for_unittest])

@@ -6,13 +6,13 @@ import os
 import shutil
 import signal
 import subprocess
-import sys
 import unittest
 from typing import Any
 
-sys.dont_write_bytecode = True
-from operated import NAMES, PATIENCE_S, ROOT, Operated, fetch
-from rig import tier
+from rig import PATIENCE_S, ROOT, namespaces, tier
+from rig.calls import fetch
+from rig.namespaces import isolate
+from rig.operated import NAMES, Operated
 
 ETCDCTL = str(ROOT / "build/tools/etcd-client/usr/bin/etcdctl")
 
@@ -254,8 +254,5 @@ class Settings(Answers):
 
 
 if __name__ == "__main__":
-    sys.path.insert(0, str(ROOT / "tests/released"))
-    import namespaces
-    from members import isolate
     isolate()
     unittest.main()

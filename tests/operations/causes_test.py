@@ -3,12 +3,11 @@ import json
 import re
 import shlex
 import signal
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-from operated import NAMES, Operated, commands_of, fetch
 from rig import tier
+from rig.calls import fetch
+from rig.operated import NAMES, Operated, commands_of
 
 
 @tier("all", "operations.causes", alone=True)

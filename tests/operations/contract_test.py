@@ -9,15 +9,13 @@ import shlex
 import signal
 import socket
 import subprocess
-import sys
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-from operated import PATIENCE_S, Operated
-from terminal import CTRL_C, CTRL_D, Terminal
-from rig import tier
+from rig import PATIENCE_S, tier
+from rig.operated import Operated
+from rig.terminal import CTRL_C, CTRL_D, Terminal
 
 GOLDEN = Path(__file__).with_name("messages.golden")
 

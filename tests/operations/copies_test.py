@@ -3,13 +3,12 @@ import json
 import os
 import shutil
 import signal
-import sys
 import unittest
 import urllib.error
 
-sys.dont_write_bytecode = True
-from operated import NAMES, Operated, commands_of, fetch
 from rig import tier
+from rig.calls import fetch
+from rig.operated import NAMES, Operated, commands_of
 
 FLAGS = ("--auto-join", "--time-scale", "2")
 

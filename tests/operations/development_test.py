@@ -5,14 +5,13 @@ import re
 import signal
 import socket
 import subprocess
-import sys
 import unittest
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-from operated import Operated, runs
-from terminal import CTRL_C, Terminal
 from rig import tier
+from rig.operated import Operated
+from rig.processes import runs
+from rig.terminal import CTRL_C, Terminal
 
 
 class Developer(Operated):

@@ -2,9 +2,9 @@
 import signal
 import unittest
 
-from operated import NAMES, PATIENCE_S, Operated
+from rig import PATIENCE_S, tier
+from rig.operated import NAMES, Operated
 
-from rig import tier
 
 
 @tier("ci", "operations.directory")

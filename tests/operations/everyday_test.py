@@ -5,14 +5,14 @@ import os
 import re
 import shlex
 import signal
-import sys
 import time
 import unittest
 import urllib.error
 
-sys.dont_write_bytecode = True
-from operated import ROOT, Operated, fetch
 from rig import tier
+from rig.calls import fetch
+from rig.namespaces import isolate
+from rig.operated import Operated
 
 
 @tier("ci", "operations.everyday")
@@ -221,7 +221,5 @@ class Everyday(Operated):
 
 
 if __name__ == "__main__":
-    sys.path.insert(0, str(ROOT / "tests/released"))
-    from members import isolate
     isolate()
     unittest.main()

@@ -2,12 +2,11 @@
 import base64
 import json
 import shlex
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-from operated import ROOT, Operated
-from rig import tier
+from rig import ROOT, tier
+from rig.namespaces import isolate
+from rig.operated import Operated
 
 ETCDCTL = str(ROOT / "build/tools/etcd-client/usr/bin/etcdctl")
 
@@ -98,7 +97,5 @@ class Export(Operated):
 
 
 if __name__ == "__main__":
-    sys.path.insert(0, str(ROOT / "tests/released"))
-    from members import isolate
     isolate()
     unittest.main()

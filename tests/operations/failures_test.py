@@ -1,11 +1,9 @@
 """How commands fail: for people, and with -w json. The programs are those in PATH."""
 import json
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-from operated import Operated
 from rig import tier
+from rig.operated import Operated
 
 
 @tier("ci", "operations.failures")

@@ -2,15 +2,12 @@
 import http.client
 import json
 import re
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
 from answers_test import ETCDCTL
 from development_test import Developer
-from operated import ROOT
-from terminal import Terminal
-from rig import tier
+from rig import ROOT, tier
+from rig.terminal import Terminal
 
 # An order, a command that shows its effect, and what that prints. NODE is a follower.
 DOWN = ("status", "NODE.*(unreachable|dead|stopped)")

@@ -2,9 +2,9 @@
 import os
 import unittest
 
-from operated import Operated
-
 from rig import tier
+from rig.operated import Operated
+
 
 
 @tier("ci", "operations.gauges")

@@ -1,15 +1,14 @@
 """No call waits for a heartbeat, and no heartbeat needs a large packet."""
 import base64
 import json
-import sys
 import time
 import unittest
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
-sys.dont_write_bytecode = True
-from operated import NAMES, PATIENCE_S, Operated, fetch
-from rig import tier
+from rig import PATIENCE_S, tier
+from rig.calls import fetch
+from rig.operated import NAMES, Operated
 
 HEARTBEAT_MS, LIMIT_S, TRIES = 3000, 0.7, 3
 KEY = base64.b64encode(b"k").decode()

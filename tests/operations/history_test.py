@@ -7,9 +7,10 @@ import time
 import unittest
 import urllib.error
 
-from operated import NAMES, Operated, fetch
+from rig import namespaces, tier
+from rig.calls import fetch
+from rig.operated import NAMES, Operated
 
-from rig import tier
 
 MIB = 1 << 20
 VALUE = base64.b64encode(os.urandom(MIB // 4)).decode()
@@ -211,6 +212,5 @@ class Keeps(OnVolumes):
 
 
 if __name__ == "__main__":
-    import namespaces
     namespaces.enter_as_root()
     unittest.main()

@@ -7,10 +7,11 @@ import unittest
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from operated import PATIENCE_S, Operated, runs
-from terminal import CTRL_C, Terminal
+from rig import PATIENCE_S, tier
+from rig.operated import Operated
+from rig.processes import runs
+from rig.terminal import CTRL_C, Terminal
 
-from rig import tier
 
 JOBS = 28
 # It notes its id, and then each signal with its sender. It ends only when the file that it names is gone.

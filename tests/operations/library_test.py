@@ -4,9 +4,9 @@ import signal
 import subprocess
 import unittest
 
-from operated import NAMES, PATIENCE_S, Operated
+from rig import PATIENCE_S, tier
+from rig.operated import NAMES, Operated
 
-from rig import tier
 
 CALLS = ["put", "del", "del_range", "compare_and_swap", "update", "write", "write_async", "get", "serializable",
          "get_range", "get_timed", "get_at", "read", "read_async", "grant", "lock", "watch"]

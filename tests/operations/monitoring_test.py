@@ -7,15 +7,14 @@ import re
 import shutil
 import signal
 import subprocess
-import sys
 import time
 import unittest
 import urllib.parse
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-from operated import NAMES, ROOT, RUNBOOK, Operated, commands_of, fetch
-from rig import tier
+from rig import ROOT, tier
+from rig.calls import fetch
+from rig.operated import NAMES, RUNBOOK, Operated, commands_of
 
 PROMETHEUS = ROOT / "build/tools/prometheus/usr/bin"
 RULES = ROOT / "packaging/prometheus/holdfast.rules.yml"

@@ -1,13 +1,12 @@
 """A client reaches one member only, as through a port-forward. The programs are those in PATH."""
 import json
 import signal
-import sys
 import time
 import unittest
 
-sys.dont_write_bytecode = True
-from operated import NAMES, PATIENCE_S, ROOT, Operated
-from rig import tier
+from rig import PATIENCE_S, tier
+from rig.namespaces import isolate
+from rig.operated import NAMES, Operated
 
 
 @tier("ci", "operations.one-member", cost=60)
@@ -62,7 +61,5 @@ class OneMember(Operated):
 
 
 if __name__ == "__main__":
-    sys.path.insert(0, str(ROOT / "tests/released"))
-    from members import isolate
     isolate()
     unittest.main()

@@ -6,9 +6,10 @@ import sys
 import time
 import unittest
 
-from operated import NAMES, PATIENCE_S, Operated, fetch
+from rig import PATIENCE_S, namespaces, tier
+from rig.calls import fetch
+from rig.operated import NAMES, Operated
 
-from rig import tier
 
 TTL_S = 8
 ON, UNUSED = "goes on", "the library has no login"
@@ -175,7 +176,6 @@ class Silence(Clients):
 
 
 if __name__ == "__main__":
-    import namespaces
     if sys.argv[1:] in ([], ["Silence"]):
         namespaces.enter_as_root()
     unittest.main()

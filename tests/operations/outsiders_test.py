@@ -5,10 +5,10 @@ import unittest
 
 from answers_test import ETCDCTL
 from library_test import Program
-from operated import Operated
+from rig import tier
+from rig.operated import Operated
 from recovery_test import is_closed
 
-from rig import tier
 
 TRIES = 6
 

@@ -2,13 +2,12 @@
 import shutil
 import signal
 import socket
-import sys
 import unittest
 import urllib.error
 
-sys.dont_write_bytecode = True
-from operated import NAMES, Operated, commands_of, fetch
 from rig import tier
+from rig.calls import fetch
+from rig.operated import NAMES, Operated, commands_of
 
 
 def is_closed(address):

@@ -6,12 +6,10 @@ bring_back() starts what was lost. The tests of Repair run for each of them.
 import json
 import shutil
 import signal
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
-from operated import CONSENT, NAMES, Operated
 from rig import tier
+from rig.operated import CONSENT, NAMES, Operated
 
 
 class Repair:

@@ -1,14 +1,13 @@
 """examples/etcd/safe_retry.py, behind a proxy that loses an answer. The programs are those in PATH."""
 import http.server
 import json
-import sys
 import threading
 import unittest
 import urllib.error
 
-sys.dont_write_bytecode = True
-from operated import ROOT, Operated, fetch
-from rig import tier
+from rig import ROOT, tier
+from rig.calls import fetch
+from rig.operated import Operated
 
 
 @tier("ci", "operations.safe-retry")

@@ -1,13 +1,10 @@
 """In a playground, each `expect` fails when it should, and shipped scenarios hold. The programs are those in PATH."""
 import os
 import re
-import sys
 import unittest
 
-sys.dont_write_bytecode = True
 from development_test import Developer
-from operated import ROOT
-from rig import tier
+from rig import ROOT, tier
 
 RUN = ("holdfast", "playground", "run", "a.scenario", "--clients", "2")
 

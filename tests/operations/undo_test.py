@@ -3,14 +3,12 @@ import json
 import re
 import signal
 import subprocess
-import sys
 import unittest
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-from operated import PATIENCE_S, Operated
-from terminal import Terminal
-from rig import tier
+from rig import PATIENCE_S, tier
+from rig.operated import Operated
+from rig.terminal import Terminal
 
 OLD = {f"a/{i:04}": f"old {i}" for i in range(2000)}
 

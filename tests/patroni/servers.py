@@ -12,7 +12,8 @@ from pathlib import Path
 
 import psutil
 
-from stores import TOOLS, free_ports
+from rig.processes import free_ports
+from rig.stores import TOOLS
 
 PROGRAMS = TOOLS / "postgresql-15/usr/lib/postgresql/15/bin"
 

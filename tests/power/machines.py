@@ -7,22 +7,23 @@ import contextlib
 import hashlib
 import http.client
 import itertools
-import json
 import random
 import re
 import signal
 import subprocess
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 from disks import Disk, Power, State
+from rig import PATIENCE_S
+from rig.calls import call_etcd
+from rig.processes import Processes, member_flags, until
 
 MKFS = {"ext4": ["-F", "-N", "4096"], "xfs": ["-f"], "btrfs": ["-f"]}
 SIZES = (10, 10, 100, 300, 1000, 3000, 5000, 9000, 20000, 70000)
-PATIENCE_S = 60
 
 
 def run(*words: str, check: bool = True) -> str:
@@ -32,24 +33,18 @@ def run(*words: str, check: bool = True) -> str:
     return done.stdout.strip()
 
 
-def until(holds: Callable[[], Any], seconds: float = PATIENCE_S) -> Any:
-    deadline = time.monotonic() + seconds
-    while not (result := holds()) and time.monotonic() < deadline:
-        time.sleep(0.01)
-    return result
-
-
 def value_of(key: str) -> str:
     """Both in base64."""
     stream = hashlib.shake_128(key.encode())
     return base64.b64encode(stream.digest(SIZES[stream.digest(1)[0] % len(SIZES)])).decode()
 
 
-class Machine:
+class Machine(Processes):
     def __init__(self, number: int, file_system: str, power: Power) -> None:
-        self.name, self.port, self.file_system = f"n{number}", 7000 + 100 * number, file_system
-        self.data, self.log, self.judged_bytes = f"{self.name}/data", Path(f"{self.name}.log"), 0
-        self.process: subprocess.Popen[bytes] | None = None
+        self.begin_in(Path())
+        self.name, self.data, self.file_system, self.judged = f"n{number}", f"n{number}/data", file_system, 0
+        self.addresses = {kind: f"127.0.0.1:{7000 + 100 * number + i}"
+                          for i, kind in enumerate(("client", "peer", "http", "etcd"))}
         run("truncate", "--size", "2G", f"{self.name}.image")
         run(f"mkfs.{file_system}", "-q", *MKFS[file_system], f"{self.name}.image")
         self.disk = Disk(power, Path(f"{self.name}.image"), Path(f"{self.name}.disk"))
@@ -60,23 +55,18 @@ class Machine:
         run("mount", "-t", self.file_system, "-o", "loop", f"{self.name}.disk", self.name)
 
     def start(self, cluster: list["Machine"]) -> None:
-        members = ",".join(f"{each.name}=127.0.0.1:{each.port + 1}@127.0.0.1:{each.port}" for each in cluster)
-        with self.log.open("ab") as log:
-            self.process = self.process or subprocess.Popen(
-                ["holdfastd", "--name", self.name, "--data-dir", self.data, "--cluster-token", "power",
-                 "--initial-cluster", members, "--listen-http", f"127.0.0.1:{self.port + 2}",
-                 "--listen-etcd", f"127.0.0.1:{self.port + 3}", "--log-bytes-max", "65536", "--memory-bytes", "32MiB",
-                 *["--auto-join"] * (len(cluster) > 1)], stderr=log)
+        flags = member_flags(self.name, {each.name: each.addresses for each in cluster}, "power", self.data)
+        if not self.members:
+            self.members[self.name] = self.spawn(self.name, "holdfastd", *flags, "--log-bytes-max", "65536",
+                                                 "--memory-bytes", "32MiB", *["--auto-join"] * (len(cluster) > 1))
 
     def send(self, number: int) -> None:
-        if self.process:
-            self.process.send_signal(number)
+        if self.members:
+            self.members[self.name].send_signal(number)
 
     def kill(self) -> None:
-        if self.process:
-            self.process.kill()
-            self.process.wait()
-        self.process = None
+        if self.members:
+            self.stop(self.name, signal.SIGKILL)
 
     def wipe(self) -> None:
         self.kill()
@@ -98,18 +88,15 @@ class Machine:
 
     def call(self, method: str, **body: Any) -> Any:
         """None if it fails."""
-        with contextlib.suppress(OSError, http.client.HTTPException), \
-                contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.port + 3, timeout=20)) as connection:
-            connection.request("POST", f"/v3/kv/{method}", json.dumps(body))
-            response = connection.getresponse()
-            return json.load(response) if response.status == 200 else None
+        with contextlib.suppress(OSError, http.client.HTTPException):
+            return call_etcd(self.addresses["etcd"], f"kv/{method}", body, timeout_s=20)
         return None
 
     def damage(self) -> list[str]:
         """What it has reported since the last call. A repair by its peers would hide that from clients."""
-        text = self.log.read_bytes()[self.judged_bytes:]
-        self.judged_bytes += len(text)
-        return [line for line in text.decode(errors="replace").splitlines()
+        text = self.log(self.name)[self.judged:]
+        self.judged += len(text)
+        return [line for line in text.splitlines()
                 if re.search("quarantine(?!d=false)|aside|cannot start|member ends", line)][:1]
 
 
@@ -144,7 +131,7 @@ class Site:
         threads = [threading.Thread(target=write, args=[each], daemon=True) for each in self.all * 2]
         for each in threads:
             each.start()
-        assert until(lambda: len(self.acknowledged) >= before + first_puts), "no puts succeed"
+        assert until(lambda: len(self.acknowledged) >= before + first_puts, pause_s=0.01), "no puts succeed"
         yield
         ends.set()
         for each in threads:

@@ -5,7 +5,6 @@ import http.client
 import json
 import os
 import signal
-import ssl
 import subprocess
 import time
 from collections.abc import Callable
@@ -14,6 +13,7 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from network import Network, Process, host_of
+from rig.calls import tls_of
 from sandbox import Failed
 
 T = TypeVar("T")
@@ -63,8 +63,7 @@ class Cluster:
         self.last_error = "none"
         self.logs_on_volume = False
         self.client_certs = store.certs / "client"
-        self.tls = ssl.create_default_context(cafile=self.client_certs / "ca.crt")
-        self.tls.load_cert_chain(self.client_certs / "tls.crt", self.client_certs / "tls.key")
+        self.tls = tls_of(self.client_certs)
 
     def flags_of(self, i: int) -> list[str]:
         host, certs = self.host_of(i), self.store.certs / f"n{i}"

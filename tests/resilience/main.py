@@ -20,7 +20,8 @@ from cluster import MAX_MEMBERS, Store, make_certs
 from curves import ETCD, FAULTS, HEADER, HOLDFAST, PLACES, Point, Results, plan, read_runs, whole_map
 from drawing import draw
 from sandbox import Failed, Sandboxes, lacking
-from stores import PROGRAMS, ROOT, TOOLS, build
+from rig import ROOT
+from rig.stores import PROGRAMS, TOOLS, build
 from sweep import sweep
 
 OUT = ROOT / "build/resilience"

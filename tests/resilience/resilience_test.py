@@ -1,6 +1,5 @@
 #!/usr/bin/env python3
 """How scripts/resilience judges, resumes and draws. No process is started."""
-import sys
 import tempfile
 import unittest
 from dataclasses import replace
@@ -8,7 +7,6 @@ from pathlib import Path
 from unittest import mock
 from xml.etree import ElementTree
 
-sys.dont_write_bytecode = True
 from calm import Count
 from curves import ETCD, HOLDFAST, Point, Results, Run, append_run, plan, read_runs, whole_map
 from drawing import draw, y_of

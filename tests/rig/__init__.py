@@ -1,6 +1,11 @@
 """What the tests in Python share. Each folder that needs this package has a link to it, so `import rig` works there.
 
-- tiers: the mark by which a test says when it runs; discover: how the runner finds the tests.
+- operated: `Operated`, the base of a test with real members. Begin here.
+- processes: starts members, waits for them and ends them. calls: their etcd port and metrics. namespaces: free ports.
+- terminal: a program on a pseudo-terminal.
+- released, wire: members with the fixed addresses that the archives of releases have stored.
+- stores, moving: a playground and an etcd cluster behind one interface, for tests that compare the two.
+- tiers: the mark by which a test says when it runs. discover: how the runner finds the tests.
 """
 from pathlib import Path
 

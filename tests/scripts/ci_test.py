@@ -48,6 +48,8 @@ class WithSuites(InScratch):
         self.copy("scripts/test", "scripts/toolchain")
         self.copy(*(f"tests/runner/{file.name}" for file in (ROOT / "tests/runner").iterdir() if file.is_file()))
         self.copy(*(f"tests/rig/{file.name}" for file in (ROOT / "tests/rig").glob("*.py")))
+        if not (self.root / "tests/runner/rig").exists():
+            (self.root / "tests/runner/rig").symlink_to("../rig")
         self.write("scripts/build", "#!/bin/sh\n")
         self.write("tests/cluster/gate.txt", f"# a comment\n{gate}\n")
         build = self.root / "build/release"

@@ -1,11 +1,9 @@
 """What scripts/nightly and `scripts/test --changed` run, and what they say of it."""
 import re
 import subprocess
-import sys
 import time
 import unittest
 
-sys.dont_write_bytecode = True
 from ci_test import ROOT, WithSuites
 from rig import tier
 

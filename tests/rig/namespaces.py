@@ -1,10 +1,12 @@
 """Lets a script go on under `isolated`, also if it was started by hand."""
 import os
+import signal
 import subprocess
 import sys
-from pathlib import Path
 
-ISOLATED = Path(__file__).resolve().with_name("isolated")
+from . import ROOT
+
+ISOLATED = ROOT / "tests/runner/isolated"
 
 
 def is_inside(*flags: str) -> bool:
@@ -28,3 +30,12 @@ def enter(*flags: str) -> bool:
 def enter_as_root() -> None:
     if not enter("--as-root"):
         sys.exit(f"{sys.argv[0]} needs namespaces, which this user cannot make: run it as root")
+
+
+def isolate() -> bool:
+    """As enter(). Also drops the user's settings of Holdfast, and lets SIGTERM run the cleanups."""
+    is_isolated = enter()
+    for name in [name for name in os.environ if name.startswith("HOLDFAST_")]:
+        del os.environ[name]
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    return is_isolated

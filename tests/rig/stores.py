@@ -1,33 +1,17 @@
 """Clusters of Holdfast and of etcd behind one interface, for tests that compare them."""
 import json
 import os
-import random
 import shutil
-import socket
-import ssl
 import subprocess
 import time
-import urllib.request
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parent.parent.parent
+from . import PATIENCE_S, ROOT
+from .calls import call_etcd, fetch, tls_of
+from .processes import free_ports
+
 TOOLS = ROOT / "build/tools"
 PROGRAMS = ROOT / "build/release/bin"
-PATIENCE_S = 60
-
-
-def free_ports(count):
-    """Ports on which nobody listens now. The kernel gives none of them to an outgoing connection."""
-    ports = []
-    while len(ports) < count:
-        port = random.randrange(12000, 32000)
-        try:
-            socket.create_server(("127.0.0.1", port)).close()
-        except OSError:
-            continue
-        if port not in ports:
-            ports.append(port)
-    return ports
 
 
 def build(name, package, module="."):
@@ -55,19 +39,14 @@ class Store:
 
     def tls(self):
         """What a client of the API needs for TLS; None if there is none."""
-        if not self.certs:
-            return None
-        context = ssl.create_default_context(cafile=f"{self.certs}/ca.crt")
-        context.load_cert_chain(f"{self.certs}/tls.crt", f"{self.certs}/tls.key")
-        return context
+        return tls_of(self.certs) if self.certs else None
 
     def url(self, i):
         return f"{'https' if self.certs else 'http'}://{self.endpoints[i]}"
 
-    def fetch(self, url, body=None):
+    def fetch(self, url):
         """Returns the text of a page."""
-        with urllib.request.urlopen(urllib.request.Request(url, body), timeout=5, context=self.tls()) as reply:
-            return reply.read().decode()
+        return fetch(url, tls=self.tls(), timeout_s=5)
 
     def metrics(self):
         """The metrics of each member, as Prometheus reads them."""
@@ -75,7 +54,7 @@ class Store:
 
     def call(self, i, method, body):
         """Calls a method such as `kv/put` through member `i`, and returns the reply. All of it is JSON."""
-        return json.loads(self.fetch(f"{self.url(i)}/v3/{method}", json.dumps(body).encode()))
+        return call_etcd(self.endpoints[i], method, body, self.tls(), 5)
 
     def has_ended(self):
         """Whether all members have ended, so that there is nothing to wait for."""

@@ -6,7 +6,9 @@ import subprocess
 import time
 from pathlib import Path
 
-from stores import PROGRAMS, ROOT, TOOLS, Etcd, build, free_ports  # type: ignore[import-not-found]
+from . import ROOT
+from .processes import free_ports
+from .stores import PROGRAMS, TOOLS, Etcd, build
 
 
 class MovingStore(Etcd):  # type: ignore[misc]

@@ -6,7 +6,7 @@ import subprocess
 import termios
 import time
 
-from operated import PATIENCE_S
+from . import PATIENCE_S
 
 CTRL_C, CTRL_D = "\x03", "\x04"
 
