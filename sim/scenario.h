@@ -1,5 +1,5 @@
 // Runs a scenario file (lab/scenario.h) on a simulated cluster, and measures what
-// the acceptance tests measure on real processes. Runs on the thread of the simulation.
+// `playground run` measures on real processes. Runs on the thread of the simulation.
 #pragma once
 
 #include <cstdint>

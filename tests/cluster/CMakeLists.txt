@@ -5,7 +5,6 @@ holdfast_library(cluster DEPENDS holdfast_lab holdfast_ctl nlohmann_json::nlohma
 target_compile_definitions(holdfast_cluster PRIVATE HOLDFASTD_PATH="$<TARGET_FILE:holdfastd>"
                            HOLDFAST_PATH="$<TARGET_FILE:holdfast>"
                            HOLDFAST_ETCD="${CMAKE_SOURCE_DIR}/build/tools/etcd-server/usr/bin/etcd"
-                           HOLDFAST_SCENARIOS="${CMAKE_SOURCE_DIR}/tests/scenarios"
                            PUBLIC HOLDFAST_ETCDCTL="${CMAKE_SOURCE_DIR}/build/tools/etcd-client/usr/bin/etcdctl")
 holdfast_test(cluster DEPENDS holdfast_cluster etcd_messages holdfast_net_peer holdfast_storage CapnProto::kj-http)
 # scripts/setup puts Prometheus there.

@@ -1,4 +1,4 @@
-# The other tests of this folder are scripts: see tests/runner/checks.cmake.
+# Programs that the tests in Python call.
 add_executable(library-client library_client.cc)
 target_link_libraries(library-client PRIVATE holdfast_api)
 add_executable(library-calls library_calls.cc)

@@ -39,7 +39,6 @@ def b64(text):
 
 class Clients(Operated):
     names = NAMES[:1]
-    ttl_s = TTL_S
 
     def setUp(self):
         super().setUp()
@@ -62,7 +61,7 @@ class Clients(Operated):
     def command_of(self, way, role):
         if way == "library":
             return ["library-client", self.addresses["n1"]["client"], role, "watched" if role == "watch" else way,
-                    str(self.ttl_s)]
+                    str(TTL_S)]
         if way == "etcd":
             return self.curl("watch", create_request={"key": b64("watched"), "start_revision": 2})
         if way.startswith("etcd"):
@@ -73,8 +72,8 @@ class Clients(Operated):
         if role == "watch":
             return ["holdfast", *self.user, "watch", "watched", "--rev", "2"]
         if role == "lease":
-            return ["holdfast", *self.user, "lease", "keep-alive", self.grant(f"{self.ttl_s}s")]
-        return ["holdfast", *self.user, way, way, *["value"] * (way == "elect"), "--ttl", f"{self.ttl_s}s", "--",
+            return ["holdfast", *self.user, "lease", "keep-alive", self.grant(f"{TTL_S}s")]
+        return ["holdfast", *self.user, way, way, *["value"] * (way == "elect"), "--ttl", f"{TTL_S}s", "--",
                 "sh", "-c", "echo acquired; exec sleep 600"]
 
     def begin(self, event):
@@ -157,7 +156,6 @@ class Login(Clients):
         self.end_login("same password", "pw")
 
     def test_with_a_new_password(self):
-        self.ttl_s = 45  # The refusal must come before the lease ends, and a busy machine checks passwords slowly.
         self.end_login("new password", "another")
 
 

@@ -64,6 +64,26 @@ class Controls(Developer):
                 self.sh("holdfast playground down")
 
 
+@tier("all", "commands.scenario-histories", alone=True)
+class Histories(Developer):
+    """The cluster reacts to each of these in another way. holdfast-jepsen checks every answer meanwhile."""
+    NAMES = ("leader-stopped", "one-way-all-to-leader", "large-packets-lost-leader", "loop-thread-stuck",
+             "partial-partition-3", "partial-partition-5", "slow-link-follower", "corrupt-frames")
+
+    def test_each_is_linearizable_and_applies_each_write_once(self):
+        for name in self.NAMES:
+            text = (ROOT / f"tests/scenarios/{name}.scenario").read_text()
+            for nodes in re.search(r"(?m)^nodes (.*)", text)[1].split():
+                with self.subTest(name, nodes=nodes):
+                    endpoints = ",".join(node["etcd"] for node in self.up(f"--nodes {nodes}"))
+                    done = self.run_program("holdfast-jepsen", "run", "--endpoints", endpoints, "--duration", "3s",
+                                            "--fault", f"holdfast playground run {name} --clients 4", "--heal", "true")
+                    played = (self.folder / "runs/latest/nemesis.log").read_text()
+                    self.assertEqual(done.returncode, 0, done.stdout + done.stderr + played)
+                    self.assertIn("no write is lost: yes", played)
+                self.sh("holdfast playground down")
+
+
 @tier("elsewhere")
 class Shipped(Developer):
     def test_each_meets_what_it_expects(self):

@@ -2,7 +2,7 @@
 // bit altered the answer, so that it named no object. Every call then failed at once. The bug: no
 // call was under way, so nothing seemed to be silent, and the link was kept for ever.
 //
-// Found by the fault corrupt-frames in tests/cluster/acceptance_test.cc.
+// Found by the scenario corrupt-frames.
 #include <gtest/gtest.h>
 
 #include <kj/exception.h>

@@ -12,7 +12,7 @@ namespace {
 using lab::read_scenario;
 using lab::Scenario;
 
-/// The acceptance tests use 64 clients. The members react in the same way to fewer.
+/// `playground run` uses 64 clients. The members react in the same way to fewer.
 constexpr std::size_t kClients = 16;
 
 Scenario scenario(const std::string& name) {
