@@ -7,6 +7,11 @@ endforeach()
 
 # The test programs: a line each, "NAME computes|waits PATH".
 get_property(programs GLOBAL PROPERTY HOLDFAST_TESTS)
+# What the gate runs. The other tiers build everything.
+set(gate_targets ${programs})
+list(TRANSFORM gate_targets REPLACE " .*" _test)
+add_custom_target(gate)
+add_dependencies(gate ${gate_targets} holdfast holdfastd holdfast-jepsen clock_offset)
 list(JOIN programs "\n" programs)
 file(GENERATE OUTPUT ${CMAKE_BINARY_DIR}/tests.list CONTENT "${programs}\n")
 

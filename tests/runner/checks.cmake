@@ -1,5 +1,5 @@
 # The tests that are no GoogleTest programs. Each counts as one, and passes by its exit code. They need the release
-# build, and find its programs in PATH. suites.cmake has declare() and nightly().
+# build, and find its programs in PATH. suites.cmake has declare(), part() and nightly().
 
 # Tests in Python declare themselves (tests/rig/tiers.py).
 execute_process(COMMAND python3 -B -m rig.discover WORKING_DIRECTORY ${source}/tests OUTPUT_VARIABLE discovered
@@ -43,6 +43,15 @@ declare(page.live all ALONE RUN tests/runner/may-be-late page.live scripts/page 
 set_tests_properties(page.trace page.live PROPERTIES DEPENDS page.build)
 # With empty caches these compile much.
 set_tests_properties(style.lint mutants page.build PROPERTIES TIMEOUT 3600)
+
+# The parts of `scripts/test --all`, in the order in which they run. Tests that none names form the part `rest`.
+part(simulator 8 sim)
+part(ci 14 tier:ci)
+part(cluster 15 cluster)
+part(operations 15 operations library)
+part(commands 15 commands)
+part(jepsen 15 runs)
+part(docs 15 docs page)
 
 # The parts of scripts/nightly, in the order in which they run.
 set(day "$(date +%-j)")

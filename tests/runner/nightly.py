@@ -15,10 +15,12 @@ import subprocess
 import sys
 import time
 from collections import Counter
+from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
-PASSED, FAILED, NOT_RUN = "passed", "FAILED", "not run"
+PASSED, FAILED, LATE, NOT_RUN = "passed", "FAILED", "LATE", "not run"
 KNOWN_MISS = "known miss: "  # a part prints such a line for each row that misses its promise, but has not got worse
 CLEANUP_S, FETCH_S = 60, 1800
 SHOWN_LINES = 30
@@ -69,11 +71,11 @@ def digest_of_sources() -> str:
     return hashlib.sha256(done.stdout if done.returncode == 0 else os.urandom(16)).hexdigest()
 
 
-def run_part(part: Part, log: Path) -> tuple[str, str]:
+def run_part(part: Part, log: Path) -> list[Any]:
     """Returns the verdict, and what else to say."""
     log.unlink(missing_ok=True)
     if lack := next(filter(None, map(lack_of, part.needs)), ""):
-        return NOT_RUN, lack
+        return [NOT_RUN, lack]
     print(f"nightly: {part}\n  its log is {os.path.relpath(log)}", flush=True)
     began_s = time.monotonic()
     # As ctrl-C would, `timeout` interrupts its whole process group. With the trap, the shell waits for the cleanup.
@@ -97,16 +99,36 @@ def run_part(part: Part, log: Path) -> tuple[str, str]:
     elif any(line.startswith(("[==========] Running 0 tests", "[  SKIPPED ]")) for line in lines):
         why = "it ran no test, or skipped one"
     else:
-        return PASSED, "\n".join([took, *notes])
+        return [PASSED, "\n".join([took, *notes])]
     print(*(f"    {line[:400]}" for line in lines[-SHOWN_LINES:]), sep="\n")
-    return FAILED, "\n".join([f"{took}, {why}", *notes])
+    return [FAILED, "\n".join([f"{took}, {why}", *notes])]
+
+
+def resume(steps: dict[str, Callable[[], list[Any]]], key: object, logs: Path) -> dict[str, list[Any]]:
+    """Takes each step, prints a table of the verdicts, and returns them. A step returns its verdict, what else to say,
+    and anything more. The verdicts of a run that was stopped stand, for the same key and the same sources."""
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        if signal.getsignal(number) != signal.SIG_IGN:
+            signal.signal(number, lambda *_: sys.exit("test: stopped; the same command resumes with this part"))
+    logs.mkdir(exist_ok=True)
+    progress = logs / f"progress-{hashlib.sha256(repr((key, digest_of_sources())).encode()).hexdigest()[:16]}.json"
+    verdicts = json.loads(progress.read_text()) if progress.exists() else {}
+    for name, step in steps.items():
+        stands = verdicts.get(name, [NOT_RUN])[0] != NOT_RUN
+        if not stands:
+            verdicts[name] = step()
+            progress.with_suffix(".new").write_text(json.dumps(verdicts))
+            progress.with_suffix(".new").replace(progress)
+        print(f"test: {name}: {verdicts[name][0]}{' before the stop' * stands}", flush=True)
+    progress.unlink()
+    print()
+    for name, (verdict, more, *_) in verdicts.items():
+        print(f"  {name:<21} {verdict:<8} {more}")
+    return verdicts
 
 
 def run(parts: list[Part], logs: Path) -> Counter[str]:
-    """Counts the verdicts. Those of a run that was stopped stand, for the same parts and the same sources."""
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        if signal.getsignal(number) != signal.SIG_IGN:
-            signal.signal(number, lambda *_: sys.exit("nightly: stopped; the same command resumes with this part"))
+    """Counts the verdicts."""
     # scripts/test has chosen these for the release build, and parts may have other builds.
     os.environ.pop("HOLDFAST_UNITY", None)
     if os.environ.get("HOLDFAST_TIME_SCALE") == "1":
@@ -115,20 +137,7 @@ def run(parts: list[Part], logs: Path) -> Counter[str]:
     direct = os.environ.get("no_proxy") or os.environ.get("NO_PROXY") or "localhost"
     if direct != "*":
         os.environ["no_proxy"] = os.environ["NO_PROXY"] = f"{direct},localhost,127.0.0.1"
-    logs.mkdir(exist_ok=True)
-    key = hashlib.sha256(repr((parts, digest_of_sources())).encode()).hexdigest()
-    progress = logs / f"nightly-{key[:16]}.json"
-    verdicts = json.loads(progress.read_text()) if progress.exists() else {}
-    for part in parts:
-        stands = verdicts.get(part.name, [NOT_RUN])[0] != NOT_RUN
-        if not stands:
-            verdicts[part.name] = run_part(part, logs / f"{part.name}.log")
-            progress.with_suffix(".new").write_text(json.dumps(verdicts))
-            progress.with_suffix(".new").replace(progress)
-        print(f"nightly: {part.name}: {verdicts[part.name][0]}{' before the stop' * stands}", flush=True)
-    progress.unlink()
-    print()
-    for name, (verdict, more) in verdicts.items():
-        print(f"  {name:<21} {verdict:<8} {more}")
+    verdicts = resume({part.name: functools.partial(run_part, part, logs / f"{part.name}.log") for part in parts},
+                      parts, logs)
     print(f"rows with a known miss: {sum(more.count(KNOWN_MISS) for _, more in verdicts.values())}")
     return Counter(verdict for verdict, _ in verdicts.values())

@@ -34,6 +34,15 @@ function(declare name tier)
   endif()
 endfunction()
 
+# part(NAME MINUTES CHECK…)
+#
+# A part of `scripts/test --all`, which is expected to take MINUTES on two cores. A test belongs to the first part that
+# names it as --only would. The CHECK tier:ci stands for the tests of .ci/run.
+function(part name minutes)
+  add_test(part.${name} true ${ARGN})
+  set_tests_properties(part.${name} PROPERTIES LABELS "part;minutes=${minutes}" DISABLED ON)
+endfunction()
+
 # nightly(NAME MINUTES LINE [SHORT [MINUTES LINE]] [NEEDS NEED…])
 #
 # Declares nightly.NAME, a line of shell that is expected to take MINUTES on two cores. SHORT also declares short.NAME,
@@ -73,8 +82,8 @@ function(list_tests program filter)
   set(names "${names}" PARENT_SCOPE)
 endfunction()
 
-# Each test of real processes has a process of its own. The gate runs those of gate.txt side by side, with patient
-# members. The tier `all` runs each one alone, with the default timeouts.
+# Each test of real processes has a process of its own. Those of gate.txt are steady, and run side by side with
+# patient members. The others bound a time, so the tier `all` runs each of them alone, with the default timeouts.
 function(declare_cluster program)
   list_tests(${program} *)
   if(NOT names)
@@ -94,7 +103,7 @@ function(declare_cluster program)
       declare(cluster.${pattern} gate LABEL gtest RUN echo "This line of gate.txt names no test. Correct or remove it.")
     endif()
     list(REMOVE_ITEM others ${matching})
-    if(line MATCHES "^-" OR "$ENV{TEST_TIER}" STREQUAL "all")
+    if(line MATCHES "^-")
       list(APPEND left_out ${matching})
       continue()
     endif()

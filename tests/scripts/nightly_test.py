@@ -85,10 +85,37 @@ class Nightly(WithParts):
 
 
 @tier("ci", "scripts.nightly")
+class All(WithParts):
+    def test_each_test_is_in_one_part_which_has_its_own_verdict_and_logs(self):
+        self.write("late", "#!/bin/sh\nexit 75\n")
+        self.parts("declare(a.x all RUN false)", "declare(a.y ci RUN true)", "declare(c all RUN true)",
+                   "declare(b all RUN tests/runner/may-be-late b ./late)",
+                   "part(quick 1 tier:ci)", "part(first 1 a)", "part(second 1 a b)")
+        self.assertRegex(self.expect(3, 2, "--all"),
+                         r"(?s)late: b .*quick +passed.*first +FAILED .* a.x\n +second +LATE .* b\n +rest +passed")
+        self.assertTrue((self.root / "build/release/test-logs/first/a.x.log").exists())
+        self.expect(2, 0, "--part quick")
+        self.assertIn("there are: quick first second rest", self.expect(0, 1, "--part third"))
+
+    def test_it_resumes_with_the_part_that_was_stopped(self):
+        self.write("counts", "#!/bin/sh\nprintf a >>build/ran\n")
+        self.write("waits", "#!/bin/sh\ntouch build/waits\nuntil [ -e build/go ]; do sleep 0.1; done\n")
+        self.parts("declare(a all RUN ./counts)", "declare(b all RUN ./waits)", "part(first 1 a kv)")
+        with subprocess.Popen([self.root / "scripts/test", "--all"], stdout=subprocess.DEVNULL) as first:
+            while first.poll() is None and not (self.root / "build/waits").exists():
+                time.sleep(0.01)
+            first.terminate()
+            self.write("build/go", "")
+        for ran in ("a", "aa"):
+            self.expect(3, 0, "--all")
+            self.assertEqual((self.root / "build/ran").read_text(), ran)
+
+
+@tier("ci", "scripts.nightly")
 class Changed(WithParts):
     def test_a_file_counts_if_it_is_new_edited_or_moved_away(self):
         self.parts('nightly(a 1 "false" SHORT 1 "true")', "declare(other all RUN false)")
-        self.write("tests/runner/guards.txt", "# a comment\n\nk*,short.a  kv *.proto\nother  net\n")
+        self.write("tests/runner/guards.txt", "# a comment\n\n1  k*,short.a  kv *.proto\n1  other  net\n")
         self.write("kv/old", "text")
         self.shell(COMMIT)
         for change in ("touch kv/new", "echo >>kv/old", "git mv kv/old old", "touch scripts/a.proto"):
@@ -99,6 +126,16 @@ class Changed(WithParts):
         self.expect(2, 0, "--changed HEAD~")
         self.assertEqual(self.shell("scripts/test --changed nowhere"), (2, "test: git knows no revision nowhere\n"))
 
+    def test_it_names_what_does_not_fit_into_20_minutes(self):
+        self.parts("declare(first all RUN true)", "declare(long all RUN false)", "declare(last all RUN true)")
+        self.write("tests/runner/guards.txt", "12  first  kv\n9  long  kv\n8  last  kv\n21  long  net\n")
+        self.shell(COMMIT)
+        self.write("kv/new", "")
+        self.assertRegex(self.expect(2, 0, "--changed"), "left out.*\n +scripts/test --only long\n")
+        self.shell(COMMIT)
+        self.write("net/new", "")
+        self.assertEqual(self.shell("scripts/test --changed")[0], 3, "nothing has run")
+
 
 @tier("ci", "scripts.nightly")
 class Declared(unittest.TestCase):
@@ -108,13 +145,15 @@ class Declared(unittest.TestCase):
         return subprocess.check_output(words, cwd=ROOT, text=True)
 
     def test_guards_name_checks_and_files_that_exist(self):
-        rows = [line.split() for line in re.findall(r"(?m)^\w.*", (ROOT / "tests/runner/guards.txt").read_text())]
-        self.output("scripts/test", "--list", "--only", ",".join(row[0] for row in rows))
-        self.output("git", "ls-files", "--error-unmatch", *{path for row in rows for path in row[1:]})
+        rows = [line.split() for line in re.findall(r"(?m)^[^#\n].*", (ROOT / "tests/runner/guards.txt").read_text())]
+        self.output("scripts/test", "--list", "--only", ",".join(row[1] for row in rows))
+        self.output("git", "ls-files", "--error-unmatch", *{path for row in rows for path in row[2:]})
 
-    def test_the_short_parts_fit_into_two_hours(self):
+    def test_the_short_parts_fit_into_two_hours_and_each_part_into_20_minutes(self):
         minutes = re.findall(r"(\d+) min ", self.output("scripts/nightly", "--short", "--list"))
         self.assertIn(sum(map(int, minutes)), range(1, 121))
+        minutes += re.findall(r"(?m)^part\(\S+ (\d+)", (ROOT / "tests/runner/checks.cmake").read_text())
+        self.assertLessEqual(max(map(int, minutes)), 20)
 
 
 if __name__ == "__main__":
