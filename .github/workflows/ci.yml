@@ -16,15 +16,37 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  test:
+  plan:
     runs-on: ubuntu-24.04
-    timeout-minutes: 240
+    outputs:
+      commands: ${{ steps.plan.outputs.commands }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - id: plan
+        run: |
+          case "$GITHUB_EVENT_NAME" in
+            schedule | workflow_dispatch) commands="$(tests/runner/jobs)" ;;
+            *) commands=.ci/run ;;
+          esac
+          echo "commands=$(jq --raw-input . <<<"$commands" | jq --compact-output --slurp .)" >>"$GITHUB_OUTPUT"
+
+  test:
+    name: ${{ matrix.command }}
+    needs: plan
+    strategy:
+      fail-fast: false
+      matrix:
+        command: ${{ fromJSON(needs.plan.outputs.commands) }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
     container:
       image: debian:12
       # Tests make namespaces, mounts and loop devices, and leave orphans for an init to reap.
       options: --privileged --init --volume /dev:/dev
     env:
-      NIGHTLY: ${{ github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' }}
+      NIGHTLY: ${{ matrix.command != '.ci/run' }}
     steps:
       - name: Install what the actions need
         run: |
@@ -42,8 +64,6 @@ jobs:
             ~/.cache/holdfast
           key: build-${{ github.sha }}
           restore-keys: build-
-      - if: env.NIGHTLY == 'false'
-        run: .ci/run
       - if: env.NIGHTLY == 'true'
         uses: actions/setup-go@v5
         with:
@@ -53,10 +73,9 @@ jobs:
         uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - if: env.NIGHTLY == 'true'
-        run: scripts/nightly --short
+      - run: ${{ matrix.command }}
       - if: failure() || cancelled()
         uses: actions/upload-artifact@v4
         with:
-          name: test-logs
-          path: build/release/test-logs
+          name: test-logs-${{ strategy.job-index }}
+          path: build/*/test-logs

@@ -149,6 +149,12 @@ class Declared(unittest.TestCase):
         self.output("scripts/test", "--list", "--only", ",".join(row[1] for row in rows))
         self.output("git", "ls-files", "--error-unmatch", *{path for row in rows for path in row[2:]})
 
+    def test_the_schedule_has_a_job_for_each_part(self):
+        jobs = self.output("tests/runner/jobs")
+        for flag, listing in (("--part", "scripts/test --all --list"), ("--short", "scripts/nightly --short --list")):
+            parts = set(re.findall(r"(?m)^[\w-]+", self.output(*listing.split())))
+            self.assertEqual(set(re.findall(rf"{flag} (.*)", jobs)), parts)
+
     def test_the_short_parts_fit_into_two_hours_and_each_part_into_20_minutes(self):
         minutes = re.findall(r"(\d+) min ", self.output("scripts/nightly", "--short", "--list"))
         self.assertIn(sum(map(int, minutes)), range(1, 121))
