@@ -68,20 +68,32 @@ class Controls(Developer):
 class Histories(Developer):
     """The cluster reacts to each of these in another way. holdfast-jepsen checks every answer meanwhile."""
     NAMES = ("leader-stopped", "one-way-all-to-leader", "large-packets-lost-leader", "loop-thread-stuck",
-             "partial-partition-3", "partial-partition-5", "slow-link-follower", "corrupt-frames")
+             "partial-partition-3", "partial-partition-5", "slow-link-follower")
+
+    def play(self, name, flags, at=lambda node: True):
+        with self.subTest(f"{name} {flags}"):
+            endpoints = ",".join(node["etcd"] for node in self.up(flags) if at(node))
+            tls = '--cacert "$ETCDCTL_CACERT" --cert "$ETCDCTL_CERT" --key "$ETCDCTL_KEY"' * ("--secure" in flags)
+            done = self.run_program("bash", "-ec", f"""eval "$(holdfast playground env)"
+                holdfast-jepsen run --endpoints {endpoints} {tls} --duration 3s --heal true \\
+                  --fault 'holdfast playground run {name} --clients 4'""")
+            played = (self.folder / "runs/latest/nemesis.log").read_text()
+            self.assertEqual(done.returncode, 0, done.stdout + done.stderr + played)
+            self.assertIn("no write is lost: yes", played)
+        self.sh("holdfast playground down")
 
     def test_each_is_linearizable_and_applies_each_write_once(self):
         for name in self.NAMES:
             text = (ROOT / f"tests/scenarios/{name}.scenario").read_text()
             for nodes in re.search(r"(?m)^nodes (.*)", text)[1].split():
-                with self.subTest(name, nodes=nodes):
-                    endpoints = ",".join(node["etcd"] for node in self.up(f"--nodes {nodes}"))
-                    done = self.run_program("holdfast-jepsen", "run", "--endpoints", endpoints, "--duration", "3s",
-                                            "--fault", f"holdfast playground run {name} --clients 4", "--heal", "true")
-                    played = (self.folder / "runs/latest/nemesis.log").read_text()
-                    self.assertEqual(done.returncode, 0, done.stdout + done.stderr + played)
-                    self.assertIn("no write is lost: yes", played)
-                self.sh("holdfast playground down")
+                self.play(name, f"--nodes {nodes}")
+
+    def test_flipped_bits_alter_nothing(self):
+        """Without TLS nobody calls a follower, because of a limit in docs/limits.md: "Without TLS, only TCP's checksum
+        protects a client's call". A follower would forward the call over the link that flips bits."""
+        for nodes in (3, 5):
+            self.play("corrupt-frames", f"--nodes {nodes} --secure")
+            self.play("corrupt-frames", f"--nodes {nodes}", at=lambda node: node["leader"])
 
 
 @tier("elsewhere")
