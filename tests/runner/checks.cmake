@@ -45,7 +45,7 @@ set_tests_properties(page.trace page.live PROPERTIES DEPENDS page.build)
 set_tests_properties(style.lint mutants page.build PROPERTIES TIMEOUT 3600)
 
 # The parts of `scripts/test --all`, in the order in which they run. Tests that none names form the part `rest`.
-part(simulator 8 sim)
+part(simulator 3 sim)
 part(ci 14 tier:ci)
 part(cluster 15 cluster)
 part(operations 9 operations library)

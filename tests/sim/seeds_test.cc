@@ -197,6 +197,7 @@ TEST(Seeds, AThousandKeepEveryPromiseAndMeetEverything) {
 }
 
 TEST(Seeds, WholeOnesAreLongAndFull) {
+  std::size_t without_majority = 0;
   for (std::uint64_t seed = 1; seed <= effort(20); ++seed) {
     const Options options = draw_options(seed, draw_nodes(seed), Length::kWhole);
     Simulation simulation(seed, options);
@@ -204,8 +205,14 @@ TEST(Seeds, WholeOnesAreLongAndFull) {
     ASSERT_FALSE(simulation.journal().violation().has_value()) << explain(seed, options);
     EXPECT_GE(simulation.now(), 60 * kSecond) << seed;
     EXPECT_GE(simulation.journal().counts().at("fault"), 20u) << seed;
+    // Such a cluster cannot go on: "A majority of the voters must keep its data" in docs/limits.md.
+    if (simulation.journal().counts().contains("majority lost")) {
+      ++without_majority;
+      continue;
+    }
     EXPECT_GE(simulation.history().size(), options.worlds.empty() ? 2000u : 100u) << seed;
   }
+  EXPECT_LE(without_majority, effort(20) / 10);
 }
 
 // In these seeds the simulator itself was wrong. They give other runs once the faults or the
