@@ -263,7 +263,8 @@ struct LeasesResult {
   more @1 :Bool;  # there are more leases, or more keys of the last one
 }
 struct User {
-  # If the name of a user or a role was not given as UTF-8, each invalid byte is listed as U+FFFD.
+  # If the name of a user or a role was not given as UTF-8, each invalid byte is listed as U+FFFD and
+  # two hex digits. So is each of the three bytes of a real U+FFFD.
   name @0 :Text;
   roles @1 :List(Text);
 }

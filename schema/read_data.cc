@@ -5,6 +5,7 @@
 #include <string>
 
 #include "schema/codec.h"
+#include "schema/name_text.h"
 
 namespace schema {
 namespace {
@@ -120,13 +121,15 @@ Result<kv::UsersResult> read_users(UsersResult::Reader from) {
   if (!status.is_ok()) return status;
   for (auto user : from.getUsers()) {
     if (status = check_elements("roles", user.getRoles().size()); !status.is_ok()) return status;
-    to.users.push_back({.name = to_string(user.getName())});
-    for (auto role : user.getRoles()) to.users.back().roles.push_back(to_string(role));
+    to.users.push_back({.name = name_of_text(to_string(user.getName()))});
+    for (auto role : user.getRoles())
+      to.users.back().roles.push_back(name_of_text(to_string(role)));
   }
   for (auto role : from.getRoles()) {
     status = check_elements("permissions", role.getPermissions().size());
     if (!status.is_ok()) return status;
-    to.roles.push_back({.name = to_string(role.getName()), .rights = role.getRights()});
+    to.roles.push_back(
+        {.name = name_of_text(to_string(role.getName())), .rights = role.getRights()});
     for (auto each : role.getPermissions())
       to.roles.back().permissions.push_back(read_permission(each));
   }

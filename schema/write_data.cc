@@ -1,8 +1,8 @@
 // Writes the data model as Cap'n Proto messages. read_data.cc is the way back.
 #include <string_view>
 
-#include "base/text.h"
 #include "schema/codec.h"
+#include "schema/name_text.h"
 
 namespace schema {
 namespace {
@@ -68,17 +68,6 @@ void write_permission(const kv::Permission& from, Permission::Builder to) {
   to.setWrite(from.write);
 }
 
-/// A Text must be UTF-8, but names were stored as they came. Each invalid byte becomes U+FFFD.
-std::string as_utf8(std::string_view name) {
-  std::string text;
-  while (!name.empty()) {
-    const std::size_t size = base::character_bytes(name);
-    text += size == 0 ? "\xef\xbf\xbd" : name.substr(0, size);
-    name.remove_prefix(size == 0 ? 1 : size);
-  }
-  return text;
-}
-
 void write_users(const kv::UsersResult& from, UsersResult::Builder to) {
   to.setEnabled(from.enabled);
   to.setAll(from.all);
@@ -86,14 +75,14 @@ void write_users(const kv::UsersResult& from, UsersResult::Builder to) {
   to.setNext(from.next);
   auto users = to.initUsers(size32(from.users.size()));
   for (unsigned i = 0; i < users.size(); ++i) {
-    users[i].setName(as_utf8(from.users[i].name));
+    users[i].setName(text_of_name(from.users[i].name));
     auto roles = users[i].initRoles(size32(from.users[i].roles.size()));
-    for (unsigned j = 0; j < roles.size(); ++j) roles.set(j, as_utf8(from.users[i].roles[j]));
+    for (unsigned j = 0; j < roles.size(); ++j) roles.set(j, text_of_name(from.users[i].roles[j]));
   }
   auto roles = to.initRoles(size32(from.roles.size()));
   for (unsigned i = 0; i < roles.size(); ++i) {
     const kv::Role& role = from.roles[i];
-    roles[i].setName(as_utf8(role.name));
+    roles[i].setName(text_of_name(role.name));
     roles[i].setRights(role.rights);
     auto permissions = roles[i].initPermissions(size32(role.permissions.size()));
     for (unsigned j = 0; j < permissions.size(); ++j)

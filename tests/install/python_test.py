@@ -212,7 +212,7 @@ class Example(Operated):
             async def call(**body):
                 return (await member.submit(calls=[body])).outcomes[0].to_dict()
 
-            self.assertIn("id/\ufffd\ufffd", str(await call(read={"transaction": {"then": [{"users": None}]}})))
+            self.assertIn("id/\ufffdff\ufffdfe", str(await call(read={"transaction": {"then": [{"users": None}]}})))
             self.assertNotEqual((await member.fault(odd, True)).to_dict()["code"], 0)
             self.enable_users()
             self.do("holdfast", "--user", "root", "user", "add", "nobody", "--new-password-file", "password")

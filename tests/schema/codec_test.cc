@@ -7,6 +7,7 @@
 
 #include "base/random.h"
 #include "kv/size.h"
+#include "schema/name_text.h"
 
 namespace schema {
 namespace {
@@ -161,6 +162,19 @@ std::size_t bytes_on_the_wire(capnp::MessageBuilder& message) {
 
 /// The door adds up kv::size_bytes() of the answers to keep a message below its limit. So this size
 /// must never be smaller than the encoded answer.
+TEST(Codec, AnyNameTravelsAsUtf8AndComesBackAsItWas) {
+  const std::string pieces[] = {"a", "f", "é", "\xff", "\xef", "\xbf", "\xbd", "\xef\xbf\xbd"};
+  Random random(1);
+  for (int i = 0; i < 10'000; ++i) {
+    std::string name;
+    for (std::uint64_t left = random.below(8); left > 0; --left)
+      name += pieces[random.below(std::size(pieces))];
+    ASSERT_TRUE(base::is_utf8(text_of_name(name))) << name;
+    ASSERT_EQ(name_of_text(text_of_name(name)), name);
+  }
+  EXPECT_EQ(text_of_name("café"), "café");
+}
+
 TEST(Codec, NothingIsLargerThanItsSizeBytes) {
   Random random(3);
   for (int i = 0; i < 5000; ++i) {
