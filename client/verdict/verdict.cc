@@ -143,7 +143,8 @@ bool refuses_writes(const MemberStatus& leader) {
 bool is_out(const MemberRow* row, const PeerStatus& peer, const MemberStatus& witness) {
   constexpr std::uint64_t kSilentMs = 1000;
   const bool is_unheard = !peer.link_up || (witness.leads() && peer.silent_ms >= kSilentMs);
-  if (row == nullptr || !row->reachable) return is_unheard;
+  if (row == nullptr) return !peer.link_up;  // nobody has asked it, and heartbeats may be slow
+  if (!row->reachable) return is_unheard;
   const MemberStatus& its = row->status;
   const bool missed_election = witness.leads() && its.header.term < witness.header.term;
   if (missed_election && (its.leads() || !its.ready)) return true;

@@ -266,7 +266,9 @@ TEST(ClusterStatus, AMemberWithoutAClientAddressIsShown) {
             "degraded, tolerates 0 more failures, led by n1: n4 unreachable");
   EXPECT_EQ(nlohmann::json::parse(json_of(cluster()))["members"][3]["name"], "n4");
   leader.peers.back().link_up = true;
+  leader.peers.back().silent_ms = 1500;  // as between slow heartbeats
   EXPECT_TRUE(cluster().healthy());
+  EXPECT_EQ(cluster().tolerates(), 1u) << "nobody has found anything wrong with n4";
   EXPECT_NE(simple_of(cluster()).find("\nn4 "), std::string::npos);
 }
 
