@@ -50,7 +50,7 @@ part(ci 14 tier:ci)
 part(cluster 15 cluster)
 part(operations 9 operations library)
 part(commands 9 commands)
-part(jepsen 15 runs)
+part(jepsen 9 runs)
 part(docs 15 docs page)
 
 # The parts of scripts/nightly, in the order in which they run.
