@@ -87,6 +87,7 @@ struct Row {
   std::optional<LowSpace> low_space;
   std::uint32_t late_call_ms = 0;    // DiskWatch::late_ms()
   std::uint32_t min_silence_ms = 0;  // its limit for a steady peer; members may differ in T
+  double cpu_wait = 0;               // the share of the last round that its loop waited for a core
 
   const LinkView* find(base::MemberId peer) const;
   bool has(ConditionKind kind) const;

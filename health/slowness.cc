@@ -51,6 +51,16 @@ bool may_be_two_fsyncs(const BadRound& bad, const WriteCost& own, const Estimate
          !is_grave(bad.stage, own, other);
 }
 
+/// Whether both members wait for the CPU, and that explains why `own` is worse. A wait that is
+/// shorter than a tick is no pause of the loop, so it looks like time on the network. A leader has
+/// more to do, and so waits longer. The limits were measured under overload on two shared cores.
+bool both_lack_cpu(const Samples& samples, Stage stage, const WriteCost& own,
+                   const Estimate& other) {
+  constexpr double kOwnWait = 1.0 / 3, kOtherWait = 1.0 / 6, kExplainedMs = 20;
+  return (stage == Stage::kNetwork || stage == Stage::kCpu) && samples.own.cpu_wait >= kOwnWait &&
+         other.cpu_wait >= kOtherWait && own.total_ms() < other.usual.total_ms() + kExplainedMs;
+}
+
 /// How late health reports are on most links of this member. For a leader that sends appends, the
 /// latest link is enough: its appends have already shown that most links are slow.
 double late_reports_ms(const Samples& samples, bool sends_appends) {
@@ -158,6 +168,7 @@ bool Slowness::is_load(const Moment& now, Stage stage, const Estimate& other) co
   if (stage == Stage::kDisk && disks_.is_loaded()) return true;
   if (stage == Stage::kNetwork && (now.load.sends_snapshot || links_.is_loaded()))
     return !is_delayed_alone(now.samples);
+  if (both_lack_cpu(now.samples, stage, now.own, other)) return true;
   return !is_grave(stage, now.own, other) && (now.load.busy || now.cooldown.holds(stage));
 }
 

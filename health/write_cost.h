@@ -34,6 +34,7 @@ struct WriteCost {
 /// What a write would cost at another member.
 struct Estimate {
   WriteCost usual, peak;
+  double cpu_wait = 0;  // see Row
 
   /// The same member at another distance from a majority.
   Estimate at_distance(double ms) const;

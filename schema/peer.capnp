@@ -333,6 +333,7 @@ struct ObserverRow {
   lowSpace @25 :LowSpace;   # missing if its volume has room, and before 0.6.0
   lateCallMs @26 :UInt32;   # the longest recent call to its volume; 0: none was late, and before 0.6.0
   minSilenceMs @27 :UInt32;  # its limit for a steady peer; 0 before 0.7.0
+  cpuWaitPercent @28 :UInt8;  # how much of the last round its loop waited for a core; 0 before 0.9.0
 }
 struct LowSpace {
   # See health/space.h.

@@ -148,6 +148,7 @@ health::Row Observer::own_row(std::uint64_t now_us, const raft::CoreStatus& core
   row.scrub_index = scrub_index_;
   row.scrub = scrub_;
   row.delays = measured_.delays;
+  row.cpu_wait = measured_.cpu_wait;
   policy_.tell(row, now_us / 1000);
   for (const auto& [id, peer] : peers_) {
     health::LinkView link;

@@ -103,6 +103,7 @@ void write_row(const SentRow& sent, schema::ObserverRow::Builder to) {
   }
   to.setLateCallMs(row.late_call_ms);
   to.setMinSilenceMs(row.min_silence_ms);
+  to.setCpuWaitPercent(bounded<std::uint8_t>(std::round(row.cpu_wait * 100)));
   to.setStarved(row.starved);
   to.setLeads(row.leads);
   to.setLoadKnown(row.load.has_value());
@@ -198,6 +199,7 @@ base::Result<SentRow> read_row(schema::ObserverRow::Reader from) {
     row.low_space = {base::Revision(low.getCompacted()), base::Revision(low.getCompactTo())};
   row.late_call_ms = from.getLateCallMs();
   row.min_silence_ms = from.getMinSilenceMs();
+  row.cpu_wait = from.getCpuWaitPercent() / 100.0;
   row.starved = from.getStarved();
   row.leads = from.getLeads();
   if (from.getLoadKnown()) {

@@ -128,13 +128,16 @@ WriteMeter::Round WriteMeter::end_round(const ThreadTimes& times, const raft::Co
   for (auto& [peer, meter] : appends_) meter.end_round(now_us_);
   health::Delay disk = disk_.delay();
   for (double* ms : {&disk.now_ms, &disk.usual_ms, &disk.peak_ms}) *ms = std::max(*ms, read_ms);
+  const auto share = [&](std::uint64_t us) {
+    return static_cast<double>(us) / static_cast<double>(round_us + 1);
+  };
   const Round round{
       {disk, apply_.delay(), cpu_.delay()},
       disk_.median_ms(),
       round_us,
       times.loop_cpu_us > before.loop_cpu_us + round_us / 2,
-      {take_link_bytes(), std::exchange(log_bytes_, 0),
-       static_cast<double>(std::exchange(idle_us_, 0)) / static_cast<double>(round_us + 1)}};
+      share(times.loop_cpu_wait_us - before.loop_cpu_wait_us),
+      {take_link_bytes(), std::exchange(log_bytes_, 0), share(std::exchange(idle_us_, 0))}};
   // When the stall ends, its figures must not make this member look slow.
   if (core.stalled) {
     disk_.forget();

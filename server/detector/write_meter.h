@@ -18,6 +18,7 @@ struct ThreadTimes {
   std::uint64_t apply_batches = 0;
   std::uint64_t apply_waited_us = 0;  // within those batches, neither on a core nor waiting for one
   std::uint64_t loop_cpu_us = 0;
+  std::uint64_t loop_cpu_wait_us = 0;  // ready to run, and waiting for a core
 };
 
 class WriteMeter {
@@ -36,7 +37,8 @@ class WriteMeter {
     health::OwnDelays delays;
     std::optional<double> sync_ms;
     std::uint64_t took_us = 0;
-    bool busy = false;  // the loop was on the CPU for more than half of the time
+    bool busy = false;    // the loop was on the CPU for more than half of the time
+    double cpu_wait = 0;  // see health::Row
     health::LinkRound links;
   };
   /// `read_ms`: DiskWatch::slow_read_ms(). Writes queue behind such reads.

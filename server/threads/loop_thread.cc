@@ -184,8 +184,10 @@ class LoopThread::Host : private LogPort,
     note_long_work();
     reach_.note(*links_, contacts_, now_ms);
     count_keys(now_ms);
-    if (const auto times = base::read_scheduler_times())
+    if (const auto times = base::read_scheduler_times()) {
       replica_.expect_cpu_waits(cpu_wait_.add(*times));
+      cpu_wait_us_ = times->waited_ns / 1000;
+    }
   }
 
   /// An idle member sleeps until its next heartbeat, timeout or health report. While writes come,
@@ -274,7 +276,7 @@ class LoopThread::Host : private LogPort,
     const Activity& apply = shared_.activities.apply;
     own.times = {apply.batches.load(std::memory_order_acquire),
                  apply.waited_us.load(std::memory_order_relaxed),
-                 processor_us(shared_.activities.loop).value_or(0)};
+                 processor_us(shared_.activities.loop).value_or(0), cpu_wait_us_};
     for (const auto& peer : contacts_.members()) {
       const net::peer::Segments segments = links_->counters(peer.id).segments;
       own.segments[peer.id] = {segments.sent, segments.lost};
@@ -607,8 +609,9 @@ class LoopThread::Host : private LogPort,
   std::uint64_t sent_snapshots_ = 0, installed_snapshots_ = 0, failed_scrubs_ = 0;
   LongWork long_work_;
   CpuWait cpu_wait_;
-  std::uint64_t applied_ms_ = 0;  // when the apply thread last reported applied entries
-  base::Revision compacted_;      // as it was then
+  std::uint64_t cpu_wait_us_ = 0;  // since this thread began
+  std::uint64_t applied_ms_ = 0;   // when the apply thread last reported applied entries
+  base::Revision compacted_;       // as it was then
   Intake intake_;
   HistoryPressure pressure_{shared_};
   std::optional<std::string> revoked_;  // the list that was last given to refuse_certificates()

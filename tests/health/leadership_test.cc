@@ -20,6 +20,7 @@ struct Machine {
   double disk_ms = 1, apply_ms = 0, cpu_ms = 0;
   double link_ms = 0.1;  // a round trip takes the sum of both ends
   double append_ms = 0;  // what its links add to appends, and not to rows
+  double cpu_wait = 0;
   bool busy = false, released = false;
   TransferPolicy policy{1};
   const SlowStages& slow() const { return policy.judge().slow(); }
@@ -79,6 +80,7 @@ class Leaders : public ::testing::TestWithParam<unsigned> {
     row.sequence = now_ms_;
     row.leads = id == leader_;
     row.sync_ms = own.disk_ms;
+    row.cpu_wait = own.cpu_wait;
     own.policy.tell(row, now_ms_);
     if (const std::string why = own.slow().reason(); !why.empty()) {
       row.conditions = {{ConditionKind::kSlow, id, {}, why, 0, own.slow().stage()}};
@@ -363,6 +365,50 @@ TEST_P(Leaders, LoadAndSnapshotsExcuseALeader) {
   at(leader_.value).disk_ms = 400;
   run_ms(1100);
   EXPECT_EQ(moves_.size(), 2u) << "no load explains a disk that is so much slower than the others";
+}
+
+/// The figures are those of an overloaded cluster that shares two cores with its clients.
+TEST_P(Leaders, WaitsForTheCpuThatAllMembersShareAreNoFault) {
+  base::Random random(GetParam());
+  run_ms(3000);
+  for (int round = 0; round < 3000; ++round) {
+    const auto draw = [&](unsigned least, unsigned most) {
+      return static_cast<double>(random.between(least, most));
+    };
+    for (unsigned id = 2; id <= GetParam(); ++id) at(id).cpu_wait = draw(18, 55) / 100;
+    at(1).cpu_wait = draw(34, 70) / 100;
+    at(1).link_ms = round % 1000 < 500 ? draw(1, 9) : 0.1;
+    at(1).append_ms = round % 1000 < 500 ? draw(1, 9) : 0;
+    at(1).cpu_ms = round % 1000 < 500 ? 0 : draw(0, 12);
+    run_ms(100);
+    ASSERT_EQ(slow(), "") << round;
+  }
+  EXPECT_EQ(moves_, std::vector<std::string>());
+}
+
+TEST_P(Leaders, WaitsForTheCpuExcuseNothingElse) {
+  struct Case {
+    double own_wait, others_wait;
+    double Machine::*stage;
+    double ms;
+  };
+  for (const Case& each : {Case{0.6, 0.05, &Machine::cpu_ms, 8},
+                           {0.6, 0.05, &Machine::append_ms, 8},
+                           {0.2, 0.4, &Machine::link_ms, 8},
+                           {0.6, 0.4, &Machine::disk_ms, 8},
+                           {0.6, 0.4, &Machine::apply_ms, 8},
+                           {0.6, 0.4, &Machine::link_ms, 25},
+                           {0.8, 0.4, &Machine::cpu_ms, 25}}) {
+    run_ms(30'000);
+    const MemberId sick = leader_;
+    everywhere(&Machine::cpu_wait, each.others_wait);
+    at(sick.value).cpu_wait = each.own_wait;
+    at(sick.value).*each.stage += each.ms;
+    run_ms(1100);
+    ASSERT_NE(leader_, sick) << "case " << moves_.size();
+    run_ms(10'000);
+    at(sick.value).*each.stage -= each.ms;
+  }
 }
 
 TEST_P(Leaders, LoadBelowFullLinksAndACatchUpAreNoFault) {

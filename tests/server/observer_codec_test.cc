@@ -27,6 +27,7 @@ TEST(ObserverCodec, KeepsWhatItWasGiven) {
   sent.row.links = {{MemberId(8), 12, 3.4, 0.7, 5, 6000, {1, 2, 3}, {4, 5, 6}}};
   sent.row.delays = {{7, 8, 9}, {10, 11, 12}, {13, 14, 15}};
   sent.row.transfer = {11, health::Stage::kCpu, 12, 3};
+  sent.row.cpu_wait = 0.37;
   sent.age_ms = 11;
   sent.sent_us = 123;
   sent.wall_us = 456;
@@ -57,6 +58,7 @@ TEST(ObserverCodec, KeepsWhatItWasGiven) {
   EXPECT_EQ(row.row.links[0].append, (health::Delay{4, 5, 6}));
   EXPECT_EQ(row.row.delays, sent.row.delays);
   EXPECT_EQ(row.row.transfer, sent.row.transfer);
+  EXPECT_DOUBLE_EQ(row.row.cpu_wait, 0.37);
   ASSERT_EQ(row.echoes.size(), 1u);
   EXPECT_EQ(row.echoes[0].echo_us, 77u);
   EXPECT_EQ(row.sent_us, 123u);

@@ -308,6 +308,22 @@ TEST_F(Observers, ALeaderWhoseAppendsAreLateYieldsUnlessTheFollowersDisksAre) {
   EXPECT_NE(member(1).yielded.front().second.find("network"), std::string::npos);
 }
 
+TEST_F(Observers, ALeaderThatWaitsForTheCpuYieldsOnlyIfTheOthersDoNot) {
+  turn_us_ = 1000;
+  leads(1);
+  const auto run_with_waits_at = [&](std::initializer_list<std::uint64_t> ids) {
+    for (int i = 0; i < 500; ++i) {
+      for (const std::uint64_t id : ids) member(id).own.times.loop_cpu_wait_us += 5000;
+      append(10);
+    }
+  };
+  run_with_waits_at({1, 2, 3});
+  EXPECT_TRUE(member(1).yielded.empty());
+  EXPECT_FALSE(member(1).ever.contains("slow 1"));
+  run_with_waits_at({1});
+  EXPECT_FALSE(member(1).yielded.empty());
+}
+
 TEST_F(Observers, OneLostPacketIsNoCauseAndTwoInASecondAre) {
   leads(1);
   const auto lose_one = [&] {
