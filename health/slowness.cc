@@ -57,6 +57,9 @@ bool may_be_two_fsyncs(const BadRound& bad, const WriteCost& own, const Estimate
 bool both_lack_cpu(const Samples& samples, Stage stage, const WriteCost& own,
                    const Estimate& other) {
   constexpr double kOwnWait = 1.0 / 3, kOtherWait = 1.0 / 6, kExplainedMs = 20;
+  // The CPU does not explain lost packets, however little they cost.
+  const auto loses = [](const LinkView& link) { return link.possible_loss_ms > 0; };
+  if (stage == Stage::kNetwork && std::ranges::any_of(samples.own.links, loses)) return false;
   return (stage == Stage::kNetwork || stage == Stage::kCpu) && samples.own.cpu_wait >= kOwnWait &&
          other.cpu_wait >= kOtherWait && own.total_ms() < other.usual.total_ms() + kExplainedMs;
 }

@@ -73,6 +73,20 @@ TEST_P(Leaders, WaitsForTheCpuExcuseNothingElse) {
   }
 }
 
+TEST_P(Leaders, WaitsForTheCpuExcuseNoLostPackets) {
+  everywhere(&Machine::cpu_wait, 0.5);
+  run_ms(3000);
+  edit_ = [](Row& row) {
+    if (row.observer != MemberId(1)) return;
+    for (LinkView& link : row.links) {
+      link.append = filter_appends(link.append, 12, row, Row(), Timeouts());
+      link.possible_loss_ms = 15;
+    }
+  };
+  run_ms(1100);
+  EXPECT_NE(leader_, MemberId(1));
+}
+
 TEST_P(Leaders, LoadBelowFullLinksAndACatchUpAreNoFault) {
   for (const auto& [logged, catch_up, idle, ms] : {std::tuple(20'000, 0, 0.3, 40.0),
                                                    {400'000, 0, 0.3, 4.0},
