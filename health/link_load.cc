@@ -61,7 +61,8 @@ void LinkLoad::follow_slowdown() {
 /// too. But then it carries much more than it did without a queue, or both its router and its
 /// sender have one. Late trips alone say little: a busy machine has them, too.
 bool LinkLoad::follow_loss() {
-  constexpr double kLossyMs = 30, kDecay = 0.9, kMoreLoad = 1.5;
+  // The loss of 1% costs 32 ms on average, and must count in its better rounds, too.
+  constexpr double kLossyMs = 15, kDecay = 0.9, kMoreLoad = 1.5;
   if (rounds_.size() < kRoundsPerSecond) return false;
   const LinkRound& now = rounds_.front();
   const auto bytes = static_cast<double>(sum(kRoundsPerSecond).bytes);

@@ -438,6 +438,28 @@ TEST_P(Leaders, LoadExcusesNoLoss) {
   }
 }
 
+/// The loss of 1% costs 32 ms on average, and by chance much less in some rounds.
+TEST_P(Leaders, LoadExcusesNoLossOfOnePercent) {
+  base::Random random(GetParam());
+  log_bytes_ = 50'000;
+  run_ms(3000);
+  edit_ = [&](Row& row) {
+    for (LinkView& link : row.links) {
+      if (row.observer != MemberId(1) && link.peer != MemberId(1)) continue;
+      const auto loss_ms = static_cast<double>(random.between(18, 45));
+      link.append = filter_appends(link.append, loss_ms, row, Row(), Timeouts());
+      link.possible_loss_ms = loss_ms + 5;
+    }
+  };
+  run_ms(1500);
+  log_bytes_ *= 2;  // the new leader is faster
+  run_ms(1500);
+  for (int second = 0; second < 30; ++second, run_ms(1000)) {
+    ASSERT_NE(leader_, MemberId(1));
+    ASSERT_EQ(slow(), "n1") << "in second " << second;
+  }
+}
+
 TEST_P(Leaders, PacketsThatAFullLinkDropsAreLoad) {
   // A policer drops without a queue.
   for (const auto& [before, router_ms] :
