@@ -50,8 +50,8 @@ schema::MemberStatus status_of(const Shared& shared, const std::string& http_add
   const MemberView view{shared.config.self, base::boot_ms(), shared.limits.tick_ms,
                         [&](base::MemberId id) { return known_member(shared, id); }};
   schema::MemberStatus to = member_status(view, replica.core, conditions_of(shared));
-  to.header = header_of(shared);
-  to.header.term = replica.core.term;  // the role and the vote belong to this one
+  to.header = header_of(shared, replica.position);  // the digest belongs to this one
+  to.header.term = replica.core.term;               // the role and the vote belong to this one
   to.role = role_name(replica.core, shared.config.self, loop_ms, base::boot_ms(), shared.limits);
   const bool stuck = to.role == "stuck";
   // Otherwise clients would wait for the stuck leader until their deadline.
