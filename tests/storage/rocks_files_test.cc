@@ -2,6 +2,7 @@
 #include "storage/rocks_files.h"
 
 #include <gtest/gtest.h>
+#include <rocksdb/version.h>
 
 #include <set>
 
@@ -36,8 +37,11 @@ TEST(RocksFiles, BothDatabasesBoundTheirManifest) {
 /// would count as lost data.
 TEST(RocksFiles, TheLogOpensWholeAfterRolloversOfItsManifest) {
   const conformance::ScratchDirectory scratch;
+  // See docs/limits.md: "RocksDB before 7.10 can report a missing write-ahead file falsely". That
+  // takes a write during a flush, so with those versions the test flushes between its writes.
+  constexpr bool kMayOverlap = ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= 710;
   const storage::LogDatabase::Options small{
-      .create = true, .memtable_bytes = 64 << 10, .manifest_bytes = 1};
+      .create = true, .memtable_bytes = kMayOverlap ? 64 << 10 : 1 << 20, .manifest_bytes = 1};
   const std::string value(20'000, 'v');
   std::uint64_t written = 0;
   for (int opening = 0; opening < 8; ++opening) {
@@ -55,6 +59,9 @@ TEST(RocksFiles, TheLogOpensWholeAfterRolloversOfItsManifest) {
       put.key = storage::entry_key(base::Index(++written));
       put.value = value;
       ASSERT_TRUE(log->write({put}, std::nullopt).ok());
+      if (!kMayOverlap && written % 3 == 0) {
+        ASSERT_TRUE(log->rotate_wal().ok());
+      }
       manifests.insert(read(scratch.path() + "/CURRENT"));
     }
   }
