@@ -81,6 +81,8 @@ constexpr std::array kTraits = {
                "this cluster has to know who you are"},
     CodeTraits{Code::kPermissionDenied, "permission-denied", false, Applied::kNo, 1,
                "the user has no right to do this"},
+    CodeTraits{Code::kClusterExists, "cluster-exists", false, Applied::kNo, 1,
+               "the cluster exists already"},
 };
 
 constexpr bool rows_stand_at_their_code() {

@@ -58,9 +58,10 @@ enum class Code : std::uint16_t {
   kKeyNotFound = 38,       // a put was to keep the value or the lease of a key that does not exist
   kUnauthenticated = 39,   // rights are checked, and the request does not prove whose it is
   kPermissionDenied = 40,  // the user has no right to do this
+  kClusterExists = 41,     // a cluster was to be founded, and a member has data already
 };
 /// A new code also needs its row in status.cc and its name in tests/base/status_test.cc.
-inline constexpr Code kLastCode = Code::kPermissionDenied;
+inline constexpr Code kLastCode = Code::kClusterExists;
 
 /// Whether the write that got this code took effect.
 enum class Applied : std::uint8_t { kNo, kYes, kUnknown };

@@ -32,7 +32,7 @@ std::string what_now(const MemberChange& change, const std::vector<Member>& memb
     if (member->promote) return name + " catches up, and then votes by itself\n";
     return name + " is a learner: it gets all data, serves reads and does not vote\n";
   }
-  return name + " has not been heard from yet. Start it with --join and an empty data directory" +
+  return name + " has not been heard from yet. Start it with an empty data directory" +
          (member->promote ? "; once it has caught up it votes by itself\n" : "\n");
 }
 
@@ -226,7 +226,7 @@ void add_member(Verbs& to) {
     member.add<MemberVerb>(name, text, kind);
   };
   add("list", Kind::kList, "every member, its addresses and whether it votes");
-  add("add", Kind::kAdd, "a new member learns the state, then votes; start it with --join");
+  add("add", Kind::kAdd, "a new member learns the state, then votes");
   add("promote", Kind::kPromote, "a learner votes as soon as it has caught up");
   add("remove", Kind::kRemove, "it votes no more and gets nothing more");
   add("replace", Kind::kReplace, "accept a new data directory for a member that lost its disk");

@@ -29,6 +29,7 @@
   add(why);                        \
   add(trace);                      \
   title("Manage members");         \
+  add(init);                       \
   add(member);                     \
   add(move_leader);                \
   add(upgrade);                    \

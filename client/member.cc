@@ -1,11 +1,12 @@
-// Questions to one member over a connection of its own: status(), health(), traces() and fault() of
-// client/client.h.
+// Questions to one member over a connection of its own: status(), health(), traces(), fault() and
+// ask_to_found() of client/client.h.
 #include <kj/timer.h>
 
 #include "base/clock.h"
 #include "client/channel.h"
 #include "client/client.h"
 #include "client/member_api.h"
+#include "client/wire.h"
 #include "schema/members_codec.h"
 
 namespace client {
@@ -133,6 +134,31 @@ kj::Promise<base::Result<std::vector<Fault>>> fault(net::Loop& loop, std::string
             });
       },
       std::move(identity));
+}
+
+kj::Promise<base::Status> ask_to_found(net::Loop& loop, std::string endpoint,
+                                       std::vector<std::string> names, std::uint32_t timeout_ms) {
+  MemberChange change;
+  change.kind = MemberChange::Kind::kFound;
+  for (const std::string& name : names) change.name += (change.name.empty() ? "" : ",") + name;
+  const auto is_open = std::make_shared<bool>(false);
+  const auto question = [=](schema::Holdfast::Client& member) {
+    auto request = member.submitRequest();
+    request.setDeadlineMs(timeout_ms);
+    schema::write(change, request.initCalls(1)[0].initMembers());
+    *is_open = true;
+    return request.send().then(
+        [is_open](capnp::Response<schema::Holdfast::SubmitResults>&& reply) -> base::Result<bool> {
+          const auto outcome = reply.getOutcomes()[0];
+          *is_open = false;
+          const base::Status status = read_outcome(outcome).status;
+          if (!status.is_ok()) return status;
+          return true;
+        });
+  };
+  return ask<bool>(loop, endpoint, timeout_ms, question).then([is_open](base::Result<bool>&& told) {
+    return *is_open ? base::Status(base::Code::kTimeout, told.status().detail()) : told.status();
+  });
 }
 
 }  // namespace client

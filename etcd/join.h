@@ -16,8 +16,8 @@ namespace etcd {
 
 bool is_placeholder(const client::Member& member);
 
-/// For a member that was started with --join. Asks the others once a second until it is a member,
-/// and no placeholder has its address.
+/// For a member that does not found a cluster by itself. Asks the others once a second until it is
+/// a member, and no placeholder has its address.
 kj::Promise<void> replace_placeholder(net::Loop& loop, const Host& host, base::MemberId self,
                                       const std::vector<InitialMember>& initial_cluster);
 

@@ -26,7 +26,7 @@ struct PortOptions {
   base::MemberId member;
   std::string cluster_token{};
   std::uint32_t time_scale = 1;
-  bool joins = false;  // the member was started with --join
+  bool joins = false;  // the member does not found a cluster by itself
   std::vector<InitialMember> initial_cluster{};
   std::uint32_t max_connections = 4096;  // at each address
   std::uint32_t max_txn_ops = 128;       // in each branch of a transaction

@@ -79,6 +79,8 @@ struct ClusterOptions {
   std::string certs = "";
   /// The holdfastd of an earlier release. Empty: `server` with --max-cluster-version 1.
   std::string old_server = "";
+  /// Members with empty directories found their cluster without Cluster::found() (--join=false).
+  bool founds_itself = false;
   std::string launcher = "";  // see Spawn
   bool restarts = false;      // a member that crashed is started again; this needs a loop
   /// Called after a member was started or has ended. It may read the cluster, but must not change
@@ -192,6 +194,9 @@ class Cluster final : private kj::TaskSet::ErrorHandler {
   /// Ends whatever was done to a member. It is started if it is down, goes on if it is paused or
   /// starved, and loses its faults. Errors: those of start() and fault().
   base::Status heal(std::size_t i);
+  /// Does what `holdfast init` does, with the members that do not wait to be added. It gives up
+  /// when one of them has ended. Errors: those of client::found_cluster().
+  base::Status found(std::uint64_t timeout_ms);
   /// Waits until the cluster is as well as `wanted`. Errors: kUnavailable, which says what is
   /// missing.
   base::Status wait_until(Well wanted, std::uint64_t timeout_ms);

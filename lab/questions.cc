@@ -6,6 +6,7 @@
 #include <kj/vector.h>
 
 #include "base/clock.h"
+#include "client/founding.h"
 #include "lab/caller.h"
 #include "lab/cluster.h"
 
@@ -114,6 +115,19 @@ base::Status Cluster::heal(std::size_t i) {
     if (!may_listen_soon) return status;
     sleep_ms(kBetweenMs);
   }
+}
+
+base::Status Cluster::found(std::uint64_t timeout_ms) {
+  client::FoundingRequest request{.endpoints = {},
+                                  .timeout_ms = timeout_ms * options_.time_scale,
+                                  .time_scale = options_.time_scale};
+  for (const Node& node : nodes_)
+    if (!node.joins) request.endpoints.push_back(node.endpoint());
+  request.waits = [this](const std::string&) {
+    return std::ranges::all_of(all(), [this](std::size_t i) { return runs(i); });
+  };
+  if (request.endpoints.empty()) return base::Status::ok();
+  return client::found_cluster(loop(), request).status();
 }
 
 /// What must still happen before all members vote that are to vote. Empty: nothing. A member that

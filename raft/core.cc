@@ -343,6 +343,7 @@ void Core::Impl::trace(TraceKind kind, Index index, MemberId peer, std::string d
 // ---- The end of a step ----
 
 void Core::Impl::finish_step() {
+  founds_ = founds_ && !log_.last();
   has_data_ = has_data_ || binds_self(configurations_.front().configuration);
   if (!failed_) {
     if (std::optional<PersistRequest> request = persistence_.take(term(), log_.last())) {

@@ -234,10 +234,16 @@ struct KnownCommit {
   ChainHash hash;
 };
 
+/// Asks a member that has no entry and no configuration to found a cluster (founding.cc). It takes
+/// `first` as its configuration, and campaigns. A Found without voters ends the attempt.
+struct Found {
+  Configuration first;  // its voters are not bound
+};
+
 using Input = std::variant<Tick, Receive, LinkUp, LinkDown, Propose, ChangeMembership, ReadBarrier,
                            WantLaterEntry, Persisted, PersistFailed, Loaded, Applied, LogCut,
                            SnapshotRead, SnapshotStored, SnapshotInstalled, SelfAssessment,
-                           NewestStamp, StepDown, TransferLeadership, Disowned, KnownCommit>;
+                           NewestStamp, StepDown, TransferLeadership, Disowned, KnownCommit, Found>;
 
 // ---- Output ----
 
@@ -407,6 +413,8 @@ struct CoreStatus : CoreSummary {
   /// The leader refuses this data directory, because it knows another one under the name of this
   /// member. Without a leader: any other member does.
   bool unknown_directory = false;
+  /// The voter that has ended the last attempt to found a cluster, because it has data. Zero: none.
+  MemberId founding_refused_by;
   std::string step_down_reason;  // why this member last gave up leadership; empty: it never has
   Configuration configuration;
   /// The one before it, while `configuration` is not known to be committed. That one is committed.

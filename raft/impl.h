@@ -437,6 +437,11 @@ class Core::Impl {
   void tick_membership();
   bool caught_up(const Member& learner) const;
 
+  // ---- founding.cc ----
+  void on(const Found& found);
+  bool refuses_founding(const Message& message);
+  void stop_founding();
+
   // ---- reads.cc ----
   bool can_read() const;
   void take_reads(const std::vector<std::uint64_t>& ids);
@@ -469,6 +474,8 @@ class Core::Impl {
   /// The configuration as of the applied index, and every later one in the log. The last is in
   /// force.
   std::vector<SetConfiguration> configurations_;
+  bool founds_ = false;             // the first of them has come by a Found, and no entry yet
+  MemberId founding_refused_by_;    // as in CoreStatus
   bool has_waiters_ = false;        // as the last Receive said
   bool has_data_ = false;           // see CoreSummary::awaits_data
   std::map<MemberId, Peer> peers_;  // every other member of the configuration in force

@@ -23,7 +23,7 @@ constexpr std::uint32_t kMostLate = 64;
 }  // namespace
 
 void Core::Impl::receive(const Message& message) {
-  if (admit(message) == nullptr) return;
+  if (admit(message) == nullptr || refuses_founding(message)) return;
   note_answer(message);
   const bool settled = settle_term(message);
   note_term_of(message);

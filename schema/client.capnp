@@ -59,7 +59,7 @@
 #   24 faults-not-allowed   26 rolled-back          27 unsupported          29 compacted
 #   30 future-revision      31 sealed               32 lease-not-found      33 lease-exists
 #   34 fenced               36 other-history        37 sequence-reused      38 key-not-found
-#   39 unauthenticated      40 permission-denied
+#   39 unauthenticated      40 permission-denied    41 cluster-exists
 #
 # Treat a code that is not in this list like `internal`. A code speaks only of the attempt that it
 # answers: if an earlier attempt of a write had an unknown outcome, a `not-leader` for the next one
@@ -272,6 +272,9 @@ struct MemberChange $Cxx.name("MemberChangeMessage") {
   #   the name has this directory, or none yet, nothing changes. Never forced. Since 0.4.0.
   #   The directory must answer the leader at `peerAddress`.
   # 9 unrevoke: takes the serial number `name` off the list of revoked certificates. Since 0.5.0.
+  # 10 found: the asked member founds a cluster with its --initial-cluster, which must have each name
+  #   in the comma-separated list `name`. It needs no leader. The outcome is ok once that member
+  #   leads, `cluster-exists` if one of them has data, and `unavailable` if one does not answer.
   name @1 :Text;           # of the member; except for `add`, also its id in 16 hex digits
   peerAddress @2 :Text;    # HOST:PORT for the other members; empty: unchanged
   clientAddress @3 :Text;  # HOST:PORT for clients; empty: unchanged

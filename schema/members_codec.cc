@@ -102,7 +102,7 @@ void write(const Seen& from, SeenMessage::Builder to) {
 }
 
 base::Result<MemberChange> read(MemberChangeMessage::Reader from) {
-  if (from.getKind() > static_cast<std::uint8_t>(MemberChange::Kind::kUnrevoke)) {
+  if (from.getKind() > static_cast<std::uint8_t>(MemberChange::Kind::kFound)) {
     return base::Status(base::Code::kUnsupported,
                         "this kind of membership change is not known here");
   }

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "server/detector/own_conditions.h"
 #include "server/door/door_thread.h"
 #include "server/process/certificates.h"
 #include "server/process/machine_limits.h"
@@ -61,6 +62,8 @@ LoopOptions loop_options(const Config& config, const storage::LogStore& log,
   options.replica.pending_requests =
       config.protections.shedding ? AdmissionLimits().most_calls + 1000 : SIZE_MAX;
   options.replica.scrub_every_ms = config.scrub_ms;
+  options.replica.first_configuration = initial_configuration(config.members);
+  options.replica.cannot_found = why_certificate_cannot_found(config);
   options.replica.first_retention = kv::kFirstRetention;
   options.core = core_options(config, log.opening(), log.identity().incarnation);
   options.recovered = std::move(recovered);
@@ -449,6 +452,11 @@ Result<std::unique_ptr<Node>> Node::open(const Config& config, LogSink& lines, F
                {"entries", std::uint64_t{recovered->metas.size()}},
                {"quarantined", recovered->quarantined},
                {"reason", recovered->quarantine_reason}});
+  if (config.join && !recovered->applied && recovered->metas.empty() && !recovered->quarantined &&
+      !recovered->marker.index) {
+    lines.write(LogLevel::kWarn, "the data directory is empty, so this member waits",
+                {{"path", config.data_dir}, {"advice", std::string(kAdviceIfEmpty)}});
+  }
   return std::unique_ptr<Node>(new Node(
       std::make_unique<Impl>(config, lines, std::move(end), faults, std::move(directory).value(),
                              std::move(state->machine), std::move(recovered).value())));

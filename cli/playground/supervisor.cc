@@ -194,6 +194,12 @@ std::string Supervisor::not_ready() {
   const lab::Statuses statuses = cluster_.statuses();
   for (const lab::Node& node : cluster_.nodes())
     if (!node.process) return node.name + " does not run: " + node.last_end();
+  if (!is_founded_) {
+    constexpr std::uint64_t kFoundingMs = 2000;  // the caller asks again
+    const base::Status status = cluster_.found(kFoundingMs);
+    is_founded_ = status.is_ok();
+    if (!is_founded_) return status.detail();
+  }
   const std::string adding = add_learner(statuses);
   if (!adding.empty()) return adding;
   const std::string missing = lab::missing(cluster_.nodes(), statuses, lab::Well::kLed);

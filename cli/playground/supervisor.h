@@ -65,6 +65,7 @@ class Supervisor {
   std::unique_ptr<EtcdBeside> etcd_;  // null: none runs beside the nodes
   std::unique_ptr<PageDoor> page_;    // null until somebody asks for the page
   std::deque<Waiting> waiting_;       // they are carried out one after the other
+  bool is_founded_ = false;
   bool is_ending_ = false;
   bool removes_files_ = true;  // except for data that is to be kept
 };

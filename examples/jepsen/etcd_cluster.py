@@ -185,7 +185,7 @@ class Cluster:
                    "--initial-advertise-peer-urls", proxy, "--snapshot-count", "100"]
             if is_holdfast:
                 own = ["--listen-etcd", client, "--listen-peer", peer, "--listen-client", native, "--listen-http", web,
-                       "--cluster-token", folder.name, "--log-bytes-max", "65536"]
+                       "--cluster-token", folder.name, "--log-bytes-max", "65536", "--join=false"]
             each.command = [program, "--name", each.name, "--data-dir", str(each.data), "--initial-cluster", everybody,
                             *own, *flags]
 

@@ -39,23 +39,21 @@ std::string why_no_member(const raft::CoreStatus& core, const SelfReading& readi
     if (!core.leader) {
       return "it has a new data directory, and needs a leader for its place (--auto-join). If most "
              "members have lost theirs, none will come: mount their volumes, run `holdfast "
-             "recover` on a survivor, or "
-             "restore a snapshot. If a leader refuses it, `holdfast why` says why";
+             "recover` on a survivor, or restore a snapshot. For a new cluster, run `holdfast "
+             "init` once. If a leader refuses it, `holdfast why` says why";
     }
     return "it has a new data directory, and asks the leader for its place (--auto-join). If it is "
            "refused, `holdfast why` says why";
   }
   if (core.configuration.voters.empty() && !core.unknown_directory) {
-    return "waiting to be added to a cluster. If it had data, mount its volume; else run `holdfast "
-           "member add`";
+    return "it is empty, and waiting to be added to a cluster. " + std::string(kAdviceIfEmpty);
   }
   if (core.unknown_directory && !core.awaits_data && !core.peers.empty()) {
     return "the others know another data directory of this member. One that was replaced stays "
            "barred: stop this process. Unless " +
            name +
            " runs elsewhere, start it on the directory that has replaced this one, or else with an "
-           "empty directory and "
-           "--join";
+           "empty directory";
   }
   if (core.unknown_directory) {
     return "the others know another data directory of this member: check that its volume is "

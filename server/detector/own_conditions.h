@@ -14,6 +14,11 @@
 
 namespace server {
 
+/// For a member with an empty data directory. The volume comes first, since `init` would hide it.
+inline constexpr std::string_view kAdviceIfEmpty =
+    "If it had data, mount its volume. Otherwise run `holdfast init` once for a new cluster, or "
+    "`holdfast member add` for one that runs";
+
 /// From when on something counts as wrong.
 struct ConditionLimits {
   std::uint32_t tick_ms = 10;

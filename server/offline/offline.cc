@@ -295,7 +295,7 @@ int carry_out(const std::string& data_dir, const std::string& reason, std::uint6
   if (json) return print(text_of(json_of(recovered.value(), survivor)));
   return print(recovered->audit + base::printable(survivor.member.name) +
                " is the only member now: start holdfastd on it as before, then take the others "
-               "back by\n`holdfast member add`, each with an empty data directory and --join.\n" +
+               "back by\n`holdfast member add`, each with an empty data directory.\n" +
                warning_of_fencing(survivor) + warning_of_reuse(chosen, generation.value()));
 }
 

@@ -87,8 +87,8 @@ std::vector<std::string> audited(const kv::Transaction& transaction) {
 std::string audited(const schema::MemberChange& change) {
   static constexpr const char* kKinds[] = {"",       "add",    "promote", "remove", "replace",
                                            "update", "revoke", "",        "claim",  "unrevoke"};
-  static_assert(std::size(kKinds) ==
-                static_cast<std::size_t>(schema::MemberChange::Kind::kUnrevoke) + 1);
+  static_assert(std::size(kKinds) == static_cast<std::size_t>(schema::MemberChange::Kind::kFound));
+  if (change.kind == schema::MemberChange::Kind::kFound) return "init";
   if (change.kind == schema::MemberChange::Kind::kList) return "";
   if (change.kind == schema::MemberChange::Kind::kFinalize) return "upgrade finalize";
   // Each part is shortened by itself, so that a long name cannot push the others out of the line.

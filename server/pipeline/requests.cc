@@ -111,6 +111,9 @@ Status prepare(Call& call, const PipelineOptions& options, SecretsPort& secrets)
 }
 
 Needs needs_of(const Call& call) {
+  // Only an empty member founds a cluster, and it has no users.
+  const auto* change = std::get_if<MemberChange>(&call.body);
+  if (change != nullptr && change->kind == MemberChange::Kind::kFound) return Needs::kNothing;
   // Whoever may write has to find the members.
   if (call.is<LeasesRequest>() || (call.is<MemberChange>() && !call.has_effect()))
     return Needs::kUser;

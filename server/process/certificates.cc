@@ -34,7 +34,7 @@ Status not_own_certificate(const Config& config, const net::Identity& own) {
   if (own.is_member && own.name == config.name && !own.cluster.empty()) {
     why += "check --cluster-token. If the cluster was restored from '" + own.cluster +
            "', run `holdfast snapshot restore` here, too; or, if it runs already, start with an "
-           "empty directory and --join. Otherwise ";
+           "empty directory. Otherwise ";
   }
   return {Code::kInvalidArgument, why + "make one with `holdfast cert member " + config.name +
                                       " --cluster-token " + base::shell_word(config.cluster_token) +
@@ -87,10 +87,10 @@ std::string certificates_folder(const Config& config) {
 
 Status check_certificates(const Config& config, std::vector<std::string>& warnings) {
   const auto credentials = load_own(config);
-  if (credentials && !config.join && credentials.value()->own().cluster != config.cluster_token) {
+  if (credentials && credentials.value()->own().cluster != config.cluster_token) {
     warnings.push_back("the certificate is of the cluster '" + credentials.value()->own().cluster +
                        "', and the token is '" + config.cluster_token +
-                       "': a new data directory would be refused");
+                       "': that suits only a cluster that was restored from that one");
   }
   return credentials.status();
 }
@@ -130,6 +130,17 @@ Status check_certified_cluster(const Config& config, const std::optional<std::st
                {"flag", config.cluster_token},
                {"effect", "this member gets in only if the cluster was restored from that one"}});
   return Status::ok();
+}
+
+std::string why_certificate_cannot_found(const Config& config) {
+  const auto credentials = net::process_credentials();
+  if (credentials == nullptr || config.certs.empty()) return "";
+  const std::string certified = credentials->own().cluster;
+  if (certified == config.cluster_token) return "";
+  return "the certificate of " + config.name + " is of the cluster '" + certified +
+         "', and its --cluster-token is '" + config.cluster_token +
+         "'. Make certificates for this token; or stop the members, empty their data directories, "
+         "and correct the token";
 }
 
 void refresh_certificates(LogSink& lines) {

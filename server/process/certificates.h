@@ -31,6 +31,10 @@ base::Status check_certificates(const Config& config, std::vector<std::string>& 
 base::Status check_certified_cluster(const Config& config,
                                      const std::optional<std::string>& revoked, LogSink& lines);
 
+/// Empty, unless the certificate names another token. A new cluster would refuse it at its next
+/// start.
+std::string why_certificate_cannot_found(const Config& config);
+
 /// Reads the certificates again if they have changed, and logs that. Blocks on the disk.
 void refresh_certificates(LogSink& lines);
 

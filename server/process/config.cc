@@ -259,9 +259,7 @@ Status read_auto_join(const Texts& texts, Config* config) {
   Status status = read_bool(kAutoJoin, texts.auto_join, &config->auto_join);
   if (!status.is_ok() || !config->auto_join) return status;
   if (config->members.size() == 1)
-    return wrong(
-        kAutoJoin,
-        "needs other members in --initial-cluster: alone, an empty directory founds a new cluster");
+    return wrong(kAutoJoin, "needs other members in --initial-cluster, which it can ask");
   for (const MemberConfig& each : config->members) {
     if (each.client_address.empty())
       return wrong(kAutoJoin, "needs the client address of '" + each.name +

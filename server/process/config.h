@@ -37,7 +37,7 @@ struct Config {
   base::MemberId self;
   /// This member waits until a running cluster adds it. So it does not make a first configuration
   /// itself.
-  bool join = false;
+  bool join = true;
   /// With a new data directory it claims its place. Then `members` has others, all with a client
   /// address.
   bool auto_join = false;

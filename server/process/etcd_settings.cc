@@ -14,7 +14,7 @@ std::string advice_on_etcd_setting(std::string_view key) {
       {" initial-advertise-peer-urls discovery discovery-srv ",
        "name all members in initial-cluster"},
       {" initial-cluster-token ", "use cluster-token"},
-      {" initial-cluster-state ", "use join for `existing`, and nothing for `new`"},
+      {" initial-cluster-state ", "leave it out, and run `holdfast init` once for a new cluster"},
       {" quota-backend-bytes ", "use quota-bytes"},
       {" election-timeout ", "use election-ms"},
       {" heartbeat-interval ", "use heartbeat-ms"},

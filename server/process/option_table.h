@@ -26,7 +26,7 @@ struct Texts {
   std::string allow_faults = "false";
   std::string stall_reactions = "true";
   std::string protections_off;  // names with commas between them
-  std::string join = "false";
+  std::string join = "true";
   std::string auto_join = "false";
   std::string time_scale = "1";
   std::string log_bytes_max = std::to_string(64 << 20);
@@ -128,8 +128,8 @@ inline constexpr OptionRow kFlags[] = {
      "listen for other machines without --certs; whoever reaches a port can then read and\n"
      "change everything"},
     {kJoin, &Texts::join,
-     "wait to be added to a running cluster (`holdfast member add`); --initial-cluster then names\n"
-     "its members and this one"},
+     "with an empty data directory, wait for `holdfast init` or `holdfast member add` (default).\n"
+     "--join=false founds a cluster by itself; use it only for clusters that you throw away"},
     {kAutoJoin, &Texts::auto_join,
      "with a new data directory, add this member to the cluster, or replace its lost\n"
      "directory; --initial-cluster must name all members, with their client addresses"},

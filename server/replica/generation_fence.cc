@@ -31,7 +31,7 @@ std::string GenerationFence::why_fenced(const std::string& who, std::uint64_t ne
             "at this member alone";
   return "this member of generation " + std::to_string(own_.value_or(0)) + " is fenced, since " +
          who + " has generation " + std::to_string(newer) + " from `holdfast recover`. " + saving +
-         ". Then start it with an empty directory and --join, and run `holdfast member add`. But "
+         ". Then start it with an empty directory, and run `holdfast member add`. But "
          "if the recovery was a mistake, keep the directory, and see \"Going back\" in the runbook";
 }
 

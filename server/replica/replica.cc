@@ -249,6 +249,7 @@ void Replica::fail_everything() {
   waiting_questions_.clear();
   renewing_writes_.clear();
   held_changes_.clear();
+  founders_.clear();
   changing_.clear();
   moving_.clear();
   std::vector<std::pair<Request, Code>> left;

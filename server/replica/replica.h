@@ -10,6 +10,7 @@
 // | replica_reads.cc | reads on their way to the apply thread and back |
 // | replica_leases.cc | how long leases have left, their checkpoints, and their end |
 // | replica_history.cc | clients that know another history |
+// | replica_founding.cc | the founding of a cluster |
 // | replica_upgrade.cc | the cluster version |
 // | replica_times.cc | timestamps, and reads of a past time |
 #pragma once
@@ -49,6 +50,10 @@ struct ReplicaOptions {
   /// The members compare their states this long after the last comparison: the leader then proposes
   /// a kv::Scrub. 0: never.
   std::uint64_t scrub_every_ms = 0;
+  /// The members with which this one founds a cluster, if an operator asks for that.
+  raft::Configuration first_configuration;
+  /// Why it must not found one; empty: it may.
+  std::string cannot_found;
   /// The rules of automatic compaction with which a new cluster begins. Default: none.
   kv::Retention first_retention;
   std::size_t pending_requests = 4096;  // above it, or above pending_bytes: kOverloaded
@@ -370,6 +375,10 @@ class Replica {
   std::optional<LeaseTime> ask_for_lease(const Pending& pending, base::LeaseId lease);
   void note_revokes(const raft::PersistRequest& request);
 
+  // The founding of a cluster (replica_founding.cc).
+  void found(Request request, const std::string& names);
+  void follow_founding();
+
   // The cluster version (replica_upgrade.cc).
   bool try_finalize(HeldChange& held, const raft::CoreStatus& core);
   void upgrade_new_cluster();
@@ -441,8 +450,10 @@ class Replica {
   std::map<base::Index, Request> appended_;  // by the index of their entry: stage kAppended
   std::multimap<base::Index, Request> waiting_reads_;  // by their read index: stage kWaiting
   std::vector<HeldChange> held_changes_;
-  std::vector<Request> changing_;  // stage kChanging
-  std::vector<Request> moving_;    // stage kMoving
+  std::vector<Request> founders_;        // the requests to found a cluster; their stage is kQueued
+  std::uint64_t founding_until_ms_ = 0;  // the voters have this long to answer
+  std::vector<Request> changing_;        // stage kChanging
+  std::vector<Request> moving_;          // stage kMoving
 
   Lessor lessor_;
   RenewalChecks renewal_checks_{

@@ -134,6 +134,7 @@ void Replica::read_serializable(Request request, kv::Transaction transaction,
 
 void Replica::change_members(Request request, const MemberChange& change) {
   if (take_in(request, Kind::kMembers, sizeof(MemberChange)) == nullptr) return;
+  if (change.kind == MemberChange::Kind::kFound) return found(request, change.name);
   HeldChange held{request, change, core_.summary().last.next(), boot_ms_};
   if (try_change(held)) return;
   // What the leader has heard so far proves nothing: a member may have died a moment ago. So the
@@ -273,6 +274,7 @@ void Replica::propose_in_session(base::SessionId session, const kv::Transaction&
 }
 
 void Replica::pump() {
+  if (!founders_.empty()) follow_founding();
   propose_first_rules();
   if (founding_) upgrade_new_cluster();
   follow_checkpoints();

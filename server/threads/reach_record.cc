@@ -38,7 +38,7 @@ void ReachRecord::compare_flags(const Config& config, const raft::Configuration&
         LogLevel::kWarn, "this member is alone, but --initial-cluster names others",
         {{"effect", std::string("the flag adds no member to a cluster that exists. Any of them "
                                 "that runs on data of its own is another cluster")},
-         {"advice", std::string("start each with an empty directory and --join, and run "
+         {"advice", std::string("start each with an empty directory, and run "
                                 "`holdfast member add`")}});
   }
   const bool has_client = !flags->client_address.empty();

@@ -72,7 +72,7 @@ Result<std::uint64_t> rank_of(const Original& original, base::MemberId member, P
   if (purpose == Purpose::kRecover) return std::uint64_t{0};
   return Status(Code::kUnsupported,
                 "this member is a voter only by a change that may not be committed. Finish the "
-                "change with the old version, or start it with an empty data directory and --join");
+                "change with the old version, or start it with an empty data directory");
 }
 
 /// Orders logs as an election does: by last term, then by last index. The rank decides between
@@ -216,7 +216,7 @@ std::string advice(Code code, Purpose purpose) {
   if (code == Code::kDiskFull) return ". Make room for two more copies of the state";
   if (code != Code::kCorrupt) return "";
   if (purpose == Purpose::kRecover) return ". Choose another survivor";
-  return ". Start this member with an empty data directory and --join, and it gets the state from "
+  return ". Start this member with an empty data directory, and it gets the state from "
          "the others. If it is the only voter, or a majority is damaged, use `holdfast recover`";
 }
 

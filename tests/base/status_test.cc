@@ -53,7 +53,8 @@ TEST(Traits, NumbersAndNamesAreStable) {
                                       "sequence-reused",
                                       "key-not-found",
                                       "unauthenticated",
-                                      "permission-denied"};
+                                      "permission-denied",
+                                      "cluster-exists"};
   std::set<std::string_view> seen;
   for (int i = 0; i < kCodes; ++i) {
     const CodeTraits& row = traits(static_cast<Code>(i));

@@ -127,6 +127,7 @@ class OwnAuthority(Desk):
                     for name in me root bob; do holdfast cert client $name; done""")
         for n in numbers:
             self.start(n, self.member(n, flags))
+        self.do("holdfast init")
         self.eventually("holdfast status", "^healthy")
 
     def restore(self, token: str, *numbers: int) -> None:
@@ -159,8 +160,7 @@ class OwnAuthority(Desk):
             self.do("holdfast put app/k v")
         self.assertFalse(any(self.admits("before/me", n=n) for n in (1, 2, 3)))
         self.lose_disks(3)
-        self.refused(self.member(3, token="ANOTHER-WORD"), "empty directory and --join")
-        self.start(3, self.member(3, "--join", "ANOTHER-WORD"))
+        self.start(3, self.member(3, token="ANOTHER-WORD"))
         self.eventually("holdfast --certs certs/root member replace n3 --wait")
         self.kill(3)
         self.start(3, self.member(3, token="ANOTHER-WORD"))

@@ -31,6 +31,7 @@ Nodes::Nodes(std::size_t count, std::vector<std::string> flags,
   options.token = std::to_string(std::random_device()());
   options.flags = std::move(flags);
   options.time_scale = time_scale();
+  options.founds_itself = true;
   options.launcher = holdfast_path();  // GoogleTest's main() cannot start members
   options.on_change = [](const lab::Node& node) {
     if (node.state == "crashed") note_death();

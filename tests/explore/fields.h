@@ -151,12 +151,12 @@ FIELDS(Core::Impl,
         strangers_, role_, commit_, apply_asked_, applying_bytes_, applied_, unapplied_bytes_,
         log_reaches_state_, incoming_, store_counter_, transfer_counter_, forwarded_,
         remote_read_counter_, round_counter_, deferred_, quarantined_, repair_, repairs_,
-        noted_leader_),
+        noted_leader_, founds_),
        (options_, recovered_ordinal_, earlier_openings_, random_, has_waiters_, links_up_, lanes_,
         apply_load_ticks_, told_cut_floor_, election_ticks_, election_timeout_, cpu_wait_,
         stands_back_, leaderless_terms_, terms_led_in_vain_, forwarded_ticks_, stall_, stalled_,
         stall_cause_, stall_reason_, quarantine_reason_, log_check_, disputed_with_, disputed_at_,
         failed_, step_down_reason_, newest_stamp_, gave_way_ticks_, unknown_to_, no_member_to_,
-        leader_changes_, output_, outgoing_));
+        leader_changes_, output_, outgoing_, founding_refused_by_));
 
 }  // namespace raft

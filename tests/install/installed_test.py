@@ -91,6 +91,7 @@ class Service(unittest.TestCase):
         self.assertEqual(self.heard(PATIENCE_S), "READY=1", self.log.read_text())
         socket.create_connection(held[0].getsockname()).close()
         self.assertTrue((folder / "data").is_dir())
+        self.assertIn("is founded", self.holdfast("init"))
 
     def heard(self, within_s: float) -> str | None:
         self.systemd.settimeout(within_s)

@@ -37,6 +37,8 @@ class OtherBuild(Operated):
         before = None
         for turn, how in enumerate([signal.SIGTERM] * 2 + [signal.SIGKILL] * 3):
             self.start_as("n1", turn % 2 == 1)
+            if turn == 0:
+                self.init()
             self.says("status", "^healthy")
             self.assertTrue(before in (None, self.do("holdfast", "export")), f"the keys differ in turn {turn}")
             self.write()

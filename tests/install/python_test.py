@@ -79,6 +79,7 @@ class Example(Operated):
             -CAkey certs/ca.key -addext basicConstraints=CA:FALSE -keyout web.key -out web.crt""")
         self.addresses = {"n1": {kind: at.replace(".1:", ".2:") for kind, at in self.addresses["n1"].items()}}
         self.start("n1", "--certs", "certs")
+        self.init("--certs", "certs/me")
         self.play(steps)
 
     def test_it_counts_through_a_leader_that_loses_answers_and_is_killed(self):
@@ -173,6 +174,7 @@ class Example(Operated):
                 shutil.rmtree(self.folder / "n1")
                 prepare(token)
                 self.start("n1", token=token)
+                self.init()
                 for _ in range(20):
                     self.until(lambda: self.run_holdfast("put", "owner", "another").returncode == 0)
                 await self.fails(anext(watched), self.example.OTHER_HISTORY, ROLLED_BACK)

@@ -65,7 +65,7 @@ class Causes(Operated):
         self.stop("n3", signal.SIGKILL)
         (self.folder / "n3").rename(self.folder / "lost")
         at = self.addresses["n3"] = self.new_addresses()
-        self.start("n3", "--join")
+        self.start("n3")
         command = commands_of("Replacing a member").replace("HOST4:7401", at["peer"])
         self.do(*shlex.split(command.replace("HOST4:7400", at["client"])))
         self.says("status", "^healthy, tolerates 1")

@@ -27,7 +27,7 @@ class Directories(Operated):
         before = self.files()
         for is_stopped in (True, False):
             self.show("bare")
-            self.start("n1", "--join")  # It appends nothing, so only the probe can notice.
+            self.start("n1")  # It appends nothing, so only the probe can notice.
             self.says("status", "mount its volume")
             self.show("volume")
             if is_stopped:
@@ -47,7 +47,7 @@ class Directories(Operated):
             (self.folder / "n1" / file).parent.mkdir(parents=True)
             (self.folder / "n1" / file).touch()
             before = set((self.folder / f"etcd{number}").rglob("*"))
-            for flags in (), ("--join",), ("--print-config",):
+            for flags in (), ("--join=false",), ("--print-config",):
                 (self.folder / "n1.log").unlink(missing_ok=True)
                 self.start("n1", *flags)
                 self.assertNotEqual(self.members["n1"].wait(PATIENCE_S), 0)

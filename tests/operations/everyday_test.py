@@ -64,7 +64,7 @@ class Everyday(Operated):
                          "warning: n1 has the address 0.0.0.0.*member update n1")
         self.assertNotIn("wildcard", self.log("n1"))
         self.addresses["n2"] = self.new_addresses()
-        self.start("n2", "--join", peers={"n1": f"[::]:{port}"})
+        self.start("n2", peers={"n1": f"[::]:{port}"})
         self.logs("n2", "--initial-cluster has a wildcard address")
 
     def test_only_the_probe_that_asks_for_a_quorum_fails_without_one(self):
@@ -76,7 +76,7 @@ class Everyday(Operated):
 
         self.until(lambda: page("?serializable=false")[0] == 200)
         self.addresses["n2"] = self.new_addresses()
-        self.start("n2", "--join")
+        self.start("n2")
         self.hf(f"member add n2 --wait --peer-address {self.addresses['n2']['peer']}")
         self.stop("n2", signal.SIGKILL)
         self.until(lambda: page("?serializable=false")[0] == 503)

@@ -60,7 +60,7 @@ class Outsiders(Operated):
         self.assertEqual(self.at("n3", "get", "etcd/", "--prefix", "--count-only").stdout, f"{TRIES}\n")
 
     def test_a_stranger_without_a_leader(self):
-        self.start_stranger("--join")
+        self.start_stranger()
         self.expect_clients_go_on()
         self.expect_backups(warning=True)
 

@@ -94,7 +94,7 @@ class Fencing(Operated):
         learner, self.addresses = self.addresses["n3"], {"n1": self.addresses["n1"]}
         self.start_all()
         self.addresses["n3"] = learner
-        self.start("n3", "--join")
+        self.start("n3")
         self.do("holdfast", "member", "add", "n3", "--learner", "--wait", "--peer-address", learner["peer"])
         self.until(lambda: fetch(f"http://{learner['http']}/readyz?for=read"))
         self.stop("n3")

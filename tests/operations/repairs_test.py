@@ -83,7 +83,7 @@ class Replace(Repair, Operated):
 
     def damage(self):
         self.lose("n3")
-        self.start("n3", "--join")
+        self.start("n3")
         return ["member", "replace", "n3", "--wait", *self.address_flags("n3")]
 
     def bring_back(self):
@@ -94,7 +94,7 @@ class Replace(Repair, Operated):
     def start_empty(self, name):
         self.stop(name, signal.SIGKILL)
         shutil.rmtree(self.folder / name)
-        self.start(name, "--join")
+        self.start(name)
 
     def test_a_second_loss_and_healthy_voters(self):
         for loses in (True, False):
@@ -106,7 +106,7 @@ class Replace(Repair, Operated):
                 self.start_empty("n3")
         for name, *flags in (("n3", "--force"), ("n2",)):
             self.assertIn("was a healthy voter", self.run_holdfast("member", "replace", name, *flags).stderr)
-            self.says("status", f"{name}: no-member.* barred.* with an empty directory and --join")
+            self.says("status", f"{name}: no-member.* barred.* with an empty directory")
             self.start_empty(name)
             self.expect_repaired()
 
@@ -117,7 +117,7 @@ class Add(Repair, Operated):
         self.lose("n3")
         self.do("holdfast", "member", "remove", "n3")
         self.addresses["n4"] = self.addresses.pop("n3")
-        self.start("n4", "--join")
+        self.start("n4")
         return ["member", "add", "n4", "--wait", *self.address_flags("n4")]
 
     def bring_back(self):
@@ -162,7 +162,7 @@ class Recover(Repair, Operated):
         self.start("n3")
         self.says("status", "^healthy")
         for name in ("n1", "n2"):
-            self.start(name, "--join")
+            self.start(name)
             self.do("holdfast", "member", "add", name, "--wait", *self.address_flags(name))
 
     def bring_back(self):

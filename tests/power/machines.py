@@ -58,7 +58,8 @@ class Machine(Processes):
         flags = member_flags(self.name, {each.name: each.addresses for each in cluster}, "power", self.data)
         if not self.members:
             self.members[self.name] = self.spawn(self.name, "holdfastd", *flags, "--log-bytes-max", "65536",
-                                                 "--memory-bytes", "32MiB", *["--auto-join"] * (len(cluster) > 1))
+                                                 "--memory-bytes", "32MiB", "--join=false",
+                                                 *["--auto-join"] * (len(cluster) > 1))
 
     def send(self, number: int) -> None:
         if self.members:

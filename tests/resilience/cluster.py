@@ -70,7 +70,7 @@ class Cluster:
         if not self.store.is_etcd:
             everybody = ",".join(f"n{k}={self.host_of(k)}:7401@{self.host_of(k)}:7400" for k in self.members)
             return [f"--initial-cluster={everybody}", f"--cluster-token={TOKEN}", f"--certs={certs}",
-                    f"--listen-etcd={host}:2379", f"--listen-http={loopback_of(i)}:7402"]
+                    f"--listen-etcd={host}:2379", f"--listen-http={loopback_of(i)}:7402", "--join=false"]
         everybody = ",".join(f"n{k}=https://{self.host_of(k)}:2380" for k in self.members)
         flags = [f"--initial-cluster={everybody}", "--log-level=error",
                  f"--listen-client-urls=https://{host}:2379", f"--advertise-client-urls=https://{host}:2379",

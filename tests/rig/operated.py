@@ -51,7 +51,12 @@ class Operated(Processes, unittest.TestCase):
     def start_all(self, *flags: str) -> None:
         for name in self.addresses:
             self.start(name, *flags)
+        # The members' own certificates will do.
+        self.init(*["--certs", "certs/n1"] * ("--certs" in flags))
         self.until(lambda: self.run_holdfast("put", "started", "yes").returncode == 0)
+
+    def init(self, *flags: str) -> None:
+        self.do("holdfast", "init", *flags)
 
     def run_program(self, *words: str) -> subprocess.CompletedProcess[str]:
         endpoints = ",".join(at["client"] for at in self.addresses.values())

@@ -98,10 +98,12 @@ Members::Members(std::size_t count, ReplicaOptions options, std::size_t new_prog
   for (std::size_t i = 1; i <= count; ++i) {
     configuration.voters.push_back({base::MemberId(i), {}});
   }
+  const bool are_empty = !options.first_configuration.voters.empty();
   for (const auto& voter : configuration.voters) {
     const bool is_new = voter.id.value + new_programs > count;
-    members_.push_back(std::make_unique<Member>(voter.id, configuration, options,
-                                                is_new ? kv::kMaxClusterVersion : old_program));
+    members_.push_back(
+        std::make_unique<Member>(voter.id, are_empty ? raft::Configuration() : configuration,
+                                 options, is_new ? kv::kMaxClusterVersion : old_program));
     by_id_[voter.id] = members_.back().get();
   }
   for (auto& member : members_) {

@@ -99,7 +99,7 @@ class Member : public LogPort,
 class Members {
  public:
   /// The last `new_programs` members can apply the newest cluster version, and the others
-  /// `old_program`.
+  /// `old_program`. If `options` has a first configuration, they wait for a request to found it.
   explicit Members(std::size_t count, ReplicaOptions options = {}, std::size_t new_programs = 0,
                    kv::ClusterVersion old_program = kv::kFirstClusterVersion);
 

@@ -86,6 +86,7 @@ Config loopback_config(std::size_t self, const std::vector<std::uint16_t>& peer_
   config.listen_client = {"127.0.0.1", 0};
   config.listen_peer = {"127.0.0.1", peer_ports[self]};
   config.listen_http = {"127.0.0.1", 0};
+  config.join = false;
   config.allow_faults = true;
   config.time_scale = 4;  // a busy machine must not depose a leader
   config.log_level = LogLevel::kError;

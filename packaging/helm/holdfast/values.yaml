@@ -4,9 +4,6 @@
 clusterToken: ""
 # 3, 5 or 7. Change it by Helm only: the members must find it in their list. Not set: as installed, or else 3.
 replicas: null
-# Set it to true after the first start. Then empty volumes never found a new cluster, even if all are lost.
-# Not set: as installed, or else false.
-founded: null
 
 image:
   # Required: where you have pushed the image, without its tag.

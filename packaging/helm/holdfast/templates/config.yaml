@@ -15,7 +15,8 @@ data:
     cluster-token = {{ include "holdfast.token" . | quote }}
     initial-cluster = {{ join "," $members }}
     auto-join = true
-    join = {{ include "holdfast.text" .Values.founded | default (regexMatch "(?im)^join = (true|yes|on|1)$" (include "holdfast.installed" .)) }}
+    {{- /* It is the default, but a pod of 0.9.0 that restarts during an upgrade reads this file, too. */}}
+    join = true
     certs = /certs
     listen-http = [::]:7402
     listen-etcd = [::]:2379

@@ -5,7 +5,6 @@ is lost later never goes back to the backup.
 {{- if (.Values.restore).file }}
 {{- $first := printf "%s-0" .Release.Name }}
 {{- $host := printf "%s.%s" $first (include "holdfast.domain" .) }}
-{{- if ne (toString .Values.founded) "true" }}{{ fail "a restore needs founded=true, or the empty members would found a cluster of their own" }}{{ end }}
 {{- if dig "spec" "replicas" 0 (lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name) }}
 {{- fail "a restore makes a new cluster, and this release has members. Uninstall it first, or restore in another namespace" }}{{ end }}
 {{- range untilStep 1 7 1 }}

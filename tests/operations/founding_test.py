@@ -1,0 +1,125 @@
+"""Only `holdfast init` founds a cluster, and only one whose members are all there and empty."""
+import json
+import shutil
+import signal
+import unittest
+
+from rig import tier
+from rig.operated import NAMES, Operated
+
+
+@tier("ci", "operations.founding", cost=60)
+class Founding(Operated):
+    def start_empty(self, *names, flags=()):
+        for name in names:
+            self.start(name, *flags)
+        for name in names:
+            self.logs(name, " listening ")
+
+    def init_at(self, name, *flags):
+        return self.run_holdfast("init", "--endpoints", self.addresses[name]["client"], *flags)
+
+    def hide_volume(self, name):
+        self.stop(name)
+        (self.folder / name).rename(self.folder / f"{name}.volume")
+
+    def mount_volume(self, name):
+        self.stop(name)
+        shutil.rmtree(self.folder / name)
+        (self.folder / f"{name}.volume").rename(self.folder / name)
+        self.start(name)
+
+    def expect_no_store(self):
+        """The put waits for longer than an election takes."""
+        put = self.run_holdfast("--timeout", "2s", "put", "k", "lost")
+        self.assertEqual(put.returncode, 4, put.stderr)
+        self.assertRegex(put.stderr, "mount (its|their) volume.*holdfast init")
+        self.assertEqual(self.run_holdfast("--timeout", "300ms", "get", "started", "--consistency", "s").returncode, 4)
+
+    def test_members_whose_volumes_come_late_wait_for_them(self):
+        self.start_all()
+        for name in NAMES:
+            self.hide_volume(name)
+        for flags in ((), ("--auto-join",)):
+            self.start_empty(*NAMES, flags=flags)
+            self.expect_no_store()
+            self.says("status", "mount (its|their) volume.*holdfast init")
+            self.logs("n1", "empty, so this member waits.*mount its volume.*holdfast init")
+            for name in NAMES if not flags else ():
+                self.stop(name)
+        for name in NAMES:
+            self.mount_volume(name)
+        self.assertEqual(self.do("holdfast", "get", "started"), "yes\n")
+
+    def test_init_waits_for_a_member_and_may_be_repeated(self):
+        self.start_empty("n1", "n2")
+        inits = [self.spawn(f"init-{at}", "holdfast", "init", "--endpoints", self.addresses[at]["client"])
+                 for at in ("n1", "n2")]
+        self.logs("init-n1", "waiting: n1 does not reach n3")
+        self.start("n3")
+        self.assertEqual([each.wait() for each in inits], [0, 0], self.log("init-n1") + self.log("init-n2"))
+        self.do("holdfast", "put", "k", "v")
+        self.assertIn("exists already", self.do("holdfast", "init"))
+        self.assertEqual(json.loads(self.do("holdfast", "init", "-w", "json")), {"founded": False})
+        self.assertEqual(self.do("holdfast", "get", "k"), "v\n")
+
+    def test_an_init_that_has_failed_founds_nothing_later(self):
+        self.start_empty("n1", "n2")
+        for failed in (self.init_at("n1", "--timeout", "1s"), self.run_holdfast("init", "--timeout", "1s")):
+            self.assertEqual(failed.returncode, 4, failed.stderr)
+            self.assertIn("No cluster was founded", failed.stderr)
+        self.start_empty("n3")
+        self.expect_no_store()
+
+    def test_one_member_with_data_is_enough_to_stop_it(self):
+        self.start_all()
+        self.says("status", "^healthy")
+        self.stop("n3", signal.SIGKILL)
+        for name in ("n1", "n2"):
+            self.hide_volume(name)
+        self.start_empty(*NAMES)
+        for done in (self.init_at("n1"), self.run_holdfast("init")):
+            self.assertEqual(done.returncode, 0, done.stderr)
+            self.assertIn("exists already: n3 belongs to it", done.stdout)
+            self.assertRegex(done.stderr, "no data at n1.*mounted")
+        self.mount_volume("n1")
+        self.assertEqual(self.do("holdfast", "get", "started"), "yes\n")
+
+    def test_members_that_do_not_fit_together_are_refused(self):
+        everybody, self.addresses = self.addresses, {"n1": self.addresses["n1"]}
+        self.start_empty("n1")
+        self.addresses = everybody
+        self.start_empty("n2", "n3")
+        refused = self.run_holdfast("init")
+        self.assertNotEqual(refused.returncode, 0)
+        self.assertIn("--initial-cluster of n1 does not name n2", refused.stderr)
+        for name in ("n1", "n3"):
+            self.stop(name)
+        shutil.rmtree(self.folder / "n3")
+        self.start("n1")
+        self.start("n3", token="mistyped")
+        self.assertIn("--cluster-token", self.run_holdfast("init").stderr)
+        self.expect_no_store()
+
+    def test_it_needs_a_certificate_and_those_of_the_members_must_name_their_token(self):
+        self.addresses = {"n1": self.addresses["n1"]}
+        for words in ("ca --cluster-token operated", "member n1", "client me"):
+            self.do("holdfast", "cert", *words.split())
+        self.start("n1", "--certs", "certs", token="mistyped")
+        refused = self.run_holdfast("init", "--certs", "certs/me")
+        self.assertNotEqual(refused.returncode, 0)
+        self.assertIn("certificate of n1 is of the cluster 'operated'", refused.stderr)
+        self.stop("n1")
+        shutil.rmtree(self.folder / "n1")
+        self.start_empty("n1", flags=("--certs", "certs"))
+        self.assertEqual(self.run_holdfast("init").returncode, 1)
+        self.assertIn("is founded", self.do("holdfast", "init", "--certs", "certs/n1"))
+
+    def test_a_cluster_that_is_thrown_away_may_found_itself(self):
+        self.environment["HOLDFAST_JOIN"] = "false"
+        self.start_empty(*NAMES)
+        self.do("holdfast", "put", "k", "v")
+
+
+if __name__ == "__main__":
+    unittest.main()
