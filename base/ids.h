@@ -43,7 +43,8 @@ using Term = Counter<struct TermTag>;          // as in the Raft paper
 using Index = Counter<struct IndexTag>;        // the place of an entry in the log; the first is 1
 using Revision = Counter<struct RevisionTag>;  // grows with each transaction that changes a key
 
-using MemberId = Id<struct MemberIdTag>;        // a hash of the cluster token and the member's name
+using MemberId =
+    Id<struct MemberIdTag>;  // random, or a hash of the cluster token and the member's name
 using ClusterId = Id<struct ClusterIdTag>;      // a hash of the cluster token
 using Incarnation = Id<struct IncarnationTag>;  // one data directory of a member; random
 using SessionId = Id<struct SessionIdTag>;      // one session of a client; random

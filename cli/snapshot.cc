@@ -131,7 +131,7 @@ Result<std::vector<std::string>> endpoints_of_one_cluster(std::vector<std::strin
   };
   std::map<base::ClusterId, Cluster> clusters;
   for (const auto& [endpoint, status] : statuses) {
-    if (!status.is_ok()) continue;
+    if (!status.is_ok() || !status->header.cluster) continue;
     Cluster& cluster = clusters[status->header.cluster];
     cluster.has_leader |= status->leads() || status->leader;
     cluster.endpoints += (cluster.size++ == 0 ? "" : ",") + endpoint;

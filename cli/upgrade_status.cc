@@ -38,12 +38,15 @@ std::vector<MemberRow> members_of(const ClusterStatus& cluster) {
 std::vector<std::string> agreed_with(const MemberStatus& own,
                                      const std::vector<MemberRow>& members) {
   std::vector<std::string> names;
-  const auto& ids = own.agreement.with;
+  // A process tells only of its own scrubs. The other member may have run another program then,
+  // unless its present process tells the same.
+  const auto lists = [](const MemberStatus& by, const MemberStatus& other) {
+    return std::ranges::count(by.agreement.with, other.header.member) > 0;
+  };
   for (const MemberRow& row : members) {
     const bool differs = row.status.version != own.version ||
                          row.status.max_cluster_version != own.max_cluster_version;
-    if (differs && std::find(ids.begin(), ids.end(), row.status.header.member) != ids.end())
-      names.push_back(row.name);
+    if (differs && lists(own, row.status) && lists(row.status, own)) names.push_back(row.name);
   }
   return names;
 }

@@ -146,10 +146,10 @@ kj::Promise<base::Result<std::vector<Fault>>> fault(net::Loop& loop, std::string
                                                     FaultChange change, std::uint32_t timeout_ms,
                                                     std::shared_ptr<Identity> identity = nullptr);
 
-/// Asks an empty member to found a cluster that has the members `names` (client/founding.h).
+/// Asks an empty member to found a cluster (client/founding.h). `members`: as MemberChange::name.
 /// Errors: as status(), but kTimeout if the call may have arrived; those of MemberChange::kFound.
-kj::Promise<base::Status> ask_to_found(net::Loop& loop, std::string endpoint,
-                                       std::vector<std::string> names, std::uint32_t timeout_ms);
+kj::Promise<base::Status> ask_to_found(net::Loop& loop, std::string endpoint, std::string members,
+                                       std::uint32_t timeout_ms);
 
 /// How to fetch a snapshot file.
 struct SnapshotRequest {

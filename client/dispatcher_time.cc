@@ -254,8 +254,9 @@ void Dispatcher::admit(Channel& channel, const MemberStatus& status, std::uint64
   if (verdict == KnownCluster::Verdict::kStranger)
     return eject(address,
                  "belongs to another cluster, " + base::to_hex(status.header.cluster.value));
-  if (verdict == KnownCluster::Verdict::kFalseLeader)
-    return eject(address, KnownCluster::kWhyFalseLeader);
+  // The channel stays unverified, so it gets no call, and search() asks again.
+  if (verdict == KnownCluster::Verdict::kEmpty)
+    return endpoints_.denies(address, why_no_leader(status), now_ms());
   if (cluster_ && cluster_ != status.header.cluster) leave_cluster();
   cluster_ = status.header.cluster;
   if (channel.state() != Channel::State::kOpen) return;  // a learned one, which was just left

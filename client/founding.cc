@@ -46,7 +46,8 @@ class Founder {
 
   base::Result<Founding> give_up(const base::Status& last) const {
     if (!result_.leader.empty()) return result_;
-    if (!result_.is_new) return missing(last.detail() + ". No cluster was founded");
+    if (!result_.is_new)
+      return missing(last.detail() + ". No cluster was founded; `holdfast status` says more");
     return base::Status(base::Code::kTimeout,
                         last.detail() + ". The cluster may have been founded");
   }
@@ -87,11 +88,13 @@ class Founder {
   }
 
   static base::Status check_one_cluster(const std::vector<Row>& rows) {
+    const Row* first = nullptr;
     for (const Row& row : rows) {
-      if (row.status.header.cluster == rows.front().status.header.cluster) continue;
-      return {base::Code::kWrongCluster, rows.front().endpoint + " and " + row.endpoint +
-                                             " do not belong to one cluster: compare the "
-                                             "endpoints, and the members' --cluster-token"};
+      if (!row.status.header.cluster) continue;
+      if (first == nullptr) first = &row;
+      if (row.status.header.cluster == first->status.header.cluster) continue;
+      return {base::Code::kWrongCluster, first->endpoint + " and " + row.endpoint +
+                                             " belong to different clusters: check the endpoints"};
     }
     return base::Status::ok();
   }
@@ -99,8 +102,11 @@ class Founder {
   /// It asks the member whose name sorts first, so that two commands do not compete.
   base::Status found(const std::vector<Row>& rows) {
     const std::uint32_t timeout_ms = kFoundMs * request_.time_scale;
+    std::string members;
+    for (const Row& row : rows)
+      members += row.name + "=" + base::to_hex(row.status.header.member.value) + ",";
     base::Status told(base::Code::kTimeout, rows.front().endpoint + ": no answer");
-    (void)loop_.wait(ask_to_found(loop_, rows.front().endpoint, result_.empty, timeout_ms)
+    (void)loop_.wait(ask_to_found(loop_, rows.front().endpoint, members, timeout_ms)
                          .then([&](base::Status&& answer) { told = std::move(answer); }),
                      max_question_ms(timeout_ms));
     if (told.code() == base::Code::kClusterExists && !result_.is_new) {

@@ -20,6 +20,10 @@ kj::Promise<bool> identify(net::Loop& loop, Known member, const Identity& identi
   auto request = member.identifyRequest();
   request.setToken(identity.token);
   request.setUser(identity.speaks_for);
+  if (!identity.forwarded.serial.empty()) {
+    request.setSerial(identity.forwarded.serial);
+    request.setCertifiedMember(identity.forwarded.member);
+  }
   auto answer = request.send().then([](capnp::Response<schema::Holdfast::IdentifyResults>&& reply) {
     const auto code = static_cast<base::Code>(reply.getCode());
     // Otherwise a valid token would leave this a connection of nobody.

@@ -13,6 +13,7 @@
 #include "base/status.h"
 #include "client/options.h"
 #include "net/loop.h"
+#include "net/shown_certificate.h"
 
 namespace client {
 
@@ -20,9 +21,10 @@ namespace client {
 struct Identity {
   std::vector<std::string> endpoints{};  // whom to ask for a token
   std::string user{};
-  std::string password{};        // empty: there is only the token
-  std::string token{};           // empty: none yet
-  std::string speaks_for{};      // only of a member: the user who has asked it to make the calls
+  std::string password{};    // empty: there is only the token
+  std::string token{};       // empty: none yet
+  std::string speaks_for{};  // only of a member: the user who has asked it to make the calls
+  net::ShownCertificate forwarded{};  // only of a member: what that client has shown
   Options times{};               // a login waits as long as these say; their endpoints do not count
   std::uint64_t refused_ms = 0;  // when the last login was refused; 0: it was not
 };

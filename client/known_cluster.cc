@@ -11,12 +11,6 @@ bool is_current(const MemberStatus& status) {
   return status.leads() || status.leader;
 }
 
-bool knows_of_its_removal(const MemberStatus& status) {
-  return std::ranges::any_of(status.conditions, [&](const Condition& each) {
-    return each.kind == "no-member" && each.member == status.name;
-  });
-}
-
 /// One address for each member that the one at `address` knows.
 std::set<std::string> addresses_in(const MemberStatus& status, const std::string& address) {
   std::set<std::string> found{address};
@@ -89,6 +83,11 @@ KnownCluster::Verdict KnownCluster::admit(const std::string& address, const Memb
                                           std::uint64_t now_ms, std::uint64_t waited_ms) {
   const std::lock_guard lock(mutex_);
   if (!id_ && !is_endpoint(address)) endpoints_.push_back(address);
+  if (!status.header.cluster) {
+    if (!is_final_ && is_endpoint(address)) answers_[address] = {.at_ms = now_ms};
+    strangers_ms_.erase(address);
+    return Verdict::kEmpty;
+  }
   // An address that a member has named has no say: that member may be the stranger.
   if (!is_final_ && is_endpoint(address)) {
     std::erase_if(answers_,
@@ -100,65 +99,24 @@ KnownCluster::Verdict KnownCluster::admit(const std::string& address, const Memb
     if (std::exchange(id_, chosen) != chosen) {
       if (!is_pinned_) members_.clear();
       strangers_ms_.clear();
-      learners_.clear();
     }
   }
-  forget_witness(address);
   if (status.header.cluster != id_) {
     strangers_ms_[address] = now_ms;
     return Verdict::kStranger;
   }
-  if (is_false_leader(address, status)) return Verdict::kFalseLeader;
   strangers_ms_.erase(address);
   if (status.leads()) leader_ = address;
   is_final_ |= is_current(status);
   if (is_current(status)) alive_until_ms_ = now_ms + kAliveMs;
   if (is_pinned_) return Verdict::kMember;
   if (is_current(status) || members_.size() <= 1) members_ = addresses_in(status, address);
-  if (!knows_of_its_removal(status)) note_learners(address, status);
   return Verdict::kMember;
 }
 
 void KnownCluster::unreachable(const std::string& address, std::uint64_t now_ms) {
   const std::lock_guard lock(mutex_);
   if (!is_final_ && is_endpoint(address)) answers_.insert({address, {.at_ms = now_ms}});
-  forget_witness(address);
-}
-
-// ---- Who may claim to lead ----
-
-/// A learner that has a higher generation was the survivor of a `recover`.
-bool KnownCluster::is_false_leader(const std::string& address, const MemberStatus& status) const {
-  const auto found = learners_.find(address);
-  if (!status.leads() || found == learners_.end() || is_endpoint(address)) return false;
-  const Learner& learner = found->second;
-  // Nobody asks a former member again, so its word would count for ever.
-  const auto is_asked = [&](const std::string& each) {
-    return members_.contains(each) || is_endpoint(each);
-  };
-  return !learner.is_promoted && status.header.generation <= learner.generation &&
-         std::ranges::any_of(learner.witnesses, is_asked);
-}
-
-void KnownCluster::note_learners(const std::string& address, const MemberStatus& status) {
-  if (is_current(status)) {
-    std::erase_if(learners_, [&](const auto& each) { return !members_.contains(each.first); });
-    // A member's own address is not among its peers.
-    for (auto& [its_address, learner] : learners_) learner.is_promoted |= its_address != address;
-  }
-  for (const PeerStatus& peer : status.peers) {
-    if (!peer.learner || peer.member == status.leader) continue;
-    const auto [at, is_new] = learners_.try_emplace(peer.client_address);
-    Learner& learner = at->second;
-    if (is_new) learner.witnesses = addresses_in(status, address);
-    learner.witnesses.insert(address);
-    learner.generation = status.header.generation;
-    learner.is_promoted &= !is_current(status);
-  }
-}
-
-void KnownCluster::forget_witness(const std::string& address) {
-  for (auto& [its_address, learner] : learners_) learner.witnesses.erase(address);
 }
 
 // ---- What is known ----

@@ -11,10 +11,7 @@
 // - In a tie, a cluster with a leader wins.
 // The choice is final once that cluster has a leader, or has served something.
 //
-// The id of a cluster is the hash of its token. So a machine that has run alone with that token
-// passes for a member, and after `member add` clients learn its address. It claims to lead, while
-// the members list it as a learner. Such a claim is believed only once none of them says so any
-// more.
+// A member without data has no cluster id, and counts for no cluster.
 #pragma once
 
 #include <cstdint>
@@ -45,11 +42,8 @@ class KnownCluster {
   /// How often admit() should be called again while it is undecided.
   static constexpr std::uint32_t kAskAgainMs = 5;
 
-  /// kFalseLeader: a learnt address claims to lead, and a member lists it as a learner. Ask the
-  /// other members again, since that may have changed.
-  enum class Verdict : std::uint8_t { kMember, kStranger, kUndecided, kFalseLeader };
-  static constexpr char kWhyFalseLeader[] =
-      "it claims to lead, but the members list it as a learner: it may run on data of its own";
+  /// kEmpty: the member has no data yet. Ask it again later.
+  enum class Verdict : std::uint8_t { kMember, kStranger, kUndecided, kEmpty };
 
   /// Options::known, or else a new one. A pinned caller always gets a new one, whose members are
   /// its endpoints.
@@ -73,7 +67,7 @@ class KnownCluster {
 
  private:
   struct Answer {
-    base::ClusterId cluster{};  // zero: the endpoint cannot be reached
+    base::ClusterId cluster{};  // zero: the endpoint cannot be reached, or is empty
     bool has_leader = false;
     std::uint64_t at_ms = 0;
     std::set<std::string> listed{};  // the addresses of its members
@@ -84,19 +78,10 @@ class KnownCluster {
     bool has_leader = false;
     auto operator<=>(const Score&) const = default;
   };
-  struct Learner {
-    /// Those that list it as a learner, and the voters that have not been asked since one did.
-    std::set<std::string> witnesses;
-    std::uint64_t generation = 0;  // of the witnesses
-    bool is_promoted = false;      // by the last word of a member that has a leader
-  };
   bool is_endpoint(const std::string& address) const;
   std::size_t answers_of(base::ClusterId cluster) const;
   Score score(base::ClusterId cluster) const;
   std::optional<base::ClusterId> choose(std::uint64_t waited_ms) const;
-  bool is_false_leader(const std::string& address, const MemberStatus& status) const;
-  void note_learners(const std::string& address, const MemberStatus& status);
-  void forget_witness(const std::string& address);
 
   mutable std::mutex mutex_;
   bool is_pinned_ = false;
@@ -106,7 +91,6 @@ class KnownCluster {
   std::optional<base::ClusterId> id_;
   bool is_final_ = false;
   std::set<std::string> members_;
-  std::map<std::string, Learner> learners_;  // by address
   std::string leader_;
   std::uint64_t alive_until_ms_ = 0;
   std::map<std::string, std::uint64_t> strangers_ms_;  // when another cluster last answered there

@@ -136,11 +136,11 @@ kj::Promise<base::Result<std::vector<Fault>>> fault(net::Loop& loop, std::string
       std::move(identity));
 }
 
-kj::Promise<base::Status> ask_to_found(net::Loop& loop, std::string endpoint,
-                                       std::vector<std::string> names, std::uint32_t timeout_ms) {
+kj::Promise<base::Status> ask_to_found(net::Loop& loop, std::string endpoint, std::string members,
+                                       std::uint32_t timeout_ms) {
   MemberChange change;
   change.kind = MemberChange::Kind::kFound;
-  for (const std::string& name : names) change.name += (change.name.empty() ? "" : ",") + name;
+  change.name = std::move(members);
   const auto is_open = std::make_shared<bool>(false);
   const auto question = [=](schema::Holdfast::Client& member) {
     auto request = member.submitRequest();

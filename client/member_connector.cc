@@ -123,10 +123,8 @@ kj::Promise<MemberConnectionPtr> MemberConnector::admit(MemberConnectionPtr conn
     const std::string other = base::to_hex(status.header.cluster.value);
     return KJ_EXCEPTION(FAILED, "belongs to another cluster", other.c_str());
   }
-  if (verdict == KnownCluster::Verdict::kFalseLeader) {
-    ask_endpoints_but(connection->address());
-    return KJ_EXCEPTION(FAILED, KnownCluster::kWhyFalseLeader);
-  }
+  if (verdict == KnownCluster::Verdict::kEmpty)
+    return KJ_EXCEPTION(DISCONNECTED, "the member has no data yet");
   if (verdict == KnownCluster::Verdict::kUndecided) {
     if (waited_ms == 0) ask_endpoints_but(connection->address());
     return loop_.timer()

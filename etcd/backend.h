@@ -97,10 +97,11 @@ class Backend : public std::enable_shared_from_this<Backend> {
   /// For the header of an answer that reads no keys: the newest revision that this member knows.
   base::Revision now() const { return std::max(state.revision, state.member().revision); }
   void write_header(base::Revision at, rpc::ResponseHeader* to) const {
-    to->set_cluster_id(port.options.cluster.value);
+    const MemberView& member = state.member();
+    to->set_cluster_id(member.cluster.value);
     to->set_member_id(port.options.member.value);
     to->set_revision(static_cast<std::int64_t>(at.value));
-    to->set_raft_term(std::max(state.term, state.member().term).value);
+    to->set_raft_term(std::max(state.term, member.term).value);
   }
 
  private:

@@ -11,6 +11,7 @@
 
 #include "client/outcome.h"
 #include "etcd/watch_feed.h"
+#include "net/shown_certificate.h"
 
 namespace client {
 struct MemberApi;
@@ -21,11 +22,12 @@ namespace etcd {
 /// As the member has last published it: at each change of its role, and ten times a second.
 struct MemberView {
   bool has_leader = true;
-  bool leaderless = false;   // it has had no leader for longer than a failover takes
-  bool caught_up = true;     // its state has been current at some time since its start
-  bool awaits_data = false;  // its data directory is new, and its state empty
-  bool is_copy = false;      // of another member's data directory
-  std::string fenced{};      // why a newer generation has fenced it; empty: none has
+  bool leaderless = false;    // it has had no leader for longer than a failover takes
+  bool caught_up = true;      // its state has been current at some time since its start
+  bool awaits_data = false;   // its data directory is new, and its state empty
+  bool is_copy = false;       // of another member's data directory
+  std::string fenced{};       // why a newer generation has fenced it; empty: none has
+  base::ClusterId cluster{};  // zero: it has no data yet
   base::Term term{};
   base::Revision revision{};
   std::uint64_t db_bytes = 0;        // of the state; never 0
@@ -54,6 +56,7 @@ struct Login {
   std::string address{};  // HOST:PORT
   /// The port has TLS, and the client has shown no certificate.
   bool uncertified = false;
+  net::ShownCertificate certificate{};
   bool is_nobody() const { return token.empty() && user.empty(); }
 };
 
@@ -114,7 +117,9 @@ class Host {
   /// The name of a removed member that has proved its key at the peer address of `member`.
   /// Empty: none is.
   virtual std::string removed_member_at(const client::Member& member) const = 0;
-  virtual bool checks_rights() const = 0;  // whether the cluster does
+  virtual bool checks_rights() const = 0;  // whether the cluster does, by this member's state
+  /// Also if that state may be from before authentication was turned on.
+  virtual bool may_check_rights() const { return checks_rights(); }
   /// Why writes do not reach the leader. Empty: they do, or there is none.
   virtual std::string forwarding_error() const = 0;
   /// Frees the room of all compacted history, in the background.

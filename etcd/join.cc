@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/identity.h"
 #include "client/client.h"
 #include "client/identity.h"
 #include "net/address.h"
@@ -60,13 +61,17 @@ kj::Promise<void> readmit(Host& host) {
 /// It adds itself first, and then removes the placeholder. So it can go on after a crash.
 class Joiner {
  public:
-  Joiner(net::Loop& loop, const Host& host, InitialMember self,
+  Joiner(net::Loop& loop, const Host& host, InitialMember self, std::string token,
          std::unique_ptr<client::Client> client)
-      : loop_(loop), host_(host), self_(std::move(self)), client_(std::move(client)) {}
+      : loop_(loop),
+        host_(host),
+        self_(std::move(self)),
+        token_(std::move(token)),
+        client_(std::move(client)) {}
 
   kj::Promise<void> step(client::MemberChange change = {}) {
     return client_->members(std::move(change)).then([this](client::Outcome&& outcome) {
-      if (outcome.status.is_ok() && outcome.header.cluster != host_.status().header.cluster)
+      if (outcome.status.is_ok() && !is_own_cluster(outcome))
         outcome.status = {base::Code::kUnavailable, "the others belong to another cluster"};
       // NOLINTNEXTLINE(clang-analyzer-cplusplus.NewDeleteLeaks): it loses track of a kj::Own
       if (outcome.status.is_ok()) return decide(outcome.members);
@@ -82,6 +87,13 @@ class Joiner {
   }
 
  private:
+  /// An empty member has no cluster id yet. But the ids of members follow from the token.
+  bool is_own_cluster(const client::Outcome& listed) const {
+    if (const base::ClusterId own = host_.view().cluster) return listed.header.cluster == own;
+    return std::ranges::any_of(listed.members, [this](const client::Member& each) {
+      return each.id == base::member_id_of(token_, each.name);
+    });
+  }
   std::vector<client::Member>::const_iterator find_placeholder(
       const std::vector<client::Member>& members) const {
     return std::ranges::find_if(members, [this](const client::Member& each) {
@@ -115,6 +127,7 @@ class Joiner {
   net::Loop& loop_;
   const Host& host_;
   const InitialMember self_;
+  const std::string token_;
   int refusals_ = 0;
   const std::unique_ptr<client::Client> client_;
 };
@@ -134,6 +147,7 @@ kj::Promise<void> readmit_removed(kj::Timer& timer, Host& host) {
 }
 
 kj::Promise<void> replace_placeholder(net::Loop& loop, const Host& host, base::MemberId self,
+                                      const std::string& token,
                                       const std::vector<InitialMember>& initial_cluster) {
   client::Options options;
   for (const InitialMember& each : initial_cluster) {
@@ -146,7 +160,7 @@ kj::Promise<void> replace_placeholder(net::Loop& loop, const Host& host, base::M
   auto client = client::Client::make(loop, std::move(options));
   const auto own = std::ranges::find(initial_cluster, self, &InitialMember::id);
   if (!client || own == initial_cluster.end()) return kj::READY_NOW;
-  auto joiner = kj::heap<Joiner>(loop, host, *own, std::move(client).value());
+  auto joiner = kj::heap<Joiner>(loop, host, *own, token, std::move(client).value());
   auto done = joiner->step();
   return done.attach(kj::mv(joiner));
 }

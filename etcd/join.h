@@ -19,6 +19,7 @@ bool is_placeholder(const client::Member& member);
 /// For a member that does not found a cluster by itself. Asks the others once a second until it is
 /// a member, and no placeholder has its address.
 kj::Promise<void> replace_placeholder(net::Loop& loop, const Host& host, base::MemberId self,
+                                      const std::string& token,
                                       const std::vector<InitialMember>& initial_cluster);
 
 /// A removed member cannot ask for its place, since its certificates are refused. So the others add

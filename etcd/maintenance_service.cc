@@ -119,7 +119,7 @@ kj::Promise<Answer> defragmented(Backend& backend) {
 }
 
 kj::Promise<Answer> defragment(Backend& backend, std::unique_ptr<rpc::DefragmentRequest>) {
-  if (!backend.checks_rights()) return defragmented(backend);
+  if (!backend.port.host.may_check_rights()) return defragmented(backend);
   return read_pages(backend, kv::UsersPages({kv::UsersOperation::Listed::kNothing}))
       .then([&backend](Outcome&& outcome) {
         GrpcStatus status = backend.judge(outcome);

@@ -108,7 +108,8 @@ class Port::Impl final : private kj::TaskSet::ErrorHandler {
     }
     if (state_.has_tls) background_.add(readmit_removed(state_.timer, host_));
     if (options_.joins)
-      background_.add(replace_placeholder(loop_, host_, options_.member, options_.initial_cluster));
+      background_.add(replace_placeholder(loop_, host_, options_.member, options_.cluster_token,
+                                          options_.initial_cluster));
     return base::Status::ok();
   }
 
@@ -138,9 +139,11 @@ class Port::Impl final : private kj::TaskSet::ErrorHandler {
     constexpr std::size_t kMaxTokenBytes = 200;  // longer than any that is valid
     if (token.starts_with(kBearer)) token.remove_prefix(kBearer.size());
     Login login{.address = origin.address};
-    if (host_.checks_rights())
+    // A token shows that the cluster checks rights, even if this member has not heard of it yet.
+    if (!token.empty() || host_.may_check_rights())
       login = {std::string(token.substr(0, kMaxTokenBytes)), user, origin.address};
     login.uncertified = origin.uncertified;
+    login.certificate = origin.certificate;
     const Backend* last = origin.backend.get();
     if (last != nullptr && last->login.token == login.token && last->login.user == login.user)
       return origin.backend;

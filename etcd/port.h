@@ -22,7 +22,6 @@ struct PortOptions {
   std::vector<net::Address> listen;
   std::string address;   // HOST:PORT where clients reach this port
   std::string endpoint;  // the client port of the own member
-  base::ClusterId cluster;
   base::MemberId member;
   std::string cluster_token{};
   std::uint32_t time_scale = 1;

@@ -77,6 +77,7 @@ struct Origin {
   const Memory& memory;
   std::string address{};
   bool uncertified = false;  // as in Login
+  net::ShownCertificate certificate{};
   Slots large_answers{kLargeAnswers};
   std::shared_ptr<void> connection{};  // see Host::connect()
   std::shared_ptr<Backend> backend{};  // of its last call

@@ -12,9 +12,9 @@ using ClusterVersion = std::uint32_t;
 /// That of release 0.1.0, and of a state that has applied no Upgrade.
 inline constexpr ClusterVersion kFirstClusterVersion = 1;
 /// The newest one that this program can apply. It knows all earlier ones, too.
-inline constexpr ClusterVersion kMaxClusterVersion = 3;
+inline constexpr ClusterVersion kMaxClusterVersion = 4;
 
-// The version from which on each rule holds. Versions 1 and 2 are released: they get no new rule.
+// The version from which on each rule holds. Versions 1 to 3 are released: they get no new rule.
 inline constexpr ClusterVersion kScrubSkipsTexts = 2;   // of refusals, in sessions
 inline constexpr ClusterVersion kWritesCountBytes = 2;  // Limits::visited_bytes
 inline constexpr ClusterVersion kLeaseCheckpoints = 2;
@@ -22,5 +22,6 @@ inline constexpr ClusterVersion kLogStoresClaims = 2;     // storage/log_rows.h
 inline constexpr ClusterVersion kLargeDeletes = 3;        // limits_at()
 inline constexpr ClusterVersion kWritesSkipVersions = 3;  // RangeScan::skip_other_versions()
 inline constexpr ClusterVersion kValuesOnce = 3;          // encode_reference()
+inline constexpr ClusterVersion kRandomIds = 4;           // server/replica/cluster_id.h
 
 }  // namespace kv

@@ -584,26 +584,41 @@ Result<Position> adopt_rows(IncomingEngine& incoming) {
   return position;
 }
 
+Revision revision_after(const Position& from, std::uint64_t now_ms, std::uint64_t steps) {
+  static constexpr std::uint64_t kStartOf2026Ms = 1'767'225'600'000;
+  const auto microseconds = [](std::uint64_t ms) {
+    return (std::max(ms, kStartOf2026Ms) - kStartOf2026Ms) * 1000;
+  };
+  const std::uint64_t now = microseconds(now_ms), revision = from.revision.value;
+  // Zero if the state does not know its time, as one from etcd.
+  const std::uint64_t then = microseconds(std::max(from.time, from.compacted_time).milliseconds());
+  const std::uint64_t passed = then == 0 ? 0 : now - std::min(now, then);
+  // The time stands still while the leader has no agreed clock, so the revision may lead a little.
+  constexpr std::uint64_t kLead = 1'000'000;
+  const bool follows_clock = then == 0 ? revision < now : revision <= then + kLead && then < now;
+  return Revision(std::max(now, revision + passed + (follows_clock ? 0 : steps * kRevisionStep)));
+}
+
 Position next_generation(Position from, base::ClusterId cluster, std::string configuration,
-                         std::uint64_t generation) {
+                         std::uint64_t generation, std::uint64_t now_ms) {
   Position next = std::move(from);
   const std::uint64_t steps = generation == 0 ? 1 : generation - next.generation;
   CHECK(generation == 0 || generation > next.generation, "generations only rise");
   next.generation += steps;
   next.applied = next.applied + steps * kGenerationSpan;
   next.term = next.term + steps * kGenerationSpan;
-  next.revision = next.revision + steps * kGenerationSpan;
+  next.revision = revision_after(next, now_ms, steps);
   CHECK(generation_of(next.applied) == next.generation, "an index says its generation");
   // The revisions between the old generation's last one and this one do not exist, but readers of
   // the history rely on there being no gaps. So everything before the new generation counts as
-  // compacted.
+  // compacted. Nor is anything known of the time since the state's last entry.
   next.compacted = next.revision;
-  next.compacted_time = next.time;
+  next.compacted_time = std::max(HybridTime(next.time.value + 1), HybridTime(now_ms, 0));
   next.log_ordinal = base::Ordinal();
   next.configuration = std::move(configuration);
   base::Hasher chain;
   chain.add(next.hash.value).add(cluster.value).add(next.generation).add(next.applied.value);
-  next.hash = base::ChainHash{chain.add(next.term.value).value()};
+  next.hash = base::ChainHash{chain.add(next.term.value).add(next.revision.value).value()};
   return next;
 }
 

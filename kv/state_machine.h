@@ -45,21 +45,31 @@ struct StateSnapshot {
 /// before incoming.finish(). Errors: kCorrupt: the rows hold no position.
 base::Result<Position> adopt_rows(IncomingEngine& incoming);
 
-/// By how much index, term and revision rise when a new generation begins. No generation can use up
-/// so many, so nothing that an earlier one has given out (revisions, lock tokens) is given out
-/// again. It is a power of ten so that people can still read the last digits.
+/// By how much index and term rise when a new generation begins. No generation can use up so many.
+/// It is a power of ten so that people can still read the last digits.
 inline constexpr std::uint64_t kGenerationSpan = 1'000'000'000'000;
 /// The generation that an entry belongs to. The log stores it nowhere else.
 constexpr std::uint64_t generation_of(Index index) {
   return index.value / kGenerationSpan;
 }
 
+/// The revision at which a store goes on that is made from the state `from` when the clock shows
+/// `now_ms`. It is above all that `from`, or any other store made from it, has given out since.
+///
+/// That is the number of microseconds since 2026, because no store makes a million revisions a
+/// second. If the clock is behind `from`, or the revision was ahead of that number, the result is
+/// at least `steps` times kRevisionStep above it. The step is not taken otherwise: it would put the
+/// revision ahead of the clock, and a restore of an older file in the next minutes would then go
+/// below it.
+Revision revision_after(const Position& from, std::uint64_t now_ms, std::uint64_t steps = 1);
+inline constexpr std::uint64_t kRevisionStep = 1'000'000'000;
+
 /// The position at which the next generation of a state begins. A generation begins when a cluster
 /// is restored from a file, or recovered after a quorum was lost for good. The chain hash begins
-/// anew. It depends only on the arguments, so members that are restored from the same file agree on
-/// it. `generation`: its number, above that of `from`; 0 stands for the next one.
+/// anew. It depends on `now_ms`, so only one member may call this, and the others get a snapshot.
+/// `generation`: its number, above that of `from`; 0 stands for the next one.
 Position next_generation(Position from, base::ClusterId cluster, std::string configuration,
-                         std::uint64_t generation = 0);
+                         std::uint64_t generation, std::uint64_t now_ms);
 /// Writes the position into a state that no StateMachine has open. It is durable when this returns.
 /// Errors: kIo, kDiskFull.
 base::Status write_position(Engine& engine, const Position& position);

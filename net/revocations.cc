@@ -9,7 +9,7 @@ namespace net {
 namespace {
 
 constexpr char kCertificate[] = "certificate:", kMember[] = "member:";
-constexpr char kRestore[] = "restore:", kAdded[] = "added:";
+constexpr char kRestore[] = "restore:", kAdded[] = "added:", kCluster[] = "cluster:";
 
 /// A token may hold spaces, and a word may not.
 std::string digits_of_token(const std::string& token) {
@@ -102,6 +102,18 @@ void Revocations::remove_member(base::MemberId id) {
 }
 bool Revocations::has_member(base::MemberId id) const {
   return has(kMember + base::to_hex(id.value));
+}
+
+base::ClusterId Revocations::cluster() const {
+  std::uint64_t id = 0;
+  for (const std::string& word : words_)
+    if (word.starts_with(kCluster) && base::from_hex(word.substr(sizeof kCluster - 1), &id)) break;
+  return base::ClusterId(id);
+}
+void Revocations::set_cluster(base::ClusterId cluster) {
+  std::erase_if(words_, [](const std::string& word) { return word.starts_with(kCluster); });
+  if (cluster) add(kCluster + base::to_hex(cluster.value));
+  forget_old_members();
 }
 
 void Revocations::add_restore(base::ClusterId from, const std::string& token) {

@@ -1,8 +1,8 @@
 // Which certificates the members of a cluster refuse although they are valid: those that an
 // operator has revoked, and those of removed members. The Raft configuration stores this list as a
 // text. So every member has it, and knows it as soon as it starts. A restore keeps the list, and
-// notes in it which cluster it came from, since certificates go on naming that one. Plain data; any
-// thread.
+// notes in it which cluster it came from, since certificates go on naming that one. The list also
+// has the cluster's id, because each release preserves it there. Plain data; any thread.
 #pragma once
 
 #include <cstddef>
@@ -42,9 +42,14 @@ class Revocations {
   void remove_member(base::MemberId id);
   bool has_member(base::MemberId id) const;
 
-  /// The cluster `from` goes on with another token. Call remove_member() for its new members next.
+  /// The id that was drawn for the cluster. Zero: none was. Setting zero removes it.
+  base::ClusterId cluster() const;
+  void set_cluster(base::ClusterId cluster);
+
+  /// The cluster whose token has the hash `from` goes on with another token. Call remove_member()
+  /// for its new members next.
   void add_restore(base::ClusterId from, const std::string& token);
-  /// Whether the cluster once had this id, any number of restores ago.
+  /// Whether the cluster once had a token with this hash, any number of restores ago.
   bool descends_from(base::ClusterId cluster) const;
   /// Whether the member with this name was removed and has not come back, under any token that the
   /// cluster has had. `token` is that of today, and `certified` the one in its certificates.
@@ -58,8 +63,9 @@ class Revocations {
   std::size_t bounded_bytes() const;
   void forget_old_members();
 
-  /// Oldest first: "certificate:SERIAL", "member:ID", "restore:FROM:TOKEN", all in hex. After a
-  /// restore "added:ID" stands for each member; it outweighs a removal under an earlier token.
+  /// Oldest first: "certificate:SERIAL", "member:ID", "restore:FROM:TOKEN", "cluster:ID", all in
+  /// hex. After a restore "added:ID" stands for each member; it outweighs a removal under an
+  /// earlier token.
   std::vector<std::string> words_;
 };
 

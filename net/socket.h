@@ -16,6 +16,7 @@
 #include <asio/ip/tcp.hpp>
 #include <asio/steady_timer.hpp>
 
+#include "net/shown_certificate.h"
 #include "net/socket_faults.h"
 #include "net/tls.h"
 
@@ -103,6 +104,11 @@ class Socket : public std::enable_shared_from_this<Socket> {
   const Identity* other() const { return tls_ == nullptr ? nullptr : tls_->other(); }
   /// Whether it uses TLS, and the other side has shown no certificate.
   bool is_uncertified() const { return tls_ != nullptr && tls_->other() == nullptr; }
+  ShownCertificate shown_certificate() const {
+    const Identity* shown = other();
+    if (shown == nullptr) return {};
+    return {shown->serial, shown->is_member ? shown->name : ""};
+  }
   /// Closes the connection if the certificate of the other side is not accepted any more.
   void check_certificate();
   /// Why the two sides will never talk to each other, although they can connect: one does not

@@ -232,6 +232,8 @@ struct Message {
   /// possible (bounds.cc). Its owner sets it, and drops messages of another generation
   /// (server/replica/generation_fence.h).
   std::optional<std::uint64_t> generation = {};
+  /// The id of the sender's cluster; zero if it has none yet. The core does not use it either.
+  base::ClusterId cluster = {};
   MessageBody body;
 };
 

@@ -30,7 +30,7 @@
 # - send `Seen` with each `submit`;
 # - make a linearizable read with `Seen` after each new connection, before you go on with a watch or
 #   renew a lease there. Those calls have no `Seen`, and the id of the cluster is not enough, because
-#   a cluster that was wiped and started with its old token has the same id.
+#   `holdfast recover` keeps it.
 #
 # Finding the leader: reads and watches work at every member. Everything else that concerns the
 # cluster (sessions, writes, `members`, `moveLeader`, `leases`) must go to the leader. Other members
@@ -144,10 +144,11 @@ interface Holdfast {
   # `watch.from` set to `batch.revision` + 1, or to `batch.resume` if the batch has a code. A member
   # that is too busy to look for changes answers `unavailable` a second after `waitMs`.
 
-  identify @9 (token :Text, user :Text) -> (code :UInt16, detail :Text);
+  identify @9 (token :Text, user :Text, serial :Text, certifiedMember :Text) -> (code :UInt16, detail :Text);
   # Says who is at the other end of this connection. `token`: from `Call.logIn`. Any member knows it;
-  # one that has not applied the login yet waits for it. `user`: only for members, which make calls
-  # for their clients of etcd.
+  # one that has not applied the login yet waits for it. The other parameters are only for members, which
+  # forward calls of a client: its name, the serial number of its certificate, and the name in that
+  # certificate if it is a member's.
 }
 
 struct LeaseTime $Cxx.name("LeaseTimeMessage") {
@@ -272,8 +273,8 @@ struct MemberChange $Cxx.name("MemberChangeMessage") {
   #   the name has this directory, or none yet, nothing changes. Never forced. Since 0.4.0.
   #   The directory must answer the leader at `peerAddress`.
   # 9 unrevoke: takes the serial number `name` off the list of revoked certificates. Since 0.5.0.
-  # 10 found: the asked member founds a cluster with its --initial-cluster, which must have each name
-  #   in the comma-separated list `name`. It needs no leader. The outcome is ok once that member
+  # 10 found: the asked member founds a cluster with its --initial-cluster, which must have each member
+  #   that `name` lists as NAME=ID,… It needs no leader. The outcome is ok once that member
   #   leads, `cluster-exists` if one of them has data, and `unavailable` if one does not answer.
   name @1 :Text;           # of the member; except for `add`, also its id in 16 hex digits
   peerAddress @2 :Text;    # HOST:PORT for the other members; empty: unchanged
@@ -308,7 +309,7 @@ struct Read {
 
 struct Header $Cxx.name("HeaderMessage") {
   # Who answered, and from which state.
-  cluster @0 :UInt64;     # follows from the cluster's token; 0 in an answer that has no header
+  cluster @0 :UInt64;     # its id; 0 at a member without data, and in an answer without a header
   generation @1 :UInt64;  # counts how often the cluster was restored, or recovered by force
   member @2 :UInt64;
   revision @3 :UInt64;

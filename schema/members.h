@@ -64,7 +64,7 @@ struct MemberChange {
     kFinalize = 7,  // raises the cluster version to the newest one
     kClaim = 8,     // a new data directory asks for its place: kAdd, kReplace or nothing
     kUnrevoke = 9,  // undoes kRevoke
-    kFound = 10,    // founds a cluster, which must have the members in `name`, a list with commas
+    kFound = 10,    // founds a cluster, which must have those in `name`: NAME=ID,…
   };
   Kind kind = Kind::kList;
   std::string name;          // the member's name; its id in 16 hex digits will do, except for kAdd

@@ -3,6 +3,9 @@
 # their health. Clients never use it. A comment stands behind or below what it describes.
 #
 # raft/message.h has the same messages as C++ types. net/peer/codec.h translates between the two.
+# A field `cluster` is the hash of the cluster token, and `clusterId` the id of the sender's cluster
+# (server/replica/cluster_id.h). That is 0 if the sender has no data, or is of release 0.9.0.
+#
 # Only append: never reuse, retype or renumber a field.
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("schema");
@@ -14,7 +17,8 @@ interface Peer {
   # Delivers one Raft message. The RPC returns nothing: the reply is a message of its own, which the
   # receiver sends with its own `deliver`.
 
-  observe @1 (cluster :UInt64, from :UInt64, to :UInt64, checksum :UInt64, rows :Data) -> ();
+  observe @1 (cluster :UInt64, from :UInt64, to :UInt64, checksum :UInt64, rows :Data,
+              clusterId :UInt64) -> ();
   # Delivers what the sender sees of the other members. `rows`: an ObserverRows, serialized as one
   # Cap'n Proto message. `checksum`: the XXH3-64 of these bytes. The receiver uses it to find slow
   # and cut-off members. No vote and no commit depends on it.
@@ -31,7 +35,7 @@ interface Peer {
 
   identify @4 () -> (cluster :UInt64, member :UInt64, readsPacked :Bool, callee :PeerProcess,
                      refuses :UInt64, original :Text, quarantined :Bool, exchanges :Bool,
-                     generation :UInt64, generationChecksum :UInt64);
+                     generation :UInt64, generationChecksum :UInt64, clusterId :UInt64);
   # Asked first on a connection. The caller hangs up if it has not reached the member that it
   # wants, and can say why. A member that does not know this call is taken to be the right one.
   # With `readsPacked`, the caller may send packed frames (net/packed_frame.h), and then gets them, too.
@@ -159,6 +163,7 @@ struct Body {
     # From a follower whose clients read at this time (as KeyValue.time): the leader is asked to
     # write an entry with a later timestamp, since only then the answer is certain. Has no reply.
   }
+  clusterId @15 :UInt64;
 }
 struct RequestVote {
   preVote @0 :Bool;      # only asks whether the sender would win; nobody's term rises

@@ -318,12 +318,13 @@ int main(int argc, char** argv) {
   base::raise_open_files_limit();
   if (const auto exit_code = server::run_offline(argc, argv, getenv)) return *exit_code;
   const sigset_t signals = block_signals();
-  const server::CommandLine line = server::parse_command_line(argc, argv, getenv);
+  server::CommandLine line = server::parse_command_line(argc, argv, getenv);
   if (!line.config) {
     std::fputs(line.text.c_str(), line.exit_code == 0 ? stdout : stderr);
     return base::flush_output("holdfastd",
                               line.printed ? check_printed(*line.printed) : line.exit_code);
   }
   if (!line.config->certs.empty()) base::forbid_core_dumps();
+  line.config->join |= server::is_marked_as_waiting(line.config->data_dir);
   return run(*line.config, signals);
 }

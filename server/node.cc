@@ -14,6 +14,8 @@
 #include "server/door/door_thread.h"
 #include "server/process/certificates.h"
 #include "server/process/machine_limits.h"
+#include "server/process/preflight.h"
+#include "server/replica/cluster_id.h"
 #include "server/status/ack_flag_file.h"
 #include "server/status/journal_file.h"
 #include "server/status/shared.h"
@@ -49,9 +51,17 @@ net::peer::LinksOptions links_options(const Config& config, std::uint64_t seed) 
   return options;
 }
 
+/// The nonce of an opening is random.
+raft::Configuration first_configuration(const Config& config, const storage::LogStore& log) {
+  return with_new_id(initial_configuration(config.members), config.max_cluster_version,
+                     log.opening().nonce);
+}
+
 LoopOptions loop_options(const Config& config, const storage::LogStore& log,
-                         raft::Recovered recovered, kv::Position position, FaultPlane& faults) {
+                         raft::Recovered recovered, kv::Position position, FaultPlane& faults,
+                         std::optional<FenceMark> fenced) {
   LoopOptions options;
+  options.fenced = std::move(fenced);
   options.replica.cluster = config.cluster;
   options.replica.tick_ms = config.tick_ms();
   const storage::Shares shares = storage::shares_at(config.data_dir);
@@ -62,8 +72,13 @@ LoopOptions loop_options(const Config& config, const storage::LogStore& log,
   options.replica.pending_requests =
       config.protections.shedding ? AdmissionLimits().most_calls + 1000 : SIZE_MAX;
   options.replica.scrub_every_ms = config.scrub_ms;
-  options.replica.first_configuration = initial_configuration(config.members);
-  options.replica.cannot_found = why_certificate_cannot_found(config);
+  options.replica.first_configuration = first_configuration(config, log);
+  options.replica.awaits_restore = is_marked_as_waiting(config.data_dir);
+  options.observer.awaits_restore = options.replica.awaits_restore;
+  options.replica.cannot_found =
+      options.replica.awaits_restore
+          ? config.name + " waits for the member that `holdfast snapshot restore` has filled"
+          : why_certificate_cannot_found(config);
   options.replica.first_retention = kv::kFirstRetention;
   options.core = core_options(config, log.opening(), log.identity().incarnation);
   options.recovered = std::move(recovered);
@@ -81,7 +96,7 @@ LoopOptions loop_options(const Config& config, const storage::LogStore& log,
   return options;
 }
 
-DoorOptions door_options(const Shared& shared, const ReplayPoint& rights) {
+DoorOptions door_options(const Shared& shared, const ReplayPoint& rights, bool began_empty) {
   const Config& config = shared.config;
   const Protections& protections = config.protections;
   DoorOptions options;
@@ -92,6 +107,7 @@ DoorOptions door_options(const Shared& shared, const ReplayPoint& rights) {
   options.pipeline.managed_timeout_ms = config.etcd_timeout_ms();
   options.pipeline.has_ack_flag = has_ack_flag(shared.member_directory);
   options.pipeline.recovered_rights = rights;
+  options.pipeline.began_empty = began_empty;
   options.pipeline.admission.sheds = protections.shedding;
   if (!protections.ceiling) options.buffer_bytes = SIZE_MAX;
   options.pipeline.turns = protections.turns;
@@ -127,11 +143,11 @@ Status judge_certificates(const Config& config, const raft::Recovered& recovered
 }
 
 /// The status that clients see until the loop thread has published its first one.
-NodeStatus status_at_opening(base::MemberId self, const raft::Recovered& recovered,
+NodeStatus status_at_opening(const Config& config, const raft::Recovered& recovered,
                              const kv::Position& position) {
   NodeStatus status;
   if (recovered.quarantined) {
-    status.observer.conditions.push_back({health::ConditionKind::kQuarantined, self,
+    status.observer.conditions.push_back({health::ConditionKind::kQuarantined, config.self,
                                           base::MemberId(), recovered.quarantine_reason,
                                           base::boot_ms()});
   }
@@ -140,7 +156,10 @@ NodeStatus status_at_opening(base::MemberId self, const raft::Recovered& recover
   status.replica.core.quarantine_reason = recovered.quarantine_reason;
   // The apply thread may find damage before the loop thread has published anything.
   status.replica.core.configuration = storage::newest_configuration(recovered);
+  status.replica.cluster =
+      own_cluster_id(status.replica.core.configuration, position.applied, config.cluster);
   status.replica.core.first = recovered.first();
+  status.replica.core.last = recovered.marker.index + recovered.metas.size();
   status.replica.position = position;
   status.replica.last_write = ReplayPoint(recovered.entries, changes_data);
   return status;
@@ -171,6 +190,29 @@ Status convert_if_old(const storage::DataDirectoryOptions& directory, LogSink& l
   return Status::ok();
 }
 
+void log_opening(const Config& config, const storage::LogStore& log,
+                 const raft::Recovered& recovered, const kv::Position& position,
+                 const storage::MemoryBudget& memory, LogSink& lines) {
+  lines.write(recovered.quarantined ? LogLevel::kError : LogLevel::kInfo, "data directory opened",
+              {{"path", config.data_dir},
+               {"epoch", log.opening().epoch},
+               {"term", recovered.hard_state.term.value},
+               {"applied", recovered.applied.value},
+               {"cluster_version", std::uint64_t{log.cluster_version()}},
+               {"generation", position.generation},
+               {"memory_bytes", memory.bytes},
+               {"entries", std::uint64_t{recovered.metas.size()}},
+               {"quarantined", recovered.quarantined},
+               {"reason", recovered.quarantine_reason}});
+  if (!config.join || recovered.marker.index || !recovered.metas.empty() || recovered.quarantined)
+    return;
+  const std::string_view advice = is_marked_as_waiting(config.data_dir)
+                                      ? "start the member that the restore has filled"
+                                      : kAdviceIfEmpty;
+  lines.write(LogLevel::kWarn, "the data directory is empty, so this member waits",
+              {{"path", config.data_dir}, {"advice", std::string(advice)}});
+}
+
 /// `log` and `lines` outlive the result.
 auto upgrade_gate(const Config& config, storage::LogStore& log, LogSink& lines) {
   return [max = config.max_cluster_version, &log, &lines](kv::ClusterVersion version) {
@@ -191,7 +233,7 @@ class Node::Impl {
  public:
   Impl(const Config& config, LogSink& lines, End end, FaultPlane& faults,
        std::unique_ptr<storage::DataDirectory> directory, std::unique_ptr<kv::StateMachine> machine,
-       raft::Recovered recovered);
+       raft::Recovered recovered, std::optional<FenceMark> fenced);
 
   std::vector<Role> roles();
   Status wait_until_listening();
@@ -210,6 +252,7 @@ class Node::Impl {
   std::unique_ptr<storage::DataDirectory> directory_;
   const kv::Position position_;  // of the state when the directory was opened
   const ReplayPoint recovered_rights_;
+  const bool began_empty_;
   const base::Index recovered_last_;
   storage::StateGuard state_guard_;
   Shared shared_;
@@ -234,10 +277,12 @@ class Node::Impl {
 
 Node::Impl::Impl(const Config& config, LogSink& lines, End end, FaultPlane& faults,
                  std::unique_ptr<storage::DataDirectory> directory,
-                 std::unique_ptr<kv::StateMachine> machine, raft::Recovered recovered)
+                 std::unique_ptr<kv::StateMachine> machine, raft::Recovered recovered,
+                 std::optional<FenceMark> fenced)
     : directory_(std::move(directory)),
       position_(machine->position()),
       recovered_rights_(recovered.entries, changes_permissions),
+      began_empty_(begins_empty(recovered, config.self, directory_->log().identity().incarnation)),
       recovered_last_(recovered.marker.index.value + recovered.metas.size()),
       state_guard_(directory_->member_directory(),
                    config.allow_faults ? &faults.storage().state : nullptr,
@@ -249,7 +294,7 @@ Node::Impl::Impl(const Config& config, LogSink& lines, End end, FaultPlane& faul
                              storage::holds_only_usable_copy(core));
                    }),
       shared_(config, lines, faults, directory_->log(),
-              status_at_opening(config.self, recovered, position_), directory_->member_directory()),
+              status_at_opening(config, recovered, position_), directory_->member_directory()),
       journal_file_(directory_->member_directory() + "/journal", shared_.journal, lines),
       watchdog_(watchdog_options(config, std::move(end)), shared_.activities),
       log_(
@@ -265,12 +310,13 @@ Node::Impl::Impl(const Config& config, LogSink& lines, End end, FaultPlane& faul
           [this](auto events) { loop_.post(std::move(events)); },
           [this](const Status& status) { watchdog_.fatal(status); }, shared_.activities.disk, lines,
           shared_.space),
-      loop_(loop_options(config, directory_->log(), std::move(recovered), position_, faults),
+      loop_(loop_options(config, directory_->log(), std::move(recovered), position_, faults,
+                         std::move(fenced)),
             shared_,
             {log_, disk_, apply_,
              [this](std::vector<ClientAnswer> answers) { door_.answer(std::move(answers)); },
              [this](base::MemberId from, auto socket) { door_.take(from, std::move(socket)); }}),
-      door_(door_options(shared_, recovered_rights_), shared_,
+      door_(door_options(shared_, recovered_rights_, began_empty_), shared_,
             {{apply_, disk_},
              [this](std::vector<ClientRequest>&& requests, std::size_t size_bytes) {
                return loop_.try_request(std::move(requests), size_bytes);
@@ -437,29 +483,17 @@ Result<std::unique_ptr<Node>> Node::open(const Config& config, LogSink& lines, F
   machine->before_upgrade(upgrade_gate(config, directory.value()->log(), lines));
   auto recovered = storage::reconcile(
       directory.value()->log(), machine->position(),
-      config.join ? raft::Configuration() : initial_configuration(config.members));
+      config.join ? raft::Configuration() : first_configuration(config, directory.value()->log()));
   if (!recovered) return recovered.status();
   if (Status status = judge_certificates(config, recovered.value(), lines); !status.is_ok())
     return status;
-  lines.write(recovered->quarantined ? LogLevel::kError : LogLevel::kInfo, "data directory opened",
-              {{"path", config.data_dir},
-               {"epoch", directory.value()->log().opening().epoch},
-               {"term", recovered->hard_state.term.value},
-               {"applied", recovered->applied.value},
-               {"cluster_version", std::uint64_t{directory.value()->log().cluster_version()}},
-               {"generation", machine->position().generation},
-               {"memory_bytes", memory.bytes},
-               {"entries", std::uint64_t{recovered->metas.size()}},
-               {"quarantined", recovered->quarantined},
-               {"reason", recovered->quarantine_reason}});
-  if (config.join && !recovered->applied && recovered->metas.empty() && !recovered->quarantined &&
-      !recovered->marker.index) {
-    lines.write(LogLevel::kWarn, "the data directory is empty, so this member waits",
-                {{"path", config.data_dir}, {"advice", std::string(kAdviceIfEmpty)}});
-  }
-  return std::unique_ptr<Node>(new Node(
-      std::make_unique<Impl>(config, lines, std::move(end), faults, std::move(directory).value(),
-                             std::move(state->machine), std::move(recovered).value())));
+  auto fenced = read_fence(directory.value()->member_directory());
+  if (!fenced) return fenced.status();
+  log_opening(config, directory.value()->log(), recovered.value(), machine->position(), memory,
+              lines);
+  return std::unique_ptr<Node>(new Node(std::make_unique<Impl>(
+      config, lines, std::move(end), faults, std::move(directory).value(),
+      std::move(state->machine), std::move(recovered).value(), std::move(fenced).value())));
 }
 
 Node::Node(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "server/replica/cluster_id.h"
+
 namespace sim {
 namespace {
 
@@ -33,16 +35,21 @@ Cluster::Cluster(EventQueue& queue, Journal& journal, Checks& checks, const Opti
   for (std::size_t i = 0; i < options.nodes; ++i) {
     configuration.voters.push_back({first_id_of(i), {}});
   }
-  for (std::size_t i = 0; i < options.nodes; ++i) nodes_.push_back(make_node(i, configuration));
+  configuration =
+      server::with_new_id(std::move(configuration),
+                          options.upgrades ? options.old_program : kv::kMaxClusterVersion, seed);
+  for (std::size_t i = 0; i < options.nodes; ++i)
+    nodes_.push_back(make_node(i, configuration, checks_));
   if (options.claims) claim_places();
 }
 
 std::unique_ptr<Node> Cluster::make_node(std::size_t number,
-                                         const raft::Configuration& configuration) {
+                                         const raft::Configuration& configuration, Checks& checks) {
   NodeSurroundings surroundings;
   surroundings.queue = &queue_;
   surroundings.journal = &journal_;
-  surroundings.checks = &checks_;
+  surroundings.checks = &checks;
+  if (!nodes_.empty()) surroundings.of_token = node(0).identity().cluster;
   surroundings.network = &network_;
   surroundings.pipeline_of = [this](base::MemberId id) {
     Node& there = node(number_of(id));
@@ -107,13 +114,41 @@ bool Cluster::may_copy() {
 Node& Cluster::displace(std::size_t number, base::Incarnation incarnation, Time down) {
   const base::MemberId id = nodes_[number]->id();
   nodes_[number]->displace();
-  displaced_.emplace_back(number, std::move(nodes_[number]));
-  nodes_[number] = make_node(number, raft::Configuration());
+  std::unique_ptr<Node> next = make_node(number, raft::Configuration(), checks_);
+  displaced_.emplace_back(number, std::exchange(nodes_[number], std::move(next)));
   nodes_[number]->replace_disks(incarnation, id);
   nodes_[number]->succeed(*displaced_.back().second);
   nodes_[number]->disk().fsync = displaced_.back().second->disk().fsync;
   restart_after(number, down);
   return *displaced_.back().second;
+}
+
+void Cluster::unmount_volumes() {
+  raft::Configuration first;
+  for (std::size_t i = 0; i < size() && options_.mistakes.found_when_empty; ++i)
+    first.voters.push_back({first_id_of(i), {}});
+  checks_of_unmounted_.emplace(journal_, size());
+  for (std::size_t i = 0; i < size(); ++i) {
+    unmounted_.push_back(make_node(i, first, *checks_of_unmounted_));
+    if (node(i).id() != first_id_of(i))
+      unmounted_.back()->replace_disks(base::Incarnation(random_.next() | 1), node(i).id());
+  }
+  exchange_nodes();
+  journal_.count("all started on empty directories");
+}
+
+bool Cluster::mount_volumes() {
+  const bool stayed_empty = std::ranges::none_of(
+      nodes_, [](const auto& each) { return each->running() && each->summary().last; });
+  exchange_nodes();
+  return stayed_empty;
+}
+
+void Cluster::exchange_nodes() {
+  for (std::size_t i = 0; i < size(); ++i) {
+    crash(i, Crash::kKill, kSupervisor.draw(random_));
+    std::swap(nodes_[i], unmounted_[i]);
+  }
 }
 
 void Cluster::end_displaced(const std::function<bool(std::size_t number, const Node& node)>& ends) {

@@ -53,13 +53,20 @@ class Cluster {
   void end_displaced(const std::function<bool(std::size_t number, const Node& node)>& ends);
   /// Whether a displaced process of this node runs.
   bool has_twin(std::size_t number) const;
+  /// Kills all nodes, and starts them on empty directories. The checks of Raft do not see those
+  /// processes, but clients do.
+  void unmount_volumes();
+  /// Starts all nodes on their own directories again. Returns whether the empty ones stayed empty.
+  bool mount_volumes();
   /// Ends all faults of this node: its disks are healthy, and it is not paused.
   void heal(std::size_t number);
   /// Ends all faults of all nodes, clocks and links, and starts every node that does not run.
   void heal();
 
  private:
-  std::unique_ptr<Node> make_node(std::size_t number, const raft::Configuration& configuration);
+  std::unique_ptr<Node> make_node(std::size_t number, const raft::Configuration& configuration,
+                                  Checks& checks);
+  void exchange_nodes();
   void deliver(std::size_t to, raft::Message message);
   void claim_places();
   bool may_copy();
@@ -71,7 +78,9 @@ class Cluster {
   Checks& checks_;
   const Options& options_;
   base::Random random_;
+  std::optional<Checks> checks_of_unmounted_;
   Nodes nodes_;
+  Nodes unmounted_;  // those that exchange_nodes() has put aside
   /// Old processes whose number another node has now, with that number.
   std::vector<std::pair<std::size_t, std::unique_ptr<Node>>> displaced_;
   Time copied_span_ = 0;      // in which a message was last copied for a displaced process

@@ -9,6 +9,9 @@
 
 namespace sim {
 
+/// What a right wall clock shows when a run begins: a day in 2027.
+inline constexpr std::uint64_t kWallAtStartMs = 1'800'000'000'000;
+
 /// Microseconds since the start of the run.
 using Time = std::uint64_t;
 constexpr Time kMillisecond = 1000;

@@ -52,8 +52,8 @@ void Simulation::plan_ending() {
   if (options_.ending == Ending::kNone) return;
   base::Random random(seed_of_next(seed_));
   queue_.after(random.below(options_.fault_time), [this] {
-    inheritance_ =
-        options_.ending == Ending::kRecovery ? succession_.recover() : succession_.restore();
+    inheritance_ = options_.ending == Ending::kRecovery ? succession_.recover(now())
+                                                        : succession_.save_and_restore(now());
     if (!inheritance_) journal_.count("ending not possible now");
   });
 }
@@ -61,15 +61,31 @@ void Simulation::plan_ending() {
 /// Simulated time goes on: the next generation begins when the present one has ended.
 void Simulation::run_next_generation() {
   const std::uint64_t seed = seed_of_next(seed_);
-  journal_.line("the next generation begins");
   Options options = options_of_next(options_, seed);
   for (const auto& node : cluster_.nodes()) {
     options.inherits_true_time = options.inherits_true_time && node->kept_time();
   }
-  next_.reset(new Simulation(seed, std::move(options), queue_.now(), &*inheritance_));
-  journal_.hand_lines_of(next_->journal());
-  next_->run();
-  journal_.take_over(next_->journal());
+  const auto run_from = [&](Time start, const Inheritance& from) {
+    journal_.line("the next generation begins");
+    std::unique_ptr<Simulation> next(new Simulation(seed, options, start, &from));
+    journal_.hand_lines_of(next->journal());
+    next->run();
+    journal_.take_over(next->journal());
+    return next;
+  };
+  next_ = run_from(now(), *inheritance_);
+  if (options_.ending != Ending::kRestore || seed % 2 == 0 || journal_.violation()) return;
+  // The first restore was a mistake, so the same file is restored once more.
+  const Simulation* last = next_.get();
+  while (last->next_ != nullptr) last = last->next_.get();
+  const Inheritance again = succession_.restore(last->now());
+  // A restore has no clock to go by if the state's time is ahead of it (docs/limits.md).
+  if (last->options_.inherits_true_time &&
+      again.position.revision <= last->checks_.ledger().model().revision)
+    return journal_.violation("a second restore gives out revisions again");
+  journal_.count("restored from the same file twice");
+  options.ending = Ending::kNone;
+  run_from(last->now(), again);
 }
 
 }  // namespace sim

@@ -11,9 +11,6 @@
 namespace sim {
 namespace {
 
-constexpr std::uint64_t kWallAtStartMs = 1'700'000'000'000;
-constexpr base::ClusterId kCluster(0xc1);
-
 /// Whether the member must notice this loss. The newest batch may only have recorded that the log
 /// was cut. Then nothing is lost with it.
 Notice noticed_if(Loss how) {
@@ -45,8 +42,8 @@ Node::Node(std::size_t number, const Options& options, const raft::Configuration
       apply_behaviour_{options.apply_delay, options.install_delay, options.request_cost,
                        options.flushes_often} {
   apply_behaviour_.watched = (options.watched >> (number % 64) & 1) != 0;
-  log_disk_ = std::make_shared<storage::MemoryLogDisk>(
-      storage::Identity{kCluster, first_id_of(number), base::Incarnation(random_.next() | 1)});
+  log_disk_ = std::make_shared<storage::MemoryLogDisk>(storage::Identity{
+      surroundings_.of_token, first_id_of(number), base::Incarnation(random_.next() | 1)});
 }
 
 Node::~Node() = default;
@@ -142,6 +139,7 @@ void Node::make_process(std::unique_ptr<storage::MemoryLog> log,
                         std::unique_ptr<kv::StateMachine> machine, raft::Recovered recovered) {
   const kv::Position position = machine->position();
   const raft::Options core = core_options(log->opening());
+  const bool began_empty = server::begins_empty(recovered, core.self, core.incarnation);
   server::ReplicaOptions replica;
   replica.cluster = log_disk_->identity().cluster;
   replica.tick_ms = kTickMs;
@@ -165,7 +163,7 @@ void Node::make_process(std::unique_ptr<storage::MemoryLog> log,
       server::ReplicaPorts{process_->fenced_log.get(), process_->apply.get(),
                            process_->snapshots.get(), this, this, this});
   process_->summary = process_->replica->summary();
-  make_pipeline();
+  make_pipeline(began_empty);
   process_->apply->report_leases();
   if (!options_.observers) return;
   server::ObserverOptions observer;
@@ -180,8 +178,9 @@ void Node::make_process(std::unique_ptr<storage::MemoryLog> log,
   process_->fenced_log->measure(process_->observation->meter());
 }
 
-void Node::make_pipeline() {
+void Node::make_pipeline(bool began_empty) {
   server::PipelineOptions options;
+  options.began_empty = began_empty;
   options.self = id();
   options.managed_timeout_ms = static_cast<std::uint32_t>(options_.managed_timeout / kMillisecond);
   options.has_ack_flag = told_.ack_flag;

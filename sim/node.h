@@ -63,6 +63,7 @@ struct NodeSurroundings {
   EventQueue* queue = nullptr;
   Journal* journal = nullptr;
   Checks* checks = nullptr;
+  base::ClusterId of_token{0xc1};
   // For forwarded calls. Null: no process serves as this member.
   Network* network = nullptr;
   std::function<PipelineHost*(base::MemberId)> pipeline_of;
@@ -243,7 +244,7 @@ class Node : private server::Transport, private server::ClientPort, private serv
   raft::Options core_options(base::Opening opening);
   void make_process(std::unique_ptr<storage::MemoryLog> log,
                     std::unique_ptr<kv::StateMachine> machine, raft::Recovered recovered);
-  void make_pipeline();
+  void make_pipeline(bool began_empty);
   LogCompletions log_completions();
   ApplyCompletions apply_completions();
   SnapshotCompletions snapshot_completions();

@@ -127,6 +127,8 @@ static void draw_deployment(std::uint64_t seed, Options& options) {
   options.claims = claims.chance(2) || claims.chance(3);  // two of three: few seeds lose a disk
   options.copies = true;
   if (watches.chance(3)) options.watched = watches.next();
+  base::Random volumes(seed ^ 0x766f6c756d6573u);
+  if (volumes.chance(6)) options.late_volumes = volumes.between(200, 2000) * kMillisecond;
 }
 
 /// The disk thread may cut the log long after it was asked to, and an installation may take longer

@@ -86,6 +86,7 @@ struct Mistakes {
   bool skip_entry = false;         // node 0 leaves out one command when it applies
   bool retry_as_new = false;       // a client retries under a new sequence number
   bool ignore_quarantine = false;  // a node that lost data goes on as if it had not
+  bool found_when_empty = false;   // nodes whose volumes are late run with --join=false
   bool hear_copies = false;        // a copy of a running node is taken for its restart
 };
 
@@ -189,6 +190,9 @@ struct Options {
   bool upgrades = false;
   kv::ClusterVersion old_program = kv::kFirstClusterVersion;
 
+  /// Once the faults are healed, all nodes restart on empty directories, and get their volumes back
+  /// after this time. 0: they do not.
+  Time late_volumes = 0;
   Ending ending = Ending::kNone;
   std::uint64_t generation = 0;  // how many generations there were before
   /// No clock was wrong in any earlier generation. Otherwise the log may hold timestamps from the

@@ -71,6 +71,7 @@ class PipelineHost final : public server::SchedulerPort,
   /// `last`: when the message before it in the same mailbox arrives.
   void mail(Time& last, std::function<void()> work);
 
+  base::Status check_certificate(const server::Caller&) const override { return {}; }
   void flush_soon() override;
   void tick_soon() override {}
   server::Header header() const override;

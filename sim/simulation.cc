@@ -179,7 +179,7 @@ void Simulation::stands_still(const std::string& what) {
   journal_.count("majority lost");
   journal_.line("the cluster has lost its majority");
   if (options_.ending != Ending::kRecovery) return;
-  if (auto recovered = succession_.recover()) inheritance_ = std::move(recovered);
+  if (auto recovered = succession_.recover(now())) inheritance_ = std::move(recovered);
 }
 
 bool Simulation::has_read_after(Time time) const {
@@ -203,6 +203,19 @@ void Simulation::await_progress() {
     stands_still("no read is answered within the bound after the last fault");
 }
 
+/// Not while a loss is unrepaired: the members may have to remember what another one has lost.
+void Simulation::mount_volumes_late() {
+  for (std::size_t i = 0; i < cluster_.size(); ++i) {
+    const Node& node = cluster_.node(i);
+    if (!node.running() || node.lost_data() || node.lost_state() || cluster_.has_twin(i)) return;
+  }
+  cluster_.unmount_volumes();
+  run_until(now() + options_.late_volumes);
+  if (!cluster_.mount_volumes())
+    journal_.violation("members with empty directories have founded a cluster");
+  if (goes_on()) await_progress();
+}
+
 void Simulation::run() {
   start();
   run_until(began_ + options_.calm);
@@ -215,6 +228,7 @@ void Simulation::run() {
   nemesis_.heal_what_lasts();
   if (!options_.worlds.empty()) write_in_the_last_world();
   run_until(now() + kSecond / 2);
+  if (options_.late_volumes != 0 && goes_on()) mount_volumes_late();
   const Time enough = now() + 60 * kSecond + 20 * options_.write_time();
   while (goes_on() && workload_.history.size() < options_.operations_min && now() < enough) {
     run_until(std::max(now() + kStep, queue_.next_at()));

@@ -112,6 +112,7 @@ class Simulation {
   void seat_everybody();
   /// Draws the moment, while faults happen, from whose disks the next generation will begin.
   void plan_ending();
+  void mount_volumes_late();
   void run_next_generation();
 
   /// Says what is missing until all members agree; empty: nothing.

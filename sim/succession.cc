@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "server/replica/cluster_id.h"
 #include "storage/data_directory.h"
 #include "storage/snapshot_file.h"
 
@@ -20,10 +21,14 @@ T sound(base::Result<T> result) {
   return std::move(result).value();
 }
 
+std::uint64_t wall_ms_at(Time now) {
+  return kWallAtStartMs + now / kMillisecond;
+}
+
 /// Changes the model as kv::next_generation() changes a position.
 void go_on_at(const kv::Position& position, kv::Model& model) {
   model.revision = model.compacted = position.revision;
-  model.compacted_time = position.time;
+  model.compacted_time = position.compacted_time;
 }
 
 std::string save(kv::StateSnapshot frozen, const storage::Identity& identity) {
@@ -52,15 +57,15 @@ storage::SnapshotFile open_file(const std::string& bytes) {
 
 // ---- One survivor ----
 
-std::optional<Inheritance> Succession::recover() {
+std::optional<Inheritance> Succession::recover(Time now) {
   const std::size_t first = random_.below(cluster_.size());
   for (std::size_t i = 0; i < cluster_.size(); ++i) {
-    if (auto inheritance = recover_from((first + i) % cluster_.size())) return inheritance;
+    if (auto inheritance = recover_from((first + i) % cluster_.size(), now)) return inheritance;
   }
   return std::nullopt;
 }
 
-std::optional<Inheritance> Succession::recover_from(std::size_t number) {
+std::optional<Inheritance> Succession::recover_from(std::size_t number, Time now) {
   const Directory old = cluster_.node(number).directory_after_crash(random_);
   const auto log = sound(storage::MemoryLog::open(old.log, random_.next()));
   auto machine =
@@ -87,8 +92,8 @@ std::optional<Inheritance> Succession::recover_from(std::size_t number) {
   storage::Identity identity = log->identity();
   identity.incarnation = base::Incarnation(random_.next() | 1);
   Inheritance inheritance;
-  inheritance.position =
-      server::begin_alone(survivor.value(), applied, identity.incarnation, applied.generation + 1);
+  inheritance.position = server::begin_alone(survivor.value(), applied, identity.incarnation,
+                                             applied.generation + 1, wall_ms_at(now));
   inheritance.directories.resize(cluster_.size());
   inheritance.directories[number] = begin(identity, state, inheritance.position);
   inheritance.model = checks_.ledger().model_after(stood.applied, recovered.entries);
@@ -157,7 +162,7 @@ void Succession::check_kept(std::size_t survivor, const raft::Recovered& log) {
 
 // ---- A snapshot file ----
 
-std::optional<Inheritance> Succession::restore() {
+std::optional<Inheritance> Succession::save_and_restore(Time now) {
   std::optional<kv::StateSnapshot> frozen;
   storage::Identity of;
   const std::size_t first = random_.below(cluster_.size());
@@ -168,29 +173,38 @@ std::optional<Inheritance> Succession::restore() {
     if (frozen && is_left_behind(frozen->position.applied)) frozen.reset();
   }
   if (!frozen) return std::nullopt;
-  const std::string bytes = save(*std::move(frozen), of);
+  saved_model_ = checks_.ledger().model_after(frozen->position.applied, {});
+  saved_ = save(*std::move(frozen), of);
+  return restore(now);
+}
+
+Inheritance Succession::restore(Time now) {
+  storage::SnapshotFile file = open_file(saved_);
+  const kv::Position from = file.header().position;
+  const base::ClusterId cluster(file.header().cluster.value + 1);
+  const auto state = std::make_shared<storage::MemoryStateDisk>();
+  storage::MemoryEngine engine(state);
+  auto rows = sound(storage::load_snapshot_file(file, sound(engine.begin_install())));
+  CHECK(engine.install(std::move(rows)).is_ok());
 
   raft::Configuration members;
-  for (std::size_t i = 0; i < cluster_.size(); ++i) {
-    members.voters.push_back({next_id_after(cluster_.node(i).id()), {}});
-  }
-  std::sort(members.voters.begin(), members.voters.end(),
-            [](const raft::Member& a, const raft::Member& b) { return a.id < b.id; });
-  const base::ClusterId cluster(of.cluster.value + 1);
-  Inheritance inheritance;
-  for (std::size_t i = 0; i < cluster_.size(); ++i) {
-    storage::SnapshotFile file = open_file(bytes);
-    const auto state = std::make_shared<storage::MemoryStateDisk>();
-    storage::MemoryEngine engine(state);
-    auto rows = sound(storage::load_snapshot_file(file, sound(engine.begin_install())));
-    CHECK(engine.install(std::move(rows)).is_ok());
-    inheritance.position =
-        kv::next_generation(file.header().position, cluster, raft::encode(members));
-    const storage::Identity identity{cluster, next_id_after(cluster_.node(i).id()),
+  for (const auto& node : cluster_.nodes())
+    members.voters.push_back({next_id_after(node->id()), {}});
+  std::ranges::sort(members.voters, {}, &raft::Member::id);
+  members = server::with_new_id(std::move(members), from.cluster_version, random_.next());
+  Inheritance inheritance{
+      kv::next_generation(from, cluster, raft::encode(members), 0, wall_ms_at(now)),
+      *saved_model_,
+      {},
+      {}};
+  for (const auto& node : cluster_.nodes()) {
+    const storage::Identity identity{cluster, next_id_after(node->id()),
                                      base::Incarnation(random_.next() | 1)};
-    inheritance.directories.push_back(begin(identity, state, inheritance.position));
-    if (i == 0)
-      inheritance.model = checks_.ledger().model_after(file.header().position.applied, {});
+    inheritance.directories.push_back(
+        inheritance.directories.empty()
+            ? begin(identity, state, inheritance.position)
+            : Directory{std::make_shared<storage::MemoryLogDisk>(identity),
+                        std::make_shared<storage::MemoryStateDisk>()});
   }
   go_on_at(inheritance.position, inheritance.model);
   check_state(inheritance.directories[0], inheritance.model);

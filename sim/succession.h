@@ -40,13 +40,15 @@ class Succession {
   /// All members but one are lost at this moment, and `holdfast recover` runs on that one. Members
   /// are tried in a drawn order until one can go on. The present cluster is not changed. Returns
   /// nullopt if none can go on.
-  std::optional<Inheritance> recover();
-  /// A member saves a snapshot file now, and every member of a new cluster is restored from it.
+  std::optional<Inheritance> recover(Time now);
+  /// A member saves a snapshot file now, and a new cluster is restored from it.
   /// Returns nullopt if no member has anything to save.
-  std::optional<Inheritance> restore();
+  std::optional<Inheritance> save_and_restore(Time now);
+  /// Restores the first member of a new cluster from the file that was saved. The others are empty.
+  Inheritance restore(Time now);
 
  private:
-  std::optional<Inheritance> recover_from(std::size_t survivor);
+  std::optional<Inheritance> recover_from(std::size_t survivor, Time now);
   /// Gives the other nodes new, empty directories. One of them at most keeps its old directory, as
   /// a member that does not know of the new generation.
   void fill_up(Inheritance& inheritance, const server::Survivor& survivor);
@@ -65,6 +67,8 @@ class Succession {
   Journal& journal_;
   const kv::Limits limits_;
   base::Random random_;
+  std::string saved_;  // the snapshot file, and what it must hold
+  std::optional<kv::Model> saved_model_;
 };
 
 }  // namespace sim

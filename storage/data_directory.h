@@ -14,9 +14,11 @@
 //   AUDIT        restores and recoveries that a person has done here (new_directory.h)
 //   QUARANTINE   exists while the member is in quarantine (evidence.h)
 //   DIVERGED     a new program has failed a scrub (server/status/divergence.h)
+//   FENCED       a newer generation has fenced this member (server/process/fence_file.h)
 //   ACKS-AHEAD   the log may lack writes that were acknowledged (server/pipeline/ack_flag.h)
 //   reserve      takes up room on a volume that fills up (volume.h)
 //   journal      what happened in the last day, for people (server/status/journal_file.h)
+//   DIR/JOINS    beside member/: a restore has filled another member (server/process/preflight.h)
 //
 // These exist only for a while. A crash may leave them:
 //   DISCARD-LOG, DISCARD-STATE, SUSPECT-STATE, state.trial/   (discard.h)

@@ -28,10 +28,6 @@ std::optional<std::string> why_impossible(const kv::Position& position) {
   if (!position.term || position.term.value < begin) {
     return at + " of term " + number(position.term.value);
   }
-  // The revision has no upper bound here: an entry that ends many leases raises it once for each.
-  if (position.revision.value < begin) {
-    return at + " with revision " + number(position.revision.value);
-  }
   if (!position.configuration.empty() && !raft::decode_configuration(position.configuration)) {
     return "its configuration of the cluster cannot be decoded";
   }

@@ -208,7 +208,7 @@ struct BodyWords {
   kj::ArrayPtr<const capnp::word> words;
 };
 
-std::optional<raft::MessageBody> read_body(capnp::Data::Reader bytes) {
+std::optional<raft::MessageBody> read_body(capnp::Data::Reader bytes, base::ClusterId* cluster) {
   if (bytes.size() % sizeof(capnp::word) != 0) return {};
   const BodyWords body(bytes);
   capnp::ReaderOptions options;
@@ -216,7 +216,9 @@ std::optional<raft::MessageBody> read_body(capnp::Data::Reader bytes) {
   // messages claim to be large.
   options.traversalLimitInWords = body.words.size();
   capnp::FlatArrayMessageReader reader(body.words, options);
-  return read(reader.getRoot<schema::Body>());
+  const auto root = reader.getRoot<schema::Body>();
+  *cluster = base::ClusterId(root.getClusterId());
+  return read(root);
 }
 
 base::Result<raft::Message> decode_checked(schema::Envelope::Reader from, base::ClusterId cluster,
@@ -236,9 +238,9 @@ base::Result<raft::Message> decode_checked(schema::Envelope::Reader from, base::
     return Status(Code::kWrongMember, "a message from " + base::to_hex(from.getFrom()) + " to " +
                                           base::to_hex(from.getTo()));
   }
-  auto body = read_body(from.getBody());
-  if (!body) return Status(Code::kCorrupt, "a peer's message has an unknown body");
   raft::Message message;
+  auto body = read_body(from.getBody(), &message.cluster);
+  if (!body) return Status(Code::kCorrupt, "a peer's message has an unknown body");
   message.from = base::MemberId(from.getFrom());
   message.to = self;
   message.incarnation = base::Incarnation(from.getIncarnation());

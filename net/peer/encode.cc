@@ -202,14 +202,16 @@ std::size_t body_words(const raft::MessageBody& body) {
 
 /// Builds the body where it will lie in the envelope, which saves a copy. The body is a whole Cap'n
 /// Proto message: a table of one word for its single segment, then the segment.
-void write_body(const raft::MessageBody& body, schema::Envelope::Builder to) {
-  const std::size_t most = body_words(body);
+void write_body(const raft::Message& message, schema::Envelope::Builder to) {
+  const std::size_t most = body_words(message.body);
   auto orphan = capnp::Orphanage::getForMessageContaining(to).newOrphan<capnp::Data>(
       static_cast<kj::uint>((1 + most) * sizeof(capnp::word)));
   kj::byte* table = orphan.get().begin();
   capnp::FlatMessageBuilder builder(
       kj::arrayPtr(reinterpret_cast<capnp::word*>(table + sizeof(capnp::word)), most));
-  std::visit(Writer{builder.initRoot<schema::Body>()}, body);
+  auto root = builder.initRoot<schema::Body>();
+  root.setClusterId(message.cluster.value);
+  std::visit(Writer{root}, message.body);
   const std::size_t used = builder.getSegmentsForOutput()[0].size();
   for (int i = 0; i < 4; ++i) table[4 + i] = static_cast<kj::byte>(used >> (8 * i));
   orphan.truncate(static_cast<kj::uint>((1 + used) * sizeof(capnp::word)));
@@ -274,7 +276,7 @@ void encode(const raft::Message& message, base::ClusterId cluster, schema::Envel
   to.setLane(static_cast<std::uint8_t>(raft::lane_of(message)));
   to.setTerm(message.term.value);
   to.setGeneration(message.generation ? *message.generation + 1 : 0);
-  write_body(message.body, to);
+  write_body(message, to);
   to.setChecksum(checksum(to.asReader()));
 }
 

@@ -14,8 +14,7 @@ namespace {
 Identified read_answer(schema::Peer::IdentifyResults::Reader answer, const LinksOptions& own,
                        base::MemberId peer) {
   if (answer.getCluster() != own.cluster.value) {
-    return {"it belongs to another cluster (cluster id " + base::to_hex(answer.getCluster()) +
-            ", not " + base::to_hex(own.cluster.value) + "): compare --cluster-token"};
+    return {"it belongs to another cluster, which has another token: compare --cluster-token"};
   }
   if (answer.getMember() != peer.value) {
     return {"another member answers there (id " + base::to_hex(answer.getMember()) +
@@ -24,6 +23,7 @@ Identified read_answer(schema::Peer::IdentifyResults::Reader answer, const Links
   if (says_copy(answer.getCallee())) return {kCopyAnswers};
   Identified found{"", read_process(answer.getCallee()), answer.getReadsPacked(),
                    answer.getQuarantined(), answer.getExchanges()};
+  found.cluster = base::ClusterId(answer.getClusterId());
   constexpr std::size_t kAddressBytes = 300;
   if (own.process.nonce != 0 && answer.getRefuses() == own.process.nonce)
     found.original = base::printable(base::excerpt(answer.getOriginal().cStr(), kAddressBytes));

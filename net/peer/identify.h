@@ -26,6 +26,7 @@ struct Identified {
   /// Of its data. Nothing: it has none, is of an older release, or the answer was damaged.
   std::optional<std::uint64_t> generation{};
   bool is_on_detour = false;  // it answers elsewhere than its stored address leads
+  base::ClusterId cluster{};  // zero: it has none, or does not tell
 };
 
 /// A newer generation stops the caller, so a flipped bit must not make one.

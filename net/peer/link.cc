@@ -277,14 +277,15 @@ bool Link::send(const raft::Message& message, bool takes_reply) {
   return true;
 }
 
-bool Link::send_rows(const std::string& rows) {
+bool Link::send_rows(const std::string& rows, base::ClusterId cluster) {
   if (!has_room(rows.size() + kCallBytes)) return false;
-  constexpr std::size_t kFieldWords = 8;
+  constexpr std::size_t kFieldWords = 9;
   auto request = KJ_ASSERT_NONNULL(client_).observeRequest(
       capnp::MessageSize{rows.size() / sizeof(capnp::word) + kFieldWords, 0});
   request.setCluster(options_.cluster.value);
   request.setFrom(options_.self.value);
   request.setTo(peer_.id.value);
+  request.setClusterId(cluster.value);
   request.setChecksum(rows_checksum(rows));
   request.setRows(kj::arrayPtr(reinterpret_cast<const kj::byte*>(rows.data()), rows.size()));
   await(request.send().ignoreResult(), rows.size() + kCallBytes);

@@ -59,7 +59,7 @@ class Link : private kj::TaskSet::ErrorHandler {
   /// With `takes_reply` it uses Peer.exchange, if the peer has identified itself and offers that.
   bool send(const raft::Message& message, bool takes_reply);
   /// Like send(), for the rows of Links::send_rows().
-  bool send_rows(const std::string& rows);
+  bool send_rows(const std::string& rows, base::ClusterId cluster);
   /// Tells the peer where this member can be reached, if there is a connection.
   /// Also asks again who answers, until the peer has told its generation.
   void introduce();

@@ -86,7 +86,7 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     CHECK(rows.size() <= kRowsBytes);
     const auto found = peers_.find(to);
     if (found == peers_.end()) return;
-    const bool sent = found->second.liveness->send_rows(rows);
+    const bool sent = found->second.liveness->send_rows(rows, callbacks_.cluster());
     ++(sent ? found->second.counters.sent : found->second.counters.dropped);
   }
 
@@ -155,7 +155,8 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     const auto found = peers_.find(base::MemberId(observed.getFrom()));
     if (found == peers_.end()) return void(++strangers_);
     const bool meant = observed.getCluster() == options_.cluster.value &&
-                       observed.getTo() == options_.self.value && rows.size() <= kRowsBytes;
+                       observed.getTo() == options_.self.value && rows.size() <= kRowsBytes &&
+                       !is_other_cluster(base::ClusterId(observed.getClusterId()));
     if (!meant || observed.getChecksum() != rows_checksum({rows.begin(), rows.size()})) {
       ++found->second.counters.refused;
       return;
@@ -311,7 +312,14 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
                     base::boot_ms() < peer->displaced_until_ms;
            });
   }
+  bool is_other_cluster(base::ClusterId theirs) const {
+    return theirs && callbacks_.cluster() && theirs != callbacks_.cluster();
+  }
   std::string vet(base::MemberId id, const Identified& found) {
+    if (is_other_cluster(found.cluster)) {
+      return "it belongs to another cluster, " + base::to_hex(found.cluster.value) +
+             ", which was founded or restored with the same token: check its data directory";
+    }
     if (original_.empty() && !found.original.empty()) {
       original_ = found.original;
       for (auto& [other, peer] : peers_) peer.redial();
@@ -451,6 +459,7 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
       results.setQuarantined(links_.callbacks_.is_quarantined());
       if (inflow_->is_refused) results.setRefuses(inflow_->process.nonce);
       results.setExchanges(true);
+      results.setClusterId(links_.callbacks_.cluster().value);
       if (const auto generation = links_.callbacks_.generation()) {
         results.setGeneration(*generation);
         results.setGenerationChecksum(generation_checksum(links_.options_.self, *generation));

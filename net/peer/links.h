@@ -88,7 +88,7 @@ struct Reach {
 ///   this member does not know yet.
 /// - Nothing is taken from a second process of a peer while the first one answers
 ///   (raft/copy_fence.h). A process that is refused in this way has no link from then on.
-/// - There is no link to a peer that tells a newer generation.
+/// - There is no link to a peer that tells a newer generation, or the id of another cluster.
 /// - After each link_up of a peer there is one link_down, unless set_peers() removes the link.
 class Links {
  public:
@@ -112,6 +112,8 @@ class Links {
     /// A member has connected to forward calls of its clients (forwarding.h).
     std::function<void(base::MemberId from, std::shared_ptr<DetachedSocket>)> forwarding = {};
     std::function<bool()> is_quarantined = [] { return false; };
+    /// The id of this member's cluster. Zero: it has none yet. LinksOptions has the token's hash.
+    std::function<base::ClusterId()> cluster = [] { return base::ClusterId(); };
     /// The generation of this member's data. Nothing: it has none.
     std::function<std::optional<std::uint64_t>()> generation = [] { return std::nullopt; };
     /// A peer has answered with a newer generation, at the address of set_peers().

@@ -48,6 +48,7 @@ struct ObserverOptions {
   ConditionLimits limits = {};
   // As in Config.
   bool auto_join = false;
+  bool awaits_restore = false;
   std::uint32_t election_ms = health::Timeouts().election_ms;
   double phi_threshold = health::kDefaultPhiThreshold;
 };

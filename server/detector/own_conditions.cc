@@ -29,6 +29,10 @@ std::string why_no_member(const raft::CoreStatus& core, const SelfReading& readi
            ". Stop this one. If the volume has moved here, end the other process, and then restart "
            "this one. For a restore drill, restore a snapshot with a new cluster token";
   }
+  if (reading.awaits_restore && core.configuration.voters.empty() && !core.unknown_directory) {
+    return "it waits for the member that `holdfast snapshot restore` has filled, whose name sorts "
+           "first. Restore that one or mount its volume, and start all members";
+  }
   const bool is_outside =
       core.configuration.voters.empty() || core.unknown_directory || core.removed;
   // After a restart, nothing else shows that a removed member once had its place.

@@ -46,6 +46,7 @@ struct SelfReading {
   std::string hung_call;    // which call to the disk does not return
   std::string original;     // where the member answers of which this process is a copy
   bool auto_join = false;
+  bool awaits_restore = false;
   std::optional<health::Stage> slow_stage, all_slow_stage;
 };
 

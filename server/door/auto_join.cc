@@ -26,7 +26,10 @@ class Claimant {
     }
     return client_->members().then([this](client::Outcome&& listed) {
       if (!listed.status.is_ok()) return look_later(listed.status);
-      if (listed.header.cluster != shared_.config.cluster) {
+      const auto has_our_token = [this](const client::Member& each) {
+        return each.id == member_id_of(shared_.config.cluster_token, each.name);
+      };
+      if (!std::ranges::any_of(listed.members, has_our_token)) {
         return look_later({base::Code::kInvalidArgument,
                            "the others belong to another cluster: compare --cluster-token"});
       }

@@ -11,6 +11,7 @@
 #include "net/password.h"
 #include "schema/members_codec.h"
 #include "server/door/open_call.h"
+#include "server/door/published_status.h"
 #include "server/door/submit.h"
 #include "server/door/wire.h"
 #include "server/pipeline/call_rights.h"
@@ -23,14 +24,6 @@ using base::Result;
 using base::Status;
 
 namespace {
-
-kj::Promise<Status> fresh_rights(Pipeline& pipeline) {
-  auto pair = kj::newPromiseAndFulfiller<Status>();
-  auto fulfiller = std::make_shared<kj::Own<kj::PromiseFulfiller<Status>>>(kj::mv(pair.fulfiller));
-  pipeline.with_fresh_rights(
-      [fulfiller](const Status& told) { (*fulfiller)->fulfill(Status(told)); });
-  return kj::mv(pair.promise);
-}
 
 std::string audited_fault(schema::Holdfast::FaultParams::Reader fault) {
   const std::string name = fault.getName();
@@ -110,8 +103,11 @@ class ClientDoor::Capability final : public Cancellable<schema::Holdfast> {
     const Needs needs =
         is_events(method) && caller_->uncertified ? Needs::kUser : kMethodRights[method].needs;
     const bool by_rights = needs != Needs::kNothing || is_events(method);
-    if (may(needs).is_ok() && !(by_rights && door().pipeline.rights_may_be_lost(caller_->author)))
-      return Cancellable::dispatchCall(interface, method, context);
+    // Faults must be set and cleared at an empty member, too.
+    const bool doubts = needs == Needs::kFaults
+                            ? door().pipeline.restart_has_lost_rights(caller_->author)
+                            : by_rights && door().pipeline.rights_may_be_lost(caller_->author);
+    if (may(needs).is_ok() && !doubts) return Cancellable::dispatchCall(interface, method, context);
     auto asked =
         fresh_rights(door().pipeline)
             .then([this, interface, method, context,
@@ -138,6 +134,12 @@ class ClientDoor::Capability final : public Cancellable<schema::Holdfast> {
   kj::Promise<void> identify(IdentifyContext context) override {
     const std::string user = context.getParams().getUser();
     const std::string token = context.getParams().getToken();
+    if (context.getParams().hasSerial() && caller_->is_member) {
+      Caller known = *caller_;
+      known.is_follower = true;
+      known.forwarded = {context.getParams().getSerial(), context.getParams().getCertifiedMember()};
+      caller_ = std::make_shared<const Caller>(std::move(known));
+    }
     // At once, since the probe does not wait for the answer. Hashes take the same time to compare,
     // however much of the token is right.
     if (net::hash_token(token) == net::hash_token(door().shared.own_token)) {
@@ -201,11 +203,11 @@ class ClientDoor::Capability final : public Cancellable<schema::Holdfast> {
   }
   kj::Promise<void> watch(WatchContext context) override {
     require_client();
-    return door().watches.open(context, caller_->author);
+    return door().watches.open(context, caller_);
   }
   kj::Promise<void> events(EventsContext context) override {
     require_client();
-    return calls_->wrap(door().watches.events(context, caller_->author));
+    return calls_->wrap(door().watches.events(context, caller_));
   }
 
  private:
@@ -216,7 +218,8 @@ class ClientDoor::Capability final : public Cancellable<schema::Holdfast> {
   Status may(Needs needs) const {
     if (needs == Needs::kNothing) return Status::ok();
     const RightsBoard::Copy rights = door().shared.rights.read();
-    const Status admitted = check_uncertified(*rights, *caller_);
+    Status admitted = check_uncertified(*rights, *caller_);
+    if (admitted.is_ok()) admitted = PublishedStatus(door().shared).check_certificate(*caller_);
     return admitted.is_ok() ? check(*rights, caller_->author, needs) : admitted;
   }
   void audit_fault(schema::Holdfast::FaultParams::Reader fault, const Status& outcome) const {

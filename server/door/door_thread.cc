@@ -182,7 +182,9 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
   }
   /// A certificate of a member names no user.
   static Caller caller_of(net::Socket& socket) {
-    Caller caller{.address = socket.remote_address(), .uncertified = socket.is_uncertified()};
+    Caller caller{.address = socket.remote_address(),
+                  .uncertified = socket.is_uncertified(),
+                  .certificate = socket.shown_certificate()};
     const net::Identity* other = socket.other();
     caller.is_member = other != nullptr && other->is_member;
     if (other != nullptr && !other->is_member) caller.author.user = other->name;
@@ -215,7 +217,9 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
     }
     sockets_.push_back(socket);
     const auto calls = std::make_shared<kj::Canceler>();
-    auto client = client_->connect(std::move(become), calls, caller_of(*socket));
+    Caller caller = caller_of(*socket);
+    caller.is_follower = become == nullptr;
+    auto client = client_->connect(std::move(become), calls, std::move(caller));
     connections_.add(
         net::serve_rpc(loop_, std::move(socket), kj::mv(client), options_.connection)
             .attach(kj::defer([calls] { calls->cancel("the connection has ended"); })));

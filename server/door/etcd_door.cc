@@ -37,7 +37,6 @@ etcd::PortOptions port_options(const Config& config, net::LinkFaults& faults,
       .listen = config.listen_etcd,
       .address = config.etcd_address(),
       .endpoint = net::Address{everywhere ? "127.0.0.1" : host, client_port}.to_string(),
-      .cluster = config.cluster,
       .member = config.self,
       .cluster_token = config.cluster_token,
       .time_scale = config.time_scale,
@@ -79,6 +78,7 @@ etcd::MemberView EtcdDoor::view() const {
           .awaits_data = status->replica.core.awaits_data,
           .is_copy = status->is_copy,
           .fenced = status->replica.fenced,
+          .cluster = status->replica.cluster,
           .term = status->replica.core.term,
           .revision = status->replica.position.revision,
           .db_bytes = db_bytes(parts_.shared),
@@ -114,7 +114,8 @@ std::unique_ptr<etcd::Store> EtcdDoor::open(const etcd::Login& login,
   Caller caller{.author = {.user = login.token.empty() ? login.user : ""},
                 .address = login.address,
                 .connection = std::static_pointer_cast<Connection>(connection),
-                .uncertified = login.uncertified};
+                .uncertified = login.uncertified,
+                .certificate = login.certificate};
   return make_etcd_store(loop_.timer(), clients_, std::move(caller), login.token);
 }
 

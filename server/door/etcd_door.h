@@ -22,6 +22,9 @@ class EtcdDoor final : private etcd::Host {
   std::vector<client::Member> members() const override;
   bool was_removed(base::MemberId member) const override;
   std::string removed_member_at(const client::Member& member) const override;
+  bool may_check_rights() const override {
+    return checks_rights() || parts_.pipeline.rights_may_be_lost({});
+  }
   bool checks_rights() const override { return parts_.shared.rights.read()->enabled; }
   std::string forwarding_error() const override {
     const std::string error = parts_.host.forwarder().error();

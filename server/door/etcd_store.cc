@@ -109,7 +109,7 @@ class PipelineStore final : public etcd::Store {
     });
   }
   std::unique_ptr<etcd::WatchFeed> watch(etcd::WatchSink& sink) override {
-    return clients_.parts().watches.open(sink, caller_->author);
+    return clients_.parts().watches.open(sink, caller_);
   }
   kj::Promise<client::MemberApi> client_api() override {
     return identify().then([this](base::Status&&) {

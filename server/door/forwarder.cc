@@ -19,17 +19,30 @@ constexpr std::uint64_t kCheckAgainMs = 200;
 /// A failure that lasts so long is no failover.
 constexpr std::uint64_t kErrorAfterMs = 2000;
 
+/// Whose call the leader is to take this for. A login needs no user, and that of one caller must
+/// not be taken for all of its machine. The pipeline's own calls serve each certificate of their
+/// user.
+Caller forwarded_as(const Call& call) {
+  Caller caller = *call.caller;
+  if (call.is<LogInRequest>()) caller.author = {};
+  if (call.own) caller.certificate = {};
+  return caller;
+}
+
 std::string name_of(const Call& call) {
   const Caller& caller = *call.caller;
-  if (call.is<LogInRequest>()) return "machine " + host_of(caller);
-  const std::string lane = call.is<LeasesRequest>() ? "leases " : "";
-  if (!caller.token.empty()) return lane + "token " + caller.token;
-  return caller.author.user.empty() ? lane : lane + "user " + caller.author.user;
+  const std::string serial = call.own ? "" : caller.certificate.serial;
+  const std::string lane = (call.is<LeasesRequest>() ? "leases " : "") + serial;
+  if (call.is<LogInRequest>()) return lane + " machine " + host_of(caller);
+  if (!caller.token.empty()) return lane + " token " + caller.token;
+  return caller.author.user.empty() ? lane : lane + " user " + caller.author.user;
 }
 
 client::IdentityPtr identity_of(const Caller& caller) {
-  if (caller.author.user.empty()) return nullptr;
+  if (caller.author.user.empty() && caller.certificate.serial.empty()) return nullptr;
   auto identity = std::make_shared<client::Identity>();
+  identity->forwarded = caller.certificate;
+  if (caller.author.user.empty()) return identity;
   identity->token = caller.token;
   if (caller.token.empty()) identity->speaks_for = caller.author.user;
   return identity;
@@ -79,14 +92,14 @@ void Forwarder::find_routes() {
 }
 
 /// Null if the leader has no known address, or there are too many connections.
-LeaderConnection* Forwarder::connection(const std::string& name, const Caller& caller) {
+LeaderConnection* Forwarder::connection(const std::string& name, const Call* call) {
   if (const auto found = connections_.find(name); found != connections_.end())
     return found->second.get();
   find_routes();
   if (routes_.empty() || connections_.size() >= kMaxConnections) return nullptr;
   auto made = std::make_unique<LeaderConnection>(
-      loop_, shared_, routes_.front(), identity_of(caller), patience_ms_,
-      [this, &report = reports_[leader_]](std::uint64_t attempt, Answer&& answer) {
+      loop_, shared_, routes_.front(), call == nullptr ? nullptr : identity_of(forwarded_as(*call)),
+      patience_ms_, [this, &report = reports_[leader_]](std::uint64_t attempt, Answer&& answer) {
         report.answered += answer.status.is_ok();
         report.refused += answer.status.code() == Code::kOverloaded;
         answered_(attempt, std::move(answer));
@@ -97,11 +110,10 @@ LeaderConnection* Forwarder::connection(const std::string& name, const Caller& c
 LeaderConnection* Forwarder::connection_for(const Call& call) {
   constexpr std::size_t kBacklogBytes = 16 << 10;
   const std::string name = name_of(call);
-  // A login needs no identity, and that of one caller must not be taken for all of its machine.
-  LeaderConnection* shared = connection(name, call.is<LogInRequest>() ? Caller() : *call.caller);
+  LeaderConnection* shared = connection(name, &call);
   if (shared == nullptr || !call.is<ReadRequest>() || shared->in_flight_bytes() < kBacklogBytes)
     return shared;
-  LeaderConnection* own = connection("reads " + name, *call.caller);
+  LeaderConnection* own = connection("reads " + name, &call);
   return own != nullptr ? own : shared;
 }
 
@@ -137,7 +149,7 @@ void Forwarder::tick(std::uint64_t now_ms) {
   follow(leader);
   if (checks_ && leader && leader != shared_.config.self && now_ms >= next_check_ms_) {
     next_check_ms_ = now_ms + kCheckAgainMs;
-    (void)connection("", {});
+    (void)connection("", nullptr);
   }
   const std::uint64_t idle_ms = connections_.size() >= kMaxConnections ? 0 : kIdleMs;
   bool any_is_open = false;

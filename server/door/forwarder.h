@@ -46,7 +46,7 @@ class Forwarder final : public LeaderPort {
 
   void follow(base::MemberId leader);
   void find_routes();
-  LeaderConnection* connection(const std::string& name, const Caller& caller);
+  LeaderConnection* connection(const std::string& name, const Call* call);
   LeaderConnection* connection_for(const Call& call);
   void note_closed(const LeaderConnection& closed, std::uint64_t now_ms);
 

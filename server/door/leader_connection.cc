@@ -128,7 +128,7 @@ kj::Promise<void> LeaderConnection::ping(client::MemberApi leader) {
   request.setBrief(true);
   return request.send().then([this, asked_ms = base::boot_ms()](auto&& reply) {
     const Header header = schema::read(reply.getStatus().getHeader());
-    if (header.cluster != shared_.config.cluster || header.member != route_.leader)
+    if (header.cluster != header_of(shared_).cluster || header.member != route_.leader)
       kj::throwFatalException(KJ_EXCEPTION(FAILED, "another member answers there"));
     pings_ = false;
     heard_ms_ = base::boot_ms();

@@ -56,6 +56,7 @@ PipelineHost::PipelineHost(net::Loop& loop, const PipelineOptions& options, Shar
                  .passwords = threads_.passwords,
                  .reader = threads_.reader},
                 counters),
+      identities_(loop.timer(), pipeline_),
       tasks_(*this) {}
 
 void PipelineHost::tick(std::uint64_t now_ms) {

@@ -37,7 +37,7 @@ class PipelineHost final : private SchedulerPort,
 
   /// As Pipeline::tick().
   void tick(std::uint64_t now_ms);
-  bool is_idle() const { return pipeline_.is_idle() && identities_.is_idle(); }
+  bool is_idle() const { return pipeline_.is_idle(); }
 
   Pipeline& pipeline() { return pipeline_; }
   Identities& identities() { return identities_; }
@@ -81,7 +81,7 @@ class PipelineHost final : private SchedulerPort,
   FailedLogins failed_logins_{shared_.lines};
   Forwarder forwarder_;
   Pipeline pipeline_;
-  Identities identities_{shared_, pipeline_};
+  Identities identities_;
   kj::TaskSet tasks_;  // last, so that its tasks go before what they use
 };
 

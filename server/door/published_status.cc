@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "net/revocations.h"
+#include "net/tls.h"
+
 namespace server {
 namespace {
 
@@ -31,8 +34,8 @@ Header header_of(const Shared& shared) {
 
 Header header_of(const Shared& shared, const kv::Position& position) {
   const auto status = shared.board.read();
-  return {.cluster = shared.config.cluster,
-          .generation = position.generation,
+  return {.cluster = status->replica.cluster,
+          .generation = generation_of(position, status->replica.core),
           .member = shared.config.self,
           .revision = position.revision,
           .term = status->replica.core.term,
@@ -48,6 +51,30 @@ std::vector<schema::Member> members_of(const raft::Configuration& configuration,
   for (const base::MemberId id : configuration.ids())
     members.push_back(member_of(*configuration.find(id), configuration, shared));
   return members;
+}
+
+base::Status check_certificate(const Shared& shared, const net::ShownCertificate& shown) {
+  if (shown.serial.empty()) return base::Status::ok();
+  const auto status = shared.board.read();
+  const std::string& text = status->replica.core.configuration.revoked;
+  // Each call over TLS comes here, so the usual one does not parse the list.
+  if (shown.member.empty() && text.find(shown.serial) == std::string::npos)
+    return base::Status::ok();
+  const net::Revocations revoked(text);
+  if (revoked.has_certificate(shown.serial))
+    return {base::Code::kUnauthenticated, "the certificate " + shown.serial + " was revoked"};
+  const auto credentials = net::process_credentials();
+  if (shown.member.empty() || credentials == nullptr ||
+      !revoked.has_removed(shown.member, shared.config.cluster_token, credentials->own().cluster))
+    return base::Status::ok();
+  return {base::Code::kUnauthenticated, "'" + shown.member + "' was removed from the cluster"};
+}
+
+base::Status PublishedStatus::check_certificate(const Caller& caller) const {
+  base::Status own = server::check_certificate(shared_, caller.certificate);
+  if (own.is_ok()) return server::check_certificate(shared_, caller.forwarded);
+  // Its client is not to blame, and should try another member.
+  return caller.is_follower ? base::Status(base::Code::kUnavailable, own.detail()) : own;
 }
 
 base::Index PublishedStatus::logged() const {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "server/pipeline/answer.h"
+#include "server/pipeline/caller.h"
 #include "server/status/shared.h"
 
 namespace server {
@@ -17,6 +18,9 @@ Header header_of(const Shared& shared, const kv::Position& position);
 std::vector<schema::Member> members_of(const raft::Configuration& configuration,
                                        const Shared& shared);
 
+/// As StatusPort::check_certificate().
+base::Status check_certificate(const Shared& shared, const net::ShownCertificate& shown);
+
 class PublishedStatus final : public StatusPort {
  public:
   explicit PublishedStatus(const Shared& shared) : shared_(shared) {}
@@ -25,6 +29,7 @@ class PublishedStatus final : public StatusPort {
   Header header() const override { return header_of(shared_); }
   kv::Position position() const override { return shared_.board.read()->replica.position; }
   std::shared_ptr<const kv::Rights> rights() const override { return shared_.rights.read(); }
+  base::Status check_certificate(const Caller& caller) const override;
   base::Index logged() const override;
   bool is_stalled() const override;
   std::uint64_t stall_ms() const override {

@@ -10,6 +10,7 @@
 #include "kv/rights.h"
 #include "schema/members_codec.h"
 #include "server/door/audit_log.h"
+#include "server/door/published_status.h"
 #include "server/door/snapshot_expiry.h"
 #include "server/door/wire.h"
 #include "server/threads/apply_thread.h"
@@ -117,6 +118,7 @@ void SnapshotExports::opened(std::uint64_t id, Export& each) {
   // The door has asked the same. But this member may have been behind then, and have applied since
   // that the right was taken away, and what was written after that.
   Status status = kv::check(*shared_.rights.read(), each.caller.author, kv::kSnapshots);
+  if (status.is_ok()) status = check_certificate(shared_, each.caller.certificate);
   const kv::Position& position = each.source->header().position;
   if (status.is_ok() && !position.applied)
     status = {Code::kUnavailable,

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/text.h"
 #include "schema/codec.h"
+#include "server/door/published_status.h"
 #include "server/door/watch_stream.h"
 
 namespace server {
@@ -189,16 +190,17 @@ Result<WatchHub::Watch> WatchHub::understand(schema::WatchRequest::Reader reques
   return watch;
 }
 
-kj::Promise<void> WatchHub::open(WatchContext context, kv::Author author) {
-  if (Status status = admit_stream(author); !status.is_ok()) {
+kj::Promise<void> WatchHub::open(WatchContext context, const CallerPtr& caller) {
+  if (Status status = admit_stream(caller->author); !status.is_ok()) {
     answer(status, context.getResults());
     return kj::READY_NOW;
   }
   const std::uint64_t number = next_id_++;
   auto stream = std::make_shared<Push>(number, context.getParams().getReceiver());
   stream->told_ms = stream->marked_ms = base::boot_ms();
-  stream->share = shares_[author.user].streams;
-  stream->author = std::move(author);
+  stream->share = shares_[caller->author.user].streams;
+  stream->author = caller->author;
+  stream->certificate = caller->certificate;
   // From here on the stream ends when the client drops its capability.
   schema::WatchStream::Client capability = kj::heap<Capability>(self_, number);
   streams_.emplace(number, std::move(stream));
@@ -207,30 +209,31 @@ kj::Promise<void> WatchHub::open(WatchContext context, kv::Author author) {
   return kj::READY_NOW;
 }
 
-kj::Promise<void> WatchHub::events(EventsCall::Context context, kv::Author author) {
+kj::Promise<void> WatchHub::events(EventsCall::Context context, const CallerPtr& caller) {
   struct Asked {
     Result<Watch> watch;
     std::uint64_t until_ms = 0;
   };
   return EventsCall::begin(
       context,
-      [this, &author](schema::Holdfast::EventsParams::Reader params) {
-        const Status admitted = admit_stream(author);
+      [this, &caller](schema::Holdfast::EventsParams::Reader params) {
+        const Status admitted = admit_stream(caller->author);
         return Asked{admitted.is_ok() ? understand(params.getWatch()) : Result<Watch>(admitted),
                      base::boot_ms() + std::min(params.getWaitMs(), kPollMaxMs)};
       },
-      [this, &author](EventsCall call, Asked asked) {
-        poll(std::move(call), std::move(asked.watch), asked.until_ms, std::move(author));
+      [this, &caller](EventsCall call, Asked asked) {
+        poll(std::move(call), std::move(asked.watch), asked.until_ms, caller);
       });
 }
 
 void WatchHub::poll(EventsCall call, Result<Watch> watch, std::uint64_t until_ms,
-                    kv::Author author) {
+                    const CallerPtr& caller) {
   const std::uint64_t number = next_id_++;
   call.when_given_up([this, number] { drop(number); });
   const StreamPtr poll = std::make_shared<Poll>(number, std::move(call), until_ms);
-  poll->share = shares_[author.user].streams;
-  poll->author = std::move(author);
+  poll->share = shares_[caller->author.user].streams;
+  poll->author = caller->author;
+  poll->certificate = caller->certificate;
   streams_.emplace(number, poll);
   timed_.insert(number);
   ++polls_;
@@ -247,6 +250,8 @@ void WatchHub::poll(EventsCall call, Result<Watch> watch, std::uint64_t until_ms
 }
 
 Status WatchHub::may_read(const StreamPtr& stream, const Watch& watch) const {
+  if (Status status = check_certificate(shared_, stream->certificate); !status.is_ok())
+    return status;
   return kv::check(*shared_.rights.read(), stream->author, kv::Access::kRead, watch.range);
 }
 
@@ -275,7 +280,12 @@ void WatchHub::add(const StreamPtr& stream, std::uint64_t id, Watch watch, Added
 /// rights on the board, because the apply thread publishes those first.
 bool WatchHub::end_forbidden(const StreamPtr& stream) {
   const RightsBoard::Copy rights = shared_.rights.read();
-  if (std::exchange(stream->rights, rights) == rights) return false;
+  const base::Index configuration = stream->certificate.serial.empty()
+                                        ? base::Index()
+                                        : shared_.board.read()->replica.core.configuration_index;
+  if (stream->rights == rights && stream->configuration == configuration) return false;
+  stream->rights = rights;
+  stream->configuration = configuration;
   std::vector<Batch> ends;
   for (const auto& [id, watch] : stream->watches) {
     const Status status = may_read(stream, watch);

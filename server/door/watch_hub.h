@@ -22,6 +22,7 @@
 #include "server/door/open_call.h"
 #include "server/door/recent_history.h"
 #include "server/door/watch_ring.h"
+#include "server/pipeline/caller.h"
 #include "server/status/shared.h"
 #include "server/threads/apply_thread.h"
 
@@ -86,12 +87,12 @@ class WatchHub : private kj::TaskSet::ErrorHandler {
       std::function<void()> wants_tick = [] {});
   ~WatchHub();
 
-  /// Answers Holdfast.watch. Its watches are those of `author`.
-  kj::Promise<void> open(WatchContext context, kv::Author author);
+  /// Answers Holdfast.watch. Its watches are those of `caller`.
+  kj::Promise<void> open(WatchContext context, const CallerPtr& caller);
   /// For the etcd port. The feed may outlive the hub.
-  std::unique_ptr<etcd::WatchFeed> open(etcd::WatchSink& sink, kv::Author author);
+  std::unique_ptr<etcd::WatchFeed> open(etcd::WatchSink& sink, const CallerPtr& caller);
   /// Answers Holdfast.events.
-  kj::Promise<void> events(EventsCall::Context context, kv::Author author);
+  kj::Promise<void> events(EventsCall::Context context, const CallerPtr& caller);
   void pulled(PulledChanges pulled);
   /// Call this every 10 ms, and soon after pulled(). While is_idle(), it may be rarer.
   void tick(std::uint64_t now_ms);
@@ -131,7 +132,8 @@ class WatchHub : private kj::TaskSet::ErrorHandler {
   base::Status may_read(const StreamPtr& stream, const Watch& watch) const;
   bool end_forbidden(const StreamPtr& stream);
   void start(const StreamPtr& stream, std::uint64_t id, Watch watch);
-  void poll(EventsCall call, base::Result<Watch> watch, std::uint64_t until_ms, kv::Author author);
+  void poll(EventsCall call, base::Result<Watch> watch, std::uint64_t until_ms,
+            const CallerPtr& caller);
   void ask(ChangesPull pull, std::function<void(PulledChanges)> then);
   void pull_tail(std::uint64_t now_ms);
   void tail_pulled(PulledChanges pulled);

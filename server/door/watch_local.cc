@@ -130,9 +130,10 @@ class WatchHub::LocalFeed final : public etcd::WatchFeed {
   const std::shared_ptr<Local> stream_;
 };
 
-std::unique_ptr<etcd::WatchFeed> WatchHub::open(etcd::WatchSink& sink, kv::Author author) {
+std::unique_ptr<etcd::WatchFeed> WatchHub::open(etcd::WatchSink& sink, const CallerPtr& caller) {
   auto stream = std::make_shared<Local>(next_id_++, sink);
-  stream->author = std::move(author);
+  stream->author = caller->author;
+  stream->certificate = caller->certificate;
   streams_.emplace(stream->number, stream);
   return std::make_unique<LocalFeed>(self_, std::move(stream));
 }

@@ -78,8 +78,10 @@ class WatchHub::Stream {
 
   const std::uint64_t number;
   kv::Author author{};
+  net::ShownCertificate certificate{};
   std::shared_ptr<int> share;  // see WatchHub::Share
   RightsBoard::Copy rights;    // by which its watches were judged last
+  base::Index configuration;   // likewise
   std::map<std::uint64_t, Watch> watches;
   /// The watches that may have news. All others have reached the end of the ring.
   std::set<std::uint64_t> awake;

@@ -9,6 +9,24 @@
 #include "schema/members_codec.h"
 
 namespace server {
+namespace {
+
+/// An empty member has no configuration. Its flags tell `status` whom else to ask.
+std::vector<schema::PeerStatus> listed_peers(const Shared& shared, const NodeStatus& status) {
+  std::vector<schema::PeerStatus> peers;
+  for (const MemberConfig& each : shared.config.members) {
+    const auto reach = status.reach.find(each.id);
+    if (reach == status.reach.end()) continue;
+    peers.push_back({.member = each.id,
+                     .name = each.name,
+                     .link_up = reach->second.failures.empty(),
+                     .match = {},
+                     .client_address = each.client_address});
+  }
+  return peers;
+}
+
+}  // namespace
 
 void write_answer(const Answer& answer, const Shared& shared, schema::Outcome::Builder to) {
   schema::write(answer.header, to.initHeader());
@@ -60,6 +78,8 @@ schema::MemberStatus status_of(const Shared& shared, const std::string& http_add
     to.leader_name.clear();
   }
   to.name = shared.config.name;
+  if (replica.core.configuration.voters.empty() && !replica.core.last)
+    to.peers = listed_peers(shared, *status);
   if (!stuck) {
     to.stops_to_outage = status->observer.stops_to_outage;
     to.load_after_a_stop = status->observer.load_after_a_stop;

@@ -143,7 +143,7 @@ int snapshot_to_etcd(int argc, const char* const* argv) {
   if (const auto ended = line.parse(argc, argv)) return *ended;
   const auto made = line.run(to_etcd);
   if (!made) return fail_to_convert(line.json(), "snapshot to-etcd", made.status());
-  const std::uint64_t next = made->revision.value + kEtcdRevisionGap;
+  const std::uint64_t next = made->next_revision.value;
   if (line.json()) {
     return print(text_of({{"file", line.out},
                           {"revision", made->revision.value},

@@ -23,11 +23,11 @@ struct FromEtcd {
 base::Result<FromEtcd> from_etcd(const std::string& in, const std::string& out,
                                  const Progress& progress);
 
-/// So far above the file's revision etcd goes on, and counts all before as compacted. So no client
-/// takes its cache for current, even if it has seen writes that the file lacks.
-inline constexpr std::uint64_t kEtcdRevisionGap = 1'000'000'000;
 struct ToEtcd {
   base::Revision revision;  // of the input
+  /// From here etcd goes on, and counts all before as compacted. So no client takes its cache for
+  /// current, even if it has seen writes that the file lacks.
+  base::Revision next_revision;
   std::uint64_t keys = 0, leases = 0, users = 0, roles = 0;
   std::vector<std::string> lost_passwords;  // the users whose hashes etcd cannot check
   std::vector<std::string> lost_rights;     // the roles with rights that etcd does not know

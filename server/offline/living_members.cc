@@ -2,7 +2,6 @@
 
 #include <kj/vector.h>
 
-#include <algorithm>
 #include <memory>
 
 #include "net/connection.h"
@@ -10,9 +9,9 @@
 
 namespace server {
 
-std::vector<std::string> living_members(const Survivor& survivor) {
+std::map<base::MemberId, std::string> living_members(const Survivor& survivor) {
   constexpr std::uint32_t kWaitMs = 1500;
-  std::vector<std::string> living;
+  std::map<base::MemberId, std::string> living;
   net::Loop loop;
   kj::Vector<kj::Promise<void>> dials;
   for (const base::MemberId id : survivor.configuration.ids()) {
@@ -22,13 +21,12 @@ std::vector<std::string> living_members(const Survivor& survivor) {
     dials.add(net::dial(loop, address.value(), kWaitMs, net::Admits::kPlain)
                   .then(
                       [&living, &member](std::shared_ptr<net::Socket>) {
-                        living.push_back(member.name + " at " + member.peer_address);
+                        living.emplace(member.id, member.name + " at " + member.peer_address);
                       },
                       [](kj::Exception&&) {})
                   .eagerlyEvaluate(nullptr));
   }
   (void)loop.wait(kj::joinPromises(dials.releaseAsArray()), kWaitMs);
-  std::ranges::sort(living);
   return living;
 }
 

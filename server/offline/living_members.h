@@ -2,8 +2,8 @@
 // looks whether the other members still run. Blocks for two seconds at most.
 #pragma once
 
+#include <map>
 #include <string>
-#include <vector>
 
 #include "server/offline/next_generation.h"
 
@@ -11,6 +11,6 @@ namespace server {
 
 /// The other stored members whose peer address accepts a TCP connection, as in "n1 at host:7401".
 /// Nothing is sent, so this needs no certificate, and cannot tell who listens there.
-std::vector<std::string> living_members(const Survivor& survivor);
+std::map<base::MemberId, std::string> living_members(const Survivor& survivor);
 
 }  // namespace server

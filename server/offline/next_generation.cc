@@ -125,14 +125,16 @@ base::Result<std::uint64_t> choose_generation(std::uint64_t chosen, std::uint64_
 }
 
 kv::Position begin_alone(const Survivor& survivor, const kv::Position& applied,
-                         base::Incarnation incarnation, std::uint64_t generation) {
+                         base::Incarnation incarnation, std::uint64_t generation,
+                         std::uint64_t now_ms) {
   raft::Member alone = survivor.member;
   alone.incarnation = incarnation;
   alone.replaced = base::Incarnation();
   alone.promote = false;
   raft::Configuration next{{alone}};
   next.revoked = survivor.configuration.revoked;
-  return kv::next_generation(applied, survivor.identity.cluster, raft::encode(next), generation);
+  return kv::next_generation(applied, survivor.identity.cluster, raft::encode(next), generation,
+                             now_ms);
 }
 
 }  // namespace server

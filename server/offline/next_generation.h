@@ -50,15 +50,12 @@ base::Result<kv::Position> apply_log(const raft::Recovered& log, std::unique_ptr
                                      const kv::Limits& limits = {});
 /// The number of the generation that follows `from`. `chosen`: what the operator asks for; 0 stands
 /// for the next one. Errors: kInvalidArgument: it must be above `from`, and there are not so many.
-///
-/// If the same file is restored twice, or another survivor is recovered after the first one was
-/// lost, the next number was in use before. Then lock tokens and revisions would be given out a
-/// second time. Only the operator can know that.
 base::Result<std::uint64_t> choose_generation(std::uint64_t chosen, std::uint64_t from);
 /// Returns the position at which `generation` begins, which choose_generation() has returned. The
 /// survivor is its only voter, and is bound to the data directory with this `incarnation`.
 /// `applied` is what apply_log() has returned.
 kv::Position begin_alone(const Survivor& survivor, const kv::Position& applied,
-                         base::Incarnation incarnation, std::uint64_t generation);
+                         base::Incarnation incarnation, std::uint64_t generation,
+                         std::uint64_t now_ms);
 
 }  // namespace server

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/duration.h"
+#include "base/natural_order.h"
 #include "base/size.h"
 #include "base/text.h"
 #include "server/offline/audit.h"
@@ -18,8 +19,10 @@
 #include "server/offline/restore.h"
 #include "server/offline/snapshot_export.h"
 #include "server/process/config_file.h"
+#include "server/process/fence_file.h"
 #include "server/process/log_sink.h"
 #include "server/process/option_table.h"
+#include "server/replica/cluster_id.h"
 #include "storage/format1/conversion.h"
 #include "storage/format1/original.h"
 #include "storage/scratch_copy.h"
@@ -32,22 +35,14 @@ using base::Status;
 using Getenv = std::function<const char*(const char*)>;
 
 constexpr const char* kGenerationHelp =
-    "needed if this was done before, and clients have used the outcome: one more than the highest\n"
-    "generation that ever ran, so that no lock token or revision is given out twice";
-
-/// Nothing in a file or a directory tells which generations have run since it was written.
-std::string warning_of_reuse(std::uint64_t chosen, std::uint64_t generation) {
-  if (chosen != 0) return "";
-  return "if an earlier restore or recovery has run as generation " + std::to_string(generation) +
-         ", its fencing tokens would repeat: start over with a --generation above all that "
-         "ran\n";
-}
+    "the number of the new generation (default: the next one). If members of an earlier attempt\n"
+    "may still run, choose one above theirs, so that they stop";
 
 // ---- snapshot status ----
 
 ordered_json json_of(const storage::SnapshotFileSummary& summary) {
   const kv::Position& position = summary.header.position;
-  return {{"cluster", base::to_hex(summary.header.cluster.value)},
+  return {{"cluster", base::to_hex(cluster_of(summary.header).value)},
           {"member", base::to_hex(summary.header.member.value)},
           {"saved_ms", summary.header.created_ms},
           {"generation", position.generation},
@@ -81,7 +76,7 @@ std::string simple_of(const storage::SnapshotFileSummary& summary) {
   };
   add("saved", base::format_moment(summary.header.created_ms) + " by member " +
                    base::to_hex(summary.header.member.value));
-  add("cluster", base::to_hex(summary.header.cluster.value));
+  add("cluster", base::to_hex(cluster_of(summary.header).value));
   add("generation", std::to_string(position.generation));
   add("index", std::to_string(position.applied.value));
   add("term", std::to_string(position.term.value));
@@ -127,7 +122,13 @@ int snapshot_export(int argc, const char* const* argv) {
 // ---- snapshot restore ----
 
 ordered_json json_of(const Restored& restored, const RestoreOptions& options) {
+  if (restored.filled != options.name) {
+    return {{"data_dir", options.data_dir},
+            {"filled", restored.filled},
+            {"member", base::to_hex(restored.member.value)}};
+  }
   return {{"data_dir", options.data_dir},
+          {"filled", restored.filled},
           {"cluster", base::to_hex(restored.cluster.value)},
           {"member", base::to_hex(restored.member.value)},
           {"generation", restored.position.generation},
@@ -142,7 +143,8 @@ int snapshot_restore(int argc, const char* const* argv, const Getenv& getenv) {
   OfflineCommandLine line(
       "holdfast snapshot restore",
       "Makes the data directory of one member of a new cluster from a snapshot file. Run it\n"
-      "for every member of --initial-cluster with the same file; then start them all.");
+      "for every member of --initial-cluster with the same file; then start them all. Only the\n"
+      "member whose name sorts first is filled. The others get the data from it.");
   CLI::App& app = line.app();
   app.add_option("FILE", options.file, "the file")->required();
   const std::pair<const char*, std::pair<std::string*, const char*>> texts[] = {
@@ -183,11 +185,14 @@ int snapshot_restore(int argc, const char* const* argv, const Getenv& getenv) {
   auto restored = restore_snapshot(options);
   if (!restored) return fail(line.json(), "snapshot restore", restored.status());
   std::fputs(base::printable_lines(restored->audit).c_str(), stderr);
-  std::fputs(warning_of_reuse(options.generation, restored->position.generation).c_str(), stderr);
   if (line.json()) return print(text_of(json_of(restored.value(), options)));
-  return print("restored " + options.data_dir + " at " + describe(restored->position) +
-               ": start holdfastd on it, with the same --name, --cluster-token and "
-               "--initial-cluster\n");
+  const std::string next =
+      "start holdfastd on it, with the same --name, --cluster-token and --initial-cluster\n";
+  if (restored->filled == options.name)
+    return print("restored " + options.data_dir + " at " + describe(restored->position) + ": " +
+                 next);
+  return print("the file is whole. " + options.data_dir + " stays empty, and gets the data from " +
+               base::printable(restored->filled) + ", so restore that member, too: " + next);
 }
 
 // ---- recover ----
@@ -197,7 +202,8 @@ constexpr const char* kConsent = "--i-accept-the-loss-of-unreplicated-writes";
 ordered_json json_of(const Recovery::Result& recovered, const Survivor& survivor) {
   return {{"member", base::to_hex(survivor.identity.member.value)},
           {"name", survivor.member.name},
-          {"cluster", base::to_hex(survivor.identity.cluster.value)},
+          {"cluster",
+           base::to_hex(cluster_id_in(survivor.configuration, survivor.identity.cluster).value)},
           {"generation", recovered.position.generation},
           {"committed_index", survivor.state.applied.value},
           {"last_index", survivor.last.value},
@@ -209,22 +215,33 @@ ordered_json json_of(const Recovery::Result& recovered, const Survivor& survivor
 
 std::string warning_of_fencing(const Survivor& survivor) {
   if (survivor.configuration.ids().size() == 1) return "";
-  return "warning: each other member stops serving once it reaches " +
+  return "each other member stops serving once it reaches " +
          base::printable(survivor.member.name) +
-         " at its stored address, even if a majority of them still runs. Keep down those that "
-         "cannot reach it, and those that are older than 0.7.0: they would be a second cluster\n";
+         " at its stored address. Keep down those that cannot reach it: they could be a second "
+         "cluster\n";
 }
 
-void warn_of_living_members(const Survivor& survivor) {
-  std::string names;
-  for (const std::string& each : living_members(survivor))
-    names += (names.empty() ? "" : ", ") + base::printable(each);
-  if (names.empty()) return;
-  std::fprintf(stderr,
-               "warning: other members still accept connections: %s. Run `holdfast status`. If "
-               "they have a leader, do not start a recovered member: it would stop them. `holdfast "
-               "member replace` repairs a single member\n",
-               names.c_str());
+/// Names the members that still accept connections. Errors: kInvalidArgument if they are a majority
+/// of the voters, unless `goes_on`.
+Status check_living_members(const Survivor& survivor, bool goes_on) {
+  const auto living = living_members(survivor);
+  if (living.empty()) return Status::ok();
+  std::vector<std::string> names;
+  for (const auto& [id, name] : living) names.push_back(base::printable(name));
+  const std::string found =
+      "other members still accept connections: " + base::list_of_names(std::move(names));
+  const bool is_majority = survivor.configuration.decides(
+      [&](const raft::Member& voter) { return living.contains(voter.id); });
+  const std::string why =
+      !is_majority
+          ? found
+          : found +
+                ". They are a majority, so the cluster may work, and a recovery would stop it " +
+                "and hide its newest writes. Run `holdfast status`; `holdfast member replace` " +
+                "repairs a single member. To recover all the same, stop them first, or add --force";
+  if (is_majority && !goes_on) return {base::Code::kInvalidArgument, why};
+  std::fprintf(stderr, "warning: %s\n", why.c_str());
+  return Status::ok();
 }
 
 std::string simple_of(const Survivor& survivor, std::uint64_t generation) {
@@ -237,6 +254,15 @@ std::string simple_of(const Survivor& survivor, std::uint64_t generation) {
          describe_kept(survivor) + " of its log, though perhaps never committed\n" +
          "  lost       " + describe_loss(survivor) + "\n" + "  last term  " +
          std::to_string(survivor.last_term.value) + "\n";
+}
+
+/// A member that a newer generation has fenced must go beyond that one, to fence it in turn.
+std::uint64_t newest_generation(const std::string& data_dir, const Survivor& survivor) {
+  const auto fence = read_fence(data_dir + "/member");
+  if (!fence || !fence.value()) return survivor.state.generation;
+  std::fprintf(stderr, "warning: %s was recovered before. What was written there will be hidden\n",
+               base::printable(fence.value()->by).c_str());
+  return std::max(survivor.state.generation, fence.value()->generation);
 }
 
 /// Prints what a recovery would do. It works on a copy, so that nothing in `data_dir` changes.
@@ -252,11 +278,10 @@ int survey(const std::string& data_dir, std::uint64_t chosen, bool json) {
     return fail(json, "recover", {recovery.status().code(), why});
   }
   const Survivor& survivor = recovery.value()->survivor();
-  const auto generation = choose_generation(chosen, survivor.state.generation);
+  const auto generation = choose_generation(chosen, newest_generation(data_dir, survivor));
   if (!generation) return fail(json, "recover", generation.status());
-  warn_of_living_members(survivor);
-  return print(simple_of(survivor, generation.value()) + warning_of_fencing(survivor) +
-               warning_of_reuse(chosen, generation.value()));
+  (void)check_living_members(survivor, true);
+  return print(simple_of(survivor, generation.value()) + warning_of_fencing(survivor));
 }
 
 /// Recovery::open() converts a directory of format 1, so a wrong generation must be found before.
@@ -268,15 +293,16 @@ base::Status check_before_conversion(const std::string& data_dir, std::uint64_t 
 }
 
 int carry_out(const std::string& data_dir, const std::string& reason, std::uint64_t chosen,
-              bool json) {
+              bool is_forced, bool json) {
   if (const auto status = check_before_conversion(data_dir, chosen); !status.is_ok())
     return fail(json, "recover", status);
   auto recovery = Recovery::open(data_dir);
   if (!recovery) return fail(json, "recover", recovery.status());
   const Survivor survivor = recovery.value()->survivor();
-  const auto generation = choose_generation(chosen, survivor.state.generation);
+  const auto generation = choose_generation(chosen, newest_generation(data_dir, survivor));
   if (!generation) return fail(json, "recover", generation.status());
-  warn_of_living_members(survivor);
+  if (const Status status = check_living_members(survivor, is_forced); !status.is_ok())
+    return fail(json, "recover", status);
   LogSink lines({.node = survivor.member.name});
   auto recovered = recovery.value()->run(reason, generation.value());
   lines.write(LogLevel::kInfo, LogSink::kAudit,
@@ -296,13 +322,13 @@ int carry_out(const std::string& data_dir, const std::string& reason, std::uint6
   return print(recovered->audit + base::printable(survivor.member.name) +
                " is the only member now: start holdfastd on it as before, then take the others "
                "back by\n`holdfast member add`, each with an empty data directory.\n" +
-               warning_of_fencing(survivor) + warning_of_reuse(chosen, generation.value()));
+               warning_of_fencing(survivor));
 }
 
 int recover(int argc, const char* const* argv) {
   std::string data_dir, reason;
   std::uint64_t generation = 0;
-  bool consent = false;
+  bool consent = false, is_forced = false;
   OfflineCommandLine line(
       "holdfast recover",
       "After a quorum was lost for good: one survivor goes on alone, in a new generation.\n"
@@ -314,6 +340,8 @@ int recover(int argc, const char* const* argv) {
       .add_option("--generation", generation, kGenerationHelp)
       ->transform(CLI::Validator(base::tidy_unsigned, ""));
   line.app().add_flag(kConsent, consent, "do it");
+  line.app().add_flag("--force", is_forced,
+                      "even if a majority of the old voters accepts connections");
   if (const auto ended = line.parse(argc, argv)) return *ended;
   if (consent && reason.empty()) return line.refuse("--reason is required: it is written down");
   if (!consent) {
@@ -322,7 +350,7 @@ int recover(int argc, const char* const* argv) {
     return line.refuse(std::string("nothing was changed: it is done only with --reason and ") +
                        kConsent);
   }
-  const int exit_code = carry_out(data_dir, reason, generation, line.json());
+  const int exit_code = carry_out(data_dir, reason, generation, is_forced, line.json());
   // If root ran this command, the service's user could not open the files that it has written. So
   // they are given to the owner of the directory, also after a failure.
   const Status status = storage::match_owner(data_dir);

@@ -3,7 +3,9 @@
 #include <optional>
 #include <utility>
 
+#include "base/clock.h"
 #include "server/offline/audit.h"
+#include "server/replica/cluster_id.h"
 #include "storage/discard.h"
 #include "storage/format1/conversion.h"
 #include "storage/identity.h"
@@ -71,8 +73,10 @@ std::string Recovery::audit_of(const kv::Position& position, const std::string& 
   return audit_record(
       "recover",
       {{"reason", reason},
-       {"member", survivor_.member.name + " (" + base::to_hex(survivor_.identity.member.value) +
-                      ") of cluster " + base::to_hex(survivor_.identity.cluster.value)},
+       {"member",
+        survivor_.member.name + " (" + base::to_hex(survivor_.identity.member.value) +
+            ") of cluster " +
+            base::to_hex(cluster_id_in(survivor_.configuration, survivor_.identity.cluster).value)},
        {"members before", names_of(survivor_.configuration)},
        {"from", describe(survivor_.state)},
        {"kept, though perhaps never committed", describe_kept(survivor_)},
@@ -132,8 +136,8 @@ base::Result<Recovery::Built> Recovery::build(const std::string& reason, std::ui
   auto position = apply_log(log_, std::move(engine).value());
   if (!position) return position.status();
 
-  result.position =
-      begin_alone(survivor_, position.value(), directory.identity().incarnation, generation);
+  result.position = begin_alone(survivor_, position.value(), directory.identity().incarnation,
+                                generation, base::wall_ms());
   result.audit = audit_of(result.position, reason, result.kept);
   auto before = storage::read_audit(member_directory());
   if (!before) return before.status();

@@ -1,14 +1,19 @@
 #include "server/offline/restore.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <memory>
 #include <system_error>
 #include <utility>
 
+#include "base/clock.h"
 #include "base/duration.h"
+#include "base/system_random.h"
 #include "net/revocations.h"
 #include "server/offline/audit.h"
 #include "server/offline/next_generation.h"
+#include "server/process/preflight.h"
+#include "server/replica/cluster_id.h"
 #include "storage/files.h"
 #include "storage/new_directory.h"
 #include "storage/scratch_copy.h"
@@ -24,15 +29,15 @@ std::string place_in(const std::string& data_dir) {
   return data_dir + "/" + std::string(storage::kRestoring);
 }
 
-/// The directory may be missing or empty, or hold only what an interrupted restore has left, or
-/// what mkfs makes on a new volume.
+/// The directory may be missing or empty, or hold only what an earlier restore has left without
+/// filling it, or what mkfs makes on a new volume.
 Status check_empty(const std::string& data_dir) {
   std::error_code error;
   if (!std::filesystem::exists(data_dir, error)) return Status::ok();
   for (auto at = std::filesystem::directory_iterator(data_dir, error);
        !error && at != std::filesystem::directory_iterator(); at.increment(error)) {
     const auto name = at->path().filename();
-    if (name == storage::kRestoring || name == "lost+found") continue;
+    if (name == storage::kRestoring || name == kWaitingFile || name == "lost+found") continue;
     return {Code::kInvalidArgument, data_dir + " is not empty: it holds " +
                                         at->path().filename().string() +
                                         "; a restore makes a new data directory"};
@@ -65,6 +70,9 @@ Result<raft::Configuration> restored_configuration(const RestoreOptions& options
   for (const MemberConfig& each : options.members) revoked.remove_member(each.id);
   raft::Configuration next = initial_configuration(options.members);
   next.revoked = revoked.text();
+  const auto random = base::system_random();
+  if (!random) return random.status();
+  next = with_new_id(std::move(next), from.position.cluster_version, random.value());
   if (next.revoked.size() <= net::Revocations::kTextBytes) return next;
   return Status(Code::kInvalidArgument,
                 "--cluster-token is too long to be stored beside the revoked certificates: choose "
@@ -72,20 +80,20 @@ Result<raft::Configuration> restored_configuration(const RestoreOptions& options
 }
 
 std::string audit_of(const RestoreOptions& options, const Restored& restored) {
-  return audit_record("restore",
-                      {{"file", options.file},
-                       {"of", "cluster " + base::to_hex(restored.from.cluster.value) + ", member " +
-                                  base::to_hex(restored.from.member.value) + ", saved " +
-                                  base::format_moment(restored.from.created_ms)},
-                       {"from", describe(restored.from.position)},
-                       {"as", "cluster " + base::to_hex(restored.cluster.value) + ", member " +
-                                  options.name + " (" + base::to_hex(restored.member.value) + ")"},
-                       {"to", describe(restored.position)}});
+  return audit_record(
+      "restore", {{"file", options.file},
+                  {"of", "cluster " + base::to_hex(cluster_of(restored.from).value) + ", member " +
+                             base::to_hex(restored.from.member.value) + ", saved " +
+                             base::format_moment(restored.from.created_ms)},
+                  {"from", describe(restored.from.position)},
+                  {"as", "cluster " + base::to_hex(restored.cluster.value) + ", member " +
+                             options.name + " (" + base::to_hex(restored.member.value) + ")"},
+                  {"to", describe(restored.position)}});
 }
 
 Status build(const RestoreOptions& options, storage::SnapshotFile& file, Restored& restored) {
-  auto made =
-      storage::NewDirectory::begin(place_in(options.data_dir), restored.cluster, restored.member);
+  const base::ClusterId of_token = cluster_id_of(options.cluster_token);
+  auto made = storage::NewDirectory::begin(place_in(options.data_dir), of_token, restored.member);
   if (!made) return made.status();
   storage::NewDirectory& directory = *made.value();
   auto rows = directory.begin_rows();
@@ -97,8 +105,10 @@ Status build(const RestoreOptions& options, storage::SnapshotFile& file, Restore
   if (!generation) return generation.status();
   const auto next = restored_configuration(options, restored.from);
   if (!next) return next.status();
-  restored.position = kv::next_generation(restored.from.position, restored.cluster,
-                                          raft::encode(next.value()), generation.value());
+  restored.cluster = cluster_id_in(next.value(), of_token);
+  restored.position =
+      kv::next_generation(restored.from.position, restored.cluster, raft::encode(next.value()),
+                          generation.value(), base::wall_ms());
   restored.audit = audit_of(options, restored);
   Status status = directory.finish(restored.position, restored.audit);
   // If root runs this, the files are given to the owner of the data directory, so that the
@@ -107,7 +117,26 @@ Status build(const RestoreOptions& options, storage::SnapshotFile& file, Restore
   return status.is_ok() ? directory.put_at(options.data_dir) : status;
 }
 
+/// The file is checked here, too: people expect to hear of a bad copy on any machine.
+Status leave_waiting(const RestoreOptions& options, storage::SnapshotFile& file,
+                     const Restored& restored) {
+  for (;;) {
+    const auto chunk = file.next();
+    if (!chunk) return chunk.status();
+    if (!chunk.value()) break;
+  }
+  Status status = choose_generation(options.generation, restored.from.position.generation).status();
+  if (status.is_ok()) status = storage::remove_directory(place_in(options.data_dir));
+  if (status.is_ok()) status = mark_as_waiting(options.data_dir, restored.filled);
+  return status.is_ok() ? storage::match_owner(options.data_dir) : status;
+}
+
 }  // namespace
+
+base::ClusterId cluster_of(const storage::SnapshotFileHeader& file) {
+  const auto configuration = raft::decode_configuration(file.position.configuration);
+  return configuration ? cluster_id_in(*configuration, file.cluster) : file.cluster;
+}
 
 Result<Restored> restore_snapshot(const RestoreOptions& options) {
   if (Status status = check_empty(options.data_dir); !status.is_ok()) return status;
@@ -115,16 +144,19 @@ Result<Restored> restore_snapshot(const RestoreOptions& options) {
   if (!file) return file.status();
   Restored restored;
   restored.from = file->header();
-  restored.cluster = cluster_id_of(options.cluster_token);
+  restored.filled = std::ranges::min(options.members, {}, &MemberConfig::name).name;
   restored.member = member_id_of(options.cluster_token, options.name);
-  if (Status status = check_cluster(restored.from, restored.cluster); !status.is_ok()) {
+  if (Status status = check_cluster(restored.from, cluster_id_of(options.cluster_token));
+      !status.is_ok())
     return status;
-  }
   std::error_code error;
   const bool made_here = !std::filesystem::exists(options.data_dir, error);
   if (Status made = storage::make_directory(options.data_dir); !made.is_ok()) return made;
   Status status = made_here ? storage::inherit_owner(options.data_dir) : Status::ok();
-  if (status.is_ok()) status = build(options, file.value(), restored);
+  if (status.is_ok()) {
+    status = restored.filled == options.name ? build(options, file.value(), restored)
+                                             : leave_waiting(options, file.value(), restored);
+  }
   if (status.is_ok()) return restored;
   // The unfinished directory is of no use. If it cannot be removed now, the next restore removes
   // it.

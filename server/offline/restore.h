@@ -23,16 +23,22 @@ struct RestoreOptions {
 
 struct Restored {
   storage::SnapshotFileHeader from;
-  base::ClusterId cluster;
   base::MemberId member;
+  std::string filled;  // the name of the member that gets the data
+  // Only for that member:
+  base::ClusterId cluster;
   kv::Position position;
   std::string audit;  // the record that was written to the file AUDIT
 };
 
-/// Restores one member. Do so for every initial member, with the same file. Then start them like
-/// the members of any new cluster. Errors: kInvalidArgument: the directory is not empty, or the
-/// token is that of the old cluster; others as SnapshotFile and NewDirectory. After an error there
-/// is no member in the directory.
+/// The id of the cluster of which the file is a snapshot.
+base::ClusterId cluster_of(const storage::SnapshotFileHeader& file);
+
+/// Restores one member. Revision and cluster id depend on the clock and on chance, so only the
+/// member whose name sorts first gets the data. For each other one, this checks the file, and
+/// leaves a directory that waits for that member. Errors: kInvalidArgument: the directory is not
+/// empty, or the token is that of the old cluster; others as SnapshotFile and NewDirectory. After
+/// an error there is no member in the directory.
 base::Result<Restored> restore_snapshot(const RestoreOptions& options);
 
 }  // namespace server

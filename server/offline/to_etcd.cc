@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/clock.h"
 #include "kv/rights_rows.h"
 #include "net/password.h"
 #include "server/offline/bolt.h"
@@ -34,8 +35,9 @@ class EtcdDatabase {
     return Status::ok();
   }
 
-  Result<ToEtcd> finish(base::Revision revision) {
-    made_.revision = revision;
+  Result<ToEtcd> finish(const kv::Position& position) {
+    made_.revision = position.revision;
+    made_.next_revision = kv::revision_after(position, base::wall_ms());
     if (made_.keys != live_.size())
       return Status(Code::kCorrupt, "the snapshot lacks the value of a key");
     storage::MemoryEngine engine(std::make_shared<storage::MemoryStateDisk>());
@@ -51,7 +53,7 @@ class EtcdDatabase {
           "root` and `auth enable` before clients can connect");
     }
     for (const char* name : {"finishedCompactRev", "scheduledCompactRev"})
-      small_["meta"][name] = etcd_place(revision.value + kEtcdRevisionGap);
+      small_["meta"][name] = etcd_place(made_.next_revision.value);
     status = writer_.end_bucket("key");
     for (const auto& [bucket, rows] : small_) {
       for (const auto& [key, value] : rows)
@@ -156,7 +158,7 @@ Result<ToEtcd> to_etcd(const std::string& in, const std::string& out, const Prog
   const auto summary =
       visit_snapshot(in, progress, [&](const auto& row) { return database.take(row); });
   if (!summary) return summary.status();
-  return database.finish(summary->header.position.revision);
+  return database.finish(summary->header.position);
 }
 
 }  // namespace server

@@ -8,6 +8,7 @@
 
 #include "kv/rights.h"
 #include "kv/types.h"
+#include "net/shown_certificate.h"
 
 namespace server {
 
@@ -31,6 +32,9 @@ struct Caller {
   std::string token{};     // that has proved who it is; empty: none has
   std::shared_ptr<Connection> connection = std::make_shared<Connection>();
   bool uncertified = false;  // the port has TLS, and it has shown no certificate
+  net::ShownCertificate certificate{};
+  bool is_follower = false;           // it forwards the calls of its own client
+  net::ShownCertificate forwarded{};  // what that client has shown
 };
 using CallerPtr = std::shared_ptr<const Caller>;
 

@@ -22,6 +22,8 @@ struct PipelineOptions {
   AdmissionLimits admission;
   bool turns = true;  // false: calls that may take long do not take turns
   ReplayPoint recovered_rights;
+  /// At the start, the log did not hold all that the cluster had when this member got its place.
+  bool began_empty = false;
   bool has_ack_flag = false;  // at the start (ack_flag.h)
   /// For so long after the last write the flag stays.
   std::uint64_t ack_flag_ms = 10'000;

@@ -119,6 +119,8 @@ void Pipeline::admit_waiting(Connection& connection) {
 void Pipeline::dispatch(const CallPtr& call) {
   plan_flush();
   call->wake_ms = UINT64_MAX;
+  if (Status status = check_certificate(*call); !status.is_ok())
+    return fail(call, std::move(status));
   const base::MemberId leader = ports_.status.leader();
   const bool forwards = goes_to_leader(*call, leader);
   if (!forwards && (call->is<LogInRequest>() || call->is<HashRequest>()))
@@ -279,6 +281,7 @@ void Pipeline::follow_leader(std::uint64_t now_ms) {
 void Pipeline::tick(std::uint64_t now_ms) {
   const base::MemberId leader = ports_.status.leader();
   if (leader) led_ms_ = now_ms;
+  if (leader && is_new()) catch_up(now_ms);
   if (std::exchange(leader_, leader) != leader) follow_leader(now_ms);
   const std::uint64_t waited_us = ports_.status.apply_waits_us();
   admission_.tick(now_ms, waited_us);

@@ -85,8 +85,11 @@ class Pipeline {
   /// Calls `then` later: once this member has applied all that anybody was told by now, or with why
   /// it cannot.
   void with_fresh_rights(std::function<void(const base::Status&)> then);
-  /// Whether a restart may have taken a change of this user's rights back (replay_point.h).
+  /// Whether the state may allow this user what the cluster has long refused: a restart has taken a
+  /// change back (replay_point.h), or this member began empty and has never caught up.
   bool rights_may_be_lost(const kv::Author& author) const;
+  /// Only the first of these.
+  bool restart_has_lost_rights(const kv::Author& author) const;
   /// As in tokens.h.
   std::optional<base::Result<kv::Author>> find_login(const std::string& token) const;
   /// To be called now and then while a token is in use. Some clients of etcd log in only once.
@@ -152,6 +155,9 @@ class Pipeline {
   void note_applied(const Sent& attempt);
   // pipeline_rights.cc
   bool is_allowed(const CallPtr& call);
+  base::Status check_certificate(const Call& call) const;
+  bool is_new() const { return options_.began_empty && !has_caught_up(); }
+  void catch_up(std::uint64_t now_ms);
   void ask_for_fresh_rights();
   void use_password(const CallPtr& call, base::MemberId leader);
   void password_worked(const CallPtr& call, Passwords::Worked worked);
@@ -200,7 +206,8 @@ class Pipeline {
   std::uint64_t next_look_ms_ = UINT64_MAX;  // no call needs tick() before
   std::uint64_t led_ms_ = 0;                 // when a leader was last known
   const std::uint64_t started_ms_ = led_ms_;
-  base::MemberId leader_;  // as last seen
+  base::MemberId leader_;          // as last seen
+  std::uint64_t catch_up_ms_ = 0;  // when catch_up() may ask again
   std::uint64_t write_answered_ms_ = 0, write_applied_ms_ = 0;
   struct {
     std::uint64_t at_ms = 0, waited_ms = 0;

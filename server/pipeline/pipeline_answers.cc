@@ -163,6 +163,10 @@ void Pipeline::fail(const CallPtr& call, Status status) {
 
 /// An attempt has ended.
 void Pipeline::settle(const CallPtr& call, Answer&& answer) {
+  if (call->is<ReadRequest>() && answer.status.is_ok()) {
+    if (Status status = check_certificate(*call); !status.is_ok())
+      answer = answer_of(std::move(status), ports_.status);
+  }
   if (!call->managed) return end(call, std::move(answer));
   if (retries(call, answer)) return;
   if (call->is<kv::Write>()) {

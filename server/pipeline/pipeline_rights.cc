@@ -5,7 +5,8 @@
 // knows the rights as this member's state has them, which may be old. So it never refuses by them
 // alone: it first makes a linearizable read. After that they are at least as new as the call. While
 // a restart may have taken a change of them back (replay_point.h), it allows nothing by them
-// alone either.
+// alone either. Nor does a member that began empty, until it has caught up once: it replays the
+// cluster's past, in which rights may not have been checked at all.
 #include <utility>
 
 #include "server/pipeline/pipeline.h"
@@ -19,6 +20,25 @@ using base::Code;
 using base::Status;
 
 bool Pipeline::rights_may_be_lost(const kv::Author& author) const {
+  return (is_new() && !author.own) || restart_has_lost_rights(author);
+}
+
+/// A new member does not leave this to its first client, who may come only in an outage.
+void Pipeline::catch_up(std::uint64_t now_ms) {
+  constexpr std::uint64_t kAgainMs = 100;
+  if (now_ms < catch_up_ms_) return;
+  catch_up_ms_ = UINT64_MAX;
+  with_fresh_rights([this](const Status&) { catch_up_ms_ = clock_ms() + kAgainMs; });
+}
+
+/// A write is judged at the leader, whose log has each committed revocation. A read is judged again
+/// when it has its result, because the member has caught up for it.
+Status Pipeline::check_certificate(const Call& call) const {
+  if (call.own || call.caller->author.own) return Status::ok();
+  return ports_.status.check_certificate(*call.caller);
+}
+
+bool Pipeline::restart_has_lost_rights(const kv::Author& author) const {
   const ReplayPoint& recovered = options_.recovered_rights;
   // The first check needs no lock, and is false at most members. Only the others read their
   // position from the board.
@@ -36,9 +56,13 @@ bool Pipeline::is_allowed(const CallPtr& call) {
       read->serializable = false;
       return true;
     }
-    fail(call, {Code::kNoLeader,
-                "this member has restarted with a change of users or roles that it has not "
-                "applied yet, so it serves no reads until it has a leader"});
+    fail(
+        call,
+        {Code::kNoLeader,
+         is_new()
+             ? "this member began empty, so it serves no reads until it has caught up with a leader"
+             : "this member has restarted with a change of users or roles that it has not "
+               "applied yet, so it serves no reads until it has a leader"});
     return false;
   }
   // The state machine could not refuse a change of the members, so old rights must not allow it. A

@@ -44,6 +44,9 @@ class StatusPort {
   virtual kv::Position position() const = 0;
   /// At least as new as position(), if that was asked first.
   virtual std::shared_ptr<const kv::Rights> rights() const = 0;
+  /// Judges the caller's certificate by the newest configuration in the log. That is at least as
+  /// new as the state of any answer so far. Errors: kUnauthenticated.
+  virtual base::Status check_certificate(const Caller& caller) const = 0;
   /// Up to here the log of this member is both committed and durable.
   virtual base::Index logged() const = 0;
   /// Whether work waits for the log, the state or the disk, and none completes.

@@ -9,8 +9,6 @@ namespace server {
 namespace {
 
 constexpr std::size_t kMostBytes = 100;  // real ones have about 50
-/// A member that is so many entries behind does not wait for a login.
-constexpr std::uint64_t kFarAhead = 1'000'000;
 
 /// How long ago the token was given out or last renewed. nullopt: the user has no such token.
 std::optional<std::uint64_t> age_ms(const kv::Rights& rights, const kv::Author& author,
@@ -36,11 +34,7 @@ std::optional<base::Result<kv::Author>> find_login(const PipelinePorts& ports,
   const kv::Position position = ports.status.position();
   const std::uint64_t index =
       dot == std::string::npos ? 0 : std::strtoull(token.c_str() + dot + 1, nullptr, 10);
-  const std::uint64_t applied = position.applied.value;
-  if (index > applied) {  // so this member cannot know it yet, and need not search for it
-    if (index - applied > kFarAhead) return base::Result<kv::Author>(invalid);
-    return std::nullopt;
-  }
+  if (index > position.applied.value) return std::nullopt;
   const std::string hash = token_hash(ports.secrets, token);
   const auto rights = ports.status.rights();
   // The time is given as 0, since kv would let a renewed token expire by its first login. Its age

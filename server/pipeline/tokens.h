@@ -16,7 +16,7 @@
 namespace server {
 
 /// Whose login the token stands for. Errors: kUnauthenticated. nullopt: the token says that it was
-/// given out by an entry which this member will apply soon.
+/// given out by an entry which this member has not applied.
 std::optional<base::Result<kv::Author>> find_login(const PipelinePorts& ports,
                                                    const std::string& token);
 /// Whether a token that this member has given to the user is still valid. It asks the rights alone:

@@ -33,7 +33,7 @@ struct Config {
   std::string name;
   std::string data_dir;
   std::string cluster_token;
-  base::ClusterId cluster;
+  base::ClusterId cluster;  // the hash of the token
   base::MemberId self;
   /// This member waits until a running cluster adds it. So it does not make a first configuration
   /// itself.

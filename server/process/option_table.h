@@ -38,9 +38,9 @@ struct Texts {
   std::string heartbeat_ms = "50";
   std::string election_ms = "300";
   std::string phi_threshold = "8";
-  std::string max_cluster_version = "3";
+  std::string max_cluster_version = "4";
 };
-static_assert(kv::kMaxClusterVersion == 3, "the default above is the newest cluster version");
+static_assert(kv::kMaxClusterVersion == 4, "the default above is the newest cluster version");
 
 struct OptionRow {
   const char* name;  // without the two dashes

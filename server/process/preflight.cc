@@ -73,4 +73,14 @@ Status preflight(const Config& config, std::vector<std::string>& warnings) {
   return check_certificates(config, warnings);
 }
 
+base::Status mark_as_waiting(const std::string& data_dir, const std::string& filled) {
+  return storage::replace_file(data_dir + "/" + kWaitingFile,
+                               "This member gets the restored data from " + filled + ".\n");
+}
+
+bool is_marked_as_waiting(const std::string& data_dir) {
+  std::error_code ignored;
+  return std::filesystem::exists(data_dir + "/" + kWaitingFile, ignored);
+}
+
 }  // namespace server

@@ -22,4 +22,11 @@ base::Status check_parent_directory(const Config& config);
 /// changes no file. `warnings` gets what it could not check, and what may be mended before a start.
 base::Status preflight(const Config& config, std::vector<std::string>& warnings);
 
+/// Marks the empty directory of a member that gets a restored state from the member `filled`.
+/// Errors: kIo.
+base::Status mark_as_waiting(const std::string& data_dir, const std::string& filled);
+/// A member with that mark founds no cluster, whatever --join says.
+bool is_marked_as_waiting(const std::string& data_dir);
+inline constexpr char kWaitingFile[] = "JOINS";
+
 }  // namespace server

@@ -4,8 +4,8 @@
 // finds a newer generation also stops serving (Replica::fence). Loop thread.
 //
 // A member believes only a peer that it has dialled at its stored address, so the copy of a restore
-// drill cannot stop the original. A fenced member stores no mark, since the recovery may be the
-// mistake. It does not exit, since it may hold the only copy of acknowledged writes.
+// drill cannot stop the original. A fenced member stores a mark (server/process/fence_file.h).
+// It does not exit, since it may hold the only copy of acknowledged writes.
 #pragma once
 
 #include <cstdint>

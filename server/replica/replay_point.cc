@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "storage/codec.h"
+#include "storage/data_directory.h"
 
 namespace server {
 
@@ -30,6 +31,15 @@ ReplayPoint::ReplayPoint(const std::vector<raft::EntryPtr>& unapplied,
   if (last == unapplied.rend()) return;
   index_ = (*last)->index;
   term_ = (*last)->term;
+}
+
+bool begins_empty(const raft::Recovered& recovered, base::MemberId self, base::Incarnation own) {
+  const raft::Configuration newest = storage::newest_configuration(recovered);
+  const raft::Member* place = newest.find(self);
+  // A restore and a conversion leave a whole state that no entry binds yet.
+  const bool has_place =
+      (place != nullptr && place->incarnation == own) || (recovered.applied && newest.unbound());
+  return !has_place || recovered.quarantined;
 }
 
 }  // namespace server

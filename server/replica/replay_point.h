@@ -7,13 +7,17 @@
 
 #include "base/ids.h"
 #include "kv/state_machine.h"
-#include "raft/entry.h"
+#include "raft/core.h"
 
 namespace server {
 
 /// Whether it may change keys, leases, users or the history. The probe's writes do not.
 bool changes_data(const kv::Command& command);
 bool changes_permissions(const kv::Command& command);
+
+/// Whether a member may lack entries from before it got its place, such as the one that turned
+/// authentication on: its log is empty, has lost data, or ends before that entry.
+bool begins_empty(const raft::Recovered& recovered, base::MemberId self, base::Incarnation own);
 
 /// The last entry of some kind that the log held at the start, and the state did not.
 class ReplayPoint {

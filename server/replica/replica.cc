@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "server/replica/cluster_id.h"
 #include "server/replica/log_terms.h"
 #include "storage/codec.h"
 
@@ -81,6 +82,7 @@ Replica::Replica(ReplicaOptions options, raft::Options core_options, raft::Recov
   CHECK(options_.tick_ms > 0);
   CHECK(position_.applied == recovered.applied, "the position is the one that was recovered with");
   clock_.observe(position_.time);
+  cluster_ = own_cluster_id(core_.status().configuration, position_.applied, options_.cluster);
 }
 
 // ---- Time ----
@@ -123,8 +125,8 @@ void Replica::advance(std::uint64_t boot_ms, std::uint64_t wall_ms,
 
 std::uint32_t Replica::idle_ms() const {
   const std::uint32_t idle_ms = core_.idle_ticks() * options_.tick_ms;
-  const bool works = !pending_.empty() || !later_writes_.empty() || draining_ ||
-                     wanted_time_ != base::HybridTime() ||
+  const bool works = !pending_.empty() || !later_writes_.empty() || !queued_writes_.empty() ||
+                     draining_ || wanted_time_ != base::HybridTime() ||
                      lessor_.is_due_by(lease_clock_ms() + idle_ms);
   return works ? options_.tick_ms : idle_ms;
 }
@@ -184,12 +186,20 @@ void Replica::complete(Completion completion) {
   std::visit([this](auto& each) { completed(std::move(each)); }, completion);
 }
 
+void Replica::send(raft::Message message) {
+  message.cluster = cluster_;
+  ports_.transport->send(std::move(message));
+}
+
 void Replica::dispatch(raft::Output output) {
   for (const auto& event : output.trace) {
     ports_.trace->trace(event);
     if (!moving_.empty()) follow_moves(event);
   }
-  if (output.configuration) ports_.transport->members_changed(*output.configuration);
+  if (output.configuration) {
+    cluster_ = own_cluster_id(*output.configuration, position_.applied, options_.cluster);
+    ports_.transport->members_changed(*output.configuration);
+  }
   // Goes to the log before this step's other writes, so that no restart finds those without the
   // quarantine.
   if (output.quarantine) {
@@ -201,7 +211,7 @@ void Replica::dispatch(raft::Output output) {
     note_revokes(request);
     if (!failed_) ports_.log->append(std::move(request));
   }
-  for (auto& message : output.send) ports_.transport->send(std::move(message));
+  for (auto& message : output.send) send(std::move(message));
   for (auto& [after, message] : output.send_once_persisted) {
     deferred_.emplace(after, std::move(message));
   }
@@ -223,7 +233,7 @@ void Replica::completed(raft::Persisted persisted) {
   durable_ = persisted.ordinal;
   const auto end = deferred_.upper_bound(durable_);
   for (auto at = deferred_.begin(); at != end; ++at) {
-    ports_.transport->send(std::move(at->second));
+    send(std::move(at->second));
   }
   deferred_.erase(deferred_.begin(), end);
   step(persisted);
@@ -428,6 +438,7 @@ void Replica::yield_leadership(base::MemberId to, std::string reason, std::uint3
 ReplicaStatus Replica::status() const {
   ReplicaStatus status;
   status.core = core_.status();
+  status.cluster = cluster_;
   status.terms = newest_terms(core_);
   if (resigned_ && status.core.stall_cause == raft::StallCause::kUnfit) status.core.stalled = false;
   status.position = position_;

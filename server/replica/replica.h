@@ -41,7 +41,7 @@
 namespace server {
 
 struct ReplicaOptions {
-  base::ClusterId cluster;
+  base::ClusterId cluster;  // the hash of the token
   std::uint32_t tick_ms = 10;
   /// When the log is larger than this, its beginning is cut off. Entries that a member still lacks
   /// are kept until the log is four times as large. Then it is cut to this size, and members that
@@ -54,6 +54,8 @@ struct ReplicaOptions {
   raft::Configuration first_configuration;
   /// Why it must not found one; empty: it may.
   std::string cannot_found;
+  /// A restore has filled another member. So this one votes for no candidate with an empty log.
+  bool awaits_restore = false;
   /// The rules of automatic compaction with which a new cluster begins. Default: none.
   kv::Retention first_retention;
   std::size_t pending_requests = 4096;  // above it, or above pending_bytes: kOverloaded
@@ -84,7 +86,8 @@ inline constexpr std::string_view kShuttingDown = "shutting down";
 /// What status, readiness and metrics show of a replica. A copy.
 struct ReplicaStatus {
   raft::CoreStatus core;
-  kv::Position position;  // after the last batch that the apply thread has reported
+  base::ClusterId cluster;  // as own_cluster_id() has it
+  kv::Position position;    // after the last batch that the apply thread has reported
   std::size_t pending_requests = 0;
   std::uint64_t log_bytes = 0;
   bool draining = false;
@@ -106,6 +109,11 @@ struct ReplicaStatus {
   base::Index applied_from;
   ReplayPoint last_write;
 };
+
+/// The generation that clients are told. A state that is empty has none, but its log may.
+inline std::uint64_t generation_of(const kv::Position& position, const raft::CoreSummary& core) {
+  return position.applied ? position.generation : kv::generation_of(core.last);
+}
 
 /// Whether clients must not read the state of this member, not even as an old one. It is so if the
 /// member is in quarantine, waits for a snapshot, or was removed: it may then lack any number of
@@ -227,6 +235,11 @@ class Replica {
   bool is_fenced() const { return !fenced_.empty(); }
   /// For how long advance() need not be called, if nothing else happens. At least one tick.
   std::uint32_t idle_ms() const;
+  base::ClusterId cluster() const { return cluster_; }
+  /// Whether `theirs` is known to be another cluster's id.
+  bool is_other_cluster(base::ClusterId theirs) const {
+    return theirs && cluster_ && theirs != cluster_;
+  }
   /// Cheap: no allocation.
   raft::CoreSummary summary() const { return core_.summary(); }
   /// Up to which index the peer's log is known to match this leader's (match_index). Zero if this
@@ -341,6 +354,7 @@ class Replica {
 
   // Effects of the core's steps, and the log (replica.cc).
   void dispatch(raft::Output output);
+  void send(raft::Message message);
   void hand_to_apply(std::vector<raft::EntryPtr> entries);
   bool may_apply_late() const;
   void apply_held();
@@ -376,7 +390,7 @@ class Replica {
   void note_revokes(const raft::PersistRequest& request);
 
   // The founding of a cluster (replica_founding.cc).
-  void found(Request request, const std::string& names);
+  void found(Request request, const std::string& members);
   void follow_founding();
 
   // The cluster version (replica_upgrade.cc).
@@ -422,6 +436,7 @@ class Replica {
   /// room.
   base::HybridClock clock_{kClocksDifferMs - 200};
   kv::Position position_;  // after the last batch that apply has reported
+  base::ClusterId cluster_;
 
   std::uint64_t boot_ms_ = 0;  // boot-time clock, as far as the core has got ticks for it
   std::uint64_t wall_ms_ = 0;
@@ -451,7 +466,7 @@ class Replica {
   std::multimap<base::Index, Request> waiting_reads_;  // by their read index: stage kWaiting
   std::vector<HeldChange> held_changes_;
   std::vector<Request> founders_;        // the requests to found a cluster; their stage is kQueued
-  std::uint64_t founding_until_ms_ = 0;  // the voters have this long to answer
+  std::uint64_t founding_until_ms_ = 0;  // for the voters' answers, and then for their clocks
   std::vector<Request> changing_;        // stage kChanging
   std::vector<Request> moving_;          // stage kMoving
 

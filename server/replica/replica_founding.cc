@@ -19,6 +19,23 @@ std::string founder_name(const raft::Configuration& first, base::MemberId id) {
   return member == nullptr ? "another member" : member->name;
 }
 
+/// `members`: NAME=ID,… of those that the operator expects in the cluster.
+std::string why_not_listed(const raft::Configuration& first, const std::string& self,
+                           const std::string& members) {
+  for (const std::string& each : base::split_list(members)) {
+    const std::string name = each.substr(0, each.find('='));
+    const auto listed = std::ranges::find(first.voters, name, &raft::Member::name);
+    if (listed == first.voters.end()) {
+      return "the --initial-cluster of " + self + " does not name " + base::excerpt(name) +
+             ". Give all first members the same list, and only them as endpoints";
+    }
+    if (each == name + "=" + base::to_hex(listed->id.value)) continue;
+    return self + " and " + name + " differ in --cluster-token. Correct the wrong one, and empty " +
+           "its data directory";
+  }
+  return "";
+}
+
 std::string why_not_elected(const raft::Configuration& first, const raft::CoreStatus& core,
                             base::MemberId self) {
   std::vector<std::string> silent;
@@ -30,7 +47,7 @@ std::string why_not_elected(const raft::Configuration& first, const raft::CoreSt
 
 }  // namespace
 
-void Replica::found(Request request, const std::string& names) {
+void Replica::found(Request request, const std::string& members) {
   const raft::Configuration& first = options_.first_configuration;
   const raft::CoreSummary core = core_.summary();
   const std::string self = founder_name(first, self_);
@@ -38,13 +55,8 @@ void Replica::found(Request request, const std::string& names) {
     return fail(request, base::Code::kClusterExists, self + " belongs to it", core.leader);
   if (!options_.cannot_found.empty())
     return fail(request, base::Code::kInvalidArgument, options_.cannot_found, {});
-  for (const std::string& name : base::split_list(names)) {
-    if (std::ranges::count(first.voters, name, &raft::Member::name) > 0) continue;
-    return fail(request, base::Code::kInvalidArgument,
-                "the --initial-cluster of " + self + " does not name " + base::excerpt(name) +
-                    ". Give all first members the same list, and only them as endpoints",
-                {});
-  }
+  if (const std::string why = why_not_listed(first, self, members); !why.empty())
+    return fail(request, base::Code::kInvalidArgument, why, {});
   founders_.push_back(request);
   founding_until_ms_ = boot_ms_ + proof_ms_;
   step(raft::Found{first});
@@ -63,6 +75,7 @@ void Replica::follow_founding() {
     status = {base::Code::kUnavailable, why_not_elected(first, core, self_)};
   }
   step(raft::Found{});
+  founding_until_ms_ = status.is_ok() ? boot_ms_ + 2 * proof_ms_ : 0;  // see pump()
   for (const Request request : std::exchange(founders_, {})) {
     if (status.is_ok()) {
       finish_members(request, core.configuration, core.term);

@@ -284,7 +284,9 @@ void Replica::pump() {
     for (std::string& payload : std::exchange(later_writes_, {}))
       queued_writes_.push_back({kOwnRequest, {}, std::move(payload)});
   }
-  if (!queued_writes_.empty()) {
+  // The members compare their clocks only once they are a cluster. Until they have, the first
+  // writes would be dated 1970.
+  if (!queued_writes_.empty() && (has_time() || boot_ms_ >= founding_until_ms_)) {
     raft::Propose propose{std::exchange(queued_writes_, {})};
     for (auto& proposal : propose.proposals) {
       proposal.stamp = stamp();
@@ -334,8 +336,9 @@ void Replica::fail(Request request, Code code, std::string detail, base::MemberI
 }
 
 Header Replica::header(Term term) const {
-  return {.cluster = options_.cluster,
-          .generation = position_.generation,
+  return {.cluster = cluster_,
+          .generation =
+              position_.applied ? position_.generation : generation_of(position_, core_.summary()),
           .member = self_,
           .revision = position_.revision,
           .term = term,

@@ -29,7 +29,9 @@ kv::ClusterVersion common_version(const raft::CoreStatus& leader, kv::ClusterVer
 /// A program that is too old for the cluster ends at the first entry that it does not know, and
 /// says why. Until then it counts as stalled, so that it is neither promoted nor made the leader.
 void Replica::receive(raft::Message message) {
-  if (is_fenced()) return;
+  if (is_fenced() || is_other_cluster(message.cluster)) return;
+  const auto* vote = std::get_if<raft::RequestVote>(&message.body);
+  if (options_.awaits_restore && vote != nullptr && !vote->last_index && !vote->quarantined) return;
   std::visit(
       [this](auto& body) {
         if constexpr (requires { body.progress; }) {

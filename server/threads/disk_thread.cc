@@ -68,6 +68,8 @@ Status DiskThread::serve(Work& work) {
   if (const auto* load = std::get_if<raft::LoadRequest>(&work)) return serve_load(*load);
   if (const auto* cut = std::get_if<CutWork>(&work)) return serve_cut(*cut);
   if (const auto* discard = std::get_if<DiscardWork>(&work)) return serve_discard(*discard);
+  if (const auto* fence = std::get_if<FenceWork>(&work))
+    return server::store_fence(fence->member_directory, fence->mark);
   if (const auto* reopen = std::get_if<ReopenWork>(&work)) return serve_reopen(*reopen);
   if (auto* scrub = std::get_if<ScrubWork>(&work)) {
     // A member that catches up applies many scrubs at once. None of those has taken too long.

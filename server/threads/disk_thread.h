@@ -10,6 +10,7 @@
 
 #include "kv/scrub.h"
 #include "raft/core.h"
+#include "server/process/fence_file.h"
 #include "server/process/log_sink.h"
 #include "server/status/activity.h"
 #include "server/status/space_probe.h"
@@ -89,6 +90,11 @@ class DiskThread {
     queue_.push(DiscardWork{std::move(member_directory), std::move(reason), upgrading});
   }
 
+  /// The member ends if that fails.
+  void store_fence(std::string member_directory, FenceMark mark) {
+    queue_.push(FenceWork{std::move(member_directory), std::move(mark)});
+  }
+
   /// Ends the member so that the next start repairs its data. If `reopening` says so, that start
   /// also sets log and state aside.
   void reopen(std::string member_directory, raft::Reopening reopening) {
@@ -125,6 +131,10 @@ class DiskThread {
     std::string member_directory, reason;
     bool upgrading = false;
   };
+  struct FenceWork {
+    std::string member_directory;
+    FenceMark mark;
+  };
   struct ReopenWork {
     std::string member_directory;
     raft::Reopening reopening;
@@ -135,7 +145,7 @@ class DiskThread {
   };
   using Work = std::variant<raft::LoadRequest, CutWork, OpenWork, raft::SnapshotReadRequest,
                             DropWork, raft::SnapshotStoreRequest, TakeWork, PartWork, ScrubWork,
-                            CountWork, DiscardWork, ReopenWork, kv::HistorySampler>;
+                            CountWork, DiscardWork, FenceWork, ReopenWork, kv::HistorySampler>;
 
   base::Status serve(Work& work);
   base::Status serve_load(const raft::LoadRequest& request);

@@ -70,7 +70,8 @@ class LoopThread::Host : private LogPort,
         record_(shared.lines, shared.journal),
         loop_(loop),
         tick_ms_(options.replica.tick_ms),
-        ticker_(loop, [this] { turn([] {}); }) {}
+        ticker_(loop, [this] { turn([] {}); }),
+        fenced_at_start_(std::move(options.fenced)) {}
 
   base::Status start() {
     auto links = net::peer::Links::start(
@@ -96,6 +97,7 @@ class LoopThread::Host : private LogPort,
          .bulk_up = [this](base::MemberId peer) { turn([&] { replica_.link_up(peer); }); },
          .forwarding = ports_.forwarding,
          .is_quarantined = [this] { return replica_.summary().quarantined; },
+         .cluster = [this] { return replica_.cluster(); },
          .generation = [this] { return generation_.own(); },
          .superseded = [this](const net::peer::PeerAddress& by,
                               std::uint64_t generation) { turn([&] { fence(by, generation); }); }});
@@ -106,7 +108,9 @@ class LoopThread::Host : private LogPort,
     contacts_.follow(replica_.status().core.configuration, base::boot_ms());
     reach_.compare_flags(shared_.config, replica_.status().core.configuration);
     connect();
-    turn([] {});
+    turn([this] {
+      if (fenced_at_start_) fence(*fenced_at_start_);
+    });
     return base::Status::ok();
   }
   std::uint16_t port() const { return links_->port(); }
@@ -207,9 +211,14 @@ class LoopThread::Host : private LogPort,
   /// A guest is not believed: it has chosen the address at which it is dialled.
   void fence(const net::peer::PeerAddress& by, std::uint64_t generation) {
     if (replica_.is_fenced() || std::ranges::count(contacts_.members(), by) == 0) return;
+    const FenceMark mark{generation, name_of(by.id) + " at " + by.address.to_string()};
+    ports_.disk.store_fence(shared_.member_directory, mark);
+    fence(mark);
+  }
+  void fence(const FenceMark& mark) {
     const ReplicaStatus status = replica_.status();
     const std::string reason = generation_.why_fenced(
-        name_of(by.id) + " at " + by.address.to_string(), generation,
+        mark.by, mark.generation,
         !status.position.applied || status.last_write.is_missing_at(status.position));
     shared_.lines.write(LogLevel::kError, "fenced by a newer generation", {{"reason", reason}});
     replica_.fence(reason);
@@ -368,14 +377,15 @@ class LoopThread::Host : private LogPort,
     if (revoked == revoked_ || !settled) {
       revoked_since_ms_ = now_ms;
     } else if (now_ms >= revoked_since_ms_ + kFarewellMs) {
-      const bool is_news = revoked_ || !revoked.empty();
-      revoked_ = revoked;
+      net::Revocations list(revoked);
+      const bool is_first = !std::exchange(revoked_, revoked);
       refuse_certificates(revoked);
-      const net::Revocations list(revoked);
       shared_.limit_uses.publish(Limit::kRevocations,
                                  {list.certificates(), list.certificates() + list.room()});
-      if (is_news)
-        shared_.lines.write(LogLevel::kInfo, "these certificates are refused", {{"list", revoked}});
+      list.set_cluster({});
+      if (is_first && list.text().empty()) return;
+      shared_.lines.write(LogLevel::kInfo, "these certificates are refused",
+                          {{"list", list.text()}});
     }
   }
 
@@ -518,6 +528,7 @@ class LoopThread::Host : private LogPort,
   }
   std::vector<raft::BulkLane> take_lanes() override { return links_->take_lanes(); }
   void receive(raft::Message message) {
+    if (replica_.is_other_cluster(message.cluster)) return;  // the link to it says so
     observer_.meter().received(message);
     const auto* append = std::get_if<raft::AppendEntries>(&message.body);
     std::uint64_t bytes = 0;
@@ -622,6 +633,7 @@ class LoopThread::Host : private LogPort,
   net::Loop& loop_;
   const std::uint32_t tick_ms_;
   net::Ticker ticker_;
+  const std::optional<FenceMark> fenced_at_start_;
   const std::uint64_t started_ms_ = base::boot_ms();
   base::Index last_;  // of the log, and since when
   std::uint64_t appended_ms_ = 0;

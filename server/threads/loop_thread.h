@@ -27,6 +27,7 @@ struct LoopOptions {
   ReplicaOptions replica;
   raft::Options core;
   raft::Recovered recovered;
+  std::optional<FenceMark> fenced;  // by an earlier process
   kv::Position position;
   net::peer::LinksOptions links;
   ObserverOptions observer;

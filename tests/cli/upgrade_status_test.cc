@@ -39,6 +39,9 @@ TEST_F(UpgradeStatusTest, GoesThroughItsStages) {
   EXPECT_EQ(now().stage, Stage::kProving);
   EXPECT_THAT(reminder_of(now()), testing::HasSubstr("unfinished"));
   upgraded(3).agreement = {{base::MemberId(1), base::MemberId(2)}, 1234};
+  EXPECT_EQ(now().stage, Stage::kProving) << "other processes of n1 and n2 have agreed";
+  for (const std::size_t i : {0, 1})
+    cluster_.members.at(i).status.agreement = {{base::MemberId(3)}, 9};
   EXPECT_THAT(simple_of(now()), testing::HasSubstr("agreed with n1, n2 over 1234 entries"));
   EXPECT_THAT(simple_of(now()), testing::HasSubstr("Restart n1, n2 with the new program"));
   EXPECT_THAT(check_finalize(now()).detail(), testing::HasSubstr("n1, n2 cannot apply"));

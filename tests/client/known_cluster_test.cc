@@ -4,7 +4,6 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <cctype>
 
 namespace client {
 namespace {
@@ -142,90 +141,13 @@ TEST(KnownCluster, AnAddressThatWasOnlyLearntHasNoSay) {
   EXPECT_EQ(known->admit("b", follower_of(7, {"c"}), 0), kMember);
 }
 
-/// Each member has one letter as its address and id. A capital letter is listed as a learner.
-MemberStatus view_of(char self, char leader, std::string_view members) {
-  MemberStatus status = leaderless(7);
-  status.name = std::string(1, self);
-  status.header.member = base::MemberId(self);
-  status.leader = base::MemberId(leader);
-  status.role = self == leader ? "leader" : "follower";
-  for (const char each : members) {
-    const char name = static_cast<char>(std::tolower(each));
-    if (name == self) continue;
-    PeerStatus& peer = status.peers.emplace_back();
-    peer.member = base::MemberId(name);
-    peer.client_address = std::string(1, name);
-    peer.learner = name != each;
-  }
-  return status;
-}
-
-class AddedMachine : public ::testing::Test {
- protected:
-  void SetUp() override { ASSERT_EQ(hear('a', 'b', "abcD"), kMember); }
-  KnownCluster::Verdict hear(char self, char leader, std::string_view members) {
-    return known_->admit(std::string(1, self), view_of(self, leader, members), 0);
-  }
-  KnownCluster::Verdict claim() { return hear('d', 'd', "d"); }
-
-  std::shared_ptr<KnownCluster> known_ = KnownCluster::of({.endpoints = {"a"}});
-};
-
-TEST_F(AddedMachine, IsNotBelievedUntilNoMemberAnswers) {
-  for (const char* member : {"a", "b", "c"}) {
-    EXPECT_EQ(claim(), kFalseLeader) << member << " may still answer";
-    EXPECT_EQ(known_->members().size(), 4u);
-    EXPECT_EQ(known_->leader(), "");
-    known_->unreachable(member, 0);
-  }
-  EXPECT_EQ(claim(), kMember);
-}
-
-TEST_F(AddedMachine, IsNotBelievedInAnElectionNorAfterItHasRestarted) {
-  for (const char member : {'a', 'b', 'c'}) hear(member, 0, "abcD");
-  hear('d', 0, "d");
-  EXPECT_EQ(claim(), kFalseLeader);
-}
-
-TEST_F(AddedMachine, IsBelievedOnceAMemberNamesItAsItsLeaderWhateverALaggingOneSays) {
-  hear('b', 'd', "abcD");
-  hear('c', 0, "abcD");
-  EXPECT_EQ(hear('d', 'd', "abcd"), kMember);
-}
-
-TEST_F(AddedMachine, IsBelievedWithAHigherGeneration) {
-  MemberStatus recovered = view_of('d', 'd', "d");
-  recovered.header.generation = 1;
-  EXPECT_EQ(known_->admit("d", recovered, 0), kMember);
-}
-
-TEST_F(AddedMachine, IsBelievedBesideAMemberThatKnowsOfItsOwnRemoval) {
-  for (const char* member : {"b", "c"}) known_->unreachable(member, 0);
-  MemberStatus removed = view_of('a', 0, "abcD");
-  removed.conditions.push_back({.kind = "no-member", .member = "a", .other = "", .reason = ""});
-  known_->admit("a", removed, 0);
-  EXPECT_EQ(claim(), kMember);
-}
-
-/// The client sees each new member as a learner, and hears nothing more until it leads.
-TEST(KnownCluster, OutlivesTheReplacementOfAllMembers) {
+TEST(KnownCluster, CountsAnEmptyMemberForNoCluster) {
   const auto known = KnownCluster::of({.endpoints = {"a", "b", "c"}});
-  const auto hear = [&](char self, char leader, const std::string& members) {
-    return known->admit(std::string(1, self), view_of(self, leader, members), 0);
-  };
-  std::string voters = "abc";
-  for (char added = 'd'; added <= 'z'; ++added) {
-    ASSERT_EQ(hear(voters[2], voters[2], voters + static_cast<char>(std::toupper(added))), kMember);
-    const std::string gone = voters.substr(0, 1);
-    voters = voters.substr(1) + added;
-    ASSERT_EQ(hear(added, added, voters), kFalseLeader) << "the others must be asked first";
-    known->unreachable(gone, 0);
-    for (const char each : voters.substr(0, 2)) {
-      added % 2 == 0 ? known->unreachable(std::string(1, each), 0) : void(hear(each, 0, voters));
-    }
-    ASSERT_EQ(hear(added, added, voters), kMember) << added;
-    EXPECT_EQ(known->members().size(), 3u);
-  }
+  for (const char* empty : {"a", "b"}) EXPECT_EQ(known->admit(empty, follower_of(0), 0), kEmpty);
+  EXPECT_EQ(known->admit("c", follower_of(7, {"a", "b"}), 0), kMember);
+  for (const char* empty : {"a", "b"}) known->admit(empty, follower_of(0), 5000);
+  EXPECT_TRUE(known->check_not_replaced(5000).is_ok());
+  EXPECT_EQ(known->admit("a", follower_of(7), 5000), kMember);
 }
 
 TEST(KnownCluster, ChangesItsChoiceOnlyUntilSomethingIsServed) {

@@ -102,7 +102,7 @@ FIELDS(WantTime, (time), ());
 FIELDS(Message,
        (from, to, incarnation, opening, to_opening, durable, recovered, earlier_openings, repairs,
         term, body),
-       (generation));
+       (generation, cluster));
 FIELDS(DeferredMessage, (after, message), ());
 FIELDS(PersistRequest, (ordinal, term, hard_state, end_quarantine, restart, truncate_from, entries),
        ());

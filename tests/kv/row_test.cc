@@ -249,7 +249,7 @@ TEST(Row, FormatsAreToldApart) {
   for (const Row& row : rows()) {
     std::string bytes = row.bytes;
     EXPECT_EQ(row.decode(bytes), Code::kOk) << row.name;
-    bytes[0] += 3;  // leases have three formats
+    bytes[0] += 4;  // positions have four formats
     EXPECT_EQ(row.decode(bytes), Code::kNewerFormat) << row.name;
     bytes[0] = 0;
     EXPECT_EQ(row.decode(bytes), Code::kCorrupt) << row.name;

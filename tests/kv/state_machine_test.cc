@@ -374,7 +374,7 @@ Code open_with(Space space, const std::string& key, const std::string& row) {
 
 TEST(StateMachineOpen, RefusesWhatItCannotRead) {
   const std::string position(kPositionKey);
-  EXPECT_EQ(open_with(Space::kMeta, position, "\x07"), Code::kNewerFormat);
+  EXPECT_EQ(open_with(Space::kMeta, position, "\x08"), Code::kNewerFormat);
   EXPECT_EQ(open_with(Space::kMeta, position, "\x04"), Code::kCorrupt);
   EXPECT_EQ(open_with(Space::kSessions, "odd", ""), Code::kCorrupt);
   EXPECT_EQ(open_with(Space::kSessions, session_key(SessionId(9)), encode_session(Index(9))),

@@ -74,9 +74,9 @@ TEST_F(ClusterTest, EachMemberIsToldOfAllAndHasItsOwnAddresses) {
        {std::string("--name n2 "), "--data-dir " + root_ + "/data/n2 ",
         "--initial-cluster n1=" + first.peer_address() + "@" + first.endpoint() +
             ",n2=" + second.peer_address() + "@" + second.endpoint() + " ",
-        "--listen-client " + second.endpoint() + " ", std::string("--allow-faults --scrub-ms 1 ")})
+        "--listen-client " + second.endpoint() + " ",
+        std::string("--allow-faults --join --scrub-ms 1 ")})
     EXPECT_NE(line.find(part), std::string::npos) << part << "\n" << line;
-  EXPECT_EQ(line.find("--join"), std::string::npos);
   const std::size_t third = cluster->add_node().value();
   EXPECT_EQ(cluster->name(third), "n3");
   EXPECT_EQ(cluster->arguments(third).at(cluster->arguments(third).size() - 3), "--join");

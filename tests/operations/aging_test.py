@@ -62,7 +62,7 @@ class Aging(Operated):
     def begin(self, *flags, probe_ms=20):
         """With long timeouts, no step of the clocks looks like a stall. With small budgets, they are soon used up."""
         self.start("n1", "--time-scale", "100", "--memory-bytes", "32MiB", "--log-bytes-max", "1MiB",
-                   "--probe-ms", str(probe_ms), *flags)
+                   "--probe-ms", str(probe_ms), "--join=false", *flags)
 
         def is_ready():
             self.age_s.value += 2  # a longer step would count as a pause, which starts no election

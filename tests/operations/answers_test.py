@@ -119,9 +119,9 @@ class OldStates(Answers):
         shutil.rmtree(self.folder / "n1")
         self.restart("n1")
         self.assertIsNone(self.stale_value("n1"))
-        for words in (("get", "k"), ("snapshot", "save", "own")):
-            self.until(lambda words=words: "new data directory" in
-                       self.at("n1", *words, "--consistency", "s", "--timeout", "1s").stderr)
+        own = ("--consistency", "s", "--timeout", "1s")
+        self.until(lambda: "mount its volume" in self.at("n1", "get", "k", *own).stderr)
+        self.until(lambda: "no leader" in self.at("n1", "snapshot", "save", "own", *own).stderr)
 
     def test_a_follower_shows_the_put_that_it_has_acknowledged_or_refuses(self) -> None:
         self.start_all("--time-scale", "2")
@@ -147,6 +147,7 @@ class Outages(Answers):
     def test_a_dead_member_is_listed_and_a_lost_quorum_is_told(self) -> None:
         for name in NAMES:
             self.restart(name)
+        self.init()
         for name in NAMES:
             self.must(name, "kv/put", key=b64("k"))
         self.kill("n1", "n3")
@@ -228,7 +229,8 @@ class Settings(Answers):
         self.assertEqual(self.run_program(*member, "--data-dir=other").returncode, 1, "the ports are in use")
         self.stop("n1")
         for check in ((), ("--print-config",)):
-            for slip in ("--certs=certs/n2", "--certs=nowhere", "--cluster-token=u", "--cluster-token=u --data-dir=new",
+            for slip in ("--certs=certs/n2", "--certs=nowhere", "--cluster-token=u",
+                         "--cluster-token=u --data-dir=new --join=false",
                          f"--name=n2 --certs=certs/n2 --initial-cluster=n2{where}", "--data-dir=conf",
                          f"--listen-etcd={own['client']}"):
                 self.assertEqual(self.run_program(*member, *slip.split(), *check).returncode, 2, f"{slip} {check}")

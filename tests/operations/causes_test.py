@@ -15,7 +15,7 @@ class Causes(Operated):
     def test_a_wrong_token_is_named_everywhere(self) -> None:
         for name in NAMES:
             self.start(name, token="typo" if name == "n3" else "operated")
-        cause = f"at {self.addresses['n3']['peer']}: it belongs to another cluster .*--cluster-token"
+        cause = f"at {self.addresses['n3']['peer']}: it belongs to another cluster.*--cluster-token"
         self.says("status", f"^n1 and n2 cannot reach n3 {cause}")
         self.says("health", f"^n1 and n2 cannot reach n3 {cause}")
         self.says("why", f"n1  cannot reach n3 {cause}")
@@ -25,6 +25,7 @@ class Causes(Operated):
         self.stop("n3")
         (self.folder / "n3").rename(self.folder / "useless")
         self.start("n3")
+        self.init()
         self.says("status", r"\Ahealthy")
         self.assertNotIn("cannot reach", self.run_holdfast("status").stdout)
 

@@ -149,7 +149,7 @@ class Everyday(Operated):
             "name = m\ndata-dir = m\ncluster-token = new\ninitial-cluster = m=127.0.0.1:1\n")
         self.do("sh", "-ec", """holdfast put file <in; holdfast get file --raw | cmp - in
             holdfast snapshot save - | tee saved | holdfast snapshot status -
-            holdfast snapshot restore saved --config-file conf 2>&1 | grep -e --generation; test -d m""")
+            holdfast snapshot restore saved --config-file conf; test -d m""")
         for line, code in (("snapshot status missing", 1), ("snapshot save missing/file", 1),
                            ("playground run missing", 2)):
             self.assertNotIn("disk or socket", self.hf(line, code))

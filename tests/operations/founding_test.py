@@ -2,6 +2,7 @@
 import json
 import shutil
 import signal
+import time
 import unittest
 
 from rig import tier
@@ -59,6 +60,8 @@ class Founding(Operated):
         self.start("n3")
         self.assertEqual([each.wait() for each in inits], [0, 0], self.log("init-n1") + self.log("init-n2"))
         self.do("holdfast", "put", "k", "v")
+        first = json.loads(self.do("holdfast", "get", "k", "-w", "json"))["kvs"][0]
+        self.assertAlmostEqual(first["time_ms"] / 1000, time.time(), delta=600)
         self.assertIn("exists already", self.do("holdfast", "init"))
         self.assertEqual(json.loads(self.do("holdfast", "init", "-w", "json")), {"founded": False})
         self.assertEqual(self.do("holdfast", "get", "k"), "v\n")

@@ -101,6 +101,7 @@ class SmallPackets(Operated):
         for name in self.addresses:
             self.start(name, f"--certs=certs/{name}")
         self.environment["HOLDFAST_CERTS"] = "certs/me"
+        self.init()
         self.says("status", "^healthy")
         self.do("holdfast", "move-leader", "n1")
         before = {name: len(self.log(name)) for name in self.addresses}

@@ -94,7 +94,7 @@ class Table(Members):
         self.until(lambda: self.run_holdfast("get", "app/held/", "--prefix").stdout)
         self.stop_all()
         cluster = ",".join(f"{name}={at['peer']}@{at['client']}" for name, at in self.addresses.items())
-        for name in NAMES[1:]:
+        for name in NAMES:
             self.do("rm", "-r", name)
             self.do("holdfast", "snapshot", "restore", "backup", "--name", name, "--data-dir", name,
                     "--cluster-token", "restored", "--initial-cluster", cluster)

@@ -17,6 +17,7 @@ class OneMember(Operated):
         for name in NAMES:
             self.start(name, "--listen-client", real[name], *flags)
         self.environment["HOLDFAST_ENDPOINTS"] = ",".join(real.values())
+        self.init()
         leader = self.says("status", r"led by (n\d)")[1]
         self.environment["HOLDFAST_ENDPOINTS"] = real[min(set(NAMES) - {leader})]
         return leader

@@ -62,10 +62,10 @@ class Outsiders(Operated):
     def test_a_stranger_without_a_leader(self):
         self.start_stranger()
         self.expect_clients_go_on()
-        self.expect_backups(warning=True)
+        self.expect_backups(warning=False)  # an empty member belongs to no cluster
 
     def test_a_stranger_with_a_leader(self):
-        self.start_stranger(alone=True)
+        self.start_stranger("--join=false", alone=True)
         self.until(lambda: self.at("n3", "put", "k", "v").returncode == 0)
         self.assertEqual(self.at("n1", "put", "k", "v").returncode, 0)
         refused = self.run_holdfast("snapshot", "save", "backup")
@@ -76,7 +76,7 @@ class Outsiders(Operated):
     def test_in_an_outage_new_clients_fail_and_use_no_stranger(self):
         members = self.addresses
         self.addresses = {"old": self.new_addresses()}
-        self.start("old", token="other")
+        self.start("old", "--join=false", token="other")
         self.until(lambda: self.run_holdfast("put", "k", "of the stranger").returncode == 0)
         self.addresses, stranger = members, self.addresses
         self.start_all()

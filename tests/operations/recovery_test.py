@@ -7,7 +7,7 @@ import urllib.error
 
 from rig import tier
 from rig.calls import fetch
-from rig.operated import NAMES, Operated, commands_of
+from rig.operated import CONSENT, NAMES, Operated, commands_of
 
 
 def is_closed(address):
@@ -50,9 +50,13 @@ class Fencing(Operated):
     def test_a_living_majority_stops_and_goes_on_once_the_recovery_is_taken_back(self):
         self.lose_a_write()
         survey = self.run_holdfast("recover", "--data-dir", "n3")
-        self.assertIn("even if a majority", survey.stdout)
-        self.assertIn(f"connections: n1 at {self.addresses['n1']['peer']}, n2 at", survey.stderr)
-        self.recover("n3")
+        self.assertIn("This would make n3", survey.stdout)
+        refused = self.run_holdfast("recover", "--data-dir", "n3", *CONSENT)
+        self.assertEqual(refused.returncode, 1, refused.stderr)
+        for said in (survey.stderr, refused.stderr):
+            self.assertRegex(said, f"connections: n1 at {self.addresses['n1']['peer']} and n2 at.* a majority")
+        self.assertFalse(list(self.folder.glob("n3/before-generation-*")))
+        self.recover("n3", "--force")
         self.start("n3")
         self.expect_fenced("n1", "n2")
         self.expect_backups_of_the_new_generation()
@@ -60,15 +64,24 @@ class Fencing(Operated):
         self.assertIn('"lost"', (self.folder / "lost.jsonl").read_text())
 
         self.stop("n3")
+        for name in ("n1", "n2"):
+            self.stop(name)
+            self.start(name)
+        for name in ("n1", "n2"):
+            self.says("status", f"{name}.*no-member.* is fenced, since n3 at")
+        self.assertEqual(self.save_lost_writes().returncode, 0)
+        self.assertIn('"lost"', (self.folder / "lost.jsonl").read_text())
         refused = self.run_holdfast("--timeout", "2s", "put", "k", "v")
         self.assertEqual(refused.returncode, 4, refused.stderr)
         self.assertEqual(self.run_holdfast("snapshot", "save", "backup", "--consistency", "s").returncode, 4)
         self.assertNotIn("quorum is lost", self.run_holdfast("status").stdout)
         self.do("sh", "-ec", commands_of("Going back after a mistaken recovery").replace("DATA", "n3"))
-        self.start("n3")
         for name in ("n1", "n2"):
             self.stop(name)
             self.assertRegex(self.log(name), "stopped.*clean=true")
+            self.assertIn("of generation 2", self.run_holdfast("recover", "--data-dir", name).stdout)
+            (self.folder / name / "member/FENCED").unlink()
+        for name in NAMES:
             self.start(name)
         self.says("status", "^healthy, tolerates 1")
         self.assertEqual(self.do("holdfast", "get", "lost"), "write\n")
@@ -98,13 +111,14 @@ class Fencing(Operated):
         self.do("holdfast", "member", "add", "n3", "--learner", "--wait", "--peer-address", learner["peer"])
         self.until(lambda: fetch(f"http://{learner['http']}/readyz?for=read"))
         self.stop("n3")
-        self.recover("n3")
+        self.assertEqual(self.run_holdfast("recover", "--data-dir", "n3", *CONSENT).returncode, 1)
+        self.recover("n3", "--force")
         self.start("n3")
         self.expect_fenced("n1")
 
     def test_at_another_address_it_stops_nobody_and_is_a_split_brain(self):
         self.lose_a_write()
-        self.recover("n3")
+        self.recover("n3", "--force")
         self.addresses["n3"] = self.new_addresses()
         self.start("n3")
         self.stop("n1")

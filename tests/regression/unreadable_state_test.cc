@@ -179,7 +179,8 @@ TEST_F(UnreadableState, IsSetAsideWhenItsPositionIsImpossible) {
   leases_ended.revision = base::Revision(position_.applied.value + 127);
   EXPECT_FALSE(why_impossible(leases_ended).has_value()) << "one entry ends up to 128 leases";
   EXPECT_FALSE(why_impossible(kv::Position()).has_value());
-  EXPECT_FALSE(why_impossible(kv::next_generation(position_, base::ClusterId(1), "")).has_value());
+  EXPECT_FALSE(
+      why_impossible(kv::next_generation(position_, base::ClusterId(1), "", 0, 0)).has_value());
 }
 
 TEST_F(UnreadableState, StaysWhenTheDiskItselfFails) {

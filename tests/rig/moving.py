@@ -67,10 +67,9 @@ class MovingStore(Etcd):  # type: ignore[misc]
             raise RuntimeError("etcd's term has changed")
         self.saved = re.findall(r"revision (\d+)", self.manual("snapshot from-etcd", LEADER=self.url(leader)))[0]
         self.kill_all()
-        for i in range(3):
-            told = self.manual("snapshot restore moved.snap", NAME=f"n{i}", DIR=f"n{i}", TOKEN="etcd",
-                               CLUSTER=self.cluster)
-        self.restored = re.findall(r"revision (\d+)", told)[-1]
+        told = [self.manual("snapshot restore moved.snap", NAME=f"n{i}", DIR=f"n{i}", TOKEN="etcd",
+                            CLUSTER=self.cluster) for i in range(3)]
+        self.restored = re.findall(r"revision (\d+)", told[0])[-1]
         self.start_holdfast(serves_clients=True)
         self.wait_for_leader(lambda _: True)
         return time.monotonic() - began

@@ -1,6 +1,7 @@
 """Members on loopback as an operator starts them, with the programs in PATH, and the commands of the runbook."""
 import os
 import re
+import shutil
 import subprocess
 import tempfile
 import unittest
@@ -71,8 +72,20 @@ class Operated(Processes, unittest.TestCase):
         self.assertEqual(done.returncode, 0, f"{words}: {done.stdout}{done.stderr}")
         return done.stdout
 
-    def recover(self, name: str) -> None:
-        self.do("holdfast", "recover", "--data-dir", name, *CONSENT)
+    def restore(self, file: str, token: str, *flags: str) -> list[str]:
+        """Replaces the cluster by a restored one. Returns what the command has said at each member."""
+        said = []
+        for name in self.addresses:
+            self.stop(name)
+            shutil.rmtree(self.folder / name)
+            settings = member_flags(name, self.addresses, token)[:8]
+            said.append(self.do("holdfast", "snapshot", "restore", file, *settings))
+        for name in self.addresses:
+            self.start(name, *flags, token=token)
+        return said
+
+    def recover(self, name: str, *flags: str) -> None:
+        self.do("holdfast", "recover", "--data-dir", name, *CONSENT, *flags)
 
     def until(self, holds: Callable[[], Any], explain: Callable[[], str] | None = None) -> Any:
         """Returns the first true result. Unlike in wait_until(), a member may end meanwhile."""

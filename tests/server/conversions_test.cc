@@ -66,7 +66,7 @@ class Conversions : public ::testing::Test {
     auto rows = storage::load_snapshot_file(file.value(), engine->begin_install().value());
     EXPECT_TRUE(engine->install(std::move(rows).value()).is_ok());
     const kv::Position next =
-        kv::next_generation(file->header().position, base::ClusterId(9), "", 0);
+        kv::next_generation(file->header().position, base::ClusterId(9), "", 0, 0);
     EXPECT_TRUE(kv::write_position(*engine, next).is_ok());
     return kv::StateMachine::open(std::move(engine)).value();
   }
@@ -192,7 +192,7 @@ TEST_F(Conversions, KeysAndLeasesComeBackFromEtcdsFormat) {
     ASSERT_TRUE(there.is_ok()) << there.status().to_string();
     const auto made = from_etcd(database, back, quiet_);
     ASSERT_TRUE(made.is_ok()) << made.status().to_string();
-    EXPECT_EQ(made->state.position.revision, machine->position().revision + kEtcdRevisionGap);
+    EXPECT_GE(made->state.position.revision, machine->position().revision + kv::kRevisionStep);
     EXPECT_EQ(made->state.leases, there->leases);
     EXPECT_EQ(made->state.made_up_leases, 0u);
     EXPECT_EQ(from_etcd(database, new_path(), quiet_)->state.position, made->state.position);

@@ -96,6 +96,7 @@ class HandPorts : public SchedulerPort,
   health::WritePath path;
   int overdue_flags = 0;
   std::shared_ptr<kv::Rights> users = std::make_shared<kv::Rights>();
+  std::string revoked_serial = "none";
   bool mailbox_is_full = false;
   std::uint64_t waits_us = 0;
   std::deque<Attempt> attempts;
@@ -113,6 +114,10 @@ class HandPorts : public SchedulerPort,
   Header header() const override { return {}; }
   kv::Position position() const override { return state; }
   std::shared_ptr<const kv::Rights> rights() const override { return users; }
+  base::Status check_certificate(const Caller& caller) const override {
+    const bool is_revoked = caller.certificate.serial == revoked_serial;
+    return is_revoked ? base::Status(base::Code::kUnauthenticated, "revoked") : base::Status::ok();
+  }
   base::Index logged() const override { return log_has; }
   bool is_stalled() const override { return stalled; }
   std::uint64_t stall_ms() const override { return stalls_after_ms; }

@@ -50,25 +50,21 @@ TEST_F(PipelineLimits, LongReadsOfSingleKeysAreLimited) {
   EXPECT_EQ(caller_.submit({read}, kPatienceMs).at(0).code, Code::kOk);
 }
 
-/// A token names the entry that made it. A member waits until it has applied that entry.
-TEST_F(PipelineLimits, TokensThatWaitAreLimitedAndLeaveTheirPlaces) {
-  constexpr int kPlaces = 1000, kTokens = 1200, kAhead = 50;
-  for (int round = 0; round < 2; ++round) {
-    const std::string token = "invented." + std::to_string(put("v").applied + kAhead);
-    std::map<Code, int> answers;
-    kj::Vector<kj::Promise<void>> asked;
-    auto member = caller_.member();
-    for (int i = 0; i < kTokens; ++i) {
-      auto request = member.identifyRequest();
-      request.setToken(token);
-      asked.add(request.send().then(
-          [&](auto&& reply) { ++answers[static_cast<Code>(reply.getCode())]; }));
-    }
-    for (int i = 0; i < kAhead; ++i) ASSERT_EQ(put("v").code, Code::kOk);
-    ASSERT_TRUE(loop_.wait(kj::joinPromises(asked.releaseAsArray()), kPatienceMs));
-    EXPECT_EQ(answers[Code::kUnauthenticated], kPlaces);
-    EXPECT_EQ(answers[Code::kUnavailable], kTokens - kPlaces) << "these tokens may be valid";
+/// A token names the entry that made it. A member that lacks the entry asks the cluster.
+TEST_F(PipelineLimits, InventedTokensDoNotWaitForTheirEntry) {
+  constexpr int kTokens = 1200, kAhead = 1'000'000;
+  const std::string token = "invented." + std::to_string(put("v").applied + kAhead);
+  std::map<Code, int> answers;
+  kj::Vector<kj::Promise<void>> asked;
+  auto member = caller_.member();
+  for (int i = 0; i < kTokens; ++i) {
+    auto request = member.identifyRequest();
+    request.setToken(token);
+    asked.add(
+        request.send().then([&](auto&& reply) { ++answers[static_cast<Code>(reply.getCode())]; }));
   }
+  ASSERT_TRUE(loop_.wait(kj::joinPromises(asked.releaseAsArray()), kPatienceMs));
+  EXPECT_EQ(answers[Code::kUnauthenticated], kTokens);
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "server/replica/cluster_id.h"
 #include "tests/server/members.h"
 
 namespace server {
@@ -82,6 +83,27 @@ TEST(ReplicaFounding, RequestsAtSeveralMembersFoundOneCluster) {
     }
     EXPECT_EQ(founded, 1u);
   }
+}
+
+TEST(ReplicaFounding, ALeaderOfAnotherFoundingIsNotHeard) {
+  std::vector<std::unique_ptr<testing::Members>> clusters;
+  for (const std::uint64_t id : {7, 8}) {
+    ReplicaOptions options = to_found(3);
+    options.first_configuration = with_new_id(options.first_configuration, kv::kRandomIds, id);
+    testing::Members& members = *clusters.emplace_back(new testing::Members(3, options));
+    EXPECT_FALSE(members.at(1).status().cluster);
+    ask_to_found(members.at(0), 1);
+    pump_for_ms(members, 100);
+    EXPECT_EQ(members.at(1).status().cluster, base::ClusterId(id));
+  }
+  testing::Member &stranger = clusters[0]->at(0), &member = clusters[1]->at(1);
+  stranger.replica().advance(clusters[0]->boot_ms + 100, clusters[0]->wall_ms + 100);
+  ASSERT_FALSE(stranger.sent.empty());
+  for (raft::Message message : stranger.sent) {
+    message.term = message.term + 5;
+    member.replica().receive(message);
+  }
+  EXPECT_EQ(member.status().core.term, base::Term(1));
 }
 
 }  // namespace

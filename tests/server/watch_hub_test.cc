@@ -55,7 +55,9 @@ class Receiver final : public schema::WatchReceiver::Server {
 class Door final : public schema::Holdfast::Server {
  public:
   Door(WatchHub& hub, const kv::Author& author) : hub_(hub), author_(author) {}
-  kj::Promise<void> watch(WatchContext context) override { return hub_.open(context, author_); }
+  kj::Promise<void> watch(WatchContext context) override {
+    return hub_.open(context, std::make_shared<server::Caller>(author_));
+  }
 
  private:
   WatchHub& hub_;
@@ -387,7 +389,7 @@ TEST_F(WatchHubTest, WatchesThatWaitForThisMemberCountAgainstTheLimits) {
   NodeStatus cut_off;
   cut_off.unready_since_ms = 1;
   shared_.board.publish(cut_off);
-  auto feed = hub_->open(ends, {});
+  auto feed = hub_->open(ends, std::make_shared<server::Caller>());
   std::uint64_t id = 0;
   const auto refused_of = [&](std::size_t count) {
     client::WatchOptions options;
@@ -401,7 +403,7 @@ TEST_F(WatchHubTest, WatchesThatWaitForThisMemberCountAgainstTheLimits) {
   feed->cancel(1);
   EXPECT_EQ(refused_of(2), 1u);
   check_rights();
-  feed = hub_->open(ends, {.user = "mallory"});
+  feed = hub_->open(ends, std::make_shared<server::Caller>(kv::Author{.user = "mallory"}));
   EXPECT_EQ(refused_of(WatchHub::kWatches / 2 + 5), 5u);
 }
 

@@ -37,8 +37,16 @@ TEST(Mistakes, AcknowledgingBeforeTheSyncIsFound) {
   expect_sound_without(options, 5);
 }
 
-/// The same, if the checks do not look at the disks but only at what was committed and what clients
-/// were told.
+TEST(Mistakes, FoundingWhileTheVolumesAreLateIsFound) {
+  Options options;
+  options.late_volumes = 3 * kSecond;
+  options.mistakes.found_when_empty = true;
+  EXPECT_NE(find_violation(options, 1), "");
+  expect_sound_without(options, 5);
+}
+
+/// Acknowledging before the sync, if the checks do not look at the disks but only at what was
+/// committed and what clients were told.
 TEST(Mistakes, AcknowledgingBeforeTheSyncIsFoundFromOutside) {
   Options options;
   options.set(Fault::kCrashAll);

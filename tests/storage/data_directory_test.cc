@@ -88,7 +88,7 @@ TEST_F(DataDirectoryTest, BelongsToOneMemberOfOneCluster) {
 
 TEST_F(DataDirectoryTest, ANewerFormatIsRefused) {
   open_well();
-  write(member() + "/FORMAT", "holdfast 6\n");
+  write(member() + "/FORMAT", "holdfast 7\n");
   expect_refused(Code::kNewerFormat, "newer");
 }
 

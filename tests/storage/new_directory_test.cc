@@ -32,7 +32,7 @@ class NewDirectories : public testing::Test {
     old.term = Term(7);
     old.revision = base::Revision(30);
     old.hash = base::ChainHash{99};
-    return kv::next_generation(old, ClusterId(1), raft::encode(kOne));
+    return kv::next_generation(old, ClusterId(1), raft::encode(kOne), 0, 0);
   }
   /// A complete directory at place(). Its state has one row.
   std::unique_ptr<NewDirectory> made() {
@@ -90,8 +90,8 @@ TEST_F(NewDirectories, TheNextGenerationReusesNoNumber) {
   EXPECT_GT(position().revision, base::Revision(1'000'000'000));
   EXPECT_NE(position().hash, base::ChainHash{99});
   kv::Position old = position();
-  EXPECT_NE(kv::next_generation(old, ClusterId(1), "").hash,
-            kv::next_generation(old, ClusterId(2), "").hash)
+  EXPECT_NE(kv::next_generation(old, ClusterId(1), "", 0, 0).hash,
+            kv::next_generation(old, ClusterId(2), "", 0, 0).hash)
       << "two clusters that are made from one state must have different hashes";
 }
 

@@ -190,7 +190,7 @@ TEST_F(UpgradeTest, ARestoreKeepsTheVersionAndDropsCheckpoints) {
   apply(Upgrade{2});
   apply(Checkpoint{kTerm, {{grant(), 3000}}});
   ASSERT_TRUE(machine_->flush().is_ok());
-  const Position next = next_generation(machine_->position(), base::ClusterId(1), "");
+  const Position next = next_generation(machine_->position(), base::ClusterId(1), "", 0, 0);
   machine_.reset();
   ASSERT_TRUE(write_position(*engine(), next).is_ok());
   EXPECT_EQ(left_ms_after_restart(), 0u);

@@ -65,5 +65,5 @@ restore:
   # A snapshot, by its path within the claim. While this is set no member runs, and a Job fills the first volume.
   file: ""
   claim: ""  # backup.claim
-  # After an earlier restore of this data: one more than the highest generation that has run.
+  # The number of the new generation; 0: the next one.
   generation: 0
