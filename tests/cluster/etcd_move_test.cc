@@ -206,8 +206,7 @@ TEST_F(EtcdMove, ARewindUndoesADeleteAndLetsNobodyInAgain) {
   ask({"user", "delete", "gone"});
   const std::uint64_t last = revision();
   EXPECT_EQ(convert("rewind").exit_code, 2);
-  EXPECT_TRUE(has(convert("rewind", {"--to", "-1h"}).err, "use --to-rev"))
-      << "that is before the move";
+  EXPECT_TRUE(has(convert("rewind", {"--to", "-1h"}).err, ", from ")) << "that is before the move";
   EXPECT_TRUE(has(convert("rewind", {"--to-rev", "1"}).err, "to " + std::to_string(last)));
   const Ended ended = convert("rewind", {"--to-rev", before["header"]["revision"].dump()});
   ASSERT_TRUE(has(ended.out, "without 2 later changes")) << ended.out << ended.err;
