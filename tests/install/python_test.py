@@ -193,6 +193,7 @@ class Example(Operated):
             client.timeout_s = 1
             self.assertFalse((await self.fails(client.put(b"k", b"v", lease=7), 32)).is_unknown)
             self.members["n1"].send_signal(signal.SIGSTOP)
+            os.waitid(os.P_PID, self.members["n1"].pid, os.WSTOPPED | os.WNOWAIT)  # until all threads have stopped
             self.assertTrue((await self.fails(client.put(b"k", b"v"), None)).is_unknown)
             self.stop("n1", signal.SIGKILL)
             self.assertFalse((await self.fails(client.put(b"k", b"v"), None)).is_unknown)
