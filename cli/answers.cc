@@ -21,16 +21,6 @@ bool is_meant(const std::string& name, const std::string& only) {
   return only.empty() || name == only || name == "n" + only;
 }
 
-/// The kinds of what a member finds of itself.
-std::vector<std::string> own_conditions(const ordered_json& document) {
-  std::vector<std::string> kinds;
-  for (const auto& each : document.value("conditions", ordered_json::array())) {
-    const bool own = each.value("member", "") == document.value("member", "");
-    if (own) kinds.push_back(each.value("condition", ""));
-  }
-  return kinds;
-}
-
 /// The status itself if it says that this client may not ask. Otherwise ok.
 base::Status refusal_in(const base::Status& status) {
   const bool refuses = status.code() == base::Code::kUnauthenticated ||
@@ -207,9 +197,7 @@ std::string simple_health(const std::vector<HealthAnswer>& answers, const Cluste
     const ordered_json& document = answer.document;
     text += base::printable(document.value("member", "?")) + "  " + document.value("role", "?") +
             "  " + (document.value("healthy", false) ? "healthy" : "not healthy") + "  disk " +
-            document.value("disk",
-                           disk_of(document.value("speed", "unknown"), own_conditions(document))) +
-            "\n";
+            document.value("disk", "unknown") + "\n";
   }
   // Lost writes and an election may have no condition.
   if (only.empty() && !cluster.healthy() && (cluster.conditions.empty() || cluster.is_split()) &&

@@ -4,17 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "health/old_texts.h"
-
 namespace client::ctl {
-
-std::string disk_of(const std::string& speed, const std::vector<std::string>& conditions) {
-  for (const auto& [kind, disk] : {std::pair("log-failed", "failed"),
-                                   std::pair("stalled", "stalled"), std::pair("full", "full")}) {
-    if (std::find(conditions.begin(), conditions.end(), kind) != conditions.end()) return disk;
-  }
-  return speed;
-}
 
 nlohmann::ordered_json json_of(const FoundCondition& found) {
   const Condition& condition = found.condition;
@@ -37,11 +27,7 @@ JournalEvent event_of(const nlohmann::ordered_json& json) {
   const auto number = [&](const char* name) { return json.value(name, std::uint64_t{0}); };
   JournalEvent event{"",           number("at_ms"), text("what"),    number("term"),
                      text("peer"), text("reason"),  number("ran_ms")};
-  if (json.contains("condition")) {
-    event.condition = {text("condition"), text("stage"), text("member"), text("other")};
-  } else if (event.what == "condition" || event.what == "condition-ended") {
-    event.condition = health::key_of_old_event(event.peer, event.reason);
-  }
+  event.condition = {text("condition"), text("stage"), text("member"), text("other")};
   return event;
 }
 

@@ -11,16 +11,11 @@
 
 namespace client::ctl {
 
-/// How the disk is of a member before 0.3.0, which has no field `disk`. `speed`: how fast its syncs
-/// are, by its own word. A disk that hangs, fails or is full may have been fast until then.
-/// `conditions`: the kinds of what the member finds of itself.
-std::string disk_of(const std::string& speed, const std::vector<std::string>& conditions);
-
 nlohmann::ordered_json json_of(const FoundCondition& found);
 
-/// An event as /health of any release has it. `by` stays empty.
+/// An event as /health has it. `by` stays empty.
 JournalEvent event_of(const nlohmann::ordered_json& json);
-/// The same as /health of this release has it, and `by`.
+/// The same as /health has it, and `by`.
 nlohmann::ordered_json json_of(const JournalEvent& event);
 
 /// Null if there is no overload.

@@ -224,30 +224,22 @@ class ImportEtcdVerb final : public ImportVerb {
   }
 
   int run(const Global& global) override {
-    std::vector<std::string> passwords = {""};
-    if (!user_.empty()) {
-      auto forms = read_password("Password of " + user_ + " in etcd", password_file_,
-                                 "HOLDFAST_ETCD_PASSWORD");
-      if (!forms) return fail("import", forms.status(), global.format);
-      passwords = std::move(forms).value();
-    }
+    const auto password = user_.empty() ? std::string()
+                                        : read_password("Password of " + user_ + " in etcd",
+                                                        password_file_, "HOLDFAST_ETCD_PASSWORD");
+    if (!password) return fail("import", password.status(), global.format);
     auto client = BlockingClient::open(global);
     if (!client) return fail("import", client.status(), global.format);
-    base::Status status;
-    for (const std::string& password : passwords) {
-      etcd::source::Reader etcd(endpoint_, {user_, password}, global.client.timeout_ms);
-      if (verify_at_ != 0) {
-        const auto result = verify(etcd, *client.value(), global.format);
-        if (result) return verified(result.value(), etcd, global.format);
-        status = result.status();
-      } else {
-        const auto source = etcd_source(etcd, range_of_prefix(prefix()));
-        status = copy(*source, *client.value(), global.format);
-        if (status.is_ok()) return succeeded(*source, origin_of(etcd), global.format);
-      }
-      if (status.code() != base::Code::kPermissionDenied || etcd.newest_revision() != 0) break;
+    etcd::source::Reader etcd(endpoint_, {user_, password.value()}, global.client.timeout_ms);
+    if (verify_at_ != 0) {
+      const auto result = verify(etcd, *client.value(), global.format);
+      return result ? verified(result.value(), etcd, global.format)
+                    : fail("import", result.status(), global.format);
     }
-    return verify_at_ != 0 ? fail("import", status, global.format) : failed(status, global.format);
+    const auto source = etcd_source(etcd, range_of_prefix(prefix()));
+    const base::Status status = copy(*source, *client.value(), global.format);
+    return status.is_ok() ? succeeded(*source, origin_of(etcd), global.format)
+                          : failed(status, global.format);
   }
 
  private:

@@ -6,25 +6,22 @@
 namespace client::ctl {
 
 base::Status log_in_user(Global& global) {
-  const auto forms =
+  const auto password =
       read_password("Password of " + global.user, global.password_file, "HOLDFAST_PASSWORD");
-  if (!forms.is_ok()) return forms.status();
+  if (!password.is_ok()) return password.status();
   auto identity = std::make_shared<Identity>();
   identity->endpoints = global.client.endpoints;
   identity->user = global.user;
+  identity->password = password.value();
   identity->times = global.client;
   global.client.identity = identity;
   net::Loop loop;
-  auto told = std::make_shared<base::Status>();
-  for (const std::string& password : forms.value()) {
-    identity->password = password;
-    *told = base::Status(base::Code::kUnavailable, "no member answers");
-    (void)loop.wait(
-        log_in(loop, identity).then([told](base::Status&& status) { *told = std::move(status); }),
-        global.client.timeout_ms + 1000);
-    if (told->code() != base::Code::kUnauthenticated) return *told;
-  }
-  const std::string odd = oddity_of(forms->front());
+  auto told = std::make_shared<base::Status>(base::Code::kUnavailable, "no member answers");
+  (void)loop.wait(
+      log_in(loop, identity).then([told](base::Status&& status) { *told = std::move(status); }),
+      global.client.timeout_ms + 1000);
+  if (told->code() != base::Code::kUnauthenticated) return *told;
+  const std::string odd = oddity_of(password.value());
   if (odd.empty()) return *told;
   return {told->code(), told->detail() + "; the password that was given " + odd};
 }

@@ -67,9 +67,7 @@ std::vector<std::string> own_cells(const ordered_json& row) {
   const auto age_ms = row.value("age_ms", std::uint64_t{0});
   const std::string seen = base::format_duration(age_ms) + " ago";
   if (age_ms > kOutdatedMs) return {"?", "?", "?", seen};
-  const std::string disk = row.value(
-      "disk",
-      disk_of(row.value("speed", "-"), row.value("conditions", std::vector<std::string>())));
+  const std::string disk = row.value("disk", "-");
   char sync[32] = "-";
   if (row["sync_ms"].is_number()) {
     std::snprintf(sync, sizeof sync, "%.1f ms", row["sync_ms"].get<double>());

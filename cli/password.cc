@@ -17,24 +17,17 @@
 namespace client::ctl {
 namespace {
 
-using Passwords = std::vector<std::string>;
-
-Passwords both_forms(const std::string& plain, const std::string& raw) {
-  return plain == raw ? Passwords{plain} : Passwords{plain, raw};
-}
-
 /// Reads no further than it must, since the value of `put` may follow on stdin.
-base::Result<Passwords> first_line(std::istream& from, const std::string& name) {
-  std::string raw;
-  std::getline(from, raw);
-  std::string text = raw;
+base::Result<std::string> first_line(std::istream& from, const std::string& name) {
+  std::string text;
+  std::getline(from, text);
   // In UTF-16, the byte of LF is also a half of other characters.
-  if (!from.eof() && (raw.starts_with("\xff\xfe") || raw.starts_with("\xfe\xff")))
+  if (!from.eof() && (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff")))
     text += '\n' + std::string(std::istreambuf_iterator<char>(from), {});
   text = base::plain_text(text);
-  const std::string plain = text.substr(0, text.find('\n'));
+  std::string plain = text.substr(0, text.find('\n'));
   if (plain.empty()) return bad(name + " holds no password in its first line");
-  return both_forms(plain, raw);
+  return plain;
 }
 
 /// Shows nothing of what is typed. Ctrl-C takes effect only once the echo is on again.
@@ -68,8 +61,8 @@ base::Result<std::string> ask(const std::string& question) {
 }
 
 /// The password, if somebody has passed it without being asked.
-std::optional<base::Result<Passwords>> told_password(const std::string& file,
-                                                     const char* variable) {
+std::optional<base::Result<std::string>> told_password(const std::string& file,
+                                                       const char* variable) {
   if (file == "-") return first_line(std::cin, "stdin");
   if (!file.empty()) {
     std::ifstream from(file);
@@ -78,27 +71,23 @@ std::optional<base::Result<Passwords>> told_password(const std::string& file,
   }
   const char* set = std::getenv(variable);
   if (set == nullptr || *set == '\0') return std::nullopt;
-  // A shell's $(cat FILE) drops only the LF.
-  std::string_view plain = set;
-  if (plain.starts_with("\xef\xbb\xbf")) plain.remove_prefix(3);
-  if (plain.ends_with('\r')) plain.remove_suffix(1);
-  if (plain.empty()) return bad(std::string(variable) + " holds no password");
-  return both_forms(std::string(plain), set);
+  return std::string(set);
 }
 
 }  // namespace
 
-base::Result<Passwords> read_password(const std::string& question, const std::string& file,
-                                      const char* variable) {
+base::Result<std::string> read_password(const std::string& question, const std::string& file,
+                                        const char* variable) {
   if (auto told = told_password(file, variable)) return *std::move(told);
   auto typed = ask(question);
-  if (typed.is_ok()) return Passwords{typed.value()};
+  if (typed.is_ok()) return typed;
   return bad(typed.status().detail() + ": pass it in a file, or in " + variable);
 }
 
 std::string oddity_of(const std::string& password) {
   if (password.find('\0') != std::string::npos)
     return "has bytes of 0, as UTF-16 without a byte order mark has";
+  if (password.starts_with("\xef\xbb\xbf")) return "begins with a byte order mark";
   if (!base::is_utf8(password)) return "is not UTF-8";
   return base::trimmed(password) == password ? "" : "begins or ends with white space";
 }
@@ -106,13 +95,12 @@ std::string oddity_of(const std::string& password) {
 base::Result<std::string> read_new_password(const std::string& user, const std::string& file,
                                             const char* variable) {
   auto told = told_password(file, variable);
-  const auto forms = told ? *told : read_password("New password of " + user, file, variable);
-  if (!forms.is_ok()) return forms.status();
-  if (told) return forms->front();
+  auto password = told ? *told : read_password("New password of " + user, file, variable);
+  if (!password.is_ok() || told) return password;
   const auto again = ask("The same again");
-  if (!again.is_ok() || again.value() != forms->front())
+  if (!again.is_ok() || again.value() != password.value())
     return bad("the two passwords differ: nothing was changed");
-  return forms->front();
+  return password;
 }
 
 }  // namespace client::ctl

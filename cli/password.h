@@ -2,18 +2,17 @@
 #pragma once
 
 #include <string>
-#include <vector>
 
 #include "base/status.h"
 
 namespace client::ctl {
 
 /// Takes the password from the first line of `file` (-: stdin), or from the environment variable,
-/// or asks for it on the terminal. A byte order mark and a CR at the end are no part of it. Earlier
-/// versions kept them, so a login tries all forms that this returns, in their order.
+/// or asks for it on the terminal. A file's byte order mark and line end are no part of it. The
+/// variable counts as it is.
 /// Errors: kInvalidArgument, which says how to pass it.
-base::Result<std::vector<std::string>> read_password(const std::string& question,
-                                                     const std::string& file, const char* variable);
+base::Result<std::string> read_password(const std::string& question, const std::string& file,
+                                        const char* variable);
 
 /// What nobody sees in this password, and hardly anybody means: "ends with white space". Empty:
 /// nothing.

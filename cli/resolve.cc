@@ -6,7 +6,6 @@
 #include "cli/print.h"
 #include "cli/report.h"
 #include "cli/verb.h"
-#include "client/attempts.h"
 
 namespace client::ctl {
 namespace {
@@ -65,9 +64,8 @@ class ResolveVerb final : public Verb {
     if (code == base::Code::kUnknownSession || code == base::Code::kSequenceForgotten)
       return say("forgotten", "", kExitUnknown);
     if (code != base::Code::kOk) {
-      return outcome.recorded || is_recorded_outcome(code)
-                 ? fail("resolve", outcome, global.format)
-                 : not_answered(outcome.status, global.format);
+      return outcome.recorded ? fail("resolve", outcome, global.format)
+                              : not_answered(outcome.status, global.format);
     }
     const std::string at = " at revision " + std::to_string(outcome.result.revision.value);
     if (outcome.result.succeeded) return say("applied", at, kExitOk);

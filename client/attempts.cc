@@ -4,22 +4,6 @@
 
 namespace client {
 
-bool is_recorded_outcome(base::Code code) {
-  switch (code) {
-    case base::Code::kSealed:
-    case base::Code::kSequenceReused:
-    case base::Code::kFenced:
-    case base::Code::kLeaseNotFound:
-    case base::Code::kLeaseExists:
-    case base::Code::kKeyNotFound:
-    case base::Code::kCompacted:
-    case base::Code::kFutureRevision:
-      return true;
-    default:
-      return false;
-  }
-}
-
 void Attempts::note(const base::Status& failure) {
   CHECK(!failure.is_ok(), "a success ends the call");
   (failure.applied() == base::Applied::kUnknown ? unknown_ : refusal_) = failure;
@@ -31,7 +15,7 @@ base::Status Attempts::conclude(const base::Status& last, bool has_effect, bool 
     if (last.applied() == base::Applied::kNo) return last;
     return {base::Code::kUnavailable, "the read got no answer (" + base::cause_of(last) + ")"};
   }
-  if (recorded || is_recorded_outcome(last.code())) return last;
+  if (recorded) return last;
   if (last.applied() != base::Applied::kNo || !is_in_doubt()) return last;
   return {unknown_.code(), "an earlier attempt may have been applied (" + unknown_.detail() +
                                "); the last one: " + base::cause_of(last)};

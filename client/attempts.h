@@ -8,11 +8,6 @@
 
 namespace client {
 
-/// Refusals that come only from applying the write's log entry. The session records such a refusal
-/// as the outcome of the sequence. So no other attempt of this write has ended differently, or ever
-/// will. Members before 0.4.0 tell that by nothing but the code.
-bool is_recorded_outcome(base::Code code);
-
 /// Invariant: after an attempt that may have been applied, no conclusion says "not applied", unless
 /// the session rules that out.
 class Attempts {

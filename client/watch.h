@@ -66,8 +66,7 @@ class Watcher {
   using OnBatch = std::function<kj::Promise<void>(WatchBatch&& batch)>;
   /// Called when a watch has ended by itself.
   /// - kCompacted: the next changes are no longer kept. A new watch can go on from `resume`.
-  /// - kTooLarge: the same if they do not fit into a message, without `any_size` or at a member of
-  ///   0.3.0 or older.
+  /// - kTooLarge: the same if they do not fit into a message, without `any_size`.
   /// - kOverloaded: there is no room for this watch, at the member or in its user's share.
   /// - kRolledBack: the cluster was recovered, so it may lack what this watch has seen.
   /// - kOtherHistory: another cluster answers at the addresses of most members.
@@ -88,7 +87,7 @@ class Watcher {
   std::uint64_t watch(WatchOptions options, OnBatch on_batch, OnEnd on_end);
   void cancel(std::uint64_t id);
   /// Asks the member for a batch soon, so that quiet watches learn up to which revision nothing has
-  /// changed. Older members send one only twice a second.
+  /// changed.
   void request_progress();
   std::size_t size() const;
   /// For how long no member has told these watches anything; 0 if there are none. A member that

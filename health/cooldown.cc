@@ -28,9 +28,6 @@ void Cooldown::begin_round(const Samples& samples, std::uint64_t led_term) {
     slow_load_ = 0;
     if (led_term == last_.term + 1) trial_ = {now_ms_, now_ms_};
   }
-  has_oldest_release_ = std::ranges::any_of(samples.voters, [&](base::MemberId id) {
-    return samples.row(id) != nullptr && !samples.row(id)->delays;
-  });
   predecessor_is_slow_ = false;
   for (const auto& [id, known] : samples.matrix.rows()) {
     const std::optional<Transfer>& told = known.row.transfer;

@@ -36,7 +36,7 @@ class Cooldown {
   bool holds_full_links(std::uint64_t rate) const;
   /// Whether an operator may have chosen this leader. It then transfers for a fault, but not
   /// because another member is closer to a majority.
-  bool may_be_chosen() const { return chosen_term_ == led_term_ || has_oldest_release_; }
+  bool may_be_chosen() const { return chosen_term_ == led_term_; }
   /// What this leader tells its successor, if it transfers for this stage now.
   Transfer next(Stage stage) const;
 
@@ -53,8 +53,7 @@ class Cooldown {
 
   std::uint64_t now_ms_ = 0;  // at a time scale of 1
   std::uint64_t led_term_ = 0, chosen_term_ = 0;
-  bool has_oldest_release_ = false;  // 0.1.0 does not tell that an operator has asked
-  Transfer last_;                    // for slowness, of any member
+  Transfer last_;  // for slowness, of any member
   bool predecessor_is_slow_ = false;
   Trial trial_;
   std::uint64_t slow_load_ = 0;  // see Transfer::log_bytes

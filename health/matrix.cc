@@ -94,17 +94,14 @@ class Judgement {
   std::uint64_t last_heard_ms(MemberId from, MemberId to) const {
     return std::uint64_t{view(from, to)->silent_ms} + fresh_.at(from).age_ms;
   }
-  std::uint32_t limit_ms(const LinkView& link) const {
-    return link.limit_ms != 0 ? link.limit_ms : timeouts_.min_silence_ms;
-  }
   // If it is not known whether `from` hears `to`, hears() and deaf() are both false. Only hears()
   // counts the age of the row: if deaf() did, one late row would make its author look deaf to all.
   bool hears(MemberId from, MemberId to) const {
-    return view(from, to) != nullptr && last_heard_ms(from, to) <= limit_ms(*view(from, to));
+    return view(from, to) != nullptr && last_heard_ms(from, to) <= view(from, to)->limit_ms;
   }
   bool deaf(MemberId from, MemberId to) const {
     const LinkView* link = view(from, to);
-    return link != nullptr && link->silent_ms > limit_ms(*link);
+    return link != nullptr && link->silent_ms > link->limit_ms;
   }
   /// Whether `from` would be deaf to `to`, if it had not learnt that such pauses end.
   bool tolerates(MemberId from, MemberId to) const {
@@ -193,7 +190,7 @@ class Judgement {
       report(ConditionKind::kDead, id, MemberId(),
              "none of " + std::to_string(say) + " members has heard it for " +
                  base::format_duration(least_ms) + " (" +
-                 describe_phi(witness->phi, limit_ms(*witness)) + ")");
+                 describe_phi(witness->phi, witness->limit_ms) + ")");
     }
     if (last != matrix_.rows().end() && last->second.row.has(ConditionKind::kLogFailed)) {
       report(ConditionKind::kLogFailed, id, MemberId(),
@@ -294,7 +291,7 @@ class Judgement {
       if (!hears_steadily(from, to)) continue;
       const LinkView* link = view(from, to);
       if (link->round_trip_ms) best = std::min(best.value_or(1e9), *link->round_trip_ms);
-      if (best && fresh_.at(from).row->delays) best = std::min(*best, link->trip.now_ms);
+      if (best) best = std::min(*best, link->trip.now_ms);
     }
     for (const MemberId end : {a, b}) {
       if (!best || !fresh_.contains(end)) return std::nullopt;

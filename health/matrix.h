@@ -42,7 +42,7 @@ struct LinkView {
   /// If the observer leads: from an append to its answer, less the time that `peer` needs itself.
   /// Unlike rows, appends show a link that is narrow or loses a few packets.
   Delay append = {};
-  /// After a longer silence, the observer takes `peer` for silent. 0 from members before 0.7.0.
+  /// After a longer silence, the observer takes `peer` for silent.
   std::uint32_t limit_ms = 0;
   double possible_loss_ms = 0;  // LossMeter::possible_cost_ms() of what the observer sends
 };
@@ -82,7 +82,7 @@ struct Row {
   std::vector<std::uint64_t> scrub;     // digests of the parts of its state; empty: none yet
   std::vector<std::uint32_t> moves_ms;  // how long ago it gave up leadership for being slow
   std::vector<LinkView> links;
-  std::optional<OwnDelays> delays;  // nothing from members of 0.1.0
+  OwnDelays delays;
   std::optional<Transfer> transfer;
   std::optional<LowSpace> low_space;
   std::uint32_t late_call_ms = 0;    // DiskWatch::late_ms()

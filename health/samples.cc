@@ -10,24 +10,10 @@ constexpr std::uint32_t kRowLives = 3;
 /// TCP resends after 200 ms at the earliest. Rounds see such a wait as at least this long.
 constexpr double kStallMs = 80;
 
-/// Release 0.1.0 reports only a median, which hides jitter. So its peaks are guessed generously.
-Delay from_median(std::optional<double> median_ms) {
-  const double high_ms = 4 * median_ms.value_or(0) + 2;
-  return {median_ms.value_or(0), high_ms, high_ms};
-}
-
 }  // namespace
 
-OwnDelays delays_of(const Row& row) {
-  return row.delays.value_or(OwnDelays{from_median(row.sync_ms), from_median(0), from_median(0)});
-}
-
-Delay trips_of(const Row& row, const LinkView& link) {
-  return row.delays ? link.trip : from_median(link.round_trip_ms);
-}
-
 double pause_ms(const Row& row) {
-  return row.delays ? row.delays->cpu.peak_ms : 0;
+  return row.delays.cpu.peak_ms;
 }
 
 double without_pause(double ms, double paused_ms) {
@@ -42,7 +28,7 @@ Delay filter_appends(const Delay& timed, double loss_ms, const Row& leader, cons
                      const Timeouts& timeouts) {
   // A follower that pauses, or whose fsyncs are long, acknowledges late. That time is subtracted,
   // since it is not the link's.
-  const Delay disk = delays_of(follower).disk;
+  const Delay disk = follower.delays.disk;
   const double stall_ms = kStallMs * timeouts.time_scale;
   const double held_ms = pause_ms(follower) + (disk.now_ms > stall_ms ? 2 * disk.peak_ms : 0);
   const auto net = [&](double ms) { return without_pause(ms, held_ms); };

@@ -13,10 +13,6 @@
 
 namespace health {
 
-/// The delays of a member, and the round trips of its links. Those of 0.1.0 tell only medians.
-OwnDelays delays_of(const Row& row);
-Delay trips_of(const Row& row, const LinkView& link);
-
 /// For how long the loop of this member stands still at times.
 double pause_ms(const Row& row);
 double without_pause(double ms, double paused_ms);

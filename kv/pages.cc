@@ -37,10 +37,6 @@ void append_entries(std::vector<Entry>& page, std::vector<Part> Entry::*parts,
 }  // namespace
 
 bool UsersPages::take(Status& status, TransactionResult& result) {
-  if (status.code() == Code::kUnsupported && asked_ != UsersOperation()) {
-    asked_ = {};
-    return false;
-  }
   UsersResult* page = only_result<UsersResult>(status, result);
   if (page == nullptr) return true;
   if (asked_.skip == 0) {
@@ -59,28 +55,14 @@ bool UsersPages::take(Status& status, TransactionResult& result) {
 }
 
 Transaction LeaseKeyPages::next() const {
-  if (search_) return {.then = {*search_}};
   return {.then = {LeasesOperation{.lease = lease_.id,
                                    .keys = true,
                                    .keys_after = lease_.keys.empty() ? "" : lease_.keys.back()}}};
 }
 
 bool LeaseKeyPages::take(Status& status, TransactionResult& result) {
-  if (status.code() == Code::kUnsupported && !search_ && !lease_.keys.empty()) {
-    search_ = {.range = {lease_.keys.back() + '\0', std::string(kToTheEnd)},
-               .keys_only = true,
-               .revision = revision_,
-               .uncounted = true};
-    return false;
-  }
-  revision_ = result.revision;
-  if (search_) {
-    auto* page = only_result<RangeResult>(status, result);
-    if (page != nullptr && !take(*page)) return false;
-  } else {
-    auto* page = only_result<LeasesResult>(status, result);
-    if (page != nullptr && !take(*page)) return false;
-  }
+  auto* page = only_result<LeasesResult>(status, result);
+  if (page != nullptr && !take(*page)) return false;
   if (!status.is_ok()) return true;
   LeasesResult all;
   if (lease_.ttl_ms != 0) all.leases.push_back(std::move(lease_));
@@ -96,15 +78,6 @@ bool LeaseKeyPages::take(LeasesResult& page) {
   lease_.attached = found.attached;
   for (std::string& key : found.keys) lease_.keys.push_back(std::move(key));
   return !page.more || found.keys.empty();
-}
-
-bool LeaseKeyPages::take(RangeResult& page) {
-  if (page.items.empty() || !search_) return true;
-  search_->range.begin = page.items.back().key + '\0';
-  for (KeyValue& item : page.items) {
-    if (item.lease == lease_.id) lease_.keys.push_back(std::move(item.key));
-  }
-  return !page.more || lease_.keys.size() >= lease_.attached;
 }
 
 }  // namespace kv

@@ -1,9 +1,8 @@
 // Puts together lists that are longer than one reply, for clients. The caller runs next() as a read
 // and gives its outcome to take(), until that returns true. `status` and `result` are then those of
-// the whole list. Members older than 0.3.0 have no pages, and are asked in their own way. Pure.
+// the whole list. Pure.
 #pragma once
 
-#include <optional>
 #include <utility>
 
 #include "base/status.h"
@@ -36,12 +35,8 @@ class LeaseKeyPages {
 
  private:
   bool take(LeasesResult& page);
-  bool take(RangeResult& page);
 
-  Lease lease_;        // with the keys so far; without a time to live if it has ended
-  Revision revision_;  // of the last page
-  /// For an older member: reads all keys that follow, to find those of the lease among them.
-  std::optional<RangeOperation> search_;
+  Lease lease_;  // with the keys so far; without a time to live if it has ended
 };
 
 }  // namespace kv

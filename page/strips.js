@@ -57,7 +57,6 @@ function indexes_of(axis, width) {
 
 function draw_logs(root, model) {
   const logs = [...model.logs.values()].filter(({ terms }) => terms.length);
-  // Members of older releases do not tell their terms.
   root.parentElement.hidden = !logs.length;
   if (!logs.length) return;
   if (!root.firstChild) root.append(make("div", { className: "log" }, make("b"), make("div")));

@@ -15,7 +15,6 @@ using base::LittleEndianWriter;
 
 constexpr std::uint8_t kVersion = 2;
 constexpr std::uint8_t kVersionWithRevoked = 3;
-constexpr std::uint8_t kVersionWithoutNames = 1;
 constexpr std::size_t kMostMembers = 128;
 constexpr std::size_t kMostTextBytes = 1024;
 // Each batch of applied entries writes the configuration again, so it must not become large.
@@ -44,7 +43,7 @@ std::string read_text(LittleEndianReader& from) {
 }
 
 /// After the first failure every further read fails, so only the end needs a check.
-std::vector<Member> read_members(LittleEndianReader& from, bool with_names) {
+std::vector<Member> read_members(LittleEndianReader& from) {
   const std::uint32_t count = from.u32();
   from.require(count <= kMostMembers);
   std::vector<Member> found;
@@ -52,15 +51,13 @@ std::vector<Member> read_members(LittleEndianReader& from, bool with_names) {
     Member member;
     member.id = MemberId(from.u64());
     member.incarnation = Incarnation(from.u64());
-    if (with_names) {
-      member.name = read_text(from);
-      member.peer_address = read_text(from);
-      member.client_address = read_text(from);
-      const std::uint8_t promote = from.u8();
-      from.require(promote <= 1);
-      member.promote = promote == 1;
-      member.replaced = Incarnation(from.u64());
-    }
+    member.name = read_text(from);
+    member.peer_address = read_text(from);
+    member.client_address = read_text(from);
+    const std::uint8_t promote = from.u8();
+    from.require(promote <= 1);
+    member.promote = promote == 1;
+    member.replaced = Incarnation(from.u64());
     from.require(member.id && (found.empty() || found.back().id < member.id));
     found.push_back(std::move(member));
   }
@@ -184,14 +181,11 @@ std::optional<Configuration> decode_configuration(std::string_view bytes) {
   LittleEndianReader reader(bytes);
   const std::uint8_t version = reader.u8();
   const bool with_revoked = version == kVersionWithRevoked;
-  const bool with_names = version == kVersion || with_revoked;
-  if (!with_names && version != kVersionWithoutNames) return std::nullopt;
+  if (version != kVersion && !with_revoked) return std::nullopt;
   Configuration configuration;
-  configuration.voters = read_members(reader, with_names);
-  if (with_names) {
-    configuration.outgoing = read_members(reader, true);
-    configuration.learners = read_members(reader, true);
-  }
+  configuration.voters = read_members(reader);
+  configuration.outgoing = read_members(reader);
+  configuration.learners = read_members(reader);
   if (with_revoked) {
     const std::size_t size_bytes = reader.u16();
     reader.require(size_bytes > 0 && size_bytes <= kMostRevokedBytes);

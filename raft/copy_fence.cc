@@ -15,7 +15,6 @@ bool are_rivals(const ProcessId& a, const ProcessId& b) {
 }  // namespace
 
 CopyFence::Standing CopyFence::judge(const ProcessId& caller) const {
-  if (!caller.incarnation) return Standing::kHeard;
   if (std::ranges::find(copies_, caller) != copies_.end()) return Standing::kCopy;
   return !dialled_ || are_rivals(caller, *dialled_) ? Standing::kInDoubt : Standing::kHeard;
 }

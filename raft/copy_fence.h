@@ -35,7 +35,7 @@
 
 namespace raft {
 
-/// One process on one data directory. Zero: a release before 0.5.0, which does not say.
+/// One process on one data directory.
 struct ProcessId {
   base::Incarnation incarnation{};
   std::uint64_t nonce = 0;  // of its opening

@@ -195,10 +195,8 @@ void Core::Impl::ask_whether_removed() {
   }
 }
 
-/// A member that lags may not have the entry that added this one. Releases up to 0.8.0 do not say
-/// how far they are, so only a voter believes them: it would never learn of its removal otherwise.
+/// A member that lags may not have the entry that added this one.
 bool Core::Impl::believes_removal(const Refusal& refusal) const {
-  if (!refusal.commit) return is_voter();
   Index added;
   bool was_member = false;
   for (const auto& [index, each] : configurations_) {

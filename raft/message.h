@@ -155,7 +155,7 @@ struct InstallSnapshotReply {
   std::uint64_t next_chunk = 0;  // the one that the follower waits for
   bool installed = false;        // the follower has everything up to `index` durably
   ProgressReport progress;
-  /// It keeps so many chunks that come after `next_chunk`. 0.3.0 and older keep none.
+  /// It keeps so many chunks that come after `next_chunk`.
   std::uint32_t keeps_early = 0;
 };
 

@@ -93,7 +93,7 @@ interface Holdfast {
   # `seen`: optional. With it the member answers `other-history` instead of serving a history that
   # contradicts what the client saw before, such as one that was restored from an old backup.
   # `forward`: a follower passes each call that needs the leader on to it, once and in the caller's
-  # name. The client still repeats calls itself. Members before 0.4.0 ignore this.
+  # name. The client still repeats calls itself.
   # `callsLetIn`: the member has more work than it gets done, and lets this connection have so many
   # calls under way at once. A client should keep the others until there is room. 0: no such limit.
 
@@ -234,7 +234,7 @@ struct Call {
   # Optional: a random number by which this call can be found in `traces`. Use the same one for each
   # attempt of the call. 0: none, and the call is not kept there.
   unawaited @9 :Bool;
-  # With closeSession: the leader may answer at once, and log it with its next entry. Since 0.5.0.
+  # With closeSession: the leader may answer at once, and log it with its next entry.
   union {
     openSession @0 :Void;     # the new id is in Outcome.session
     closeSession @1 :UInt64;  # the session's id
@@ -270,9 +270,9 @@ struct MemberChange $Cxx.name("MemberChangeMessage") {
   #   member has shown that it can apply that version.
   # 8 claim: the new data directory `incarnation` asks for the place of `name`. An unknown name is
   #   added, unless it was removed. Another directory is replaced, unless the leader hears it. If
-  #   the name has this directory, or none yet, nothing changes. Never forced. Since 0.4.0.
+  #   the name has this directory, or none yet, nothing changes. Never forced.
   #   The directory must answer the leader at `peerAddress`.
-  # 9 unrevoke: takes the serial number `name` off the list of revoked certificates. Since 0.5.0.
+  # 9 unrevoke: takes the serial number `name` off the list of revoked certificates.
   # 10 found: the asked member founds a cluster with its --initial-cluster, which must have each member
   #   that `name` lists as NAME=ID,… It needs no leader. The outcome is ok once that member
   #   leads, `cluster-exists` if one of them has data, and `unavailable` if one does not answer.
@@ -284,7 +284,6 @@ struct MemberChange $Cxx.name("MemberChangeMessage") {
   incarnation @6 :UInt64;  # with `claim`
   uncommitted @7 :Bool;
   # With `list`: the members of the newest entry in the leader's log, and not the committed ones.
-  # Members before 0.9.0 always answer like this.
 }
 struct Member $Cxx.name("MemberMessage") {
   id @0 :UInt64;
@@ -350,10 +349,9 @@ struct Outcome {
   secret @9 :Text;         # answers `logIn` and `hashPassword`
   recorded @10 :Bool;
   # The session has recorded this answer to a `write`, so no other attempt of it ends differently.
-  # Members before 0.4.0 never set it.
   openChange @11 :Text;
   # Answers a list of the members. Names a change that is in the leader's log and is not committed
-  # yet, such as "the removal of n3". It may or may not take effect. Since 0.9.0.
+  # yet, such as "the removal of n3". It may or may not take effect.
 }
 
 struct FaultParameter {
@@ -380,7 +378,7 @@ struct PeerStatus $Cxx.name("PeerStatusMessage") {
   stalled @5 :Bool;       # it says that its work does not get done
   quarantined @6 :Bool;   # it lost synced data, so its votes and acknowledgements do not count
   clientAddress @7 :Text;
-  learner @8 :Bool;       # it has no vote; false before 0.7.0
+  learner @8 :Bool;       # it has no vote
 }
 
 struct Condition $Cxx.name("ConditionMessage") {
@@ -391,7 +389,7 @@ struct Condition $Cxx.name("ConditionMessage") {
   reason @3 :Text;         # for people, with figures
   forMs @4 :UInt64;        # for how long the answering member has known of it
   hindersWrites @5 :Bool;  # while it lasts, `member` is no good for writes
-  stage @6 :Text;          # disk, network, apply or cpu; empty if the kind has none, and before 0.5.0
+  stage @6 :Text;          # disk, network, apply or cpu; empty if the kind has none
 }
 
 struct MemberStatus $Cxx.name("MemberStatusMessage") {
@@ -452,7 +450,7 @@ struct MemberStatus $Cxx.name("MemberStatusMessage") {
   terms @43 :List(TermStart);  # the newest few of its log, oldest first
   votedFor @44 :Text;
   # The name of the member for which it has voted in `header.term`. Empty if it has not voted in that
-  # term, and before 0.9.0.
+  # term.
 
   struct TermStart {
     term @0 :UInt64;

@@ -119,13 +119,13 @@ struct LeasesOperation {
 }
 struct LeaseKeysOperation {
   # Goes on with the keys of a lease where the last answer ended. Only in a transaction that does not
-  # write. Releases before 0.3.0 refuse it (`unsupported`).
+  # write.
   lease @0 :UInt64;
   after @1 :Data;  # only the keys after this one
 }
 struct UsersOperation {
   # Lists users or roles, about 1 MiB in each answer. Only in a transaction that does not write, and
-  # no two different ones. Releases before 0.3.0 refuse it (`unsupported`).
+  # no two different ones.
   listed @0 :UInt8;    # 1 nothing, 2 users, 3 roles
   name @1 :Text;       # only this user or role; empty: all
   namesOnly @2 :Bool;  # without the roles of users, and the permissions of roles

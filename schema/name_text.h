@@ -28,7 +28,6 @@ inline std::string text_of_name(std::string_view name) {
   return text;
 }
 
-/// Members before 0.9.0 send the name as it is, which this leaves alone.
 inline std::string name_of_text(std::string text) {
   constexpr std::size_t kSize = kEscapedByte.size() + 2;
   for (std::size_t at = 0; (at = text.find(kEscapedByte, at)) != std::string::npos; ++at) {

@@ -35,21 +35,23 @@ interface Peer {
 
   identify @4 () -> (cluster :UInt64, member :UInt64, readsPacked :Bool, callee :PeerProcess,
                      refuses :UInt64, original :Text, quarantined :Bool, exchanges :Bool,
-                     generation :UInt64, generationChecksum :UInt64, clusterId :UInt64);
+                     generation :UInt64, generationChecksum :UInt64, clusterId :UInt64,
+                     protocol :UInt32);
   # Asked first on a connection. The caller hangs up if it has not reached the member that it
-  # wants, and can say why. A member that does not know this call is taken to be the right one.
-  # With `readsPacked`, the caller may send packed frames (net/packed_frame.h), and then gets them, too.
+  # wants, and can say why.
+  # `protocol` rises with each release that changes what members tell each other. If it is 0, the
+  # protocol is 1 with `exchanges`, and otherwise too old: the caller then refuses the member.
+  # `readsPacked` and `exchanges` are always true. Members of protocol 1 look at them.
   # If `refuses` is the caller's nonce, the caller is a copy of the member at `original`.
   # `generation` is that of the callee's data. It counts only with its checksum (net/peer/identify.h),
-  # which is 0 for an empty directory, and before 0.7.0.
+  # which is 0 for an empty directory.
 
   present @5 (cluster :UInt64, from :UInt64, caller :PeerProcess, address :Text, port :UInt16) -> ();
   # Names the calling process, right before `identify`. `address` is as in `introduce`, and `port` is
-  # where it listens. Since 0.5.0.
+  # where it listens.
 
   exchange @6 (envelope :Envelope) -> (reply :Envelope);
-  # Like `deliver`, but the reply to a heartbeat may be the result. Only for a callee whose `identify`
-  # has said `exchanges`. Since 0.6.0.
+  # Like `deliver`, but the reply to a heartbeat may be the result.
 }
 
 struct PeerProcess {
@@ -132,7 +134,7 @@ struct ProgressReport {
   quarantined @7 :Bool;    # it lost synced data, so its votes and acknowledgements do not count
   needsSnapshot @8 :Bool;  # its state lacks entries that its log no longer has
   slow @9 :Bool;           # its disk is slow or its clock wrong, so another member should lead
-  maxClusterVersion @10 :UInt32 = 1;  # the newest one that it can apply; 0.1.0 leaves it out
+  maxClusterVersion @10 :UInt32 = 1;  # the newest one that it can apply
   hasWaiters @11 :Bool;    # a watch or a read there waits, so it wants to hear of a commit at once
 }
 struct RoundToken {
@@ -211,7 +213,7 @@ struct Heartbeat {
   round @1 :RoundToken;
   cutFloor @2 :UInt64;  # as in AppendEntries
   progress @3 :ProgressReport;
-  stepsDown @4 :Bool;  # it is the last one of this leader; ignored before 0.6.0
+  stepsDown @4 :Bool;  # it is the last one of this leader
 }
 struct HeartbeatReply {
   round @0 :RoundToken;  # as received
@@ -226,7 +228,7 @@ struct Refusal {
   # 3 no member: it is not part of the committed configuration
   remembered @1 :Ordinal;  # the highest ordinal that the refused member once called durable
   heard @2 :Opening;       # the newest opening of the refused member that was heard of
-  commit @3 :UInt64;       # with reason 3: the sender's commit index. Since 0.9.0.
+  commit @3 :UInt64;       # with reason 3: the sender's commit index.
 }
 struct SnapshotMeta {
   # The state right after the entry at `index`.
@@ -331,14 +333,14 @@ struct ObserverRow {
   loadKnown @18 :Bool;
   workPercent @19 :UInt8;   # how busy its threads were in the last minute (health/headroom.h)
   doorPercent @20 :UInt8;
-  disk @21 :Delay;          # these three are missing in rows of 0.1.0
+  disk @21 :Delay;
   apply @22 :Delay;
   cpu @23 :Delay;
   transfer @24 :LeadershipTransfer;  # the last one that it began; missing: none
-  lowSpace @25 :LowSpace;   # missing if its volume has room, and before 0.6.0
-  lateCallMs @26 :UInt32;   # the longest recent call to its volume; 0: none was late, and before 0.6.0
-  minSilenceMs @27 :UInt32;  # its limit for a steady peer; 0 before 0.7.0
-  cpuWaitPercent @28 :UInt8;  # how much of the last round its loop waited for a core; 0 before 0.9.0
+  lowSpace @25 :LowSpace;   # missing if its volume has room
+  lateCallMs @26 :UInt32;   # the longest recent call to its volume; 0: none was late
+  minSilenceMs @27 :UInt32;  # its limit for a steady peer
+  cpuWaitPercent @28 :UInt8;  # how much of the last round its loop waited for a core
 }
 struct LowSpace {
   # See health/space.h.
@@ -350,7 +352,7 @@ struct Delay {
   nowUs @0 :UInt32;
   usualUs @1 :UInt32;
   peakUs @2 :UInt32;
-  lossUs @3 :UInt32;  # only in `trip`: what lost packets may add to a write; 0 before 0.7.0
+  lossUs @3 :UInt32;  # only in `trip`: what lost packets may add to a write
 }
 struct LeadershipTransfer {
   # See health/cooldown.h.
@@ -362,7 +364,7 @@ struct LeadershipTransfer {
 struct OwnCondition {
   kind @0 :Text;    # such as "stalled", see health/condition.h; unknown ones are ignored
   reason @1 :Text;  # for people
-  stage @2 :Text;   # such as "disk"; empty if the kind has none, and before 0.5.0
+  stage @2 :Text;   # such as "disk"; empty if the kind has none
 }
 struct ObservedPeer {
   # What the observer sees of one other member.
@@ -378,5 +380,5 @@ struct ObservedPeer {
   trip @8 :Delay;           # the round trip of rows
   append @9 :Delay;         # if the observer leads: that of appends
   limit @10 :UInt16;
-  # The silence at which phi passes its threshold, in units of 20 ms. 0 before 0.7.0.
+  # The silence at which phi passes its threshold, in units of 20 ms.
 }

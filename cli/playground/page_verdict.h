@@ -29,7 +29,7 @@ std::uint64_t at_ms_of(const nlohmann::ordered_json& event);
 class NewEvents {
  public:
   /// `events`: the whole journal, oldest first. The first time, only events from `from_ms` on are
-  /// new. Those of an older release get the fields of this one.
+  /// new.
   std::vector<nlohmann::ordered_json> take(const nlohmann::ordered_json& events,
                                            std::uint64_t from_ms);
 

@@ -58,23 +58,13 @@ class EpisodeBuilder {
   /// Whether a finding of the same kind and members belongs to it. Requires: it began no earlier.
   bool takes(const Finding& finding) const {
     const JournalEvent& began = finding.began;
-    const std::string &stage = began.condition.stage, &own = episode_.began.condition.stage;
-    if (!stage.empty() && stage != own)
-      return own.empty() && began.at_ms < episode_.began.at_ms + kSameEventMs;
+    if (began.condition.stage != episode_.began.condition.stage) return false;
     return is_ongoing_ || began.at_ms <= last_ms_ ||
            began.at_ms < episode_.began.at_ms + kSameEventMs;
   }
   void add(const Finding& finding) {
     if (std::ranges::count(episode_.found_by, finding.began.by) == 0)
       episode_.found_by.push_back(finding.began.by);
-    // An older release reports no stage, and so not when one ends. The other members decide that.
-    std::string& stage = episode_.began.condition.stage;
-    if (stage != finding.began.condition.stage) {
-      if (!stage.empty()) return;
-      stage = finding.began.condition.stage;
-      is_ongoing_ = false;
-      last_ms_ = ended_ms_ = 0;
-    }
     is_ongoing_ |= finding.ended_ms == 0;
     last_ms_ = std::max(last_ms_, finding.ended_ms);
     if (!finding.lost) ended_ms_ = std::max(ended_ms_, finding.ended_ms);

@@ -8,7 +8,6 @@
 #include "client/verdict/partition.h"
 #include "client/verdict/problems.h"
 #include "health/condition.h"
-#include "health/old_texts.h"
 
 namespace client {
 namespace {
@@ -37,10 +36,6 @@ std::vector<MemberRow> rows_of(const Answers& answers) {
     if (row.reachable) {
       row.status = answer.value();
       if (!seen.emplace(row.status.header.member, row.status.header.generation).second) continue;
-      for (Condition& each : row.status.conditions) {
-        if (each.stage.empty())
-          each.stage = name_of(health::stage_in_old_reason(each.kind, each.reason));
-      }
       row.name = row.status.name;
     } else {
       row.error = why_silent(endpoint, answer.status());

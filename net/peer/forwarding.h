@@ -1,7 +1,7 @@
 // How a connection to the peer port says that it carries calls of clients, and no Raft messages. It
 // begins with a greeting, and then speaks schema/client.capnp. The loop thread only reads the
-// greeting and gives the socket away, so these calls delay no heartbeat. Releases before 0.3.0
-// close such a connection. Runs on the thread of its net::Loop.
+// greeting and gives the socket away, so these calls delay no heartbeat.
+// Runs on the thread of its net::Loop.
 #pragma once
 
 #include <cstdint>

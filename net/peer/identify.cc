@@ -1,5 +1,6 @@
 #include "net/peer/identify.h"
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
 
@@ -21,8 +22,8 @@ Identified read_answer(schema::Peer::IdentifyResults::Reader answer, const Links
             "): compare --name and --initial-cluster"};
   }
   if (says_copy(answer.getCallee())) return {kCopyAnswers};
-  Identified found{"", read_process(answer.getCallee()), answer.getReadsPacked(),
-                   answer.getQuarantined(), answer.getExchanges()};
+  Identified found{"", read_process(answer.getCallee()), answer.getQuarantined()};
+  found.protocol = std::max<std::uint32_t>(answer.getProtocol(), answer.getExchanges() ? 1 : 0);
   found.cluster = base::ClusterId(answer.getClusterId());
   constexpr std::size_t kAddressBytes = 300;
   if (own.process.nonce != 0 && answer.getRefuses() == own.process.nonce)
@@ -46,7 +47,7 @@ kj::Promise<Identified> identify(schema::Peer::Client& callee, const LinksOption
   request.setAddress(own.reached_at.to_string());
   request.setPort(own.listen.port);
   write_process(own.process, is_copy, request.initCaller());
-  // Both leave at once. An older member lacks the first.
+  // Both leave at once. If the first fails, the second says why.
   auto presented = request.send().ignoreResult().catch_([](kj::Exception&&) {});
   auto asked = callee.identifyRequest().send().then(
       [&own, peer](auto&& answer) -> kj::Promise<Identified> {
@@ -54,7 +55,7 @@ kj::Promise<Identified> identify(schema::Peer::Client& callee, const LinksOption
       },
       [](kj::Exception&& exception) -> kj::Promise<Identified> {
         if (exception.getType() != kj::Exception::Type::UNIMPLEMENTED) return kj::mv(exception);
-        // An older member lacks the method, and a client port the whole interface.
+        // The oldest members lack the method, and a client port the whole interface.
         const std::string_view text = exception.getDescription().cStr();
         const bool is_peer = text.find("interface not implemented") == std::string_view::npos;
         return Identified{is_peer ? "" : "that is a client port, and not its peer port"};

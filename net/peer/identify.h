@@ -13,20 +13,26 @@
 
 namespace net::peer {
 
+/// The number of this program's protocol, and the lowest one that it works beside. See
+/// Peer.identify.
+inline constexpr std::uint32_t kProtocol = 2, kOldestProtocol = 1;
+
+inline constexpr char kTooOld[] =
+    "it runs a release older than 0.9.0: upgrade all members to 0.9.0 first, or stop them all and "
+    "start them with this release";
 inline constexpr char kNoConnection[] = "no connection in time";
 inline constexpr char kCopyAnswers[] = "a copy of the member answers there: stop it";
 
 struct Identified {
   std::string wrong{};  // why this is not the peer; empty: it is
   raft::ProcessId process{};
-  bool reads_packed = false;
   bool is_quarantined = false;
-  bool exchanges = false;  // it has Peer.exchange
   std::string original{};  // not empty: the caller is refused as a copy of the member there
-  /// Of its data. Nothing: it has none, is of an older release, or the answer was damaged.
+  /// Of its data. Nothing: it has none, or the answer was damaged.
   std::optional<std::uint64_t> generation{};
   bool is_on_detour = false;  // it answers elsewhere than its stored address leads
   base::ClusterId cluster{};  // zero: it has none, or does not tell
+  std::uint32_t protocol = 0;
 };
 
 /// A newer generation stops the caller, so a flipped bit must not make one.

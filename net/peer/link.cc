@@ -187,8 +187,7 @@ void Link::redial() {
 void Link::identified(const Identified& found) {
   process_ = found.process;
   has_answered_ = true;
-  exchanges_ = found.exchanges;
-  if (found.reads_packed && options_.limits.reads_packed) rpc_->pack();
+  if (options_.limits.reads_packed) rpc_->pack();
   if (at_other_ && !std::exchange(other_answers_, true)) {
     // The peer may only just have started, and answer at both. It has not moved then.
     backoff_ms_ = options_.backoff_ms;
@@ -270,9 +269,8 @@ bool Link::send(const raft::Message& message, bool takes_reply) {
   auto take_reply = [this, mine = connection_](auto&& result) {
     if (mine == connection_ && result.hasReply()) hooks_.reply(process_, result.getReply());
   };
-  await(takes_reply && is_up_ && exchanges_
-            ? call(client.exchangeRequest(size)).then(kj::mv(take_reply))
-            : call(client.deliverRequest(size)).ignoreResult(),
+  await(takes_reply && is_up_ ? call(client.exchangeRequest(size)).then(kj::mv(take_reply))
+                              : call(client.deliverRequest(size)).ignoreResult(),
         message_bytes + kCallBytes, std::holds_alternative<raft::InstallSnapshot>(message.body));
   return true;
 }
@@ -322,13 +320,13 @@ void Link::await(kj::Promise<void> answer, std::size_t bytes, bool chunk) {
         chunks_ -= chunk;
         answered();
       },
-      [this, bytes, chunk, mine](kj::Exception&& exception) {
+      [this, bytes, chunk, mine](kj::Exception&&) {
         if (mine != connection_) return;
         under_way_bytes_ -= bytes;
         chunks_ -= chunk;
-        // A peer fails no call that it knows. So whatever made this call fail may make all others
-        // fail, too, and the connection is given up.
-        if (exception.getType() != kj::Exception::Type::UNIMPLEMENTED) lost();
+        // A peer fails no call. So whatever made this call fail may make all others fail, too, and
+        // the connection is given up. Before the link is up, the answer to identify() decides.
+        if (is_up_) lost();
       }));
 }
 

@@ -23,8 +23,7 @@ namespace net::peer {
 /// - At most queue_bytes are under way, which means sent and not answered yet. Only a message that
 ///   is alone may be larger.
 /// - `up` and `down` are called in turns, `up` first.
-/// - A connection on which a call failed is not used again, unless the peer only did not know that
-///   call.
+/// - A connection on which a call failed is not used again.
 ///
 /// If something is under way and nothing is answered for silent_ms, the connection is closed and
 /// dialled again. Otherwise a peer that hangs would keep our memory. Also, after a network cut a
@@ -56,7 +55,7 @@ class Link : private kj::TaskSet::ErrorHandler {
   ~Link() noexcept(false);
 
   /// Returns false if the message is lost, because there is no connection or too much is under way.
-  /// With `takes_reply` it uses Peer.exchange, if the peer has identified itself and offers that.
+  /// With `takes_reply` it uses Peer.exchange, if the peer has identified itself.
   bool send(const raft::Message& message, bool takes_reply);
   /// Like send(), for the rows of Links::send_rows().
   bool send_rows(const std::string& rows, base::ClusterId cluster);
@@ -127,7 +126,6 @@ class Link : private kj::TaskSet::ErrorHandler {
   std::weak_ptr<Socket> socket_;    // of rpc_
   kj::Maybe<schema::Peer::Client> client_;
   raft::ProcessId process_;
-  bool exchanges_ = false;         // as in Identified
   bool knows_generation_ = false;  // of the peer
   bool has_answered_ = false;      // ever, so the port is the right one
   bool is_up_ = false;

@@ -198,7 +198,8 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     bool sending = false, receiving = false;  // as in raft::BulkLane
     std::uint64_t heard_ms = base::boot_ms();
     raft::CopyFence fence;
-    std::string copy_at;  // as in Reach
+    bool is_too_old = false;  // by its last answer to identify()
+    std::string copy_at;      // as in Reach
     std::uint64_t copy_until_ms = 0, displaced_until_ms = 0, results_until_ms = 0;
 
     /// Whether it runs on another directory than the one that the configuration binds.
@@ -286,6 +287,8 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     return std::exchange(result_, std::nullopt);
   }
   bool is_heard(const Inflow& inflow) {
+    const Peer* peer = find(inflow.from);
+    if (peer != nullptr && peer->is_too_old) return false;
     return !inflow.is_refused && is_heard(inflow.caller, inflow.process);
   }
   bool is_heard(base::MemberId id, const raft::ProcessId& process) {
@@ -316,6 +319,8 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     return theirs && callbacks_.cluster() && theirs != callbacks_.cluster();
   }
   std::string vet(base::MemberId id, const Identified& found) {
+    if (Peer* peer = find(id)) peer->is_too_old = found.protocol < kOldestProtocol;
+    if (found.protocol < kOldestProtocol) return kTooOld;
     if (is_other_cluster(found.cluster)) {
       return "it belongs to another cluster, " + base::to_hex(found.cluster.value) +
              ", which was founded or restored with the same token: check its data directory";
@@ -459,6 +464,7 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
       results.setQuarantined(links_.callbacks_.is_quarantined());
       if (inflow_->is_refused) results.setRefuses(inflow_->process.nonce);
       results.setExchanges(true);
+      results.setProtocol(kProtocol);
       results.setClusterId(links_.callbacks_.cluster().value);
       if (const auto generation = links_.callbacks_.generation()) {
         results.setGeneration(*generation);

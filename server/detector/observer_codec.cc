@@ -9,7 +9,6 @@
 #include <cstring>
 #include <limits>
 
-#include "health/old_texts.h"
 #include "raft/bounds.h"
 #include "schema/peer.capnp.h"
 
@@ -41,11 +40,9 @@ health::Delay read_delay(schema::Delay::Reader from) {
 }
 
 void write_cost(const health::Row& row, schema::ObserverRow::Builder to) {
-  if (row.delays) {
-    write_delay(row.delays->disk, to.initDisk());
-    write_delay(row.delays->apply, to.initApply());
-    write_delay(row.delays->cpu, to.initCpu());
-  }
+  write_delay(row.delays.disk, to.initDisk());
+  write_delay(row.delays.apply, to.initApply());
+  write_delay(row.delays.cpu, to.initCpu());
   if (!row.transfer) return;
   auto transfer = to.initTransfer();
   transfer.setTerm(row.transfer->term);
@@ -57,10 +54,7 @@ void write_cost(const health::Row& row, schema::ObserverRow::Builder to) {
 
 /// A transfer of an unknown cause is left out.
 void read_cost(schema::ObserverRow::Reader from, health::Row& to) {
-  if (from.hasDisk()) {
-    to.delays = {read_delay(from.getDisk()), read_delay(from.getApply()),
-                 read_delay(from.getCpu())};
-  }
+  to.delays = {read_delay(from.getDisk()), read_delay(from.getApply()), read_delay(from.getCpu())};
   const auto transfer = from.getTransfer();
   if (!from.hasTransfer() || transfer.getCause() > health::kStages) return;
   to.transfer = {transfer.getTerm(), std::nullopt, transfer.getLogBytes(), transfer.getInVain()};
@@ -167,9 +161,7 @@ bool read_conditions(schema::ObserverRow::Reader from, health::Row& to) {
     // The later kinds are found from the rows of several members.
     if (!kind || *kind > health::ConditionKind::kSlow) continue;
     to.conditions.push_back({*kind, to.observer, base::MemberId(), each.getReason().cStr()});
-    health::Condition& added = to.conditions.back();
-    added.stage = each.hasStage() ? health::stage_of(each.getStage().cStr())
-                                  : health::stage_in_old_reason(name_of(*kind), added.reason);
+    to.conditions.back().stage = health::stage_of(each.getStage().cStr());
   }
   return true;
 }

@@ -71,8 +71,7 @@ std::string Observer::why_behind(const raft::CoreStatus& core, const raft::PeerS
   return lag_.why_behind(std::max(peer.match, peer.progress.last));
 }
 
-/// Adds the followers that are behind. One that has just started may not know it yet, and one of an
-/// earlier release never says so.
+/// Adds the followers that are behind. One that has just started may not know it yet.
 void Observer::judge_logs(std::uint64_t now_us, const raft::CoreStatus& core,
                           std::vector<Condition>& found) const {
   for (const raft::PeerStatus& peer : core.peers) {

@@ -71,8 +71,6 @@ class Claimant {
     return loop_.timer().afterDelay(1 * kj::SECONDS).then([this] { return look(); });
   }
   static std::string explain(const base::Status& status) {
-    if (status.code() == base::Code::kUnsupported)
-      return "the leader is older than 0.4.0: run `holdfast member add` or `member replace`";
     if (status.code() == base::Code::kUnauthenticated)
       return "with authentication it needs --certs (" + status.detail() + ")";
     return status.detail();

@@ -60,45 +60,33 @@ void Forwarder::follow(base::MemberId leader) {
   for (auto& [name, each] : std::exchange(connections_, {}))
     retired_.emplace_back(std::move(each), until_ms);
   leader_ = leader;
-  routes_.clear();
   patience_ms_ = kPatienceMs * shared_.config.time_scale;
   failed_since_ms_ = next_check_ms_ = 0;
 }
 
-void Forwarder::find_routes() {
+std::optional<LeaderConnection::Route> Forwarder::find_route() {
   const auto status = shared_.board.read();
-  const raft::CoreStatus& core = status->replica.core;
-  std::vector<LeaderConnection::Route> routes;
-  for (const schema::Member& each : members_of(core.configuration, shared_)) {
+  for (const schema::Member& each : members_of(status->replica.core.configuration, shared_)) {
     if (each.id != leader_) continue;
     const auto moved = moved_to(*status, leader_);
+    const std::string peer = moved ? moved->to_string() : each.peer_address;
     const std::string client =
         moved ? known_member(shared_, leader_).client_address : each.client_address;
+    reports_[leader_].address = client.empty() ? peer : client;
     const auto reach = status->reach.find(leader_);
-    const std::string via = reach == status->reach.end() ? "" : reach->second.via;
-    routes.push_back({leader_, moved ? moved->to_string() : each.peer_address, true, via});
-    if (!client.empty()) routes.push_back({leader_, client, false});
-    reports_[leader_].address = routes.back().address;
+    return {{leader_, peer, reach == status->reach.end() ? "" : reach->second.via}};
   }
-  const auto peer = std::ranges::find(core.peers, leader_, &raft::PeerStatus::id);
-  constexpr kv::ClusterVersion kOfRelease020 = 2;
-  // Just after an election, the leader has not reported yet.
-  const kv::ClusterVersion max =
-      peer == core.peers.end() ? kv::kFirstClusterVersion : peer->progress.max_cluster_version;
-  const bool may_be_old = max != 0 && max <= kOfRelease020;
-  const bool by_client_port = routes_.empty() ? may_be_old : !routes_.front().is_peer_port;
-  if (by_client_port) std::ranges::reverse(routes);
-  routes_ = std::move(routes);
+  return std::nullopt;
 }
 
 /// Null if the leader has no known address, or there are too many connections.
 LeaderConnection* Forwarder::connection(const std::string& name, const Call* call) {
   if (const auto found = connections_.find(name); found != connections_.end())
     return found->second.get();
-  find_routes();
-  if (routes_.empty() || connections_.size() >= kMaxConnections) return nullptr;
+  const auto route = find_route();
+  if (!route || connections_.size() >= kMaxConnections) return nullptr;
   auto made = std::make_unique<LeaderConnection>(
-      loop_, shared_, routes_.front(), call == nullptr ? nullptr : identity_of(forwarded_as(*call)),
+      loop_, shared_, *route, call == nullptr ? nullptr : identity_of(forwarded_as(*call)),
       patience_ms_, [this, &report = reports_[leader_]](std::uint64_t attempt, Answer&& answer) {
         report.answered += answer.status.is_ok();
         report.refused += answer.status.code() == Code::kOverloaded;
@@ -121,9 +109,9 @@ void Forwarder::send(const CallPtr& call, base::MemberId leader) {
   follow(leader);
   LeaderConnection* to = connection_for(*call);
   if (to == nullptr || to->is_closed()) {
-    const std::string why = to != nullptr     ? to->reason()
-                            : routes_.empty() ? "the address of the leader is not known"
-                                              : "too many users call at once";
+    const std::string why = to != nullptr   ? to->reason()
+                            : !find_route() ? "the address of the leader is not known"
+                                            : "too many users call at once";
     return answered_(call->attempt, answer_of({Code::kUnavailable, why}, shared_));
   }
   ++reports_[leader_].sent;
@@ -139,8 +127,6 @@ void Forwarder::note_closed(const LeaderConnection& closed, std::uint64_t now_ms
   if (failed_since_ms_ == 0) failed_since_ms_ = now_ms;
   failure_ = closed.route().address + ": " + closed.reason();
   if (closed.was_silent()) patience_ms_ = std::min(2 * patience_ms_, kMaxPatienceMs);
-  if (!routes_.empty() && routes_.front().is_peer_port == closed.route().is_peer_port)
-    std::ranges::reverse(routes_);
 }
 
 void Forwarder::tick(std::uint64_t now_ms) {

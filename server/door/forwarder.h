@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,9 +17,6 @@
 
 namespace server {
 
-/// The peer port is tried first, unless the leader may be older than 0.3.0. If one port fails, the
-/// other is tried.
-///
 /// Questions about leases have connections of their own, so that they wait behind no large write.
 /// So have the logins of each machine: the leader takes connections in turns (password_turns.h).
 /// Reads get one only while much is under way, since a dial takes round trips, too.
@@ -45,7 +43,7 @@ class Forwarder final : public LeaderPort {
   using ConnectionPtr = std::unique_ptr<LeaderConnection>;
 
   void follow(base::MemberId leader);
-  void find_routes();
+  std::optional<LeaderConnection::Route> find_route();
   LeaderConnection* connection(const std::string& name, const Call* call);
   LeaderConnection* connection_for(const Call& call);
   void note_closed(const LeaderConnection& closed, std::uint64_t now_ms);
@@ -54,8 +52,7 @@ class Forwarder final : public LeaderPort {
   Shared& shared_;
   const bool checks_;
   const LeaderConnection::Answered answered_;
-  base::MemberId leader_;                        // the last one that was known
-  std::vector<LeaderConnection::Route> routes_;  // the first one is in use
+  base::MemberId leader_;  // the last one that was known
   std::uint64_t patience_ms_ = 0;
   std::uint64_t round_trip_ms_ = 0;
   std::uint64_t failed_since_ms_ = 0;  // 0: no connection has failed since one was last open

@@ -107,8 +107,7 @@ kj::Promise<void> LeaderConnection::connected(std::shared_ptr<net::Socket> socke
     socket->meet(
         std::make_shared<net::SocketFaults>(shared_.faults.links(), route_.leader, heard_ms_));
   }
-  if (route_.is_peer_port)
-    net::peer::write_greeting({config.cluster, config.self, route_.leader}, *socket);
+  net::peer::write_greeting({config.cluster, config.self, route_.leader}, *socket);
   rpc_ = net::RpcClient::make(loop_, std::move(socket), {});
   tasks_.add(rpc_->on_disconnect().then(
       [this] { close(rpc_->refusal().empty() ? "the connection was closed" : rpc_->refusal()); }));

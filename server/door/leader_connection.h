@@ -1,5 +1,5 @@
 // One connection on which a follower forwards calls to its leader, as one identity. It goes to the
-// peer port (net/peer/forwarding.h) or to the client port. Door thread.
+// peer port (net/peer/forwarding.h). Door thread.
 #pragma once
 
 #include <cstdint>
@@ -36,7 +36,6 @@ class LeaderConnection final : private kj::TaskSet::ErrorHandler {
   struct Route {
     base::MemberId leader;
     std::string address;
-    bool is_peer_port = false;
     std::string via{};  // as for net::dial()
   };
   using Answered = std::function<void(std::uint64_t attempt, Answer&&)>;

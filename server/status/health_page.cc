@@ -58,28 +58,25 @@ std::string_view disk_state(const health::Row& row) {
   if (row.has(Kind::kLogFailed)) return "failed";
   if (blames_disk(Kind::kStalled)) return "stalled";
   if (row.has(Kind::kFull)) return "full";
-  if (!row.delays) return name_of(row.speed);  // 0.1.0 measures only its disk
   const bool is_disk = row.has(Kind::kSlow)
                            ? blames_disk(Kind::kSlow)
-                           : row.delays->disk.peak_ms >
-                                 2 * std::max(row.delays->apply.peak_ms, row.delays->cpu.peak_ms);
+                           : row.delays.disk.peak_ms >
+                                 2 * std::max(row.delays.apply.peak_ms, row.delays.cpu.peak_ms);
   return name_of(is_disk ? row.speed : health::SpeedClass::kHealthy);
 }
 
 /// `old_ms`: how long ago the loop has shown these rows. It is long if the loop stands still.
 ordered_json row_json(const Shared& shared, const SeenRow& seen, std::uint64_t old_ms) {
   const health::Row& row = seen.row;
-  const health::Timeouts timeouts{shared.config.time_scale, shared.config.election_ms};
   ordered_json links = ordered_json::array();
   for (const health::LinkView& link : row.links) {
-    links.push_back(
-        {{"member", known_member(shared, link.peer).name},
-         {"silent_ms", link.silent_ms},
-         {"phi", rounded(link.phi)},
-         {"silence_limit_ms", link.limit_ms != 0 ? link.limit_ms : timeouts.min_silence_ms},
-         {"irregular", row.is_irregular(link)},
-         {"round_trip_ms", optional_ms(link.round_trip_ms)},
-         {"append_age_ms", link.append_age_ms}});
+    links.push_back({{"member", known_member(shared, link.peer).name},
+                     {"silent_ms", link.silent_ms},
+                     {"phi", rounded(link.phi)},
+                     {"silence_limit_ms", link.limit_ms},
+                     {"irregular", row.is_irregular(link)},
+                     {"round_trip_ms", optional_ms(link.round_trip_ms)},
+                     {"append_age_ms", link.append_age_ms}});
   }
   ordered_json conditions = ordered_json::array();
   for (const health::Condition& each : row.conditions) {

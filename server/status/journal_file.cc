@@ -9,7 +9,6 @@
 
 #include "base/hash.h"
 #include "base/ids.h"
-#include "health/old_texts.h"
 
 namespace server {
 namespace {
@@ -30,8 +29,6 @@ std::optional<JournalEvent> event_of(std::string_view line) {
     if (json.contains("condition")) {
       event.condition = {json.at("condition"), json.at("stage"), json.at("member"),
                          json.at("other")};
-    } else if (event.what == "condition" || event.what == "condition-ended") {
-      event.condition = health::key_of_old_event(event.peer, event.detail);
     }
     return event;
   } catch (const nlohmann::json::exception&) {

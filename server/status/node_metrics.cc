@@ -386,44 +386,6 @@ void health_metrics(base::MetricsText& text, const Shared& shared) {
   text.sample("holdfast_build_info", {{"version", HOLDFAST_VERSION}}, 1);
 }
 
-/// The conditions under the names that they had before holdfast_health_condition, for the alerts
-/// and dashboards of that time. So a new condition does not belong here.
-void older_health_metrics(base::MetricsText& text, const Shared& shared) {
-  using enum health::ConditionKind;
-  const std::pair<const char*, health::ConditionKind> checks[] = {
-      {"loop", kStuck},      {"draining", kDraining},      {"quarantine", kQuarantined},
-      {"member", kNoMember}, {"snapshot", kNeedsSnapshot}, {"disk", kFull},
-      {"log", kLogFailed},   {"progress", kStalled},       {"leader", kNoLeader},
-      {"quorum", kNoQuorum}, {"apply", kApplyBehind},      {"gray", kGray},
-      {"probe", kUnserved}};
-  const health::ConditionKind verdicts[] = {
-      kDead,  kIsolated,     kPartial,  kOneWay,       kSlowLink, kSlow,     kStalled,
-      kClock, kNoAgreedTime, kDiverged, kStatesDiffer, kFull,     kUnserved, kGray};
-  const std::vector<health::Condition> conditions = conditions_of(shared);
-  text.family("holdfast_health_check", "1 if this check of the member's readiness passes.",
-              "gauge");
-  for (const auto& check : checks) {
-    const bool passes = std::ranges::none_of(conditions, [&](const health::Condition& each) {
-      return each.kind == check.second && each.subject == shared.config.self;
-    });
-    text.sample("holdfast_health_check", {{"type", "readyz"}, {"name", check.first}},
-                passes ? 1 : 0);
-  }
-  text.family("holdfast_health_verdict",
-              "1 while this member finds that of a member or a link. holdfast_health_condition has "
-              "more kinds.",
-              "gauge");
-  for (const health::Condition& each : conditions) {
-    const health::ConditionKind kind = each.kind == kStopped ? kDead : each.kind;
-    if (std::ranges::count(verdicts, kind) == 0) continue;
-    text.sample("holdfast_health_verdict",
-                {{"verdict", std::string(health::name_of(kind))},
-                 {"member", known_member(shared, each.subject).name},
-                 {"other", known_member(shared, each.other).name}},
-                1);
-  }
-}
-
 double open_files() {
   double count = 0;
   DIR* directory = ::opendir("/proc/self/fd");
@@ -469,7 +431,6 @@ std::string node_metrics(const Shared& shared, const DoorCounters& door) {
   limit_metrics(text, shared.limit_uses);
   answer_metrics(text, door);
   health_metrics(text, shared);
-  older_health_metrics(text, shared);
   observer_metrics(text, shared, status->observer);
   fault_metrics(text, shared);
   if (!shared.config.listen_etcd.empty()) etcd_metrics(text, shared, door.watches);

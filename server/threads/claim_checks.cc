@@ -22,8 +22,9 @@ kj::Promise<base::Status> ClaimChecks::ask(const schema::MemberChange& claim) {
   return net::peer::identify_at(loop_, own_, {claim.id, address.value()})
       .then([this, claim](net::peer::Identified&& found) {
         --dials_;
-        // A claimant of 0.4.0 does not name its directory there.
-        if (found.process.incarnation && found.process.incarnation != claim.incarnation)
+        if (found.wrong.empty() && found.protocol < net::peer::kOldestProtocol)
+          found.wrong = net::peer::kTooOld;
+        if (found.wrong.empty() && found.process.incarnation != claim.incarnation)
           found.wrong = "a process with another data directory answers there";
         if (found.wrong.empty()) return base::Status::ok();
         return base::Status(

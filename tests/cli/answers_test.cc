@@ -29,15 +29,6 @@ HealthAnswer answer(const std::string& name, const std::string& other,
   return answer;
 }
 
-TEST(Answers, ADiskThatHangsOrIsFullIsNotHealthy) {
-  EXPECT_EQ(simple_health({answer("n1", "n2")}, {}, ""), "n1  follower  healthy  disk healthy\n");
-  for (const char* kind : {"stalled", "full"}) {
-    const std::string text = simple_health({answer("n1", "n2", kind)}, {}, "");
-    EXPECT_TRUE(text.starts_with("n1  follower  healthy  disk " + std::string(kind) + "\n"))
-        << text;
-  }
-}
-
 TEST(Answers, TheMatrixGivesPhiAndTheLimitUnlessALinkIsSteady) {
   const auto shows = [](int silent_ms, bool irregular, const char* cell) {
     HealthAnswer one = answer("n1", "n2");

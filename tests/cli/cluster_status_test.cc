@@ -214,7 +214,6 @@ TEST(ClusterStatus, WhatIsAcuteComesBeforeWhatIsStanding) {
             "  - n1: certificate for 12 s\n"
             "  - n3: exposed for 12 s: disk: 50 ms\n");
   EXPECT_EQ(cluster.members[2].reason, "slow: disk: 50 ms");
-  EXPECT_EQ(cluster.problems[0].conditions.at(0).stage, "disk") << "from an older member's words";
 }
 
 TEST(ClusterStatus, ALostDiskNamesItsCure) {

@@ -33,11 +33,6 @@ class Store {
         outcome.status = {base::Code::kUnavailable, "no answer"};
         return outcome;
       }
-      const auto* asked = std::get_if<kv::LeasesOperation>(&transaction.then.at(0));
-      if (asked != nullptr && !asked->keys_after.empty()) {
-        outcome.status = {base::Code::kUnsupported, "as version 0.2.0 answers"};
-        return outcome;
-      }
       outcome.result.succeeded = true;
       outcome.result.revision = outcome.header.revision = base::Revision(revision_);
       outcome.result.results.push_back(std::visit(
@@ -83,10 +78,11 @@ class Store {
       if (result.more) break;
       result.leases.push_back({.id = base::LeaseId(id), .ttl_ms = 1000, .attached = attached});
       if (!asked.lease) continue;
-      for (const auto& [key, revision] : keys_)
-        if (asked.keys && revision % 2 == 0 && result.leases.back().keys.size() < kPage)
-          result.leases.back().keys.push_back(key);
-      result.more = attached > kPage;
+      for (const auto& [key, revision] : keys_) {
+        if (!asked.keys || revision % 2 != 0 || key <= asked.keys_after) continue;
+        if (result.leases.back().keys.size() == kPage) result.more = true;
+        if (!result.more) result.leases.back().keys.push_back(key);
+      }
       break;
     }
     return result;

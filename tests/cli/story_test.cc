@@ -20,6 +20,11 @@ class Why : public ::testing::Test {
     document["events"].push_back(
         {{"at_ms", at_ms}, {"what", what}, {"term", term}, {"peer", peer}, {"reason", reason}});
     if (ran_ms != 0) document["events"].back()["ran_ms"] = ran_ms;
+    if (!what.starts_with("condition")) return;
+    const std::size_t at = peer.find(" and ");
+    document["events"].back().update({{"condition", reason.substr(0, reason.find(':'))},
+                                      {"member", peer.substr(0, at)},
+                                      {"other", at == peer.npos ? "" : peer.substr(at + 5)}});
   }
   /// Lets these members report that their clocks show the time on which a majority agrees.
   void agree_on_time(const std::vector<std::string>& members) {
@@ -228,13 +233,9 @@ TEST_F(Why, EachStageHasALineOfItsOwn) {
   add_slow(1000, "condition", "disk");
   add_slow(9000, "condition-ended", "disk");
   add_slow(9000, "condition", "apply");
-  // An older member reports no change of stage.
-  add("n3", 900, "condition", 0, "n2", "slow: disk: 60 ms");
-  add("n4", 7000, "condition", 0, "n2", "slow: disk: 60 ms");
   const ordered_json all = json_of(story());
   ASSERT_EQ(all.size(), 2u);
   EXPECT_EQ(all[0]["stage"], "disk");
-  EXPECT_EQ(all[0]["found_by"].size(), 3u);
   EXPECT_EQ(all[0]["ended_ms"], 9000);
   EXPECT_EQ(all[1]["stage"], "apply");
   EXPECT_EQ(all[1]["ended_ms"], 0);
@@ -291,7 +292,7 @@ TEST(Health, TellsWhatIsWrongAndWhoFoundIt) {
                         {"rows",
                          {{{"observer", name},
                            {"age_ms", 5},
-                           {"speed", "healthy"},
+                           {"disk", ok ? "healthy" : "stalled"},
                            {"sync_ms", nullptr},
                            {"starved", false},
                            {"conditions", own},
@@ -329,7 +330,7 @@ TEST(Matrix, LearnersStandApartAlsoDeadOnes) {
                         {"rows",
                          {{{"observer", name},
                            {"age_ms", 5},
-                           {"speed", "healthy"},
+                           {"disk", "healthy"},
                            {"sync_ms", 1.0},
                            {"links", std::move(links)}}}}};
   };

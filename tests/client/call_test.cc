@@ -34,7 +34,7 @@ TEST(Conclusion, ADefiniteRefusalAfterADoubtfulAttemptIsUnknown) {
 TEST(Conclusion, ASealIsTheLastWordWhateverWasInDoubt) {
   Call call = write_call();
   call.attempts.note(Status(Code::kLeadershipLost, "n1"));
-  EXPECT_EQ(conclusion(call, Status(Code::kSealed, "sequence 7")).code(), Code::kSealed);
+  EXPECT_EQ(conclusion(call, Status(Code::kSealed, "sequence 7"), true).code(), Code::kSealed);
 }
 
 /// The session stores these refusals as the outcome of the write. So they also settle an earlier
@@ -45,7 +45,7 @@ TEST(Conclusion, WhatTheSessionKeepsIsTheLastWordToo) {
   call.attempts.note(Status(Code::kDisconnected, "n1"));
   for (const Code code : {Code::kFenced, Code::kLeaseNotFound, Code::kLeaseExists, Code::kCompacted,
                           Code::kFutureRevision}) {
-    EXPECT_EQ(conclusion(call, Status(code, "x")).code(), code);
+    EXPECT_EQ(conclusion(call, Status(code, "x"), true).code(), code);
   }
   // A member with another history answers kOtherHistory without looking for the write, so the
   // answer proves nothing about the first attempt.
@@ -81,8 +81,7 @@ TEST(Attempts, OnlyTheSessionRulesOutAnUnknownAttemptForAllPairsOfCodes) {
       SCOPED_TRACE(earlier.to_string() + ", then " + last.to_string());
       Attempts attempts;
       attempts.note(earlier);
-      const bool stays_open =
-          earlier.applied() == Applied::kUnknown && !is_recorded_outcome(second);
+      const bool stays_open = earlier.applied() == Applied::kUnknown;
       const Status told = attempts.conclude(last, true);
       EXPECT_EQ(told.code(), stays_open && last.applied() == Applied::kNo ? first : second);
       EXPECT_EQ(told.applied(), stays_open ? Applied::kUnknown : last.applied());

@@ -20,7 +20,7 @@ struct Machine {
   double link_ms = 0.1;  // a round trip takes the sum of both ends
   double append_ms = 0;  // what its links add to appends, and not to rows
   double cpu_wait = 0;
-  bool busy = false, released = false;
+  bool busy = false;
   TransferPolicy policy{1};
   const SlowStages& slow() const { return policy.judge().slow(); }
 };
@@ -84,10 +84,8 @@ class Leaders : public ::testing::TestWithParam<unsigned> {
     if (const std::string why = own.slow().reason(); !why.empty()) {
       row.conditions = {{ConditionKind::kSlow, id, {}, why, 0, own.slow().stage()}};
     }
-    if (!own.released) {
-      row.delays = {measure(id, 0, own.disk_ms), measure(id, 1, own.apply_ms),
-                    measure(id, 2, own.cpu_ms)};
-    }
+    row.delays = {measure(id, 0, own.disk_ms), measure(id, 1, own.apply_ms),
+                  measure(id, 2, own.cpu_ms)};
     for (const auto& [peer, other] : machines_) {
       if (peer == id) continue;
       const double trip_ms = own.link_ms + other.link_ms;

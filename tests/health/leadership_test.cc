@@ -234,18 +234,6 @@ TEST_P(Leaders, ATrialIsNotPassedWithLessLoad) {
   EXPECT_EQ(moves_.size(), 1u);
 }
 
-TEST_P(Leaders, BesideReleasedMembersOnlyAClearFaultMovesTheLeader) {
-  for (unsigned id = 2; id <= GetParam(); ++id) at(id).released = true;
-  at(1).link_ms = 40;
-  run_ms(10'000);
-  at(1).disk_ms = 8;
-  run_ms(10'000);
-  EXPECT_EQ(moves_.size(), 0u);
-  at(1).disk_ms = 100;
-  run_ms(1100);
-  EXPECT_EQ(moves_.size(), 1u);
-}
-
 TEST_P(Leaders, AVoidSampleAccusesNoFollower) {
   const auto says = [](ConditionKind kind, unsigned first, unsigned last) {
     return [=](Row& row) {
@@ -261,7 +249,7 @@ TEST_P(Leaders, AVoidSampleAccusesNoFollower) {
        [](Row& row) { row.links[0].heard_for_ms = row.leads ? 500 : 9000; }},
       {"it has just heard the leader again",
        [](Row& row) { row.links[0].heard_for_ms = row.leads ? 9000 : 500; }},
-      {"the leader has paused", [](Row& row) { row.delays->cpu.peak_ms = row.leads ? 300 : 0; }}};
+      {"the leader has paused", [](Row& row) { row.delays.cpu.peak_ms = row.leads ? 300 : 0; }}};
   run_ms(3000);
   at(2).append_ms = 300;
   for (const auto& [why, edit] : voids) {
@@ -324,7 +312,7 @@ TEST_P(Leaders, AMemberThatHasJustStartedOrWasLuckyIsNoMeasure) {
   at(1).disk_ms = 40;
   edit_ = [](Row& row) { row.sync_ms = row.leads ? row.sync_ms : std::nullopt; };
   run_ms(3000);
-  edit_ = [](Row& row) { row.delays->disk.peak_ms += row.observer == MemberId(2) ? 80 : 0; };
+  edit_ = [](Row& row) { row.delays.disk.peak_ms += row.observer == MemberId(2) ? 80 : 0; };
   run_ms(3000);
   EXPECT_EQ(slow(), "");
   EXPECT_TRUE(moves_.empty());

@@ -22,8 +22,10 @@ class FoundConditions : public ::testing::TestWithParam<int> {
       Row& row = rows_[observer];
       row.observer = observer;
       row.sequence = 1;
+      row.min_silence_ms = Timeouts().min_silence_ms;
       for (const MemberId peer : members_) {
-        if (peer != observer) row.links.push_back({peer, 50, 0.1, 1.0, 0, 60'000});
+        if (peer != observer)
+          row.links.push_back({peer, 50, 0.1, 1.0, 0, 60'000, {1, 1, 1}, {}, row.min_silence_ms});
       }
     }
     before_ = rows_;
@@ -34,6 +36,10 @@ class FoundConditions : public ::testing::TestWithParam<int> {
     }
     ADD_FAILURE() << "no such link";
     return rows_.at(MemberId(from)).links.front();
+  }
+  void set_round_trip(unsigned one, unsigned other, double ms) {
+    for (LinkView* each : {&link(one, other), &link(other, one)})
+      each->round_trip_ms = each->trip.now_ms = ms;
   }
   Row& row(unsigned id) { return rows_.at(MemberId(id)); }
   void cut(unsigned from, unsigned to) { link(to, from).silent_ms = 900; }
@@ -128,14 +134,14 @@ TEST_P(FoundConditions, OneDirectionIsNamed) {
 
 TEST_P(FoundConditions, OneSlowLinkIsNoSlowMember) {
   set_up(GetParam());
-  link(1, 2).round_trip_ms = link(2, 1).round_trip_ms = 500;
+  set_round_trip(1, 2, 500);
   EXPECT_EQ(names(3), Names{"slow-link 1 2"});
 }
 
 TEST_P(FoundConditions, AMemberThatIsSlowToAllHasNoSlowLinks) {
   set_up(GetParam());
   for (unsigned other = 2; other <= members_.size(); ++other) {
-    link(1, other).round_trip_ms = link(other, 1).round_trip_ms = 500;
+    set_round_trip(1, other, 500);
   }
   EXPECT_EQ(names(3), Names{}) << "the member says itself that it is slow";
 }
@@ -143,9 +149,7 @@ TEST_P(FoundConditions, AMemberThatIsSlowToAllHasNoSlowLinks) {
 /// This link leads to another city, and was never faster.
 TEST_P(FoundConditions, ALongLinkIsNotSlow) {
   set_up(GetParam());
-  const auto round_trips_take = [&](double ms) {
-    link(1, 2).round_trip_ms = link(2, 1).round_trip_ms = ms;
-  };
+  const auto round_trips_take = [&](double ms) { set_round_trip(1, 2, ms); };
   round_trips_take(25);
   before_ = rows_;
   EXPECT_EQ(names(1), Names{});
@@ -158,7 +162,7 @@ TEST_P(FoundConditions, ALongLinkIsNotSlow) {
 TEST_P(FoundConditions, IfAllLinksAreSlowNobodyStandsOut) {
   set_up(GetParam());
   for (auto& [id, each] : rows_) {
-    for (LinkView& view : each.links) view.round_trip_ms = 500;
+    for (LinkView& view : each.links) view.round_trip_ms = view.trip.now_ms = 500;
   }
   EXPECT_EQ(names(1), Names{});
 }
@@ -252,7 +256,7 @@ TEST_P(FoundConditions, ALinkThatHasJustComeBackIsNotJudged) {
   cut(1, 2);
   EXPECT_EQ(names(3), Names{}) << "a link that has just healed should not be called one-way";
   link(2, 1).silent_ms = 50;
-  link(1, 2).round_trip_ms = link(2, 1).round_trip_ms = 500;
+  set_round_trip(1, 2, 500);
   EXPECT_EQ(names(3), Names{}) << "a link that has just healed should not be called slow";
   row(1).leads = true;
   link(1, 2).append_age_ms = 5000;
@@ -273,10 +277,11 @@ TEST(TwoThatAreCutOff, AreDeadAndNotOneWay) {
     Row row;
     row.observer = observer;
     row.sequence = 1;
+    row.min_silence_ms = 600;
     for (const MemberId peer : members) {
       if (peer == observer) continue;
       const bool silent = is_cut_off(peer) && !is_cut_off(observer);
-      row.links.push_back({peer, silent ? 700u : 50u, 0.1, 1.0, 0, 60'000});
+      row.links.push_back({peer, silent ? 700u : 50u, 0.1, 1.0, 0, 60'000, {}, {}, 600});
     }
     ASSERT_TRUE(matrix.take(row, 1'000'000, is_cut_off(observer) ? 690 : 50));
   }

@@ -33,18 +33,14 @@ class PagesTest : public MachineFixture {
              PutOperation{.key = name, .lease = kLease}, PutOperation{name + "/other", ""}});
     }
   }
-  /// `between_` runs after each page. A member that `is_old_` knows no pages.
+  /// `between_` runs after each page.
   template <class Result, class Pages>
   Result all(Pages pages) {
     for (pages_ = 1;; ++pages_) {
       const Transaction asked = pages.next();
-      const auto* users = std::get_if<UsersOperation>(&asked.then.at(0));
-      const auto* leases = std::get_if<LeasesOperation>(&asked.then.at(0));
-      const bool is_new = (users != nullptr && users->listed != Listed::kAll) ||
-                          (leases != nullptr && !leases->keys_after.empty());
       TransactionResult result = machine_->read(asked).value();
-      EXPECT_TRUE(is_old_ || size_bytes(result) < 2 * kPageBytes);
-      status_ = is_old_ && is_new ? base::Status(Code::kUnsupported, "") : base::Status();
+      EXPECT_TRUE(size_bytes(result) < 2 * kPageBytes);
+      status_ = {};
       if (pages.take(status_, result))
         return status_.is_ok() ? std::get<Result>(result.results.at(0)) : Result();
       between_();
@@ -57,7 +53,6 @@ class PagesTest : public MachineFixture {
   }
 
   std::function<void()> between_ = [] {};
-  bool is_old_ = false;
   int pages_ = 0;
   base::Status status_;
 };
@@ -86,23 +81,16 @@ TEST_F(PagesTest, AListOfRolesBeginsAgainAfterAChangeButNotForEver) {
   EXPECT_EQ(status_.code(), Code::kUnavailable);
 }
 
-TEST_F(PagesTest, AnOldMemberListsAllUsersAtOnce) {
-  is_old_ = true;
-  EXPECT_EQ(users({Listed::kRoles, "12"}), whole());
-}
-
 TEST_F(PagesTest, OneTransactionHasOneListOfUsers) {
   const Transaction two{.then = {UsersOperation{Listed::kUsers}, UsersOperation{Listed::kRoles}}};
   EXPECT_EQ(machine_->read(two).status().code(), Code::kInvalidArgument);
 }
 
-TEST_F(PagesTest, AllKeysOfALeaseFromNewAndOldMembers) {
+TEST_F(PagesTest, AllKeysOfALease) {
   Lease expected{kLease, 9000, 30};
   for (int i = 10; i < 40; ++i) expected.keys.push_back(std::to_string(i));
   EXPECT_EQ(all<LeasesResult>(LeaseKeyPages(kLease)), LeasesResult{{expected}});
   EXPECT_EQ(pages_, 4);
-  between_ = [&] { is_old_ = pages_ >= 2; };
-  EXPECT_EQ(all<LeasesResult>(LeaseKeyPages(kLease)), LeasesResult{{expected}});
 }
 
 TEST_F(PagesTest, ALeaseThatEndsMeanwhileIsNotListedInPart) {

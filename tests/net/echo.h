@@ -19,6 +19,7 @@
 #include "base/check.h"
 #include "net/connection.h"
 #include "net/loop.h"
+#include "net/peer/identify.h"
 #include "net/socket.h"
 #include "schema/peer.capnp.h"
 
@@ -38,6 +39,14 @@ class CountingPeer final : public schema::Peer::Server {
     bool fail = false;  // every call fails; the connection stays
   };
   explicit CountingPeer(std::shared_ptr<Counts> counts) : counts_(std::move(counts)) {}
+  /// As the second member in links_test.cc.
+  kj::Promise<void> identify(IdentifyContext context) override {
+    context.getResults().setCluster(77);
+    context.getResults().setMember(2);
+    context.getResults().setProtocol(peer::kProtocol);
+    return kj::READY_NOW;
+  }
+  kj::Promise<void> receiving(ReceivingContext) override { return kj::READY_NOW; }
   kj::Promise<void> deliver(DeliverContext context) override {
     ++counts_->delivered;
     counts_->body_bytes += context.getParams().getEnvelope().getBody().size();

@@ -525,7 +525,8 @@ TEST_F(LinksTest, ADialThatTimesOutGetsUpToFourTimesAsLong) {
 
 TEST_F(LinksTest, OnlySilenceWithSomethingUnderWayEndsALink) {
   silent_ms_ = 300;
-  auto peer = std::make_unique<EchoServer>(loop_, ConnectionLimits{}, 100, ports_[MemberId(2)]);
+  auto peer = std::make_unique<EchoServer>(loop_, ConnectionLimits{.reads_packed = true}, 100,
+                                           ports_[MemberId(2)]);
   Linked& a = start(1);
   ASSERT_TRUE(run_until(loop_, [&] { return has(a, "up 2"); }));
   loop_.wait(kj::NEVER_DONE, 700);
@@ -553,7 +554,7 @@ TEST_F(LinksTest, ALoopThatSleptBlamesNobody) {
 TEST_F(LinksTest, FailedCallsMakeRoomInTheQueue) {
   queue_bytes_ = 256 * 1024;
   silent_ms_ = 60000;  // so that the connection is not replaced
-  EchoServer peer(loop_, ConnectionLimits{}, 100, ports_[MemberId(2)]);
+  EchoServer peer(loop_, ConnectionLimits{.reads_packed = true}, 100, ports_[MemberId(2)]);
   peer.counts->fail = true;
   Linked& a = start(1);
   for (std::uint64_t i = 1; i <= 40; ++i) {

@@ -35,6 +35,7 @@ class Results : public testing::Test {
       write_process(kProcess, false, context.getResults().initCallee());
       return kj::READY_NOW;
     }
+    kj::Promise<void> receiving(ReceivingContext) override { return kj::READY_NOW; }
     kj::Promise<void> deliver(DeliverContext /*context*/) override {
       test_.takes_reply_.push_back(false);
       return kj::READY_NOW;
@@ -56,7 +57,8 @@ class Results : public testing::Test {
   void SetUp() override {
     listener_ =
         Listener::listen(loop_, {"127.0.0.1", 0}, 100, [this](std::shared_ptr<Socket> socket) {
-          served_.push_back(serve_rpc(loop_, std::move(socket), kj::heap<Played>(*this), {}));
+          served_.push_back(
+              serve_rpc(loop_, std::move(socket), kj::heap<Played>(*this), {.reads_packed = true}));
         }).value();
     LinksOptions options;
     options.cluster = kCluster;
@@ -182,12 +184,24 @@ TEST_F(Results, EndWhenTheCallsOfThePeerDo) {
   EXPECT_LE(replies_, std::ranges::count(takes_reply_, true));
 }
 
-TEST_F(Results, AreNotAskedOfAPeerThatWasRolledBack) {
+TEST_F(Results, APeerThatWasRolledBackTooFarIsRefusedAndNotHeard) {
   exchanges_ = false;
   served_.clear();
-  ASSERT_TRUE(run_until(loop_, [&] { return served_.size() == 2 && is_up_; }));
-  ASSERT_TRUE(report_until([&] { return takes_reply_.size() > 10; }));
-  EXPECT_EQ(std::ranges::count(takes_reply_, true), 0);
+  ASSERT_TRUE(run_until(loop_, [&] {
+    return std::ranges::count(links_->reach(kPlayed).failures, kTooOld, &DialFailure::reason) > 0;
+  }));
+  EXPECT_FALSE(is_up_);
+  const auto deliver_reply = [&] {
+    auto request = real().deliverRequest();
+    encode(result_, kCluster, request.initEnvelope());
+    EXPECT_TRUE(loop_.wait(request.send().ignoreResult(), kPatienceMs));
+  };
+  deliver_reply();
+  EXPECT_EQ(replies_, 0u);
+  exchanges_ = true;
+  ASSERT_TRUE(run_until(loop_, [&] { return is_up_; }));
+  deliver_reply();
+  EXPECT_EQ(replies_, 1u);
 }
 
 TEST_F(Results, InTheNameOfAnotherMemberAreRefused) {

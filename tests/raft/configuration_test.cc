@@ -108,18 +108,6 @@ TEST(Configuration, EncodesAndDecodes) {
   EXPECT_EQ(configuration.ids().size(), 5u);
 }
 
-TEST(Configuration, ReadsWhatTheFirstVersionWrote) {
-  const std::string bytes = std::string("\x01\x02\0\0\0", 5) +
-                            std::string("\x01\0\0\0\0\0\0\0\x0a\0\0\0\0\0\0\0", 16) +
-                            std::string("\x02\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0", 16);
-  const auto read = decode_configuration(bytes);
-  ASSERT_TRUE(read.has_value());
-  ASSERT_EQ(read->voters.size(), 2u);
-  EXPECT_EQ(read->voters[0].incarnation, Incarnation(10));
-  EXPECT_TRUE(read->unbound());
-  EXPECT_FALSE(decode_configuration(bytes + "x"));
-}
-
 TEST(Configuration, RefusesEverythingElse) {
   const std::string good = encode(Configuration{members({1, 2}), members({3}), members({4})});
   for (std::size_t size = 0; size < good.size(); ++size) {

@@ -8,6 +8,7 @@
 #include <kj/exception.h>
 
 #include "net/connection.h"
+#include "net/peer/identify.h"
 #include "net/peer/links.h"
 #include "schema/peer.capnp.h"
 
@@ -17,6 +18,13 @@ namespace {
 class Peer final : public schema::Peer::Server {
  public:
   Peer(bool broken, std::uint64_t& delivered) : broken_(broken), delivered_(delivered) {}
+  kj::Promise<void> identify(IdentifyContext context) override {
+    context.getResults().setCluster(1);
+    context.getResults().setMember(2);
+    context.getResults().setProtocol(kProtocol);
+    return kj::READY_NOW;
+  }
+  kj::Promise<void> receiving(ReceivingContext) override { return kj::READY_NOW; }
   kj::Promise<void> deliver(DeliverContext) override {
     if (broken_) return KJ_EXCEPTION(FAILED, "as of a capability that is none");
     ++delivered_;
@@ -37,7 +45,7 @@ TEST(LinkToNothing, IsDialledAgain) {
       Listener::listen(loop, {"127.0.0.1", 0}, 100, [&](std::shared_ptr<Socket> socket) {
         const bool broken = ++connections <= kBroken;
         capnp::Capability::Client bootstrap = kj::heap<Peer>(broken, delivered);
-        served.add(serve_rpc(loop, std::move(socket), bootstrap, ConnectionLimits{})
+        served.add(serve_rpc(loop, std::move(socket), bootstrap, {.reads_packed = true})
                        .eagerlyEvaluate([](kj::Exception&&) {}));
       });
   ASSERT_TRUE(listener.is_ok());

@@ -85,26 +85,6 @@ TEST_F(RemovedLearner, AMemberThatHasMissedItsReturnIsNotBelieved) {
   EXPECT_FALSE(learns_of_removal(kLearner));
 }
 
-/// Releases up to 0.8.0 do not say how far their log is committed, so they may lag.
-TEST_F(RemovedLearner, AnOlderReleaseIsNotBelieved) {
-  add_learner();
-  remove(kLearner);
-  int refusals = 0;
-  for (int i = 0; i < 200; ++i) {
-    cluster_.tick(kLearner);
-    cluster_.deliver();
-    for (Message& each : cluster_.network()) {
-      auto* refusal = std::get_if<Refusal>(&each.body);
-      if (refusal == nullptr) continue;
-      *refusal = {refusal->reason, Ordinal()};
-      ++refusals;
-    }
-    cluster_.deliver();
-  }
-  EXPECT_GT(refusals, 0);
-  EXPECT_FALSE(cluster_.status(kLearner).removed);
-}
-
 /// In each release, a member that grants a pre-vote delays its own campaign, and grants none whose
 /// term is not above its own.
 TEST_F(RemovedLearner, ItsQuestionIsAPreVoteThatNobodyGrants) {

@@ -32,14 +32,14 @@ JournalEvent of_condition(bool begins, const char* member, const char* kind,
       kWall, begins ? "condition" : "condition-ended", 0, member, text, 0, {kind, "", member, ""}};
 }
 
-TEST(Journal, ReadsTheConditionOfAnEventFromItsFieldsOrFromAnOldSentence) {
+TEST(Journal, ReadsTheConditionOfAnEventFromItsFields) {
   JournalEvent today = of_condition(true, "n2", "slow", "other words");
   today.condition.stage = "apply";
   const auto read = decode_journal(encode_journal(
       {today, {kWall, "condition", 0, "n1 and n2", "partial: why"}, event("stalled")}));
   ASSERT_EQ(read.size(), 3u);
   EXPECT_EQ(read[0].condition, today.condition);
-  EXPECT_EQ(read[1].condition, (health::ConditionKey{"partial", "", "n1", "n2"}));
+  EXPECT_EQ(read[1].detail, "partial: why") << "a line without these fields is still read";
   EXPECT_EQ(read[2].condition.kind, "");
 }
 

@@ -40,14 +40,5 @@ TEST_F(ObservedStages, AStageThatFlapsIsReportedOnceAndEndsAsItBegan) {
   EXPECT_EQ(member(1).stages, "+disk-disk");
 }
 
-TEST_F(ObservedStages, AreReadFromTheSentenceOfAnOlderMember) {
-  SentRow sent;
-  sent.row.observer = base::MemberId(7);
-  sent.row.conditions = {
-      {health::ConditionKind::kSlow, sent.row.observer, {}, "apply: each batch waits for 90 ms"}};
-  EXPECT_EQ(decode_rows(encode_rows({sent}))->at(0).row.conditions.at(0).stage,
-            health::Stage::kApply);
-}
-
 }  // namespace
 }  // namespace server

@@ -1,17 +1,7 @@
-{{/* Kubernetes gave the StatefulSet of 0.4.0 a partition, which no server-side apply removes. */}}
-{{- define "holdfast.partition" -}}
-{{- if dig "spec" "updateStrategy" "rollingUpdate" "" (lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name) -}}
-Run this once: kubectl --namespace {{ .Release.Namespace }} patch statefulset {{ .Release.Name }} --patch '{"spec":{"updateStrategy":{"rollingUpdate":null}}}'
-{{- end }}
-{{- end }}
-
 {{/* Refuses an upgrade that would harm the running members. Under `helm template`, `lookup` finds none. */}}
 {{- define "holdfast.checks" -}}
 {{- $replicas := int (include "holdfast.replicas" .) }}
 {{- if and .Values.replicaCount (ne (int .Values.replicaCount) $replicas) }}{{ fail "this chart has no replicaCount: set replicas" }}{{ end }}
-{{- if eq (toString .Values.updateStrategy) "OnDelete" }}
-{{- with include "holdfast.partition" . }}{{ fail (printf "OnDelete needs a StatefulSet without a partition. %s" .) }}{{ end }}
-{{- end }}
 {{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
 {{- $rolls := and (ne (toString .Values.updateStrategy) "OnDelete") (or
       (ne (dig "metadata" "annotations" "checksum/pod" "" $set) (include "holdfast.member" . | sha256sum))
@@ -28,8 +18,7 @@ Run this once: kubectl --namespace {{ .Release.Namespace }} patch statefulset {{
   {{- end }}
   {{- if not $votes }}
     {{- $down = append $down $name }}
-  {{- /* The chart of 0.4.0 may have stored the token as a float. */}}
-  {{- else if and $token (not (has $token (list (include "holdfast.token" $ | quote) (quote $.Values.clusterToken)))) }}
+  {{- else if and $token (ne $token (include "holdfast.token" $ | quote)) }}
     {{- $why = printf "the members have the clusterToken %s, and would not start with another. Only a restore changes it" $token }}
   {{- else if ge $ordinal $replicas }}
     {{- $why = printf "%s still votes, and replicas=%d would stop it. Run `holdfast member remove %s` first" $name $replicas $name }}

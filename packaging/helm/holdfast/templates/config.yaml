@@ -20,9 +20,3 @@ data:
     certs = /certs
     listen-http = [::]:7402
     listen-etcd = [::]:2379
-    {{- /* Pods of the chart of 0.4.0 have their settings only here. The first pod is the last to be replaced. */}}
-    {{- if dig "metadata" "annotations" "checksum/config" "" (lookup "v1" "Pod" .Release.Namespace (printf "%s-0" .Release.Name)) }}
-    {{- range $key, $_ := .Values.config }}
-    {{ regexFind (printf "(?m)^%s = .*$" (regexQuoteMeta $key)) (include "holdfast.installed" $) }}
-    {{- end }}
-    {{- end }}
