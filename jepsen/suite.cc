@@ -231,6 +231,7 @@ std::vector<Cell> cells_of(const std::string& suite) {
             {"register", "bit-flip+old-copy"},
             {"txn", "reset-link+slow-link"},
             by_etcd("txn", "halves+slow-disk"),
+            by_etcd("append", "corrupt-link"),
             by_etcd("append", "kill+isolate"),
             {"append", "power-loss-all"},
             {"counter", "reset-link+kill"},

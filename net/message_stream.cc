@@ -10,6 +10,7 @@
 
 #include "base/bytes.h"
 #include "base/clock.h"
+#include "net/checked_frame.h"
 #include "net/packed_frame.h"
 
 namespace net {
@@ -30,12 +31,6 @@ constexpr std::uint64_t kFreeVisits = 4096;
 /// table. The results are kept only if there are capabilities among them, and those are small.
 constexpr std::size_t kUnfinishedBytes = 512;
 
-/// The bytes of the segment table: the number of segments less one, then their sizes in words,
-/// padded to a whole word.
-std::size_t table_bytes(std::size_t segments) {
-  return (segments / 2 + 1) * 8;
-}
-
 /// A Return waits only on a link that has a call at least this often, and only for so long.
 constexpr std::uint64_t kMaxGapMs = 130, kHoldMs = 200;
 /// The caller counts what has no receipt against its window.
@@ -43,6 +38,10 @@ constexpr std::uint64_t kMaxUnreceiptedBytes = 32 << 10;
 /// Receipts must fit into one packet with a heartbeat and a health report: larger ones may be lost.
 constexpr std::size_t kMaxHeldBytes = 400;
 constexpr std::uint64_t kFirstReturns = 3;  // a new link waits for these, and is up then
+
+[[noreturn]] void fail_on_damage() {
+  kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "a message was damaged on its way"));
+}
 
 bool is_empty_return(capnp::rpc::Message::Reader message) {
   return message.isReturn() && message.getReturn().isResults() &&
@@ -53,7 +52,11 @@ bool is_empty_return(capnp::rpc::Message::Reader message) {
 
 MessageStream::MessageStream(Loop& loop, std::shared_ptr<Socket> socket,
                              const ConnectionLimits& limits, bool gate)
-    : loop_(loop), socket_(std::move(socket)), limits_(limits), gate_(gate) {
+    : loop_(loop),
+      socket_(std::move(socket)),
+      limits_(limits),
+      gate_(gate),
+      writes_checked_(!gate && !limits.reads_packed && !socket_->is_encrypted()) {
   socket_->set_hard_limit(limits_.write_buffer_hard_bytes);
 }
 
@@ -89,6 +92,10 @@ std::size_t MessageStream::size_bytes() const {
   KJ_REQUIRE(segments <= kMaxSegments, "a message with too many segments", segments);
   const std::size_t table = table_bytes(segments);
   if (socket_->available() < table) return table;
+  const std::string_view sizes(socket_->data(), table);
+  const bool checked = is_checked(sizes);
+  if (checked != reads_checked_.value_or(checked) || (checked && !is_intact_table(sizes)))
+    fail_on_damage();
   std::uint64_t words = 0;
   for (std::uint64_t i = 0; i < segments; ++i) words += numbers.u32();
   KJ_REQUIRE(words <= limits_.message_bytes / 8, "a message above the limit", words);
@@ -96,7 +103,7 @@ std::size_t MessageStream::size_bytes() const {
 }
 
 std::optional<std::size_t> MessageStream::packed_bytes() const {
-  if (!limits_.reads_packed) return std::nullopt;
+  if (!limits_.reads_packed || reads_checked_.value_or(false)) return std::nullopt;
   return packed_frame_bytes({socket_->data(), socket_->available()});
 }
 
@@ -142,6 +149,7 @@ MessageStream::Message MessageStream::take(capnp::ReaderOptions options, std::si
     words = unpack_frame({socket_->data(), bytes});
     packs_ = true;
   } else {
+    check({socket_->data(), bytes});
     words = kj::heapArray<capnp::word>(bytes / sizeof(capnp::word));
     std::memcpy(words.begin(), socket_->data(), bytes);
   }
@@ -154,6 +162,15 @@ MessageStream::Message MessageStream::take(capnp::ReaderOptions options, std::si
   auto reader = kj::heap<capnp::FlatArrayMessageReader>(words, options);
   if (gate_) count_unfinished(*reader);
   return capnp::MessageReaderAndFds{reader.attach(kj::mv(words)), nullptr};
+}
+
+void MessageStream::check(std::string_view frame) {
+  if (!reads_checked_) {
+    const std::size_t segments = std::size_t{base::LittleEndianReader(frame).u32()} + 1;
+    reads_checked_ = is_checked(frame.substr(0, table_bytes(segments)));
+    if (gate_) writes_checked_ = *reads_checked_;
+  }
+  if (*reads_checked_ && !is_intact_frame(frame)) fail_on_damage();
 }
 
 void MessageStream::count_unfinished(capnp::MessageReader& message) {
@@ -191,16 +208,14 @@ kj::Promise<void> MessageStream::writeMessages(
 template <class Put>
 void MessageStream::encode(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments, Put put) {
   if (const auto packed = packs_ ? pack_frame(segments) : std::nullopt) return put(*packed);
-  base::LittleEndianWriter table(table_bytes(segments.size()));
-  table.u32(static_cast<std::uint32_t>(segments.size() - 1));
-  for (const auto& segment : segments) table.u32(static_cast<std::uint32_t>(segment.size()));
-  if (segments.size() % 2 == 0) table.u32(0);  // the padding
-  put(table.view());
+  const FrameEnds ends = writes_checked_ ? checked_frame(segments) : plain_frame(segments);
+  put(ends.table);
   for (const auto& segment : segments) put({segment.asChars().begin(), segment.asChars().size()});
+  if (writes_checked_) put(ends.checksum);
 }
 
 void MessageStream::write(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments) {
-  KJ_REQUIRE(segments.size() > 0 && segments.size() <= kMaxSegments);
+  KJ_REQUIRE(segments.size() > 0 && segments.size() + 2 <= kMaxSegments);
   // A write resolves before its bytes are sent, so it cannot report a failure. The next write does.
   if (!socket_->open()) {
     kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "the connection is closed"));

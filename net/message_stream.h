@@ -1,5 +1,5 @@
-// Cap'n Proto messages over a net::Socket, in Cap'n Proto's standard format, or packed
-// (net/packed_frame.h). RPC runs over this (net/rpc.cc).
+// Cap'n Proto messages over a net::Socket, in Cap'n Proto's standard format, with checksums
+// (net/checked_frame.h), or packed (net/packed_frame.h). RPC runs over this (net/rpc.cc).
 #pragma once
 
 #include <cstdint>
@@ -26,6 +26,10 @@ namespace net {
 ///   unfinished. Cap'n Proto keeps something of each call until the other side sends Finish. Their
 ///   memory counts in Socket::buffer_bytes().
 /// - With `gate`, the work of reading a message is bounded by the bytes that were sent for it.
+/// - A client sends checksums, unless TLS has its own, or it is a link for Raft's messages, which
+///   have theirs. A server sends them if the client does. The first message in a direction, which
+///   carries no call yet, tells whether all have them. The stream fails on a message that differs
+///   in this, so damage cannot turn them off.
 /// - The stream fails on a message above message_bytes, and on an incomplete one that grows by less
 ///   than kMinGrowthBytes in incomplete_message_ms.
 class MessageStream final : public capnp::MessageStream {
@@ -63,6 +67,7 @@ class MessageStream final : public capnp::MessageStream {
   kj::Promise<Message> read_rest(capnp::ReaderOptions options, std::size_t bytes_wanted);
   kj::Promise<Message> fail_when_stuck();
   Message take(capnp::ReaderOptions options, std::size_t bytes);
+  void check(std::string_view frame);
   void count_unfinished(capnp::MessageReader& message);
   bool complete() const;
   std::size_t size_bytes() const;
@@ -77,6 +82,8 @@ class MessageStream final : public capnp::MessageStream {
   const std::shared_ptr<Socket> socket_;
   const ConnectionLimits limits_;
   const bool gate_;
+  bool writes_checked_;
+  std::optional<bool> reads_checked_;  // unknown until the first message
   bool packs_ = false;
   std::unordered_set<std::uint32_t> unfinished_;  // the question ids of the other side; with `gate`
 

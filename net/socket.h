@@ -100,6 +100,7 @@ class Socket : public std::enable_shared_from_this<Socket> {
   /// From now on, everything is encrypted. Requires: the handshake is complete, and nothing was
   /// read or written yet.
   void encrypt(std::unique_ptr<Tls> tls);
+  bool is_encrypted() const { return tls_ != nullptr; }
   /// Whom the certificate of the other side names. Null without TLS, or without a certificate.
   const Identity* other() const { return tls_ == nullptr ? nullptr : tls_->other(); }
   /// Whether it uses TLS, and the other side has shown no certificate.

@@ -10,7 +10,7 @@
 namespace net::peer {
 namespace {
 
-/// The first message of Cap'n Proto's RPC has one segment, so it begins with a zero.
+/// The first message of Cap'n Proto's RPC has one or two segments, so it begins with 0 or 1.
 constexpr std::string_view kGreetingMagic = "FORWARD1";
 constexpr std::size_t kGreetingBytes = kGreetingMagic.size() + 3 * sizeof(std::uint64_t);
 

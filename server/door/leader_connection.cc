@@ -13,6 +13,7 @@
 #include "net/socket.h"
 #include "schema/codec.h"
 #include "schema/members_codec.h"
+#include "server/door/possible_answer.h"
 
 namespace server {
 namespace {
@@ -180,13 +181,17 @@ kj::Promise<std::vector<Answer>> LeaderConnection::submit(const std::vector<Call
     request.setDeadlineMs(std::max(request.getDeadlineMs(), left_ms(*calls[i])));
     write_call(*calls[i], list[i]);
   }
-  return request.send().then([](auto&& reply) {
+  return request.send().then([calls](auto&& reply) {
     std::vector<Answer> answers;
     for (const auto from : reply.getOutcomes()) {
       Answer& answer = answers.emplace_back();
       static_cast<client::Outcome&>(answer) = client::read_outcome(from);
       answer.session = base::SessionId(from.getSession());
     }
+    const auto fits = [](const CallPtr& call, const Answer& answer) {
+      return is_possible_answer(call->body, answer);
+    };
+    if (!std::ranges::equal(calls, answers, fits)) answers.clear();
     return answers;
   });
 }

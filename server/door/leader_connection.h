@@ -27,6 +27,7 @@ namespace server {
 /// Invariants:
 /// - Each call gets one answer. If the connection closes first, that is kDisconnected for a call
 ///   that was sent, and kUnavailable for the others.
+/// - An answer that cannot be right closes the connection.
 /// - Nothing is sent before the other side has shown that it is the right member.
 /// - A call that may return values has a message to itself, since the results of one message share
 ///   a limit. So has a relayed call, since a message has one `seen`.

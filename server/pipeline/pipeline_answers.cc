@@ -175,7 +175,8 @@ void Pipeline::settle(const CallPtr& call, Answer&& answer) {
   }
   // It does not matter whether a session was opened whose id nobody has learnt.
   const bool matters = call->has_effect() && !call->is<kv::OpenSession>();
-  answer.status = call->attempts.conclude(answer.status, matters, answer.recorded);
+  const bool is_final = answer.recorded && answer.status.code() != Code::kSequenceReused;
+  answer.status = call->attempts.conclude(answer.status, matters, is_final);
   end(call, std::move(answer));
 }
 
@@ -188,8 +189,9 @@ bool Pipeline::retries(const CallPtr& call, const Answer& answer) {
   }
   if (code == Code::kOk) return false;
   if (call->is<kv::Write>() && (code == Code::kUnknownSession || code == Code::kSequenceReused)) {
-    // kSequenceReused proves that no attempt was applied. After the other code, nobody can tell.
-    if (code == Code::kSequenceReused) call->attempts.rule_out();
+    // The other write with this sequence may be an altered attempt of this one.
+    if (code == Code::kSequenceReused)
+      call->attempts.note({Code::kTimeout, "its session has another write under its sequence"});
     sessions_.release(*call, true);
     if (call->may_be_applied()) return false;
   } else if (!answer.status.retryable() || code == Code::kDiskFull) {

@@ -70,9 +70,9 @@ class Histories(Developer):
     NAMES = ("leader-stopped", "one-way-all-to-leader", "large-packets-lost-leader", "loop-thread-stuck",
              "partial-partition-3", "partial-partition-5", "slow-link-follower")
 
-    def play(self, name, flags, at=lambda node: True):
+    def play(self, name, flags):
         with self.subTest(f"{name} {flags}"):
-            endpoints = ",".join(node["etcd"] for node in self.up(flags) if at(node))
+            endpoints = ",".join(node["etcd"] for node in self.up(flags))
             tls = '--cacert "$ETCDCTL_CACERT" --cert "$ETCDCTL_CERT" --key "$ETCDCTL_KEY"' * ("--secure" in flags)
             done = self.run_program("bash", "-ec", f"""eval "$(holdfast playground env)"
                 holdfast-jepsen run --endpoints {endpoints} {tls} --duration 3s --heal true \\
@@ -89,11 +89,9 @@ class Histories(Developer):
                 self.play(name, f"--nodes {nodes}")
 
     def test_flipped_bits_alter_nothing(self):
-        """Without TLS nobody calls a follower, because of a limit in docs/limits.md: "Without TLS, only TCP's checksum
-        protects a client's call". A follower would forward the call over the link that flips bits."""
         for nodes in (3, 5):
             self.play("corrupt-frames", f"--nodes {nodes} --secure")
-            self.play("corrupt-frames", f"--nodes {nodes}", at=lambda node: node["leader"])
+            self.play("corrupt-frames", f"--nodes {nodes}")
 
 
 @tier("elsewhere")

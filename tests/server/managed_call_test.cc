@@ -101,14 +101,20 @@ TEST_P(ManagedWrite, IsNotSentAgainIfItsSessionEndsAfterAnUnknownAttempt) {
   EXPECT_TRUE(member_.take().opens_session);
 }
 
-TEST_P(ManagedWrite, ASequenceThatAnotherWriteHasTakenProvesThatNothingWasApplied) {
-  const Asked asked = first_put();
-  lose(Code::kDisconnected);
-  reply(member_.take(), Code::kSequenceReused);
-  member_.pass(kPauseMs);
-  open_session();
-  fail(member_.take(), Code::kDiskFull);
-  EXPECT_EQ(asked.code(), Code::kDiskFull);
+/// The other write may be an attempt of this one, whose bytes were altered.
+TEST_P(ManagedWrite, IsNotSentInANewSessionIfAnotherWriteHasItsSequence) {
+  for (const Code before : {Code::kOk, Code::kNotLeader, Code::kDisconnected}) {
+    member_.start();
+    const Asked asked = first_put();
+    if (before != Code::kOk) lose(before);
+    reply(member_.take(), Code::kSequenceReused);
+    member_.pass(kPauseMs);
+    EXPECT_EQ(asked.status().applied(), Applied::kUnknown);
+    EXPECT_TRUE(std::ranges::none_of(member_.attempts, &Attempt::opens_session));
+    const Asked next = first_put();
+    reply(member_.take());
+    EXPECT_EQ(next.code(), Code::kOk) << "in a new session";
+  }
 }
 
 TEST_P(ManagedWrite, HasNoEffectIfItsSessionCannotBeOpened) {
