@@ -33,6 +33,10 @@ endfunction()
 function(holdfast_check_server_versions)
   # RocksDB 11 opens databases through other functions.
   holdfast_check_version(RocksDB "${RocksDB_VERSION}" 7.8 11)
+  if(RocksDB_VERSION VERSION_GREATER_EQUAL 8 AND RocksDB_VERSION VERSION_LESS 8.5.3)
+    message(FATAL_ERROR "RocksDB ${RocksDB_VERSION} can lose rows in a compaction after a read error. Use 7.8 to 7.10, "
+                        "or 8.5.3 or later.")
+  endif()
   holdfast_check_version(CLI11 "${CLI11_VERSION}" 2.1)
   holdfast_check_version(spdlog "${spdlog_VERSION}" 1.10)
   holdfast_check_version(nlohmann-json "${nlohmann_json_VERSION}" 3.11)

@@ -113,6 +113,7 @@ class Engine : public RowReader {
   /// Makes all batches so far durable. May take long.
   virtual base::Status flush() = 0;
   /// Begins to make them durable. Other threads go on with that, if the engine has any.
+  /// kOverloaded: they are busy, and nothing was begun.
   virtual base::Status begin_flush() { return flush(); }
   /// The value of the kMeta row `key` as it would be found after a crash now, or nullopt. The Raft
   /// log may be cut only below the position that this returns, since the entries above it may have

@@ -578,6 +578,8 @@ Result<Position> adopt_rows(IncomingEngine& incoming) {
   auto position = decode_position(*row.value());
   if (!position.is_ok()) return position.status();
   position->log_ordinal = base::Ordinal();
+  // This write is needed even if the row stays the same. RocksDB before 9.10 loses ingested rows in
+  // a compaction if a snapshot was taken before any write.
   Status status =
       incoming.add({{Space::kMeta, std::string(kPositionKey), encode_position(position.value())}});
   if (!status.is_ok()) return status;

@@ -115,10 +115,28 @@ void BottommostCompactor::begin() {
     for (rocksdb::ColumnFamilyHandle* family : families_) {
       if (merge_small_tables(db_, family)) compact(family);
     }
+    delete_obsolete_tables();
   });
   job_ = job->get_future();
   db_.GetEnv()->Schedule([](void* owned) { (*std::unique_ptr<Job>(static_cast<Job*>(owned)))(); },
                          job.release());
+}
+
+/// RocksDB deletes the input of a compaction at its end, unless a read or a question for a property
+/// still holds that version of the tables. Then the files stay until the next flush or compaction,
+/// which a quiet or full member may never have. Enabling deletions makes it look for them. It looks
+/// twice after each change, since a read may be in the way once more.
+void BottommostCompactor::delete_obsolete_tables() {
+  std::uint64_t versions = 0;
+  db_.GetAggregatedIntProperty(rocksdb::DB::Properties::kCurrentSuperVersionNumber, &versions);
+  if (std::exchange(versions_, versions) != versions) searches_left_ = 2;
+  if (searches_left_ == 0) return;
+  --searches_left_;
+#if ROCKSDB_MAJOR >= 9
+  (void)db_.EnableFileDeletions();
+#else
+  (void)db_.EnableFileDeletions(false);
+#endif
 }
 
 void BottommostCompactor::compact(rocksdb::ColumnFamilyHandle* family) {

@@ -32,12 +32,15 @@ class BottommostCompactor {
 
  private:
   void compact(rocksdb::ColumnFamilyHandle* family);
+  void delete_obsolete_tables();
   bool has_tombstones(rocksdb::ColumnFamilyHandle* family, const rocksdb::SstFileMetaData& file);
 
   rocksdb::DB& db_;
   const std::vector<rocksdb::ColumnFamilyHandle*> families_;
   std::map<rocksdb::ColumnFamilyHandle*, rocksdb::TablePropertiesCollection>
-      properties_;  // the job's
+      properties_;              // the job's
+  std::uint64_t versions_ = 0;  // the job's: rises with each flush and compaction
+  int searches_left_ = 0;       // the job's
   std::future<void> job_;
 };
 

@@ -8,6 +8,7 @@
 #include "storage/files.h"
 #include "storage/pinned_directory.h"
 #include "storage/rocks_engine.h"
+#include "storage/rocks_status.h"
 
 namespace storage {
 namespace {
@@ -179,15 +180,17 @@ Result<OpenedState> open_state(const std::string& member_directory, base::Member
   // come back, since each start would read the whole state again.
   if (reads_all) (void)::remove(suspect.c_str());
   auto machine = open_machine(member_directory, faults, reads_all, memory);
-  // An I/O error may pass, so the state gets a second chance if the disk works.
-  if (machine.status().code() == Code::kIo && try_disk(member_directory, faults).is_ok()) {
-    const std::string first = machine.status().detail();
+  // Any error may pass, so the state gets a second chance. Damage fails again at the same place.
+  if (const Status first = machine.status();
+      may_be_the_states_fault(first) && !names_obstacle(first.detail())) {
+    if (is_disk_error(first.detail())) {
+      const Status disk = try_disk(member_directory, faults);
+      if (!disk.is_ok()) return verdict_on_state(first, disk);
+    }
     machine = open_machine(member_directory, faults, reads_all, memory);
-    // A bad sector fails again at the same place. If other places fail, the disk is to blame, and
-    // setting the state aside would cost a good copy.
-    if (machine.status().code() == Code::kIo && machine.status().detail() != first) {
+    if (may_be_the_states_fault(machine.status()) && machine.status().detail() != first.detail()) {
       (void)replace_file(suspect, machine.status().detail() + "\n");
-      return Status(Code::kIo, first + "; then " + machine.status().detail() +
+      return Status(Code::kIo, first.detail() + "; then " + machine.status().detail() +
                                    ": the disk fails at different places, so the state stays. "
                                    "Check the disk, or give this member another one");
     }
@@ -196,6 +199,10 @@ Result<OpenedState> open_state(const std::string& member_directory, base::Member
 
   const Status failure = machine.status();
   if (!may_be_the_states_fault(failure)) return failure;
+  if (names_obstacle(failure.detail())) {
+    if (reads_all) (void)replace_file(suspect, failure.detail() + "\n");
+    return failure;
+  }
   if (reads_all) {
     if (auto only = open_only_copy(member_directory, member, faults, memory)) {
       return OpenedState{std::move(only), "", failure.detail()};

@@ -97,7 +97,7 @@ struct OpenedState {
 /// aside, and an empty one takes its place. If an I/O error has ended the member before, this first
 /// reads the whole state, which takes as long as the disk needs. `member`: the one that the state
 /// belongs to; zero: the log can bring the state back, even if there is no other voter. Errors:
-/// kIo: the disk fails, and the state stays; kDiskFull; kNewerFormat.
+/// kIo: the disk fails or a file cannot be used now, and the state stays; kDiskFull; kNewerFormat.
 base::Result<OpenedState> open_state(const std::string& member_directory, base::MemberId member,
                                      VolumeFaults* faults, const MemoryBudget& memory = {});
 

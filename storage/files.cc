@@ -55,9 +55,14 @@ base::Result<File> File::open(const std::string& path, int flags, unsigned mode)
 
 base::Result<std::optional<std::string>> read_file(const std::string& path) {
   const auto gate = VolumeGate::of(path);
-  const File file(
-      on_volume(gate, Io::kMetadata, [&] { return ::open(path.c_str(), O_RDONLY | O_CLOEXEC); }),
-      gate);
+  const auto open = [&] {
+    return on_volume(gate, Io::kMetadata,
+                     [&] { return ::open(path.c_str(), O_RDONLY | O_CLOEXEC); });
+  };
+  int descriptor = open();
+  // A start draws grave conclusions from a missing file.
+  if (descriptor < 0 && errno == ENOENT) descriptor = open();
+  const File file(descriptor, gate);
   if (file.descriptor() < 0) {
     if (errno == ENOENT) return std::optional<std::string>();
     return file_error("open", path, errno);

@@ -2,8 +2,12 @@
 // mapped files and no recycled logs.
 #include "storage/gated_file_system.h"
 
+#include <unistd.h>
+
 #include <rocksdb/env.h>
 
+#include <cerrno>
+#include <cstring>
 #include <utility>
 
 #include "storage/volume_gate.h"
@@ -176,10 +180,17 @@ class GatedFileSystem final : public rocksdb::FileSystemWrapper {
                                 [&] { return target()->NewDirectory(path, options, file, debug); });
   }
 
-  IOStatus FileExists(const std::string& path, const IOOptions& options,
-                      IODebugContext* debug) override {
-    return on_volume(gate_, Io::kMetadata,
-                     [&] { return target()->FileExists(path, options, debug); });
+  /// RocksDB's own also says NotFound without a permission. It makes a new database over one whose
+  /// CURRENT it does not find, so a file is missing only if it is missing twice.
+  IOStatus FileExists(const std::string& path, const IOOptions&, IODebugContext*) override {
+    const auto look = [&] {
+      return on_volume(gate_, Io::kMetadata,
+                       [&] { return ::access(path.c_str(), F_OK) == 0 ? 0 : errno; });
+    };
+    int error = look();
+    if (error == ENOENT) error = look();
+    if (error == 0) return IOStatus::OK();
+    return error == ENOENT ? IOStatus::NotFound() : IOStatus::IOError(path, std::strerror(error));
   }
   IOStatus DeleteFile(const std::string& path, const IOOptions& options,
                       IODebugContext* debug) override {
@@ -211,10 +222,16 @@ class GatedFileSystem final : public rocksdb::FileSystemWrapper {
     return on_volume(gate_, Io::kMetadata,
                      [&] { return target()->LinkFile(path, to, options, debug); });
   }
+  /// As in FileExists(). The C library takes ENOENT for the end of a directory.
   IOStatus GetChildren(const std::string& path, const IOOptions& options,
                        std::vector<std::string>* result, IODebugContext* debug) override {
-    return on_volume(gate_, Io::kMetadata,
-                     [&] { return target()->GetChildren(path, options, result, debug); });
+    const auto list = [&] {
+      IOStatus status = target()->GetChildren(path, options, result, debug);
+      if (!status.IsNotFound() || errno == ENOENT) return status;
+      return IOStatus::IOError(path, std::strerror(errno));
+    };
+    IOStatus status = on_volume(gate_, Io::kMetadata, list);
+    return result->empty() ? on_volume(gate_, Io::kMetadata, list) : status;
   }
   IOStatus GetChildrenFileAttributes(const std::string& path, const IOOptions& options,
                                      std::vector<rocksdb::FileAttributes>* result,

@@ -3,6 +3,7 @@
 #include <rocksdb/cache.h>
 #include <rocksdb/convenience.h>
 #include <rocksdb/table.h>
+#include <rocksdb/version.h>
 #include <rocksdb/write_batch.h>
 
 #include "base/check.h"
@@ -26,8 +27,9 @@ rocksdb::DBOptions database_options(const std::string& path, const LogDatabase::
   // Otherwise the family of small rows, which hardly grows, would keep all write-ahead files.
   options.atomic_flush = true;
   options.allow_concurrent_memtable_write = false;
-  // Without this, RocksDB would open even if an older write-ahead file is missing.
-  options.track_and_verify_wals_in_manifest = true;
+  // RocksDB then names an older write-ahead file that is missing. Before 7.10 it can do so falsely,
+  // after its MANIFEST has rolled over. The guard finds the loss without it.
+  options.track_and_verify_wals_in_manifest = ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= 710;
   // Recovery ends at the first damaged record, since a crash may leave a torn one. The guard then
   // finds out whether synced data was lost with it.
   options.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;

@@ -314,11 +314,19 @@ Status RocksEngine::flush() {
                    "flush the state");
 }
 
+/// Four memtables that wait stop all writes, however little they hold. So this adds none to one
+/// that waits.
 Status RocksEngine::begin_flush() {
+  rocksdb::DB& db = *instance_->db;
+  std::uint64_t waiting = 0;
+  db.GetAggregatedIntProperty(rocksdb::DB::Properties::kNumImmutableMemTable, &waiting);
   rocksdb::FlushOptions begin;
   begin.wait = false;
-  begin.allow_write_stall = true;  // otherwise this would wait for flushes under way
-  return to_status(instance_->db->Flush(begin, instance_->families), "begin to flush the state");
+  begin.allow_write_stall = true;  // otherwise this would wait for compactions
+  const rocksdb::Status status =
+      waiting > 0 ? rocksdb::Status::TryAgain() : db.Flush(begin, instance_->families);
+  if (status.IsTryAgain()) return {base::Code::kOverloaded, "the state cannot be flushed now"};
+  return to_status(status, "begin to flush the state");
 }
 
 Status RocksEngine::read_all_blocks() {

@@ -1,7 +1,7 @@
 // How RocksLog opens, with the checks of the log guard (log_guard.h). All of this runs before the
 // threads start.
 //
-// An I/O error may pass, so it is no damage at first (read_twice). If all members share a disk, it
+// An error may pass, so it is no damage at first (read_twice). If all members share a disk, it
 // hits all of them, and they must not all go into quarantine.
 //
 // The order of the steps matters:
@@ -73,16 +73,21 @@ rocksdb::Status copy_readable(const ReadableLog& readable, const raft::HardState
 
 }  // namespace
 
-/// Reads something of the log. If the disk fails, but can keep new data, this reads once more. A
-/// bad sector fails again at the same place, and is then reported as damage. Otherwise no start
-/// could ever get over it.
+/// Reads something of the log. Damage fails a second reading in the same way, and is then returned
+/// as Corruption. That includes a bad sector, if the disk can keep new data: otherwise no start
+/// could ever get over it. Any other failure is returned as an IOError.
 rocksdb::Status RocksLog::read_twice(const std::function<rocksdb::Status()>& read) const {
   const rocksdb::Status first = read();
-  if (!is_disk_error(first)) return first;
-  if (!try_disk(options_.member_directory, options_.faults).is_ok()) return first;
+  if (first.ok()) return first;
+  const std::string error = first.ToString();
+  if (!is_damage(first) ||
+      (is_disk_error(error) && !try_disk(options_.member_directory, options_.faults).is_ok()))
+    return first.IsIOError() ? first : rocksdb::Status::IOError(error);
   const rocksdb::Status second = read();
-  if (second.ToString() != first.ToString()) return second;
-  return rocksdb::Status::Corruption(second.ToString());
+  if (second.ok()) return second;
+  if (second.ToString() != error)
+    return rocksdb::Status::IOError(error + "; then " + second.ToString());
+  return first.IsCorruption() ? first : rocksdb::Status::Corruption(error);
 }
 
 base::Result<std::unique_ptr<RocksLog>> RocksLog::open(const RocksLogOptions& options) {
@@ -137,15 +142,21 @@ Status RocksLog::open_guarded() {
   ReadableLog readable;
   const rocksdb::Status opened =
       read_twice([&] { return open_database(log_directory(), env_.get(), false, &db_); });
-  if (!opened.ok() && !is_damage(opened)) return to_status(opened, "open " + log_directory());
+  if (opened.IsIOError()) return to_status(opened, "open " + log_directory());
   // Perhaps all that counts can be read, and something else is damaged. RocksDB would come across
   // it when it merges tables, and refuse to write, after each start anew. This comes before the
   // search for a loss, because an I/O error that passes must not begin a quarantine.
   const rocksdb::Status whole = opened.ok() ? read_twice([&] { return db_->verify(); }) : opened;
-  if (!whole.ok() && !is_damage(whole)) return to_status(whole, "read " + log_directory());
+  if (whole.IsIOError()) return to_status(whole, "read " + log_directory());
   evidence->log_opened = opened.ok();
   evidence->log_error = with_given_paths(opened.ToString());
-  if (opened.ok()) readable = read_log(db_->rows());
+  if (opened.ok()) {
+    const rocksdb::Status read = read_twice([&] {
+      readable = read_log(db_->rows());
+      return readable.damage ? rocksdb::Status::Corruption(*readable.damage) : rocksdb::Status();
+    });
+    if (read.IsIOError()) return to_status(read, "read " + log_directory());
+  }
   if (Status status = refuse_rollback(readable, evidence.value()); !status.is_ok()) return status;
 
   const auto loss = find_loss(readable, evidence.value());

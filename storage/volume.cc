@@ -1,11 +1,14 @@
 #include "storage/volume.h"
 
 #include <fcntl.h>
-#include <sys/statvfs.h>
+#include <linux/magic.h>
+#include <sys/statfs.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <filesystem>
+
+#include "storage/quota.h"
 
 namespace storage {
 
@@ -24,12 +27,19 @@ Shares shares_of(std::uint64_t total_bytes) {
 
 std::optional<Volume> measure_volume(const std::string& path) {
   const auto gate = VolumeGate::of(path);
-  struct statvfs volume {};
-  if (on_volume(gate, Io::kMetadata, [&] { return ::statvfs(path.c_str(), &volume); }) != 0)
+  struct statfs volume {};
+  if (on_volume(gate, Io::kMetadata, [&] { return ::statfs(path.c_str(), &volume); }) != 0)
     return std::nullopt;
   // Btrfs and others have no fixed number of inodes, and report none.
-  const Volume measured{volume.f_blocks * volume.f_frsize, volume.f_bavail * volume.f_frsize,
-                        volume.f_files != 0 ? volume.f_favail : UINT64_MAX};
+  const auto block_bytes = static_cast<std::uint64_t>(volume.f_frsize);
+  Volume measured{volume.f_blocks * block_bytes, volume.f_bavail * block_bytes,
+                  volume.f_files != 0 ? volume.f_ffree : UINT64_MAX};
+  if (const auto quota =
+          volume.f_type == BTRFS_SUPER_MAGIC ? subvolume_quota(path) : user_quota(path)) {
+    const auto [limit, used] = *quota;
+    measured.total_bytes = std::min(measured.total_bytes, limit);
+    measured.free_bytes = std::min(measured.free_bytes, limit - std::min(limit, used));
+  }
   if (gate != nullptr) gate->note_measured(measured);
   return measured;
 }

@@ -11,7 +11,8 @@
 
 namespace storage {
 
-/// Asks the file system that holds `path`. Nothing if it does not say.
+/// Asks the file system that holds `path`. Its quota counts as the size of the volume. Nothing if
+/// it does not say.
 std::optional<Volume> measure_volume(const std::string& path);
 /// The volume on which `path` is, or will be made. A large one without room if the file system does
 /// not say. In a member it is what the disk thread has last measured, and waits for no disk.

@@ -20,6 +20,7 @@
 #include "base/clock.h"
 #include "storage/files.h"
 #include "storage/pinned_directory.h"
+#include "storage/rocks_status.h"
 #include "storage/volume_gate.h"
 
 namespace storage {
@@ -100,7 +101,7 @@ class WaitingFile final : public rocksdb::FSWritableFileOwnerWrapper {
     if (!second_) {
       IOStatus status = target()->Append(data, options, debug);
       if (status.ok()) end_ += data.size();
-      if (!status.IsNoSpace()) return status;
+      if (!lacks_room(status)) return status;
       auto second = File::open(path_, O_WRONLY);
       if (!second) return status;
       second_.emplace(std::move(second).value());
@@ -135,9 +136,9 @@ class WaitingFile final : public rocksdb::FSWritableFileOwnerWrapper {
       if (written >= 0) {
         end_ += static_cast<std::uint64_t>(written);
         rest.remove_prefix(static_cast<std::size_t>(written));
-      } else if (errno == ENOSPC) {
+      } else if (const int error = errno; error == ENOSPC || error == EDQUOT) {
         if (base::boot_ms() >= until_ms || !await_room(path_, rest.size()))
-          return IOStatus::NoSpace(path_, std::strerror(ENOSPC));
+          return IOStatus::NoSpace(path_, std::strerror(error));
       } else if (errno != EINTR) {
         return IOStatus::IOError(path_, std::strerror(errno));
       }
@@ -162,7 +163,7 @@ class WaitingFileSystem final : public rocksdb::FileSystemWrapper {
     IOStatus status;
     do {
       status = target()->NewWritableFile(path, options, result, debug);
-    } while (status.IsNoSpace() && await_room(path, 0));
+    } while (lacks_room(status) && await_room(path, 0));
     if (status.ok()) *result = std::make_unique<WaitingFile>(std::move(*result), path);
     return status;
   }

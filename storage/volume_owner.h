@@ -32,8 +32,8 @@ class VolumeOwner {
 /// Takes the place of RocksDB's file LOG, whose writer aborts the process on a full volume.
 std::shared_ptr<rocksdb::Logger> make_info_log(const std::string& database);
 
-/// Wraps `base`, whose files must be real ones. After ENOSPC a write waits for room, and goes on.
-/// RocksDB itself would refuse all later writes. A failed sync is never repeated.
+/// Wraps `base`, whose files must be real ones. After ENOSPC or EDQUOT a write waits for room, and
+/// goes on. RocksDB itself would refuse all later writes. A failed sync is never repeated.
 std::shared_ptr<rocksdb::FileSystem> make_waiting_file_system(
     const std::shared_ptr<rocksdb::FileSystem>& base);
 

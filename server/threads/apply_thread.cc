@@ -78,8 +78,10 @@ Status ApplyThread::flush_for_cut() {
 /// One flush at a time: it may take long on a busy disk, and each makes new files.
 Status ApplyThread::begin_flush() {
   if (is_flushing()) return Status::ok();
+  Status status = machine_->begin_flush();
+  if (status.code() == base::Code::kOverloaded) return Status::ok();  // each caller comes again
   flushes_through_ = machine_->position().applied;
-  return machine_->begin_flush();
+  return status;
 }
 
 /// However little they hold, a few flushes make RocksDB rewrite the tables of the first level that
@@ -96,8 +98,10 @@ Status ApplyThread::flush_for_restart() {
   const bool is_quiet = last_write_ > durable_applied() && now_ms >= quiet_flush_ms_;
   const bool is_due = is_quiet || machine_->rights()->changed > durable_applied();
   if (!is_due || is_flushing()) return Status::ok();
-  quiet_flush_ms_ = now_ms + quiet_flush_every_ms(space_ != nullptr ? space_->state_bytes() : 0);
-  return begin_flush();
+  Status status = begin_flush();
+  if (is_flushing())
+    quiet_flush_ms_ = now_ms + quiet_flush_every_ms(space_ != nullptr ? space_->state_bytes() : 0);
+  return status;
 }
 
 /// Queues the event about changed leases. It must come before the event of the entry that changed

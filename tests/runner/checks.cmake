@@ -99,6 +99,11 @@ nightly(real-faults 12 "scripts/resilience real --no-etcd" SHORT NEEDS /dev/fuse
 nightly(worlds 5 "scripts/resilience worlds" SHORT NEEDS ${hosts})
 nightly(saturation 4 "scripts/resilience saturation --no-etcd" SHORT NEEDS /dev/fuse ${hosts})
 nightly(calm 30 "scripts/resilience calm" SHORT 3 "scripts/resilience calm --seconds 45" NEEDS ${hosts})
+nightly(start-errors 25 "tests/runner/isolated python3 tests/operations/start_errors_test.py EachCall"
+        SHORT 3 "HOLDFAST_CALLS=150 tests/runner/isolated python3 tests/operations/start_errors_test.py EachCall"
+        NEEDS strace)
+nightly(quotas 2 "tests/runner/isolated --as-root python3 tests/operations/quotas_test.py" SHORT
+        NEEDS root /dev/loop-control setup:power)
 nightly(power-cuts 3 "tests/power/run" SHORT 1 "tests/power/run --cuts 20"
         NEEDS root /dev/fuse /dev/loop-control setup:power)
 # Each commit has a folder in which its runs go on. They take 3 GB, so those before the newest two are removed.

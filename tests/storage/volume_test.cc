@@ -13,6 +13,8 @@
 #include <vector>
 
 #include "base/random.h"
+#include "kv/row.h"
+#include "kv/state_machine.h"
 #include "storage/rocks_engine.h"
 #include "storage/state_options.h"
 #include "tests/conformance/scratch.h"
@@ -171,6 +173,54 @@ TEST_F(Reclaim, FreesWhatASnapshotHeldDuringACompaction) {
   ASSERT_FALSE(tables().contains(oldest));
   snapshot.reset();
   EXPECT_TRUE(falls_below(kMiB, false)) << engine_->reclaim(false);
+}
+
+/// Each question holds the tables of its moment. Here one is nearly always under way.
+TEST_F(Reclaim, DeletesTablesThatWereHeldWhenTheirCompactionEnded) {
+  for (int round = 0; round < 500; ++round) {
+    put(4);
+    const auto snapshot = engine_->snapshot().value();  // so no further compaction follows
+    const std::string newest = *tables().rbegin();
+    remove(4);
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
+    while (tables().contains(newest)) {
+      for (int i = 0; i < 50; ++i) engine_->reclaim(true);
+      ASSERT_LT(std::chrono::steady_clock::now(), deadline) << "round " << round;
+    }
+  }
+}
+
+TEST_F(Reclaim, StallsNoWriteWhileAFlushHangs) {
+  VolumeFaults faults;
+  engine_.reset();
+  engine_ = RocksEngine::open(scratch_.path() + "/state", &faults).value();
+  faults.hang_sync.set(0, base::FaultSwitch::kForever);
+  for (int i = 0; i < 10; ++i) {
+    remove(1);
+    engine_->reclaim(true);
+  }
+  EXPECT_EQ(engine_->begin_flush().code(), base::Code::kOverloaded);
+  faults.hang_sync.clear();
+  EXPECT_TRUE(engine_->flush().is_ok());
+  engine_.reset();
+}
+
+/// Before 9.10, a compaction drops all ingested rows while a snapshot has the sequence number 0.
+TEST(IngestedState, HasASequenceNumberAboveZeroOnceItIsAdopted) {
+  for (const bool adopts : {false, true}) {
+    const conformance::ScratchDirectory scratch;
+    const std::string path = scratch.path() + "/state";
+    auto engine = RocksEngine::open(path).value();
+    auto incoming = engine->begin_install().value();
+    const kv::EngineRow position{kv::Space::kMeta, std::string(kv::kPositionKey),
+                                 kv::encode_position({})};
+    ASSERT_TRUE(incoming->add({{kv::Space::kLatest, "key", "row"}, position}).is_ok());
+    ASSERT_TRUE(!adopts || kv::adopt_rows(*incoming).is_ok());
+    ASSERT_TRUE(incoming->finish().is_ok() && engine->install(std::move(incoming)).is_ok());
+    engine.reset();
+    EXPECT_EQ(RocksInstance::open(path, nullptr, {}).value()->db->GetLatestSequenceNumber() > 0,
+              adopts);
+  }
 }
 
 /// RocksDB 7 cuts a table between a tombstone and its row. The last table may have only that row.
