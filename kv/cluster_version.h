@@ -23,5 +23,6 @@ inline constexpr ClusterVersion kLargeDeletes = 3;        // limits_at()
 inline constexpr ClusterVersion kWritesSkipVersions = 3;  // RangeScan::skip_other_versions()
 inline constexpr ClusterVersion kValuesOnce = 3;          // encode_reference()
 inline constexpr ClusterVersion kRandomIds = 4;           // server/replica/cluster_id.h
+inline constexpr ClusterVersion kWrongTimes = 4;          // kv/wrong_times.h
 
 }  // namespace kv

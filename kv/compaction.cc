@@ -62,8 +62,9 @@ Status RetentionRule::advance(RowReader& rows, Position& position) {
     position.compacted = next;
     position.compacted_time = time.value();
   }
-  if (keep.age_ms == 0 || position.time.milliseconds() < keep.age_ms) return Status::ok();
-  const HybridTime oldest(position.time.milliseconds() - keep.age_ms, 0);
+  const HybridTime now = position.leap.is_on_trial() ? position.leap.from : position.time;
+  if (keep.age_ms == 0 || now.milliseconds() < keep.age_ms) return Status::ok();
+  const HybridTime oldest(now.milliseconds() - keep.age_ms, 0);
   for (int step = 0; step < kStepsMax && position.compacted < position.revision; ++step) {
     const Result<HybridTime> time = time_of(position.compacted.next(), rows);
     if (!time.is_ok()) return time.status();

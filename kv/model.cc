@@ -9,6 +9,12 @@ namespace kv {
 using base::Code;
 
 Reply Model::apply(const AppliedEntry& entry) {
+  if (cluster_version >= kWrongTimes) leap_.follow(time_, entry.time, revision > compacted);
+  const auto go_on = [&](TimeSpan& span) {
+    if (span.through == time_ && entry.time.value == time_.value + 1) span.through = entry.time;
+  };
+  if (!wrong_times_.spans.empty()) go_on(wrong_times_.spans.back());
+  if (wrong_times_.guess) go_on(*wrong_times_.guess);
   time_ = std::max(time_, entry.time);
   index_ = entry.index;
   session_ = SessionId();
@@ -30,6 +36,10 @@ Reply Model::apply_command(const AppliedEntry& entry) {
       reply.code = Code::kSuperseded;
     return reply;
   }
+  if (const auto* told = std::get_if<Distrust>(&*entry.command)) {
+    if (cluster_version >= kWrongTimes) distrust(*told);
+    return reply;
+  }
   if (const auto* ended = std::get_if<Expire>(&*entry.command)) return expire(*ended, entry);
   if (const auto* open = std::get_if<OpenSession>(&*entry.command)) {
     while (sessions.size() >= limits_.sessions)
@@ -46,6 +56,27 @@ Reply Model::apply_command(const AppliedEntry& entry) {
     return write(std::get<Write>(*entry.command), entry);
   }
   return reply;
+}
+
+void Model::distrust(const Distrust& told) {
+  leap_.follow(told.kind);
+  const auto [after, through] = told.span;
+  const bool is_behind = told.kind == Distrust::Kind::kBehind;
+  HybridTime last = compacted_time;
+  bool has_later = false;
+  for (const Event& event : history) {
+    if (event.item.modify_revision <= compacted) continue;
+    has_later |=
+        event.item.time.value + (is_behind ? WrongTimes::kSlackMs << 16 : 0) > through.value;
+    if (!has_later) last = event.item.time;
+  }
+  TimeSpan span{after, std::min(through, time_)};
+  if (is_behind && last <= after) span = {};
+  if (told.kind == Distrust::Kind::kGuess) {
+    if (wrong_times_.explain(through, time_)) return;
+    span = {std::max(after, has_later ? std::min(last, through) : through), time_};
+  }
+  wrong_times_.add(told, span, compacted_time);
 }
 
 Reply Model::write(const Write& write, const AppliedEntry& entry) {
@@ -291,6 +322,7 @@ std::variant<Revision, Code> Model::revision_to_read(const RangeOperation& opera
   if (operation.time != HybridTime()) {
     if (operation.time > time_) return Code::kFutureRevision;
     if (operation.time < compacted_time) return Code::kCompacted;
+    if (wrong_times_.find(operation.time)) return Code::kFutureRevision;
     at = compacted;
     for (const Event& event : history)
       if (event.item.time <= operation.time) at = std::max(at, event.item.modify_revision);
@@ -338,8 +370,9 @@ void Model::retain() {
   if (retention.revisions > 0 &&
       revision - compacted > retention.revisions + retention.revisions / 8 + 100)
     compact(Revision(revision.value - retention.revisions));
-  if (retention.age_ms == 0 || time_.milliseconds() < retention.age_ms) return;
-  const HybridTime oldest(time_.milliseconds() - retention.age_ms, 0);
+  const std::uint64_t now_ms = (leap_.is_on_trial() ? leap_.from : time_).milliseconds();
+  if (retention.age_ms == 0 || now_ms < retention.age_ms) return;
+  const HybridTime oldest(now_ms - retention.age_ms, 0);
   for (int step = 0; step < 64 && compacted < revision; ++step) {
     const auto next = std::find_if(history.begin(), history.end(), [&](const Event& event) {
       return event.item.modify_revision > compacted;

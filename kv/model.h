@@ -72,6 +72,7 @@ class Model {
   std::variant<Revision, base::Code> revision_to_read(const RangeOperation& operation) const;
   void compact(Revision at);
   void retain();
+  void distrust(const Distrust& told);
   bool room_for(const KeyValue& item);
   Answer run(const RangeOperation& operation);
   Answer run(const PutOperation& operation);
@@ -95,6 +96,8 @@ class Model {
 
   Limits limits_;
   std::map<std::string, KeyValue> judged_;  // the items as they were before the transaction
+  WrongTimes wrong_times_;
+  Leap leap_;
   HybridTime time_;
   Revision writing_;
   std::uint32_t sub_index_ = 0;

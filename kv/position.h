@@ -29,6 +29,8 @@ struct Position {
   HybridTime compacted_time;            // the timestamp of that revision
   Retention retention;
   ClusterVersion cluster_version = kFirstClusterVersion;
+  WrongTimes wrong_times{};
+  Leap leap{};
   bool operator==(const Position&) const = default;
 };
 

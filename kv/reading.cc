@@ -19,13 +19,14 @@ constexpr std::size_t kUsersBytes = 4 << 20;  // more than a message holds
 /// A seek costs about as much as a walk over so many rows.
 constexpr int kRowsOfASeek = 16;
 
-/// The newest revision whose timestamp is not above `time`. This is a binary search: the history
-/// has every revision above past.compacted, and their timestamps never go back.
-Result<Revision> revision_at(HybridTime time, const Past& past, RowReader& rows) {
-  Revision low = past.compacted;
+/// The newest revision whose timestamp is not above `time`, and that timestamp. This is a binary
+/// search: the history has every revision above past.compacted, and their timestamps never go back.
+Result<std::pair<Revision, HybridTime>> revision_at(HybridTime time, const Past& past,
+                                                    RowReader& rows) {
+  std::pair low(past.compacted, past.compacted_time);
   Revision high = past.revision;
-  while (low < high) {
-    const Revision middle(high.value - (high.value - low.value) / 2);
+  while (low.first < high) {
+    const Revision middle(high.value - (high.value - low.first.value) / 2);
     const std::string key = history_key(middle, 0);
     auto row = rows.get(Space::kHistory, key);
     if (!row.is_ok()) return row.status();
@@ -33,7 +34,7 @@ Result<Revision> revision_at(HybridTime time, const Past& past, RowReader& rows)
     auto event = decode_event(key, *row.value());
     if (!event.is_ok()) return event.status();
     if (event->item.time <= time) {
-      low = middle;
+      low = {middle, event->item.time};
     } else {
       high = Revision(middle.value - 1);
     }
@@ -79,6 +80,28 @@ void ReadBudget::spend(std::size_t size_bytes) {
   bytes -= std::min<std::uint64_t>(bytes, size_bytes);
 }
 
+Past past_of(const Position& position) {
+  return {position.compacted, position.compacted_time, position.revision, position.time,
+          position.wrong_times};
+}
+
+Result<TimeSpan> distrusted_span(const Distrust& told, const Past& past, RowReader& rows) {
+  const auto [after, through] = told.span;
+  const TimeSpan span{after, std::min(through, past.time)};
+  if (told.kind == Distrust::Kind::kAhead) return span;
+  if (told.kind == Distrust::Kind::kBehind) {
+    const std::uint64_t slack = HybridTime(WrongTimes::kSlackMs, 0).value;
+    const auto last =
+        revision_at(HybridTime(through.value - std::min(through.value, slack)), past, rows);
+    if (!last.is_ok()) return last.status();
+    return last->second > after ? span : TimeSpan();
+  }
+  const auto last = revision_at(through, past, rows);
+  if (!last.is_ok()) return last.status();
+  const HybridTime right = last->first == past.revision ? through : std::min(last->second, through);
+  return TimeSpan{std::max(right, after), past.time};
+}
+
 Result<Revision> revision_to_read(const RangeOperation& operation, const Past& past,
                                   RowReader& rows) {
   if (operation.time != HybridTime()) {
@@ -86,7 +109,10 @@ Result<Revision> revision_to_read(const RangeOperation& operation, const Past& p
       return Status(Code::kFutureRevision,
                     "the time of the state is " + std::to_string(past.time.milliseconds()) + " ms");
     if (operation.time < past.compacted_time) return compacted(past);
-    return revision_at(operation.time, past, rows);
+    if (Status status = past.wrong_times.check(operation.time); !status.is_ok()) return status;
+    const auto found = revision_at(operation.time, past, rows);
+    if (!found.is_ok()) return found.status();
+    return found->first;
   }
   if (!operation.revision) return Revision();
   if (operation.revision > past.revision)

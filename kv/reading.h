@@ -13,6 +13,7 @@
 #include "base/status.h"
 #include "kv/counts.h"
 #include "kv/engine.h"
+#include "kv/position.h"
 #include "kv/row.h"
 #include "kv/types.h"
 
@@ -63,7 +64,12 @@ struct Past {
   HybridTime compacted_time{};          // its timestamp
   Revision revision = kFirstRevision;   // the newest revision
   HybridTime time{};                    // the timestamp of the newest applied entry
+  WrongTimes wrong_times{};
 };
+Past past_of(const Position& position);
+/// The span that a command comes to in this state; it may be empty. Errors: kIo, kCorrupt,
+/// kNewerFormat.
+base::Result<TimeSpan> distrusted_span(const Distrust& told, const Past& past, RowReader& rows);
 /// The revision at which `operation` reads the keys. 0: now.
 /// Errors: kCompacted, kFutureRevision, which are the same on every member; kIo, kCorrupt,
 /// kNewerFormat.

@@ -516,6 +516,14 @@ std::string encode_position(const Position& position) {
   to.u64(position.generation).u64(position.digest).sized(position.configuration);
   to.u64(position.compacted.value).u64(position.compacted_time.value);
   to.u64(position.retention.revisions).u64(position.retention.age_ms);
+  if (position.cluster_version < kWrongTimes) return to.take();
+  const auto& [spans, guess] = position.wrong_times;
+  to.u64(position.leap.from.value)
+      .u64(position.leap.to.value)
+      .u8(position.leap.has_come_back ? 1 : 0);
+  to.u8(guess ? 1 : 0).u8(static_cast<std::uint8_t>(spans.size()));
+  if (guess) to.u64(guess->after.value).u64(guess->through.value);
+  for (const TimeSpan& each : spans) to.u64(each.after.value).u64(each.through.value);
   return to.take();
 }
 
@@ -540,6 +548,14 @@ Result<Position> decode_position(std::string_view bytes) {
   position.compacted_time = HybridTime(from.u64());
   position.retention.revisions = from.u64();
   position.retention.age_ms = from.u64();
+  if (position.cluster_version >= kWrongTimes) {
+    const auto span = [&] { return TimeSpan{HybridTime(from.u64()), HybridTime(from.u64())}; };
+    position.leap = {HybridTime(from.u64()), HybridTime(from.u64()), from.u8() != 0};
+    const std::uint8_t guesses = from.u8(), spans = from.u8();
+    if (guesses > 1 || spans > WrongTimes::kMaxSpans) return corrupt("position");
+    if (guesses > 0) position.wrong_times.guess = span();
+    for (int i = 0; i < spans; ++i) position.wrong_times.spans.push_back(span());
+  }
   if (!from.at_end()) return corrupt("position");
   return position;
 }

@@ -35,8 +35,19 @@ enum Effect : std::uint64_t {
   kScrubbed = 7,
   kLoggedIn = 8,
   kUpgraded = 9,
-  kCheckpointed = 10
+  kCheckpointed = 10,
+  kDistrusted = 11
 };
+
+/// Call this before an entry's timestamp becomes the time of the state.
+void follow_time(HybridTime next, Position& position) {
+  position.leap.follow(position.time, next, position.revision > position.compacted);
+  // While the clocks are behind the state, timestamps only count up, and are as wrong as the last.
+  if (next.value != position.time.value + 1) return;
+  auto& [spans, guess] = position.wrong_times;
+  if (!spans.empty() && spans.back().through == position.time) spans.back().through = next;
+  if (guess && guess->through == position.time) guess->through = next;
+}
 
 class Machine final : public StateMachine {
  public:
@@ -85,9 +96,7 @@ class Machine final : public StateMachine {
   /// same.
   using Effects = base::Hasher;
 
-  Past past() const {
-    return {position_.compacted, position_.compacted_time, position_.revision, position_.time};
-  }
+  Past past() const { return past_of(position_); }
   Status check_history();
   Result<Reply> apply_entry(const AppliedEntry& entry);
   Reply run(const OpenSession& open, Index index, Effects& effects);
@@ -97,6 +106,7 @@ class Machine final : public StateMachine {
   Result<Reply> run(const Expire& expire, const AppliedEntry& entry, Effects& effects);
   Reply run(const LogIn& login, Effects& effects);
   Result<Reply> run(const Upgrade& upgrade, Effects& effects);
+  Result<Reply> run(const Distrust& distrust, Effects& effects);
   Result<Reply> run(const Checkpoint& checkpoint, const AppliedEntry& entry, Effects& effects);
   Result<Reply> run_transaction(const Transaction& transaction, SessionId session,
                                 Effects& effects);
@@ -285,6 +295,7 @@ Result<Reply> Machine::apply_entry(const AppliedEntry& entry) {
   position_.applied = entry.index;
   position_.term = entry.term;
   position_.hash = entry.hash;
+  if (position_.cluster_version >= kWrongTimes) follow_time(entry.time, position_);
   // Leaders give entries growing timestamps. Should one ever not do so, the search for the revision
   // at a time still works.
   position_.time = std::max(position_.time, entry.time);
@@ -309,6 +320,8 @@ Result<Reply> Machine::apply_entry(const AppliedEntry& entry) {
     reply = run(*upgrade, effects);
   } else if (const auto* checkpoint = std::get_if<Checkpoint>(&*entry.command)) {
     reply = run(*checkpoint, entry, effects);
+  } else if (const auto* distrust = std::get_if<Distrust>(&*entry.command)) {
+    reply = run(*distrust, effects);
   } else if (std::holds_alternative<Scrub>(*entry.command)) {
     effects.add(kScrubbed);
   } else {
@@ -347,6 +360,21 @@ Result<Reply> Machine::run(const Upgrade& upgrade, Effects& effects) {
   CHECK(upgrade.version <= kMaxClusterVersion, "the decoder refuses a newer version");
   if (const Status status = gate_(upgrade.version); !status.is_ok()) return status;
   position_.cluster_version = upgrade.version;
+  return Reply();
+}
+
+Result<Reply> Machine::run(const Distrust& distrust, Effects& effects) {
+  effects.add(kDistrusted);
+  if (position_.cluster_version < kWrongTimes) return Reply();
+  position_.leap.follow(distrust.kind);
+  // Another leader may have known better.
+  if (distrust.kind == Distrust::Kind::kGuess &&
+      position_.wrong_times.explain(distrust.span.through, position_.time))
+    return Reply();
+  const Result<TimeSpan> span = distrusted_span(distrust, past(), overlay_);
+  if (!span.is_ok()) return span.status();
+  position_.wrong_times.add(distrust, span.value(), position_.compacted_time);
+  effects.add(span->after.value).add(span->through.value);
   return Reply();
 }
 

@@ -14,6 +14,7 @@
 #include "base/ids.h"
 #include "base/status.h"
 #include "kv/cluster_version.h"
+#include "kv/wrong_times.h"
 
 namespace kv {
 
@@ -562,8 +563,8 @@ struct Checkpoint {
   bool operator==(const Checkpoint&) const = default;
 };
 
-using Command =
-    std::variant<OpenSession, CloseSession, Write, Tick, Expire, Scrub, LogIn, Upgrade, Checkpoint>;
+using Command = std::variant<OpenSession, CloseSession, Write, Tick, Expire, Scrub, LogIn, Upgrade,
+                             Checkpoint, Distrust>;
 
 /// Tells server::Lessor, which measures the time of leases, what has become of a lease.
 struct LeaseChange {

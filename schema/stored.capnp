@@ -25,6 +25,7 @@ struct Command {
     logIn @7 :LogIn;
     upgrade @11 :UInt32;  # raises the cluster version to this one
     checkpoint @12 :Checkpoint;  # from cluster version 2 on
+    distrust @13 :Distrust;      # from cluster version 4 on
   }
   user @8 :Text;
   passwordSet @9 :UInt64;
@@ -53,6 +54,13 @@ struct LeaseGrant {
   granted @1 :UInt64;
   # The index of the entry that granted the lease. It tells the lease apart from a later one that
   # was granted under the same id.
+}
+
+struct Distrust {
+  # The timestamps of some moments are wrong, so nobody may read there. See kv/wrong_times.h.
+  kind @0 :UInt8;
+  after @1 :UInt64;
+  through @2 :UInt64;
 }
 
 struct Checkpoint {

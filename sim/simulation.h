@@ -81,6 +81,7 @@ class Simulation {
   Cluster& cluster() { return cluster_; }
   EventQueue& queue() { return queue_; }
   Journal& journal() { return journal_; }
+  const Ledger& ledger() const { return checks_.ledger(); }
   /// All faults that are planned, those of later generations included.
   std::vector<PlannedFault> planned() const { return plan(seed_, options_); }
   const History& history() const { return workload_.history; }

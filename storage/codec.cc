@@ -52,6 +52,12 @@ struct WriteCommand {
     login.setTokenHash(from.token_hash);
   }
   void operator()(const kv::Upgrade& from) { to.setUpgrade(from.version); }
+  void operator()(const kv::Distrust& from) {
+    auto distrust = to.initDistrust();
+    distrust.setKind(static_cast<std::uint8_t>(from.kind));
+    distrust.setAfter(from.span.after.value);
+    distrust.setThrough(from.span.through.value);
+  }
   void operator()(const kv::Checkpoint& from) {
     auto checkpoint = to.initCheckpoint();
     checkpoint.setTerm(from.term.value);
@@ -128,6 +134,13 @@ Result<kv::Command> read_command(schema::Command::Reader from) {
       if (from.getUpgrade() <= kv::kMaxClusterVersion)
         return kv::Command(kv::Upgrade{from.getUpgrade()});
       return newer("it begins cluster version " + std::to_string(from.getUpgrade()));
+    case schema::Command::DISTRUST: {
+      const auto told = from.getDistrust();
+      const kv::Distrust::Kind kind{told.getKind()};
+      if (kind > kv::Distrust::Kind::kGuess) break;
+      return kv::Command(
+          kv::Distrust{kind, {kv::HybridTime(told.getAfter()), kv::HybridTime(told.getThrough())}});
+    }
     case schema::Command::CHECKPOINT: {
       kv::Checkpoint checkpoint{kv::Term(from.getCheckpoint().getTerm()), {}};
       for (auto each : from.getCheckpoint().getLeases()) {

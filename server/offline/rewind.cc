@@ -28,6 +28,20 @@ Status check_point(const RewindPoint& point, const kv::Position& file) {
               (last_ms == 0 ? "" : ", until " + base::format_moment(last_ms))};
 }
 
+/// A file of an older cluster version does not say where its timestamps are wrong.
+Status check_clocks(std::uint64_t time_ms, const storage::SnapshotFileHeader& file) {
+  const kv::Position& position = file.position;
+  if (position.cluster_version < kv::kWrongTimes && file.created_ms != 0 &&
+      position.time.milliseconds() > file.created_ms + kv::WrongTimes::kSlackMs) {
+    return {Code::kFutureRevision,
+            "the store's time was ahead of the clock of the member that saved this file, so its "
+            "timestamps "
+            "may be wrong: find the revision with `holdfast history`, and give it to --rev or "
+            "--to-rev"};
+  }
+  return position.wrong_times.check(base::HybridTime(time_ms, UINT16_MAX));
+}
+
 Status take_row(const kv::EngineRow& row, const RewindPoint& point, StateBuilder& to,
                 Rewound& rewound) {
   if (row.space == kv::Space::kMeta && row.key.starts_with(kv::kRightsPrefix))
@@ -76,6 +90,9 @@ Result<Rewound> rewind_snapshot(const std::string& in, const std::string& out,
   if (!file) return file.status();
   const kv::Position& position = file->header().position;
   if (Status status = check_point(point, position); !status.is_ok()) return status;
+  if (Status status = point.revision ? Status() : check_clocks(*point.time_ms, file->header());
+      !status.is_ok())
+    return status;
   const auto builder = StateBuilder::open(out, position.cluster_version);
   if (!builder) return builder.status();
   Rewound rewound{.state = {}, .to = position.compacted};

@@ -25,8 +25,7 @@ class RangeReading {
     while (result.results.size() < ranges_.size()) {
       if (!scan_) {
         const kv::RangeOperation& range = ranges_[result.results.size()];
-        const auto at = kv::revision_of_read(
-            range, {now.compacted, now.compacted_time, now.revision, now.time}, *state_->rows);
+        const auto at = kv::revision_of_read(range, kv::past_of(now), *state_->rows);
         if (!at) return at.status();
         scan_.emplace(range, at.value(), now.compacted, room_);
         scan_->skip_other_versions();

@@ -91,7 +91,15 @@ void Replica::advance(std::uint64_t boot_ms, std::uint64_t wall_ms,
                       std::optional<health::ClockVerdict> agreed) {
   wall_ms_ = wall_ms;
   agreed_ = agreed;
-  if (agreed && agreed->state != health::ClockState::kUnknown) boot_time_ms_ = now_ms() - boot_ms;
+  if (agreed && agreed->state != health::ClockState::kUnknown) {
+    const auto last = std::exchange(boot_time_ms_, now_ms() - boot_ms);
+    // The core would refuse the next timestamp, and give the entry the time of the last one.
+    if (last &&
+        static_cast<std::int64_t>(*boot_time_ms_ - *last) > std::int64_t{kClocksDifferMs} / 2) {
+      next_bound_ms_ = 0;
+      bound_stamps();
+    }
+  }
   if (!started_) {
     started_ = true;
     boot_ms_ = boot_ms;
@@ -115,6 +123,7 @@ void Replica::advance(std::uint64_t boot_ms, std::uint64_t wall_ms,
   try_held_changes();
   fail_late_reads();
   if (is_fenced()) return;  // its data stay as they are
+  follow_clocks(boot_ms);
   count_leases();
   scrub_if_due();
   if (boot_ms >= next_cut_ms_) {

@@ -31,6 +31,7 @@
 #include "health/agreed_time.h"
 #include "kv/state_machine.h"
 #include "raft/core.h"
+#include "server/replica/clock_jumps.h"
 #include "server/replica/lessor.h"
 #include "server/replica/membership.h"
 #include "server/replica/ports.h"
@@ -418,6 +419,9 @@ class Replica {
   std::string describe_time_ahead() const;
   base::HybridTime stamp();
   void bound_stamps();
+  void follow_clocks(std::uint64_t boot_ms);
+  base::Status check_times(const kv::Transaction& transaction) const;
+  base::Status check_times(const std::string& write) const;
   bool waits_for_time(Request request, Pending& pending);
   void fail_late_reads();
   void ask_for_an_entry();
@@ -462,6 +466,8 @@ class Replica {
   base::HybridTime wanted_time_;
   std::uint64_t wanted_until_ms_ = 0;  // then it is forgotten, unless a follower asks again
   std::uint64_t next_time_tick_ms_ = 0;
+  ClockJumps jumps_;
+  std::uint64_t next_jump_entry_ms_ = 0;
   std::map<base::Index, Request> appended_;  // by the index of their entry: stage kAppended
   std::multimap<base::Index, Request> waiting_reads_;  // by their read index: stage kWaiting
   std::vector<HeldChange> held_changes_;

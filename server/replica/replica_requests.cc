@@ -72,6 +72,8 @@ void Replica::write(Request request, std::string payload, bool stores_nothing,
   if (!full.empty() && !stores_nothing && core_.summary().role == raft::Role::kLeader) {
     return refuse(request, {Code::kDiskFull, full});
   }
+  if (Status status = check_times(payload); !status.is_ok())
+    return refuse(request, std::move(status));
   Pending* pending = take_in(request, Kind::kWrite, payload.size());
   if (pending == nullptr) return;
   pending->session = session;

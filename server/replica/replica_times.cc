@@ -81,15 +81,60 @@ std::string Replica::describe_time_ahead() const {
                                 ? base::format_duration(ahead_ms)
                                 : std::to_string((ahead_ms + kHourMs / 2) / kHourMs) + " h";
   return "the store's time is " + ahead +
-         " ahead of the clocks: until they have caught up, reads by time are refused, and "
+         " ahead of the clocks: until they have caught up, writes get wrong timestamps, and "
          "compaction by age stands still";
 }
 
-/// The timestamp for a new entry. It is zero if this member has no time: the core then takes the
-/// last timestamp plus one.
+/// The timestamp for a new entry. It is zero if the members agree on no time: the core then takes
+/// the last timestamp plus one.
 HybridTime Replica::stamp() {
-  if (!has_time()) return {};
-  return clock_.now(now_ms());
+  if (agreed_ && agreed_->state == ClockState::kUnknown) return {};
+  // It may have stamped entries during a jump that were never committed.
+  const HybridTime time = clock_.now(now_ms());
+  return time.milliseconds() > now_ms() + kClocksDifferMs ? HybridTime(now_ms(), 0) : time;
+}
+
+/// Runs at each tick. A leader logs what the state must know of jumps.
+void Replica::follow_clocks(std::uint64_t boot_ms) {
+  constexpr std::uint64_t kAgainMs = 500;
+  if (agreed_ && agreed_->state == ClockState::kUnknown) return;
+  jumps_.observe(boot_ms, now_ms(), position_);
+  if (position_.cluster_version < kv::kWrongTimes || failed_ || boot_ms_ < next_jump_entry_ms_ ||
+      core_.summary().role != raft::Role::kLeader)
+    return;
+  std::optional<kv::Command> due;
+  // In a quiet store each entry could be a leap, and none would ever be believed.
+  if (position_.leap.is_on_trial() &&
+      now_ms() > position_.time.milliseconds() + kv::Leap::kSteadyMs / 2)
+    due = kv::Tick{};
+  if (const auto told = jumps_.due(position_, is_time_ahead())) due = *told;
+  if (!due) return;
+  jumps_.proposed(core_.summary().term);
+  next_jump_entry_ms_ = boot_ms_ + kAgainMs;
+  queued_writes_.insert(queued_writes_.begin(), {kOwnRequest, {}, storage::encode(*due)});
+}
+
+/// Refuses reads at times that are wrong, or may be, while the state does not say so yet.
+base::Status Replica::check_times(const kv::Transaction& transaction) const {
+  if (newest_time(transaction) == HybridTime()) return base::Status::ok();
+  if (is_time_ahead() &&
+      !position_.wrong_times.explain(HybridTime(now_ms(), UINT16_MAX), position_.time))
+    return {Code::kFutureRevision, describe_time_ahead() + "; read at a revision instead (--rev)"};
+  base::Status status;
+  (void)kv::any_operation(transaction, [&](const kv::Operation& operation) {
+    if (const auto* range = std::get_if<kv::RangeOperation>(&operation))
+      status = jumps_.check(range->time);
+    return !status.is_ok();
+  });
+  return status;
+}
+
+/// Decodes the write only in that short time, or before kv::kWrongTimes.
+base::Status Replica::check_times(const std::string& write) const {
+  if (!jumps_.due(position_, is_time_ahead())) return base::Status::ok();
+  const auto command = storage::decode_command(write);
+  const auto* found = command ? std::get_if<kv::Write>(&command.value()) : nullptr;
+  return found == nullptr ? base::Status::ok() : check_times(found->transaction);
 }
 
 /// Makes sure that later entries get a later timestamp than `time`, which a client has seen. The
@@ -124,11 +169,10 @@ void Replica::want_time(HybridTime time) {
 
 /// Asked before a read goes to apply. Returns true if the read must not go yet, because its time
 /// has not passed: it waits then, or it has failed, because that time is too far in the future.
-/// It also fails while the store's time is ahead.
+/// It also fails by check_times().
 bool Replica::waits_for_time(Request request, Pending& pending) {
-  if (is_time_ahead() && newest_time(pending.transaction) != HybridTime()) {
-    fail(request, Code::kFutureRevision, describe_time_ahead() + "; read at a revision instead",
-         core_.summary().leader);
+  if (const base::Status status = check_times(pending.transaction); !status.is_ok()) {
+    fail(request, status.code(), status.detail(), core_.summary().leader);
     return true;
   }
   const HybridTime time = newest_time(pending.transaction);

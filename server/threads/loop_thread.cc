@@ -157,7 +157,7 @@ class LoopThread::Host : private LogPort,
     bool due = observer_.advance(now_us_, clock_ms) && links_ != nullptr;
     // The core takes a long Tick for a pause of the process. The sleep before it was none.
     if (idle_until_ms_ != 0 && now > idle_until_ms_ + 3 * std::uint64_t{tick_ms_})
-      replica_.advance(idle_until_ms_, clock_ms, observer_.clock());
+      replica_.advance(idle_until_ms_, clock_ms - (now - idle_until_ms_), observer_.clock());
     replica_.advance(now, clock_ms, observer_.clock());
     replica_.refuse_stores(shared_.space.full() ? shared_.space.reason() : "");
     if (due) begin_round(now);

@@ -48,6 +48,7 @@ class Generator {
     entry.term = Term(term_);
     time_ += random_.below(3);  // two entries may have the same time
     if (random_.chance(10)) time_ += random_.below(400) << 16;
+    if (jumps && random_.chance(100)) time_ += random_.below(3 * Leap::kMinMs / 2) << 16;
     index_ = index.value;
     entry.time = HybridTime(time_);
     entry.hash = base::ChainHash{random_.next()};
@@ -55,6 +56,7 @@ class Generator {
     entry.command = command();
     return entry;
   }
+  bool jumps = false;  // the clocks do, and the leader says so
   std::size_t value_scale = 1;
   std::uint64_t newest = 0;  // the newest revision, if the owner sets it
   // Set by the owner to the leases and items of the model, so that most commands name existing
@@ -100,6 +102,12 @@ class Generator {
     if (random_.chance(100)) return CloseSession{open.session};
     if (random_.chance(50)) return Tick{};
     if (random_.chance(200)) return Scrub{};
+    if (jumps && random_.chance(40)) {
+      const auto past = [&] {
+        return HybridTime(time_ - random_.below(std::min<std::uint64_t>(time_, 3000 << 16) + 1));
+      };
+      return Distrust{Distrust::Kind(random_.below(3)), {past(), past()}};
+    }
     if (random_.chance(30)) {
       Expire expire{Term(term_ - (random_.chance(5) ? 1 : 0)), {}};
       for (auto n = random_.below(3); n > 0; --n) expire.leases.push_back(grant());

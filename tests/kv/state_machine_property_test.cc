@@ -49,7 +49,10 @@ class Trial {
       if (random_.chance(40)) compare_rows();
     }
   }
-  void upgrade(ClusterVersion version) { upgrade_ = version; }
+  void upgrade(ClusterVersion version) {
+    upgrade_ = version;
+    generator_.jumps = version >= kWrongTimes;
+  }
   void finish() {
     compare_rows();
     EXPECT_GT(counts_[Code::kOk], log_.size() / 4);

@@ -51,7 +51,7 @@ class Conversions : public ::testing::Test {
   }
   std::string save(kv::StateMachine& machine) {
     storage::SnapshotFileSource source(machine.snapshot().value(), base::ClusterId(7),
-                                       base::MemberId(8), 9);
+                                       base::MemberId(8), machine.position().time.milliseconds());
     std::string bytes;
     for (bool done = false; !done;) {
       const auto part = source.next().value();
@@ -182,6 +182,19 @@ TEST_F(Conversions, ARewindTakesATimeAndRoundsNoPointThatTheFileLacks) {
   EXPECT_EQ(keys_of(*load(out)),
             keys_of(*machine, {}, base::HybridTime((middle_ms << 16) + 0xffff)));
   EXPECT_EQ(refusal({.time_ms = middle_ms}), Code::kInvalidArgument) << "it has replaced a file";
+}
+
+TEST_F(Conversions, ARewindRefusesATimeWhoseTimestampsAreWrong) {
+  const Machine machine = random_state(kv::kWrongTimes - 1);
+  const kv::Position& at = machine->position();
+  const std::uint64_t middle_ms = (at.compacted_time.milliseconds() + at.time.milliseconds()) / 2;
+  const kv::Distrust jump{kv::Distrust::Kind::kAhead, {base::HybridTime(middle_ms, 0), at.time}};
+  const kv::AppliedEntry entry{at.applied.next(), at.term, at.time, {}, jump, {}};
+  ASSERT_TRUE(machine->apply({&entry, 1}, {1, entry.index.value}).is_ok());
+  const std::string file = save(*machine), out = new_path();
+  const base::Status refused = rewind_snapshot(file, out, {.time_ms = middle_ms}, quiet_).status();
+  EXPECT_NE(refused.detail().find("--to-rev"), std::string::npos) << refused.to_string();
+  EXPECT_TRUE(rewind_snapshot(file, out, {.time_ms = middle_ms - 1}, quiet_).is_ok());
 }
 
 TEST_F(Conversions, KeysAndLeasesComeBackFromEtcdsFormat) {

@@ -130,14 +130,14 @@ TEST_F(ReplicaTimes, NoClientMovesTheLeaderBeyondWhatFollowersTake) {
   EXPECT_LE(write().milliseconds(), members_.wall_ms + 300);
 }
 
-TEST_F(ReplicaTimes, AClockThatIsFarOffStampsNothing) {
-  const HybridTime before = write();
-  for (const ClockState state : {ClockState::kFar, ClockState::kUnknown}) {
-    leader_->agreed = verdict(state, -kHourUs);
-    run(50);
-    EXPECT_EQ(write().milliseconds(), before.milliseconds())
-        << "the leader should only count up from the last stamp";
-  }
+TEST_F(ReplicaTimes, AClockThatIsFarOffStampsWithTheAgreedTime) {
+  leader_->agreed = verdict(ClockState::kFar, 600'000);
+  run(100);
+  const std::uint64_t agreed_ms = members_.wall_ms - 600;
+  EXPECT_EQ(write().milliseconds(), agreed_ms);
+  leader_->agreed = verdict(ClockState::kUnknown, -kHourUs);
+  run(50);
+  EXPECT_EQ(write().milliseconds(), agreed_ms) << "without one, it counts up from the last stamp";
   leader_->agreed = verdict(ClockState::kAgreed, 0);
   run(1);
   const std::uint64_t then_ms = members_.wall_ms;
@@ -296,7 +296,7 @@ TEST_F(ReplicaTimes, WhileTheStoresTimeIsAheadReadsByTimeAreRefused) {
   members_.wall_ms += 3'600'000;
   run(1);
   EXPECT_EQ(leader_->status().time_ahead, "");
-  leader_->replica().read_serializable(++request_, get_at(HybridTime(right_ms, 0)));
+  leader_->replica().read_serializable(++request_, get_at(HybridTime(right_ms - 1000, 0)));
   members_.settle();
   EXPECT_EQ(code(*leader_), base::Code::kOk);
 }
