@@ -55,8 +55,11 @@ std::vector<schema::Member> members_of(const raft::Configuration& configuration,
 
 base::Status check_certificate(const Shared& shared, const net::ShownCertificate& shown) {
   if (shown.serial.empty()) return base::Status::ok();
-  const auto status = shared.board.read();
-  const std::string& text = status->replica.core.configuration.revoked;
+  return check_certificate(shared, shown, shared.board.read()->replica.core.configuration.revoked);
+}
+
+base::Status check_certificate(const Shared& shared, const net::ShownCertificate& shown,
+                               const std::string& text) {
   // Each call over TLS comes here, so the usual one does not parse the list.
   if (shown.member.empty() && text.find(shown.serial) == std::string::npos)
     return base::Status::ok();

@@ -20,6 +20,9 @@ std::vector<schema::Member> members_of(const raft::Configuration& configuration,
 
 /// As StatusPort::check_certificate().
 base::Status check_certificate(const Shared& shared, const net::ShownCertificate& shown);
+/// The same by this revocation list.
+base::Status check_certificate(const Shared& shared, const net::ShownCertificate& shown,
+                               const std::string& text);
 
 class PublishedStatus final : public StatusPort {
  public:

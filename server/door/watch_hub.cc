@@ -250,8 +250,10 @@ void WatchHub::poll(EventsCall call, Result<Watch> watch, std::uint64_t until_ms
 }
 
 Status WatchHub::may_read(const StreamPtr& stream, const Watch& watch) const {
-  if (Status status = check_certificate(shared_, stream->certificate); !status.is_ok())
-    return status;
+  Status status = check_certificate(shared_, stream->certificate);
+  if (status.is_ok() && !stream->certificate.serial.empty())
+    status = check_certificate(shared_, stream->certificate, shared_.rights.revoked());
+  if (!status.is_ok()) return status;
   return kv::check(*shared_.rights.read(), stream->author, kv::Access::kRead, watch.range);
 }
 

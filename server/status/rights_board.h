@@ -5,6 +5,7 @@
 
 #include <memory>
 #include <mutex>
+#include <string>
 #include <utility>
 
 #include "kv/rights.h"
@@ -26,9 +27,23 @@ class RightsBoard {
     return current_;
   }
 
+  /// The revocation list of the applied configuration. The status of the loop thread has a newer
+  /// one, but may be published only after the changes that follow a revocation.
+  void publish_revoked(std::string list) {
+    std::lock_guard lock(mutex_);
+    if (list == revoked_) return;
+    revoked_ = std::move(list);
+    current_ = std::make_shared<const kv::Rights>(*current_);
+  }
+  std::string revoked() const {
+    std::lock_guard lock(mutex_);
+    return revoked_;
+  }
+
  private:
   mutable std::mutex mutex_;
   Copy current_ = std::make_shared<const kv::Rights>();  // guarded by mutex_
+  std::string revoked_;                                  // likewise
 };
 
 }  // namespace server

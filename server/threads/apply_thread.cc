@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/scheduler_times.h"
 #include "kv/size.h"
+#include "raft/configuration.h"
 #include "server/replica/applied_entry.h"
 #include "server/replica/replay_point.h"
 
@@ -113,7 +114,14 @@ void ApplyThread::report_leases() {
 
 /// Before the events of the same entries leave. Returns whether the rights have changed.
 bool ApplyThread::show_rights() {
-  if (board_ == nullptr || machine_->rights() == shown_rights_) return false;
+  if (board_ == nullptr) return false;
+  if (const std::string& applied = machine_->position().configuration;
+      applied != shown_configuration_) {
+    shown_configuration_ = applied;
+    if (const auto decoded = raft::decode_configuration(applied))
+      board_->publish_revoked(decoded->revoked);
+  }
+  if (machine_->rights() == shown_rights_) return false;
   shown_rights_ = machine_->rights();
   board_->publish(shown_rights_);
   return true;

@@ -237,6 +237,7 @@ class ApplyThread : public ApplyPort {
   base::Index replayed_;
   RightsBoard* board_ = nullptr;
   RightsBoard::Copy shown_rights_;
+  std::string shown_configuration_;
   /// The failure is about an entry of the log, so the state is not to blame.
   bool entry_failed_ = false;
   /// The most entries that one slice applies. Adapts to how long that takes.
