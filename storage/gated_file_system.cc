@@ -20,6 +20,10 @@ using rocksdb::IOOptions;
 using rocksdb::IOStatus;
 using GatePtr = std::shared_ptr<VolumeGate>;
 
+IOStatus failure_at(const std::string& path, int error) {
+  return IOStatus::IOError(path, std::strerror(error));
+}
+
 class GatedSequentialFile final : public rocksdb::FSSequentialFileWrapper {
  public:
   GatedSequentialFile(std::unique_ptr<rocksdb::FSSequentialFile>&& file, GatePtr gate)
@@ -190,7 +194,8 @@ class GatedFileSystem final : public rocksdb::FileSystemWrapper {
     int error = look();
     if (error == ENOENT) error = look();
     if (error == 0) return IOStatus::OK();
-    return error == ENOENT ? IOStatus::NotFound() : IOStatus::IOError(path, std::strerror(error));
+    if (error == ENOENT) return IOStatus::NotFound();
+    return failure_at(path, error);
   }
   IOStatus DeleteFile(const std::string& path, const IOOptions& options,
                       IODebugContext* debug) override {
@@ -228,10 +233,11 @@ class GatedFileSystem final : public rocksdb::FileSystemWrapper {
     const auto list = [&] {
       IOStatus status = target()->GetChildren(path, options, result, debug);
       if (!status.IsNotFound() || errno == ENOENT) return status;
-      return IOStatus::IOError(path, std::strerror(errno));
+      return failure_at(path, errno);
     };
     IOStatus status = on_volume(gate_, Io::kMetadata, list);
-    return result->empty() ? on_volume(gate_, Io::kMetadata, list) : status;
+    if (result->empty()) return on_volume(gate_, Io::kMetadata, list);
+    return status;
   }
   IOStatus GetChildrenFileAttributes(const std::string& path, const IOOptions& options,
                                      std::vector<rocksdb::FileAttributes>* result,

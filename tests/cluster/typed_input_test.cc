@@ -45,13 +45,15 @@ TEST_F(TypedInput, APasswordFileIsTheSameFromEveryEditor) {
   EXPECT_NE(put_as_root("\np上\n").err.find("in its first line"), std::string::npos);
 }
 
-TEST_F(TypedInput, APasswordThatWasSetWithItsCrStillWorks) {
+TEST_F(TypedInput, APasswordThatWasSetWithItsCrIsGivenInTheVariable) {
   const Ended added =
       etcdctl(nodes().members().node(0).etcd_endpoint(), {"user", "add", "root:secret\r"});
   ASSERT_EQ(added.exit_code, 0) << added.err;
   ASSERT_EQ(nodes().holdfast({"auth", "enable"}).exit_code, 0);
-  EXPECT_EQ(put_as_root("secret\r\n").err, "");
-  EXPECT_EQ(put_as_root("secret\n").exit_code, 1);
+  const Ended ended = run({holdfast_path(), "--user", "root", "put", "k", "v"},
+                          {nodes().environment(), "HOLDFAST_PASSWORD=secret\r"});
+  EXPECT_EQ(ended.exit_code, 0) << ended.err;
+  EXPECT_EQ(put_as_root("secret\r\n").exit_code, 1);
 }
 
 TEST_F(TypedInput, ALoginEndsAtTheTimeout) {

@@ -107,7 +107,7 @@ TEST_F(Report, ASuiteGoesOnWhereItWasLeft) {
   how.out = folder_;
   how.resume = true;
   EXPECT_EQ(run_suite(how), 0) << "all cells have been run, so the suite should end at once";
-  EXPECT_NE(page().find("21 of 21 runs valid"), std::string::npos);
+  EXPECT_NE(page().find("22 of 22 runs valid"), std::string::npos);
   EXPECT_NE(page().find("href=\"register-kill-3/index.html\""), std::string::npos) << page();
   write("set-membership+transfer+kill-3/result.json",
         R"({"name":"set-membership+transfer+kill-3","verdict":"unknown","why":"too little"})");

@@ -38,7 +38,8 @@ class Stored(Operated):
               self.run_holdfast("--timeout", "300ms", "get", "last").returncode == 0, 10, 0.02)
         got = self.run_holdfast("--timeout", "3s", "get", "--prefix", "")
         self.stop("n1", signal.SIGKILL)
-        set_aside = {"discarded-state", "discarded-log", "evidence", "QUARANTINE"} & set(os.listdir(self.data / "member"))
+        names = set(os.listdir(self.data / "member"))
+        set_aside = names & {"discarded-state", "discarded-log", "evidence", "QUARANTINE"}
         self.assertTrue(got.stdout == self.keys and not set_aside, f"{set_aside} {got.stderr}{self.last_words('n1')}")
 
 
