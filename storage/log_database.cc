@@ -131,6 +131,10 @@ rocksdb::Status LogDatabase::verify() const {
   return db_->VerifyChecksum(options);
 }
 
+void LogDatabase::freeze() {
+  db_->PauseBackgroundWork().PermitUncheckedError();  // it cannot fail
+}
+
 rocksdb::Status LogDatabase::write(const std::vector<RowChange>& changes,
                                    std::optional<Claim> claim) {
   constexpr std::size_t kHeadBytes = 64;  // of the batch with its claim, and at most of each change

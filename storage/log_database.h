@@ -42,6 +42,9 @@ class LogDatabase {
   /// Reads every block of every table. Old versions of a row, and entries that were cut off, are in
   /// tables that nobody reads, until RocksDB merges them with others.
   rocksdb::Status verify() const;
+  /// Waits for RocksDB's merges and moves of tables, and allows no more. Nothing may be written
+  /// afterwards.
+  void freeze();
   /// Writes all changes as one batch, with `claim` in front of them, and syncs once.
   rocksdb::Status write(const std::vector<RowChange>& changes, std::optional<Claim> claim);
   /// Drops the tables that hold nothing but entries below `first`.

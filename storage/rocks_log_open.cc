@@ -151,6 +151,9 @@ Status RocksLog::open_guarded() {
   evidence->log_opened = opened.ok();
   evidence->log_error = with_given_paths(opened.ToString());
   if (opened.ok()) {
+    // How a scan fails at a damaged table depends on the table's level. If RocksDB moved the table
+    // between the two readings, the damage would look like an error that passes.
+    if (!whole.ok()) db_->freeze();
     const rocksdb::Status read = read_twice([&] {
       readable = read_log(db_->rows());
       return readable.damage ? rocksdb::Status::Corruption(*readable.damage) : rocksdb::Status();
