@@ -108,11 +108,13 @@ class CommandLine {
     return std::nullopt;
   }
 
+  bool runs_a_program() const {
+    return base::help::runs_a_program(base::usage::typed_command(app_));
+  }
   /// Whether what follows `--` can only be a program. In `lock -- -name` it is an argument.
   bool lacks_only_a_program() const {
     const CLI::App& app = base::usage::typed_command(app_);
-    return base::help::runs_a_program(app) &&
-           std::ranges::none_of(app.get_options(), [](const CLI::Option* each) {
+    return runs_a_program() && std::ranges::none_of(app.get_options(), [](const CLI::Option* each) {
              return each->get_positional() && each->get_required() && each->count() == 0;
            });
   }
@@ -123,7 +125,10 @@ class CommandLine {
     auto global = global_.convert();
     if (!global.is_ok()) return refuse(global.status().detail(), base::usage_hint(app_));
     const base::Status prepared = chosen_->prepare(global.value());
-    if (!prepared.is_ok()) return refuse(prepared.detail(), base::usage_hint(app_));
+    const std::string wrong = prepared.is_ok()
+                                  ? base::slips::in_empty_values(base::usage::typed_command(app_))
+                                  : prepared.detail();
+    if (!wrong.empty()) return refuse(wrong, base::usage_hint(app_));
     return {chosen_, std::move(global).value(), "", kExitOk};
   }
 
@@ -145,16 +150,15 @@ bool may_mean_stdin(const std::vector<const char*>& words) {
 
 /// The word after the value of --endpoints, if it may be a second endpoint and must not become a
 /// key or a value. `user:7` has the form of an address, too. So the word must share its host or
-/// port with the endpoint before it, or follow a comma, or begin a range that would be deleted.
-std::string stray_endpoint(const std::vector<const char*>& words, bool deletes) {
+/// port with the endpoint before it, or follow a comma.
+std::string stray_endpoint(const std::vector<const char*>& words) {
   for (std::size_t i = 0; i + 2 < words.size(); ++i) {
     if (std::string_view(words[i]) != "--endpoints") continue;
     const std::string list = words[i + 1];
     const auto next = net::parse_typed_address(words[i + 2], /*tls=*/true);
     if (!next) continue;
     const auto last = net::parse_typed_address(list.substr(list.rfind(',') + 1), /*tls=*/true);
-    const bool alike = !last || last->host == next->host || last->port == next->port;
-    if (alike || (deletes && i + 3 < words.size())) return words[i + 2];
+    if (!last || last->host == next->host || last->port == next->port) return words[i + 2];
   }
   return "";
 }
@@ -171,14 +175,14 @@ Parsed read_words(const std::vector<const char*>& words, const std::vector<AddVe
     std::vector<std::string>* program = no_command ? nullptr : line.chosen().program();
     if (program != nullptr) {
       program->assign(dashes + 1, words.end());
+      if (line.runs_a_program() && (program->empty() || program->front().empty()))
+        return refuse("no program follows --; name one, or leave out --");
       return line.finish();
     }
   }
   CommandLine line(more, lists);
   const auto no_command = line.read(static_cast<int>(words.size()), words.data());
-  Parsed parsed = no_command ? *no_command : line.finish();
-  parsed.global.has_dashes = dashes != words.end();
-  return parsed;
+  return no_command ? *no_command : line.finish();
 }
 
 Parsed read_either_way(std::vector<const char*> words, const std::vector<AddVerb*>& more) {
@@ -203,10 +207,8 @@ Parsed read_either_way(std::vector<const char*> words, const std::vector<AddVerb
       all.verb != nullptr && all.verb->takes_value_from_stdin() && !may_mean_stdin(words);
   if (makes_sense && !lacks_value) return all;
   Parsed one = read_words(words, more, Lists::kOneWord);
-  if (one.exit_code != kExitOk) return makes_sense ? all : one;
-  const bool deletes =
-      std::ranges::any_of(words, [](std::string_view word) { return word == "del"; });
-  const std::string stray = stray_endpoint(words, deletes);
+  if (one.exit_code != kExitOk && makes_sense) return all;
+  const std::string stray = stray_endpoint(words);
   if (stray.empty()) return one;
   return makes_sense ? all
                      : refuse("'" + stray +

@@ -18,8 +18,9 @@ class CompactVerb final : public Verb {
                    "delete the versions that were not current any more at this revision");
     keep_revisions_ = app.add_option("--keep-revisions", keep_.revisions,
                                      "from now on keep only so many revisions (0: no bound)");
-    keep_age_ = add_age(app, "--keep-age", keep_.age_ms,
-                        "from now on keep only what is younger, such as 12h or 7d (0: no bound)");
+    keep_age_ =
+        add_age_with_unit(app, "--keep-age", keep_.age_ms,
+                          "from now on keep only what is younger, such as 12h or 7d (0: no bound)");
     app.footer(
         "The bounds are part of the cluster's state; `holdfast -w json status` shows them.\n"
         "Each call sets both bounds: one that is not given is removed. Without bounds every\n"

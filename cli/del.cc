@@ -26,11 +26,12 @@ std::string prefix_around(const kv::KeyRange& range) {
 
 class DelVerb final : public Verb {
  public:
-  explicit DelVerb(CLI::App& app) : keys_(app) {
+  explicit DelVerb(CLI::App& app) : keys_(app, /*required=*/false) {
     app.add_flag("--prev-kv", previous_, "also print what was there before");
     app.add_flag("--in-parts", in_parts_,
                  "delete a long range in several steps; other clients may see a half of it");
-    app.add_flag("--range", means_range_, "KEY and END are meant as a range: do not warn of it");
+    app.add_flag("--range", means_range_, "all keys from KEY up to END, without END");
+    app.add_flag("--all", means_all_, "every key of the store, in place of a KEY");
     add_fences(app, fences_);
     app.add_option_function<std::uint64_t>(
         "--if-rev", [this](std::uint64_t revision) { if_revision_ = revision; },
@@ -40,37 +41,34 @@ class DelVerb final : public Verb {
 
   base::Status prepare(const Global& global) override {
     if (in_parts_ && previous_) return bad("--in-parts and --prev-kv exclude each other");
-    if (if_revision_ && (keys_.is_range() || in_parts_)) return bad("--if-rev takes a single key");
-    return keys_.prepare(global);
+    if (base::Status status = keys_.prepare(global, /*may_be_empty=*/true); !status.is_ok())
+      return status;
+    auto range = range_to_delete(keys_.words(), means_range_, means_all_);
+    if (!range.is_ok()) return range.status();
+    range_ = std::move(range).value();
+    if (if_revision_ && (is_range() || in_parts_)) return bad("--if-rev takes a single key");
+    return {};
   }
 
   int run(const Global& global) override {
     const int exit_code = delete_keys(global);
-    if (!keys_.is_range() || spans_.empty()) return exit_code;
-    const std::string prefix =
-        keys_.prefix() != nullptr ? *keys_.prefix() : prefix_around(keys_.range());
-    // Also without a terminal: in scripts and over ssh, a key with a space loses its quotes.
-    const bool is_slip = keys_.prefix() == nullptr && keys_.range().end != kv::kToTheEnd &&
-                         !means_range_ && global.format != Format::kJson;
-    if (is_slip) {
-      note(
-          "del: two keys name a range: all from the first, up to but without the second. If you "
-          "mean that, add --range");
-    }
+    if (!is_range() || spans_.empty()) return exit_code;
+    const std::string prefix = keys_.words().prefix ? keys_.words().key : prefix_around(range_);
     std::string commands;
     for (const auto& [to, from] : spans_)
       commands += (commands.empty() ? "" : " && ") + undo_command(prefix, to, from) + global.words;
-    const std::string undo = "del: to get the keys back, except those with a lease: " + commands;
-    is_slip ? note(undo) : hint(undo, global.format);
+    hint("del: to get the keys back, except those with a lease: " + commands, global.format);
     return exit_code;
   }
 
  private:
+  bool is_range() const { return !range_.end.empty(); }
+
   int delete_keys(const Global& global) {
     auto client = BlockingClient::open(global);
     if (!client.is_ok()) return fail("del", client.status(), global.format);
     const Outcome outcome =
-        in_parts_ ? remove_in_parts(*client.value()) : remove(*client.value(), keys_.range());
+        in_parts_ ? remove_in_parts(*client.value()) : remove(*client.value(), range_);
     if (!outcome.status.is_ok()) return failed(outcome, global.format);
     if (!outcome.result.succeeded) return report_unmet("del", outcome, global.format);
     const auto* deleted = only<kv::DeleteResult>(outcome);
@@ -78,8 +76,8 @@ class DelVerb final : public Verb {
       return fail("del", {base::Code::kProtocol, "the answer has another form than the request"},
                   global.format);
     }
-    const bool missing = !keys_.is_range() && deleted->deleted == 0;
-    if (missing && keys_.range().begin.ends_with('/'))
+    const bool missing = !is_range() && deleted->deleted == 0;
+    if (missing && range_.begin.ends_with('/'))
       hint("del: no such key; for the keys that begin with it, add --prefix", global.format);
     const std::string text =
         global.format == Format::kJson
@@ -109,7 +107,7 @@ class DelVerb final : public Verb {
     // Half of what every cluster version allows, because others may add keys between the read and
     // the deletion.
     constexpr std::uint64_t kAtOnce = kv::Limits{}.v2_deleted_keys / 2;
-    kv::KeyRange left = keys_.range();
+    kv::KeyRange left = range_;
     for (;;) {
       kv::Transaction read;
       read.then.push_back(kv::RangeOperation{
@@ -142,14 +140,15 @@ class DelVerb final : public Verb {
     if (format == Format::kJson && deleted_ > 0 && status.applied() == base::Applied::kNo)
       return fail_with(base::traits(status.code()).exit_code, "del", status, format, "in part");
     const int exit_code = fail("del", outcome, format);
-    const bool too_many = outcome.status.code() == base::Code::kTooLarge && keys_.is_range();
+    const bool too_many = outcome.status.code() == base::Code::kTooLarge && is_range();
     if (!too_many || format == Format::kJson) return exit_code;
     return print(stderr, "With --in-parts they are deleted in several steps.\n", exit_code);
   }
 
   KeyFlags keys_;
+  kv::KeyRange range_;
   std::optional<std::uint64_t> if_revision_;
-  bool previous_ = false, in_parts_ = false, means_range_ = false;
+  bool previous_ = false, in_parts_ = false, means_range_ = false, means_all_ = false;
   std::vector<kv::Fence> fences_;
   /// The revisions before and after each run of deletes between which nobody else wrote.
   std::vector<std::pair<base::Revision, base::Revision>> spans_;

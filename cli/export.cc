@@ -2,6 +2,7 @@
 #include <map>
 #include <optional>
 
+#include "cli/bad_argument.h"
 #include "cli/blocking_client.h"
 #include "cli/escape.h"
 #include "cli/flags.h"
@@ -18,7 +19,9 @@ class ExportVerb final : public Verb {
  public:
   explicit ExportVerb(CLI::App& app) {
     app.add_option("PREFIX", prefix_, "only keys that begin with this (default: all)");
-    app.add_flag("--prefix")->description("changes nothing; it is allowed as for get and import");
+    app.add_option("--prefix", flagged_prefix_,
+                   "the same, as for import; alone, it changes nothing")
+        ->expected(0, 1);
     CLI::Option* revision = app.add_option(
         "--rev", revision_.value, "the keys as they were after this revision (default: now)");
     app.add_option_function<std::string>(
@@ -34,6 +37,9 @@ class ExportVerb final : public Verb {
   }
 
   base::Status prepare(const Global& global) override {
+    if (!prefix_.empty() && !flagged_prefix_.empty())
+      return bad("there are two prefixes, " + prefix_ + " and " + flagged_prefix_ + "; give one");
+    prefix_ += flagged_prefix_;
     return prefix_.empty() ? base::Status() : prepare_key(global, prefix_);
   }
   bool needs_user() const override { return !snapshot_; }
@@ -83,7 +89,7 @@ class ExportVerb final : public Verb {
     return (*ttls_ms_)[lease];
   }
 
-  std::string prefix_;
+  std::string prefix_, flagged_prefix_;
   base::Revision revision_;
   std::optional<std::string> snapshot_;
   std::optional<std::map<base::LeaseId, std::uint64_t>> ttls_ms_;  // read for the first lease

@@ -8,7 +8,6 @@
 #include "base/text.h"
 #include "cli/bad_argument.h"
 #include "cli/escape.h"
-#include "cli/transaction_text.h"
 
 namespace client::ctl {
 namespace {
@@ -72,6 +71,20 @@ CLI::Option* add_age(CLI::App& app, const std::string& name, std::uint64_t& ms,
   return add_converted(app, name, ms, base::parse_age_ms, text);
 }
 
+CLI::Option* add_age_with_unit(CLI::App& app, const std::string& name, std::uint64_t& ms,
+                               const std::string& text) {
+  const auto convert = [](const std::string& typed) -> base::Result<std::uint64_t> {
+    auto age = base::parse_age_ms(typed);
+    const std::string plain(base::trimmed(typed));
+    if (!age.is_ok() || age.value() == 0 || (plain.back() >= 'a' && plain.back() <= 'z') ||
+        (plain.back() >= 'A' && plain.back() <= 'Z'))
+      return age;
+    return bad(plain + " needs a unit: write " + plain + "h for hours, " + plain +
+               "d for days or " + plain + "s for seconds");
+  };
+  return add_converted(app, name, ms, convert, text);
+}
+
 CLI::Option* add_size(CLI::App& app, const std::string& name, std::size_t& bytes, std::size_t most,
                       const std::string& text) {
   const auto convert = [most](const std::string& typed) -> base::Result<std::uint64_t> {
@@ -107,31 +120,20 @@ void add_fences(CLI::App& app, std::vector<kv::Fence>& fences) {
 }
 
 KeyFlags::KeyFlags(CLI::App& app, bool required) {
-  app.add_option("KEY", key_, "the key, or the first key of a range")->required(required);
-  app.add_option("END", end_, "the range ends before this key");
-  app.add_flag("--prefix", prefix_, "all keys that begin with KEY");
-  app.add_flag("--from-key", from_key_, "all keys from KEY on");
+  app.add_option("KEY", words_.key, "the key, or the first key of a range")->required(required);
+  app.add_option("END", words_.end, "the range ends before this key");
+  app.add_flag("--prefix", words_.prefix, "all keys that begin with KEY");
+  app.add_flag("--from-key", words_.from_key, "all keys from KEY on");
 }
 
-base::Status KeyFlags::prepare(const Global& global) {
-  if (prefix_ + from_key_ + !end_.empty() > 1)
+base::Status KeyFlags::prepare(const Global& global, bool may_be_empty) {
+  if (words_.prefix + words_.from_key + !words_.end.empty() > 1)
     return bad("END, --prefix and --from-key exclude each other");
   // Every member would refuse an empty key, too, but could not tell the user which flag helps.
-  if (key_.empty() && !is_range()) return bad("the key is empty; for all keys, write --prefix ''");
-  const base::Status status = unescape_if(global.hex, key_);
-  return status.is_ok() ? unescape_if(global.hex, end_) : status;
-}
-
-kv::KeyRange range_of_prefix(const std::string& prefix) {
-  // An empty key is not a key, so the range of all keys begins with the smallest one.
-  return {prefix.empty() ? std::string(1, '\0') : prefix, prefix_end(prefix)};
-}
-
-kv::KeyRange KeyFlags::range() const {
-  if (prefix_) return range_of_prefix(key_);
-  const std::string from = range_of_prefix(key_).begin;
-  if (from_key_) return {from, std::string(1, '\0')};
-  return {from, end_};
+  if (words_.key.empty() && !is_range() && !may_be_empty)
+    return bad("the key is empty; for all keys, write --prefix ''");
+  const base::Status status = unescape_if(global.hex, words_.key);
+  return status.is_ok() ? unescape_if(global.hex, words_.end) : status;
 }
 
 base::Status prepare_key(const Global& global, std::string& key) {

@@ -9,6 +9,7 @@
 #include "base/ids.h"
 #include "base/status.h"
 #include "cli/global.h"
+#include "cli/key_words.h"
 #include "client/outcome.h"
 #include "kv/types.h"
 
@@ -25,6 +26,9 @@ CLI::Option* add_duration(CLI::App& app, const std::string& name, std::uint32_t&
 /// A duration of up to a hundred years, which may be 0.
 CLI::Option* add_age(CLI::App& app, const std::string& name, std::uint64_t& ms,
                      const std::string& text);
+/// The same, but only 0 may lack its unit.
+CLI::Option* add_age_with_unit(CLI::App& app, const std::string& name, std::uint64_t& ms,
+                               const std::string& text);
 /// A number of bytes, such as 256 or 4KiB, of at most `most`.
 CLI::Option* add_size(CLI::App& app, const std::string& name, std::size_t& bytes, std::size_t most,
                       const std::string& text);
@@ -36,25 +40,20 @@ void add_consistency(CLI::App& app, Consistency& consistency, const std::string&
 /// --fence NAME:TOKEN, which may be given several times.
 void add_fences(CLI::App& app, std::vector<kv::Fence>& fences);
 
-/// All keys that begin with `prefix`, which may be empty.
-kv::KeyRange range_of_prefix(const std::string& prefix);
-
 /// The options KEY, END, --prefix and --from-key, which stand for one key or for a range of keys.
 class KeyFlags {
  public:
   /// `required`: whether the command line must have a KEY.
   explicit KeyFlags(CLI::App& app, bool required = true);
   /// Replaces the escapes of --hex. Errors: kInvalidArgument, also if the options stand for no
-  /// range.
-  base::Status prepare(const Global& global);
-  bool is_range() const { return prefix_ || from_key_ || !end_.empty(); }
-  kv::KeyRange range() const;
-  /// Null without --prefix.
-  const std::string* prefix() const { return prefix_ ? &key_ : nullptr; }
+  /// range. With `may_be_empty`, the caller judges an empty key.
+  base::Status prepare(const Global& global, bool may_be_empty = false);
+  bool is_range() const { return words_.is_range(); }
+  kv::KeyRange range() const { return words_.range(); }
+  const KeyWords& words() const { return words_; }
 
  private:
-  std::string key_, end_;
-  bool prefix_ = false, from_key_ = false;
+  KeyWords words_;
 };
 
 /// Prepares the KEY of a command that takes only one key: replaces the escapes of --hex. Errors:

@@ -39,7 +39,6 @@ struct Global {
   std::string certs;  // the folder with the certificates of this client; empty: no TLS
   std::string user;   // who logs in with a password; empty: nobody does
   std::string password_file;
-  bool has_dashes = false;  // the command line has --, after which no word is a flag
   bool hex = false;  // keys and values have \xNN escapes, on the command line and in simple output
 };
 

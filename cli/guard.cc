@@ -79,12 +79,11 @@ class GuardRunVerb final : public GuardVerb {
   }
 
   std::vector<std::string>* program() override { return &program_; }
+  base::Status prepare(const Global& /*global*/) override {
+    return program_.empty() ? bad("give a command after --") : base::Status();
+  }
 
   int run(const Global& global) override {
-    if (program_.empty()) {
-      return fail("guard", {base::Code::kInvalidArgument, "give a command after --"},
-                  global.format);
-    }
     const guard::Mark file = mark();
     const auto admitted = file.admit(token_);
     if (!admitted.is_ok()) return fail("guard", admitted.status(), global.format);

@@ -117,13 +117,17 @@ int main(int argc, char** argv) {
   if (verb == lab::kChildVerb) return lab::run_child(argc, argv);
   if (verb == playground::kSuperviseVerb) return playground::run_supervisor(argc, argv);
   const Parsed parsed = parse(argc, argv, {playground::add_playground});
+  const base::Status stray = check_for_stray_tag(argc, argv);
+  // A stray tag is the likely cause of a usage error. One in JSON stays as it is.
+  if (parsed.verb == nullptr && parsed.exit_code == kExitUsage && !stray.is_ok() &&
+      !parsed.text.starts_with('{'))
+    return fail_with(kExitUsage, "--playground", stray, Format::kSimple);
   if (parsed.verb == nullptr)
     return print(parsed.exit_code == kExitOk ? stdout : stderr, parsed.text, parsed.exit_code);
   if (parsed.global.format != Format::kJson) warn_of_slips();
   base::forbid_core_dumps();  // many commands read a private key or a password
   Global global = parsed.verb->global_flags(parsed.global);
-  if (const base::Status stray = check_for_stray_tag(argc, argv); !stray.is_ok())
-    return fail_with(kExitUsage, "--playground", stray, global.format);
+  if (!stray.is_ok()) return fail_with(kExitUsage, "--playground", stray, global.format);
   if (const int code = prepare_calls(*parsed.verb, global)) return code;
   global.client.identity = client::identity_of_environment();
   global.client.known = client::KnownCluster::of(global.client);

@@ -1,6 +1,7 @@
 // `holdfast put`: stores a value.
 #include <utility>
 
+#include "base/text.h"
 #include "cli/bad_argument.h"
 #include "cli/blocking_client.h"
 #include "cli/escape.h"
@@ -23,7 +24,8 @@ class PutVerb final : public Verb {
         "VALUE",
         [this](const std::string& value) {
           value_ = value;
-          from_stdin_ = value == "-";
+          from_stdin_ = false;
+          is_bare_dash_ = value == "-";
         },
         "the value");
     app.add_option_function<std::string>(
@@ -50,6 +52,11 @@ class PutVerb final : public Verb {
   }
 
   base::Status prepare(const Global& global) override {
+    if (is_bare_dash_) {
+      const std::string put = "`put " + base::shell_word(key_);
+      return bad("the value - may mean standard input or a dash. Write " + put +
+                 " < FILE` for the first, and " + put + " --value -` for the second");
+    }
     if (if_absent_ && if_revision_) return bad("--if-absent and --if-rev exclude each other");
     if (if_absent_) if_revision_ = 0;
     if (ttl_flag_->count() > 0 && lease_) return bad("--ttl and --lease exclude each other");
@@ -67,9 +74,6 @@ class PutVerb final : public Verb {
 
   int run(const Global& global) override {
     if (from_stdin_) {
-      // Whoever writes -- expects the words after it to be taken as they are.
-      if (global.has_dashes && value_ == "-")
-        note("put: the value - reads standard input; to store a dash, write --value -");
       auto read = read_stdin(kv::Limits{}.value_bytes, "the value");
       if (!read.is_ok()) return fail("put", read.status(), global.format);
       value_ = std::move(read).value();
@@ -137,7 +141,7 @@ class PutVerb final : public Verb {
 
   std::string key_;
   std::string value_;
-  bool from_stdin_ = true;
+  bool from_stdin_ = true, is_bare_dash_ = false;
   bool previous_ = false;
   base::LeaseId lease_;
   const CLI::Option* ttl_flag_ = nullptr;  // gone after prepare()
@@ -150,7 +154,7 @@ class PutVerb final : public Verb {
 }  // namespace
 
 void add_put(Verbs& to) {
-  to.add<PutVerb>("put", "put a value; from stdin if VALUE is missing or -");
+  to.add<PutVerb>("put", "put a value; from stdin if VALUE is missing");
 }
 
 }  // namespace client::ctl

@@ -33,7 +33,8 @@ class RoleChangeVerb final : public Verb {
 /// `grant-permission` and `revoke-permission`.
 class PermissionVerb final : public Verb {
  public:
-  PermissionVerb(CLI::App& app, RightsKind kind) : keys_((add_words(app, kind), app), false) {
+  PermissionVerb(CLI::App& app, RightsKind kind)
+      : app_(app), keys_((add_words(app, kind), app), false) {
     change_.kind = kind;
   }
 
@@ -48,6 +49,7 @@ class PermissionVerb final : public Verb {
       return bad("role: \"" + type_ +
                  "\" is not read, write, readwrite, administration, faults or snapshots");
     }
+    if (app_.count("KEY") == 0) return bad("KEY is required; for all keys, write --prefix ''");
     const base::Status status = keys_.prepare(global);
     if (status.is_ok()) permission.range = keys_.range();
     return status;
@@ -66,6 +68,7 @@ class PermissionVerb final : public Verb {
       app.footer("The keys must be those of a permission that was granted.");
   }
 
+  const CLI::App& app_;  // it is gone when run() is called
   kv::RightsOperation change_;
   std::string type_;
   KeyFlags keys_;

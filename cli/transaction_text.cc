@@ -7,8 +7,10 @@
 #include <string>
 #include <vector>
 
+#include "base/excerpt.h"
 #include "base/text.h"
 #include "cli/bad_argument.h"
+#include "cli/key_words.h"
 
 namespace client::ctl {
 namespace {
@@ -245,8 +247,8 @@ base::Status add_flag(const std::string& flag, std::string_view* rest, Words& wo
     words.flags[name] = next.value();
     // These flags are off at 0, whichever operation has them.
     if (is_among(name, {"--lease", "--limit"}) && next.value() == "0") words.flags.erase(name);
-  } else if (!is_among(name, {"--prefix", "--from-key", "--range", "--keys-only", "--count-only",
-                              "--prev-kv", "--ignore-value", "--ignore-lease"})) {
+  } else if (!is_among(name, {"--prefix", "--from-key", "--range", "--all", "--keys-only",
+                              "--count-only", "--prev-kv", "--ignore-value", "--ignore-lease"})) {
     return bad("unknown flag " + flag + "; `holdfast txn --help` lists the flags");
   } else if (is_among(base::lower_case(value), {"true", "t", "1"})) {
     words.flags[name] = "true";
@@ -274,21 +276,22 @@ base::Result<Words> split(std::string_view line) {
     } else if (base::Status status = add_flag(next.value(), &rest, words); !status.is_ok()) {
       return status;
     }
+    if (!rest.empty() && rest.front() != ' ' && rest.front() != '\t') {
+      return bad("text follows a closing quote, at " + base::excerpt(rest, 40) +
+                 "; put the whole word in one pair of quotes, or a space between two words");
+    }
   }
   return words;
 }
 
-base::Result<kv::KeyRange> range_of(Words& words) {
+base::Result<KeyWords> keys_of(Words& words) {
   if (words.plain.size() < 2 || words.plain.size() > 3)
     return bad(words.plain.front() + " takes a key and perhaps an end");
-  kv::KeyRange range{words.plain[1], words.plain.size() == 3 ? words.plain[2] : ""};
-  const bool prefix = words.take_switch("--prefix"), from_key = words.take_switch("--from-key");
-  if (!prefix && !from_key) return range;
-  if (!range.end.empty() || (prefix && from_key))
+  KeyWords keys{words.plain[1], words.plain.size() == 3 ? words.plain[2] : "",
+                words.take_switch("--prefix"), words.take_switch("--from-key")};
+  if (keys.prefix + keys.from_key + !keys.end.empty() > 1)
     return bad("--prefix, --from-key and an end exclude each other");
-  range.end = prefix ? prefix_end(range.begin) : std::string(kv::kToTheEnd);
-  if (range.begin.empty()) range.begin = std::string(1, '\0');
-  return range;
+  return keys;
 }
 
 base::Result<kv::Operation> put_of(Words& words) {
@@ -307,8 +310,8 @@ base::Result<kv::Operation> put_of(Words& words) {
 }
 
 base::Result<kv::Operation> get_of(Words& words) {
-  const auto range = range_of(words);
-  if (!range.is_ok()) return range.status();
+  const auto keys = keys_of(words);
+  if (!keys.is_ok()) return keys.status();
   const auto limit = number(words.take("--limit").value_or("0"));
   if (!limit.is_ok()) return limit.status();
   const auto revision = number(words.take("--rev").value_or("0"));
@@ -320,14 +323,17 @@ base::Result<kv::Operation> get_of(Words& words) {
       base::lower_case(words.take("--sort-by").value_or("key")) != "key")
     return bad("keys come only in their own order: --order ASCEND, --sort-by KEY");
   return kv::Operation(
-      kv::RangeOperation{range.value(), limit.value(), words.take_switch("--keys-only"),
+      kv::RangeOperation{keys->range(), limit.value(), words.take_switch("--keys-only"),
                          words.take_switch("--count-only"), base::Revision{revision.value()}});
 }
 
 base::Result<kv::Operation> del_of(Words& words) {
-  const auto range = range_of(words);
+  const bool means_all = words.take_switch("--all");
+  if (means_all && words.plain.size() == 1) words.plain.emplace_back();
+  const auto keys = keys_of(words);
+  if (!keys.is_ok()) return keys.status();
+  const auto range = range_to_delete(keys.value(), words.take_switch("--range"), means_all);
   if (!range.is_ok()) return range.status();
-  (void)words.take_switch("--range");  // it only spares a warning of etcdctl
   return kv::Operation(kv::DeleteOperation{range.value(), words.take_switch("--prev-kv")});
 }
 
@@ -375,6 +381,10 @@ base::Result<kv::Transaction> parse_transaction(std::string_view file) {
       auto compare = parse_compare(line);
       status = compare.status();
       if (compare.is_ok()) transaction.compares.push_back(std::move(compare).value());
+    } else if (section == 2 && transaction.compares.empty()) {
+      status = bad(
+          "this is in the list for compares that fail, and there are none, so it can never run. "
+          "Without compares, only the first line is empty");
     } else if (section <= 2) {
       auto operation = parse_operation(line);
       status = operation.status();

@@ -27,7 +27,7 @@ class TxnVerb final : public Verb {
         "exists(\"k\") = 1, lock(\"backup\") = TOKEN. Operations:\n"
         "  put KEY VALUE  --lease ID, --prev-kv, --ignore-value, --ignore-lease\n"
         "  get KEY [END]  --prefix, --from-key, --limit N, --rev N, --keys-only, --count-only\n"
-        "  del KEY [END]  --prefix, --from-key, --prev-kv\n"
+        "  del KEY [END]  --prefix, --from-key, --range (needed with END), --all, --prev-kv\n"
         "Double quotes have the escapes of Go. Exit code 3 if a compare failed.");
   }
 

@@ -100,8 +100,8 @@ says why there is none. After a failure, error.file and error.import are for the
 class UndoVerb final : public Verb {
  public:
   explicit UndoVerb(CLI::App& app) : app_(app) {
-    app.add_option("--prefix", prefix_, "undo the changes of keys that begin with this; '': all")
-        ->required();
+    app.add_option("--prefix", prefix_, "undo the changes of keys that begin with this");
+    app.add_flag("--all", means_all_, "in place of --prefix: undo the changes of all keys");
     CLI::Option* to = app.add_option(
         "--to", to_,
         "the state to go back to: a revision, -10m, 2026-11-30T05:00:00Z, or seconds "
@@ -121,6 +121,10 @@ class UndoVerb final : public Verb {
     json_ = global.format == Format::kJson;
     hex_ = global.hex;
     global_words_ = global.words;
+    if (prefix_.empty() != means_all_) {
+      return bad(means_all_ ? "--all and --prefix exclude each other"
+                            : "give a --prefix that is not empty, or --all for all keys");
+    }
     if (!prefix_.empty()) {
       if (base::Status status = prepare_key(global, prefix_); !status.is_ok()) return status;
     }
@@ -430,7 +434,7 @@ class UndoVerb final : public Verb {
   std::string prefix_, to_, global_words_;
   std::uint64_t from_ = 0;                // 0: the newest revision
   std::optional<std::uint64_t> time_ms_;  // if --to is a time, or may be one
-  bool dry_run_ = false, list_ = false, yes_ = false, json_ = false;
+  bool means_all_ = false, dry_run_ = false, list_ = false, yes_ = false, json_ = false;
   bool resumable_ = false;  // the plan is printed
   bool began_ = false;      // to write
   bool was_full_ = false;

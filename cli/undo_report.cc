@@ -74,9 +74,11 @@ std::string undo_line(UndoFate fate, const std::string& key, bool json, bool hex
 
 std::string undo_command(const std::string& prefix, base::Revision to, base::Revision from) {
   const bool plain = base::printable(prefix) == prefix;
-  return "holdfast undo " + std::string(plain ? "" : "--hex ") + "--prefix " +
-         base::shell_word(plain ? prefix : escape(prefix)) + " --to " + std::to_string(to.value) +
-         " --from " + std::to_string(from.value);
+  const std::string keys = prefix.empty() ? "--all"
+                           : plain        ? "--prefix " + base::shell_word(prefix)
+                                          : "--hex --prefix " + base::shell_word(escape(prefix));
+  return "holdfast undo " + keys + " --to " + std::to_string(to.value) + " --from " +
+         std::to_string(from.value);
 }
 
 }  // namespace client::ctl

@@ -5,11 +5,13 @@
 #include <algorithm>
 #include <map>
 #include <span>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/command/help.h"
+#include "base/command/slips.h"
 #include "base/command/verbatim.h"
 #include "base/suggestion.h"
 
@@ -129,7 +131,6 @@ inline std::string wrong_value(const CLI::App& app, const CLI::ParseError& error
   const auto found = std::ranges::find_if(options, [&](const CLI::Option* each) {
     return text.starts_with(each->get_name() + ": ") || has("convert: " + each->get_name() + " = ");
   });
-  if (has("flag override")) return "--" + text.substr(0, text.find(' ')) + " takes no value";
   if (found == options.end()) return text;
   const CLI::Option& option = **found;
   const std::string name = option.get_name();
@@ -178,15 +179,24 @@ inline std::string false_success(const CLI::App& top, std::span<const char* cons
 
 /// As app.parse(), but each CLI::ParseError that it throws is worded for the user.
 inline void parse_words(CLI::App& app, int argc, const char* const* argv) {
+  const auto refuse = [](const std::string& why) {
+    if (!why.empty()) throw CLI::ParseError(verbatim::unshielded(why), CLI::ExitCodes::ExtrasError);
+  };
+  std::string wrong;
   try {
     verbatim::parse(app, {argv + std::min(argc, 1), argv + argc});
   } catch (const CLI::Success&) {
-    const std::string text = usage::false_success(app, {argv, argv + argc});
-    if (text.empty()) throw;
-    throw CLI::ParseError(verbatim::unshielded(text), CLI::ExitCodes::ExtrasError);
+    refuse(usage::false_success(app, {argv, argv + argc}));
+    throw;
   } catch (const CLI::ParseError& error) {
-    throw CLI::ParseError(verbatim::unshielded(usage::explain(app, error)), error.get_exit_code());
+    wrong = usage::explain(app, error);
+  } catch (const std::logic_error& error) {
+    wrong = error.what();  // CLI11 lets this through for a flag with a function and a wrong value
   }
+  // A slip in a flag is often the cause of what CLI11 has found.
+  refuse(slips::in_flags(usage::typed_command(app), {argv, argv + argc}));
+  refuse(wrong);
+  refuse(slips::in_paths(usage::typed_command(app)));
 }
 
 /// The lines after a usage error: the usage of the typed command, and the commands below it.

@@ -65,7 +65,8 @@ class OfflineCommandLine {
   std::optional<int> parse(int argc, const char* const* argv) {
     try {
       base::parse_words(app_, argc, argv);
-      return std::nullopt;
+      const std::string wrong = base::slips::in_empty_values(app_);
+      return wrong.empty() ? std::nullopt : std::optional(refuse(wrong));
     } catch (const CLI::CallForHelp&) {
       return print(app_.help());
     } catch (const CLI::ParseError& error) {

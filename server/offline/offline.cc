@@ -172,6 +172,8 @@ int snapshot_restore(int argc, const char* const* argv, const Getenv& getenv) {
     }
     if (to.first->empty()) missing += (missing.empty() ? "--" : ", --") + std::string(name);
   }
+  if (const std::string why = base::slips::in_path(options.data_dir); !why.empty())
+    return line.refuse(environment_name("data-dir") + ": " + why);
   if (!missing.empty())
     return line.refuse(missing + ": required, with the values that the member will get");
   auto members = parse_members(initial_cluster, options.cluster_token, options.name);

@@ -81,6 +81,9 @@ Result<Settings> gather(const CLI::App& app,
   for (const OptionRow& row : all_rows()) {
     std::string text = variable(row.name);
     if (text.empty()) continue;
+    const bool is_path = row.text == &Texts::data_dir || row.text == &Texts::certs;
+    if (const std::string why = base::slips::in_path(text); is_path && !why.empty())
+      return Status(Code::kInvalidArgument, environment_name(row.name) + ": " + why);
     if (settings.origins.contains(row.name) && text != settings.texts.*row.text &&
         flag(row.name)->count() == 0) {
       settings.overridden += (settings.overridden.empty() ? "the variable " : "; the variable ") +

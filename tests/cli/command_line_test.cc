@@ -288,14 +288,14 @@ TEST_F(CommandLineTest, TheVersionIsJsonOnlyByTheFlag) {
 TEST(CommandLine, ASecondEndpointNeverBecomesAKey) {
   for (const std::vector<const char*>& line : std::vector<std::vector<const char*>>{
            {"del", "--endpoints", "10.0.0.1:7400", "10.0.0.2:7400", "k"},
-           {"del", "--endpoints", "a:1", "b:2", "k"},
            {"put", "--endpoints", "a:1", "a:2", "k"},
            {"get", "--endpoints", "a:1", "b:1", "k"}}) {
     EXPECT_NE(parse(line).text.find("may be an endpoint or a key"), std::string::npos) << line[3];
   }
+  EXPECT_EQ(parse({"del", "--endpoints", "a:1", "b:2", "k"}).verb, nullptr);
   EXPECT_EQ(parse({"del", "--endpoints", "a:1,", "b:2", "k"}).verb, nullptr);
   EXPECT_EQ(parse({"put", "k", "--endpoints", "a:1", "b:1"}).global.client.endpoints.size(), 2u);
-  EXPECT_NE(parse({"del", "--endpoints=a:1", "b:1", "k"}).verb, nullptr);
+  EXPECT_NE(parse({"del", "--endpoints=a:1", "b:1", "k", "--range"}).verb, nullptr);
   EXPECT_NE(parse({"del", "--endpoints", "a:1", "user:7"}).verb, nullptr);
 }
 

@@ -154,7 +154,7 @@ TEST(TransactionText, FlagsAreThoseOfEtcdctl) {
             Operation(kv::RangeOperation{{"a", zero}, 2, false, false, base::Revision{7}}));
   EXPECT_EQ(txn_operation("del a --prefix=false --prev-kv=true"),
             Operation(kv::DeleteOperation{{"a", ""}, true}));
-  EXPECT_EQ(txn_operation("del \"\" --prefix"), Operation(kv::DeleteOperation{{zero, zero}}));
+  EXPECT_EQ(txn_operation("del --all"), Operation(kv::DeleteOperation{{zero, zero}}));
   for (const char* line : {"put k v --lease", "get k --prev-kv", "get k --order DESCEND",
                            "del k --rev 3", "del k --prefix=no", "put k v --ignore-value",
                            "get k --prefix --from-key", "get k --min-mod-rev=2"})
@@ -200,6 +200,7 @@ TEST(TransactionText, SaysTheSameHoweverItIsWrittenAndSaved) {
       text += (random.chance(2) ? ") = " : ")=") + draw_word(random, compare.value) + "\n";
     }
     for (auto* operations : {&meant.then, &meant.otherwise}) {
+      if (operations == &meant.otherwise && meant.compares.empty()) break;
       text += "\n";
       for (std::uint64_t left = random.below(3); left > 0; --left) {
         kv::PutOperation put;

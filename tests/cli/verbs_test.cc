@@ -124,7 +124,7 @@ TEST(Verbs, GetAsksForARange) {
 }
 
 TEST(Verbs, DelTakesARangeAndFences) {
-  expect_call({"del", "a", "c", "--fence", "x:3"},
+  expect_call({"del", "a", "c", "--range", "--fence", "x:3"},
               {"begin = \"a\", end = \"c\"", "name = \"x\", token = 3"});
   expect_call({"del", "a", "--prefix", "--in-parts"}, {"limit = 10000", "begin = \"a\""});
 }
@@ -132,7 +132,6 @@ TEST(Verbs, DelTakesARangeAndFences) {
 TEST(Verbs, DurationsWithoutAUnitAreInSeconds) {
   expect_call({"lease", "grant", "5"}, {"ttlMs = 5000"});
   expect_call({"lease", "grant", "1500ms"}, {"ttlMs = 1500"});
-  expect_call({"compact", "--keep-age", "5"}, {"5000"});
 }
 
 }  // namespace

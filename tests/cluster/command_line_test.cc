@@ -144,13 +144,10 @@ TEST_F(CommandLine, AMemberThatThereIsNotIsRefusedWithTheNamesOfThoseThatThereAr
 /// If somebody forgets the value, and stdin is empty, the stored value must stay.
 TEST_F(CommandLine, AnEmptyStandardInputStoresNothing) {
   ASSERT_EQ(nodes_->holdfast({"put", "password", "secret"}).exit_code, 0);
-  for (const auto& call :
-       std::vector<std::vector<std::string>>{{"put", "password"}, {"put", "password", "-"}}) {
-    const Ended put = nodes_->holdfast(call);
-    EXPECT_EQ(put.exit_code, 2);
-    EXPECT_EQ(put.out, "");
-    EXPECT_NE(put.err.find("put KEY ''"), std::string::npos) << put.err;
-  }
+  const Ended put = nodes_->holdfast({"put", "password"});
+  EXPECT_EQ(put.exit_code, 2);
+  EXPECT_EQ(put.out, "");
+  EXPECT_NE(put.err.find("put KEY ''"), std::string::npos) << put.err;
   EXPECT_EQ(nodes_->holdfast({"get", "password"}).out, "secret\n");
   const Ended txn = nodes_->holdfast({"txn"});
   EXPECT_EQ(txn.exit_code, 2);

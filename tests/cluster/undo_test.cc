@@ -317,7 +317,7 @@ TEST_F(Undo, TakesTimesAsGetDoes) {
     EXPECT_EQ(undo(wrong, {}).exit_code, 2) << wrong;
   EXPECT_EQ(undo("-10m", {"--from", "3"}).exit_code, 2);
   EXPECT_EQ(undo("3", {"--from", "2"}).exit_code, 2);
-  EXPECT_EQ(nodes_.holdfast({"undo", "--to", "2"}).exit_code, 2) << "all keys need --prefix ''";
+  EXPECT_EQ(nodes_.holdfast({"undo", "--to", "2"}).exit_code, 2) << "all keys need --all";
 }
 
 TEST_F(Undo, BringsBackTheLargestValuesUnderABinaryPrefix) {

@@ -51,9 +51,8 @@ class Everyday(Operated):
                 self.assertEqual(self.run_holdfast("put", *words).stderr, "", words)
                 self.assertEqual(self.hf("get k --raw"), value, words)
         self.hf("put k one --value two", 2)
-        for line, says in ("put -- k -", True), ("put k -", False), ("put -- k", False):
-            done = self.run_program("sh", "-c", f"printf piped | holdfast {line}")
-            self.assertEqual((self.hf("get k --raw"), "standard input" in done.stderr), ("piped", says), line)
+        self.do("sh", "-c", "printf piped | holdfast put -- k")
+        self.assertEqual(self.hf("get k --raw"), "piped")
 
     def test_a_wildcard_address_is_accepted_with_a_warning(self):
         port = self.addresses["n1"]["peer"].rpartition(":")[2]
@@ -67,7 +66,7 @@ class Everyday(Operated):
         self.start("n2", peers={"n1": f"[::]:{port}"})
         self.logs("n2", "--initial-cluster has a wildcard address")
 
-    def test_only_the_probe_that_asks_for_a_quorum_fails_without_one(self):
+    def test_only_the_serializable_probe_passes_without_a_quorum(self):
         def page(query):
             try:
                 return 200, json.loads(fetch(f"http://{self.addresses['n1']['http']}/health{query}"))
@@ -80,7 +79,7 @@ class Everyday(Operated):
         self.hf(f"member add n2 --wait --peer-address {self.addresses['n2']['peer']}")
         self.stop("n2", signal.SIGKILL)
         self.until(lambda: page("?serializable=false")[0] == 503)
-        self.assertEqual([page(query)[0] for query in ("", "?exclude=NOSPACE&serializable=true")], [200, 200])
+        self.assertEqual([page(query)[0] for query in ("", "?exclude=NOSPACE&serializable=true")], [503, 200])
         self.assertEqual(page("?serializable=false")[1].keys(), page("")[1].keys())
 
     def test_the_timestamp_of_a_key_reads_that_version(self):

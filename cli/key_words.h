@@ -1,0 +1,27 @@
+// The words that name a key or a range of keys, on the command line and in the text of `txn`. Pure.
+#pragma once
+
+#include <string>
+
+#include "base/status.h"
+#include "kv/types.h"
+
+namespace client::ctl {
+
+struct KeyWords {
+  std::string key{}, end{};
+  bool prefix = false, from_key = false;
+
+  bool is_range() const { return prefix || from_key || !end.empty(); }
+  kv::KeyRange range() const;
+};
+
+/// All keys that begin with `prefix`, which may be empty.
+kv::KeyRange range_of_prefix(const std::string& prefix);
+
+/// What a `del` deletes, if it has these words, and perhaps --range and --all. A variable that is
+/// empty, or that has lost its quotes, must never name more keys than were meant.
+/// Errors: kInvalidArgument, which says how to write what was probably meant.
+base::Result<kv::KeyRange> range_to_delete(const KeyWords& words, bool means_range, bool means_all);
+
+}  // namespace client::ctl
