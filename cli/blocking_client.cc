@@ -7,6 +7,7 @@
 
 #include "cli/cluster_status.h"
 #include "cli/report.h"
+#include "client/whole_answers.h"
 
 namespace client::ctl {
 namespace {
@@ -34,7 +35,17 @@ base::Result<std::unique_ptr<BlockingClient>> BlockingClient::open(const Global&
 }
 
 Outcome BlockingClient::write(kv::Transaction transaction) {
-  Outcome outcome = wait(client_->write(std::move(transaction)));
+  return written(wait(client_->write(std::move(transaction))));
+}
+
+Outcome BlockingClient::run_whole(kv::Transaction transaction) {
+  constexpr std::uint64_t kMostCalls = 10'000;  // only bounds the wait
+  if (kv::writes(transaction))
+    return written(wait(write_whole(*client_, std::move(transaction)), kMostCalls));
+  return wait(read_whole(*client_, std::move(transaction), Consistency::kLinearizable), kMostCalls);
+}
+
+Outcome BlockingClient::written(Outcome outcome) {
   // The members can forget the outcomes of this session now. If this call fails, they forget them
   // later by themselves.
   if (outcome.status.is_ok()) {
@@ -102,12 +113,12 @@ void BlockingClient::sleep_ms(std::uint32_t ms) {
   (void)loop_.wait(loop_.timer().afterDelay(ms * kj::MILLISECONDS), ms + 1000);
 }
 
-Outcome BlockingClient::wait(kj::Promise<Outcome> promise) {
+Outcome BlockingClient::wait(kj::Promise<Outcome> promise, std::uint64_t calls) {
   constexpr std::uint64_t kGraceMs = 1000;  // each call ends by itself before this is over
   auto outcome = std::make_shared<Outcome>();
   outcome->status = base::Status(base::Code::kInternal, "the client did not keep its deadline");
   (void)loop_.wait(promise.then([outcome](Outcome&& o) { *outcome = std::move(o); }),
-                   2 * std::uint64_t{timeout_ms_} + kGraceMs);
+                   2 * calls * timeout_ms_ + kGraceMs);
   if (outcome->status.is_ok() && !std::exchange(was_served_, true) && isatty(STDERR_FILENO) != 0)
     note_detour();
   return *outcome;

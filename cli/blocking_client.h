@@ -24,7 +24,10 @@ class BlockingClient {
   Outcome write(kv::Transaction transaction);
   Outcome read(kv::Transaction transaction, Consistency consistency,
                std::uint32_t max_staleness_ms = 0);
-  /// The same as a function, for listing.h. Requires: it is not used after this object is gone.
+  /// Reads or writes, and returns all results, as client/whole_answers.h does. Each of its calls
+  /// has the whole timeout.
+  Outcome run_whole(kv::Transaction transaction);
+  /// read() as a function, for listing.h. Requires: it is not used after this object is gone.
   Reader reader(Consistency consistency, std::uint32_t max_staleness_ms = 0);
   Outcome resolve(base::SessionId session, std::uint64_t sequence);
   Outcome members(MemberChange change);
@@ -38,7 +41,8 @@ class BlockingClient {
 
  private:
   explicit BlockingClient(net::Loop& loop) : loop_(loop) {}
-  Outcome wait(kj::Promise<Outcome> promise);
+  Outcome wait(kj::Promise<Outcome> promise, std::uint64_t calls = 1);
+  Outcome written(Outcome outcome);
   void note_detour() const;
 
   std::unique_ptr<net::Loop> own_loop_;  // null if the loop belongs to the caller

@@ -91,7 +91,8 @@ class DelVerb final : public Verb {
     require_revision(transaction, range.begin, if_revision_);
     transaction.then.push_back(kv::DeleteOperation{std::move(range), previous_});
     transaction.fences = fences_;
-    Outcome outcome = client.write(std::move(transaction));
+    Outcome outcome =
+        previous_ ? client.run_whole(std::move(transaction)) : client.write(std::move(transaction));
     if (const auto* result = only<kv::DeleteResult>(outcome);
         result != nullptr && result->deleted > 0) {
       const base::Revision before(outcome.result.revision.value - 1);

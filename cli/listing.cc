@@ -26,6 +26,7 @@ std::vector<kv::Lease>& items_of(kv::LeasesResult& result) {
 /// Changes `operation` so that it asks for what follows `last`.
 void go_on(kv::RangeOperation& operation, const kv::KeyValue& last, base::Revision revision) {
   operation.range = {last.key + '\0', operation.range.end};
+  operation.uncounted = true;  // the first answer has the count
   // If the caller gave a revision or a time, all calls read the same state. Otherwise each call
   // would read the newest state, so the later ones name the revision of the first.
   if (!operation.revision && operation.time == base::HybridTime()) operation.revision = revision;

@@ -23,6 +23,13 @@ ordered_json header_json(const Header& header) {
           {"raft_applied_index", header.applied.value}};
 }
 
+/// The member may have applied later writes before it answered.
+ordered_json header_of_write(const Outcome& outcome) {
+  Header header = outcome.header;
+  if (outcome.status.is_ok()) header.revision = outcome.result.revision;
+  return header_json(header);
+}
+
 ordered_json key_value_json(const kv::KeyValue& item) {
   return {{"key", base64(item.key)},
           {"create_revision", item.create_revision.value},
@@ -128,7 +135,7 @@ std::string json_of_get(const Outcome& outcome) {
 }
 
 std::string json_of_put(const Outcome& outcome, base::LeaseId granted) {
-  ordered_json json = {{"header", header_json(outcome.header)},
+  ordered_json json = {{"header", header_of_write(outcome)},
                        {"revision", outcome.result.revision.value}};
   if (outcome.repeated) json["repeated"] = true;
   if (granted) json["lease"] = base::to_hex(granted.value);
@@ -139,7 +146,7 @@ std::string json_of_put(const Outcome& outcome, base::LeaseId granted) {
 
 std::string json_of_del(const Outcome& outcome) {
   const auto del = only_result<kv::DeleteResult>(outcome);
-  ordered_json json = {{"header", header_json(outcome.header)},
+  ordered_json json = {{"header", header_of_write(outcome)},
                        {"deleted", del.deleted},
                        {"revision", outcome.result.revision.value}};
   for (const kv::KeyValue& item : del.previous) json["prev_kvs"].push_back(key_value_json(item));
@@ -147,7 +154,7 @@ std::string json_of_del(const Outcome& outcome) {
 }
 
 std::string json_of_txn(const Outcome& outcome) {
-  ordered_json json = {{"header", header_json(outcome.header)}};
+  ordered_json json = {{"header", header_of_write(outcome)}};
   json.update(transaction_json(outcome.result));
   return json_line(json);
 }
@@ -194,7 +201,7 @@ std::string simple_txn(const Outcome& outcome, const std::vector<kv::Operation>&
 }
 
 std::string json_of_resolve(const char* became, const Outcome& outcome) {
-  ordered_json json = {{"header", header_json(outcome.header)}, {"outcome", became}};
+  ordered_json json = {{"header", header_of_write(outcome)}, {"outcome", became}};
   if (outcome.status.is_ok()) {
     json["revision"] = outcome.result.revision.value;
     json["succeeded"] = outcome.result.succeeded;

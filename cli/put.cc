@@ -92,7 +92,8 @@ class PutVerb final : public Verb {
  private:
   Outcome write(BlockingClient& client, kv::Transaction transaction) const {
     transaction.then.push_back(kv::PutOperation{key_, value_, previous_, lease_});
-    return client.write(std::move(transaction));
+    return previous_ ? client.run_whole(std::move(transaction))
+                     : client.write(std::move(transaction));
   }
 
   Outcome write_with_ttl(BlockingClient& client, kv::Transaction transaction,

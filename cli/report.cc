@@ -91,6 +91,8 @@ int fail_with(int exit_code, const std::string& what, const base::Status& status
 }
 
 int fail(const std::string& what, const Outcome& outcome, Format format) {
+  if (outcome.lacks_results && outcome.status.code() == base::Code::kSequenceForgotten)
+    return fail_with(kExitUnknown, what, outcome.status, format, "yes");
   const base::Code code = outcome.status.code();
   const int exit_code = print(stderr, failure(what, outcome, format), base::traits(code).exit_code);
   // If the call never reached a member, no member has a trace of it. kTimeoutBeforeSend may come

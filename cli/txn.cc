@@ -54,11 +54,8 @@ class TxnVerb final : public Verb {
     if (!client.is_ok()) return fail("txn", client.status(), format);
     kv::Transaction transaction = std::move(parsed).value();
     transaction.fences = std::move(fences_);
-    const Outcome outcome = kv::writes(transaction)
-                                ? client.value()->write(transaction)
-                                : client.value()->read(transaction, Consistency::kLinearizable);
+    const Outcome outcome = client.value()->run_whole(transaction);
     if (!outcome.status.is_ok()) return fail("txn", outcome, format);
-    warn_of_cut_listings(outcome);
     const auto& done = outcome.result.succeeded ? transaction.then : transaction.otherwise;
     return print(
         stdout,
@@ -67,17 +64,6 @@ class TxnVerb final : public Verb {
   }
 
  private:
-  static void warn_of_cut_listings(const Outcome& outcome) {
-    for (const auto& result : outcome.result.results) {
-      const auto* range = std::get_if<kv::RangeResult>(&result);
-      if (range == nullptr || !range->more) continue;
-      std::fprintf(
-          stderr,
-          "holdfast: txn: a get was cut off after %zu of %llu keys; `holdfast get` prints all\n",
-          range->items.size(), static_cast<unsigned long long>(range->count));
-    }
-  }
-
   std::vector<kv::Fence> fences_;
 };
 

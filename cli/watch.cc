@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <functional>
 #include <memory>
+#include <span>
 #include <utility>
 
 #include "base/cause.h"
@@ -39,21 +40,28 @@ class WatchVerb final : public Verb {
                  "also print up to which revision nothing has changed");
     app.add_option("--filter", filter_, "the kind of change to leave out: put or delete")
         ->check(CLI::IsMember({"put", "delete"}));
+    app.add_flag("--no-value-variable", without_variable_,
+                 "CMD gets no HOLDFAST_WATCH_VALUE; otherwise the watch fails at a value that has "
+                 "128 KiB or a zero byte");
     app.footer(
         "Goes on across changes of leader and restarts, and misses nothing; ends by ctrl-C.\n"
         "It fails if the next changes are compacted. Only --initial of one key goes on then.\n"
         "holdfast watch KEY -- CMD ARG… runs CMD for each change, which it finds in\n"
         "HOLDFAST_WATCH_REVISION, HOLDFAST_WATCH_EVENT, HOLDFAST_WATCH_KEY and "
         "HOLDFAST_WATCH_VALUE.\n"
-        "The last one is empty if the value has 128 KiB, or a zero byte. The file that\n"
-        "HOLDFAST_WATCH_VALUE_FILE names has any value. This keeps a config file current:\n"
-        "holdfast watch app/config --initial --filter delete -- \\\n"
+        "HOLDFAST_WATCH_REMAINING says how many more changes the same revision has, or how many\n"
+        "more keys --initial has. The file that HOLDFAST_WATCH_VALUE_FILE names has the value, "
+        "too.\n"
+        "This keeps a config file current:\n"
+        "holdfast watch app/config --initial --filter delete --no-value-variable -- \\\n"
         "  sh -c 'cat \"$HOLDFAST_WATCH_VALUE_FILE\" > new.toml && mv new.toml config.toml'");
   }
 
   base::Status prepare(const Global& global) override {
     if (initial_ && (revision_ != 0 || filter_ == "put"))
       return bad("--initial excludes --rev and --filter put");
+    if (without_variable_ && program_.empty())
+      return bad("--no-value-variable is for a program; put one after --");
     return keys_.prepare(global);
   }
   bool waits_for_members() const override { return true; }
@@ -65,6 +73,7 @@ class WatchVerb final : public Verb {
         range.end > std::string(1, '\0') && range.end <= range.begin)
       note("watch: the range is empty, since its END \"" + range.end +
            "\" is not after its KEY; if that is a program to run, put -- before it");
+    if (without_variable_) ::unsetenv("HOLDFAST_WATCH_VALUE");  // that of an outer watch
     net::Loop loop;
     const Signals signals(loop);
     const auto end = [&](int code) {
@@ -93,6 +102,7 @@ class WatchVerb final : public Verb {
               const std::function<void(int)>& end) {
     Watcher watcher(loop, global.client, [this](const base::Status& why) { note_trouble(why); });
     const auto on_batch = [&](WatchBatch&& batch) -> kj::Promise<void> {
+      shows_initial_ = watcher.size() == 0;
       for (const WatchEvent& each : batch.events)
         shown_ = each.event.deleted ? base::Revision() : each.event.item.modify_revision;
       if (!program_.empty() && !batch.events.empty()) {
@@ -105,7 +115,7 @@ class WatchVerb final : public Verb {
             });
       }
       if (!show(batch, global)) end(kExitFailure);
-      if (previous_ && watcher.size() > 0 && global.format == Format::kSimple)
+      if (previous_ && !shows_initial_ && global.format == Format::kSimple)
         note_missing_previous(batch);
       return kj::READY_NOW;
     };
@@ -197,8 +207,7 @@ class WatchVerb final : public Verb {
     if (missing == 0) return;
     note("watch: " + std::to_string(missing) + " changes up to revision " +
          std::to_string(batch.revision.value) +
-         " lack their previous values, which were compacted, or are above 1 MiB a revision; "
-         "`holdfast get --rev` reads what is kept");
+         " lack their previous values, which were compacted");
   }
 
   /// Runs the program for each change of the batch from number `next` on. Returns whether it could
@@ -207,30 +216,56 @@ class WatchVerb final : public Verb {
   kj::Promise<bool> run_programs(net::Loop& loop, std::shared_ptr<const WatchBatch> batch,
                                  std::size_t next, Format format) const {
     if (next == batch->events.size()) return true;
-    if (!run_program(batch->events[next], format)) return false;
+    const auto rest = std::span(batch->events).subspan(next + 1);
+    const auto is_of_same_revision = [&](const WatchEvent& each) {
+      return shows_initial_ ||
+             each.event.item.modify_revision == batch->events[next].event.item.modify_revision;
+    };
+    const auto remaining = std::ranges::partition_point(rest, is_of_same_revision) - rest.begin();
+    if (!run_program(batch->events[next], remaining, format)) return false;
     return loop.timer().afterDelay(0 * kj::MILLISECONDS).then([this, &loop, batch, next, format] {
       return run_programs(loop, batch, next + 1, format);
     });
   }
 
+  /// Why the variables cannot hold this change. Empty: they can.
+  std::string why_unfit(const kv::KeyValue& item) const {
+    const std::string change = "'" + base::printable(base::excerpt(item.key)) + "' at revision " +
+                               std::to_string(item.modify_revision.value);
+    if (item.key.find('\0') != std::string::npos) {
+      return "the key " + change +
+             " has a zero byte, which no variable can hold. Read such changes with -w json";
+    }
+    const bool is_long = item.value.size() + sizeof "HOLDFAST_WATCH_VALUE=" > kLongestVariable;
+    if (without_variable_ || (!is_long && item.value.find('\0') == std::string::npos)) return "";
+    return "the value of " + change +
+           (is_long ? " is too long for" : " has a zero byte, and does not fit into") +
+           " HOLDFAST_WATCH_VALUE, so the program was not run. Add --no-value-variable, and let it "
+           "read the file that HOLDFAST_WATCH_VALUE_FILE names";
+  }
+
   /// Runs the program for one change, and waits for it. Returns whether it could be started.
-  bool run_program(const WatchEvent& event, Format format) const {
+  bool run_program(const WatchEvent& event, std::ptrdiff_t remaining, Format format) const {
     const kv::KeyValue& item = event.event.item;
-    const bool fits = item.value.size() + sizeof "HOLDFAST_WATCH_VALUE=" <= kLongestVariable &&
-                      item.value.find('\0') == std::string::npos;
+    if (const std::string why = why_unfit(item); !why.empty()) {
+      fail_with(kExitFailure, "watch", {base::Code::kTooLarge, why}, format);
+      return false;
+    }
     const kj::AutoCloseFd value(::memfd_create("value", 0));  // the program inherits it
     if (::write(value.get(), item.value.data(), item.value.size()) != std::ssize(item.value)) {
       fail_with(kExitFailure, "watch",
                 {base::Code::kIo, "the value cannot be put into a file in memory"}, format);
       return false;
     }
+    Variables variables = {
+        {"HOLDFAST_WATCH_REVISION", std::to_string(item.modify_revision.value)},
+        {"HOLDFAST_WATCH_REMAINING", std::to_string(remaining)},
+        {"HOLDFAST_WATCH_EVENT", event.event.deleted ? "DELETE" : "PUT"},
+        {"HOLDFAST_WATCH_KEY", item.key},
+        {"HOLDFAST_WATCH_VALUE_FILE", "/proc/self/fd/" + std::to_string(value.get())}};
+    if (!without_variable_) variables.emplace_back("HOLDFAST_WATCH_VALUE", item.value);
     Child child;
-    const base::Status started = child.start(
-        program_, {{"HOLDFAST_WATCH_REVISION", std::to_string(item.modify_revision.value)},
-                   {"HOLDFAST_WATCH_EVENT", event.event.deleted ? "DELETE" : "PUT"},
-                   {"HOLDFAST_WATCH_KEY", item.key},
-                   {"HOLDFAST_WATCH_VALUE_FILE", "/proc/self/fd/" + std::to_string(value.get())},
-                   {"HOLDFAST_WATCH_VALUE", fits ? item.value : ""}});
+    const base::Status started = child.start(program_, variables);
     if (!started.is_ok()) {
       fail_with(kExitFailure, "watch", started, format);
       return false;
@@ -248,8 +283,9 @@ class WatchVerb final : public Verb {
   std::uint64_t quiet_until_ms_ = 0;
   base::Revision shown_;  // of the last change, if that was a put
   int exit_code_ = kExitOk;
-  bool initial_ = false, previous_ = false, progress_ = false;
-  std::string filter_;  // "put" or "delete": changes that are not shown
+  bool initial_ = false, previous_ = false, progress_ = false, without_variable_ = false;
+  bool shows_initial_ = false;  // the present batch is that of --initial
+  std::string filter_;          // "put" or "delete": changes that are not shown
   std::vector<std::string> program_;
 };
 

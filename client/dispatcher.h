@@ -102,7 +102,7 @@ class Dispatcher final : private kj::TaskSet::ErrorHandler {
   /// Later calls wait behind a write, unless they `may_pass`.
   void retry(const CallPtr& call, std::uint64_t delay_ms, bool may_pass = false);
   std::uint64_t backoff_ms(const Call& call, std::uint64_t first_ms, std::uint64_t most_ms);
-  void close_sequence(const Call& call, const base::Status& status);
+  void close_sequence(const Call& call, const Outcome& outcome);
   void finish(const CallPtr& call, Outcome outcome);
   void finish(const CallPtr& call, const base::Status& status);
   /// Stops using an endpoint for a while, and gives up the attempts there. `refuses`: as in

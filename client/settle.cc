@@ -338,10 +338,10 @@ void Dispatcher::finish(const CallPtr& call, const base::Status& status) {
   finish(call, std::move(outcome));
 }
 
-/// Tells the session's window that a write has ended. If its outcome is unknown, the servers keep
-/// it for a while, so that Client::resolve() can find it out.
-void Dispatcher::close_sequence(const Call& call, const base::Status& status) {
-  if (status.applied() == base::Applied::kUnknown) {
+/// Tells the session's window that a write has ended. If its outcome is unknown or lacks results,
+/// the servers keep it for a while, so that Client::resolve() can find it out.
+void Dispatcher::close_sequence(const Call& call, const Outcome& outcome) {
+  if (outcome.status.applied() == base::Applied::kUnknown || outcome.lacks_results) {
     sequences_->unresolved(call.sequence);
   } else {
     sequences_->finished(call.sequence);
@@ -353,7 +353,7 @@ void Dispatcher::finish(const CallPtr& call, Outcome outcome) {
   call->done = true;
   calls_.erase(call->id);
   if (call->kind == Call::Kind::kWrite && call->session && call->session == session_)
-    close_sequence(*call, outcome.status);
+    close_sequence(*call, outcome);
   if (call->kind == Call::Kind::kWrite) {
     outcome.session = call->session;
     outcome.sequence = call->sequence;

@@ -13,7 +13,9 @@
 #include "client/channel.h"
 #include "client/identity.h"
 #include "client/member_connector.h"
+#include "client/whole_answers.h"
 #include "client/wire.h"
+#include "kv/previous_pages.h"
 #include "schema/codec.h"
 #include "schema/members_codec.h"
 
@@ -87,6 +89,7 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
   Impl(net::Loop& loop, const Options& options, OnTrouble on_trouble)
       : loop_(loop),
         connector_(loop, options),
+        options_(options),
         identity_(options.identity),
         silent_ms_(options.silence_ms * kSilentFactor),
         on_trouble_(std::move(on_trouble)),
@@ -158,8 +161,9 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
     std::uint64_t served_by = 0;  // the number of the connection that took it last; 0: none
     bool busy = false;            // the callback is at work on a batch
     std::deque<Waiting> waiting{};
-    std::size_t waiting_bytes = 0;  // of all in `waiting`
-    Fragments fragments{};          // that came for `wire`
+    std::size_t waiting_bytes = 0;            // of all in `waiting`
+    Fragments fragments{};                    // that came for `wire`
+    std::unique_ptr<kj::Canceler> reading{};  // its end stops the read of previous values
   };
   /// What belongs to one connection. Whatever comes over an older connection is ignored.
   struct Stream {
@@ -478,12 +482,35 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
   void run(std::uint64_t id, WatchBatch&& batch) {
     Watch& watch = watches_.at(id);
     watch.busy = true;
-    const std::shared_ptr<OnBatch> on_batch = watch.on_batch;
+    if (!watch.options.previous || !watch.options.all_previous ||
+        std::ranges::none_of(batch.events, kv::lacks_previous))
+      return call_back(id, std::move(batch));
+    if (reader_ == nullptr) {
+      auto made = Client::make(loop_, options_);
+      if (!made) return end_before(id, batch.previous.next(), made.status());
+      reader_ = std::move(made).value();
+    }
+    const auto held = std::make_shared<WatchBatch>(std::move(batch));
+    watch.reading = std::make_unique<kj::Canceler>();
+    tasks_.add(
+        watch.reading
+            ->wrap(read_previous(*reader_, loop_.timer(), held->events, held->header.generation))
+            .then([this, id, held](Status&& read) {
+              if (!read.is_ok()) return end_before(id, held->previous.next(), read);
+              if (watches_.contains(id)) call_back(id, std::move(*held));
+            }));
+  }
+
+  void call_back(std::uint64_t id, WatchBatch&& batch) {
+    const std::shared_ptr<OnBatch> on_batch = watches_.at(id).on_batch;
     const Revision first = batch.previous.next();
     tasks_.add(kj::evalNow([&] { return (*on_batch)(std::move(batch)); })
                    .then([this, id] { go_on(id); },
                          [this, id, first](kj::Exception&& exception) {
-                           callback_failed(id, first, describe(exception));
+                           // Nobody knows what the callback has done with its batch.
+                           end_before(id, first,
+                                      {Code::kInvalidArgument,
+                                       "the callback has failed: " + describe(exception)});
                          }));
   }
 
@@ -501,14 +528,12 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
     run(id, std::move(next.batch));
   }
 
-  /// Nobody knows what the callback has done with its batch. So the watch ends, and can go on from
-  /// there.
-  void callback_failed(std::uint64_t id, Revision first, const std::string& why) {
+  /// Ends the watch, which can go on from `first`.
+  void end_before(std::uint64_t id, Revision first, const Status& why) {
     const auto at = watches_.find(id);
     if (at == watches_.end()) return;
     cancel_at_member(at->second);
-    at->second.end.emplace(Status(Code::kInvalidArgument, "the callback has failed: " + why),
-                           first);
+    at->second.end.emplace(why, first);
     end(id);
   }
 
@@ -535,6 +560,8 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
 
   net::Loop& loop_;
   MemberConnector connector_;
+  const Options options_;
+  std::unique_ptr<Client> reader_;  // of previous values; made when it is first needed
   const IdentityPtr identity_;
   const std::uint64_t silent_ms_;
   const OnTrouble on_trouble_;

@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <vector>
 
 #include <kj/async.h>
@@ -15,6 +14,7 @@
 #include "base/status.h"
 #include "client/options.h"
 #include "client/outcome.h"
+#include "kv/changes.h"
 #include "kv/types.h"
 #include "net/loop.h"
 
@@ -29,12 +29,11 @@ struct WatchOptions {
   /// Whether it takes a revision of any size. That is put together in memory, and comes as one
   /// batch.
   bool any_size = true;
+  /// Whether it reads the previous values for which the member's batch had no room.
+  bool all_previous = true;
 };
 
-struct WatchEvent {
-  kv::Event event;
-  std::optional<kv::KeyValue> previous;
-};
+using WatchEvent = kv::Change;
 
 /// All events of the watched range in the revisions after `previous`, up to and including
 /// `revision`. A batch without events says that there were none.
@@ -66,7 +65,8 @@ class Watcher {
   using OnBatch = std::function<kj::Promise<void>(WatchBatch&& batch)>;
   /// Called when a watch has ended by itself.
   /// - kCompacted: the next changes are no longer kept. A new watch can go on from `resume`.
-  /// - kTooLarge: the same if they do not fit into a message, without `any_size`.
+  /// - kTooLarge: the same if they do not fit into a message, without `any_size`, or if the
+  ///   previous values of a revision exceed kPreviousBytesOfRevision.
   /// - kOverloaded: there is no room for this watch, at the member or in its user's share.
   /// - kRolledBack: the cluster was recovered, so it may lack what this watch has seen.
   /// - kOtherHistory: another cluster answers at the addresses of most members.

@@ -18,12 +18,14 @@ using client::Outcome;
 
 // ---- Members ----
 
-/// Asks each member where it serves this API. Whoever does not answer has the address that it had
-/// before.
+/// Finds out where each member serves this API. It says so on its link to this member, and at its
+/// client port. Whoever does not answer has the address that it had before.
 kj::Promise<void> ask_addresses(Backend& backend, const std::vector<Member>& members) {
   backend.port.addresses[backend.port.options.member] = backend.port.options.address;
   kj::Vector<kj::Promise<void>> asked;
   for (const Member& each : members) {
+    if (const auto told = backend.port.host.etcd_address_of(each.id))
+      backend.port.addresses[each.id] = *told;
     if (each.id == backend.port.options.member || each.client_address.empty()) continue;
     asked.add(client::status(backend.port.loop, each.client_address,
                              Backend::kPeerStatusMs * backend.port.options.time_scale)
@@ -47,14 +49,15 @@ std::string etcd_address_of(const Member& member, const std::vector<Member>& all
                             const Backend& backend) {
   const auto known = backend.port.addresses.find(member.id);
   if (known != backend.port.addresses.end()) return known->second;
-  if (!member.incarnation || member.client_address.empty()) return "";
+  if (!member.incarnation) return "";
   const auto port_of = [](const std::string& address) {
     return address.substr(address.rfind(':') + 1);
   };
   const auto self = std::ranges::find(all, backend.port.options.member, &Member::id);
-  const std::string& stored = member.client_address;
+  const auto kind = member.client_address.empty() ? &Member::peer_address : &Member::client_address;
+  const std::string& stored = member.*kind;
   // A guessed port might be that of another member, which would pass the check in its place.
-  if (self == all.end() || port_of(self->client_address) != port_of(stored)) return stored;
+  if (self == all.end() || port_of((*self).*kind) != port_of(stored)) return stored;
   return stored.substr(0, stored.rfind(':') + 1) + port_of(backend.port.options.address);
 }
 

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -113,6 +114,9 @@ class Host {
   virtual client::MemberStatus status() const = 0;
   /// By this member's own configuration, which may be old.
   virtual std::vector<client::Member> members() const = 0;
+  /// Where another member has last said that it serves this API. Empty: nowhere. Nothing: it has
+  /// not said it since this process began.
+  virtual std::optional<std::string> etcd_address_of(base::MemberId /*member*/) const { return {}; }
   virtual bool was_removed(base::MemberId member) const = 0;
   /// The name of a removed member that has proved its key at the peer address of `member`.
   /// Empty: none is.

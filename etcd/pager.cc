@@ -4,27 +4,6 @@
 #include <utility>
 
 namespace etcd {
-namespace {
-
-const std::string& above_all_keys() {
-  static const std::string kAbove(kv::Limits().key_bytes + 1, '\xff');
-  return kAbove;
-}
-
-/// With an `end` that compares as a key does.
-kv::KeyRange bounded(kv::KeyRange range) {
-  if (range.end.empty()) range.end = range.begin + '\0';
-  if (range.end == kv::kToTheEnd) range.end = above_all_keys();
-  return range;
-}
-
-/// The other way round.
-kv::KeyRange unbounded(kv::KeyRange range) {
-  if (range.end == above_all_keys()) range.end = kv::kToTheEnd;
-  return range;
-}
-
-}  // namespace
 
 kj::Promise<Snapshot::Results> Pager::read(std::vector<kv::RangeOperation> ranges,
                                            Snapshot::Sizes sizes) {
@@ -76,28 +55,6 @@ kj::Promise<Pager::Page> Pager::fetch(const std::vector<std::string>& keys) {
     }
     return items;
   });
-}
-
-std::vector<kv::RangeOperation> parts_between_writes(const kv::RangeOperation& range,
-                                                     std::vector<kv::KeyRange> written,
-                                                     base::Revision after) {
-  const kv::KeyRange all = bounded(range.range);
-  std::vector<kv::RangeOperation> parts;
-  std::string from = all.begin;
-  const auto add = [&](const std::string& until, base::Revision at) {
-    const std::string end = std::min(until, all.end);
-    if (end <= from) return;
-    parts.emplace_back(range).range = unbounded({std::exchange(from, end), end});
-    parts.back().revision = at;
-  };
-  const base::Revision before(after.value - 1);
-  std::ranges::sort(written, {}, &kv::KeyRange::begin);
-  for (const kv::KeyRange& each : written) {
-    add(each.begin, before);
-    add(bounded(each).end, after);
-  }
-  add(all.end, before);
-  return parts;
 }
 
 }  // namespace etcd

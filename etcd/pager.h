@@ -47,11 +47,4 @@ class Pager {
   std::pair<std::size_t, std::string> mark_;
 };
 
-/// The parts of `range` as a transaction has seen it, after it had changed the keys of `written`.
-/// No key is written twice, so these keys were as at `after`, its revision, and all others as at
-/// the revision before.
-std::vector<kv::RangeOperation> parts_between_writes(const kv::RangeOperation& range,
-                                                     std::vector<kv::KeyRange> written,
-                                                     base::Revision after);
-
 }  // namespace etcd

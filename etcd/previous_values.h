@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "etcd/backend.h"
+#include "kv/previous_pages.h"
 
 namespace etcd {
 
@@ -18,25 +19,16 @@ bool lacks_previous(const Changed& batch);
 class PreviousValues {
  public:
   /// `events` must outlive this, and this the promises of read().
-  PreviousValues(Backend& backend, std::vector<kv::Change>& events)
-      : backend_(backend), events_(events) {}
+  PreviousValues(Backend& backend, std::vector<kv::Change>& events);
 
   /// Reads the next ones. Errors: those of reads.
   kj::Promise<GrpcStatus> read();
   /// So many of the first events have all that they will get.
-  std::size_t complete() const { return next_; }
+  std::size_t complete() const { return pages_.complete(); }
 
  private:
-  void fill_in(std::vector<kv::OperationResult>& found, const std::vector<std::size_t>& asked);
-  void skip_revision_of(std::size_t event);
-
   Backend& backend_;
-  std::vector<kv::Change>& events_;
-  std::size_t next_ = 0;
-  /// How many to ask for. The member reads them all, also those for which its reply has no room.
-  std::size_t at_once_ = 8;
-  base::Revision revision_;  // of the last event that has got its value
-  std::size_t revision_bytes_ = 0;
+  kv::PreviousPages pages_;
 };
 
 }  // namespace etcd

@@ -9,6 +9,7 @@
 #include "etcd/long_answer.h"
 #include "etcd/translate.h"
 #include "kv/size.h"
+#include "kv/whole_results.h"
 
 namespace etcd {
 namespace {
@@ -220,7 +221,7 @@ class TxnCall : public std::enable_shared_from_this<TxnCall> {
       for (std::size_t i = 0; i < next_ && !ran.asked.has_request_put(); ++i) {
         if (ran_[i].wrote()) written.push_back(ran_[i].written());
       }
-      parts = parts_between_writes(range, std::move(written), result_.revision);
+      parts = kv::parts_between_writes(range, std::move(written), result_.revision);
     }
     std::optional<kv::RangeResult> first;
     if (found != nullptr && parts.size() == 1) first = std::move(*found);

@@ -67,6 +67,7 @@ void Watches::send_away(std::uint64_t id) {
   // Thousands of watches may be away, and each would put a large revision together for itself.
   client::WatchOptions options = watches_.at(id);
   options.any_size = false;
+  options.all_previous = false;  // WatchWriter reads them, within the memory of the port
   away_[id] = backend_.watcher().watch(
       std::move(options),
       [this, id](client::WatchBatch&& batch) { return told_by_another(id, std::move(batch)); },

@@ -1,9 +1,9 @@
 #include "holdfast/client.h"
 
 #include <algorithm>
-#include <iterator>
 
 #include "client/endpoint_metrics.h"
+#include "client/whole_answers.h"
 #include "holdfast/conversion.h"
 #include "holdfast/worker.h"
 
@@ -23,23 +23,23 @@ AnswerPtr<T> ask_read(Worker& worker, kv::Transaction transaction, const ReadOpt
       static_cast<std::uint32_t>(std::min<std::uint64_t>(to_ms(options.max_staleness), UINT32_MAX));
   return worker.ask<T>([transaction = std::move(transaction), consistency, staleness_ms, convert](
                            Inside& inside, const AnswerPtr<T>& answer) mutable {
-    inside.give(answer, inside.client->read(std::move(transaction), consistency, staleness_ms)
-                            .then([convert](client::Outcome&& outcome) {
-                              return convert(std::move(outcome));
-                            }));
+    inside.give(
+        answer,
+        client::read_whole(*inside.client, std::move(transaction), consistency, staleness_ms)
+            .then([convert](client::Outcome&& outcome) { return convert(std::move(outcome)); }));
   });
 }
 
 AnswerPtr<Write> ask_write(Worker& worker, Transaction transaction) {
   return worker.ask<Write>([transaction = to_kv(std::move(transaction))](
                                Inside& inside, const AnswerPtr<Write>& answer) mutable {
-    inside.give(
-        answer,
-        inside.client->write(std::move(transaction)).then([&inside](client::Outcome&& outcome) {
-          Write written = written_result(std::move(outcome));
-          if (written.outcome() == Outcome::kUnknown) inside.has_unknown_writes = true;
-          return written;
-        }));
+    inside.give(answer, client::write_whole(*inside.client, std::move(transaction))
+                            .then([&inside](client::Outcome&& outcome) {
+                              Write written = written_result(std::move(outcome));
+                              if (written.outcome() == Outcome::kUnknown)
+                                inside.has_unknown_writes = true;
+                              return written;
+                            }));
   });
 }
 
@@ -61,7 +61,7 @@ struct RangeAtRevision {
   base::Revision revision;
 };
 
-Result<RangeAtRevision> page_of(client::Outcome&& outcome) {
+Result<RangeAtRevision> range_of(client::Outcome&& outcome) {
   if (!outcome.status.is_ok()) return read_result(std::move(outcome)).error();
   auto& results = outcome.result.results;
   auto* range = results.size() == 1 ? std::get_if<kv::RangeResult>(&results.front()) : nullptr;
@@ -69,37 +69,18 @@ Result<RangeAtRevision> page_of(client::Outcome&& outcome) {
   return RangeAtRevision{std::move(*range), outcome.result.revision};
 }
 
-/// An answer holds about 1 MiB. The rest is read on, as it was at `time`, or else at the revision
-/// of the first answer.
-Result<RangeAtRevision> read_range(Worker& worker, KeyRange keys, ReadOptions options,
+Result<RangeAtRevision> read_range(Worker& worker, KeyRange keys, const ReadOptions& options,
                                    base::HybridTime time = {}) {
-  kv::RangeOperation operation{.range = to_kv(std::move(keys)),
-                               .limit = options.limit,
-                               .keys_only = options.keys_only,
-                               .revision = base::Revision(options.revision),
-                               .time = time};
-  RangeAtRevision all;
-  std::vector<kv::KeyValue>& items = all.range.items;
-  for (bool first = true;; first = false) {
-    kv::Transaction transaction;
-    transaction.then.push_back(operation);
-    auto answer = worker.wait(ask_read(worker, transaction, options, page_of));
-    if (!answer.ok() && !first && options.serializable) {
-      // Another member may not have applied the revision of the first answer yet. The leader has.
-      options.serializable = false;
-      answer = worker.wait(ask_read(worker, transaction, options, page_of));
-    }
-    if (!answer.ok()) return answer;
-    auto [part, revision] = std::move(answer).value();
-    if (first) all.range.count = part.count;
-    if (first) all.revision = operation.revision ? operation.revision : revision;
-    std::ranges::move(part.items, std::back_inserter(items));
-    if (!part.more || part.items.empty() || (options.limit != 0 && items.size() >= options.limit))
-      return all;
-    operation.range.begin = items.back().key + '\0';
-    if (time == base::HybridTime()) operation.revision = all.revision;
-    if (options.limit != 0) operation.limit = options.limit - items.size();
-  }
+  kv::Transaction transaction;
+  transaction.then.push_back(kv::RangeOperation{.range = to_kv(std::move(keys)),
+                                                .limit = options.limit,
+                                                .keys_only = options.keys_only,
+                                                .revision = base::Revision(options.revision),
+                                                .time = time});
+  auto answer = worker.wait(ask_read(worker, std::move(transaction), options, range_of));
+  if (answer.ok() && options.revision != 0)
+    answer.value().revision = base::Revision(options.revision);
+  return answer;
 }
 
 Result<TimedRange> with_times(Result<RangeAtRevision> read) {

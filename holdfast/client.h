@@ -234,7 +234,7 @@ struct Transaction {
 struct OperationResult {
   std::vector<KeyValue> items;  // a get: the keys; a put or del with `previous`: what was there
   std::uint64_t count = 0;      // a get: keys in the range; a del: deleted keys
-  bool more = false;            // a get: some items did not fit; Client::get_range() returns all
+  bool more = false;            // never true after read() or write(), which return all items
 };
 
 struct TransactionResult {
@@ -462,6 +462,8 @@ class Client {
   Written<Revision> update(const std::string& key, const Update& change,
                            const WriteOptions& options = {});
   /// The outcome kApplied means that the transaction ran. `succeeded` says which of its two lists.
+  /// Each get has all its keys. If a write was applied and large results of it are lost, as after a
+  /// lost answer, the outcome is kUnknown, and the message names its revision. Do not repeat it.
   Written<TransactionResult> write(Transaction transaction);
   /// As write(), but does not wait. One thread can have thousands of writes under way like this. A
   /// Client has up to 16,384 calls under way, and refuses more (kUnavailable). If its last copy

@@ -212,7 +212,9 @@ Result<TransactionResult> read_result(client::Outcome&& outcome) {
 
 Written<TransactionResult> written_result(client::Outcome&& outcome) {
   if (outcome.status.is_ok()) return from_kv(std::move(outcome.result));
-  return {error_of(outcome.status), {outcome.session.value, outcome.sequence}};
+  Error error = error_of(outcome.status);
+  if (outcome.lacks_results) error.message = outcome.status.detail();
+  return {std::move(error), {outcome.session.value, outcome.sequence}};
 }
 
 Written<TransactionResult> resolved_result(client::Outcome&& outcome, const WriteId& id) {

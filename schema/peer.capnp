@@ -36,7 +36,7 @@ interface Peer {
   identify @4 () -> (cluster :UInt64, member :UInt64, readsPacked :Bool, callee :PeerProcess,
                      refuses :UInt64, original :Text, quarantined :Bool, exchanges :Bool,
                      generation :UInt64, generationChecksum :UInt64, clusterId :UInt64,
-                     protocol :UInt32);
+                     protocol :UInt32, etcdAddress :Text, etcdChecksum :UInt64);
   # Asked first on a connection. The caller hangs up if it has not reached the member that it
   # wants, and can say why.
   # `protocol` rises with each release that changes what members tell each other. If it is 0, the
@@ -44,7 +44,7 @@ interface Peer {
   # `readsPacked` and `exchanges` are always true. Members of protocol 1 look at them.
   # If `refuses` is the caller's nonce, the caller is a copy of the member at `original`.
   # `generation` is that of the callee's data. It counts only with its checksum (net/peer/identify.h),
-  # which is 0 for an empty directory.
+  # which is 0 for an empty directory. So does `etcdAddress`, which is as in client.capnp's status.
 
   present @5 (cluster :UInt64, from :UInt64, caller :PeerProcess, address :Text, port :UInt16) -> ();
   # Names the calling process, right before `identify`. `address` is as in `introduce`, and `port` is

@@ -43,6 +43,7 @@ net::peer::LinksOptions links_options(const Config& config, std::uint64_t seed) 
   options.self = config.self;
   options.listen = config.listen_peer;
   options.reached_at = config.find(config.self)->peer;
+  options.etcd_address = config.etcd_address();
   options.seed = seed;
   options.silent_ms *= config.time_scale;
   for (const auto& member : config.members) {

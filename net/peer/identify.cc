@@ -30,6 +30,9 @@ Identified read_answer(schema::Peer::IdentifyResults::Reader answer, const Links
     found.original = base::printable(base::excerpt(answer.getOriginal().cStr(), kAddressBytes));
   if (answer.getGenerationChecksum() == generation_checksum(peer, answer.getGeneration()))
     found.generation = answer.getGeneration();
+  if (const std::string_view address = answer.getEtcdAddress().cStr();
+      address.size() <= kAddressBytes && answer.getEtcdChecksum() == address_checksum(address))
+    found.etcd_address = base::printable(address);
   return found;
 }
 
@@ -37,6 +40,10 @@ Identified read_answer(schema::Peer::IdentifyResults::Reader answer, const Links
 
 std::uint64_t generation_checksum(base::MemberId member, std::uint64_t generation) {
   return base::Hasher().add(member.value).add(generation).value() | 1;
+}
+
+std::uint64_t address_checksum(std::string_view address) {
+  return base::Hasher().add(address).value() | 1;
 }
 
 kj::Promise<Identified> identify(schema::Peer::Client& callee, const LinksOptions& own,

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include <kj/async.h>
 
@@ -33,10 +34,12 @@ struct Identified {
   bool is_on_detour = false;  // it answers elsewhere than its stored address leads
   base::ClusterId cluster{};  // zero: it has none, or does not tell
   std::uint32_t protocol = 0;
+  std::optional<std::string> etcd_address{};  // as in LinksOptions; nothing: it does not tell
 };
 
 /// A newer generation stops the caller, so a flipped bit must not make one.
 std::uint64_t generation_checksum(base::MemberId member, std::uint64_t generation);
+std::uint64_t address_checksum(std::string_view address);
 
 /// `is_copy`: this process was refused before. Is rejected if the connection fails.
 kj::Promise<Identified> identify(schema::Peer::Client& callee, const LinksOptions& own,

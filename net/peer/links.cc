@@ -122,6 +122,7 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     if (found == peers_.end()) return {};
     Reach reach = found->second.liveness->reach();
     if (base::boot_ms() < found->second.copy_until_ms) reach.copy_at = found->second.copy_at;
+    reach.etcd_address = found->second.etcd_address;
     return reach;
   }
   const std::string& original() const override { return original_; }
@@ -198,8 +199,9 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     bool sending = false, receiving = false;  // as in raft::BulkLane
     std::uint64_t heard_ms = base::boot_ms();
     raft::CopyFence fence;
-    bool is_too_old = false;  // by its last answer to identify()
-    std::string copy_at;      // as in Reach
+    bool is_too_old = false;                  // by its last answer to identify()
+    std::string copy_at;                      // as in Reach
+    std::optional<std::string> etcd_address;  // likewise
     std::uint64_t copy_until_ms = 0, displaced_until_ms = 0, results_until_ms = 0;
 
     /// Whether it runs on another directory than the one that the configuration binds.
@@ -336,9 +338,11 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
         callbacks_.superseded(PeerAddress(peer->address), *found.generation);
       return "it has a newer generation, from `holdfast recover`";
     }
-    return standing(id, found.process) == Standing::kCopy || is_displaced(id, found.process)
-               ? kCopyAnswers
-               : "";
+    if (standing(id, found.process) == Standing::kCopy || is_displaced(id, found.process))
+      return kCopyAnswers;
+    if (Peer* peer = find(id); peer != nullptr && found.etcd_address)
+      peer->etcd_address = found.etcd_address;
+    return "";
   }
   void dial_ended(base::MemberId id) {
     Peer* peer = find(id);
@@ -465,6 +469,8 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
       if (inflow_->is_refused) results.setRefuses(inflow_->process.nonce);
       results.setExchanges(true);
       results.setProtocol(kProtocol);
+      results.setEtcdAddress(links_.options_.etcd_address);
+      results.setEtcdChecksum(address_checksum(links_.options_.etcd_address));
       results.setClusterId(links_.callbacks_.cluster().value);
       if (const auto generation = links_.callbacks_.generation()) {
         results.setGeneration(*generation);

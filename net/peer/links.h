@@ -41,6 +41,7 @@ struct LinksOptions {
   raft::ProcessId process{};
   Address listen;
   Address reached_at;                          // where the others reach this member
+  std::string etcd_address{};                  // where it serves etcd's API; empty: nowhere
   std::vector<PeerAddress> peers;              // to dial at first; without this member
   std::size_t queue_bytes = 16 << 20;          // bulk, for each peer; what is above it is dropped
   std::size_t liveness_queue_bytes = 1 << 20;  // liveness, likewise
@@ -76,6 +77,8 @@ struct Reach {
   std::string via;
   /// Where a copy of the peer runs that has called in the last seconds; empty: none has.
   std::string copy_at{};
+  /// LinksOptions::etcd_address of the peer, as it has last told it. Nothing: it never has.
+  std::optional<std::string> etcd_address{};
 };
 
 /// Messages that are sent in one turn of the loop leave in one write.

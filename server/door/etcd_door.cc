@@ -93,6 +93,12 @@ std::vector<client::Member> EtcdDoor::members() const {
   return members_of(parts_.shared.board.read()->replica.core.configuration, parts_.shared);
 }
 
+std::optional<std::string> EtcdDoor::etcd_address_of(base::MemberId member) const {
+  const auto status = parts_.shared.board.read();
+  const auto found = status->reach.find(member);
+  return found == status->reach.end() ? std::nullopt : found->second.etcd_address;
+}
+
 bool EtcdDoor::was_removed(base::MemberId member) const {
   return net::Revocations(parts_.shared.board.read()->replica.core.configuration.revoked)
       .has_member(member);

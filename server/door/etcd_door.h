@@ -20,6 +20,7 @@ class EtcdDoor final : private etcd::Host {
   etcd::MemberView view() const override;
   client::MemberStatus status() const override;
   std::vector<client::Member> members() const override;
+  std::optional<std::string> etcd_address_of(base::MemberId member) const override;
   bool was_removed(base::MemberId member) const override;
   std::string removed_member_at(const client::Member& member) const override;
   bool may_check_rights() const override {

@@ -122,7 +122,7 @@ HealthQuery parse_health_query(std::string_view query) {
     query.remove_prefix(std::min(query.size(), part.size() + 1));
     constexpr std::string_view kExclude = "exclude=";
     if (part == "verbose" || part == "verbose=true" || part == "verbose=1") parsed.verbose = true;
-    if (part == "serializable=false") parsed.needs_quorum = true;
+    if (part == "serializable=true") parsed.needs_quorum = false;
     if (part.starts_with(kExclude)) parsed.excluded.emplace_back(part.substr(kExclude.size()));
   }
   return parsed;

@@ -13,7 +13,7 @@ namespace server {
 struct HealthQuery {
   bool verbose = false;               // with rows and events
   std::vector<std::string> excluded;  // kinds of conditions that do not count and are not shown
-  bool needs_quorum = false;          // etcd's serializable=false
+  bool needs_quorum = true;           // false: etcd's serializable=true
 };
 /// Parses a query such as "verbose&exclude=no-quorum&exclude=no-leader". Unknown parts are ignored,
 /// as Kubernetes does.

@@ -182,12 +182,12 @@ TEST_F(VerbsTest, AWatchRunsItsProgramForLongValuesAndEndsBetweenTwoRuns) {
   ASSERT_EQ(nodes_->holdfast({"put", "w/1"}, 30000, std::string(200'000, 'v')).exit_code, 0);
   ASSERT_EQ(nodes_->holdfast({"txn"}, 30000, "\nput w/2 two\nput w/3 three\n").exit_code, 0);
   write("program",
-        "echo $HOLDFAST_WATCH_KEY ${#HOLDFAST_WATCH_VALUE} >>$DIR/ran\n"
+        "echo $HOLDFAST_WATCH_KEY $(wc -c <$HOLDFAST_WATCH_VALUE_FILE) >>$DIR/ran\n"
         "[ $HOLDFAST_WATCH_KEY != w/2 ] || kill $PPID\n");
   Child watch;
-  start(watch, "watch w/ --prefix --rev 1 -- sh $DIR/program");
+  start(watch, "watch w/ --prefix --rev 1 --no-value-variable -- sh $DIR/program");
   EXPECT_EQ(watch.wait(), 128 + SIGTERM) << read_file(output());
-  EXPECT_EQ(read_file(file("ran")), "w/1 0\nw/2 3\n");
+  EXPECT_EQ(read_file(file("ran")), "w/1 200000\nw/2 3\n");
 }
 
 TEST_F(VerbsTest, AWatchDoesNotFloodItsOutputWhileNobodyAnswers) {

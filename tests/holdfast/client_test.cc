@@ -19,6 +19,23 @@ class Keys : public OneMember {};
 static_assert(!std::is_constructible_v<bool, Written<Revision>>);
 static_assert(!std::is_convertible_v<Written<Revision>, bool>);
 
+TEST_F(Keys, OfATransactionAndOfAWatchAreAllThere) {
+  const std::string large(400'000, 'x');
+  for (int i = 0; i < 8; ++i) put("whole/" + std::to_string(i), large);
+  const KeyRange all = KeyRange::prefix("whole/");
+  auto watch = store_.watch(all, {.previous = true}).value();
+  const auto read = store_.read({.then = {Operation::get_range(all), Operation::get("whole/7")}});
+  EXPECT_EQ(read.value().results.at(0).items.size(), 8u);
+  EXPECT_EQ(read.value().results.at(1).items.size(), 1u);
+  const auto taken = store_.write({.then = {Operation::get_range(all), Operation::del_range(all)}});
+  EXPECT_EQ(taken.value().results.at(0).items.size(), 8u);
+  EXPECT_FALSE(taken.value().results.at(0).more);
+  const Changes changes = watch.next().value();
+  ASSERT_EQ(changes.list.size(), 8u);
+  for (const Change& each : changes.list)
+    EXPECT_TRUE(each.previous && each.previous->value == large);
+}
+
 TEST_F(Keys, ArePutReadAndDeleted) {
   const Written<Revision> written = store_.put("a", "1");
   ASSERT_EQ(written.outcome(), Outcome::kApplied) << written.error().message;

@@ -87,6 +87,17 @@ class Outcomes : public testing::Test {
   Client patient_{Options{.endpoints = {leader_.address()}, .timeout = std::chrono::seconds(60)}};
 };
 
+TEST_F(Outcomes, AWriteWithoutTheResultsThatItAskedForInvitesNoRetry) {
+  leader_.behave(Submit::kApplyOnly);
+  Operation put = Operation::put("a", "2");
+  EXPECT_EQ(patient_.write({.then = {put}}).outcome(), Outcome::kApplied);
+  put.previous = true;
+  const auto lost = patient_.write({.then = {put}});
+  ASSERT_EQ(lost.outcome(), Outcome::kUnknown);
+  EXPECT_TRUE(lost.error().message.starts_with("the write was applied at revision"))
+      << lost.error().message;
+}
+
 TEST_F(Outcomes, AWriteIsUnknownIfTheLeaderIsLostBeforeItsAnswer) {
   leader_.behave(Submit::kApplyAndDrop);
   const auto lost = store_->put("b", "2");
