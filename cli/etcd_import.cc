@@ -58,7 +58,7 @@ class Import {
         if (base::Status fits = leases_.plan_move(wanted.key, held_by, wanted.lease); !fits.is_ok())
           return fits;
       }
-      return base::Status();
+      return check_doubts();
     });
     if (!status.is_ok()) return status;
     if (too_large.count > 0) {
@@ -66,15 +66,6 @@ class Import {
               "Holdfast takes keys of up to 4 KiB and values of up to 1.5 MiB, "
               "and so cannot take " +
                   too_large.to_string() + "; choose a --prefix without such keys"};
-    }
-    if (has_kubernetes_ && !options_.revisions_go_back &&
-        counts_.holdfast_revision < from_.newest_revision()) {
-      return {Code::kInvalidArgument,
-              "the keys below /registry/ are those of Kubernetes, which stops working if the "
-              "revision goes back: " +
-                  from_.name() + " is at " + std::to_string(from_.newest_revision()) +
-                  ", and Holdfast at " + std::to_string(counts_.holdfast_revision) + ". First " +
-                  kHowToRaiseRevisions + ", or add --revisions-go-back"};
     }
     if (different.count == 0 || options_.overwrite) return {};
     return {Code::kInvalidArgument, "Holdfast has another value or lease than " + from_.name() +
@@ -107,6 +98,27 @@ class Import {
 
  private:
   static constexpr kv::Limits kLimits{};
+
+  /// Names all doubts at once, so that --force overrides none that the user has not seen.
+  base::Status check_doubts() const {
+    if (options_.force || tally_.in_source == 0) return {};
+    std::string all;
+    for (const std::string& doubt : options_.doubts) all += doubt + ". ";
+    if ((options_.moves_clients || has_kubernetes_) && !options_.revisions_go_back &&
+        counts_.holdfast_revision < from_.newest_revision()) {
+      all += "The revision would go back from " + std::to_string(from_.newest_revision()) + " to " +
+             std::to_string(counts_.holdfast_revision) +
+             (has_kubernetes_ ? ". The keys below /registry/ are those of Kubernetes, which stops "
+                                "working then"
+                              : ", so a watch that moves here would miss changes") +
+             ": first save a snapshot of Holdfast and restore it, which raises its revision "
+             "(docs/from-etcd.md). ";
+    }
+    if (all.empty()) return {};
+    return {Code::kInvalidArgument,
+            all + "To import all the same, add " +
+                (options_.doubts.empty() ? "--revisions-go-back" : "--force")};
+  }
 
   static base::Status changed_meanwhile(const std::string& what) {
     return {Code::kInvalidArgument,

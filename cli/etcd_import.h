@@ -12,7 +12,9 @@
 
 #include <cstdint>
 #include <functional>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "cli/blocking_client.h"
 #include "cli/import_source.h"
@@ -22,9 +24,13 @@ namespace client::ctl {
 struct ImportOptions {
   bool overwrite = false;          // replace keys that are different in Holdfast
   bool with_leases = false;        // also copy keys that have a lease, and their leases
-  bool revisions_go_back = false;  // copy the keys of Kubernetes even then
+  bool revisions_go_back = false;  // copy even then
   /// Called after each page, with the keys that this step has done.
   std::function<void(std::string_view step, std::uint64_t done, std::uint64_t all)> progress;
+  bool force = false;          // copy in spite of all doubts
+  bool moves_clients = false;  // so they must not see a revision go back, whatever their keys
+  /// What may be lost or shown to others, each with what to do about it.
+  std::vector<std::string> doubts{};
 };
 
 /// Numbers of keys, except for the last three.
@@ -37,9 +43,6 @@ struct ImportCounts {
   std::uint64_t leases = 0;
   std::uint64_t holdfast_revision = 0;  // at the last read
 };
-
-inline constexpr char kHowToRaiseRevisions[] =
-    "save a snapshot of Holdfast and restore it, which raises its revision (docs/from-etcd.md)";
 
 /// If this succeeds, Holdfast had each key of the source with the same value and lease during the
 /// check, except for those that are left out. After an error `counts` says what was written before.

@@ -52,8 +52,13 @@ class ImportVerb : public Verb {
     app.add_flag("--with-leases", options_.with_leases,
                  "also copy keys that have a lease; the lease keeps its id and time to live");
     app.add_flag("--revisions-go-back", options_.revisions_go_back,
-                 "copy the keys of Kubernetes although Holdfast's revision is below theirs");
+                 "copy although Holdfast's revision is below that of etcd, or of Kubernetes' keys");
+    app.add_flag("--force", options_.force,
+                 "copy in spite of each doubt that the import would refuse, also that one");
   }
+
+  void doubt(std::string text) { options_.doubts.push_back(std::move(text)); }
+  void expect_moving_clients() { options_.moves_clients = true; }
 
   base::Status copy(ImportSource& from, BlockingClient& to, Format format) {
     options_.progress = [this, format](std::string_view step, auto done, auto all) {
@@ -63,14 +68,6 @@ class ImportVerb : public Verb {
   }
 
   int succeeded(const ImportSource& from, const Origin& origin, Format format) const {
-    if (counts_.holdfast_revision != 0 && counts_.holdfast_revision < from.newest_revision()) {
-      note("import: warning: the revision goes back from " +
-           std::to_string(from.newest_revision()) + " to " +
-           std::to_string(counts_.holdfast_revision) +
-           ", so a watch that moves here misses changes. If clients move with their keys, restart "
-           "each, or " +
-           kHowToRaiseRevisions);
-    }
     return print(stdout, format == Format::kJson ? json(from, origin) : words(from.name(), origin),
                  kExitOk);
   }
@@ -98,7 +95,8 @@ class ImportVerb : public Verb {
   const std::string& prefix() const { return prefix_; }
   bool overwrites() const { return options_.overwrite; }
   bool has_flags_for_copying() const {
-    return options_.overwrite || options_.with_leases || options_.revisions_go_back;
+    return options_.overwrite || options_.with_leases || options_.revisions_go_back ||
+           options_.force;
   }
 
   /// A line when a step begins, and then one a second.
@@ -161,7 +159,8 @@ It changes nothing in etcd, and deletes nothing in Holdfast. --timeout also boun
 etcd. docs/from-etcd.md has all steps.
 
 1. It compares. If a key has another value in Holdfast, it writes nothing without --overwrite.
-   It also writes nothing if a key is longer than 4 KiB, or a value than 1.5 MiB.
+   It also writes nothing if a key is longer than 4 KiB, or a value than 1.5 MiB. Nor does it
+   if the revision would go back, or if only etcd has authentication on: it then names a flag.
 2. It writes the missing keys in many transactions, so readers can see a part of the import.
 3. It reads both stores again, and compares each key, value and lease. Only then is the exit
    code 0.
@@ -206,8 +205,8 @@ class ImportEtcdVerb final : public ImportVerb {
   base::Status prepare(const Global& global) override {
     if (verify_at_ != 0 && has_flags_for_copying())
       return bad(
-          "--verify-at copies nothing: leave out --overwrite, --with-leases and "
-          "--revisions-go-back");
+          "--verify-at copies nothing: leave out --overwrite, --with-leases, "
+          "--revisions-go-back and --force");
     const bool https = base::lower_case(base::trimmed(address_)).starts_with("https://");
     if (address_.find(',') != std::string::npos) return bad("ETCD: name only one member of etcd");
     const base::Result<net::Address> address = net::parse_typed_address(address_, true);
@@ -236,13 +235,26 @@ class ImportEtcdVerb final : public ImportVerb {
       return result ? verified(result.value(), etcd, global.format)
                     : fail("import", result.status(), global.format);
     }
+    expect_moving_clients();
     const auto source = etcd_source(etcd, range_of_prefix(prefix()));
-    const base::Status status = copy(*source, *client.value(), global.format);
+    base::Status status = etcd.checks_rights() ? check_protection(*client.value()) : base::Status();
+    if (status.is_ok()) status = copy(*source, *client.value(), global.format);
     return status.is_ok() ? succeeded(*source, origin_of(etcd), global.format)
                           : failed(status, global.format);
   }
 
  private:
+  base::Status check_protection(BlockingClient& holdfast) {
+    const Outcome outcome = read_users(holdfast.reader(Consistency::kLinearizable),
+                                       {.listed = kv::UsersOperation::Listed::kNothing});
+    const auto* users = only<kv::UsersResult>(outcome);
+    if (!outcome.status.is_ok() || (users != nullptr && users->enabled)) return outcome.status;
+    doubt(
+        "Only etcd has authentication on, so every client of Holdfast could read and write these "
+        "keys: first make its users, and run `holdfast auth enable` (docs/security.md)");
+    return {};
+  }
+
   base::Result<Verified> verify(etcd::source::Reader& etcd, BlockingClient& holdfast,
                                 Format format) {
     etcd.read_at(static_cast<std::int64_t>(etcd_revision_));
@@ -315,21 +327,18 @@ class ImportFileVerb final : public ImportVerb {
     }
     const schema::DumpSummary& summary = dump.summary();
     if (summary.keys_with_flags > 0)
-      note("import: warning: the flags of " + so_many(summary.keys_with_flags, "key") +
-           " are not copied");
+      doubt("The flags of " + so_many(summary.keys_with_flags, "key") +
+            " would be lost, since a key of Holdfast has none");
     if (summary.may_be_encoded)
-      note(
-          "import: warning: all keys and values look like base64, and are taken as text; if they "
-          "are encoded, name the fields key_base64 and value_base64");
+      doubt(
+          "All keys and values look like base64, and would be stored as that text: if they are "
+          "encoded, name the fields key_base64 and value_base64");
     if (summary.may_be_keys_only) {
-      const std::string doubt =
-          "all values of the listing are empty; was it made with --keys-only?";
       if (overwrites())
-        return failed(
-            bad(doubt +
-                " If not, delete the keys that it is to replace, and leave out --overwrite"),
-            global.format);
-      note("import: warning: " + doubt);
+        return failed(bad("all values of the listing are empty; was it made with --keys-only? If "
+                          "not, delete the keys that it is to replace, and leave out --overwrite"),
+                      global.format);
+      doubt("All values of the listing are empty: if it was made with --keys-only, make it anew");
     }
     auto client = BlockingClient::open(global);
     if (!client) return fail("import", client.status(), global.format);

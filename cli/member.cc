@@ -151,6 +151,9 @@ class MemberVerb final : public Verb {
       app.add_flag("--force", change_.force,
                    std::string("even if the members that work are no majority afterwards") +
                        (kind == Kind::kReplace ? ", or it was replaced already" : ""));
+    if (kind == Kind::kReplace)
+      app.add_flag("--even-if-healthy", bars_healthy_,
+                   "also if it is a voter that works; --force includes this");
   }
 
   int run(const Global& global) override {
@@ -207,6 +210,13 @@ class MemberVerb final : public Verb {
     const Member& before = *find_member(listed.members, change_.name);
     const bool was_healthy =
         is_healthy_voter(client.loop(), global.client, before, listed.header.member);
+    if (was_healthy && !bars_healthy_ && !change_.force) {
+      listed.status = {base::Code::kInvalidArgument,
+                       before.name +
+                           " is a healthy voter, and its data directory would be barred for good. "
+                           "Check the name. To replace it all the same, add --even-if-healthy"};
+      return listed;
+    }
     Outcome outcome = client.members(change_);
     if (const Member* after = find_member(outcome.members, change_.name))
       remark_ = remark_on_replace(before, *after, was_healthy);
@@ -215,6 +225,7 @@ class MemberVerb final : public Verb {
 
   std::string remark_;
   MemberChange change_;
+  bool bars_healthy_ = false;
   bool waits_ = false;  // return only once the new member votes
 };
 

@@ -121,7 +121,7 @@ bool is_outside_cluster(const Result<MemberStatus>& status) {
 }
 
 /// After a restore, the abandoned cluster may answer among the endpoints. Returns the endpoints of
-/// the one to save: that with a leader, or else that with the most. It names the others.
+/// the one to save. That must answer at most of the endpoints, and no other may have a leader.
 Result<std::vector<std::string>> endpoints_of_one_cluster(std::vector<std::string> endpoints,
                                                           const Answers& statuses) {
   struct Cluster {
@@ -137,21 +137,20 @@ Result<std::vector<std::string>> endpoints_of_one_cluster(std::vector<std::strin
     cluster.endpoints += (cluster.size++ == 0 ? "" : ",") + endpoint;
   }
   if (clusters.size() < 2) return endpoints;
-  const auto chosen = std::ranges::max_element(clusters, {}, [](const auto& each) {
-    return std::pair(each.second.has_leader, each.second.size);
-  });
+  const auto chosen =
+      std::ranges::max_element(clusters, {}, [](const auto& each) { return each.second.size; });
   const auto name = [](const auto& each) {
-    return "cluster " + base::to_hex(each.first.value) + " at " + each.second.endpoints;
+    return "cluster " + base::to_hex(each.first.value) + " at " + each.second.endpoints +
+           (each.second.has_leader ? "" : ", without a leader");
   };
   for (const auto& other : clusters) {
     if (other.first == chosen->first) continue;
-    if (other.second.has_leader) {
+    if (other.second.has_leader || 2 * chosen->second.size <= statuses.size()) {
       return Status(Code::kWrongCluster,
-                    "two clusters have a leader: " + name(*chosen) + ", and " + name(other) +
+                    "two clusters answer: " + name(*chosen) + ", and " + name(other) +
                         ". Nothing was saved. Give --endpoints with the addresses of one of them");
     }
-    note("snapshot save: warning: " + name(other) + " also answers, without a leader. This saves " +
-         name(*chosen));
+    note("snapshot save: warning: " + name(other) + ", also answers. This saves " + name(*chosen));
   }
   std::erase_if(endpoints, [&](const std::string& endpoint) {
     const auto& status = statuses.at(endpoint);

@@ -85,8 +85,8 @@ The plan names it, and a finished undo removes it. If something goes wrong:
 - It fails or gets ctrl-C after its first write, or after a compaction: the file stays, with
   the remaining values. After SIGKILL it has all values. If --to is compacted, run the `import
   file` that it prints. That overwrites newer writes, and deletes no key.
-- The file would take over half of the free space: it warns, and goes on without one. A
-  compaction then stops it for good, so save a snapshot first.
+- The file would take over half of the free space: it is refused. With --force it goes on
+  without one. A compaction then stops it for good, so save a snapshot first.
 - You may not read and write the whole prefix: it is refused before the first write. A dry run
   needs only the permission to read.
 - There is no terminal: give --yes, or pipe in y. Any other answer, or none within 15 s,
@@ -113,6 +113,7 @@ class UndoVerb final : public Verb {
     app.add_flag("--delete-newer", plan_.delete_newer, "also delete keys that --to did not have");
     app.add_flag("--dry-run", dry_run_, "only show the plan");
     app.add_flag("--list", list_, "print each key that differs before the plan");
+    app.add_flag("--force", is_forced_, "go on even if the old values cannot be saved in $TMPDIR");
     app.add_flag("-y,--yes", yes_, "do not ask");
     app.footer(kUndoNotes);
   }
@@ -172,6 +173,7 @@ class UndoVerb final : public Verb {
       warning_ = saved.detail() +
                  ". A compaction during the undo would destroy them: set TMPDIR to a folder with "
                  "room, or save a snapshot first";
+      if (!is_forced_) return failed(bad(warning_ + " and add --force"));
     }
     saved_in_ = file.path();
     // Without the plan nobody could resume.
@@ -340,7 +342,8 @@ class UndoVerb final : public Verb {
 
   std::string resume_command() const {
     return undo_command(prefix_, plan_.to, plan_.from) +
-           (plan_.delete_newer ? " --delete-newer" : "") + " --yes" + global_words_;
+           (plan_.delete_newer ? " --delete-newer" : "") + (is_forced_ ? " --force" : "") +
+           " --yes" + global_words_;
   }
 
   std::string words_of_plan() const {
@@ -434,7 +437,8 @@ class UndoVerb final : public Verb {
   std::string prefix_, to_, global_words_;
   std::uint64_t from_ = 0;                // 0: the newest revision
   std::optional<std::uint64_t> time_ms_;  // if --to is a time, or may be one
-  bool means_all_ = false, dry_run_ = false, list_ = false, yes_ = false, json_ = false;
+  bool means_all_ = false, is_forced_ = false, dry_run_ = false, list_ = false, yes_ = false,
+       json_ = false;
   bool resumable_ = false;  // the plan is printed
   bool began_ = false;      // to write
   bool was_full_ = false;

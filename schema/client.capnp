@@ -294,6 +294,7 @@ struct Member $Cxx.name("MemberMessage") {
   voter @5 :Bool;          # false: a learner, or a member that is just leaving
   outgoing @6 :Bool;       # a voter of the old members, while a change is under way
   promote @7 :Bool;        # a learner that becomes a voter once it has caught up
+  replaced @8 :Bool;       # its data directory has taken the place of another one
 }
 struct Read {
   transaction @0 :Model.Transaction;  # must hold no operation that writes

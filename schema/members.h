@@ -48,6 +48,7 @@ struct Member {
   bool voter = false;
   bool outgoing = false;  // votes until the membership change that removes it is done
   bool promote = false;   // a learner that becomes a voter once it has caught up
+  bool replaced = false;  // its data directory has taken the place of another one
 };
 
 /// A change of the membership, or only a question about it.

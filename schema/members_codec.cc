@@ -260,7 +260,8 @@ std::vector<Member> read(capnp::List<MemberMessage>::Reader from) {
                   .client_address = text(member.getClientAddress()),
                   .voter = member.getVoter(),
                   .outgoing = member.getOutgoing(),
-                  .promote = member.getPromote()});
+                  .promote = member.getPromote(),
+                  .replaced = member.getReplaced()});
   }
   return to;
 }
@@ -276,6 +277,7 @@ void write(const std::vector<Member>& from, capnp::List<MemberMessage>::Builder 
     to[i].setVoter(member.voter);
     to[i].setOutgoing(member.outgoing);
     to[i].setPromote(member.promote);
+    to[i].setReplaced(member.replaced);
   }
 }
 

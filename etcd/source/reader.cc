@@ -128,6 +128,14 @@ base::Result<std::uint64_t> Reader::granted_ttl_ms(base::LeaseId lease) {
   return std::min(seconds, kv::Limits().lease_ttl_max_ms / 1000) * 1000;
 }
 
+bool Reader::checks_rights() {
+  if (!login_.user.empty()) return true;  // otherwise the login fails
+  if (endpoint_.cert_file.empty()) return false;
+  // The certificate may name a user. Unlike AuthStatus, a login needs no role, and every etcd has
+  // it.
+  return log_in().code() != Code::kInvalidArgument;
+}
+
 base::Status Reader::call(const char* path, const Message& request, Message& response,
                           const std::function<void()>& ask_for_less) {
   for (int attempt = 1;; ++attempt) {

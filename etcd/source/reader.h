@@ -40,6 +40,9 @@ class Reader {
   /// The time to live with which the lease was granted; 0 if the lease has ended.
   base::Result<std::uint64_t> granted_ttl_ms(base::LeaseId lease);
 
+  /// Whether etcd has authentication on, if it lets this reader read. Also true if it does not say.
+  bool checks_rights();
+
   /// Decides the revision before the first read does. 0: the newest.
   void read_at(std::int64_t revision) { revision_ = revision; }
   /// The revision that is read.

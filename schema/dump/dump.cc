@@ -142,6 +142,7 @@ class DumpLoader {
       return malformed("this export has a newer format: import it with the version that wrote it");
     summary_.revision = std::max(summary_.revision, revision_in(object));
     export_line_ = line;
+    summary_.is_export = true;
     exported_ = 0;
     return {};
   }

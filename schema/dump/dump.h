@@ -22,6 +22,7 @@ struct DumpSummary {
   std::map<base::LeaseId, std::uint64_t> ttl_ms{};  // 0: that lease had ended
   std::uint64_t line_without_ttl = 0;               // the first with a lease but no TTL; 0: none
   std::uint64_t keys_with_flags = 0;                // of Consul, which Holdfast cannot keep
+  bool is_export = false;                           // it has the first line of `holdfast export`
   bool may_be_keys_only = false;                    // a listing of etcd has no value at all
   bool may_be_encoded = false;  // all keys and values were given as text, and look like base64
 };

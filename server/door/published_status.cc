@@ -23,7 +23,8 @@ schema::Member member_of(const raft::Member& member, const raft::Configuration& 
           .client_address = told ? member.client_address : flags->client_address,
           .voter = among(configuration.voters),
           .outgoing = among(configuration.outgoing),
-          .promote = member.promote};
+          .promote = member.promote,
+          .replaced = member.replaced && member.incarnation};
 }
 
 }  // namespace

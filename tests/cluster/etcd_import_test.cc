@@ -49,7 +49,12 @@ class EtcdImport : public testing::Test {
       in_etcd({"txn"}, puts + "\n\n");
     }
   }
+  /// A new member is behind every etcd that was written to.
   Ended import(Words flags = {}, const std::string& input = "") {
+    flags.emplace_back("--revisions-go-back");
+    return import_plainly(std::move(flags), input);
+  }
+  Ended import_plainly(Words flags = {}, const std::string& input = "") {
     flags.insert(flags.begin(), {"import", "etcd", address_});
     return nodes_.holdfast(flags, kPatienceMs, input);
   }
@@ -121,19 +126,17 @@ TEST_F(EtcdImport, TakesOnlyThePrefixAndReplacesOnlyIfAsked) {
 TEST_F(EtcdImport, TakesNoRevisionBackInSilence) {
   start_etcd();
   for (const char* key : {"a", "a", "a", "/registry/pods/p"}) in_etcd({"put", key, "v"});
-  const Ended refused = import();
-  EXPECT_EQ(refused.exit_code, 1);
-  EXPECT_TRUE(has(refused.err, "etcd is at 5, and Holdfast at 1")) << refused.err;
-  EXPECT_EQ(in_holdfast(kAll), "");
-  for (const Words& flags : {Words{"--prefix", "a"}, Words{"--revisions-go-back"}}) {
-    const Ended warned = import(flags);
-    EXPECT_EQ(warned.exit_code, 0) << warned.err;
-    EXPECT_TRUE(has(warned.err, "the revision goes back from 5")) << warned.err;
+  for (const Words& flags : {Words{}, Words{"--prefix", "a"}}) {
+    const Ended refused = import_plainly(flags);
+    EXPECT_NE(refused.exit_code, 0);
+    EXPECT_TRUE(has(refused.err, "would go back from 5 to 1")) << refused.err;
+    EXPECT_TRUE(has(refused.err, "--revisions-go-back")) << refused.err;
   }
-  for (const char* key : {"b", "c"}) in_holdfast({"put", key, "v"});
-  const Ended level = import();
+  EXPECT_EQ(in_holdfast(kAll), "");
+  EXPECT_EQ(import().exit_code, 0);
+  for (const char* key : {"b", "c", "d"}) in_holdfast({"put", key, "v"});
+  const Ended level = import_plainly();
   EXPECT_EQ(level.exit_code, 0) << level.err;
-  EXPECT_FALSE(has(level.err, "goes back")) << level.err;
 }
 
 TEST_F(EtcdImport, IsTheAdviceForASnapshotOfEtcd) {
@@ -294,7 +297,10 @@ TEST_F(EtcdImport, LogsInAsAUserOfEtcd) {
   EXPECT_EQ(import({"--etcd-user", "root:secret"}).exit_code, 2);
   const Words as_root = {"--etcd-user", "root", "--etcd-password-file", "-"};
   EXPECT_TRUE(has(import(as_root, "wrong\n").err, "check --etcd-user and its password"));
-  EXPECT_EQ(import(as_root, "secret\n").exit_code, 0);
+  EXPECT_TRUE(has(import(as_root, "secret\n").err, "--force")) << "Holdfast is open to all";
+  Words forced = as_root;
+  forced.emplace_back("--force");
+  EXPECT_EQ(import(forced, "secret\n").exit_code, 0);
   EXPECT_EQ(in_holdfast({"get", "k"}), "k\nv\n");
 }
 

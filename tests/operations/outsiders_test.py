@@ -70,7 +70,7 @@ class Outsiders(Operated):
         self.assertEqual(self.at("n1", "put", "k", "v").returncode, 0)
         refused = self.run_holdfast("snapshot", "save", "backup")
         self.assertEqual(refused.returncode, 1)
-        self.assertRegex(refused.stderr, "two clusters have a leader.*--endpoints")
+        self.assertRegex(refused.stderr, "two clusters answer.*--endpoints")
         self.assertEqual(list(self.folder.glob("backup*")), [])
 
     def test_in_an_outage_new_clients_fail_and_use_no_stranger(self):

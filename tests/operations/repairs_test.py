@@ -104,7 +104,9 @@ class Replace(Repair, Operated):
             self.expect_repaired()
             if loses:
                 self.start_empty("n3")
-        for name, *flags in (("n3", "--force"), ("n2",)):
+        refused = self.run_holdfast("member", "replace", "n2")
+        self.assertEqual((refused.returncode, "add --even-if-healthy" in refused.stderr), (1, True), refused.stderr)
+        for name, *flags in (("n3", "--force"), ("n2", "--even-if-healthy")):
             self.assertIn("was a healthy voter", self.run_holdfast("member", "replace", name, *flags).stderr)
             self.says("status", f"{name}: no-member.* barred.* with an empty directory")
             self.start_empty(name)

@@ -24,7 +24,7 @@ class Undo(Operated):
         self.write(OLD)
         self.to = self.revision()
         self.write(dict.fromkeys([*OLD, "a/new"], "wrong"))
-        self.do("holdfast", "del", "a/0", "a/1")
+        self.do("holdfast", "del", "a/0", "a/1", "--range")
 
     def write(self, pairs):
         (self.folder / "keys").write_text("".join(json.dumps({"key": k, "value": v}) + "\n" for k, v in pairs.items()))
@@ -131,11 +131,15 @@ class Undo(Operated):
             self.do("sh", "-c", re.search("holdfast undo .*", terminal.seen)[0] + " --yes")
             self.assertEqual(self.do("holdfast", "get", "--prefix", ""), before)
 
-    def test_without_room_it_warns_and_works(self):
+    def test_without_room_it_needs_force(self):
         for lack in ("export TMPDIR=missing", "ulimit -f 8"):
-            done = self.run_program("sh", "-c", f"{lack}; holdfast undo --prefix a/ --to {self.to} --delete-newer -y")
-            self.assertEqual(done.returncode, 0, done.stderr)
-            self.assertIn("warning: the old values cannot be saved", done.stderr)
+            undo = f"{lack}; holdfast undo --prefix a/ --to {self.to} --delete-newer -y"
+            before = self.do("holdfast", "get", "a/", "--prefix")
+            refused = self.run_program("sh", "-c", undo)
+            self.assertEqual(refused.returncode, 2, refused.stderr)
+            self.assertRegex(refused.stderr, "the old values cannot be saved.*--force")
+            self.assertEqual(self.do("holdfast", "get", "a/", "--prefix"), before)
+            self.do("sh", "-c", f"{undo} --force")
             self.expect_state(OLD)
             self.assertEqual(self.files(), [])
             self.do("holdfast", "del", "--prefix", "a/")
