@@ -62,6 +62,7 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
     peer_.user = user_of(*socket_);
     peer_.origin.address = socket_->remote_address();
     peer_.origin.uncertified = socket_->is_uncertified();
+    peer_.origin.is_other_account = socket_->is_of_other_account();
     peer_.origin.certificate = socket_->shown_certificate();
     peer_.origin.unexposed = socket_.get();
     open_session();

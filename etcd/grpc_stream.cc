@@ -74,7 +74,9 @@ void GrpcStream::begin_call() {
   watches_ = head_.url == kWatchPath;
   method_ = find_method(peer_.state.methods, &Method::grpc_path, head_.url);
   if (method_ != nullptr) peer_.state.begins(*method_, peer_.origin);
-  if (peer_.memory.is_full()) {
+  if (peer_.origin.is_other_account) {
+    finish(other_account());
+  } else if (peer_.memory.is_full()) {
     finish(overloaded());
   } else if (method_ == nullptr) {
     finish(

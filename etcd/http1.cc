@@ -136,6 +136,7 @@ class Http1Connection final : public kj::HttpService {
         origin_{.memory = state.memory,
                 .address = socket_->remote_address(),
                 .uncertified = socket_->is_uncertified(),
+                .is_other_account = socket_->is_of_other_account(),
                 .certificate = socket_->shown_certificate(),
                 .unexposed = socket_.get()},
         server_(state.timer, table_, *this, {.pipelineTimeout = kIdleTimeout}) {}

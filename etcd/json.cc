@@ -243,6 +243,7 @@ kj::Promise<void> send_page(HttpResponse& response, Page page) {
 
 kj::Promise<void> answer_http(PortState& state, const RequestHead& head, const std::string& body,
                               Origin& origin, HttpResponse& response) {
+  if (origin.is_other_account) return fail(response, other_account());
   if (head.method == "GET" || head.method == "HEAD" || head.method == "OPTIONS")
     return answer_with_page(state, head, response);
   // A page of any site can send a form here, and a form can hold JSON. Browsers then name the site

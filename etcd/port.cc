@@ -102,7 +102,8 @@ class Port::Impl final : private kj::TaskSet::ErrorHandler {
     for (const net::Address& address : options_.listen) {
       auto listener = net::Listener::listen(
           loop_, address, options_.max_connections,
-          [this](std::shared_ptr<net::Socket> socket) { connections_.add(serve(socket)); });
+          [this](std::shared_ptr<net::Socket> socket) { connections_.add(serve(socket)); },
+          net::Admits::kCertified, net::OtherAccounts::kMarked);
       if (!listener) return listener.status();
       listeners_.push_back(std::move(listener).value());
     }

@@ -15,6 +15,7 @@
 #include "etcd/host.h"
 #include "etcd/method.h"
 #include "etcd/slots.h"
+#include "net/accounts.h"
 
 namespace net {
 class Socket;
@@ -76,13 +77,18 @@ struct Origin {
 
   const Memory& memory;
   std::string address{};
-  bool uncertified = false;  // as in Login
+  bool uncertified = false;       // as in Login
+  bool is_other_account = false;  // so all its calls get other_account()
   net::ShownCertificate certificate{};
   Slots large_answers{kLargeAnswers};
   std::shared_ptr<void> connection{};  // see Host::connect()
   std::shared_ptr<Backend> backend{};  // of its last call
   net::Socket* unexposed = nullptr;    // its socket, until PortState::begins has exposed it
 };
+
+inline GrpcStatus other_account() {
+  return {kPermissionDenied, "holdfast: " + std::string(net::kOtherAccount)};
+}
 
 struct PortState {
   static constexpr std::size_t kHeldBytes = 512 << 20;

@@ -51,6 +51,10 @@ struct ListenerCounters {
   }
 };
 
+/// What a listener does with an account that the process does not serve (net/accounts.h). With
+/// kMarked, the caller must refuse each socket that is_of_other_account(), in its own protocol.
+enum class OtherAccounts : std::uint8_t { kRefused, kMarked };
+
 /// Accepts connections until it is destroyed. `on_connection` must not destroy it. Errors of single
 /// connections are only counted. If there are `max_connections` already, a new one takes the place
 /// of the one that was silent for longest. So idle connections lock nobody out. If the loop has
@@ -62,7 +66,7 @@ class Listener {
   static base::Result<std::unique_ptr<Listener>> listen(
       Loop& loop, const Address& address, std::uint32_t max_connections,
       std::function<void(std::shared_ptr<Socket>)> on_connection,
-      Admits admits = Admits::kCertified);
+      Admits admits = Admits::kCertified, OtherAccounts others = OtherAccounts::kRefused);
   virtual ~Listener() = default;
   virtual std::uint16_t port() const = 0;
   virtual ListenerCounters counters() const = 0;

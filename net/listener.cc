@@ -3,6 +3,7 @@
 #include <chrono>
 #include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -12,6 +13,8 @@
 
 #include "base/clock.h"
 #include "base/open_files.h"
+#include "net/account_check.h"
+#include "net/accounts.h"
 #include "net/connection.h"
 #include "net/handshake.h"
 #include "net/socket.h"
@@ -23,6 +26,7 @@ using asio::ip::tcp;
 
 constexpr std::uint64_t kSilentUs = 1'000'000;  // a connection that is silent for so long may go
 constexpr std::uint32_t kHandshakeMs = 5'000;
+constexpr std::uint32_t kMostRefused = 32;    // connections that are being told why
 constexpr std::size_t kMostHandshakes = 512;  // at a time
 /// So many connections wait in the kernel until they are accepted. If there is no room for one, its
 /// client hears nothing and tries again only after a second.
@@ -45,7 +49,7 @@ std::uint64_t machine_of(const tcp::socket& socket) {
 /// What the Listener shares with Asio's handlers. It lives until the last of them has run.
 class Acceptor : public std::enable_shared_from_this<Acceptor> {
  public:
-  Acceptor(Loop& loop, std::uint32_t max_connections, Admits admits,
+  Acceptor(Loop& loop, std::uint32_t max_connections, Admits admits, OtherAccounts others,
            std::function<void(std::shared_ptr<Socket>)> on_connection)
       : acceptor(loop.io()),
         loop_(loop),
@@ -53,6 +57,7 @@ class Acceptor : public std::enable_shared_from_this<Acceptor> {
         all_{max_connections, admits == Admits::kAnybody},
         uncertified_{max_connections - max_connections / 4, true},
         admits_(admits),
+        others_(others),
         credentials_(admits == Admits::kPlain ? nullptr : loop.credentials()),
         on_connection_(std::move(on_connection)) {}
 
@@ -74,6 +79,7 @@ class Acceptor : public std::enable_shared_from_this<Acceptor> {
   }
 
   tcp::acceptor acceptor;
+  std::optional<AccountCheck> accounts;  // nothing: the port is for anybody
   ListenerCounters counters;
 
  private:
@@ -98,22 +104,33 @@ class Acceptor : public std::enable_shared_from_this<Acceptor> {
       ++counters.refused;
       return;
     }
-    if (credentials_ == nullptr) return keep(std::make_shared<Socket>(std::move(socket)), machine);
-    greet(std::move(socket), machine);
+    const bool is_served = !accounts || accounts->serves(socket);
+    if (credentials_ != nullptr) return greet(std::move(socket), machine, is_served);
+    keep(std::make_shared<Socket>(std::move(socket)), machine, is_served);
   }
 
-  void greet(tcp::socket socket, std::uint64_t machine) {
+  /// Says why, and closes the connection once the other side has had time to read that.
+  void turn_away(std::shared_ptr<Socket> connection) {
+    const std::string answer = std::string(kOtherAccountHead) + std::string(kOtherAccount) + "\n";
+    connection->write(answer.data(), answer.size());
+    connection->shutdown_send();
+    const auto timer = std::make_shared<asio::steady_timer>(loop_.io(), std::chrono::seconds(1));
+    timer->async_wait([timer, connection = std::move(connection)](const asio::error_code&) {});
+  }
+
+  void greet(tcp::socket socket, std::uint64_t machine, bool is_served) {
     if (unfinished_ >= kMostHandshakes) give_up_one();
     const std::uint64_t number = ++greeted_;
     handshakes_[machine][number] = [] {};
     ++unfinished_;
     auto give_up =
         shake_hands(loop_, std::move(socket), credentials_->for_accepting(admits_), kHandshakeMs,
-                    [self = shared_from_this(), machine,
+                    [self = shared_from_this(), machine, is_served,
                      number](base::Result<std::shared_ptr<Socket>> greeted) {
                       self->forget_handshake(machine, number);
                       if (!self->acceptor.is_open()) return;
-                      if (greeted) return self->keep(std::move(greeted).value(), machine);
+                      if (greeted)
+                        return self->keep(std::move(greeted).value(), machine, is_served);
                       // Load balancers probe a port like this.
                       if (greeted.status().code() == base::Code::kDisconnected) return;
                       ++self->counters.strangers;
@@ -141,7 +158,14 @@ class Acceptor : public std::enable_shared_from_this<Acceptor> {
     give_up();
   }
 
-  void keep(std::shared_ptr<Socket> connection, std::uint64_t machine) {
+  void keep(std::shared_ptr<Socket> connection, std::uint64_t machine, bool is_served) {
+    if (!is_served) {
+      (void)make_room(of_other_accounts_, machine);
+      of_other_accounts_.taken.push_back({connection, machine});
+      connection->mark_as_of_other_account();
+      return others_ == OtherAccounts::kRefused ? turn_away(std::move(connection))
+                                                : on_connection_(std::move(connection));
+    }
     // Not before the handshake: who does not complete it takes nobody's place.
     if (admits_ == Admits::kAnybody) (void)make_room(all_, machine);
     if (admits_ == Admits::kCertified && connection->is_uncertified()) {
@@ -214,7 +238,9 @@ class Acceptor : public std::enable_shared_from_this<Acceptor> {
   asio::steady_timer retry_;
   Places all_;
   Places uncertified_;  // among them; the rest stays free for those with a certificate
+  Places of_other_accounts_{kMostRefused, true};  // beside them
   const Admits admits_;
+  const OtherAccounts others_;
   const std::shared_ptr<Credentials> credentials_;  // null: no TLS
   std::uint64_t greeted_ = 0;                       // how many handshakes have begun
   std::size_t unfinished_ = 0;                      // how many of them are under way
@@ -240,7 +266,8 @@ class TcpListener final : public Listener {
 
 base::Result<std::unique_ptr<Listener>> Listener::listen(
     Loop& loop, const Address& address, std::uint32_t max_connections,
-    std::function<void(std::shared_ptr<Socket>)> on_connection, Admits admits) {
+    std::function<void(std::shared_ptr<Socket>)> on_connection, Admits admits,
+    OtherAccounts others) {
   asio::error_code error;
   tcp::resolver resolver(loop.io());
   const auto found =
@@ -251,7 +278,7 @@ base::Result<std::unique_ptr<Listener>> Listener::listen(
   }
   tcp::endpoint endpoint = found.begin()->endpoint();
   auto acceptor =
-      std::make_shared<Acceptor>(loop, max_connections, admits, std::move(on_connection));
+      std::make_shared<Acceptor>(loop, max_connections, admits, others, std::move(on_connection));
   tcp::acceptor& socket = acceptor->acceptor;
   socket.open(endpoint.protocol(), error);
   // [::] stands for all addresses: those of IPv4, too, and only those on a kernel without IPv6.
@@ -270,6 +297,7 @@ base::Result<std::unique_ptr<Listener>> Listener::listen(
     return base::Status(base::Code::kIo,
                         "cannot listen on " + address.to_string() + ": " + error.message());
   }
+  if (admits != Admits::kAnybody) acceptor->accounts.emplace(socket.local_endpoint(error));
   return std::unique_ptr<Listener>(std::make_unique<TcpListener>(std::move(acceptor)));
 }
 

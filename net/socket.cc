@@ -19,6 +19,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "net/accounts.h"
 
 namespace net {
 namespace {
@@ -224,6 +225,9 @@ void Socket::on_read(std::size_t bytes, bool end) {
   } else if (!decrypt(bytes)) {
     return;
   }
+  if (available() > 0 && !std::exchange(has_plain_bytes_, true) &&
+      std::string_view(data(), available()).starts_with(kOtherAccountHead))
+    return refuse(std::string(kOtherAccount));
   ended_ = end || (tls_ != nullptr && tls_->ended());
   KJ_IF_MAYBE (reader, reader_) {
     if (!(*reader)->isWaiting()) {

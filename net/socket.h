@@ -105,6 +105,9 @@ class Socket : public std::enable_shared_from_this<Socket> {
   const Identity* other() const { return tls_ == nullptr ? nullptr : tls_->other(); }
   /// Whether it uses TLS, and the other side has shown no certificate.
   bool is_uncertified() const { return tls_ != nullptr && tls_->other() == nullptr; }
+  /// See OtherAccounts in net/connection.h.
+  void mark_as_of_other_account() { is_of_other_account_ = true; }
+  bool is_of_other_account() const { return is_of_other_account_; }
   ShownCertificate shown_certificate() const {
     const Identity* shown = other();
     if (shown == nullptr) return {};
@@ -113,8 +116,8 @@ class Socket : public std::enable_shared_from_this<Socket> {
   /// Closes the connection if the certificate of the other side is not accepted any more.
   void check_certificate();
   /// Why the two sides will never talk to each other, although they can connect: one does not
-  /// accept the other's certificate, or only one speaks TLS. Empty if that is not why the socket is
-  /// closed.
+  /// accept the other's certificate, only one speaks TLS, or the other does not serve this
+  /// account. Empty if that is not why the socket is closed.
   const std::string& refusal() const { return refusal_; }
   /// Keeps `token` until the socket is gone.
   void attach(std::shared_ptr<void> token) { tokens_.push_back(std::move(token)); }
@@ -156,7 +159,7 @@ class Socket : public std::enable_shared_from_this<Socket> {
   bool open_ = true;
   std::string close_reason_;
   std::string refusal_;
-  bool has_received_ = false;
+  bool has_received_ = false, has_plain_bytes_ = false, is_of_other_account_ = false;
 
   std::vector<char> read_buffer_;
   std::size_t read_begin_ = 0;

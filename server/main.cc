@@ -23,6 +23,7 @@
 #include "base/open_files.h"
 #include "base/text.h"
 #include "base/variables.h"
+#include "net/accounts.h"
 #include "server/node.h"
 #include "server/offline/offline.h"
 #include "server/process/certificates.h"
@@ -207,6 +208,15 @@ void warn_of_slips(const server::Config& config, server::LogSink& lines) {
   }
 }
 
+/// Only a playground sets this variable.
+void serve_only_owners() {
+  const char* listed = std::getenv(net::kOwnersVariable);
+  std::vector<uid_t> owners;
+  for (const std::string& each : base::split_list(listed == nullptr ? "" : listed))
+    owners.push_back(static_cast<uid_t>(std::strtoul(each.c_str(), nullptr, 10)));
+  net::serve_only_accounts(std::move(owners));
+}
+
 void start(std::vector<std::thread>& threads, server::Node& node) {
   for (auto& role : node.roles()) {
     threads.emplace_back([role = std::move(role)] {
@@ -313,6 +323,7 @@ int run(const server::Config& config, const sigset_t& signals) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  serve_only_owners();
   const auto getenv = [](const char* name) -> const char* { return std::getenv(name); };
   start_allocator_thread();
   base::raise_open_files_limit();

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/time.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -121,6 +122,7 @@ base::Result<ControlSocket> ControlSocket::listen(const std::string& directory) 
   ControlSocket socket_fd(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   constexpr int kBacklog = 16;
   if (socket_fd.fd_ < 0 || bind(socket_fd.fd_, address.get(), Address::kSize) != 0 ||
+      chmod((directory + "/control.sock").c_str(), S_IRUSR | S_IWUSR) != 0 ||
       ::listen(socket_fd.fd_, kBacklog) != 0)
     return base::Status(base::Code::kIo,
                         directory + "/control.sock: " + std::string(std::strerror(errno)));

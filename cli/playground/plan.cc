@@ -140,6 +140,7 @@ base::Result<State> plan(const Wanted& wanted, const std::string& tag,
   state.is_users_folder = is_named || kept.is_users_folder;
   state.keep_data = wanted.keep || is_named || kept.keep_data;
   state.serves_page = wanted.page.value_or(kept.serves_page);
+  state.is_shared = wanted.shared.value_or(kept.is_shared);
   state.server_flags = merged_flags(kept.server_flags, wanted.server_flags);
   constexpr std::uint32_t kSlowMotion = 10;
   if (wanted.slow_motion) {

@@ -18,6 +18,7 @@ struct Wanted {
   bool keep = false;
   bool slow_motion = false;
   std::optional<bool> page;
+  std::optional<bool> shared;
   std::optional<bool> secure;   // with certificates and TLS
   std::uint16_t port_base = 0;  // the first port to use; 0: any free ports
   std::vector<std::string> server_flags;

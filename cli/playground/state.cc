@@ -121,6 +121,7 @@ std::string to_json(const State& state) {
                              {"keep_data", state.keep_data},
                              {"is_users_folder", state.is_users_folder},
                              {"serves_page", state.serves_page},
+                             {"is_shared", state.is_shared},
                              {"certs", state.certs},
                              {"root_token", state.root_token},
                              {"server", state.server},
@@ -145,6 +146,7 @@ base::Result<State> from_json(const std::string& text) {
     json.at("keep_data").get_to(state.keep_data);
     state.is_users_folder = json.value("is_users_folder", state.data != state.directory + "/data");
     state.serves_page = json.value("serves_page", false);
+    state.is_shared = json.value("is_shared", false);
     state.certs = json.value("certs", "");  // older versions did not write these two
     state.root_token = json.value("root_token", "");
     json.at("server").get_to(state.server);
@@ -198,6 +200,7 @@ base::Result<std::optional<Lock>> Lock::take(const std::string& directory) {
   while (true) {
     std::error_code error;
     std::filesystem::create_directories(directory, error);
+    if (!error) std::filesystem::permissions(directory, std::filesystem::perms::owner_all, error);
     if (error) return base::Status(base::Code::kIo, directory + ": " + error.message());
     const int fd = open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (fd < 0) return io_error(path + " cannot be opened");

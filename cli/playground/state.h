@@ -32,6 +32,7 @@ struct State {
   bool keep_data = false;
   bool is_users_folder = false;  // `data` was named by --data, so it is never deleted
   bool serves_page = false;      // from its start
+  bool is_shared = false;        // it serves all accounts of the machine
   std::string certs;             // the folder with the certificates of all; empty: no TLS
   /// With it the playground is the user `root`. So it goes on working after `auth enable`.
   std::string root_token;
@@ -82,8 +83,8 @@ base::Result<std::optional<State>> load_kept(const std::string& data);
 /// The lock of a playground's directory. `up` takes it, and the supervisor inherits it.
 class Lock {
  public:
-  /// Creates the directory and takes its lock. Returns nothing if somebody else holds the lock.
-  /// Errors: kIo.
+  /// Creates the directory, closes it to other accounts, and takes its lock. Returns nothing if
+  /// somebody else holds the lock. Errors: kIo.
   static base::Result<std::optional<Lock>> take(const std::string& directory);
   Lock(Lock&& other) noexcept;
   Lock& operator=(Lock&&) = delete;

@@ -17,6 +17,7 @@
 #include "cli/playground/plan.h"
 #include "cli/playground/playground.h"
 #include "lab/caller.h"
+#include "net/accounts.h"
 
 namespace client::ctl::playground {
 namespace {
@@ -36,6 +37,21 @@ int open_signals() {
 std::uint64_t inode_of(const std::string& path) {
   struct stat file = {};
   return stat(path.c_str(), &file) == 0 ? file.st_ino : 0;
+}
+
+/// Closes what the caller of `up` had open, such as its pipes and locks. Only the lock of the
+/// playground stays, and the members do not inherit it.
+void keep_only(unsigned lock) {
+  constexpr unsigned kFirst = STDERR_FILENO + 1;
+  if (lock > kFirst) syscall(SYS_close_range, kFirst, lock - 1, 0);
+  syscall(SYS_close_range, std::max(lock + 1, kFirst), ~0U, 0);
+  syscall(SYS_close_range, kFirst, ~0U, CLOSE_RANGE_CLOEXEC);
+}
+
+/// Root, this account, and the one that has called it through sudo.
+std::string owners() {
+  const char* caller = std::getenv("SUDO_UID");
+  return "0," + std::to_string(::geteuid()) + (caller == nullptr ? "" : "," + std::string(caller));
 }
 
 /// Writes a line to the supervisor's log, which is its stderr.
@@ -309,9 +325,8 @@ void Supervisor::take_down() {
 }
 
 int run_supervisor(int argc, char** argv) {
-  if (argc != 3) return 2;
-  // This process has inherited the lock. The nodes must not inherit it from here.
-  syscall(SYS_close_range, 3u, ~0u, CLOSE_RANGE_CLOEXEC);
+  if (argc != 4) return 2;
+  keep_only(static_cast<unsigned>(std::strtoul(argv[3], nullptr, 10)));
   auto state = load(argv[2]);
   if (!state.is_ok()) {
     note(state.status().to_string());
@@ -321,6 +336,7 @@ int run_supervisor(int argc, char** argv) {
     note(controls.to_string());
     return 1;
   }
+  ::setenv(net::kOwnersVariable, state->is_shared ? "" : owners().c_str(), 1);
   auto socket = ControlSocket::listen(argv[2]);
   if (!socket.is_ok()) {
     note(socket.status().to_string());

@@ -35,7 +35,10 @@ base::Status remember(const State& state) {
 
 base::Status write_plan(const State& state) {
   std::error_code error;
-  std::filesystem::create_directories(state.data + "/logs", error);
+  // A folder that the user has made keeps its permissions.
+  if (std::filesystem::create_directories(state.data, error))
+    std::filesystem::permissions(state.data, std::filesystem::perms::owner_all, error);
+  if (!error) std::filesystem::create_directories(state.data + "/logs", error);
   if (error) return {base::Code::kIo, state.data + ": " + error.message()};
   // New settings are kept only once the members have started with them.
   const auto before = load_kept(state.data);
@@ -202,6 +205,9 @@ class UpVerb final : public PlaygroundVerb {
     app.add_flag_function(
         "--secure", [this](std::int64_t on) { wanted_.secure = on > 0; },
         "make certificates for all, and use TLS everywhere");
+    app.add_flag_function(
+        "--shared", [this](std::int64_t on) { wanted_.shared = on > 0; },
+        "serve all accounts of this machine, and not only yours and root");
     app.add_option("--port-base", wanted_.port_base, "use ports from here on; default: free ones");
     app.add_flag_function(
         "--page", [this](std::int64_t on) { wanted_.page = on > 0; },
@@ -255,7 +261,8 @@ class UpVerb final : public PlaygroundVerb {
         written = base::write_file(directory + "/kept-in", state.data);
       if (!written.is_ok()) return report(what, written, format);
       lock.value()->inherit();
-      auto started = lab::spawn({{lab::self_path(), kSuperviseVerb, state.directory},
+      auto started = lab::spawn({{lab::self_path(), kSuperviseVerb, state.directory,
+                                  std::to_string(lock.value()->descriptor())},
                                  state.log_path("supervisor"),
                                  !detach_,
                                  detach_});

@@ -49,7 +49,8 @@ class SupervisorTest : public testing::Test {
     auto lock = Lock::take(state_.directory);
     ASSERT_TRUE(lock.is_ok() && lock.value().has_value());
     lock.value()->inherit();
-    auto supervisor = lab::spawn({{lab::self_path(), kSuperviseVerb, state_.directory},
+    auto supervisor = lab::spawn({{lab::self_path(), kSuperviseVerb, state_.directory,
+                                   std::to_string(lock.value()->descriptor())},
                                   root_ + "/supervisor.log",
                                   true,
                                   false});
