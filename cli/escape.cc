@@ -50,6 +50,12 @@ std::string escape_for_output(std::string_view bytes, bool hex) {
   return base::printable(text);
 }
 
+std::string key_for_output(std::string_view key, bool hex) {
+  if (hex) return escape(key);
+  const bool breaks = key.find('\n') != std::string_view::npos && ::isatty(STDOUT_FILENO) != 0;
+  return breaks ? base::printable(key) : std::string(key);
+}
+
 base::Result<std::string> unescape(std::string_view text) {
   std::string bytes;
   for (std::size_t i = 0; i < text.size(); ++i) {

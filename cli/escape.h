@@ -12,6 +12,9 @@ namespace client::ctl {
 std::string escape(std::string_view bytes);
 /// For the standard output: as escape(), but a terminal gets valid UTF-8 as it is, unless `hex`.
 std::string escape_for_output(std::string_view bytes, bool hex);
+/// A key on a line of the standard output. A terminal gets its line breaks as escapes, so that one
+/// key does not look like two. A pipe gets it as it is, unless `hex`.
+std::string key_for_output(std::string_view key, bool hex);
 /// Reverses escape(). It understands \xNN, \\, \n, \r, \t, \0 and \"; every other byte stands for
 /// itself. Errors: kInvalidArgument for an unknown or unfinished escape.
 base::Result<std::string> unescape(std::string_view text);

@@ -6,6 +6,7 @@
 #include "base/duration.h"
 #include "base/text.h"
 #include "cli/bad_argument.h"
+#include "cli/password.h"
 #include "net/connection.h"
 
 namespace client::ctl {
@@ -68,11 +69,11 @@ base::Result<Global> GlobalFlags::convert() const {
   global.format = format == "json" ? Format::kJson : Format::kSimple;
   global.json_is_typed = json_is_typed();
   global.hex = hex_;
-  if (user_.find(':') != std::string::npos)
+  if (may_hold_password(user_, password_file_, "HOLDFAST_PASSWORD"))
     return bad(
         "--user: everybody on this machine can read a password that is an argument: give only "
         "the name; you are asked for the password, or set HOLDFAST_PASSWORD or "
-        "--password-file");
+        "--password-file. With one of these, the name may have a colon");
   global.user = user_;
   global.password_file = password_file_;
   if (base::Status status = convert_cluster(global); !status.is_ok()) return status;

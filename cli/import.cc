@@ -58,6 +58,7 @@ class ImportVerb : public Verb {
   }
 
   void doubt(std::string text) { options_.doubts.push_back(std::move(text)); }
+  void let_revisions_go_back() { options_.revisions_go_back = true; }
   void expect_moving_clients() { options_.moves_clients = true; }
 
   base::Status copy(ImportSource& from, BlockingClient& to, Format format) {
@@ -214,7 +215,7 @@ class ImportEtcdVerb final : public ImportVerb {
     endpoint_.host = address->host;
     endpoint_.port = address->port;
     endpoint_.tls = https || !endpoint_.ca_file.empty() || !endpoint_.cert_file.empty();
-    if (user_.find(':') != std::string::npos) {
+    if (may_hold_password(user_, password_file_, "HOLDFAST_ETCD_PASSWORD")) {
       return bad(
           "--etcd-user takes only a name, since everybody on this machine can read "
           "arguments: pass the password in --etcd-password-file or HOLDFAST_ETCD_PASSWORD");
@@ -326,6 +327,7 @@ class ImportFileVerb final : public ImportVerb {
       return failed({status.code(), name + ": " + status.detail()}, global.format);
     }
     const schema::DumpSummary& summary = dump.summary();
+    if (summary.is_export) let_revisions_go_back();
     if (summary.keys_with_flags > 0)
       doubt("The flags of " + so_many(summary.keys_with_flags, "key") +
             " would be lost, since a key of Holdfast has none");

@@ -77,7 +77,7 @@ class LsVerb final : public Verb {
     const bool is_folder = folder != prefix_;
     if (shows_ttl_) leases_.push_back(is_folder ? base::LeaseId() : item.lease);
     const std::string& name = is_folder ? folder : item.key;
-    const std::string shown = global.hex ? escape(name) : name,
+    const std::string shown = key_for_output(name, global.hex),
                       lease = base::to_hex(item.lease.value);
     if (global.format == Format::kJson) {
       entries_.push_back({{"key", base64(name)}, {"folder", is_folder}});

@@ -43,7 +43,8 @@ void warn_of_wildcards(const std::vector<Member>& members) {
         net::is_wildcard(each.peer_address) ? each.peer_address : each.client_address;
     if (!net::is_wildcard(address)) continue;
     note("member: warning: " + each.name + " has the address " + address +
-         ", which other machines cannot reach. Run `holdfast member update " + each.name +
+         ", which other machines cannot reach. Run `holdfast member update " +
+         base::shell_word(each.name) +
          " --peer-address HOST:PORT --client-address HOST:PORT` with the name or address of its "
          "machine");
   }
@@ -110,6 +111,15 @@ bool is_healthy_voter(net::Loop& loop, const Options& options, const Member& mem
                                return status.is_ok() && status->header.member == member.id &&
                                       status->ready && status->leader == leader && status->commit;
                              });
+}
+
+/// The leader changes nothing for such a request, as long as the member works.
+bool repeats_replace(const MemberChange& change, const Member& member) {
+  const auto keeps = [](const std::string& asked, const std::string& has) {
+    return asked.empty() || asked == has;
+  };
+  return member.replaced && keeps(change.peer_address, member.peer_address) &&
+         keeps(change.client_address, member.client_address);
 }
 
 /// What a person may not expect of a `member replace`. Empty: nothing.
@@ -210,7 +220,7 @@ class MemberVerb final : public Verb {
     const Member& before = *find_member(listed.members, change_.name);
     const bool was_healthy =
         is_healthy_voter(client.loop(), global.client, before, listed.header.member);
-    if (was_healthy && !bars_healthy_ && !change_.force) {
+    if (was_healthy && !bars_healthy_ && !change_.force && !repeats_replace(change_, before)) {
       listed.status = {base::Code::kInvalidArgument,
                        before.name +
                            " is a healthy voter, and its data directory would be barred for good. "

@@ -8,7 +8,6 @@
 #include <cstdlib>
 #include <fstream>
 #include <iostream>
-#include <iterator>
 #include <optional>
 
 #include "base/text.h"
@@ -19,11 +18,16 @@ namespace {
 
 /// Reads no further than it must, since the value of `put` may follow on stdin.
 base::Result<std::string> first_line(std::istream& from, const std::string& name) {
+  constexpr std::size_t kMostBytes = 64 << 10;
   std::string text;
-  std::getline(from, text);
-  // In UTF-16, the byte of LF is also a half of other characters.
-  if (!from.eof() && (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff")))
-    text += '\n' + std::string(std::istreambuf_iterator<char>(from), {});
+  for (char byte = 0; text.size() <= kMostBytes && from.get(byte);) {
+    // In UTF-16, the byte of LF is also a half of other characters.
+    if (byte == '\n' && !text.starts_with("\xff\xfe") && !text.starts_with("\xfe\xff")) break;
+    text += byte;
+  }
+  if (text.size() > kMostBytes)
+    return bad("the first line of " + name +
+               " has more than 64 KiB; name the file with the password");
   text = base::plain_text(text);
   std::string plain = text.substr(0, text.find('\n'));
   if (plain.empty()) return bad(name + " holds no password in its first line");
@@ -82,6 +86,11 @@ base::Result<std::string> read_password(const std::string& question, const std::
   auto typed = ask(question);
   if (typed.is_ok()) return typed;
   return bad(typed.status().detail() + ": pass it in a file, or in " + variable);
+}
+
+bool may_hold_password(const std::string& name, const std::string& file, const char* variable) {
+  const char* set = std::getenv(variable);
+  return name.find(':') != std::string::npos && file.empty() && (set == nullptr || *set == '\0');
 }
 
 std::string oddity_of(const std::string& password) {

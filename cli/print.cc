@@ -121,6 +121,10 @@ std::string line(const std::string& bytes, bool hex) {
   return (hex ? escape(bytes) : bytes) + "\n";
 }
 
+std::string key_line(const std::string& key, bool hex) {
+  return key_for_output(key, hex) + "\n";
+}
+
 }  // namespace
 
 std::string json_line(const ordered_json& json) {
@@ -163,7 +167,7 @@ std::string simple_get(const kv::RangeResult& range, Shown shown, bool hex) {
   if (shown == Shown::kCount) return std::to_string(range.count) + "\n";
   std::string text;
   for (const auto& item : range.items) {
-    if (shown != Shown::kValues) text += line(item.key, hex);
+    if (shown != Shown::kValues) text += key_line(item.key, hex);
     if (shown != Shown::kKeys) text += line(item.value, hex);
   }
   return text;
@@ -171,7 +175,7 @@ std::string simple_get(const kv::RangeResult& range, Shown shown, bool hex) {
 
 std::string simple_pairs(const std::vector<kv::KeyValue>& items, bool hex) {
   std::string text;
-  for (const kv::KeyValue& item : items) text += line(item.key, hex) + line(item.value, hex);
+  for (const kv::KeyValue& item : items) text += key_line(item.key, hex) + line(item.value, hex);
   return text;
 }
 
@@ -188,7 +192,7 @@ std::string simple_txn(const Outcome& outcome, const std::vector<kv::Operation>&
     if (const auto* range = std::get_if<kv::RangeResult>(&result)) {
       if (range->items.empty() && range->count > 0) text += std::to_string(range->count) + "\n";
       for (const auto& item : range->items)
-        text += line(item.key, hex) + (keys_only ? "" : line(item.value, hex));
+        text += key_line(item.key, hex) + (keys_only ? "" : line(item.value, hex));
     } else if (const auto* del = std::get_if<kv::DeleteResult>(&result)) {
       text += std::to_string(del->deleted) + "\n" + simple_pairs(del->previous, hex);
     } else {
@@ -236,8 +240,8 @@ std::string json_of_watch(const WatchBatch& batch) {
 std::string simple_watch(const WatchEvent& event, bool hex) {
   const kv::KeyValue& item = event.event.item;
   std::string text = event.event.deleted ? "DELETE\n" : "PUT\n";
-  if (event.previous) text += line(event.previous->key, hex) + line(event.previous->value, hex);
-  text += line(item.key, hex);
+  if (event.previous) text += key_line(event.previous->key, hex) + line(event.previous->value, hex);
+  text += key_line(item.key, hex);
   if (!event.event.deleted) text += line(item.value, hex);
   return text;
 }

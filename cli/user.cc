@@ -27,8 +27,10 @@ class UserPasswordVerb final : public Verb {
   }
 
   base::Status prepare(const Global& /*global*/) override {
-    if (name_.find(':') != std::string::npos)
-      return bad("user: a password is no part of the name: leave it out, and you are asked for it");
+    if (!without_ && may_hold_password(name_, file_, "HOLDFAST_NEW_PASSWORD"))
+      return bad(
+          "user: a password is no part of the name: leave it out, and you are asked for it. If the "
+          "name has a colon, give --new-password-file or --no-password");
     return {};
   }
 

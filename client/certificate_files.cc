@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "base/partial_file.h"
+#include "base/text.h"
 
 namespace client {
 
@@ -69,7 +70,8 @@ Status make_folder(const std::string& path, mode_t mode) {
   if (::geteuid() != 0 && there.st_uid != ::geteuid())
     return wrong(path + " belongs to another user, who could exchange what is in it");
   if ((there.st_mode & (S_IWGRP | S_IWOTH)) != 0)
-    return wrong("other users can exchange what is in " + path + ": run `chmod go-w " + path + "`");
+    return wrong("other users can exchange what is in " + path + ": run `chmod go-w " +
+                 base::shell_word(path) + "`");
   return Status::ok();
 }
 

@@ -173,10 +173,14 @@ base::Result<std::string> find_server_program() {
   return wrong(beside.string() + " is not there: build holdfastd, or name it in HOLDFASTD");
 }
 
-base::Result<std::string> read_file(const std::string& path) {
+base::Result<std::string> read_file(const std::string& path, std::size_t enough) {
   std::ifstream file(path, std::ios::binary);
   if (!file) return io_error(path + " cannot be read", errno);
-  return std::string((std::istreambuf_iterator<char>(file)), std::istreambuf_iterator<char>());
+  std::string text;
+  for (char piece[16 << 10]; file && text.size() < enough;)
+    text.append(piece, static_cast<std::size_t>(file.read(piece, sizeof piece).gcount()));
+  if (file.bad()) return io_error(path + " cannot be read", errno);
+  return text;
 }
 
 }  // namespace lab

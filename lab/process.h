@@ -54,7 +54,8 @@ std::string self_path();
 /// folder of this program. Errors: kInvalidArgument, which says where it was looked for.
 base::Result<std::string> find_server_program();
 
-/// Reads a whole file. Errors: kIo, naming the path, also if the file is missing.
-base::Result<std::string> read_file(const std::string& path);
+/// Reads a whole file, or stops soon after `enough` bytes. Errors: kIo, naming the path, also if
+/// the file is missing.
+base::Result<std::string> read_file(const std::string& path, std::size_t enough = SIZE_MAX);
 
 }  // namespace lab

@@ -221,8 +221,11 @@ base::Result<Scenario> parse_scenario(const std::string& text) {
 base::Result<Scenario> read_scenario(const std::string& path) {
   if (std::error_code error; std::filesystem::is_directory(path, error))
     return base::Status(base::Code::kIo, path + " is a folder; name a scenario file");
-  auto text = read_file(path);
+  constexpr std::size_t kMostBytes = 16 << 20;
+  auto text = read_file(path, kMostBytes + 1);
   if (!text.is_ok()) return text.status();
+  if (text->size() > kMostBytes)
+    return wrong(path + " has more than 16 MiB, and so is no scenario; name a scenario file");
   auto scenario = parse_scenario(text.value());
   if (!scenario.is_ok()) return wrong(path + ": " + scenario.status().detail());
   return scenario;

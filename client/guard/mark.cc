@@ -11,6 +11,7 @@
 #include "base/hash.h"
 #include "base/ids.h"
 #include "base/partial_file.h"
+#include "base/text.h"
 
 namespace client::guard {
 namespace {
@@ -66,8 +67,9 @@ Result<std::uint64_t> Mark::read() const {
         Code::kCorrupt,
         path_ +
             " holds no mark, so nobody is admitted. Look at what it guards, and then let "
-            "the next holder of the lock make a new mark: holdfast lock NAME -- sh -c 'rm " +
-            path_ + "; holdfast guard run --mark " + path_ + " -- true'");
+            "the next holder of the lock make a new mark: holdfast lock NAME -- sh -c " +
+            base::shell_word("rm -- " + base::shell_word(path_) + "; holdfast guard run --mark " +
+                             base::shell_word(path_) + " -- true"));
   return token;
 }
 

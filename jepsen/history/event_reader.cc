@@ -20,15 +20,44 @@ constexpr std::size_t kPieceBytes = 1 << 18;
 constexpr char kZeroByte[] =
     "a zero byte: the file is damaged, compressed, or UTF-16 without a byte order mark";
 
-std::string next_piece(std::istream& file) {
-  std::string piece(kPieceBytes, '\0');
-  file.read(piece.data(), std::ssize(piece));
-  piece.resize(static_cast<std::size_t>(file.gcount()));
-  return piece;
-}
+/// Reads a file piece by piece, and stops at the limit of a history.
+class Pieces {
+ public:
+  static constexpr std::streamoff kMostBytes = std::streamoff{4} << 30;
 
-void append_rest(std::string& text, std::istream& file) {
-  while (file) text += next_piece(file);
+  explicit Pieces(std::istream& file) : file_(file) {
+    // A file tells its size, and a pipe does not.
+    std::streambuf& buffer = *file.rdbuf();
+    const std::streamoff at = buffer.pubseekoff(0, std::ios::cur, std::ios::in);
+    if (at < 0) return;
+    if (std::streamoff(buffer.pubseekoff(0, std::ios::end, std::ios::in)) > kMostBytes)
+      is_sized_too_long_ = true;
+    buffer.pubseekpos(at, std::ios::in);
+  }
+
+  /// Empty: there are no more.
+  std::string next() {
+    if (is_too_long()) return "";
+    std::string piece(kPieceBytes, '\0');
+    file_.read(piece.data(), std::ssize(piece));
+    piece.resize(static_cast<std::size_t>(file_.gcount()));
+    bytes_ += file_.gcount();
+    return piece;
+  }
+  bool is_too_long() const { return bytes_ > kMostBytes || (is_sized_too_long_ && bytes_ > 0); }
+
+ private:
+  std::istream& file_;
+  std::streamoff bytes_ = 0;
+  bool is_sized_too_long_ = false;
+};
+
+/// Whether the rest is worth reading. An event is a map, and only brackets, tags and comments may
+/// come before the first one.
+bool may_begin_history(std::string_view text) {
+  text = base::trimmed(text);
+  return text.empty() || (std::string_view("{[(#;,").find(text.front()) != std::string_view::npos &&
+                          text.find('\0') == std::string_view::npos);
 }
 
 Status hand_over(const std::string& path, std::size_t line, Result<Value> value,
@@ -120,10 +149,10 @@ class JsonObjects {
   bool in_array_ = false, in_string_ = false, escaped_ = false;
 };
 
-Result<std::string> read_json(const std::string& path, std::string piece, std::istream& file,
+Result<std::string> read_json(const std::string& path, std::string piece, Pieces& file,
                               const TakeMap& take) {
   JsonObjects objects(path, take);
-  for (; !piece.empty(); piece = next_piece(file))
+  for (; !piece.empty(); piece = file.next())
     if (Status status = objects.add(piece); !status.is_ok()) return status;
   return objects.end();
 }
@@ -150,12 +179,14 @@ Result<std::string> read_edn(const std::string& path, const std::string& text,
   return std::string();
 }
 
-Result<std::string> read_either(const std::string& path, std::istream& file, const TakeMap& take) {
-  std::string text = next_piece(file);
+Result<std::string> read_either(const std::string& path, Pieces& file, const TakeMap& take) {
+  std::string text = file.next();
   const bool utf16 = text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff");
   if (text.starts_with("\xef\xbb\xbf")) text.erase(0, 3);
   if (utf16 || !begins_as_json(text)) {
-    append_rest(text, file);
+    if (may_begin_history(utf16 ? base::plain_text(text) : text)) {
+      for (std::string piece; !(piece = file.next()).empty();) text += piece;
+    }
     text = base::plain_text(text);
     if (!begins_as_json(text)) return read_edn(path, text, take);
   }
@@ -173,7 +204,8 @@ Result<std::string> read_events(const std::string& path, std::istream& file,
   if (!file) return Status(Code::kIo, path + " cannot be read");
   CallLines calls;
   std::optional<bool> has_calls;  // the first map tells
-  auto cut = read_either(path, file, [&](Value map, std::size_t line) {
+  Pieces pieces(file);
+  auto cut = read_either(path, pieces, [&](Value map, std::size_t line) {
     if (!has_calls) has_calls = CallLines::is_call(map);
     if (*has_calls) {
       const Status added = calls.add(map, line);
@@ -184,6 +216,8 @@ Result<std::string> read_events(const std::string& path, std::istream& file,
                          : at_line(path, line, event.status());
   });
   if (file.bad()) return Status(Code::kIo, path + " cannot be read to its end; is it a file?");
+  if (pieces.is_too_long())
+    return Status(Code::kTooLarge, path + " has more than 4 GiB; check a shorter history");
   if (!cut.is_ok()) return cut;
   if (Status replayed = calls.replay(take); !replayed.is_ok()) return replayed;
   return cut;

@@ -5,6 +5,7 @@
 
 #include "base/duration.h"
 #include "base/natural_order.h"
+#include "base/text.h"
 #include "net/revocations.h"
 
 namespace server {
@@ -62,7 +63,7 @@ std::string why_no_member(const raft::CoreStatus& core, const SelfReading& readi
   if (core.unknown_directory) {
     return "the others know another data directory of this member: check that its volume is "
            "mounted. If that one is lost, `holdfast member replace " +
-           name +
+           base::shell_word(name) +
            "` gives its place to this one. If that changes nothing, this one is barred: empty it, "
            "or stop this process";
   }

@@ -36,10 +36,10 @@ Status not_own_certificate(const Config& config, const net::Identity& own) {
            "', run `holdfast snapshot restore` here, too; or, if it runs already, start with an "
            "empty directory. Otherwise ";
   }
-  return {Code::kInvalidArgument, why + "make one with `holdfast cert member " + config.name +
-                                      " --cluster-token " + base::shell_word(config.cluster_token) +
-                                      "`, or with the subject /CN=" + config.name +
-                                      "/OU=member/O=" + config.cluster_token};
+  return {Code::kInvalidArgument,
+          why + "make one with `holdfast cert member " + base::shell_word(config.name) +
+              " --cluster-token " + base::shell_word(config.cluster_token) +
+              "`, or with the subject /CN=" + config.name + "/OU=member/O=" + config.cluster_token};
 }
 
 base::Result<std::shared_ptr<net::Credentials>> load_own(const Config& config) {

@@ -1,6 +1,7 @@
 #include "server/threads/reach_record.h"
 
 #include "base/clock.h"
+#include "base/text.h"
 
 namespace server {
 namespace {
@@ -10,8 +11,10 @@ constexpr std::size_t kMaxReasonsOfOutage = 16;
 
 std::string update_command(const std::string& name, const net::Address& peer,
                            const std::string& client_address) {
-  return "`holdfast member update " + name + " --peer-address " + peer.to_string() +
-         (client_address.empty() ? "" : " --client-address " + client_address) + "`";
+  return "`holdfast member update " + base::shell_word(name) + " --peer-address " +
+         base::shell_word(peer.to_string()) +
+         (client_address.empty() ? "" : " --client-address " + base::shell_word(client_address)) +
+         "`";
 }
 
 }  // namespace
