@@ -95,9 +95,10 @@ kj::Promise<Outcome> Client::cas(std::string key, base::Revision modify_revision
   return write(std::move(transaction));
 }
 
-kj::Promise<Outcome> Client::grant(std::uint64_t ttl_ms, bool of_session) {
+kj::Promise<Outcome> Client::grant(std::uint64_t ttl_ms, bool of_session, base::LeaseId lease) {
   kv::Transaction transaction;
-  transaction.then.push_back(kv::GrantOperation{base::random_lease_id(), ttl_ms, of_session});
+  transaction.then.push_back(
+      kv::GrantOperation{lease ? lease : base::random_lease_id(), ttl_ms, of_session});
   return write(std::move(transaction));
 }
 

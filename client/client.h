@@ -67,8 +67,9 @@ class Client {
   /// Creates a lease, which ends `ttl_ms` after its last renewal. The shortest time is
   /// Limits::lease_ttl_min_ms. The only result of the outcome is a kv::GrantResult with the lease's
   /// id. With `of_session`, each write of this client renews the lease. Otherwise use a
-  /// client::LeaseKeeper.
-  kj::Promise<Outcome> grant(std::uint64_t ttl_ms, bool of_session = false);
+  /// client::LeaseKeeper. `lease`: its id; 0: a random one.
+  kj::Promise<Outcome> grant(std::uint64_t ttl_ms, bool of_session = false,
+                             base::LeaseId lease = {});
   /// Ends a lease and deletes its keys. kLeaseNotFound if there is no such lease.
   kj::Promise<Outcome> revoke(base::LeaseId lease);
 

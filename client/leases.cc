@@ -5,9 +5,11 @@
 
 #include "base/cause.h"
 #include "base/clock.h"
+#include "base/system_random.h"
 #include "client/channel.h"
 #include "client/client.h"
 #include "client/identity.h"
+#include "client/lock_queue.h"
 #include "client/member_connector.h"
 #include "schema/members_codec.h"
 
@@ -187,19 +189,22 @@ kj::Promise<LeaseCaller::Answer> LeaseCaller::settle(std::shared_ptr<Question> q
 // ---- Keeping ----
 
 kj::Promise<base::Result<Granted>> grant_to_keep(Client& client, std::uint64_t ttl_ms,
-                                                 bool may_repeat) {
+                                                 bool is_for_lock, bool may_repeat) {
   using Answer = base::Result<Granted>;
   const std::uint64_t asked_ms = base::boot_ms();
-  return client.grant(ttl_ms).then([=, &client](Outcome&& outcome) -> kj::Promise<Answer> {
-    if (!outcome.status.is_ok()) return Answer(outcome.status);
-    const auto& results = outcome.result.results;
-    const auto* grant = results.empty() ? nullptr : std::get_if<kv::GrantResult>(&results.front());
-    if (grant == nullptr || !grant->lease)
-      return Answer(Status(Code::kProtocol, "a grant without a lease"));
-    if (may_repeat && base::boot_ms() - asked_ms > ttl_ms / 2)
-      return grant_to_keep(client, ttl_ms, false);
-    return Answer(Granted{grant->lease, asked_ms});
-  });
+  const LeaseId id = is_for_lock ? lease_for_lock(base::random_lease_id()) : LeaseId();
+  return client.grant(ttl_ms, /*of_session=*/false, id)
+      .then([=, &client](Outcome&& outcome) -> kj::Promise<Answer> {
+        if (!outcome.status.is_ok()) return Answer(outcome.status);
+        const auto& results = outcome.result.results;
+        const auto* grant =
+            results.empty() ? nullptr : std::get_if<kv::GrantResult>(&results.front());
+        if (grant == nullptr || !grant->lease)
+          return Answer(Status(Code::kProtocol, "a grant without a lease"));
+        if (may_repeat && base::boot_ms() - asked_ms > ttl_ms / 2)
+          return grant_to_keep(client, ttl_ms, is_for_lock, false);
+        return Answer(Granted{grant->lease, asked_ms});
+      });
 }
 
 LeaseKeeper::LeaseKeeper(net::Loop& loop, const Options& options, Lost lost)

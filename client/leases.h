@@ -77,7 +77,7 @@ struct Granted {
 /// A grant that has waited through an outage may have used up its TTL. Then this gets another
 /// lease, and the first one expires without keys. Errors: those of Client::write().
 kj::Promise<base::Result<Granted>> grant_to_keep(Client& client, std::uint64_t ttl_ms,
-                                                 bool may_repeat = true);
+                                                 bool is_for_lock = false, bool may_repeat = true);
 
 /// Renews leases until they are released or lost.
 /// Invariants:

@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "client/channel.h"
 #include "client/known_cluster.h"
+#include "client/lock_queue.h"
 #include "client/watch.h"
 
 namespace client {
@@ -27,12 +28,8 @@ constexpr std::uint32_t kWatchAfterMs = 100;
 /// Within this time, the first waiter for a free lock takes it or leaves, unless it has crashed.
 constexpr std::uint32_t kTurnMs = 500;
 constexpr std::uint32_t kVerifyEveryMs = 1000;  // while a holder gets no watch
-
-/// Whether the key belongs to somebody who waits. Such keys are NAME/ and 16 hex digits.
-bool is_waiter(const std::string& key, const std::string& name) {
-  return key.size() == name.size() + 17 && key.starts_with(name + "/") &&
-         key.find_first_not_of("0123456789abcdef", name.size() + 1) == std::string::npos;
-}
+/// To take a free lock in one write, that write looks at all keys in the range of the queue.
+constexpr std::size_t kMostComparedKeys = 10'000;
 
 /// Whether the same request may succeed a moment later.
 bool may_pass(Code code) {
@@ -93,16 +90,20 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
   kj::Promise<Outcome> proclaim(std::string value) {
     if (!token_) {
       Outcome refused;
-      refused.status = Status(Code::kFenced, "lock '" + lock_.name + "' is not held any more");
+      refused.status = not_held();
       return kj::mv(refused);
     }
     kv::Transaction transaction;
     transaction.fences.push_back({lock_.name, token_});
-    transaction.then.push_back(kv::PutOperation{lock_.name, std::move(value), false, lease_});
-    return client_->write(std::move(transaction)).then([unknown = unknown_](Outcome&& outcome) {
-      *unknown |= outcome.status.applied() == base::Applied::kUnknown;
-      return std::move(outcome);
-    });
+    transaction.compares = {has_own_lease(lock_.name), has_own_lease(own_key())};
+    transaction.then.push_back(kv::PutOperation{lock_.name, value, false, lease_});
+    transaction.then.push_back(kv::PutOperation{own_key(), std::move(value), false, lease_});
+    return client_->write(std::move(transaction))
+        .then([unknown = unknown_, lost = not_held()](Outcome&& outcome) {
+          if (outcome.status.is_ok() && !outcome.result.succeeded) outcome.status = lost;
+          *unknown |= outcome.status.applied() == base::Applied::kUnknown;
+          return std::move(outcome);
+        });
   }
 
   kj::Promise<Status> release() {
@@ -127,10 +128,17 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
   struct Line {
     Revision revision;
     std::optional<kv::KeyValue> holder;
-    std::vector<kv::KeyValue> waiters;
+    std::vector<kv::KeyValue> queue;  // with the key of a holder, unless that is of release 0.9.0
+    std::size_t other_keys = 0;       // in its range
   };
 
-  std::string own_key() const { return lock_.name + "/" + base::to_hex(lease_.value); }
+  std::string own_key() const { return queue_key(lock_.name, lease_); }
+  kv::Compare has_own_lease(const std::string& key) const {
+    return {key, kv::CompareTarget::kLease, kv::CompareResult::kEqual, lease_.value};
+  }
+  Status not_held() const {
+    return {Code::kFenced, "lock '" + lock_.name + "' is not held any more"};
+  }
 
   /// Ends acquire(), if it waits. Nothing is written for it after that.
   void finish(Token token) {
@@ -139,7 +147,7 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
       if (token.is_ok()) {
         token_ = token.value();
         while_held(kWatchAfterMs, [this] {
-          watch_own_key(token_);
+          watch_own_keys(token_);
           verify();
         });
       }
@@ -181,7 +189,7 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
   }
 
   void grant() {
-    auto granted = grant_to_keep(*client_, lock_.ttl_ms)
+    auto granted = grant_to_keep(*client_, lock_.ttl_ms, /*is_for_lock=*/true)
                        .then([this](Result<Granted>&& grant) { lease_granted(grant); })
                        .fork();
     tasks_.add(granted.addBranch());
@@ -238,40 +246,48 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
     }));
   }
 
-  /// The lease outlives a delete or a put of the key, so its renewals do not tell of those.
-  void watch_own_key(Revision seen) {
-    watch_ = watcher_.watch(
-        {.range = {lock_.name, ""}, .from = seen.next()},
-        [this](WatchBatch&& batch) -> kj::Promise<void> {
-          for (const WatchEvent& each : batch.events)
-            judge_key(each.event.deleted ? nullptr : &each.event.item);
-          return kj::READY_NOW;
-        },
-        [this](const Status&, Revision) { watch_ = 0; });
+  /// The lease outlives a delete or a put of its keys, so its renewals do not tell of those.
+  void watch_own_keys(Revision seen) {
+    for (const auto& [id, key] :
+         {std::pair{&watch_, lock_.name}, std::pair{&queue_watch_, own_key()}}) {
+      if (*id != 0) continue;
+      *id = watcher_.watch(
+          {.range = {key, ""}, .from = seen.next()},
+          [this](WatchBatch&& batch) -> kj::Promise<void> {
+            for (const WatchEvent& each : batch.events)
+              judge_key(each.event.deleted ? nullptr : &each.event.item);
+            return kj::READY_NOW;
+          },
+          [ended = id](const Status&, Revision) { *ended = 0; });
+    }
   }
 
-  /// Reads the key if the watch has ended, or if no member serves it.
+  /// Reads the keys if a watch has ended, or if no member serves them.
   void verify() {
     const auto again = [this] { while_held(kVerifyEveryMs, [this] { verify(); }); };
-    if (watch_ != 0 && watcher_.silent_ms() < kVerifyEveryMs) return again();
-    const kv::RangeOperation get{.range = {lock_.name, ""}, .keys_only = true};
-    tasks_.add(client_->read({.then = {get}}).then([this, again](Outcome&& outcome) {
+    if (watch_ != 0 && queue_watch_ != 0 && watcher_.silent_ms() < kVerifyEveryMs) return again();
+    kv::Transaction gets;
+    for (const std::string& key : {lock_.name, own_key()})
+      gets.then.emplace_back(kv::RangeOperation{.range = {key, ""}, .keys_only = true});
+    tasks_.add(client_->read(std::move(gets)).then([this, again](Outcome&& outcome) {
       const Code code = outcome.status.code();
       // This holder will never see its key again.
       if (code == Code::kRolledBack || code == Code::kOtherHistory ||
           code == Code::kPermissionDenied)
         return lose(outcome.status);
-      const auto* found = result_of<kv::RangeResult>(outcome, 0);
       again();
-      if (found == nullptr) return;
-      judge_key(found->items.empty() ? nullptr : &found->items.front());
-      if (token_ && watch_ == 0) watch_own_key(outcome.result.revision);
+      for (const std::size_t place : {0U, 1U}) {
+        const auto* found = result_of<kv::RangeResult>(outcome, place);
+        if (found == nullptr) return;
+        judge_key(found->items.empty() ? nullptr : &found->items.front());
+      }
+      if (token_) watch_own_keys(outcome.result.revision);
     }));
   }
 
-  /// `key`: null if there is none.
+  /// `key`: one of the holder's two; null if it is missing.
   void judge_key(const kv::KeyValue* key) {
-    if (key == nullptr || key->create_revision != token_) {
+    if (key == nullptr || key->create_revision > token_) {
       lose({Code::kFenced, "the key of the lock was deleted, or its lease has ended"});
     } else if (key->lease != lease_) {
       lose({Code::kFenced, "the key of the lock was overwritten without its lease"});
@@ -302,20 +318,19 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
   }
 
   void look() {
-    if (waiting_ != nullptr) read_line(std::make_shared<Line>(), lock_.name + "/");
+    if (waiting_ != nullptr) read_line(std::make_shared<Line>(), queue_range(lock_.name).begin);
   }
 
   void look_again() { step_later(&Impl::look); }
 
-  /// Reads the line from the key `from` on. It ends before NAME0, since the byte after '/' is '0'.
-  /// A reply has up to Limits::range_bytes of keys, so a long line takes several, all of the
-  /// revision of the first one.
+  /// Reads the line from the key `from` on. A reply has up to Limits::range_bytes of keys, so a
+  /// long line takes several, all of the revision of the first one.
   void read_line(std::shared_ptr<Line> line, const std::string& from) {
     kv::Transaction transaction;
     for (const kv::KeyRange& range :
-         {kv::KeyRange{lock_.name, ""}, kv::KeyRange{from, lock_.name + "0"}}) {
+         {kv::KeyRange{lock_.name, ""}, kv::KeyRange{from, queue_range(lock_.name).end}}) {
       kv::RangeOperation keys{range};
-      keys.keys_only = true;
+      keys.keys_only = keys.uncounted = true;
       keys.revision = line->revision;
       transaction.then.push_back(std::move(keys));
     }
@@ -327,11 +342,31 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
         return look_again();
       if (!line->revision) line->revision = outcome.result.revision;
       if (!holder->items.empty()) line->holder = holder->items.front();
-      for (const kv::KeyValue& each : waiters->items)
-        if (is_waiter(each.key, lock_.name)) line->waiters.push_back(each);
+      for (const kv::KeyValue& each : waiters->items) {
+        if (is_in_queue(each, lock_.name)) {
+          line->queue.push_back(each);
+        } else {
+          ++line->other_keys;
+        }
+      }
       if (waiters->more) return read_line(line, waiters->items.back().key + '\0');
       decide(*line);
     });
+  }
+
+  /// Who holds the lock, for people. Empty: nobody does, although somebody may be about to.
+  std::string holder_in(const Line& line) const {
+    if (line.holder && !line.holder->lease)
+      return "an ordinary key without a lease, which never expires: delete it, or take another "
+             "name";
+    if (line.holder) {
+      return "token " + std::to_string(line.holder->create_revision.value) + ", lease " +
+             base::to_hex(line.holder->lease.value);
+    }
+    const auto first = std::ranges::min_element(line.queue, {}, &kv::KeyValue::create_revision);
+    if (first == line.queue.end() || first->lease == lease_ || !is_of_etcd(*first, lock_.name))
+      return "";
+    return "a client of etcd, lease " + base::to_hex(first->lease.value);
   }
 
   /// Waits for the last one in the line who came earlier, or else for the holder, or else takes the
@@ -339,29 +374,25 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
   /// process and not all.
   void decide(const Line& line) {
     // The answer to an earlier take() was lost.
-    if (line.holder && line.holder->lease == lease_) return finish(line.holder->create_revision);
-    const auto own = std::find_if(line.waiters.begin(), line.waiters.end(),
-                                  [key = own_key()](const auto& each) { return each.key == key; });
-    if (!line.holder && line.waiters.empty()) return take(false);
+    if (lease_ && line.holder && line.holder->lease == lease_)
+      return finish(line.holder->create_revision);
+    const auto own = std::ranges::find(line.queue, own_key(), &kv::KeyValue::key);
+    const bool is_free = !line.holder && line.queue.empty();
+    if (is_free && line.other_keys <= kMostComparedKeys) return take(line.revision);
     // Also if the answer to enqueue() was a failure, or somebody has deleted the key.
-    if (own == line.waiters.end()) return enqueue();
+    if (own == line.queue.end()) return enqueue();
     const kv::KeyValue* before = nullptr;
-    for (const kv::KeyValue& other : line.waiters) {
+    for (const kv::KeyValue& other : line.queue) {
       if (other.create_revision >= own->create_revision) continue;
       if (before == nullptr || before->create_revision < other.create_revision) before = &other;
     }
-    if (waits_ && line.holder && !line.holder->lease) {
-      waits_(
-          "an ordinary key without a lease, which never expires: delete it, or take another name");
-    } else if (waits_ && line.holder) {
-      waits_("token " + std::to_string(line.holder->create_revision.value) + ", lease " +
-             base::to_hex(line.holder->lease.value));
-    }
+    const std::string holder = holder_in(line);
+    if (waits_ && !holder.empty()) waits_(holder);
     if (waiting_ == nullptr) return;  // `waits` has released the lock
-    saw_holder_ |= line.holder.has_value();
+    saw_holder_ |= !holder.empty();
     if (before != nullptr) return wait_for(before->key, line.revision);
     if (line.holder) return wait_for(lock_.name, line.revision);
-    take(true);
+    take(Revision());
   }
 
   void wait_for(const std::string& key, Revision seen) {
@@ -385,27 +416,32 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
         });
   }
 
-  void take(bool is_in_line) {
+  /// `empty_at`: a revision at which the queue was empty. Zero: this one is the first in it.
+  void take(Revision empty_at) {
     CHECK(lease_, "a lock without a lease would never end");
     kv::Transaction transaction;
-    // Takes the lock only if it is free and if our lease still lives. Our place in the line is
-    // attached to the lease, so it is gone when the lease is.
-    transaction.compares = {
-        {lock_.name, kv::CompareTarget::kExistence},
-        {own_key(), kv::CompareTarget::kLease, kv::CompareResult::kEqual, lease_.value}};
+    transaction.compares = {{lock_.name, kv::CompareTarget::kExistence}};
+    transaction.then = {kv::PutOperation{lock_.name, lock_.value, false, lease_}};
     transaction.otherwise = {kv::RangeOperation{.range = {lock_.name, ""}, .keys_only = true}};
-    if (!is_in_line) {
-      transaction.compares.pop_back();  // the puts fail without the lease
+    if (empty_at) {
+      // Nobody has joined the queue since. The puts fail if our lease has ended.
+      const kv::KeyRange queue = queue_range(lock_.name);
+      transaction.compares.push_back({.key = queue.begin,
+                                      .target = kv::CompareTarget::kCreateRevision,
+                                      .result = kv::CompareResult::kLess,
+                                      .number = empty_at.next().value,
+                                      .end = queue.end});
       // Whoever loses joins the line, or a faster client could win each time.
-      transaction.otherwise.push_back(kv::PutOperation{own_key(), lock_.value, false, lease_});
+      for (auto* list : {&transaction.then, &transaction.otherwise})
+        list->push_back(kv::PutOperation{own_key(), lock_.value, false, lease_});
+    } else {
+      transaction.compares.push_back(has_own_lease(own_key()));
     }
-    transaction.then.push_back(kv::PutOperation{lock_.name, lock_.value, false, lease_});
-    transaction.then.push_back(kv::DeleteOperation{{own_key(), ""}});
-    step(client_->write(std::move(transaction)), [this](Outcome&& outcome) {
+    step(client_->write(std::move(transaction)), [this, empty_at](Outcome&& outcome) {
       if (!outcome.status.is_ok()) return failed(outcome.status);
       if (outcome.result.succeeded) return finish(outcome.result.revision);
       const auto* holder = result_of<kv::RangeResult>(outcome, 0);
-      holder != nullptr && !holder->items.empty() ? look() : look_again();
+      empty_at || (holder != nullptr && !holder->items.empty()) ? look() : look_again();
     });
   }
 
@@ -432,7 +468,8 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
   LeaseId lease_;
   Revision token_;
   std::uint64_t watch_ = 0;
-  std::uint64_t watched_ms_ = 0;  // when a waiter began to watch the key before it
+  std::uint64_t queue_watch_ = 0;  // of a holder, on its key in the queue
+  std::uint64_t watched_ms_ = 0;   // when a waiter began to watch the key before it
   const std::shared_ptr<int> alive_ = std::make_shared<int>(0);  // gone when this is
   kj::TaskSet tasks_;
 };
@@ -442,11 +479,10 @@ Lock::~Lock() = default;
 
 Result<std::unique_ptr<Lock>> Lock::make(net::Loop& loop, Options options, LockOptions lock,
                                          Lost lost, Waits waits) {
-  // Who waits has a key that is 17 bytes longer than the name (is_waiter()).
-  if (lock.name.empty() || lock.name.size() + 17 > kv::Limits().key_bytes)
-    return Status(Code::kInvalidArgument, "the name of a lock has from 1 to " +
-                                              std::to_string(kv::Limits().key_bytes - 17) +
-                                              " bytes");
+  if (lock.name.empty() || lock.name.size() + kQueueKeyBytes > kv::Limits().key_bytes)
+    return Status(Code::kInvalidArgument,
+                  "the name of a lock has from 1 to " +
+                      std::to_string(kv::Limits().key_bytes - kQueueKeyBytes) + " bytes");
   options.known = KnownCluster::of(options);
   auto client = Client::make(loop, options);
   if (!client.is_ok()) return client.status();

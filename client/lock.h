@@ -4,8 +4,8 @@
 //
 // The lock is the key NAME. It is attached to its holder's lease, so it goes when the holder dies.
 // The token is the revision of the acquisition, which is also the key's create revision, so tokens
-// grow. Everybody who waits has a key NAME/LEASE, and takes the lock when nobody who came earlier
-// is left. A write with kv::Fence{NAME, token} is refused once somebody else has the lock.
+// grow. The holder and all who wait also have a key in the queue (lock_queue.h). A write with
+// kv::Fence{NAME, token} is refused once the key NAME is deleted, or has no lease.
 #pragma once
 
 #include <cstdint>
@@ -31,6 +31,7 @@ struct LockOptions {
   LeaseKeeper::Healthy healthy;   // called before each renewal; false: the lock is lost in time
   /// How long to wait for others. A free lock is taken however short this is, so acquire() has at
   /// least Options::timeout_ms until it meets a holder. A waiter before it gets half a second.
+  /// With 0 it never joins the queue, and writes nothing if it finds the lock held.
   std::uint64_t wait_ms = UINT64_MAX;
 };
 
@@ -38,7 +39,8 @@ struct LockOptions {
 /// - held() turns false before the members can give the lock to somebody else: a tenth of the time
 ///   to live earlier, by this machine's own clock. This is so however long the process slept.
 /// - If somebody deletes or overwrites the key, the lock is lost with kFenced, as soon as a watch
-///   tells of it. The next holder may have begun by then.
+///   tells of it. The next holder begins after release(), or after the end of the lease. The lock
+///   is also lost with its key in the queue, and then the next holder may have begun already.
 /// - `lost` is called at most once, after acquire() has succeeded and before release().
 /// - After release() nothing is written for this lock any more, whatever was under way.
 class Lock {
@@ -71,7 +73,7 @@ class Lock {
   base::Status why_late() const;
   base::Revision token() const;
   base::LeaseId lease() const;
-  /// Changes the value of the key. kFenced if the lock is no longer held with this token.
+  /// Changes the value of both keys. kFenced if the lock is no longer held with this token.
   kj::Promise<Outcome> proclaim(std::string value);
   /// Gives up the lock, or the place in the line. May be called at any time. An acquire() that
   /// waits ends with kLeaseNotFound.

@@ -214,7 +214,8 @@ struct Operation {
 };
 
 /// Proves to the store that a lock is still held. A holder that was paused, and has lost the lock
-/// without noticing, has an old token, and so its writes are refused (kFenced).
+/// without noticing, has an old token, and so its writes are refused (kFenced). A fence holds until
+/// the key of its lock is deleted, or has no lease. So a put with another lease does not end it.
 struct Fence {
   std::string lock{};
   Revision token = 0;
@@ -388,8 +389,10 @@ class Lease {
 /// returns what the leader has said of itself (LockOptions::value). When the last copy of this
 /// handle goes, the lock is released.
 ///
-/// The lock is the key with its name. Write that key with proclaim() only: any other put or del
-/// breaks the lock. Its holder then loses it a moment later, with kLeaseNotFound.
+/// The lock is the key with its name. Write that key with proclaim() only. To break a lock, delete
+/// the key: its holder loses it a moment later, with kLeaseNotFound, and the next one gets it once
+/// that holder has released it, or its lease has ended. The holder and each waiter also have a key
+/// NAME/LEASE, so this lock and etcd's locks of the same name exclude each other.
 class Lock {
  public:
   /// Whether the lock is surely still held. This turns false a tenth of the time to live before

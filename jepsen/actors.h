@@ -29,11 +29,14 @@ class Actor {
   virtual void end() = 0;
 };
 
+/// Each kind has so many holders. Both kinds take the same lock.
+inline constexpr std::size_t kHolders = 4;
 std::unique_ptr<Actor> make_holders(Stage stage);
 std::unique_ptr<Actor> make_leases(Stage stage);
 
 struct EtcdMembers;
-std::unique_ptr<Actor> make_etcd_holders(Harness& harness, const EtcdMembers& members);
+std::unique_ptr<Actor> make_etcd_holders(Harness& harness, const EtcdMembers& members,
+                                         std::size_t first_number = 1);
 std::unique_ptr<Actor> make_etcd_leases(Harness& harness, const EtcdMembers& members);
 
 struct WatchStage {

@@ -2,6 +2,8 @@
 // it. Some give up waiting and ask again. Others lose their lease while they
 // wait.
 #include <atomic>
+#include <chrono>
+#include <future>
 
 #include "jepsen/actors.h"
 #include "jepsen/actors/etcd_client.h"
@@ -77,7 +79,20 @@ class EtcdHolder {
     return etcd_lock_of(*answer.value(), client_.members.prefix);
   }
 
+  /// Holders of the other kind give up by a timer of the loop, which may be busy just now.
+  void let_loop_catch_up() const {
+    const auto done = std::make_shared<std::promise<void>>();
+    const std::future<void> caught_up = done->get_future();
+    client_.harness.loop.post([&timer = client_.harness.loop.timer(), done] {
+      timer.afterDelay(kj::MILLISECONDS)
+          .then([done] { done->set_value(); })
+          .detach([](kj::Exception&&) {});
+    });
+    (void)caught_up.wait_for(std::chrono::seconds(10));
+  }
+
   void hold(const EtcdLock& lock) {
+    let_loop_catch_up();
     note("acquired", lock);
     ++turns_;
     for (std::uint64_t steps = client_.random.between(2, 4); steps > 0; --steps) {
@@ -116,14 +131,14 @@ class EtcdHolder {
 
 class EtcdHolders final : public Actor {
  public:
-  EtcdHolders(Harness& harness, const EtcdMembers& members) : harness_(harness), members_(members) {
+  EtcdHolders(Harness& harness, const EtcdMembers& members, std::size_t first_number)
+      : harness_(harness), members_(members), first_number_(first_number) {
     harness.cases.expect(harness.how.repeats_locks() ? kAsksAgain : kGivesUp);
     harness.cases.expect(kLosesLease);
   }
 
   void begin() override {
-    constexpr std::size_t kHolders = 4;
-    for (std::size_t number = 1; number <= kHolders; ++number) {
+    for (std::size_t number = first_number_; number < first_number_ + kHolders; ++number) {
       threads_.start([this, number](const std::stop_token& stop) {
         EtcdHolder(harness_, members_, number, turns_).run(stop);
       });
@@ -143,15 +158,17 @@ class EtcdHolders final : public Actor {
 
  private:
   Harness& harness_;
-  const EtcdMembers& members_;
+  const EtcdMembers members_;
+  const std::size_t first_number_;
   std::atomic<std::uint64_t> turns_ = 0;
   Threads threads_;
 };
 
 }  // namespace
 
-std::unique_ptr<Actor> make_etcd_holders(Harness& harness, const EtcdMembers& members) {
-  return std::make_unique<EtcdHolders>(harness, members);
+std::unique_ptr<Actor> make_etcd_holders(Harness& harness, const EtcdMembers& members,
+                                         std::size_t first_number) {
+  return std::make_unique<EtcdHolders>(harness, members, first_number);
 }
 
 }  // namespace jepsen

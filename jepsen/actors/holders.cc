@@ -168,7 +168,6 @@ class Holders final : public Actor {
 
   void begin() override {
     std::filesystem::create_directories(stage_.folder + "/resource");
-    constexpr std::size_t kHolders = 4;
     for (std::size_t i = 0; i < kHolders; ++i) {
       holders_.push_back(std::make_unique<Holder>(stage_, i + 1, resource_));
       holders_.back()->begin();

@@ -71,6 +71,8 @@ class LabSystem final : public System {
     std::vector<std::unique_ptr<Actor>> all;
     if (how_.api == "etcd") return etcd_actors(harness_, static_cast<EtcdApi&>(*api_).members());
     if (how_.workload == "mixed" || how_.workload == "lock") all.push_back(make_holders(stage));
+    if (how_.workload == "lock")
+      all.push_back(make_etcd_holders(harness_, etcd_members(), kHolders + 1));
     if (how_.workload == "mixed" || how_.workload == "lease") all.push_back(make_leases(stage));
     return all;
   }
@@ -130,7 +132,7 @@ class LabSystem final : public System {
     options.logs = how_.out + "/logs";
     options.token = token;
     if (how_.secure) options.certs = how_.out + kCertificates;
-    options.etcd = how_.api == "etcd" || !how_.command.empty();
+    options.etcd = how_.api == "etcd" || how_.workload == "lock" || !how_.command.empty();
     options.time_scale = how_.time_scale;
     // With small logs, entries are cut and snapshots are sent within seconds.
     options.flags = {"--log-bytes-max", "65536", "--scrub-ms", "4000"};

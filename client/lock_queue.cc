@@ -1,0 +1,32 @@
+#include "client/lock_queue.h"
+
+#include <charconv>
+#include <cstdint>
+#include <string_view>
+
+namespace client {
+
+kv::KeyRange queue_range(const std::string& name) {
+  return {name + "/-", name + "/g"};
+}
+
+std::string queue_key(const std::string& name, base::LeaseId lease) {
+  return name + "/" + base::to_hex(lease.value);
+}
+
+bool is_in_queue(const kv::KeyValue& item, const std::string& name) {
+  if (!item.lease || !item.key.starts_with(name + "/")) return false;
+  std::string_view digits = std::string_view(item.key).substr(name.size() + 1);
+  const bool is_negative = digits.starts_with('-');  // as Go writes an id with a sign
+  digits.remove_prefix(is_negative ? 1 : 0);
+  std::uint64_t id = 0;
+  const char* const end = digits.data() + digits.size();
+  return std::from_chars(digits.data(), end, id, 16).ptr == end &&
+         (is_negative ? 0 - id : id) == item.lease.value;
+}
+
+bool is_of_etcd(const kv::KeyValue& item, const std::string& name) {
+  return item.key[name.size() + 1] != '0';
+}
+
+}  // namespace client
