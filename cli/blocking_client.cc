@@ -95,6 +95,22 @@ base::Result<std::vector<LeaseTime>> BlockingClient::lease_times(std::vector<bas
   return *answer;
 }
 
+base::Result<std::map<base::LeaseId, std::uint64_t>> BlockingClient::time_left_ms(
+    const std::vector<base::LeaseId>& leases) {
+  std::map<base::LeaseId, std::uint64_t> left_ms;
+  for (const base::LeaseId lease : leases)
+    if (lease) left_ms[lease] = 0;
+  for (auto next = left_ms.begin(); next != left_ms.end();) {
+    std::vector<base::LeaseId> asked;
+    for (; next != left_ms.end() && asked.size() < LeaseCaller::kMaxLeases; ++next)
+      asked.push_back(next->first);
+    const auto times = lease_times(asked, /*renew=*/false);
+    if (!times.is_ok()) return times.status();
+    for (std::size_t i = 0; i < asked.size(); ++i) left_ms[asked[i]] = times.value()[i].left_ms;
+  }
+  return left_ms;
+}
+
 base::Result<kv::ClusterVersion> BlockingClient::cluster_version() {
   kv::ClusterVersion version = 0;
   base::Status failure(base::Code::kUnavailable, "no member tells the cluster version");

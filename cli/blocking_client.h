@@ -1,6 +1,7 @@
 // A client whose calls block, for commands that make one call after the other.
 #pragma once
 
+#include <map>
 #include <memory>
 
 #include "cli/global.h"
@@ -34,6 +35,9 @@ class BlockingClient {
   Outcome move_leader(std::string to);
   Outcome hash_password(std::string password);
   base::Result<std::vector<LeaseTime>> lease_times(std::vector<base::LeaseId> leases, bool renew);
+  /// For any number of leases. One that has ended gets 0.
+  base::Result<std::map<base::LeaseId, std::uint64_t>> time_left_ms(
+      const std::vector<base::LeaseId>& leases);
   /// The highest one that a member reports. Errors: no member answers.
   base::Result<kv::ClusterVersion> cluster_version();
   void sleep_ms(std::uint32_t ms);

@@ -145,22 +145,38 @@ class LeaseTimeToLiveVerb final : public LeaseVerb {
 
 class LeaseListVerb final : public LeaseVerb {
  public:
-  explicit LeaseListVerb(CLI::App& /*app*/) {}
+  explicit LeaseListVerb(CLI::App& app) {
+    app.add_flag("-l,--long", is_long_,
+                 "also the TTL, the time that is left, and the number of keys");
+  }
 
  private:
   int call(Format format, BlockingClient& client) override {
     const Outcome outcome = read_leases(client.reader(Consistency::kLinearizable));
     if (!outcome.status.is_ok()) return fail("lease list", outcome, format);
     const std::vector<kv::Lease>& leases = leases_of(outcome);
+    std::vector<LeaseId> timed;
+    for (const kv::Lease& lease : leases)
+      if (is_long_) timed.push_back(lease.id);
+    auto left_ms = client.time_left_ms(timed);
+    if (!left_ms.is_ok()) return fail("lease list", left_ms.status(), format);
     ordered_json json = {{"leases", ordered_json::array()}};
     std::string text = "found " + std::to_string(leases.size()) + " leases";
+    std::vector<std::vector<std::string>> rows = {{"LEASE", "TTL", "LEFT", "KEYS"}};
     for (const kv::Lease& lease : leases) {
       json["leases"].push_back(
           {{"id", name_of(lease.id)}, {"ttl_ms", lease.ttl_ms}, {"keys", lease.attached}});
       text += "\n" + name_of(lease.id);
+      if (!is_long_) continue;
+      json["leases"].back()["remaining_ms"] = left_ms.value()[lease.id];
+      rows.push_back({name_of(lease.id), seconds(lease.ttl_ms), seconds(left_ms.value()[lease.id]),
+                      std::to_string(lease.attached)});
     }
+    if (is_long_ && format != Format::kJson) return print(stdout, table(std::move(rows)), kExitOk);
     return say(format, json, text);
   }
+
+  bool is_long_ = false;
 };
 
 class LeaseKeepAliveVerb final : public LeaseVerb {

@@ -50,17 +50,9 @@ class LsVerb final : public Verb {
 
  private:
   base::Status add_ttls(BlockingClient& client) {
-    std::map<base::LeaseId, std::uint64_t> left_ms;  // 0: it has ended since the keys were read
-    for (const base::LeaseId lease : leases_)
-      if (lease) left_ms[lease] = 0;
-    for (auto next = left_ms.begin(); next != left_ms.end();) {
-      std::vector<base::LeaseId> asked;
-      for (; next != left_ms.end() && asked.size() < LeaseCaller::kMaxLeases; ++next)
-        asked.push_back(next->first);
-      const auto times = client.lease_times(asked, /*renew=*/false);
-      if (!times.is_ok()) return times.status();
-      for (std::size_t i = 0; i < asked.size(); ++i) left_ms[asked[i]] = times.value()[i].left_ms;
-    }
+    auto times = client.time_left_ms(leases_);
+    if (!times.is_ok()) return times.status();
+    auto& left_ms = times.value();
     for (std::size_t i = 0; i < entries_.size(); ++i)
       if (leases_[i]) entries_[i]["remaining_ms"] = left_ms[leases_[i]];
     rows_[0].insert(rows_[0].end() - 1, "TTL");

@@ -47,12 +47,17 @@ ordered_json range_json(const kv::RangeResult& range) {
   return {{"kvs", kvs}, {"count", range.count}, {"more", range.more}};
 }
 
+ordered_json event_json(const kv::Event& event) {
+  ordered_json json = {{"type", event.deleted ? "DELETE" : "PUT"},
+                       {"kv", key_value_json(event.item)}};
+  if (event.cause != kv::Cause::kUnknown) json["cause"] = cause_name(event.cause);
+  if (event.ended_lease) json["lease"] = base::to_hex(event.ended_lease.value);
+  return json;
+}
+
 ordered_json history_json(const kv::HistoryResult& history) {
   ordered_json events = ordered_json::array();
-  for (const kv::Event& event : history.events) {
-    ordered_json kv = key_value_json(event.item);
-    events.push_back({{"type", event.deleted ? "DELETE" : "PUT"}, {"kv", kv}});
-  }
+  for (const kv::Event& event : history.events) events.push_back(event_json(event));
   return {{"events", events}, {"more", history.more}};
 }
 
@@ -228,8 +233,7 @@ std::string json_of_watch(const WatchBatch& batch) {
   constexpr std::string_view kEnd = "]}\n";
   text.resize(text.size() - kEnd.size());
   for (const WatchEvent& each : batch.events) {
-    ordered_json kv = key_value_json(each.event.item);
-    ordered_json event = {{"type", each.event.deleted ? "DELETE" : "PUT"}, {"kv", kv}};
+    ordered_json event = event_json(each.event);
     if (each.previous) event["prev_kv"] = key_value_json(*each.previous);
     text += (text.back() == '[' ? "" : ",") + event.dump();
   }
@@ -246,12 +250,25 @@ std::string simple_watch(const WatchEvent& event, bool hex) {
   return text;
 }
 
+std::string cause_name(kv::Cause cause) {
+  constexpr const char* kNames[] = {"", "call", "revoked", "expired"};
+  static_assert(std::size(kNames) == static_cast<std::size_t>(kv::kLastCause) + 1);
+  return kNames[static_cast<std::size_t>(cause)];
+}
+
+std::string describe_cause(const kv::Event& event) {
+  if (!event.ended_lease) return event.cause == kv::Cause::kCall ? "by a call" : "";
+  return "lease " + base::to_hex(event.ended_lease.value) + " " + cause_name(event.cause);
+}
+
 std::string simple_history(const kv::HistoryResult& history, bool with_keys, bool hex) {
   std::vector<std::vector<std::string>> rows;
   for (const kv::Event& event : history.events) {
     rows.push_back({std::to_string(event.item.modify_revision.value),
                     base::format_moment(event.item.time.milliseconds()),
                     event.deleted ? "delete" : "put", escape_for_output(event.item.value, hex)});
+    if (const std::string cause = describe_cause(event); !cause.empty())
+      rows.back().back() = "(" + cause + ")";
     if (with_keys)
       rows.back().insert(rows.back().end() - 1, escape_for_output(event.item.key, hex));
   }

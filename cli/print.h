@@ -46,8 +46,12 @@ std::string json_of_history(const Outcome& outcome);
 /// etcdctl's `watch` does.
 std::string json_of_watch(const WatchBatch& batch);
 std::string simple_watch(const WatchEvent& event, bool hex);
+/// "call", "revoked" or "expired". Empty: the cause is not known.
+std::string cause_name(kv::Cause cause);
+/// Why a key was deleted, for people: "lease 694d7a1c03e5b28f expired". Empty: it is not known.
+std::string describe_cause(const kv::Event& event);
 /// One line for each version, newest first: revision, time, put or delete, and the value with
-/// escapes.
+/// escapes, or the cause of a delete.
 std::string simple_history(const kv::HistoryResult& history, bool with_keys = false,
                            bool hex = false);
 /// For people: "the last 1000 revisions, of these what is younger than 3600 s".

@@ -52,7 +52,9 @@ class WatchVerb final : public Verb {
         "HOLDFAST_WATCH_REMAINING says how many more changes the same revision has, or how many\n"
         "more keys --initial has. The file that HOLDFAST_WATCH_VALUE_FILE names has the value, "
         "too.\n"
-        "This keeps a config file current:\n"
+        "For a delete, HOLDFAST_WATCH_CAUSE is call, revoked or expired, and HOLDFAST_WATCH_LEASE "
+        "is\n"
+        "the lease that has ended. This keeps a config file current:\n"
         "holdfast watch app/config --initial --filter delete --no-value-variable -- \\\n"
         "  sh -c 'cat \"$HOLDFAST_WATCH_VALUE_FILE\" > new.toml && mv new.toml config.toml'");
   }
@@ -195,8 +197,15 @@ class WatchVerb final : public Verb {
     if (batch.events.empty())
       std::fprintf(stderr, "progress notify: %llu\n",
                    static_cast<unsigned long long>(batch.revision.value));
-    for (const WatchEvent& event : batch.events)
-      if (print(stdout, simple_watch(event, global.hex), kExitOk) != kExitOk) return false;
+    base::Revision explained;
+    for (const WatchEvent& each : batch.events) {
+      // Standard output has the form of etcdctl, which scripts read line by line.
+      const base::Revision revision = each.event.item.modify_revision;
+      if (each.event.cause != kv::Cause::kUnknown && std::exchange(explained, revision) != revision)
+        note("watch: revision " + std::to_string(revision.value) +
+             " deletes: " + describe_cause(each.event));
+      if (print(stdout, simple_watch(each, global.hex), kExitOk) != kExitOk) return false;
+    }
     return true;
   }
 
@@ -262,6 +271,9 @@ class WatchVerb final : public Verb {
         {"HOLDFAST_WATCH_REMAINING", std::to_string(remaining)},
         {"HOLDFAST_WATCH_EVENT", event.event.deleted ? "DELETE" : "PUT"},
         {"HOLDFAST_WATCH_KEY", item.key},
+        {"HOLDFAST_WATCH_CAUSE", cause_name(event.event.cause)},
+        {"HOLDFAST_WATCH_LEASE",
+         event.event.ended_lease ? base::to_hex(event.event.ended_lease.value) : ""},
         {"HOLDFAST_WATCH_VALUE_FILE", "/proc/self/fd/" + std::to_string(value.get())}};
     if (!without_variable_) variables.emplace_back("HOLDFAST_WATCH_VALUE", item.value);
     Child child;

@@ -293,9 +293,19 @@ struct TimedRange {
 
 /// A key was put or deleted.
 struct Change {
+  /// Why a key was deleted. The release of a lock revokes its lease.
+  enum class Cause : std::uint8_t {
+    kUnknown,  // it is a put, or the cluster had a version below 4
+    kCall,
+    kLeaseRevoked,
+    kLeaseExpired,
+  };
+
   bool deleted = false;
   KeyValue item;                     // of a delete: only key and modify_revision
   std::optional<KeyValue> previous;  // see WatchOptions::previous
+  Cause cause = Cause::kUnknown;
+  LeaseId ended_lease = 0;  // for kLeaseRevoked and kLeaseExpired
 };
 
 /// All changes of some revisions, in order.

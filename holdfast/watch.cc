@@ -13,6 +13,9 @@ using Next = Result<Changes>;
 Change change_of(client::WatchEvent&& event) {
   Change change;
   change.deleted = event.event.deleted;
+  static_assert(static_cast<int>(Change::Cause::kLeaseExpired) == static_cast<int>(kv::kLastCause));
+  change.cause = static_cast<Change::Cause>(event.event.cause);
+  change.ended_lease = event.event.ended_lease.value;
   change.item = from_kv(std::move(event.event.item));
   if (event.previous) change.previous = from_kv(std::move(*event.previous));
   return change;

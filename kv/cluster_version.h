@@ -24,5 +24,6 @@ inline constexpr ClusterVersion kWritesSkipVersions = 3;  // RangeScan::skip_oth
 inline constexpr ClusterVersion kValuesOnce = 3;          // encode_reference()
 inline constexpr ClusterVersion kRandomIds = 4;           // server/replica/cluster_id.h
 inline constexpr ClusterVersion kWrongTimes = 4;          // kv/wrong_times.h
+inline constexpr ClusterVersion kDeleteCauses = 4;        // Event::cause
 
 }  // namespace kv

@@ -139,7 +139,10 @@ Reply Model::expire(const Expire& expire, const AppliedEntry& entry) {
       deleted += keys.size();
       Transaction end;
       end.then.push_back(RevokeOperation{ended.lease});
+      const std::size_t before = history.size();
       transact(end);
+      for (std::size_t i = before; i < history.size(); ++i)
+        if (history[i].cause == Cause::kRevoked) history[i].cause = Cause::kExpired;
     }
     reply.result.succeeded = true;
   }
@@ -423,7 +426,7 @@ Model::Answer Model::run(const DeleteOperation& operation) {
       result.previous.push_back(items.at(key));
     }
     ++result.deleted;
-    erase(key);
+    erase(key, Cause::kCall);
   }
   return result;
 }
@@ -446,7 +449,7 @@ void Model::detach(LeaseId id, const std::string& key) {
   lease.extra_weight -= std::min(lease.extra_weight, extra_weight(key));
 }
 
-void Model::erase(const std::string& key) {
+void Model::erase(const std::string& key, Cause cause, LeaseId ended) {
   if (const LeaseId lease = items.at(key).lease) detach(lease, key);
   items.erase(key);
   KeyValue tomb;
@@ -454,6 +457,9 @@ void Model::erase(const std::string& key) {
   tomb.modify_revision = writing_;
   tomb.time = time_;
   log(true, tomb);
+  if (cluster_version < kDeleteCauses) return;
+  history.back().cause = cause;
+  history.back().ended_lease = ended;
 }
 
 Model::Answer Model::run(const GrantOperation& operation) {
@@ -475,7 +481,7 @@ Model::Answer Model::run(const RevokeOperation& operation) {
   const std::vector<std::string> keys = leases.at(operation.lease.value).keys;
   if (!count_deleted(keys.size() + leases.at(operation.lease.value).extra_weight))
     return Code::kTooLarge;
-  for (const std::string& key : keys) erase(key);
+  for (const std::string& key : keys) erase(key, Cause::kRevoked, operation.lease);
   leases.erase(operation.lease.value);
   return RevokeResult{keys.size()};
 }

@@ -91,7 +91,7 @@ class Model {
   std::uint64_t extra_weight(const std::string& key) const;
   bool count_deleted(std::uint64_t weight);
   void detach(LeaseId id, const std::string& key);
-  void erase(const std::string& key);
+  void erase(const std::string& key, Cause cause, LeaseId ended = {});
   void log(bool deleted, const KeyValue& item);
 
   Limits limits_;

@@ -268,9 +268,11 @@ std::string history_key(Revision revision, std::uint32_t sub_index) {
 std::string encode_event(const Event& event, const Version& replaced) {
   const KeyValue& item = event.item;
   BigEndianWriter to(kEventHeadBytes + item.key.size() + item.value.size());
-  to.u8(kRowFormat).u8(event.deleted ? kDelete : kPut);
+  const auto kind = static_cast<std::uint8_t>(kDelete + static_cast<int>(event.cause));
+  to.u8(kRowFormat).u8(event.deleted ? kind : kPut);
   to.u64(replaced.revision.value).u32(replaced.sub_index).u64(item.create_revision.value);
-  to.u64(item.version).u64(item.lease.value).u64(item.time.value).sized(item.key).raw(item.value);
+  to.u64(item.version).u64((event.ended_lease ? event.ended_lease : item.lease).value);
+  to.u64(item.time.value).sized(item.key).raw(item.value);
   return to.take();
 }
 
@@ -280,19 +282,20 @@ Result<Event> decode_event(std::string_view row_key, std::string_view bytes, Ver
   if (!status.is_ok()) return status;
   Event event;
   const std::uint8_t kind = from.u8();
-  event.deleted = kind == kDelete;
+  event.deleted = kind >= kDelete;
+  if (event.deleted) event.cause = static_cast<Cause>(kind - kDelete);
   const Revision replaced_revision(from.u64());
   const std::uint32_t replaced_sub_index = from.u32();
   event.item.create_revision = Revision(from.u64());
   event.item.version = from.u64();
-  event.item.lease = LeaseId(from.u64());
+  (kind > kDelete ? event.ended_lease : event.item.lease) = LeaseId(from.u64());
   event.item.time = HybridTime(from.u64());
   event.item.key = from.sized();
   event.item.value = from.rest();
   BigEndianReader from_key(row_key);
   event.item.modify_revision = Revision(from_key.u64());
   event.sub_index = from_key.u32();
-  if (!from.at_end() || !from_key.at_end() || (kind != kPut && kind != kDelete))
+  if (!from.at_end() || !from_key.at_end() || kind < kPut || event.cause > kLastCause)
     return corrupt("history");
   if (replaced != nullptr)
     *replaced = {event.item.key, replaced_revision, replaced_sub_index, false};

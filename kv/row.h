@@ -73,7 +73,8 @@ KeyValue item_of(std::string_view key, const KeyMetadata& metadata, Version* ver
 /// Revision (8 bytes), sub-index (4). So rows sort in the order in which the events happened.
 std::string history_key(Revision revision, std::uint32_t sub_index);
 /// format, kind (1 put, 2 delete), revision and sub-index of the version that this event replaces
-/// (0: there was none), create, version, lease, time, key with length, value.
+/// (0: there was none), create, version, lease, time, key with length, value. A delete with a Cause
+/// adds that number to its kind, and has the lease that has ended.
 std::string encode_event(const Event& event, const Version& replaced);
 /// `replaced`: if it is not null, gets the version that the event replaces.
 base::Result<Event> decode_event(std::string_view row_key, std::string_view bytes,

@@ -498,7 +498,9 @@ Result<Reply> Machine::run(const Expire& expire, const AppliedEntry& entry, Effe
     if (!lease.value()) continue;
     Transaction end{.by = {.own = true}};
     end.then.push_back(RevokeOperation{ended.lease});
-    Result<Executed> executed = execute(end, basis(end.by, SessionId()), limits_, overlay_);
+    Basis expiry = basis(end.by, SessionId());
+    expiry.end_of_leases = Cause::kExpired;
+    Result<Executed> executed = execute(end, expiry, limits_, overlay_);
     if (!executed.is_ok()) return executed.status();
     // A refusal is possible only if the lease has more keys than one transaction may delete. An
     // earlier software version with other limits may have attached so many.

@@ -79,6 +79,7 @@ class Execution {
         index_(basis.index),
         session_(basis.session),
         counts_(basis.counts),
+        end_of_leases_(basis.end_of_leases),
         leases_(basis.leases),
         own_leases_(basis.own_leases),
         by_(by),
@@ -139,7 +140,7 @@ class Execution {
   Status collect_deleted(const DeleteOperation& operation, std::deque<Found>* keys,
                          DeleteResult* result);
   Status find_versions(std::deque<Found>& keys);
-  Status erase(std::deque<Found> keys);
+  Status erase(std::deque<Found> keys, Cause cause);
   Status move_key(const std::string& key, LeaseId from, LeaseId to);
   Result<LeaseId> unused_lease();
   Status check_share() const;
@@ -150,6 +151,7 @@ class Execution {
   const Index index_;
   const SessionId session_;
   Counts* const counts_;
+  const Cause end_of_leases_;
   std::uint64_t leases_;      // how many there are
   std::uint64_t own_leases_;  // how many of them the author has granted
   const Author& by_;
@@ -304,16 +306,20 @@ Status Execution::operator()(const DeleteOperation& operation) {
   if (!status.is_ok()) return status;
   result.deleted = keys.size();
   results_.emplace_back(std::move(result));
-  return erase(std::move(keys));
+  return erase(std::move(keys), Cause::kCall);
 }
 
-Status Execution::erase(std::deque<Found> keys) {
+Status Execution::erase(std::deque<Found> keys, Cause cause) {
   for (; !keys.empty(); keys.pop_front()) {
     Found& found = keys.front();
     const Status moved = move_key(found.version.key, found.lease, LeaseId());
     if (!moved.is_ok()) return moved;
     Event event;
     event.deleted = true;
+    if (cluster_version_ >= kDeleteCauses) {
+      event.cause = cause;
+      if (cause != Cause::kCall) event.ended_lease = found.lease;
+    }
     event.item.key = std::move(found.version.key);
     write(std::move(event), found.version);
   }
@@ -421,7 +427,7 @@ Status Execution::operator()(const RevokeOperation& operation) {
   });
   RevokeResult result{keys.size()};
   if (status.is_ok()) status = find_versions(keys);
-  if (status.is_ok()) status = erase(std::move(keys));
+  if (status.is_ok()) status = erase(std::move(keys), end_of_leases_);
   if (!status.is_ok()) return status;
   remove_lease(lease, overlay_);
   --leases_;

@@ -25,7 +25,8 @@ struct Basis {
   std::uint64_t own_leases = 0;        // how many of them the author has granted
   const Rights& rights = kNotChecked;  // before the transaction
   ClusterVersion cluster_version = kFirstClusterVersion;
-  Counts* counts = nullptr;  // hears of creates and deletes; null: nobody does
+  Counts* counts = nullptr;               // hears of creates and deletes; null: nobody does
+  Cause end_of_leases = Cause::kRevoked;  // what a RevokeOperation means
 };
 
 /// The result of a transaction, and how the state has changed.

@@ -396,12 +396,22 @@ struct DeleteResult {
   std::vector<KeyValue> previous{};
   bool operator==(const DeleteResult&) const = default;
 };
+/// Why a key was deleted. These numbers are on disks and in messages: only append.
+enum class Cause : std::uint8_t {
+  kUnknown = 0,  // it is a put, or from before kDeleteCauses
+  kCall = 1,     // a DeleteOperation
+  kRevoked = 2,  // its lease was revoked, as by the release of a lock
+  kExpired = 3,  // its lease was not renewed
+};
+inline constexpr Cause kLastCause = Cause::kExpired;
 /// One change of a key: a put or a delete. The item of a delete has only key, modify_revision and
 /// time.
 struct Event {
   std::uint32_t sub_index = 0;  // position among the writes of its revision, from 0
   bool deleted = false;
   KeyValue item{};  // modify_revision is the event's revision
+  Cause cause = Cause::kUnknown;
+  LeaseId ended_lease{};  // for kRevoked and kExpired
   bool operator==(const Event&) const = default;
 };
 struct HistoryResult {

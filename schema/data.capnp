@@ -244,6 +244,10 @@ struct Event {
   deleted @1 :Bool;     # true: a delete; false: a put
   item @2 :KeyValue;
   # The new version. Of a delete, only key, modifyRevision and time are set.
+  cause @3 :UInt8;
+  # Of a delete. 1: a call has deleted the key; 2: its lease was revoked; 3: its lease has expired.
+  # 0: it is not known, as before cluster version 4.
+  endedLease @4 :UInt64;  # for the causes 2 and 3
 }
 struct HistoryResult {
   events @0 :List(Event);  # the newest first

@@ -52,7 +52,9 @@ kv::KeyValue read_item(KeyValue::Reader from) {
 }
 
 kv::Event read_event(Event::Reader from) {
-  return {from.getSubIndex(), from.getDeleted(), read_item(from.getItem())};
+  const auto cause = static_cast<kv::Cause>(from.getCause());
+  return {from.getSubIndex(), from.getDeleted(), read_item(from.getItem()),
+          cause <= kv::kLastCause ? cause : kv::Cause::kUnknown, kv::LeaseId(from.getEndedLease())};
 }
 
 kv::Retention read_retention(RetainOperation::Reader from) {

@@ -51,6 +51,8 @@ void write_retention(const kv::Retention& from, RetainOperation::Builder to) {
 void write_event(const kv::Event& from, Event::Builder to) {
   to.setSubIndex(from.sub_index);
   to.setDeleted(from.deleted);
+  to.setCause(static_cast<std::uint8_t>(from.cause));
+  to.setEndedLease(from.ended_lease.value);
   write_item(from.item, to.initItem());
 }
 
