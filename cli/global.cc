@@ -21,7 +21,7 @@ GlobalFlags::GlobalFlags(CLI::App& app) : app_(app) {
       ->disable_flag_override();
   app.add_option("--playground-tag", tag_, "call the playground that has this --tag");
   app.add_option("--timeout", timeout_,
-                 "how long a command may take, with all attempts (default 5s)")
+                 "how long a call may take, with all attempts (default 5s); for a lock, see --wait")
       ->envname("HOLDFAST_TIMEOUT");
   app.add_option("--dial-timeout", dial_timeout_,
                  "how long it may take to connect to a member (default 500ms)")
@@ -58,7 +58,8 @@ base::Result<Global> GlobalFlags::convert() const {
   if (!dial.is_ok()) return bad("--dial-timeout: " + dial.status().detail());
   global.client.timeout_ms = timeout.value();
   global.client.session_extends_timeout = true;
-  if (app_.count("--timeout") > 0) global.client.choose_timeout(timeout.value());
+  global.has_timeout = app_.count("--timeout") > 0;
+  if (global.has_timeout) global.client.choose_timeout(timeout.value());
   global.client.dial_timeout_ms = dial.value();
   global.client.pinned = global.client.pinned_forwards = pinned_;
   global.client.silence_ms *= time_scale_;

@@ -27,6 +27,7 @@ inline constexpr int kExitUnknown = 5;
 
 struct Global {
   Options client;
+  bool has_timeout = false;           // the user has set one
   bool has_default_endpoint = false;  // the user has named none
   std::string playground;             // the tag of the one to call; empty: the endpoints count
   /// The global flags that were given, also by the environment, as words for a shell. With them a

@@ -29,6 +29,12 @@ class GuardVerb : public Verb {
 
  protected:
   guard::Mark mark() const { return guard::Mark(mark_); }
+  /// A holder that is paused stays admitted, so the wait has no limit.
+  void note_wait(std::uint64_t token) const {
+    const guard::Mark file = mark();
+    if (const auto tried = file.try_admit(token); tried.is_ok() && !tried.value())
+      note("guard: waiting for " + file.describe_admitted() + ", and for what it has started");
+  }
   static void add_token(CLI::App& app, std::uint64_t& token) {
     app.add_option("--token", token, "the token of the lock (default: HOLDFAST_LOCK_TOKEN)")
         ->envname("HOLDFAST_LOCK_TOKEN")
@@ -57,6 +63,7 @@ class GuardWriteVerb final : public GuardVerb {
                            " stays as it is; --empty replaces it by an empty file"),
                        global.format);
     }
+    note_wait(token_);
     const base::Status status = guard::replace_file(mark(), token_, file_, bytes.value());
     if (!status.is_ok()) return fail("guard", status, global.format);
     return print(stdout, global.json_is_typed ? "{}\n" : "OK\n", kExitOk);
@@ -84,6 +91,7 @@ class GuardRunVerb final : public GuardVerb {
   }
 
   int run(const Global& global) override {
+    note_wait(token_);
     const guard::Mark file = mark();
     const auto admitted = file.admit(token_);
     if (!admitted.is_ok()) return fail("guard", admitted.status(), global.format);

@@ -107,6 +107,7 @@ int prepare_calls(Verb& verb, Global& global) {
 
 int main(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);
+  std::signal(SIGCHLD, SIG_DFL);  // if it stayed ignored, children would leave no exit code
   // The first process of a container gets only the signals that it handles.
   if (getpid() == 1)
     for (const int each : {SIGINT, SIGTERM})

@@ -217,8 +217,17 @@ void LeaseKeeper::keep(LeaseId lease, std::uint64_t ttl_ms, std::uint64_t asked_
   kept.ttl_ms = ttl_ms;
   kept.renewed_ms = asked_ms;
   kept.healthy = std::move(healthy);
-  if (std::exchange(ticking_, true)) return;
-  tasks_.add(kj::evalLater([this] { tick(); }));
+  wake_by(kept.next_ms());
+}
+
+void LeaseKeeper::wake_by(std::uint64_t time_ms) {
+  const std::uint64_t now_ms = base::boot_ms();
+  time_ms = std::clamp(time_ms, now_ms + kLeastSleepMs, now_ms + kMostSleepMs);
+  if (time_ms >= wake_ms_) return;
+  wake_ms_ = time_ms;
+  tasks_.add(loop_.timer().afterDelay((time_ms - now_ms) * kj::MILLISECONDS).then([this, time_ms] {
+    if (wake_ms_ == time_ms) tick();
+  }));
 }
 
 bool LeaseKeeper::holds(LeaseId lease) const {
@@ -235,18 +244,20 @@ Status LeaseKeeper::why_late(LeaseId lease) const {
 }
 
 void LeaseKeeper::tick() {
-  ticking_ = !leases_.empty();
-  if (!ticking_) return;
-  // First, so that the other leases are renewed even if a callback of this one throws.
-  tasks_.add(loop_.timer().afterDelay(kTickMs * kj::MILLISECONDS).then([this] { tick(); }));
+  wake_ms_ = UINT64_MAX;
+  // Also if a callback throws, since the other leases must be renewed.
+  KJ_DEFER({
+    std::uint64_t next_ms = UINT64_MAX;
+    for (const auto& each : leases_) next_ms = std::min(next_ms, each.second.next_ms());
+    if (!leases_.empty()) wake_by(next_ms);
+  });
   const std::uint64_t now_ms = base::boot_ms();
   std::vector<std::pair<LeaseId, Status>> over;
   std::vector<LeaseId> due;
   for (const auto& [lease, kept] : leases_) {
     if (now_ms >= kept.held_until_ms()) {
       over.emplace_back(lease, why_late(lease));
-    } else if (kept.asked_ms == 0 && now_ms >= kept.renewed_ms + kept.ttl_ms / 4) {
-      // Renewing after a quarter of the time leaves room for attempts that fail.
+    } else if (kept.asked_ms == 0 && now_ms >= kept.due_ms()) {
       due.push_back(lease);
     }
   }
@@ -295,6 +306,8 @@ void LeaseKeeper::renewed(const std::vector<LeaseId>& leases, std::uint64_t aske
     const auto at = leases_.find(leases[i]);
     if (at == leases_.end() || at->second.asked_ms != asked_ms) continue;
     at->second.asked_ms = 0;
+    const bool is_renewed = answer.is_ok() && answer.value()[i].ttl_ms != 0;
+    wake_by(is_renewed ? asked_ms + at->second.ttl_ms / 4 : 0);
     if (answer.status().code() == Code::kOtherHistory) {
       lose(leases[i], answer.status());
     } else if (!answer.is_ok()) {

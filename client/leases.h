@@ -113,7 +113,8 @@ class LeaseKeeper final : private kj::TaskSet::ErrorHandler {
   std::uint64_t renewals() const { return renewals_; }
 
  private:
-  static constexpr std::uint32_t kTickMs = 20;
+  /// The bounds of a sleep. A timer stands still while the machine is suspended, and leases do not.
+  static constexpr std::uint64_t kLeastSleepMs = 20, kMostSleepMs = 500;
   /// How long one question goes on at least. A renewal counts from when its question began, so a
   /// long one would give away time. It doubles after each failure, up to kMaxRenewMs.
   static constexpr std::uint32_t kRenewMs = 1000, kMaxRenewMs = 4000;
@@ -125,7 +126,12 @@ class LeaseKeeper final : private kj::TaskSet::ErrorHandler {
     bool unhealthy = false;  // `healthy` said no when it was last called
     base::Status trouble;    // why the last question failed
     std::uint64_t held_until_ms() const { return renewed_ms + ttl_ms - ttl_ms / 10; }
+    /// Renewing after a quarter of the time leaves room for attempts that fail.
+    std::uint64_t due_ms() const { return renewed_ms + ttl_ms / 4; }
+    std::uint64_t next_ms() const { return asked_ms == 0 ? due_ms() : held_until_ms(); }
   };
+  /// Makes sure of a tick() at that time, or earlier.
+  void wake_by(std::uint64_t time_ms);
   void tick();
   bool is_healthy(base::LeaseId lease);
   void renew(const std::vector<base::LeaseId>& due, std::uint64_t now_ms);
@@ -141,7 +147,7 @@ class LeaseKeeper final : private kj::TaskSet::ErrorHandler {
   std::map<base::LeaseId, Kept> leases_;
   std::uint64_t renewals_ = 0;
   std::uint32_t renew_ms_ = kRenewMs;
-  bool ticking_ = false;
+  std::uint64_t wake_ms_ = UINT64_MAX;  // of the next tick()
   kj::TaskSet tasks_;
 };
 

@@ -73,12 +73,13 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
         tasks_(*this) {}
 
   kj::Promise<Token> acquire() {
-    if (granted_ != nullptr || released_)
+    if (began_ms_ != 0 || released_)
       return Token(Status(Code::kInvalidArgument, "acquire() may be called once"));
     auto paf = kj::newPromiseAndFulfiller<Token>();
     waiting_ = kj::mv(paf.fulfiller);
-    grant();
-    if (lock_.wait_ms != UINT64_MAX) limit_wait(base::boot_ms());
+    began_ms_ = base::boot_ms();
+    tries_once() ? look() : grant();
+    if (lock_.wait_ms != UINT64_MAX) limit_wait();
     return kj::mv(paf.promise);
   }
 
@@ -132,6 +133,7 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
     std::size_t other_keys = 0;       // in its range
   };
 
+  bool tries_once() const { return lock_.wait_ms == 0; }
   std::string own_key() const { return queue_key(lock_.name, lease_); }
   kv::Compare has_own_lease(const std::string& key) const {
     return {key, kv::CompareTarget::kLease, kv::CompareResult::kEqual, lease_.value};
@@ -170,21 +172,29 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
          [this, next](bool) { (this->*next)(); });
   }
 
-  void limit_wait(std::uint64_t began_ms) {
-    constexpr std::uint32_t kEveryMs = 20;
-    tasks_.add(loop_.timer().afterDelay(kEveryMs * kj::MILLISECONDS).then([this, began_ms] {
+  Status busy(bool is_held) const {
+    return {Code::kLocked,
+            "'" + lock_.name +
+                (is_held ? "' is still held by another" : "' goes to another who came earlier")};
+  }
+
+  void limit_wait() {
+    constexpr std::uint64_t kLeastMs = 20, kMostMs = 1000;
+    const std::uint64_t left_ms =
+        lock_.wait_ms - std::min(lock_.wait_ms, base::boot_ms() - began_ms_);
+    const std::uint64_t sleep_ms = std::clamp(left_ms, kLeastMs, kMostMs);
+    tasks_.add(loop_.timer().afterDelay(sleep_ms * kj::MILLISECONDS).then([this] {
       if (waiting_ == nullptr) return;
-      const std::uint64_t waited_ms = base::boot_ms() - began_ms;
+      const std::uint64_t waited_ms = base::boot_ms() - began_ms_;
       const bool may_be_free =
           !saw_holder_ && (watch_ == 0 || base::boot_ms() < watched_ms_ + kTurnMs);
       if (waited_ms < lock_.wait_ms || (may_be_free && waited_ms <= timeout_ms_))
-        return limit_wait(began_ms);
+        return limit_wait();
       const std::string name = "'" + lock_.name + "'";
       if (!has_waited_ || !keeper_.holds(lease_) || watcher_.silent_ms() >= 2 * kVerifyEveryMs)
         return finish(Status(Code::kUnavailable,
                              name + " was not acquired in time: no member says who holds it"));
-      finish(Status(Code::kLocked, name + (saw_holder_ ? " is still held by another"
-                                                       : " goes to another who came earlier")));
+      finish(busy(saw_holder_));
     }));
   }
 
@@ -209,7 +219,9 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
   }
 
   void failed(const Status& status) {
-    if (may_pass(status.code())) return look_again();
+    // Without a lease this is the first call, and an outage fails it as it fails a grant.
+    if (may_pass(status.code()) && (lease_ || status.code() == Code::kCompacted))
+      return look_again();
     // After a pause of this process, the members may say so before the keeper does.
     if (status.code() == Code::kLeaseNotFound && has_waited_ && !keeper_.holds(lease_))
       return queue_again();
@@ -378,6 +390,8 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
       return finish(line.holder->create_revision);
     const auto own = std::ranges::find(line.queue, own_key(), &kv::KeyValue::key);
     const bool is_free = !line.holder && line.queue.empty();
+    if (tries_once() && !is_free && own == line.queue.end()) return give_way(line);
+    if (!lease_) return grant();
     if (is_free && line.other_keys <= kMostComparedKeys) return take(line.revision);
     // Also if the answer to enqueue() was a failure, or somebody has deleted the key.
     if (own == line.queue.end()) return enqueue();
@@ -393,6 +407,17 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
     if (before != nullptr) return wait_for(before->key, line.revision);
     if (line.holder) return wait_for(lock_.name, line.revision);
     take(Revision());
+  }
+
+  /// Ends a single try, unless a waiter for a free lock may still leave.
+  void give_way(const Line& line) {
+    const std::string holder = holder_in(line);
+    if (watched_ms_ == 0) watched_ms_ = base::boot_ms();
+    const std::uint64_t now_ms = base::boot_ms();
+    const bool has_time = now_ms + 2 * std::uint64_t{kLookAgainMs} < began_ms_ + timeout_ms_;
+    if (holder.empty() && has_time && now_ms < watched_ms_ + kTurnMs) return look_again();
+    const Status why = busy(!holder.empty());
+    finish(Status(why.code(), why.detail() + (holder.empty() ? "" : " (" + holder + ")")));
   }
 
   void wait_for(const std::string& key, Revision seen) {
@@ -464,7 +489,8 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
   bool released_ = false;
   bool has_waited_ = false;  // for another holder or waiter
   bool saw_holder_ = false;
-  std::uint64_t round_ = 0;  // rises when a waiter gives up its lease
+  std::uint64_t round_ = 0;     // rises when a waiter gives up its lease
+  std::uint64_t began_ms_ = 0;  // when acquire() was called
   LeaseId lease_;
   Revision token_;
   std::uint64_t watch_ = 0;

@@ -31,7 +31,7 @@ struct LockOptions {
   LeaseKeeper::Healthy healthy;   // called before each renewal; false: the lock is lost in time
   /// How long to wait for others. A free lock is taken however short this is, so acquire() has at
   /// least Options::timeout_ms until it meets a holder. A waiter before it gets half a second.
-  /// With 0 it never joins the queue, and writes nothing if it finds the lock held.
+  /// With 0 it writes nothing if it finds the lock held.
   std::uint64_t wait_ms = UINT64_MAX;
 };
 

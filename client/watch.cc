@@ -26,7 +26,8 @@ using base::Code;
 using base::Revision;
 using base::Status;
 
-constexpr std::uint32_t kTickMs = 100;
+/// The bounds of the time between two looks at the silence of the member.
+constexpr std::uint64_t kLeastTickMs = 100, kMostTickMs = 250;
 constexpr std::uint64_t kReconnectMs = 50;    // before the next connection is made
 constexpr std::uint64_t kProgressGapMs = 10;  // between two requests for progress
 /// A member is silent after this many times Options::silence_ms, which makes 2 s by default. A
@@ -538,7 +539,8 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
   }
 
   void tick() {
-    tasks_.add(loop_.timer().afterDelay(kTickMs * kj::MILLISECONDS).then([this] {
+    const std::uint64_t tick_ms = std::clamp(silent_ms_ / 8, kLeastTickMs, kMostTickMs);
+    tasks_.add(loop_.timer().afterDelay(tick_ms * kj::MILLISECONDS).then([this] {
       tick();  // first, so that it goes on even if a callback throws
       const std::uint64_t now_ms = base::boot_ms();
       // If this process itself was asleep, it could not hear the member. So that silence does not

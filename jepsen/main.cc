@@ -17,6 +17,7 @@ namespace {
 int run_command_line(int argc, char** argv) {
   using namespace jepsen;
   std::signal(SIGPIPE, SIG_IGN);
+  std::signal(SIGCHLD, SIG_DFL);  // if it stayed ignored, children would leave no exit code
   // The lab starts members through this verb, so that they die with this program. No user types it.
   if (argc > 1 && std::string_view(argv[1]) == lab::kChildVerb) return lab::run_child(argc, argv);
   const Parsed parsed = parse_arguments(argc, argv);

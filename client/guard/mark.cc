@@ -2,10 +2,13 @@
 
 #include <fcntl.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <cstring>
+#include <fstream>
+#include <sstream>
 #include <utility>
 
 #include "base/hash.h"
@@ -71,6 +74,22 @@ Result<std::uint64_t> Mark::read() const {
             base::shell_word("rm -- " + base::shell_word(path_) + "; holdfast guard run --mark " +
                              base::shell_word(path_) + " -- true"));
   return token;
+}
+
+std::string Mark::describe_admitted() const {
+  std::string who = "another process";
+  struct stat lock {};
+  std::ifstream all(::stat((path_ + ".lock").c_str(), &lock) == 0 ? "/proc/locks" : "");
+  // A line reads "1: FLOCK ADVISORY WRITE 4711 08:01:INODE 0 EOF". A waiter's has "->" first.
+  for (std::string line; std::getline(all, line);) {
+    std::string unused, kind, pid, file;
+    std::istringstream(line) >> unused >> kind >> unused >> unused >> pid >> file;
+    if (kind == "FLOCK" && pid != "0" && file.ends_with(":" + std::to_string(lock.st_ino)))
+      who = "process " + pid;
+  }
+  const Result<std::uint64_t> token = read();
+  return token.is_ok() && token.value() != 0 ? who + ", with token " + std::to_string(token.value())
+                                             : who;
 }
 
 Status Mark::write(std::uint64_t token) const {

@@ -45,6 +45,8 @@ class Mark {
   base::Result<Admitted> admit(std::uint64_t token) const;
   /// The same for an event loop, which may not block: empty while somebody else is admitted.
   base::Result<std::optional<Admitted>> try_admit(std::uint64_t token) const;
+  /// Who is admitted, for people: "process 4711, with token 7".
+  std::string describe_admitted() const;
   /// The highest token so far; 0 if nobody was admitted yet. Errors: kIo, kCorrupt.
   base::Result<std::uint64_t> read() const;
   const std::string& path() const { return path_; }
