@@ -40,6 +40,8 @@ class BlockingClient {
       const std::vector<base::LeaseId>& leases);
   /// The highest one that a member reports. Errors: no member answers.
   base::Result<kv::ClusterVersion> cluster_version();
+  /// Whether members know its calls by a user or a certificate.
+  bool has_name() const { return options_.identity != nullptr || loop_.credentials() != nullptr; }
   void sleep_ms(std::uint32_t ms);
   net::Loop& loop() { return loop_; }
 

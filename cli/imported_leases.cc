@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <utility>
 #include <vector>
 
 #include "base/clock.h"
@@ -49,12 +50,28 @@ base::Result<ImportedLeases::Lease> ImportedLeases::look_up(base::LeaseId id) {
   return lease;
 }
 
+/// A lease that belonged to the importing user could not be renewed by its holder.
+base::Status ImportedLeases::check_grants() {
+  if (!to_.has_name()) return {};
+  const base::Result<kv::ClusterVersion> version = to_.cluster_version();
+  if (!version) return version.status();
+  if (version.value() < kv::kOwnerlessGrants) {
+    return {base::Code::kUnsupported,
+            "at this cluster version the leases would belong to you, and their holders could not "
+            "renew them; run `holdfast upgrade finalize`, or leave out --with-leases"};
+  }
+  return {};
+}
+
 base::Status ImportedLeases::plan_move(const std::string& key, base::LeaseId from,
                                        base::LeaseId to) {
   constexpr kv::Limits kLimits{};
   const auto weight = static_cast<std::int64_t>(kv::weight_of(key, kLimits));
   if (from) gains_[from] = {gains_[from].keys - 1, gains_[from].weight - weight};
   if (!to) return {};
+  if (!std::exchange(has_checked_grants_, true)) {
+    if (base::Status status = check_grants(); !status.is_ok()) return status;
+  }
   const Gain gain = gains_[to] = {gains_[to].keys + 1, gains_[to].weight + weight};
   const auto held = static_cast<std::int64_t>(leases_[to].keys);
   if (held + gain.keys <= static_cast<std::int64_t>(kLimits.v2_lease_keys)) return {};
@@ -84,7 +101,12 @@ base::Status ImportedLeases::plan_move(const std::string& key, base::LeaseId fro
 base::Status ImportedLeases::grant(base::LeaseId id) {
   Lease& lease = leases_[id];
   if (lease.due_ms) return {};
-  const Outcome outcome = to_.write({.then = {kv::GrantOperation{id, lease.ttl_ms}}});
+  const Outcome outcome = to_.write(
+      {.then = {kv::GrantOperation{.lease = id, .ttl_ms = lease.ttl_ms, .has_no_owner = true}}});
+  if (outcome.status.code() == base::Code::kPermissionDenied) {
+    return {outcome.status.code(),
+            outcome.status.detail() + "; import as that user, or leave out --with-leases"};
+  }
   if (!outcome.status.is_ok()) return outcome.status;
   lease.due_ms = base::boot_ms() + lease.ttl_ms / 4;
   ++granted_;

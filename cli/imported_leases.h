@@ -43,6 +43,7 @@ class ImportedLeases {
     std::optional<std::uint64_t> due_ms;
   };
   base::Result<Lease> look_up(base::LeaseId id);
+  base::Status check_grants();
   base::Status renew_those_due_by(std::uint64_t time_ms);
 
   ImportSource& from_;
@@ -57,6 +58,7 @@ class ImportedLeases {
   std::optional<kv::ClusterVersion> version_;  // asked for once it matters
   std::uint64_t granted_ = 0;
   std::uint64_t looked_ms_ = 0;  // when renew_due() last went through all leases
+  bool has_checked_grants_ = false;
 };
 
 }  // namespace client::ctl

@@ -112,7 +112,7 @@ class PutVerb final : public Verb {
         (void)client.lease_times({lease_}, true);
       if (outcome.status.code() != base::Code::kLeaseNotFound) return outcome;
     }
-    if (lease.is_ok()) lease = is_reusable ? draw_ttl_lease(key_, ttl_ms_) : draw_private_lease();
+    if (lease.is_ok()) lease = is_reusable ? draw_ttl_lease(ttl_ms_) : draw_private_lease();
     outcome.status = lease.status();
     if (!lease.is_ok()) return outcome;
     // One transaction grants and puts, so no lease is left without its key.

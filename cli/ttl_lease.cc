@@ -7,9 +7,13 @@
 namespace client::ctl {
 namespace {
 
-/// etcd's ids have a sign, and those that the cluster chooses are low.
-std::uint64_t ttl_tag(const std::string& key, std::uint64_t ttl_ms) {
-  return base::Hasher().add(key).add(ttl_ms).value() >> 33 | 1 << 30;
+/// The id that has the same lower bits as `number`. etcd's ids have a sign, and those that the
+/// cluster chooses are low.
+base::LeaseId tagged(std::uint64_t number, std::uint64_t ttl_ms) {
+  constexpr int kRandomBits = 40;
+  const std::uint64_t random = number & ((std::uint64_t{1} << kRandomBits) - 1);
+  const std::uint64_t hash = base::Hasher().add(random).add(ttl_ms).value() >> (kRandomBits + 2);
+  return base::LeaseId(std::uint64_t{1} << 62 | hash << kRandomBits | random);
 }
 
 bool has_one_key(BlockingClient& client, base::LeaseId lease) {
@@ -21,10 +25,10 @@ bool has_one_key(BlockingClient& client, base::LeaseId lease) {
 
 }  // namespace
 
-base::Result<base::LeaseId> draw_ttl_lease(const std::string& key, std::uint64_t ttl_ms) {
+base::Result<base::LeaseId> draw_ttl_lease(std::uint64_t ttl_ms) {
   const auto drawn = base::system_random();
   if (!drawn) return drawn.status();
-  return base::LeaseId(ttl_tag(key, ttl_ms) << 32 | drawn.value() >> 32);
+  return tagged(drawn.value(), ttl_ms);
 }
 
 base::Result<base::LeaseId> draw_private_lease() {
@@ -50,8 +54,7 @@ base::Result<base::LeaseId> renew_ttl_lease(BlockingClient& client, const std::s
   const auto* found = only<kv::RangeResult>(outcome);
   if (found == nullptr || found->items.empty()) return base::LeaseId();
   const base::LeaseId lease = found->items[0].lease;
-  if (lease.value >> 32 != ttl_tag(key, ttl_ms) || !has_one_key(client, lease))
-    return base::LeaseId();
+  if (lease != tagged(lease.value, ttl_ms) || !has_one_key(client, lease)) return base::LeaseId();
   const auto renewed = client.lease_times({lease}, true);
   return renewed && renewed->at(0).ttl_ms == ttl_ms ? lease : base::LeaseId();
 }

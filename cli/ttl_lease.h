@@ -1,7 +1,7 @@
 // The lease of `put --ttl`. A new one for each refresh of a key would fill the cluster's limit, and
 // to revoke the old one would delete keys that somebody has just attached to it. So a refresh
-// renews it. The upper half of its id is a hash of key and TTL, which tells it from the leases of
-// others.
+// renews it. The upper 24 bits of its id are a hash of the TTL and of the other bits, which tells
+// it from the leases of others. Every user can list the ids, so they do not depend on the key.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@ namespace client::ctl {
 bool outlasts_a_write(std::uint64_t ttl_ms, std::uint64_t timeout_ms);
 
 /// The id for a new lease. Errors: as base::system_random().
-base::Result<base::LeaseId> draw_ttl_lease(const std::string& key, std::uint64_t ttl_ms);
+base::Result<base::LeaseId> draw_ttl_lease(std::uint64_t ttl_ms);
 /// The same for one that no later put renews.
 base::Result<base::LeaseId> draw_private_lease();
 

@@ -227,6 +227,17 @@ void GrpcStream::send_parts(std::vector<std::string> parts) {
   changed_();
 }
 
+void GrpcStream::send_fragments(std::vector<std::string> messages) {
+  for (std::string& each : messages) {
+    if (&each == &messages.front()) {
+      if (begin_message(each.size()) == nullptr) return;
+    } else {
+      begin_long(each.size());
+    }
+    send_piece(std::move(each));
+  }
+}
+
 void GrpcStream::begin_long(std::size_t size_bytes) {
   std::string head(1, '\0');  // not compressed
   for (int shift = 24; shift >= 0; shift -= 8) head += static_cast<char>(size_bytes >> shift);

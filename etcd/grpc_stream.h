@@ -41,6 +41,7 @@ class GrpcStream final : public Http2Stream, public Reply {
   void send(const Message& message) override;
   std::string encode(const Message& part) const override { return part.SerializeAsString(); }
   void send_parts(std::vector<std::string> parts) override;
+  void send_fragments(std::vector<std::string> messages) override;
   void begin_long(std::size_t size_bytes) override;
   void send_piece(std::string bytes) override;
   void finish(const GrpcStatus& status) override;

@@ -31,6 +31,14 @@ class Reply {
   /// field, which is a list, and its only one. Each part holds at least one item.
   virtual std::string encode(const Message& part) const = 0;
   virtual void send_parts(std::vector<std::string> parts) = 0;
+  /// Sends each of these encoded messages. For the bounds on memory they count as one.
+  virtual void send_fragments(std::vector<std::string> messages) {
+    for (std::string& each : messages) {
+      std::vector<std::string> one;
+      one.push_back(std::move(each));
+      send_parts(std::move(one));
+    }
+  }
   /// For the one answer of a call, if it is too long to be in memory: begin_long(), and then its
   /// encoded bytes piece by piece. Only gRPC needs `size_bytes`.
   virtual void begin_long(std::size_t size_bytes) = 0;

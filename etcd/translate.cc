@@ -44,7 +44,7 @@ int order_of(const kv::KeyValue& a, const kv::KeyValue& b, int target) {
   }
 }
 
-/// A condition on a number that has a sign in etcd. No field of a key is ever negative, so a
+/// A condition on a number that has a sign in etcd. No revision or version is negative, so a
 /// compare with a negative number always comes out the same. It becomes one with a number that no
 /// field ever has.
 void compare_number(std::int64_t number, kv::CompareTarget target, kv::Compare& to) {
@@ -98,7 +98,8 @@ GrpcStatus to_compare(const rpc::Compare& from, kv::Compare& to) {
       compare_number(from.mod_revision(), kv::CompareTarget::kModifyRevision, to);
       break;
     case rpc::Compare::LEASE:
-      compare_number(from.lease(), kv::CompareTarget::kLease, to);
+      to.target = kv::CompareTarget::kLease;
+      to.number = static_cast<std::uint64_t>(from.lease());
       break;
     default:
       to.target = kv::CompareTarget::kValue;

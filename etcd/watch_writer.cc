@@ -38,11 +38,7 @@ class WatchWriter::Encoder {
   void send() {
     close_part(false);
     if (!style_.fragments) return writer_.reply_.send_parts(std::move(parts_));
-    for (std::string& part : parts_) {
-      std::vector<std::string> one;
-      one.push_back(std::move(part));
-      writer_.reply_.send_parts(std::move(one));
-    }
+    writer_.reply_.send_fragments(std::move(parts_));
   }
 
   std::size_t size_bytes() const { return bytes_ + open_bytes_; }

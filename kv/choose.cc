@@ -35,7 +35,7 @@ std::uint64_t lock_token(const KeyValue& item) {
 }
 
 /// `item`: null if there is no such key.
-bool holds(const Compare& compare, const KeyValue* item) {
+bool holds(const Compare& compare, const KeyValue* item, const Limits& limits) {
   const KeyValue missing;
   const KeyValue& found = item != nullptr ? *item : missing;
   switch (compare.target) {
@@ -47,8 +47,10 @@ bool holds(const Compare& compare, const KeyValue* item) {
       return holds(compare.result, found.modify_revision.value <=> compare.number);
     case CompareTarget::kValue:
       return item != nullptr && holds(compare.result, found.value <=> compare.value);
-    case CompareTarget::kLease:
-      return holds(compare.result, found.lease.value <=> compare.number);
+    case CompareTarget::kLease: {
+      const std::uint64_t sign = std::uint64_t{limits.leases_have_sign} << 63;
+      return holds(compare.result, (found.lease.value ^ sign) <=> (compare.number ^ sign));
+    }
     case CompareTarget::kExistence:
       return holds(compare.result, std::uint64_t{item != nullptr} <=> compare.number);
     case CompareTarget::kLockToken:
@@ -83,7 +85,7 @@ Result<bool> holds_in_range(const Compare& compare, const Limits& limits, ReadBu
   bool all = true;
   Status judged;
   const std::string_view end = compare.end == kToTheEnd ? std::string_view() : compare.end;
-  if (!end.empty() && compare.key >= end) return holds(compare, nullptr);
+  if (!end.empty() && compare.key >= end) return holds(compare, nullptr, limits);
   const Status scanned =
       rows.scan(Space::kLatest, compare.key, end, [&](std::string_view key, std::string_view row) {
         if (!budget.take(key, row)) {
@@ -94,12 +96,12 @@ Result<bool> holds_in_range(const Compare& compare, const Limits& limits, ReadBu
         judged = item.status();
         if (!judged.is_ok()) return false;
         found = true;
-        all = holds(compare, &item.value());
+        all = holds(compare, &item.value(), limits);
         return all;
       });
   if (!scanned.is_ok()) return scanned;
   if (!judged.is_ok()) return judged;
-  return found ? all : holds(compare, nullptr);
+  return found ? all : holds(compare, nullptr, limits);
 }
 
 Result<bool> all_hold(const std::vector<Compare>& compares, const Limits& limits,
@@ -114,7 +116,7 @@ Result<bool> all_hold(const std::vector<Compare>& compares, const Limits& limits
     const Result<std::optional<KeyValue>> item = find_latest(compare.key, wanted_by(compare), rows);
     if (!item.is_ok()) return item.status();
     if (item.value()) budget.spend(item.value()->value.size());
-    if (!holds(compare, item.value() ? &*item.value() : nullptr)) return false;
+    if (!holds(compare, item.value() ? &*item.value() : nullptr, limits)) return false;
   }
   return true;
 }

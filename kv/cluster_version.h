@@ -25,5 +25,7 @@ inline constexpr ClusterVersion kValuesOnce = 3;          // encode_reference()
 inline constexpr ClusterVersion kRandomIds = 4;           // server/replica/cluster_id.h
 inline constexpr ClusterVersion kWrongTimes = 4;          // kv/wrong_times.h
 inline constexpr ClusterVersion kDeleteCauses = 4;        // Event::cause
+inline constexpr ClusterVersion kOwnerlessGrants = 4;     // GrantOperation::has_no_owner
+inline constexpr ClusterVersion kSignedLeases = 4;        // Limits::leases_have_sign
 
 }  // namespace kv

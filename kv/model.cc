@@ -239,7 +239,7 @@ bool Model::holds(const Compare& compare) const {
                      [&](const std::string& key) { return holds(compare, &judged_.at(key)); });
 }
 
-bool Model::holds(const Compare& compare, const KeyValue* found) {
+bool Model::holds(const Compare& compare, const KeyValue* found) const {
   const bool there = found != nullptr;
   const KeyValue item = there ? *found : KeyValue();
   int order = 0;
@@ -252,6 +252,9 @@ bool Model::holds(const Compare& compare, const KeyValue* found) {
   if (compare.target == CompareTarget::kModifyRevision)
     order = order_of(item.modify_revision.value);
   if (compare.target == CompareTarget::kLease) order = order_of(item.lease.value);
+  const bool signs_differ = (item.lease.value ^ compare.number) >> 63 != 0;
+  if (compare.target == CompareTarget::kLease && cluster_version >= kSignedLeases && signs_differ)
+    order = -order;
   if (compare.target == CompareTarget::kExistence) order = order_of(there ? 1 : 0);
   if (compare.target == CompareTarget::kLockToken)
     order = order_of(item.lease ? item.create_revision.value : 0);

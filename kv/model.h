@@ -65,7 +65,7 @@ class Model {
   Reply expire(const Expire& expire, const AppliedEntry& entry);
   bool fenced(const Transaction& transaction) const;
   bool holds(const Compare& compare) const;
-  static bool holds(const Compare& compare, const KeyValue* found);
+  bool holds(const Compare& compare, const KeyValue* found) const;
   static std::vector<std::string> keys_in(const KeyRange& range,
                                           const std::map<std::string, KeyValue>& among);
   std::map<std::string, KeyValue> items_at(Revision at) const;

@@ -541,7 +541,9 @@ Result<std::unique_ptr<Reading>> Machine::begin_read(const Transaction& transact
   status = check(*rights_, transaction, &overlay_);
   if (!status.is_ok()) return status;
   ReadBudget budget{.bytes = kComparedBytes, .rows = limits_.visited_keys};
-  Result<Chosen> chosen = choose(transaction, limits_, budget, overlay_);
+  Limits limits = limits_;
+  limits.leases_have_sign = position_.cluster_version >= kSignedLeases;
+  Result<Chosen> chosen = choose(transaction, limits, budget, overlay_);
   if (!chosen.is_ok()) return chosen.status();
   std::vector<Operation> operations;
   operations.reserve(chosen->operations.size());

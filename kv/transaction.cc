@@ -362,6 +362,11 @@ Status Execution::check_share() const {
 
 Status Execution::operator()(const GrantOperation& operation) {
   if (const Status share = check_share(); !share.is_ok()) return share;
+  const bool has_no_owner = operation.has_no_owner && cluster_version_ >= kOwnerlessGrants;
+  // Such a lease counts for nobody's share.
+  if (has_no_owner && !may_do_everything(rights_before_, by_))
+    return Status(Code::kPermissionDenied, "only 'root' may grant a lease without an owner");
+  const std::string owner = has_no_owner ? "" : by_.user;
   LeaseId lease = operation.lease;
   if (!lease) {
     const Result<LeaseId> unused = unused_lease();
@@ -378,12 +383,12 @@ Status Execution::operator()(const GrantOperation& operation) {
              .session = renewer,
              .granted = index_,
              .attached = 0,
-             .user = by_.user},
+             .user = owner},
             overlay_);
   ++leases_;
-  ++own_leases_;
+  if (owner == by_.user) ++own_leases_;
   lease_changes_.push_back(
-      {LeaseChange::Kind::kGranted, lease, operation.ttl_ms, renewer, index_, by_.user});
+      {LeaseChange::Kind::kGranted, lease, operation.ttl_ms, renewer, index_, owner});
   effects_.add(kGrants).add(lease.value).add(operation.ttl_ms).add(renewer.value);
   results_.emplace_back(GrantResult{lease});
   return Status::ok();

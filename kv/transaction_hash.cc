@@ -48,7 +48,8 @@ struct AddOperation {
     to.add(revisions).add(age_ms);
   }
   void operator()(const GrantOperation& one) {
-    const auto& [lease, ttl_ms, of_session] = one;
+    // Members of 0.9.0 do not see the last field, and must get the same hash.
+    const auto& [lease, ttl_ms, of_session, has_no_owner] = one;
     to.add(lease.value).add(ttl_ms).add(std::uint64_t{of_session});
   }
   void operator()(const RevokeOperation& one) {

@@ -238,6 +238,7 @@ bool compares_ranges(const Transaction& transaction) {
 }  // namespace
 
 Limits limits_at(Limits limits, ClusterVersion version) {
+  limits.leases_have_sign = version >= kSignedLeases;
   if (version < kWritesCountBytes) limits.visited_bytes = UINT64_MAX;
   if (version >= kLargeDeletes) return limits;
   limits.deleted_keys = std::min(limits.deleted_keys, limits.v2_deleted_keys);

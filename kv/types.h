@@ -69,6 +69,8 @@ struct Limits {
   std::uint64_t deleting_visited_keys = 1'000'000;
   std::uint64_t deleting_visited_bytes = 4ULL << 30;
   std::size_t key_unit_bytes = 256;  // see weight_of()
+  /// Compares order the ids of leases as numbers with a sign, as in etcd. From kSignedLeases on.
+  bool leases_have_sign = true;
   /// Before kLargeDeletes.
   std::uint64_t v2_deleted_keys = 20'000;
   std::uint64_t v2_lease_keys = 10'000;
@@ -210,6 +212,9 @@ struct GrantOperation {
   LeaseId lease{};           // 0: the state machine chooses an unused id and returns it
   std::uint64_t ttl_ms = 0;  // the lease ends if it is not renewed for this long
   bool of_session = false;  // the lease is also renewed by each write of the session that grants it
+  /// Whoever may write all its keys may renew the lease. Only for `root`. It is ignored before
+  /// kOwnerlessGrants.
+  bool has_no_owner = false;
   bool operator==(const GrantOperation&) const = default;
 };
 /// Ends a lease and deletes its keys. Not together with a put or a delete in the same list: which

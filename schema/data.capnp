@@ -105,6 +105,8 @@ struct GrantOperation {
   lease @0 :UInt64;    # the id for the lease; 0: the cluster chooses one
   ttlMs @1 :UInt64;    # from 500 ms to 10 years
   ofSession @2 :Bool;  # each write of the session that grants the lease renews it, too
+  hasNoOwner @3 :Bool;
+  # Whoever may write all its keys may renew it. Only for `root`, and from cluster version 4 on.
 }
 struct RevokeOperation {
   # Ends a lease now and deletes its keys. Not together with a put or a delete in the same list.

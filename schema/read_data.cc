@@ -175,7 +175,7 @@ Result<kv::Operation> read_operation(Operation::Reader from, std::size_t& elemen
     case Operation::GRANT: {
       auto grant = from.getGrant();
       return kv::Operation(kv::GrantOperation{kv::LeaseId(grant.getLease()), grant.getTtlMs(),
-                                              grant.getOfSession()});
+                                              grant.getOfSession(), grant.getHasNoOwner()});
     }
     case Operation::REVOKE:
       return kv::Operation(kv::RevokeOperation{kv::LeaseId(from.getRevoke().getLease())});

@@ -136,6 +136,7 @@ struct WriteOperation {
     grant.setLease(from.lease.value);
     grant.setTtlMs(from.ttl_ms);
     grant.setOfSession(from.of_session);
+    grant.setHasNoOwner(from.has_no_owner);
   }
   void operator()(const kv::RevokeOperation& from) { to.initRevoke().setLease(from.lease.value); }
   void operator()(const kv::LeasesOperation& from) {

@@ -55,6 +55,7 @@ class Lessor {
   bool is_of_another(base::LeaseId lease, const std::string& user) const;
   /// Whether the lease exists, and nobody knows who has granted it.
   bool has_no_owner(base::LeaseId lease) const;
+  bool knows(base::LeaseId id) const { return leases_.contains(id.value); }
   /// Gives all leases of this session their full time again. Requires: leads().
   void renew(base::SessionId session, std::uint64_t now_ms);
   /// Whether a lease of this session may have a checkpoint. Its renewal is not confirmed then.

@@ -40,8 +40,8 @@ void Replica::leases(Request request, LeaseQuestion question) {
 
 /// A round of heartbeats has confirmed that this member leads. The answer to a mere question still
 /// waits until the entry at `barrier` is applied. A renewal does not, so that locks are kept while
-/// much waits to be applied. It waits only for entries that can end its lease (ask_for_lease()),
-/// and for the first check of a lease without an owner.
+/// much waits to be applied. It waits only for entries that can grant or end its lease, and for
+/// the first check of a lease without an owner.
 void Replica::queue_question(Request request, base::Index barrier) {
   Pending& pending = pending_.at(request);
   pending.barrier = barrier;
@@ -90,7 +90,11 @@ bool Replica::knows_permissions(const Pending& pending) {
 bool Replica::ask_for_leases(Pending& pending) {
   const LeaseQuestion& question = pending.question;
   lease_looks_ += question.leases.size();
-  if (!knows_permissions(pending)) return false;
+  // A follower may have applied the grant, and shown the lease, before this member has.
+  const auto may_be_new = [&](base::LeaseId lease) {
+    return !lessor_.knows(lease) && revokes_.may_begin(lease, pending.barrier);
+  };
+  if (std::ranges::any_of(question.leases, may_be_new) || !knows_permissions(pending)) return false;
   if (pending.times.empty()) pending.asked_ms = boot_ms_;
   for (const base::LeaseId lease : std::exchange(pending.question.leases, {})) {
     // Otherwise anybody could keep the locks of a program that has died.

@@ -16,8 +16,17 @@ void UnappliedRevokes::append(const std::vector<raft::EntryPtr>& entries) {
 void UnappliedRevokes::applied(base::Index index) {
   applied_ = index;
   while (!unread_.empty() && unread_.front()->index <= index) unread_.pop_front();
-  for (; !in_order_.empty() && in_order_.front().second <= index; in_order_.pop_front())
-    revokes_.erase(in_order_.front());
+  revokes_.forget_through(index);
+  grants_.forget_through(index);
+}
+
+void UnappliedRevokes::Operations::add(base::LeaseId lease, base::Index index) {
+  if (by_lease.emplace(lease, index).second) by_index.emplace_back(lease, index);
+}
+
+void UnappliedRevokes::Operations::forget_through(base::Index index) {
+  for (; !by_index.empty() && by_index.front().second <= index; by_index.pop_front())
+    by_lease.erase(by_index.front());
 }
 
 void UnappliedRevokes::decode(const raft::Entry& entry) {
@@ -26,20 +35,21 @@ void UnappliedRevokes::decode(const raft::Entry& entry) {
   const auto* write = command.is_ok() ? std::get_if<kv::Write>(&command.value()) : nullptr;
   if (write == nullptr) return;
   kv::any_operation(write->transaction, [&](const kv::Operation& each) {
-    const auto* revoke = std::get_if<kv::RevokeOperation>(&each);
-    if (revoke != nullptr && revokes_.emplace(revoke->lease, entry.index).second)
-      in_order_.emplace_back(revoke->lease, entry.index);
+    if (const auto* revoke = std::get_if<kv::RevokeOperation>(&each))
+      revokes_.add(revoke->lease, entry.index);
+    if (const auto* grant = std::get_if<kv::GrantOperation>(&each))
+      grants_.add(grant->lease, entry.index);
     return false;
   });
 }
 
-bool UnappliedRevokes::may_end(base::LeaseId lease, base::Index through) {
+bool UnappliedRevokes::has(const Operations& operations, base::LeaseId lease, base::Index through) {
   if (through <= applied_) return false;
   if (through > last_) return true;
   for (; !unread_.empty() && unread_.front()->index <= through; unread_.pop_front())
     decode(*unread_.front());
-  const auto first = revokes_.lower_bound({lease, applied_.next()});
-  return first != revokes_.end() && first->first == lease && first->second <= through;
+  const auto first = operations.by_lease.lower_bound({lease, applied_.next()});
+  return first != operations.by_lease.end() && first->first == lease && first->second <= through;
 }
 
 }  // namespace server
