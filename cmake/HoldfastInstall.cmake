@@ -10,9 +10,9 @@ install(TARGETS holdfast-jepsen holdfast-sim RUNTIME DESTINATION ${CMAKE_INSTALL
 
 install(DIRECTORY tests/scenarios examples/jepsen packaging/prometheus packaging/grafana packaging/compose packaging/helm
         DESTINATION ${CMAKE_INSTALL_DATADIR}/holdfast USE_SOURCE_PERMISSIONS OPTIONAL)
-# For clients in other languages. The example finds the schemas as it does in the sources.
+# For clients in other languages. The example has its own schemas, so that its folder can be copied.
 install(FILES schema/client.capnp schema/data.capnp DESTINATION ${CMAKE_INSTALL_DATADIR}/holdfast/schema)
-install(FILES examples/python/holdfast_client.py examples/python/tour.py
+install(FILES examples/python/holdfast_client.py examples/python/tour.py schema/client.capnp schema/data.capnp
         DESTINATION ${CMAKE_INSTALL_DATADIR}/holdfast/examples/python)
 install(FILES README.md DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR})

@@ -5,6 +5,7 @@ It follows the comments of client.capnp and data.capnp. A write is applied at mo
 import asyncio
 import os
 import random
+import shutil
 import ssl
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable
@@ -14,8 +15,20 @@ from typing import Any
 
 import capnp  # type: ignore[import-not-found]
 
-SCHEMA = Path(__file__).resolve().parents[2] / "schema/client.capnp"
-API = capnp.load(str(SCHEMA), imports=[str(Path(capnp.__file__).parents[1])])
+
+def find_schema() -> Path:
+    """Looks beside this file, then above it, and then above the program `holdfast`."""
+    here, program = Path(__file__).resolve(), shutil.which("holdfast")
+    folders = [here.parent]
+    for above in [*here.parents, *(Path(program).resolve().parents if program else [])]:
+        folders += [above / "schema", above / "share/holdfast/schema"]
+    for folder in folders:
+        if (folder / "client.capnp").exists():
+            return folder / "client.capnp"
+    raise ImportError(f"copy client.capnp and data.capnp from share/holdfast/schema to {here.parent}")
+
+
+API = capnp.load(str(find_schema()), imports=[str(Path(capnp.__file__).parents[1])])
 
 OK, UNKNOWN_SESSION, LEASE_NOT_FOUND, OTHER_HISTORY = 0, 11, 32, 36
 NOT_DONE_YET = {3, 4, 5, 6, 9, 10, 15, 18, 23, 35}
