@@ -287,6 +287,15 @@ TEST_F(GrpcStreamTest, EndsWhenNobodyTakesItsAnswersAndMemoryIsFull) {
   EXPECT_LT(state_.memory.bytes(), 300'000u);
 }
 
+TEST_F(GrpcStreamTest, FragmentsFillTheMemoryAsOneMessageDoes) {
+  auto stream = open("/echo");
+  stream->send_fragments(std::vector<std::string>(100, std::string(100'000, 'k')));
+  EXPECT_FALSE(stream->finished());
+  EXPECT_EQ(stream->waiting_bytes(), 100 * (5 + 100'000U));
+  stream->send_fragments({"more"});
+  EXPECT_TRUE(stream->finished());
+}
+
 /// A request that was handed to its service is still in memory.
 TEST_F(GrpcStreamTest, ARequestCountsUntilItIsAnswered) {
   struct Working final : Call {

@@ -49,6 +49,7 @@ TEST_F(Coordination, AWatchReportsWhatHappensAfterItWasMade) {
   const Change& deleted = changes.value().list[1];
   EXPECT_TRUE(deleted.deleted);
   EXPECT_EQ(deleted.item.key, "watch/old");
+  EXPECT_EQ(deleted.cause, Change::Cause::kCall);
   ASSERT_TRUE(deleted.previous.has_value());
   EXPECT_EQ(deleted.previous->value, "1");
 

@@ -64,6 +64,11 @@ class Example(Operated):
                            sys.executable, str(self.installed / "tour.py"))
             self.assertRegex(said, "b'hello'\n.*visit number 1\n.*\nthe lease has ended")
 
+    def test_a_copy_runs_anywhere(self):
+        self.start_one()
+        shutil.copytree(self.installed, self.folder / "copy")
+        self.assertIn("visit number 1", self.do(sys.executable, "-B", "copy/tour.py"))
+
     def test_it_takes_a_member_at_any_address_and_nobody_else(self):
         async def steps(_):
             await self.example.Client([self.addresses["n1"]["client"]], f"{self.folder}/certs/me").put(b"k", b"v")

@@ -162,6 +162,22 @@ TEST(Row, EachComesBackAsItWas) {
   EXPECT_EQ(decode_session(encode_session(Index(7))).value(), Index(7));
 }
 
+TEST(Row, ADeleteKeepsItsCause) {
+  Event erased{.deleted = true, .item = {.key = "k", .modify_revision = Revision(3)}};
+  for (const auto& [cause, lease, kind] :
+       {std::tuple(Cause::kUnknown, 0U, "0102"), std::tuple(Cause::kCall, 0U, "0103"),
+        std::tuple(Cause::kRevoked, 7U, "0104"), std::tuple(Cause::kExpired, 8U, "0105")}) {
+    erased.cause = cause;
+    erased.ended_lease = LeaseId(lease);
+    const std::string row = encode_event(erased, {});
+    EXPECT_EQ(hex(row.substr(0, 2)), kind);
+    EXPECT_EQ(decode_event(history_key(Revision(3), 0), row).value(), erased);
+  }
+  std::string unknown = encode_event(erased, {});
+  ++unknown[1];
+  EXPECT_EQ(decode_event(history_key(Revision(3), 0), unknown).status().code(), Code::kCorrupt);
+}
+
 TEST(Row, HistorySortsAsItHappened) {
   EXPECT_LT(history_key(Revision(1), 255), history_key(Revision(1), 256));
   EXPECT_LT(history_key(Revision(255), 9), history_key(Revision(256), 0));

@@ -166,6 +166,21 @@ TEST_F(LateRevoke, HoldsUpOnlyTheRenewalOfItsLease) {
   EXPECT_EQ(leader_.finished.at(2).leases.at(0).ttl_ms, 0U);
 }
 
+TEST_F(LateRevoke, ARenewalWaitsForTheGrantOfItsLease) {
+  constexpr base::LeaseId kNew{3}, kMissing{4};
+  kv::Write write{.session = base::SessionId(1), .sequence = 1};
+  write.transaction.then.emplace_back(kv::GrantOperation{kNew, 60'000});
+  leader_.replica().write(1, storage::encode(write));
+  leader_.replica().pump();
+  members_.tick();
+  EXPECT_FALSE(renew(2, kNew)) << "a follower may have shown the lease";
+  EXPECT_TRUE(renew(3, kMissing));
+  leader_.replica().complete(
+      LeasesChanged{{{.kind = kv::LeaseChange::Kind::kGranted, .lease = kNew, .ttl_ms = 60'000}}});
+  apply_one();
+  EXPECT_EQ(leader_.finished.at(2).leases.at(0).ttl_ms, 60'000U);
+}
+
 /// Otherwise somebody whose revokes are refused could keep the holder waiting for ever.
 TEST_F(LateRevoke, ARenewalDoesNotWaitForLaterOnes) {
   revoke(1);
