@@ -94,13 +94,13 @@ class Store:
 class Holdfast(Store):
     """A playground of its own, with the programs of the release build or of another folder. `folder` gets its data."""
 
-    def __init__(self, folder, nodes=3, secure=False, programs=PROGRAMS, tag="test"):
+    def __init__(self, folder, nodes=3, secure=False, programs=PROGRAMS, tag="test", shared=False):
         self.programs = Path(programs)
         self.tag = f"{tag}-{os.getpid()}" + ("-secure" if secure else "")
         self.log = folder / f"{self.tag}.log"
         try:
             self.act("up", "--nodes", str(nodes), "--detach", "--data", str(folder / self.tag),
-                     *(["--secure"] if secure else []))
+                     *["--secure"] * secure, *["--shared"] * shared)
             told = dict(line.removeprefix("export ").split("=", 1) for line in self.act("env").splitlines())
         except BaseException:
             self.stop()
