@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/system_random.h"
 #include "cli/print.h"
 
 namespace client::ctl {
@@ -60,7 +61,15 @@ base::Status ImportedLeases::check_grants() {
             "at this cluster version the leases would belong to you, and their holders could not "
             "renew them; run `holdfast upgrade finalize`, or leave out --with-leases"};
   }
-  return {};
+  // The import must not find this out when it has written other keys.
+  const base::LeaseId probe = base::random_lease_id();
+  base::Status status =
+      to_.write(
+             {.then = {kv::GrantOperation{.lease = probe, .ttl_ms = 60'000, .has_no_owner = true},
+                       kv::RevokeOperation{probe}}})
+          .status;
+  if (status.code() != base::Code::kPermissionDenied) return status;
+  return {status.code(), status.detail() + "; import as that user, or leave out --with-leases"};
 }
 
 base::Status ImportedLeases::plan_move(const std::string& key, base::LeaseId from,
@@ -103,10 +112,6 @@ base::Status ImportedLeases::grant(base::LeaseId id) {
   if (lease.due_ms) return {};
   const Outcome outcome = to_.write(
       {.then = {kv::GrantOperation{.lease = id, .ttl_ms = lease.ttl_ms, .has_no_owner = true}}});
-  if (outcome.status.code() == base::Code::kPermissionDenied) {
-    return {outcome.status.code(),
-            outcome.status.detail() + "; import as that user, or leave out --with-leases"};
-  }
   if (!outcome.status.is_ok()) return outcome.status;
   lease.due_ms = base::boot_ms() + lease.ttl_ms / 4;
   ++granted_;

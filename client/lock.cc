@@ -28,8 +28,6 @@ constexpr std::uint32_t kWatchAfterMs = 100;
 /// Within this time, the first waiter for a free lock takes it or leaves, unless it has crashed.
 constexpr std::uint32_t kTurnMs = 500;
 constexpr std::uint32_t kVerifyEveryMs = 1000;  // while a holder gets no watch
-/// To take a free lock in one write, that write looks at all keys in the range of the queue.
-constexpr std::size_t kMostComparedKeys = 10'000;
 
 /// Whether the same request may succeed a moment later.
 bool may_pass(Code code) {
@@ -404,9 +402,26 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
     if (waits_ && !holder.empty()) waits_(holder);
     if (waiting_ == nullptr) return;  // `waits` has released the lock
     saw_holder_ |= !holder.empty();
+    ++decisions_;
+    if (holder.empty() && before != nullptr) tell_if_unmoved(first_in(line));
     if (before != nullptr) return wait_for(before->key, line.revision);
     if (line.holder) return wait_for(lock_.name, line.revision);
     take(Revision());
+  }
+
+  /// For people: who is first in a queue, and does not take the lock. Requires: there is one.
+  static std::string first_in(const Line& line) {
+    const auto first = std::ranges::min_element(line.queue, {}, &kv::KeyValue::create_revision);
+    return "lease " + base::to_hex(first->lease.value) +
+           ", which is first in the queue until it ends";
+  }
+
+  /// Its process may have crashed, or somebody has broken its lock.
+  void tell_if_unmoved(std::string first) {
+    step(loop_.timer().afterDelay(kTurnMs * kj::MILLISECONDS).then([] { return true; }),
+         [this, first = std::move(first), decisions = decisions_](bool) {
+           if (waits_ && decisions == decisions_ && watch_ != 0) waits_(first);
+         });
   }
 
   /// Ends a single try, unless a waiter for a free lock may still leave.
@@ -417,7 +432,8 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
     const bool has_time = now_ms + 2 * std::uint64_t{kLookAgainMs} < began_ms_ + timeout_ms_;
     if (holder.empty() && has_time && now_ms < watched_ms_ + kTurnMs) return look_again();
     const Status why = busy(!holder.empty());
-    finish(Status(why.code(), why.detail() + (holder.empty() ? "" : " (" + holder + ")")));
+    finish(
+        Status(why.code(), why.detail() + " (" + (holder.empty() ? first_in(line) : holder) + ")"));
   }
 
   void wait_for(const std::string& key, Revision seen) {
@@ -426,11 +442,15 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
     WatchOptions options;
     options.range = {key, ""};
     options.from = seen.next();
-    options.no_puts = true;
     watch_ = watcher_.watch(
         options,
         [this](WatchBatch&& batch) -> kj::Promise<void> {
-          if (batch.events.empty()) return kj::READY_NOW;
+          // A key also leaves the queue by a put without its lease.
+          const auto is_gone = [this](const WatchEvent& each) {
+            const kv::KeyValue& item = each.event.item;
+            return each.event.deleted || (item.key != lock_.name && !is_in_queue(item, lock_.name));
+          };
+          if (std::ranges::none_of(batch.events, is_gone)) return kj::READY_NOW;
           watcher_.cancel(std::exchange(watch_, 0));
           look();
           return kj::READY_NOW;
@@ -489,8 +509,9 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
   bool released_ = false;
   bool has_waited_ = false;  // for another holder or waiter
   bool saw_holder_ = false;
-  std::uint64_t round_ = 0;     // rises when a waiter gives up its lease
-  std::uint64_t began_ms_ = 0;  // when acquire() was called
+  std::uint64_t decisions_ = 0;  // how often it has found its place in the queue
+  std::uint64_t round_ = 0;      // rises when a waiter gives up its lease
+  std::uint64_t began_ms_ = 0;   // when acquire() was called
   LeaseId lease_;
   Revision token_;
   std::uint64_t watch_ = 0;

@@ -3,6 +3,7 @@
 #include <charconv>
 #include <cstdint>
 #include <string_view>
+#include <variant>
 
 namespace client {
 
@@ -12,6 +13,18 @@ kv::KeyRange queue_range(const std::string& name) {
 
 std::string queue_key(const std::string& name, base::LeaseId lease) {
   return name + "/" + base::to_hex(lease.value);
+}
+
+bool takes_free_lock(const kv::Transaction& transaction) {
+  const auto& compares = transaction.compares;
+  if (compares.size() != 2 || !compares[0].end.empty()) return false;
+  const kv::KeyRange queue = queue_range(compares[0].key);
+  return compares[1].key == queue.begin && compares[1].end == queue.end &&
+         !kv::any_operation(transaction, [](const kv::Operation& each) {
+           const auto* get = std::get_if<kv::RangeOperation>(&each);
+           return get != nullptr ? !get->range.end.empty()
+                                 : !std::holds_alternative<kv::PutOperation>(each);
+         });
 }
 
 bool is_in_queue(const kv::KeyValue& item, const std::string& name) {

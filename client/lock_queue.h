@@ -25,6 +25,11 @@ constexpr base::LeaseId lease_for_lock(base::LeaseId random) {
   return base::LeaseId(random.value & UINT64_MAX >> 4);
 }
 
+/// Whether this is the write with which a client takes a free lock. It compares the range of the
+/// queue, but only after the client has seen at most kMostComparedKeys there.
+bool takes_free_lock(const kv::Transaction& transaction);
+inline constexpr std::size_t kMostComparedKeys = 1000;
+
 /// Whether the key is NAME/ and its own lease in hex. Other keys below NAME/ are users' data.
 bool is_in_queue(const kv::KeyValue& item, const std::string& name);
 /// Whether it holds the lock as soon as it is the oldest key. Requires: is_in_queue().

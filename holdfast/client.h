@@ -411,9 +411,10 @@ class Lock {
   /// Waits until the lock is lost or released, and says why. Nothing: it is still held when the
   /// timeout is over.
   std::optional<Error> wait_until_lost(std::optional<std::chrono::milliseconds> timeout = {}) const;
-  /// Pass it in WriteOptions or in a Transaction: those writes are refused once the lock is lost.
+  /// Pass it in WriteOptions or in a Transaction: those writes are refused once the lock's key is
+  /// deleted, as by the end of its lease.
   Fence fence() const;
-  /// Changes the value of the lock's key. kFenced if the lock is lost.
+  /// Changes the value of both keys of the lock. kFenced if the lock is lost.
   Written<Revision> proclaim(std::string value);
   /// Gives up the lock. Returns false if no member has confirmed that in time: then others get it
   /// once its time to live is over.

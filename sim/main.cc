@@ -138,5 +138,6 @@ int simulate(int argc, char** argv) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  std::signal(SIGCHLD, SIG_DFL);  // if it stayed ignored, children would leave no exit code
   return base::flush_output("holdfast-sim", simulate(argc, argv));
 }

@@ -8,6 +8,7 @@ gateway, and needs no library.
 """
 import base64
 import contextlib
+import http.client
 import json
 import sys
 import threading
@@ -29,7 +30,7 @@ def lock(endpoint: str, name: str) -> Iterator[tuple[int, threading.Event]]:
     def renew(renewed_s: float) -> None:
         while not over.wait(TTL_S / 10) and time.monotonic() < renewed_s + TTL_S / 2:
             asked_s = time.monotonic()
-            with contextlib.suppress(OSError):
+            with contextlib.suppress(OSError, ValueError, http.client.HTTPException):
                 if "TTL" in call("lease/keepalive", {"ID": lease}).get("result", {}):
                     renewed_s = asked_s
         over.set()

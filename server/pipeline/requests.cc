@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/identity.h"
+#include "client/lock_queue.h"
 #include "kv/size.h"
 #include "server/pipeline/audit.h"
 #include "storage/codec.h"
@@ -33,7 +34,8 @@ std::uint64_t work_of_write(const kv::Transaction& transaction) {
     work_us += std::holds_alternative<kv::RevokeOperation>(each) ? kRevokeUs : kOperationUs;
     return false;
   });
-  if (kv::visits_ranges(transaction)) return kWriteRangeUs + work_us;
+  if (kv::visits_ranges(transaction))
+    return (client::takes_free_lock(transaction) ? kRevokeUs : kWriteRangeUs) + work_us;
   return work_us < kShortUs ? 0 : work_us;
 }
 

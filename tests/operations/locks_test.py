@@ -113,6 +113,24 @@ class SharedLocks(Locking):
         self.finish("holder")
         self.assertEqual(holder.wait(PATIENCE_S), 1)
 
+    def test_a_key_that_leaves_the_queue_by_a_put_holds_up_nobody(self):
+        self.join("own", "holder")
+        self.runs("holder")
+        key, = self.queue()
+        self.join("own", "next")
+        self.do("holdfast", "put", key, "without a lease")
+        self.finish("holder")
+        self.runs("holder", "next")
+
+    def test_a_waiter_names_the_lease_of_a_dead_holder_whose_lock_was_broken(self):
+        self.etcd("lease/grant", ID=9, TTL=600)
+        self.etcd("kv/put", key=b64(f"job/{9:016x}"), lease=9)
+        self.assertIn("lease 0000000000000009", self.run_holdfast("lock", "job", "--wait", "0", "--", "true").stderr)
+        self.join("own", "next")
+        self.logs("next", "lease 0000000000000009")
+        self.etcd("lease/revoke", ID=9)
+        self.runs("next")
+
     def test_a_holder_without_a_key_in_the_queue_is_waited_for(self):
         """Release 0.9.0 holds a lock so."""
         self.etcd("lease/grant", ID=9, TTL=600)
@@ -225,9 +243,11 @@ class Leases(Locking):
     def test_the_holder_of_an_imported_lease_renews_it(self):
         self.enable_users(worker="READWRITE", reader="READ")
         line = {"key": "k", "value": "v", "lease": f"{0xAB:016x}", "ttl_ms": 600_000}
-        (self.folder / "keys").write_text(json.dumps(line) + "\n")
+        plain = [{"key": f"a/{i}", "value": "v"} for i in range(2000)]
+        (self.folder / "keys").write_text("".join(json.dumps(each) + "\n" for each in (*plain, line)))
         load = ["import", "file", "keys", "--with-leases", "--user"]
         self.assertIn("only 'root'", self.run_holdfast(*load, "worker").stderr)
+        self.assertEqual(self.run_holdfast("get", "a/0", "--user", "root").returncode, 3)
         self.do("holdfast", *load, "root")
         renew = ["lease", "keep-alive", "--once", line["lease"], "--user"]
         self.do("holdfast", *renew, "worker")
