@@ -147,7 +147,9 @@ TEST_F(LockWaiters, NobodyIsPassedOverInALongLine) {
   const std::string name(4000, 'l');
   kv::Transaction before;
   before.then.push_back(kv::PutOperation{name, "held by hand", false});
-  before.then.push_back(kv::PutOperation{name + "/ffffffffffffffff", "came first", false});
+  const base::LeaseId lease(INT64_MAX);
+  before.then.push_back(kv::GrantOperation{lease, 600'000});
+  before.then.push_back(kv::PutOperation{name + "/7fffffffffffffff", "came first", false, lease});
   write(std::move(before));
   for (int part = 0; part < 3; ++part) {
     kv::Transaction others;
@@ -161,7 +163,7 @@ TEST_F(LockWaiters, NobodyIsPassedOverInALongLine) {
   erase(name);
   run_for(kLookMs);
   EXPECT_FALSE(last->token.has_value()) << "it has jumped the queue";
-  erase(name + "/ffffffffffffffff");
+  erase(name + "/7fffffffffffffff");
   EXPECT_TRUE(run_until([&] { return last->acquired(); }));
 }
 
