@@ -15,7 +15,7 @@ using base::Status;
 
 /// Removes both rows of a version.
 void remove(const Version& version, Overlay& overlay) {
-  overlay.remove(Space::kVersions, version_key(version.key, version.revision));
+  overlay.remove_version(version.key, version.revision);
   overlay.remove(Space::kHistory, history_key(version.revision, version.sub_index));
 }
 

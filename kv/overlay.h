@@ -13,6 +13,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/status.h"
 #include "kv/engine.h"
@@ -46,12 +47,20 @@ class Overlay final : public RowReader {
   /// the engine never hears of it.
   void put_new(Space space, std::string key, std::string value);
   void remove(Space space, std::string key);
+  /// Changes the row of a key in kLatest (nullopt: removes it), and adds its version to kVersions.
+  /// That row is only noted until somebody reads that space, or until the commit, which finds the
+  /// keys in order.
+  void put_version(std::string key, std::optional<std::string> latest, Revision revision,
+                   std::uint32_t sub_index);
+  /// Like remove() in kVersions, but leaves later versions noted.
+  void remove_version(std::string_view key, Revision revision);
 
   /// Sets the point to which roll_back() goes back. It replaces an earlier one, and a commit
   /// removes it.
   void set_savepoint() {
     undo_.clear();
     ++savepoint_;
+    saved_notes_ = notes_.size();
   }
   void roll_back();
 
@@ -63,10 +72,12 @@ class Overlay final : public RowReader {
   void clear();
 
  private:
+  static constexpr std::uint32_t kNoNote = UINT32_MAX;
   struct Row {
     std::optional<std::string> value;  // nullopt: removed
     bool stored = true;                // the engine may have a row with this key
     std::uint32_t savepoint = 0;       // after which it was last changed
+    std::uint32_t newest_note = kNoNote;
   };
   using Rows = std::map<std::string, Row, std::less<>>;
   /// What takes back the changes of one row.
@@ -76,8 +87,25 @@ class Overlay final : public RowReader {
     std::unique_ptr<Row> before;  // null: no change of this row was pending
   };
 
+  /// A row of kVersions that is not made yet.
+  struct Note {
+    Rows::iterator latest;
+    Revision revision;
+    std::uint32_t sub_index;
+    std::uint32_t older;  // the note before it of the same key
+    bool deleted;
+
+    std::string row_key() const { return version_key(latest->first, revision); }
+    std::string row() const { return encode_version({.sub_index = sub_index, .deleted = deleted}); }
+  };
+
   Rows& rows(Space space) { return rows_[static_cast<std::size_t>(space)]; }
-  void change(Space space, std::string key, std::optional<std::string> value, bool stored);
+  Rows::iterator change(Space space, std::string key, std::optional<std::string> value,
+                        bool stored);
+  /// Turns the notes into rows if `space` is kVersions.
+  void make_rows_of(Space space);
+  void move_rows(Space space, EngineBatch& to);
+  void add_noted_rows(EngineBatch& to);
   void drop_pending();
   void cache(std::string_view key, const std::optional<std::string>& row);
 
@@ -87,6 +115,11 @@ class Overlay final : public RowReader {
   std::deque<Undo> undo_;        // of the rows that have changed since the savepoint
   std::uint32_t savepoint_ = 0;  // counts them since the last commit
   std::size_t size_bytes_ = 0;
+  std::vector<Note> notes_;
+  std::size_t saved_notes_ = 0;        // so many are from before the savepoint
+  Revision oldest_noted_{UINT64_MAX};  // or an older one
+  /// Where get_metadata() has looked last. A put mostly changes that row next.
+  Rows::iterator looked_at_ = rows(Space::kLatest).end();
 };
 
 }  // namespace kv

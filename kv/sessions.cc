@@ -41,7 +41,7 @@ Status Sessions::load_row(std::string_view row_key, std::string_view row) {
   const Result<Outcome> outcome = decode_outcome_head(row);
   if (!outcome.is_ok()) return outcome.status();
   Session& found = session->second;
-  found.sequences.insert(key->sequence);
+  found.sequences.try_emplace(key->sequence);
   found.last_used = std::max(found.last_used, outcome->applied);
   found.acknowledged_below = std::max(found.acknowledged_below, outcome->acknowledged_below);
   return Status::ok();
@@ -51,6 +51,8 @@ Status Sessions::load(Engine& engine) {
   sessions_.clear();
   own_.clear();
   numbers_.clear();
+  unwritten_.clear();
+  waiting_bytes_ = 0;
   newest_use_ = Index();
   Status loaded;
   const Status scanned =
@@ -124,10 +126,30 @@ void Sessions::erase(SessionId id, Overlay& overlay) {
   const auto session = sessions_.find(id);
   CHECK(session != sessions_.end());
   overlay.remove(Space::kSessions, session_key(id));
-  for (const std::uint64_t sequence : session->second.sequences)
-    overlay.remove(Space::kSessions, outcome_key(id, sequence));
+  drop_outcomes(id, session->second, UINT64_MAX, overlay);
+  unwritten_.erase(id);
   remove_from_own(session->second);
   sessions_.erase(session);
+}
+
+void Sessions::drop_outcomes(SessionId id, Session& session, std::uint64_t through,
+                             Overlay& overlay) {
+  auto& all = session.sequences;
+  for (auto at = all.begin(); at != all.end() && at->first <= through; at = all.erase(at)) {
+    if (at->second.empty()) overlay.remove(Space::kSessions, outcome_key(id, at->first));
+    waiting_bytes_ -= at->second.size();
+  }
+}
+
+void Sessions::write_out(Overlay& overlay) {
+  for (const SessionId id : unwritten_) {
+    for (auto& [sequence, row] : sessions_.at(id).sequences) {
+      if (!row.empty())
+        overlay.put(Space::kSessions, outcome_key(id, sequence), std::exchange(row, {}));
+    }
+  }
+  unwritten_.clear();
+  waiting_bytes_ = 0;
 }
 
 Result<std::optional<Reply>> Sessions::answer(const Write& write, Overlay& overlay) {
@@ -143,8 +165,8 @@ Result<std::optional<Reply>> Sessions::answer(const Write& write, Overlay& overl
         Code::kSequenceForgotten, "sequence " + std::to_string(write.sequence) + " is below " +
                                       std::to_string(session.acknowledged_below) +
                                       ", which was acknowledged"));
-  if (session.sequences.contains(write.sequence)) {
-    Result<Reply> reply = recorded(write, overlay);
+  if (const auto at = session.sequences.find(write.sequence); at != session.sequences.end()) {
+    Result<Reply> reply = recorded(write, at->second, overlay);
     if (!reply.is_ok()) return reply.status();
     return std::optional<Reply>(std::move(reply).value());
   }
@@ -158,9 +180,10 @@ Result<std::optional<Reply>> Sessions::answer(const Write& write, Overlay& overl
   return std::optional<Reply>();
 }
 
-Result<Reply> Sessions::recorded(const Write& write, Overlay& overlay) {
-  Result<std::optional<std::string>> row =
-      overlay.get(Space::kSessions, outcome_key(write.session, write.sequence));
+Result<Reply> Sessions::recorded(const Write& write, const std::string& waiting, Overlay& overlay) {
+  Result<std::optional<std::string>> row = std::optional(waiting);
+  if (waiting.empty())
+    row = overlay.get(Space::kSessions, outcome_key(write.session, write.sequence));
   if (!row.is_ok()) return row.status();
   if (!row.value()) return Status(Code::kCorrupt, "the outcome of a recorded write is missing");
   Result<Outcome> outcome = decode_outcome(*row.value());
@@ -192,16 +215,14 @@ void Sessions::record(const Write& write, Index index, const Reply& reply, Overl
   session.acknowledged_below = std::max(session.acknowledged_below, write.acknowledged_below);
   CHECK(write.sequence >= session.acknowledged_below);
   CHECK(write.sequence - session.acknowledged_below < limits_.session_window);
-  auto oldest = session.sequences.begin();
-  while (oldest != session.sequences.end() && *oldest < session.acknowledged_below) {
-    overlay.remove(Space::kSessions, outcome_key(write.session, *oldest));
-    oldest = session.sequences.erase(oldest);
-  }
-  CHECK(session.sequences.insert(write.sequence).second, "a sequence ran twice");
-  // The client soon acknowledges the outcome. So most of these rows never reach the engine.
-  overlay.put_new(Space::kSessions, outcome_key(write.session, write.sequence),
-                  encode_outcome({index, write.acknowledged_below,
-                                  transaction_hash(write.transaction), reply}));
+  if (session.acknowledged_below > 0)
+    drop_outcomes(write.session, session, session.acknowledged_below - 1, overlay);
+  const auto [at, is_new] = session.sequences.try_emplace(
+      write.sequence, encode_outcome({index, write.acknowledged_below,
+                                      transaction_hash(write.transaction), reply}));
+  CHECK(is_new, "a sequence ran twice");
+  waiting_bytes_ += at->second.size();
+  unwritten_.insert(write.session);
 }
 
 }  // namespace kv

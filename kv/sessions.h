@@ -11,6 +11,7 @@
 #include <set>
 #include <string>
 #include <unordered_map>
+#include <unordered_set>
 #include <utility>
 #include <vector>
 
@@ -21,12 +22,14 @@
 namespace kv {
 
 /// All sessions. Memory holds the numbers of the writes that have an outcome. The outcomes
-/// themselves are in the rows of kSessions, and are read only when a write is repeated.
+/// themselves are in the rows of kSessions, and are read only when a write is repeated. A new one
+/// waits here for write_out(), since most are acknowledged before that.
 ///
 /// Invariants (CHECKed):
 /// - there are at most Limits::sessions sessions, each with outcomes only in
 ///   [acknowledged_below, acknowledged_below + Limits::session_window);
-/// - each change in memory is written to the rows, too. So a member that restarted, or took in a
+/// - each change in memory is written to the rows, too, by write_out() at the latest. So a member
+/// that restarted, or took in a
 ///   snapshot, decides like all others. A refused or repeated write changes neither.
 class Sessions {
  public:
@@ -59,6 +62,11 @@ class Sessions {
   /// write.acknowledged_below.
   void record(const Write& write, Index index, const Reply& reply, Overlay& overlay);
 
+  /// Gives the overlay the outcomes that wait. Call it before each commit.
+  void write_out(Overlay& overlay);
+  /// About how much memory they take.
+  std::size_t waiting_bytes() const { return waiting_bytes_; }
+
   std::uint64_t size() const { return sessions_.size(); }
   /// The newest entry that has used a session; 0: none has, as far as the rows tell.
   Index newest_use() const { return newest_use_; }
@@ -66,9 +74,10 @@ class Sessions {
  private:
   struct Session {
     std::uint64_t acknowledged_below = 0;
-    Index last_used;                    // the entry that opened it or made its newest outcome
-    std::string user;                   // who opened it; empty: nobody knows
-    std::set<std::uint64_t> sequences;  // the writes that have an outcome
+    Index last_used;   // the entry that opened it or made its newest outcome
+    std::string user;  // who opened it; empty: nobody knows
+    /// The writes that have an outcome, each with its row until write_out().
+    std::map<std::uint64_t, std::string> sequences;
   };
 
   /// The sessions of one user, by the entry that used them last. One entry uses at most one.
@@ -78,13 +87,16 @@ class Sessions {
   void add_to_own(SessionId id, const Session& session);
   void remove_from_own(const Session& session);
   void erase(SessionId id, Overlay& overlay);
-  base::Result<Reply> recorded(const Write& write, Overlay& overlay);
+  void drop_outcomes(SessionId id, Session& session, std::uint64_t through, Overlay& overlay);
+  base::Result<Reply> recorded(const Write& write, const std::string& waiting, Overlay& overlay);
 
   const Limits limits_;
   std::unordered_map<SessionId, Session> sessions_;
   std::map<std::string, Own, std::less<>> own_;            // by user; none of them is empty
   std::set<std::pair<std::size_t, std::string>> numbers_;  // how many sessions each user has
   Index newest_use_;
+  std::unordered_set<SessionId> unwritten_;  // outcomes of these may wait
+  std::size_t waiting_bytes_ = 0;
 };
 
 }  // namespace kv

@@ -132,7 +132,8 @@ class Machine final : public StateMachine {
   Sessions sessions_;
   Counts counts_;
   Position position_;
-  bool pending_ = false;  // something has changed since the last commit
+  bool pending_ = false;          // something has changed since the last commit
+  std::size_t most_at_once_ = 0;  // entries in one apply(), since then
   RetentionRule retention_;
   std::shared_ptr<const Rights> rights_ = std::make_shared<const Rights>();
   std::uint64_t leases_ = 0;                                     // how many there are
@@ -254,6 +255,7 @@ Result<std::vector<Reply>> Machine::apply(std::span<const AppliedEntry> entries,
     if (!reply.is_ok()) return fail(reply.status());
     replies.push_back(std::move(reply).value());
     pending_ = true;
+    most_at_once_ = std::max(most_at_once_, entries.size());
     if (const Status status = commit_if_much(); !status.is_ok()) return status;
   }
   return replies;
@@ -263,14 +265,21 @@ Result<std::vector<Reply>> Machine::apply(std::span<const AppliedEntry> entries,
 /// about to use the engine itself calls this first.
 Status Machine::commit_pending() {
   if (!failure_.is_ok() || !pending_) return failure_;
+  most_at_once_ = 0;
+  sessions_.write_out(overlay_);
   overlay_.put(Space::kMeta, std::string(kPositionKey), encode_position(position_));
   pending_ = false;
   const Status status = overlay_.commit();
   return status.is_ok() ? status : fail(status);
 }
 
+/// A larger commit is cheaper for each entry, but holds up the next entries for longer. So it grows
+/// only when many entries wait for each other anyway: to 512 KiB for 64, and to 4 MiB for 180.
 Status Machine::commit_if_much() {
-  return overlay_.size_bytes() < pending_bytes_ ? Status::ok() : commit_pending();
+  const std::size_t for_load = 128 * most_at_once_ * most_at_once_;
+  const std::size_t most = std::min(pending_bytes_, std::max(kPendingBytes, for_load));
+  const std::size_t bytes = overlay_.size_bytes() + sessions_.waiting_bytes();
+  return bytes < most ? Status::ok() : commit_pending();
 }
 
 Status Machine::flush() {

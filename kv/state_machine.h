@@ -79,8 +79,8 @@ base::Status write_position(Engine& engine, const Position& position);
 /// Invariants (CHECKed):
 /// - entries are applied in order, without a gap, each once;
 /// - an entry changes keys, sessions, leases and the position in one atomic batch. The batches hold
-///   many entries, since changes wait in memory until they take `pending_bytes`. A crash loses what
-///   waits, and the log repeats it;
+///   many entries, since changes wait in memory until they take at most `pending_bytes`. A crash
+///   loses what waits, and the log repeats it;
 /// - what waits is committed before anybody reads the engine without it (commit_pending());
 /// - the revision grows by one with each transaction that changes a key, and with each lease that
 ///   ends and had keys. It never changes otherwise.

@@ -464,15 +464,11 @@ void store_event(Event event, const Version& replaced, ClusterVersion version, O
   KeyValue& item = event.item;
   overlay.put_new(Space::kHistory, history_key(item.modify_revision, event.sub_index),
                   encode_event(event, replaced));
-  overlay.put_new(Space::kVersions, version_key(item.key, item.modify_revision),
-                  encode_version({.sub_index = event.sub_index, .deleted = event.deleted}));
-  if (event.deleted) {
-    overlay.remove(Space::kLatest, std::move(item.key));
-  } else {
-    const bool refers = version >= kValuesOnce && item.value.size() >= kLargeValueBytes;
-    std::string row = (refers ? encode_reference : encode_latest)(item, event.sub_index);
-    overlay.put(Space::kLatest, std::move(item.key), std::move(row));
-  }
+  const bool refers = version >= kValuesOnce && item.value.size() >= kLargeValueBytes;
+  std::optional<std::string> latest;
+  if (!event.deleted) latest = (refers ? encode_reference : encode_latest)(item, event.sub_index);
+  overlay.put_version(std::move(item.key), std::move(latest), item.modify_revision,
+                      event.sub_index);
 }
 
 Result<Executed> execute(const Transaction& transaction, const Basis& basis, const Limits& newest,

@@ -1,5 +1,6 @@
 #include "storage/discard.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <filesystem>
@@ -9,6 +10,7 @@
 #include "storage/pinned_directory.h"
 #include "storage/rocks_engine.h"
 #include "storage/rocks_status.h"
+#include "storage/volume.h"
 
 namespace storage {
 namespace {
@@ -74,9 +76,11 @@ Result<std::unique_ptr<kv::StateMachine>> open_machine(const std::string& member
   if (reads_all) {
     if (Status status = engine.value()->read_all_blocks(); !status.is_ok()) return status;
   }
-  auto machine =
-      kv::StateMachine::open(std::move(engine).value(), {}, kv::StateMachine::kPendingBytes,
-                             memory.metadata_cache_bytes());
+  // A commit must be small beside the memtables, which are small on a small volume.
+  const std::uint64_t write_back_bytes = std::min(
+      memory.write_back_bytes(), shares_of(volume_at(path).total_bytes).memtable_bytes / 2);
+  auto machine = kv::StateMachine::open(std::move(engine).value(), {}, write_back_bytes,
+                                        memory.metadata_cache_bytes());
   if (!machine)
     return Status(machine.status().code(),
                   with_given_paths(path) + ": " + machine.status().detail());

@@ -1,6 +1,7 @@
 // How a member divides the memory that it may take for its state. Any thread.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 namespace storage {
@@ -14,7 +15,9 @@ struct MemoryBudget {
 
   /// Of all column families together. As much again is being flushed.
   std::uint64_t memtables_bytes() const { return bytes / 4; }
-  std::uint64_t block_cache_bytes() const { return bytes / 4; }
+  /// Of the changes that the state machine has not given to RocksDB yet.
+  std::uint64_t write_back_bytes() const { return std::min<std::uint64_t>(bytes / 32, 4 << 20); }
+  std::uint64_t block_cache_bytes() const { return bytes / 4 - write_back_bytes(); }
   /// See kv::MetadataCache.
   std::uint64_t metadata_cache_bytes() const { return bytes / 4; }
 };

@@ -54,7 +54,7 @@ Status StateBuilder::add(const kv::Event& event) {
   if (!before) return before.status();
   if (const auto& old = before.value()) {
     overlay_.remove(kv::Space::kHistory, kv::history_key(old->modify_revision, old->sub_index));
-    overlay_.remove(kv::Space::kVersions, kv::version_key(item.key, old->modify_revision));
+    overlay_.remove_version(item.key, old->modify_revision);
     if (event.deleted) overlay_.remove(kv::Space::kLatest, item.key);
     --keys_;
   }

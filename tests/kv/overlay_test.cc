@@ -110,6 +110,14 @@ TEST_F(OverlayTest, TheEngineNeverHearsOfARowThatCameAndWent) {
             (Map{{"stays", "1"}, {"stored", "1"}}));
 }
 
+void remove_all(Overlay& overlay, Space space) {
+  std::vector<std::string> keys;
+  EXPECT_TRUE(
+      overlay.scan(space, "", "", [&](auto key, auto) { return keys.emplace_back(key), true; })
+          .is_ok());
+  for (std::string& key : keys) overlay.remove(space, std::move(key));
+}
+
 std::string row_of_version(std::uint64_t version) {
   return encode_latest({.version = version}, 0);
 }
@@ -144,6 +152,48 @@ TEST_F(OverlayTest, MetadataComeFromTheEngineAfterAnotherStateWasInstalled) {
   EXPECT_EQ(overlay_.get_metadata("damaged").status().code(), base::Code::kCorrupt);
   engine_.fail_reads = true;
   EXPECT_EQ(overlay_.get_metadata("k").status().code(), base::Code::kIo);
+}
+
+TEST_F(OverlayTest, NotedVersionsAreLikeRows) {
+  Random random(1);
+  const auto plain_disk = std::make_shared<MapDisk>();
+  MapEngine plain_engine(plain_disk);
+  Overlay plain(plain_engine);
+  const auto on_both = [&](const auto& act) { act(plain), act(overlay_); };
+  Revision revision(1);
+  on_both([](Overlay& each) { each.set_savepoint(); });
+  for (std::uint32_t i = 0; i < 20'000; ++i) {
+    const std::string key(1 + random.below(2), static_cast<char>(random.below(3)));
+    const Revision earlier(revision.value -
+                           random.below(std::min<std::uint64_t>(revision.value, 9)));
+    const std::string row_key = version_key(key, earlier);
+    const std::uint64_t act = random.below(20);
+    if (act == 0) {
+      ASSERT_EQ(overlay_.get(Space::kVersions, row_key).value(),
+                plain.get(Space::kVersions, row_key).value());
+    } else if (act == 1) {
+      overlay_.remove_version(key, earlier);
+      plain.remove(Space::kVersions, row_key);
+    } else if (act == 2) {
+      on_both([](Overlay& each) { each.roll_back(); });
+    } else if (act == 3) {
+      on_both([](Overlay& each) { EXPECT_TRUE(each.commit().is_ok()); });
+      ASSERT_EQ(disk_->rows(), plain_disk->rows()) << i;
+      if (i % 2 == 0) on_both([](Overlay& each) { remove_all(each, Space::kVersions); });
+    } else if (act > 8) {
+      const bool deletes = random.chance(4);
+      const std::string latest = row_of_version(i);
+      ASSERT_EQ(overlay_.get_metadata(key).value().has_value(),
+                plain.get_metadata(key).value().has_value());
+      overlay_.put_version(key, deletes ? std::nullopt : std::optional(latest), revision, i);
+      deletes ? plain.remove(Space::kLatest, key) : plain.put(Space::kLatest, key, latest);
+      plain.put_new(Space::kVersions, version_key(key, revision),
+                    encode_version({.sub_index = i, .deleted = deletes}));
+    }
+    if (act < 3 || act > 8) continue;
+    revision = revision.next();
+    on_both([](Overlay& each) { each.set_savepoint(); });
+  }
 }
 
 TEST_F(OverlayTest, AgreesWithAMapThroughRollbacksAndCommits) {

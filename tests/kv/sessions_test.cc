@@ -47,7 +47,10 @@ class SessionsTest : public testing::Test {
     commit();
     return reply;
   }
-  void commit() { ASSERT_TRUE(overlay_.commit().is_ok()); }
+  void commit() {
+    sessions_->write_out(overlay_);
+    ASSERT_TRUE(overlay_.commit().is_ok());
+  }
   std::size_t rows() { return disk_->rows()[static_cast<std::size_t>(Space::kSessions)].size(); }
 
   Limits limits_;
@@ -58,6 +61,19 @@ class SessionsTest : public testing::Test {
   std::uint64_t index_ = 0;
   std::vector<SessionId> last_evicted_;
 };
+
+TEST_F(SessionsTest, AnOutcomeThatIsAcknowledgedBeforeTheCommitMakesNoRow) {
+  const SessionId session = open();
+  sessions_->record({session, 1, 0, {}}, Index(++index_), {}, overlay_);
+  const std::size_t one = sessions_->waiting_bytes();
+  EXPECT_GT(one, 0U);
+  sessions_->record({session, 2, 2, {}}, Index(++index_), {}, overlay_);
+  EXPECT_EQ(sessions_->waiting_bytes(), one);
+  commit();
+  EXPECT_EQ(sessions_->waiting_bytes(), 0U);
+  ASSERT_EQ(engine_.last_batch.changes.size(), 1U);
+  EXPECT_EQ(engine_.last_batch.changes[0].key, outcome_key(session, 2));
+}
 
 TEST_F(SessionsTest, WhoOpensVeryManyLosesItsOwn) {
   limits_.sessions = 5;
