@@ -111,6 +111,7 @@ void Core::Impl::on_message(const Message& message, const AppendEntries& body) {
     disputed_at_ = Index();
   }
   commit_to(std::min(body.commit, match));
+  commit_read_index();
   note_match(match);
   AppendEntriesReply answer;
   answer.success = true;

@@ -449,6 +449,9 @@ class Core::Impl {
   void fail_forwarded(base::Code code);
   void tick_reads();
   void answer_read(std::uint64_t id, base::Code code, Index index);
+  /// Whether this leader and the members for which `confirms` holds are a majority.
+  bool is_confirmed_by(const std::function<bool(MemberId)>& confirms) const;
+  void commit_read_index();
   void open_round();
   void ask_followers();
   void close_round();
@@ -512,9 +515,12 @@ class Core::Impl {
   std::uint32_t leaderless_terms_ = 0;   // how often the term has risen since a leader was known
   std::uint32_t terms_led_in_vain_ = 0;  // since the commit index last rose
   std::map<std::uint64_t, ForwardedRead> forwarded_;  // by the id of the read
-  std::uint32_t forwarded_ticks_ = 0;                 // how long the last one waited for its answer
-  std::uint64_t remote_read_counter_ = 0;             // never reset within this opening
-  std::uint64_t round_counter_ = 0;                   // of RoundTokens; likewise
+  /// The entry that the last answer to such a read has named, while the log lacks it.
+  Index read_index_;
+  ChainHash read_hash_;
+  std::uint32_t forwarded_ticks_ = 0;      // how long the last one waited for its answer
+  std::uint64_t remote_read_counter_ = 0;  // never reset within this opening
+  std::uint64_t round_counter_ = 0;        // of RoundTokens; likewise
   /// The ordinals that the messages in Output::send_once_persisted still wait for, sorted.
   std::deque<Ordinal> deferred_;
 

@@ -183,7 +183,8 @@ struct ReadIndexRequest {
 struct ReadIndexReply {
   std::uint64_t id = 0;
   base::Code code = base::Code::kOk;
-  Index index;  // kOk: the follower may answer once it has applied this
+  Index index;       // kOk: the follower may answer once it has applied this
+  ChainHash hash{};  // of that entry, which is committed; zero: not told
 };
 /// A follower's client wants to read the state as of a time that no entry has reached yet. So the
 /// follower asks its leader for an entry with a later timestamp. There is no reply.

@@ -2,8 +2,9 @@
 // its commit index, and asks a majority whether it still leads. Then any member that has applied
 // the log up to that index may answer the read. A follower gets the index from its leader.
 //
-// Invariant: a read is answered only after a majority has answered heartbeats that left after the
-// read arrived. An earlier round could prove a leadership that has ended since.
+// Invariant: a read is answered only after a majority has shown that it was still in the leader's
+// term after the read arrived. An earlier round could prove a leadership that has ended since. The
+// request of a follower shows that of its sender (docs/rationale.md).
 #include <algorithm>
 #include <utility>
 
@@ -59,6 +60,8 @@ void Core::Impl::on_message(const Message& message, const ReadIndexRequest& body
     reply(message, ReadIndexReply{body.id, base::Code::kNotLeader, Index()});
     return;
   }
+  if (can_read() && is_confirmed_by([&](MemberId voter) { return voter == message.from; }))
+    return reply(message, ReadIndexReply{body.id, base::Code::kOk, commit_, log_.hash_at(commit_)});
   const std::uint64_t id = kRemote | ++remote_read_counter_;
   RemoteRead& read = lead->remote_reads[id];
   read.request = message;
@@ -73,11 +76,24 @@ void Core::Impl::on_message(const Message& message, const ReadIndexReply& body) 
   // A leader has committed at least what its followers know to be committed. A lower index is wrong
   // and is ignored; the read fails later, as if no answer had come.
   if (ok && body.index < found->second.commit) return;
+  if (ok && body.hash != ChainHash()) {
+    read_index_ = body.index;
+    read_hash_ = body.hash;
+    commit_read_index();
+  }
   const ForwardedRead read = forwarded_.extract(found).mapped();
   forwarded_ticks_ = read.ticks;
   if (read.failed) return;
   // The other member refuses only if it does not lead. So naming it as the leader would not help.
   answer_read(body.id, ok ? base::Code::kOk : base::Code::kNoLeader, body.index);
+}
+
+/// The entry may arrive after the answer, which travels with the heartbeats.
+void Core::Impl::commit_read_index() {
+  if (read_index_ > log_.last()) return;
+  const Index index = std::exchange(read_index_, Index());
+  const ChainHash hash = std::exchange(read_hash_, ChainHash());
+  if (index > commit_ && log_.knows(index) && log_.hash_at(index) == hash) commit_to(index);
 }
 
 /// A client of this follower waits for an entry with a later timestamp. The leader's owner appends
@@ -142,15 +158,20 @@ void Core::Impl::ask_followers() {
   }
 }
 
+bool Core::Impl::is_confirmed_by(const std::function<bool(MemberId)>& confirms) const {
+  return configuration().decides([&](const Member& voter) {
+    if (voter.id == options_.self) return !quarantined_;
+    return confirms(voter.id) && peer_counts(voter.id);
+  });
+}
+
 /// Answers the reads of the round if a majority has confirmed it.
 void Core::Impl::close_round() {
   Leader& lead = *leader();
   const ReadIndex::Round* round = lead.reads.round();
   if (round == nullptr) return;
-  const bool confirmed = configuration().decides([&](const Member& voter) {
-    if (voter.id == options_.self) return !quarantined_;
-    return round->confirmed.contains(voter.id) && peer_counts(voter.id);
-  });
+  const bool confirmed =
+      is_confirmed_by([&](MemberId voter) { return round->confirmed.contains(voter); });
   if (!confirmed) return;
   const ReadIndex::Round closed = lead.reads.close();
   for (const std::uint64_t id : closed.ids) {

@@ -279,6 +279,7 @@ struct ReadIndexReply {
   id @0 :UInt64;
   code @1 :UInt16;   # as in client.capnp; not ok: the receiver does not lead, or is not sure
   index @2 :UInt64;
+  hash @3 :UInt64;   # the chain hash of that entry, which is committed; 0: not told
 }
 
 struct ObserverRows {

@@ -110,7 +110,7 @@ std::optional<raft::PullReply> read(schema::PullReply::Reader from) {
 std::optional<raft::ReadIndexReply> read(schema::ReadIndexReply::Reader from) {
   if (from.getCode() > static_cast<std::uint16_t>(base::kLastCode)) return {};
   return raft::ReadIndexReply{from.getId(), static_cast<base::Code>(from.getCode()),
-                              base::Index(from.getIndex())};
+                              base::Index(from.getIndex()), base::ChainHash{from.getHash()}};
 }
 
 std::optional<raft::Refusal> read(schema::Refusal::Reader from) {

@@ -173,6 +173,7 @@ struct Writer {
     to.setId(from.id);
     to.setCode(static_cast<std::uint16_t>(from.code));
     to.setIndex(from.index.value);
+    to.setHash(from.hash.value);
   }
 };
 

@@ -97,7 +97,7 @@ FIELDS(InstallSnapshotReply, (transfer, index, next_chunk, installed, progress),
 FIELDS(Pull, (previous_index, previous_term, previous_hash), ());
 FIELDS(PullReply, (agrees, previous_index, hint, entries, last_index, last_term), ());
 FIELDS(ReadIndexRequest, (id), ());
-FIELDS(ReadIndexReply, (id, code, index), ());
+FIELDS(ReadIndexReply, (id, code, index, hash), ());
 FIELDS(WantTime, (time), ());
 FIELDS(Message,
        (from, to, incarnation, opening, to_opening, durable, recovered, earlier_openings, repairs,
@@ -149,9 +149,9 @@ FIELDS(Core::Impl::SetConfiguration, (index, configuration), ());
 FIELDS(Core::Impl,
        (log_, persistence_, answered_by_, hard_state_, configurations_, has_data_, peers_,
         strangers_, role_, commit_, apply_asked_, applying_bytes_, applied_, unapplied_bytes_,
-        log_reaches_state_, incoming_, store_counter_, transfer_counter_, forwarded_,
-        remote_read_counter_, round_counter_, deferred_, quarantined_, repair_, repairs_,
-        noted_leader_, founds_),
+        log_reaches_state_, incoming_, store_counter_, transfer_counter_, forwarded_, read_index_,
+        read_hash_, remote_read_counter_, round_counter_, deferred_, quarantined_, repair_,
+        repairs_, noted_leader_, founds_),
        (options_, recovered_ordinal_, earlier_openings_, random_, has_waiters_, links_up_, lanes_,
         apply_load_ticks_, told_cut_floor_, election_ticks_, election_timeout_, cpu_wait_,
         stands_back_, leaderless_terms_, terms_led_in_vain_, forwarded_ticks_, stall_, stalled_,

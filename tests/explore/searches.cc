@@ -12,6 +12,7 @@ std::vector<std::string> basic_searches() {
           "terms=2 propose=1 slow=1 crash=1",
           "terms=2 propose=1 lose=1",
           "terms=2 propose=1 read=2",
+          "terms=2 read=1 spares=1 add=1",
           "terms=2 voters=1",
           "terms=3 remove=2",
           "terms=3 propose=1 compact=1",

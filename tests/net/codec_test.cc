@@ -214,7 +214,9 @@ TEST(Codec, PullsAndReadIndexesGoAround) {
   EXPECT_EQ(pulled.last_index, base::Index(50));
   EXPECT_EQ(pulled.last_term, base::Term(51));
   EXPECT_EQ(around(raft::ReadIndexRequest{7}).id, 7u);
-  const auto read = around(raft::ReadIndexReply{7, base::Code::kNotLeader, base::Index(9)});
+  const auto read =
+      around(raft::ReadIndexReply{7, base::Code::kNotLeader, base::Index(9), base::ChainHash{5}});
+  EXPECT_EQ(read.hash.value, 5U);
   EXPECT_EQ(read.id, 7u);
   EXPECT_EQ(read.code, base::Code::kNotLeader);
   EXPECT_EQ(read.index, base::Index(9));

@@ -116,6 +116,42 @@ TEST(Clients, AFollowerAsksItsLeader) {
   EXPECT_EQ(member.reads()[0].index, Index(1));
 }
 
+TEST(Clients, TheRequestOfAFollowerIsAMajorityOnlyAmongThreeVoters) {
+  OneMember of_three;
+  of_three.lead_and_commit();
+  of_three.tell(2, of_three.status().term.value, ReadIndexRequest{7});
+  EXPECT_TRUE(of_three.sent<Heartbeat>().empty());
+  ASSERT_EQ(of_three.sent<ReadIndexReply>(2).size(), 1U);
+  EXPECT_EQ(of_three.sent<ReadIndexReply>(2)[0].hash, of_three.entries().back()->hash);
+
+  OneMember of_five({.size = 5});
+  of_five.lead({2, 3});
+  for (const std::uint64_t each : {2, 3}) of_five.acknowledge(each, 1);
+  of_five.tell(2, of_five.status().term.value, ReadIndexRequest{7});
+  EXPECT_TRUE(of_five.sent<ReadIndexReply>().empty());
+  for (const std::uint64_t each : {2, 3}) of_five.support(each);
+  EXPECT_EQ(of_five.sent<ReadIndexReply>(2).size(), 1U);
+}
+
+TEST(Clients, ANewLeaderAnswersNoFollowerBeforeItsFirstCommit) {
+  OneMember member;
+  member.lead();
+  member.tell(2, member.status().term.value, ReadIndexRequest{7});
+  EXPECT_TRUE(member.sent<ReadIndexReply>().empty());
+}
+
+TEST(Clients, AFollowerCommitsTheIndexOfAReadOnlyWithTheLeadersEntry) {
+  const std::vector<EntryPtr> leaders = make_log({1, 2, 2});
+  OneMember member({.log = {1, 1}});
+  member.append_from(2, 2, leaders, 1, 1, 1);
+  member.step(ReadBarrier{{7, 8}});
+  member.tell(2, 2, ReadIndexReply{7, base::Code::kOk, Index(2), leaders[1]->hash});
+  EXPECT_EQ(member.status().commit, Index(1)) << "its own second entry is another one";
+  member.tell(2, 2, ReadIndexReply{8, base::Code::kOk, Index(3), leaders[2]->hash});
+  member.append_from(2, 2, leaders, 1, 3, 1);
+  EXPECT_EQ(member.status().commit, Index(3));
+}
+
 /// A member that does not lead refuses commands. The answer says who leads, if that is known.
 TEST(Clients, AFollowerRefusesCommands) {
   OneMember member({.log = {1}});
