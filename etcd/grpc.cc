@@ -22,7 +22,11 @@ constexpr std::size_t kQueuedBytes = 256 << 10;  // in the socket, before nghttp
 constexpr std::uint64_t kLookMs = 10'000;     // how often answers are looked at that nobody takes
 constexpr std::uint64_t kLastWordsMs = 1000;  // for what is still to be sent when a connection ends
 constexpr std::uint64_t kThrottleMs = 20;     // until streams go on that wait for Peer::inflation
-constexpr ssize_t kPingBytes = 17;            // of the frame, whose fourth byte is its type
+/// The whole frame that answers the ping with which grpc-go sizes its window.
+constexpr std::string_view kSizingAck("\0\0\x08\x06\x01\0\0\0\0\x02\x04\x10\x10\x09\x0e\x07\x07",
+                                      17);
+constexpr std::size_t kSizedBytes = 16 << 10;  // a quarter of its smallest window
+constexpr std::uint32_t kLateAckMs = 500;
 /// A stream that is reset before its answer has begun may leave work behind, and frees its place
 /// for the next one: "rapid reset". A client may cancel all its kStreams calls at once, and then so
 /// many a second. A call counts once more for each kResetBytes of its request.
@@ -328,11 +332,7 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
       const ssize_t size = nghttp2_session_mem_send(session_, &bytes);
       if (size < 0) return socket_->close("nghttp2 has failed");
       if (size == 0) break;
-      // grpc-go pings after each answer, to size its window. The ack can leave with the next
-      // answer.
-      const bool is_ping = size == kPingBytes && bytes[3] == NGHTTP2_PING;
-      socket_->write(bytes, static_cast<std::size_t>(size),
-                     is_ping ? net::Socket::Leave::kLater : net::Socket::Leave::kThisTurn);
+      write_frame({reinterpret_cast<const char*>(bytes), static_cast<std::size_t>(size)});
     }
     closed_.clear();
     if (socket_->queued_bytes() >= kQueuedBytes && !std::exchange(send_planned_, true)) {
@@ -340,6 +340,32 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
     }
     handle_blocked();
     if (is_over()) linger();
+  }
+
+  /// grpc-go pings after each answer to size its window, unless such a ping is still open. While
+  /// the answers are too small for that window to matter, the ack waits.
+  void write_frame(std::string_view frame) {
+    if (frame != kSizingAck) {
+      // Before a large answer, so that the client can measure all of that.
+      if (unsized_bytes_ + frame.size() >= kSizedBytes) send_owed_ack();
+      unsized_bytes_ += frame.size();
+      return socket_->write(frame.data(), frame.size());
+    }
+    if (std::exchange(owes_ack_, true)) socket_->write(frame.data(), frame.size());
+    if (unsized_bytes_ >= kSizedBytes) {
+      send_owed_ack();
+    } else if (!std::exchange(ack_planned_, true)) {
+      tasks_.add(state_.timer.afterDelay(kLateAckMs * kj::MILLISECONDS).then([this] {
+        ack_planned_ = false;
+        if (!closes_ && socket_->open()) send_owed_ack();
+      }));
+    }
+  }
+
+  void send_owed_ack() {
+    if (!std::exchange(owes_ack_, false)) return;
+    socket_->write(kSizingAck.data(), kSizingAck.size());
+    unsized_bytes_ = 0;
   }
 
   void answer(std::int32_t id) {
@@ -401,6 +427,8 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
   // Of the header block that is just arriving.
   HeaderCheck check_;
   RequestHead head_;
+  std::size_t unsized_bytes_ = 0;  // sent since the last kSizingAck
+  bool owes_ack_ = false, ack_planned_ = false;
   bool retry_planned_ = false;
   bool send_planned_ = false;
   kj::TaskSet tasks_;  // last, so that its tasks go before what they use

@@ -64,7 +64,7 @@ void Core::Impl::on_message(const Message& message, const Heartbeat& body) {
   // A heartbeat commits only what this member had acknowledged. If an earlier opening of it had
   // done so, the present log may hold less, or something else.
   if (message.to_opening == options_.opening) commit_to(std::min(body.commit, log_.last()));
-  reply(message, HeartbeatReply{body.round, !lacking, report()});
+  if (!body.is_notice) reply(message, HeartbeatReply{body.round, !lacking, report()});
 }
 
 /// Whether the leader has work waiting and has completed none of it for 2T. A leader steps down by

@@ -103,8 +103,9 @@ void Core::Impl::announce_commit() {
   if (commit_ != log_.last()) return;
   Leader& lead = *leader();
   for (auto& [id, progress] : lead.progress) {
-    if (progress.take_announcement(commit_, peers_.at(id).report.commit))
-      send_heartbeat(id, progress);
+    if (!progress.take_announcement(commit_, peers_.at(id).report.commit)) continue;
+    send_heartbeat(id, progress);
+    std::get<Heartbeat>(outgoing_.back().message.body).is_notice = true;
   }
 }
 

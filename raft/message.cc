@@ -68,7 +68,8 @@ struct Describe {
   Described operator()(const Heartbeat& body) const {
     return {"Heartbeat", " commit=" + raft::show(body.commit) + " round=" + show(body.round) +
                              " floor=" + raft::show(body.cut_floor) +
-                             (body.steps_down ? " steps-down" : "") + show(body.progress)};
+                             (body.steps_down ? " steps-down" : "") +
+                             (body.is_notice ? " notice" : "") + show(body.progress)};
   }
   Described operator()(const HeartbeatReply& body) const {
     return {"HeartbeatReply", " round=" + show(body.round) +
@@ -144,6 +145,14 @@ std::string to_string(const Message& message) {
   const Described described = std::visit(Describe(), message.body);
   return described.name + " " + show(message.from) + "->" + show(message.to) +
          " term=" + show(message.term) + described.rest;
+}
+
+bool includes(const Message& later, const Message& earlier) {
+  const auto* more = std::get_if<AppendEntriesReply>(&later.body);
+  const auto* less = std::get_if<AppendEntriesReply>(&earlier.body);
+  return more != nullptr && less != nullptr && more->success && less->success &&
+         more->match >= less->match && later.to == earlier.to && later.term == earlier.term &&
+         later.to_opening == earlier.to_opening;
 }
 
 }  // namespace raft

@@ -104,6 +104,7 @@ struct Heartbeat {
   Index cut_floor;  // as in AppendEntries
   ProgressReport progress;
   bool steps_down = false;  // it is the last one of this leader
+  bool is_notice = false;   // it only tells of a commit, and gets no reply
 };
 struct HeartbeatReply {
   RoundToken round;
@@ -258,5 +259,8 @@ std::size_t size_bytes(const Message& message);
 /// One line for golden files and logs: "AppendEntries 1->2 term=3 prev=4/2 entries=[5..7]
 /// commit=4".
 std::string to_string(const Message& message);
+
+/// Whether both acknowledge entries, and `later` says all that `earlier` does.
+bool includes(const Message& later, const Message& earlier);
 
 }  // namespace raft

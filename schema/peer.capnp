@@ -214,6 +214,7 @@ struct Heartbeat {
   cutFloor @2 :UInt64;  # as in AppendEntries
   progress @3 :ProgressReport;
   stepsDown @4 :Bool;  # it is the last one of this leader
+  isNotice @5 :Bool;   # it only tells of a commit, and needs no reply
 }
 struct HeartbeatReply {
   round @0 :RoundToken;  # as received

@@ -151,9 +151,9 @@ std::optional<raft::MessageBody> read(schema::Body::Reader from) {
     }
     case schema::Body::HEARTBEAT: {
       const auto in = from.getHeartbeat();
-      return raft::Heartbeat{base::Index(in.getCommit()), get(in.getRound()),
-                             base::Index(in.getCutFloor()), get(in.getProgress()),
-                             in.getStepsDown()};
+      return raft::Heartbeat{
+          base::Index(in.getCommit()), get(in.getRound()), base::Index(in.getCutFloor()),
+          get(in.getProgress()),       in.getStepsDown(),  in.getIsNotice()};
     }
     case schema::Body::HEARTBEAT_REPLY: {
       const auto in = from.getHeartbeatReply();

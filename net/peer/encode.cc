@@ -115,6 +115,7 @@ struct Writer {
   void operator()(const raft::Heartbeat& from) {
     auto to = body.initHeartbeat();
     to.setStepsDown(from.steps_down);
+    to.setIsNotice(from.is_notice);
     to.setCommit(from.commit.value);
     put(from.round, to.initRound());
     to.setCutFloor(from.cut_floor.value);

@@ -76,8 +76,9 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
       return void(++peer.counters.sent);
     }
     const bool liveness = raft::lane_of(message) == raft::Lane::kLiveness;
-    const bool takes_reply = std::holds_alternative<raft::Heartbeat>(message.body) &&
-                             base::boot_ms() < peer.results_until_ms;
+    const auto* heartbeat = std::get_if<raft::Heartbeat>(&message.body);
+    const bool takes_reply =
+        heartbeat != nullptr && !heartbeat->is_notice && base::boot_ms() < peer.results_until_ms;
     const bool sent = (liveness ? peer.liveness : peer.bulk)->send(message, takes_reply);
     ++(sent ? peer.counters.sent : peer.counters.dropped);
   }

@@ -242,7 +242,8 @@ void Replica::completed(raft::Persisted persisted) {
   durable_ = persisted.ordinal;
   const auto end = deferred_.upper_bound(durable_);
   for (auto at = deferred_.begin(); at != end; ++at) {
-    send(std::move(at->second));
+    const auto next = std::next(at);
+    if (next == end || !raft::includes(next->second, at->second)) send(std::move(at->second));
   }
   deferred_.erase(deferred_.begin(), end);
   step(persisted);

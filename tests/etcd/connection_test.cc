@@ -20,7 +20,14 @@ namespace etcd {
 namespace {
 
 constexpr std::uint64_t kPatienceMs = 30'000;
-enum FrameType : char { kData = 0, kHeaders = 1, kReset = 3, kSettings = 4, kGoAway = 7 };
+enum FrameType : char {
+  kData = 0,
+  kHeaders = 1,
+  kReset = 3,
+  kSettings = 4,
+  kPing = 6,
+  kGoAway = 7
+};
 constexpr char kEndStream = 1, kAck = 1, kEndHeaders = 4;
 constexpr int kProtocolError = 1, kRefusedStream = 7, kCancel = 8, kEnhanceYourCalm = 11;
 using Fields = std::vector<std::pair<std::string, std::string>>;
@@ -218,6 +225,23 @@ TEST_F(Connection, TakesTheAuthorityOfGosClient350) {
   send(grpc_head(1, "/echo", {{":authority", "#initially=[127.0.0.1:2379;127.0.0.2:2379]"}}) +
        message_frame(1, put_bytes("key"), kEndStream));
   EXPECT_TRUE(first(kData, 1).ends_with("key"));
+}
+
+TEST_F(Connection, OnlyThePingThatSizesAWindowWaitsAndOnlyWhileAnswersAreSmall) {
+  const std::string sizing = frame(kPing, 0, 0, "\x02\x04\x10\x10\x09\x0e\x07\x07");
+  connect(true);
+  send(sizing + frame(kPing, 0, 0, "is there"));
+  ASSERT_TRUE(serves(1));
+  ASSERT_EQ(frames(kPing, 0).size(), 1U);
+  EXPECT_EQ(first(kPing, 0), "is there");
+  pass(1);
+  ASSERT_TRUE(until([&] { return frames(kPing, 0).size() == 2; }));
+  answer_.set_key(std::string(40'000, 'k'));
+  send(sizing + grpc_head(3, "/long") + message_frame(3, put_bytes("k"), kEndStream));
+  ASSERT_TRUE(until([&] { return frames(kData, 3).size() >= 2; }));
+  EXPECT_EQ(frames(kPing, 0).size(), 3U);
+  send(sizing);
+  EXPECT_TRUE(until([&] { return frames(kPing, 0).size() == 4; }));
 }
 
 TEST_F(Connection, ResetsMalformedRequests) {

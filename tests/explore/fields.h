@@ -89,7 +89,7 @@ FIELDS(AppendEntries, (previous_index, previous_term, previous_hash, entries, co
        (cut_floor));
 FIELDS(AppendEntriesReply, (success, match, hint, diverged, progress),
        (clock, backlogged, held_us));
-FIELDS(Heartbeat, (commit, round, progress, steps_down), (cut_floor));
+FIELDS(Heartbeat, (commit, round, progress, steps_down, is_notice), (cut_floor));
 FIELDS(HeartbeatReply, (round, supports, progress), ());
 FIELDS(Refusal, (reason, remembered, heard, commit), ());
 FIELDS(InstallSnapshot, (transfer, snapshot, chunk, done), (data));

@@ -155,8 +155,8 @@ TEST(Codec, AppendEntriesGoesAround) {
 TEST(Codec, HeartbeatsAndRefusalsGoAround) {
   const raft::RoundToken round{base::Term(1), 2, 3};
   const auto beat =
-      around(raft::Heartbeat{base::Index(4), round, base::Index(5), progress(), true});
-  EXPECT_TRUE(beat.steps_down);
+      around(raft::Heartbeat{base::Index(4), round, base::Index(5), progress(), true, true});
+  EXPECT_TRUE(beat.steps_down && beat.is_notice);
   EXPECT_EQ(beat.commit, base::Index(4));
   EXPECT_EQ(beat.round, round);
   EXPECT_EQ(beat.cut_floor, base::Index(5));

@@ -152,6 +152,16 @@ TEST(Clients, AFollowerCommitsTheIndexOfAReadOnlyWithTheLeadersEntry) {
   EXPECT_EQ(member.status().commit, Index(3));
 }
 
+TEST(Clients, TheNoticeOfACommitGetsNoReply) {
+  OneMember member({.log = {1}});
+  member.append_from(2, 1, make_log({1}), 1, 1);
+  member.tell(
+      2, 1,
+      Heartbeat{
+          .commit = Index(1), .round = {}, .cut_floor = {}, .progress = {}, .is_notice = true});
+  EXPECT_TRUE(member.sent<HeartbeatReply>().empty());
+}
+
 /// A member that does not lead refuses commands. The answer says who leads, if that is known.
 TEST(Clients, AFollowerRefusesCommands) {
   OneMember member({.log = {1}});

@@ -17,6 +17,23 @@ Message with(MessageBody body) {
   return message;
 }
 
+TEST(Message, OnlyAHigherAcknowledgementToTheSameLeaderIncludesAnother) {
+  const auto acknowledges = [](std::uint64_t match, bool success = true, std::uint64_t term = 1) {
+    AppendEntriesReply reply;
+    reply.success = success;
+    reply.match = Index(match);
+    Message message;
+    message.term = Term(term);
+    message.body = reply;
+    return message;
+  };
+  EXPECT_TRUE(includes(acknowledges(5), acknowledges(4)));
+  EXPECT_FALSE(includes(acknowledges(4), acknowledges(5)));
+  EXPECT_FALSE(includes(acknowledges(5, false), acknowledges(4)));
+  EXPECT_FALSE(includes(acknowledges(5), acknowledges(4, false)));
+  EXPECT_FALSE(includes(acknowledges(5, true, 2), acknowledges(4)));
+}
+
 TEST(Message, HeartbeatsAndVotesHaveTheirOwnLane) {
   EXPECT_EQ(lane_of(with(AppendEntries())), Lane::kBulk);
   EXPECT_EQ(lane_of(with(AppendEntriesReply())), Lane::kBulk);
