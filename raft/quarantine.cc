@@ -144,7 +144,7 @@ void Core::Impl::note_match(Index match) {
 /// the current term counts. Entries that this member has in any other way prove nothing.
 void Core::Impl::end_quarantine_when_repaired() {
   if (!quarantined_ || repair_.hopeless || repair_.ending) return;
-  if (!log_reaches_state_ || repair_.term != term()) return;
+  if (!log_reaches_state_ || !repair_.term || repair_.term != term()) return;
   if (repair_.matched_term != term()) return;
   if (configuration().voters.empty() || !awaited().empty()) return;
   if (!persistence_.hard_state_durable()) return;
