@@ -26,6 +26,7 @@ foreach(file schema/read_data schema/write_data storage/append_plan storage/code
              storage/format1/rows
              server/detector/observer server/detector/observer_codec server/detector/observer_self
              server/detector/own_conditions server/threads/snapshot_transfers server/offline/next_generation client/attempts
+             client/lock_queue
              net/address net/revocations lab/acts lab/offer lab/order jepsen/check/search
              server/detector/observer_findings storage/snapshot_file server/detector/observer_pool
              server/detector/observer_transfer server/detector/write_meter server/detector/member_status
