@@ -65,7 +65,7 @@ TEST_P(CallCosts, AreThoseOfTheManual) {
   for (std::size_t at = 0; at < GetParam(); ++at) {
     const kv::Transaction get{.then = {kv::RangeOperation{.range = {"k", ""}}}};
     EXPECT_EQ(cost([&](Node::Answer answer) { member(at).read(get, std::move(answer)); }),
-              (at == 0 ? 2 : 4) * kOneWay);
+              (at == 0 || GetParam() == 3 ? 2 : 4) * kOneWay);
     EXPECT_EQ(
         cost([&](Node::Answer answer) { member(at).read_serializable(get, 0, std::move(answer)); }),
         0u);
