@@ -73,6 +73,7 @@ class ModelOnProcesses : public testing::Test {
     generator_.known_items = &model_.items;
     (void)model_.apply(entry(kv::OpenSession{}));
     model_.retention = kv::kFirstRetention;
+    model_.cluster_version = kv::kMaxClusterVersion;
     caller_ = std::make_unique<Caller>(nodes_);
   }
   kv::AppliedEntry entry(kv::Command command) {

@@ -188,7 +188,7 @@ class Everyday(Operated):
         holder = self.spawn("holder", "setsid", "holdfast", "--endpoints", self.addresses["n1"]["client"], *words,
                             "--ttl", "1h", "--", "sh", "-c",
                             "(trap '' TERM; flock works sh -c 'touch ready; sleep 100'); true")
-        self.until(lambda: ready.exists() and self.metrics("n1")["holdfast_door_watches"] == 1)
+        self.until(lambda: ready.exists() and self.metrics("n1")["holdfast_door_watches"] == 2)
         return holder
 
     def command_has_stopped(self):

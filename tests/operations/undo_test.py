@@ -125,9 +125,10 @@ class Undo(Operated):
 
     def test_each_delete_of_a_range_prints_its_undo(self):
         before = self.do("holdfast", "get", "--prefix", "")
-        for words, prefix in (("a/1100 a/1200", "a/1"), ("a/ a0", "a/"), ("a/19 p", "''"), ("a/19 --from-key", "''")):
+        for words, keys in (("a/1100 a/1200 --range", "--prefix a/1"), ("a/ a0 --range", "--prefix a/"),
+                            ("a/19 p --range", "--all"), ("a/19 --from-key", "--all")):
             terminal = Terminal(self, "holdfast", "del", *words.split())
-            self.assertEqual(terminal.shows(f"--prefix {prefix} --to").exit_code(), 0)
+            self.assertEqual(terminal.shows(f"{keys} --to").exit_code(), 0)
             self.do("sh", "-c", re.search("holdfast undo .*", terminal.seen)[0] + " --yes")
             self.assertEqual(self.do("holdfast", "get", "--prefix", ""), before)
 
@@ -136,7 +137,7 @@ class Undo(Operated):
             undo = f"{lack}; holdfast undo --prefix a/ --to {self.to} --delete-newer -y"
             before = self.do("holdfast", "get", "a/", "--prefix")
             refused = self.run_program("sh", "-c", undo)
-            self.assertEqual(refused.returncode, 2, refused.stderr)
+            self.assertEqual(refused.returncode, 1, refused.stderr)
             self.assertRegex(refused.stderr, "the old values cannot be saved.*--force")
             self.assertEqual(self.do("holdfast", "get", "a/", "--prefix"), before)
             self.do("sh", "-c", f"{undo} --force")

@@ -67,7 +67,7 @@ const std::vector<Layer> kLayers = {
     {"server/pipeline",
      "holdfast_server_pipeline",
      {"base", "raft", "kv", "health", "schema", "storage", "net", "server/replica",
-      "client/attempts.h", "client/outcome.h", "client/sequences.h",
+      "client/attempts.h", "client/lock_queue.h", "client/outcome.h", "client/sequences.h",
       "server/status/door_counters.h", "server/status/ended_request.h"},
      kNoThirdParty},
     {"server/door",
