@@ -43,17 +43,19 @@ base::Status Overlay::scan(
     if (value) go_on = visit(pending->first, *value);
     ++pending;
   };
+  const auto visit_stored = [&](std::string_view key, std::string_view value) {
+    while (go_on && pending != last && pending->first < key) visit_pending();
+    if (!go_on) return false;
+    if (pending != last && pending->first == key) {
+      visit_pending();
+    } else {
+      go_on = visit(key, value);
+    }
+    return go_on;
+  };
+  const bool is_all_pending = space == Space::kHistory && history_end_ && begin >= *history_end_;
   const base::Status status =
-      engine_.scan(space, begin, end, [&](std::string_view key, std::string_view value) {
-        while (go_on && pending != last && pending->first < key) visit_pending();
-        if (!go_on) return false;
-        if (pending != last && pending->first == key) {
-          visit_pending();
-        } else {
-          go_on = visit(key, value);
-        }
-        return go_on;
-      });
+      is_all_pending ? base::Status::ok() : engine_.scan(space, begin, end, visit_stored);
   while (status.is_ok() && go_on && pending != last) visit_pending();
   return status;
 }
@@ -207,6 +209,7 @@ void Overlay::clear() {
 }
 
 void Overlay::drop_pending() {
+  history_end_.reset();
   undo_.clear();
   savepoint_ = 0;
   for (Rows& each : rows_) each.clear();

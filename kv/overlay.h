@@ -68,6 +68,9 @@ class Overlay final : public RowReader {
   std::size_t size_bytes() const { return size_bytes_; }
   /// Commits all pending changes as one atomic batch. Errors: as Engine::commit.
   base::Status commit();
+  /// The engine has no history from this key on. Until the next commit, a scan from there does not
+  /// ask it. Watches read the newest changes after each write.
+  void note_end_of_history(std::string key) { history_end_ = std::move(key); }
   /// Drops all pending changes, and empties the cache of metadata.
   void clear();
 
@@ -112,6 +115,7 @@ class Overlay final : public RowReader {
   Engine& engine_;
   MetadataCache cache_;  // of the engine's rows in kLatest
   std::array<Rows, kSpaces> rows_;
+  std::optional<std::string> history_end_;
   std::deque<Undo> undo_;        // of the rows that have changed since the savepoint
   std::uint32_t savepoint_ = 0;  // counts them since the last commit
   std::size_t size_bytes_ = 0;

@@ -270,6 +270,7 @@ Status Machine::commit_pending() {
   overlay_.put(Space::kMeta, std::string(kPositionKey), encode_position(position_));
   pending_ = false;
   const Status status = overlay_.commit();
+  overlay_.note_end_of_history(history_key(position_.revision.next(), 0));
   return status.is_ok() ? status : fail(status);
 }
 

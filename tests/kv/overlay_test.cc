@@ -55,6 +55,23 @@ TEST_F(OverlayTest, PendingWritesHideCommittedRows) {
       << "the engine must not change before the commit";
 }
 
+TEST_F(OverlayTest, HistoryBehindItsNotedEndComesWithoutTheEngine) {
+  const auto keys_from = [&](const char* begin) {
+    std::string keys;
+    const auto add = [&](std::string_view key, std::string_view) { return (keys += key, true); };
+    EXPECT_TRUE(overlay_.scan(Space::kHistory, begin, "", add).is_ok());
+    return keys;
+  };
+  for (const char* key : {"1", "9"}) overlay_.put(Space::kHistory, key, "");
+  ASSERT_TRUE(overlay_.commit().is_ok());
+  overlay_.note_end_of_history("2");  // wrong, so that it shows whether the engine is asked
+  overlay_.put(Space::kHistory, "2", "");
+  EXPECT_EQ(keys_from("1"), "129");
+  EXPECT_EQ(keys_from("2"), "2");
+  ASSERT_TRUE(overlay_.commit().is_ok());
+  EXPECT_EQ(keys_from("2"), "29");
+}
+
 TEST_F(OverlayTest, ScansStopWhereTheVisitorSays) {
   seed({{"b", "1"}, {"d", "1"}});
   for (const char* key : {"a", "c", "e"}) overlay_.put(Space::kLatest, key, "2");
