@@ -300,29 +300,38 @@ bool WatchHub::end_forbidden(const StreamPtr& stream) {
   return !ends.empty();
 }
 
-/// Asks the apply thread for the present revision, and then starts the watch. `added` gets ok and
-/// the last revision that the watch will not report. If the watch is refused, it gets the reason
-/// and the first revision from which a watch is possible (0: none).
+/// Learns the present revision, and then starts the watch. `added` gets ok and the last revision
+/// that the watch will not report. If the watch is refused, it gets the reason and the first
+/// revision from which a watch is possible (0: none).
 void WatchHub::begin(const StreamPtr& stream, std::uint64_t id, Watch watch, Added added) {
-  ask({.after = std::nullopt},
-      [this, stream, id, watch = std::move(watch), added](PulledChanges pulled) mutable {
-        if (!streams_.contains(stream->number) || !stream->wants(id))
-          return added(Status(Code::kLagging, "the stream has ended"), Revision());
-        if (stream->watches.contains(id))
-          return added(Status(Code::kInvalidArgument, "a watch of that id is in this stream"),
-                       Revision());
-        const Revision now = pulled.position.revision;
-        const Revision compacted = pulled.position.compacted;
-        watch.told = watch.from ? Revision(watch.from.value - 1) : now;
-        // The changes of the compacted revision itself may still be there (ApplyThread).
-        if (kv::lacks_changes(watch.told.next(), compacted))
-          return added(Status(Code::kCompacted, "the oldest revision that can be watched is " +
-                                                    std::to_string(compacted.next().value)),
-                       compacted.next());
-        watch.compacted = compacted;
-        added(Status::ok(), watch.told);
-        start(stream, id, std::move(watch));
-      });
+  // A watch that goes on where the ring ends needs nothing from the apply thread.
+  const bool follows_ring = ring_runs_ && tail_asked_ && watch.from == ring_.through().next() &&
+                            (ring_previous_ || !watch.previous);
+  auto begin_at = [this, stream, id, watch = std::move(watch), added = std::move(added)](
+                      Revision now, Revision compacted) mutable {
+    if (!streams_.contains(stream->number) || !stream->wants(id))
+      return added(Status(Code::kLagging, "the stream has ended"), Revision());
+    if (stream->watches.contains(id))
+      return added(Status(Code::kInvalidArgument, "a watch of that id is in this stream"),
+                   Revision());
+    watch.told = watch.from ? Revision(watch.from.value - 1) : now;
+    // The changes of the compacted revision itself may still be there (ApplyThread).
+    if (kv::lacks_changes(watch.told.next(), compacted))
+      return added(Status(Code::kCompacted, "the oldest revision that can be watched is " +
+                                                std::to_string(compacted.next().value)),
+                   compacted.next());
+    watch.compacted = compacted;
+    added(Status::ok(), watch.told);
+    start(stream, id, std::move(watch));
+  };
+  if (follows_ring) {
+    return tasks_.add(kj::evalLater([this, begin_at = std::move(begin_at)]() mutable {
+      begin_at(ring_.through(), compacted_);
+    }));
+  }
+  ask({.after = std::nullopt}, [begin_at = std::move(begin_at)](PulledChanges pulled) mutable {
+    begin_at(pulled.position.revision, pulled.position.compacted);
+  });
 }
 
 void WatchHub::start(const StreamPtr& stream, std::uint64_t id, Watch watch) {
