@@ -25,9 +25,9 @@ struct ConnectionLimits {
   std::size_t write_buffer_bytes = 4 << 20;  // a server reads no requests while more is queued
   std::size_t write_buffer_hard_bytes = 64 << 20;  // the connection fails if more is queued
   std::uint32_t incomplete_message_ms = 10000;     // half a message hardly grows so long: closed
-  /// Whether no caller waits for an answer before it goes on. Answers may then leave a little
-  /// later, many in one write.
-  bool answers_are_receipts = false;
+  /// Whether nobody waits for a Finish or an empty Return. They then leave with the next other
+  /// message, or when many have gathered. A server must call Socket::release_old_held() regularly.
+  bool holds_receipts = false;
   bool reads_packed = false;  // see net/packed_frame.h
 };
 

@@ -9,7 +9,6 @@
 #include <kj/debug.h>
 
 #include "base/bytes.h"
-#include "base/clock.h"
 #include "net/checked_frame.h"
 #include "net/packed_frame.h"
 
@@ -31,8 +30,6 @@ constexpr std::uint64_t kFreeVisits = 4096;
 /// table. The results are kept only if there are capabilities among them, and those are small.
 constexpr std::size_t kUnfinishedBytes = 512;
 
-/// A Return waits only on a link that has a call at least this often, and only for so long.
-constexpr std::uint64_t kMaxGapMs = 130, kHoldMs = 200;
 /// The caller counts what has no receipt against its window.
 constexpr std::uint64_t kMaxUnreceiptedBytes = 32 << 10;
 /// Receipts must fit into one packet with a heartbeat and a health report: larger ones may be lost.
@@ -224,43 +221,21 @@ void MessageStream::write(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> se
   // server forget the call, or cancel it if it was not answered yet.
   capnp::SegmentArrayMessageReader reader(segments);
   const auto message = reader.getRoot<capnp::rpc::Message>();
-  const bool is_receipt =
-      message.isFinish() || (limits_.answers_are_receipts && is_empty_return(message));
-  if (is_receipt && limits_.answers_are_receipts && holds_receipt(message.isReturn())) {
-    return encode(segments, [this](std::string_view bytes) { held_ += bytes; });
-  }
-  const auto leave = is_receipt ? Socket::Leave::kLater : Socket::Leave::kThisTurn;
-  release_receipts(leave);
+  if (limits_.holds_receipts && holds(message))
+    return encode(segments, [this](std::string_view bytes) { socket_->hold(bytes); });
+  received_bytes_ = socket_->received_bytes();
+  const bool may_wait = message.isFinish() && !limits_.holds_receipts;
+  const auto leave = may_wait ? Socket::Leave::kLater : Socket::Leave::kThisTurn;
   encode(segments,
          [&](std::string_view bytes) { socket_->write(bytes.data(), bytes.size(), leave); });
 }
 
-/// Receipts that left one by one would wake both members more often than their calls do. So a
-/// Finish waits for the next call, and a Return for kHoldMs at most.
-bool MessageStream::holds_receipt(bool is_return) {
-  const std::uint64_t now_ms = base::boot_ms();
-  const std::uint64_t gap_ms = now_ms - std::exchange(receipt_ms_, now_ms);
-  if (is_return && ++returns_ <= kFirstReturns) return false;
-  if (held_.size() >= kMaxHeldBytes || (is_return && gap_ms > kMaxGapMs) ||
-      socket_->received_bytes() - received_bytes_ > kMaxUnreceiptedBytes)
-    return false;
-  if (is_return && !std::exchange(release_is_due_, true)) {
-    release_ = loop_.timer()
-                   .afterDelay(kHoldMs * kj::MILLISECONDS)
-                   .then([this] {
-                     release_is_due_ = false;
-                     release_receipts(Socket::Leave::kThisTurn);
-                   })
-                   .eagerlyEvaluate(nullptr);
-  }
-  return true;
-}
-
-void MessageStream::release_receipts(Socket::Leave leave) {
-  if (!held_.empty() && socket_->open()) socket_->write(held_.data(), held_.size(), leave);
-  held_.clear();
-  if (std::exchange(release_is_due_, false)) release_ = nullptr;  // it would wake the loop in vain
-  received_bytes_ = socket_->received_bytes();
+/// Receipts that left one by one would wake both members more often than their calls do.
+bool MessageStream::holds(capnp::rpc::Message::Reader message) {
+  if (socket_->held_bytes() >= kMaxHeldBytes) return false;
+  if (!is_empty_return(message)) return message.isFinish();
+  return ++returns_ > kFirstReturns &&
+         socket_->received_bytes() - received_bytes_ <= kMaxUnreceiptedBytes;
 }
 
 kj::Maybe<int> MessageStream::getSendBufferSize() {

@@ -8,6 +8,7 @@
 #include <string>
 #include <unordered_set>
 
+#include <capnp/rpc.capnp.h>
 #include <capnp/serialize-async.h>
 
 #include "net/connection.h"
@@ -75,8 +76,7 @@ class MessageStream final : public capnp::MessageStream {
   template <class Put>
   void encode(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments, Put put);
   void write(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments);
-  bool holds_receipt(bool is_return);
-  void release_receipts(Socket::Leave leave);
+  bool holds(capnp::rpc::Message::Reader message);
 
   Loop& loop_;
   const std::shared_ptr<Socket> socket_;
@@ -87,13 +87,8 @@ class MessageStream final : public capnp::MessageStream {
   bool packs_ = false;
   std::unordered_set<std::uint32_t> unfinished_;  // the question ids of the other side; with `gate`
 
-  // Receipts that a link between members holds back.
-  std::string held_;
-  std::uint64_t returns_ = 0;
-  std::uint64_t receipt_ms_ = 0;      // when the last one was written
-  std::uint64_t received_bytes_ = 0;  // of the socket, when the last ones left
-  bool release_is_due_ = false;
-  kj::Promise<void> release_ = nullptr;
+  std::uint64_t returns_ = 0;         // that were empty
+  std::uint64_t received_bytes_ = 0;  // of the socket, at the last message that was not held
 };
 
 }  // namespace net

@@ -139,6 +139,7 @@ void Socket::make_room() {
   }
   if (read_buffer_.size() - read_end_ < kReadChunkBytes) {
     read_buffer_.resize(std::max(read_end_ + kReadChunkBytes, read_buffer_.size() * 3 / 2));
+    if (grown_ && read_end_ > 0) grown_();
   }
 }
 
@@ -245,7 +246,12 @@ void Socket::on_read(std::size_t bytes, bool end) {
 // ---- Writing ----
 
 void Socket::write(const void* bytes, std::size_t size, Leave leave) {
-  if (!open_) return;
+  if (!held_.empty()) {
+    const std::string held = std::exchange(held_, {});
+    held_is_old_ = false;
+    write(held.data(), held.size(), leave);
+  }
+  if (!open_ || size == 0) return;
   if (queued_bytes() + size > hard_limit_bytes_) {
     return close("the other side does not take what is sent to it");
   }
@@ -263,6 +269,10 @@ void Socket::write(const void* bytes, std::size_t size, Leave leave) {
   } else {
     schedule_flush();
   }
+}
+
+void Socket::release_old_held() {
+  if (std::exchange(held_is_old_, !held_.empty())) write(nullptr, 0);
 }
 
 void Socket::flush_later() {

@@ -8,6 +8,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -58,6 +59,11 @@ class Socket : public std::enable_shared_from_this<Socket> {
 
   /// Fails the socket if more than the hard limit would be queued.
   void write(const void* bytes, std::size_t size, Leave leave = Leave::kThisTurn);
+  /// Keeps bytes back until the next write(), without a timer.
+  void hold(std::string_view bytes) { held_ += bytes; }
+  std::size_t held_bytes() const { return held_.size(); }
+  /// Sends what is held, if some of it was held at the last call, too.
+  void release_old_held();
   std::size_t queued_bytes() const { return write_buffer_.size() + writing_.size(); }
   /// Resolves once at most `bytes` are queued. Rejects when the socket fails.
   kj::Promise<void> drained_to(std::size_t bytes);
@@ -81,6 +87,8 @@ class Socket : public std::enable_shared_from_this<Socket> {
   }
   /// The layer above holds so much memory for this connection.
   void count_as_buffer(std::size_t bytes) { above_bytes_ = bytes; }
+  /// `grown` is called whenever the read buffer has grown for a large message.
+  void on_growth(std::function<void()> grown) { grown_ = std::move(grown); }
   /// Frees the buffers, unless they hold something. They are kept after each message, because the
   /// next one mostly comes soon.
   void free_empty_buffers();
@@ -172,6 +180,9 @@ class Socket : public std::enable_shared_from_this<Socket> {
 
   std::vector<char> write_buffer_;  // not given to Asio yet
   std::vector<char> writing_;       // the operation under way
+  std::string held_;
+  bool held_is_old_ = false;
+  std::function<void()> grown_;
   bool flush_scheduled_ = false;
   bool flushes_later_ = false;  // the timer of flush_later() runs
   bool shutdown_wanted_ = false;

@@ -21,8 +21,13 @@ class Ticker {
   /// The task runs once, after `ms` at the latest. If it is due by then anyway, this costs no
   /// system call. Returns in how many microseconds it is due.
   std::uint64_t wake_within(std::uint32_t ms);
+  /// Like wake_within(), and earlier requests no longer count. So work that has ended in time costs
+  /// no wake-up. The task may still run sooner, where that is cheaper than moving the timer.
+  std::uint64_t wake_after(std::uint32_t ms);
 
  private:
+  std::uint64_t wake(std::uint32_t ms, bool replaces);
+
   struct State;
   /// A timer that has expired holds it, too, since that can no longer be cancelled.
   std::shared_ptr<State> state_;

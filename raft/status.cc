@@ -55,10 +55,12 @@ CoreSummary Core::Impl::summary() const {
   return summary;
 }
 
-/// Only a cluster that has a leader, and nothing under way or overdue, is idle.
+/// Only a cluster that has a leader, and nothing overdue, is idle. Writing, applying and
+/// replicating end by themselves, so they need ticks only once they take long.
 std::uint32_t Core::Impl::idle_ticks() const {
-  if (failed_ || stalled_ || quarantined_ || incoming_ || persistence_.pending() ||
-      applied_ != log_.last())
+  const std::uint32_t long_ticks = options_.heartbeat_ticks;
+  if (failed_ || stalled_ || quarantined_ || incoming_ || stall_.log.ticks() >= long_ticks ||
+      stall_.apply.ticks() >= long_ticks)
     return 1;
   const std::uint32_t overdue_ticks = 2 * options_.heartbeat_ticks;
   if (const Follower* self = follower()) {
@@ -71,7 +73,8 @@ std::uint32_t Core::Impl::idle_ticks() const {
   if (lead == nullptr || lead->reads.round() != nullptr || lead->handover_reason || lead->planned)
     return 1;
   for (const auto& [id, progress] : lead->progress) {
-    if (progress.match() != log_.last() || progress.unsupported_ticks() >= overdue_ticks) return 1;
+    if (progress.stuck_ticks() >= long_ticks || progress.unsupported_ticks() >= overdue_ticks)
+      return 1;
   }
   return std::max(options_.heartbeat_ticks, lead->heartbeat_ticks + 1) - lead->heartbeat_ticks;
 }

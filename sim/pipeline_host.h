@@ -73,7 +73,7 @@ class PipelineHost final : public server::SchedulerPort,
 
   base::Status check_certificate(const server::Caller&) const override { return {}; }
   void flush_soon() override;
-  void tick_soon() override {}
+  void idleness_changed() override {}
   server::Header header() const override;
   kv::Position position() const override { return status_.position; }
   std::shared_ptr<const kv::Rights> rights() const override { return rights_; }

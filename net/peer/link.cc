@@ -143,7 +143,7 @@ void Link::connected(std::shared_ptr<Socket> socket) {
   client_ = rpc_->bootstrap().castAs<schema::Peer>();
   ++connection_;
   under_way_bytes_ = chunks_ = 0;
-  unanswered_checks_ = 0;
+  unanswered_ms_ = 0;
   calls_.add(rpc_->on_disconnect().then([this, mine = connection_] {
     if (mine == connection_) lost();
   }));
@@ -195,7 +195,7 @@ void Link::identified(const Identified& found) {
   }
   other_answers_ = false;
   failure_ = other_failure_ = {};
-  unanswered_checks_ = 0;
+  unanswered_ms_ = 0;
   is_up_ = true;
   // Not as soon as there is a connection: a peer that accepts connections and closes them at once
   // would be dialled without a pause.
@@ -205,7 +205,7 @@ void Link::identified(const Identified& found) {
 
 /// An answer proves that the loop of the peer works.
 void Link::answered() {
-  if (is_up_) unanswered_checks_ = 0;
+  if (is_up_) unanswered_ms_ = 0;
 }
 
 /// Why a connection that was up has ended is left to the next attempt to find out.
@@ -358,13 +358,13 @@ Segments Link::segments() const {
   return socket == nullptr ? Segments() : segments_of(socket->descriptor());
 }
 
-void Link::check() {
+void Link::check(std::uint32_t passed_ms) {
   hurried_ = false;
   if (reset_by_fault()) return lost();
   if (rpc_ == nullptr || (is_up_ && under_way_bytes_ == 0)) {
-    unanswered_checks_ = 0;
-  } else if (++unanswered_checks_ > options_.silent_ms / kCheckMs) {
-    unanswered_checks_ = 0;
+    unanswered_ms_ = 0;
+  } else if ((unanswered_ms_ += passed_ms) > options_.silent_ms) {
+    unanswered_ms_ = 0;
     why_ = "it accepts the connection, and does not answer";
     lost();
   }

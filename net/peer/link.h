@@ -31,8 +31,8 @@ namespace net::peer {
 /// several election timeouts long, so Raft has dealt with the silence long before. A large message
 /// may take longer, while the peer says that it receives more of it.
 ///
-/// The silence is measured in calls of check(), not by a clock. If this process itself was asleep,
-/// there were no such calls, and so it does not blame the peer.
+/// The silence is measured by check(), which leaves out the time for which this process itself
+/// was asleep.
 class Link : private kj::TaskSet::ErrorHandler {
  public:
   static constexpr std::uint32_t kCheckMs = 100;
@@ -65,7 +65,7 @@ class Link : private kj::TaskSet::ErrorHandler {
   /// Tells the peer that more of its large message has arrived. With 0 bytes: only who is calling.
   void tell_receiving(std::uint64_t bytes);
   /// The peer has said that of a message on this link.
-  void moved() { unanswered_checks_ = 0; }
+  void moved() { unanswered_ms_ = 0; }
   bool in_flight() const { return under_way_bytes_ > 0; }
   bool chunk_in_flight() const { return in_flight() && chunks_ > 0; }
   /// Of the present connection.
@@ -93,8 +93,8 @@ class Link : private kj::TaskSet::ErrorHandler {
   void confirm(std::function<void(const Identified&)> confirmed);
   /// If the link is up, closes it, and begins again at the address of the configuration.
   void redial();
-  /// Must be called every kCheckMs.
-  void check();
+  /// Must be called about every kCheckMs.
+  void check(std::uint32_t passed_ms);
 
  private:
   void dial();
@@ -144,9 +144,9 @@ class Link : private kj::TaskSet::ErrorHandler {
   std::uint64_t received_bytes_ = 0;     // likewise
   std::uint64_t connection_ = 0;  // number of the connection, to recognise late answers of old ones
   std::size_t under_way_bytes_ = 0;
-  std::size_t chunks_ = 0;               // of snapshots, among these bytes
-  std::uint32_t unanswered_checks_ = 0;  // since the last answer, or since something is under way
-  kj::Promise<void> watch_ = nullptr;    // the attempt to connect
+  std::size_t chunks_ = 0;             // of snapshots, among these bytes
+  std::uint32_t unanswered_ms_ = 0;    // since the last answer, or since something is under way
+  kj::Promise<void> watch_ = nullptr;  // the attempt to connect
   kj::TaskSet calls_;
 };
 

@@ -16,6 +16,7 @@
 #include "net/peer/forwarding.h"
 #include "net/peer/link.h"
 #include "net/socket.h"
+#include "net/ticker.h"
 
 namespace net::peer {
 namespace {
@@ -26,6 +27,10 @@ constexpr std::uint32_t kConnectionsPerPeer = 8;
 /// Results are asked for only so long after a message on the peer's own liveness connection. So
 /// they end soon if that is cut. Health reports usually come within this time.
 constexpr std::uint64_t kResultsForMs = 120;
+constexpr std::uint32_t kMaxCheckMs = 160;  // health reports are less far apart
+/// After a longer pause between two checks it was this process that stood still. That hardly
+/// counts.
+constexpr std::uint32_t kStandstillMs = 2 * kMaxCheckMs, kCountedMs = 50;
 
 using Standing = raft::CopyFence::Standing;
 
@@ -37,7 +42,8 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
         callbacks_(std::move(callbacks)),
         links_(options_.seed),
         incoming_(*this),
-        retired_(*this) {}
+        retired_(*this),
+        checks_(loop, [this] { check(Link::kCheckMs); }) {}
   ~TcpLinks() noexcept(false) override = default;
 
   base::Status listen() {
@@ -52,7 +58,7 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
 
   void start() {
     set_peers(options_.peers);
-    checks_ = check_again().eagerlyEvaluate(nullptr);
+    checks_.wake_within(Link::kCheckMs);
   }
 
   void set_peers(const std::vector<PeerAddress>& peers) override {
@@ -109,7 +115,6 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     const auto found = peers_.find(id);
     if (found == peers_.end()) return {};
     LinkCounters counters = found->second.counters;
-    counters.segments = found->second.bulk->segments();
     for (const Link* link : {found->second.liveness.get(), found->second.bulk.get()}) {
       counters.sent_bytes += link->sent_bytes();
       counters.received_bytes += link->received_bytes();
@@ -117,6 +122,13 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     counters.silent_ms = base::boot_ms() - found->second.heard_ms;
     return counters;
   }
+
+  Segments segments(base::MemberId id) const override {
+    const auto found = peers_.find(id);
+    return found == peers_.end() ? Segments() : found->second.bulk->segments();
+  }
+
+  void check() override { check(kMaxCheckMs); }
 
   Reach reach(base::MemberId id) const override {
     const auto found = peers_.find(id);
@@ -564,20 +576,23 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     found->second.counters.sent_bytes +=
         socket.sent_bytes() - std::exchange(inflow.counted_sent_bytes, socket.sent_bytes());
   }
-  kj::Promise<void> check_again() {
-    return loop_.timer().afterDelay(Link::kCheckMs * kj::MILLISECONDS).then([this] {
-      for (auto& [id, peer] : peers_) {
-        peer.liveness->check();
-        peer.bulk->check();
-      }
-      std::erase_if(inflows_, [](const auto& each) { return each->socket.expired(); });
-      for (const auto& each : inflows_) {
-        const auto socket = each->socket.lock();
-        count(*each, *socket);
-        check(*each, socket->received_bytes());
-      }
-      return check_again();
-    });
+  void check(std::uint32_t again_ms) {
+    checks_.wake_after(again_ms);
+    const std::uint64_t now_ms = base::boot_ms();
+    const std::uint64_t pause_ms = now_ms - std::exchange(checked_ms_, now_ms);
+    const auto passed_ms =
+        pause_ms > kStandstillMs ? kCountedMs : static_cast<std::uint32_t>(pause_ms);
+    for (auto& [id, peer] : peers_) {
+      peer.liveness->check(passed_ms);
+      peer.bulk->check(passed_ms);
+    }
+    std::erase_if(inflows_, [](const auto& each) { return each->socket.expired(); });
+    for (const auto& each : inflows_) {
+      const auto socket = each->socket.lock();
+      count(*each, *socket);
+      check(*each, socket->received_bytes());
+      socket->release_old_held();
+    }
   }
   void taskFailed(kj::Exception&&) override {}
 
@@ -596,7 +611,8 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
   // Only within take_call(): whose heartbeat may get a result, and that result.
   base::MemberId result_for_;
   std::optional<raft::Message> result_;
-  kj::Promise<void> checks_ = nullptr;
+  std::uint64_t checked_ms_ = base::boot_ms();
+  Ticker checks_;
 };
 
 }  // namespace

@@ -52,13 +52,12 @@ struct LinksOptions {
   std::uint64_t seed = 1;
   LinkFaults* faults = nullptr;  // must outlive the links; null: none
   ConnectionLimits limits = {
-      .message_bytes = 16 << 20, .answers_are_receipts = true, .reads_packed = true};
+      .message_bytes = 16 << 20, .holds_receipts = true, .reads_packed = true};
 };
 
 /// Counts messages, for metrics.
 struct LinkCounters {
   std::uint64_t sent = 0, dropped = 0, received = 0, refused = 0;
-  Segments segments = {};  // of the present connection for entries
   std::uint64_t sent_bytes = 0, received_bytes = 0;
   std::uint64_t silent_ms = 0;  // since its last call of any kind, or since it is dialled
 };
@@ -140,9 +139,14 @@ class Links {
   virtual void send_rows(base::MemberId to, const std::string& rows) = 0;
   /// Tells a peer where this member can be reached, on the liveness connection.
   virtual void introduce(base::MemberId to) = 0;
+  /// Looks for silent connections, and sends the receipts that wait. This happens by itself, but
+  /// costs no wake-up here or at the peers if the owner calls it with each health report.
+  virtual void check() = 0;
   /// The state of the bulk lanes. Each movement of bytes is reported once.
   virtual std::vector<raft::BulkLane> take_lanes() = 0;
   virtual LinkCounters counters(base::MemberId peer) const = 0;
+  /// Of the present connection for entries. A system call.
+  virtual Segments segments(base::MemberId peer) const = 0;
   virtual Reach reach(base::MemberId peer) const = 0;
   /// Not empty: a peer has refused this process as a copy of the member at this address.
   virtual const std::string& original() const = 0;

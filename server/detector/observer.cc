@@ -87,6 +87,7 @@ void Observer::observe(std::uint64_t now_us, const ReplicaStatus& status, OwnRea
   assess(now_us);
   count_stops(now_us, core);
   judge_cost(now_us, core);
+  if (doubts_a_loop()) compares_loops_until_us_ = now_us + scaled_us(3 * kEveryMs);
   schedule_.sent(now_us, clock_ms_ * 1000,
                  !(had_writes && measured_.links.log_bytes > 0) && is_quiet());
 }
@@ -97,6 +98,15 @@ bool Observer::is_quiet() const {
          std::ranges::all_of(matrix_.rows(), [](const auto& each) {
            return health::pause_ms(each.second.row) < kLateLoopMs;
          });
+}
+
+bool Observer::doubts_a_loop() const {
+  constexpr double kCoreWait = 0.1, kLateMs = 2;
+  return !findings_.empty() || std::ranges::any_of(matrix_.rows(), [](const auto& each) {
+    const health::Row& row = each.second.row;
+    return row.cpu_wait >= kCoreWait || row.delays.cpu.usual_ms >= kLateMs ||
+           health::pause_ms(row) >= kLateLoopMs;
+  });
 }
 
 void Observer::follow_members(std::uint64_t now_us, const raft::CoreStatus& core) {

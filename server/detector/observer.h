@@ -153,6 +153,10 @@ class Observer {
   }
   /// For how long advance() need not be called.
   std::uint32_t idle_ms() const;
+  /// Whether some member waits for a core, is late, or has a condition. Only then do the loops tick
+  /// between writes. A loop that sleeps through its pauses would seem faster than one that does
+  /// not.
+  bool compares_loops() const { return turned_us_ < compares_loops_until_us_; }
   /// The loop means to sleep until then, so that is no standstill. Without this, it sleeps for a
   /// tick.
   void sleeps_until(std::uint64_t us) { sleeps_until_us_ = us; }
@@ -218,6 +222,7 @@ class Observer {
   };
 
   bool is_quiet() const;
+  bool doubts_a_loop() const;
   std::uint64_t scaled_us(std::uint64_t ms) const { return ms * 1000 * options_.time_scale; }
   bool is_fresh(const health::Matrix::Known& known, std::uint64_t now_us) const {
     return known.age_ms(now_us / 1000) <= timeouts_.fresh_ms;
@@ -281,6 +286,7 @@ class Observer {
 
   std::uint64_t turned_us_ = 0;
   std::uint64_t sleeps_until_us_ = 0;
+  std::uint64_t compares_loops_until_us_ = 0;
   std::uint64_t clock_ms_ = 0;
   health::ClockState clock_state_ = health::ClockState::kUnknown;
   std::uint64_t clock_since_us_ = 0;    // since when clock_state_ holds, with a majority heard

@@ -27,8 +27,10 @@ constexpr std::uint32_t kLookMs = 1000;  // how often open and refused connectio
 /// A connection that holds less is never closed for its memory. One that is in use holds about half
 /// of this: 64 KiB to read into, and its answers.
 constexpr std::size_t kSmallBytes = 128 << 10;
-/// How often the bytes in buffers are added up. An idle door does not tick in between.
+/// How often the bytes in buffers are added up, while they grow.
 constexpr std::uint32_t kBuffersMs = 50;
+/// How often an idle door ticks. A LeaderConnection takes a longer pause for a standstill.
+constexpr std::uint32_t kIdleTickMs = 150;
 /// How many clients may be connected, with half of the file descriptors that clients may get. The
 /// databases have some of these, too.
 std::uint32_t most_clients(const DoorOptions& options) {
@@ -57,7 +59,7 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
                .passwords = thread.on(thread.ports_.passwords),
                .reader = thread.on(thread.ports_.reader),
                .ack_flag = thread.on(thread.ports_.ack_flag),
-               .tick_soon = [this] { stir(); }},
+               .idleness_changed = [this] { plan_turn(); }},
               counters_),
         exports_(shared_, thread.ports_.state,
                  [this, &thread](SnapshotExportDone done) {
@@ -114,12 +116,6 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
         [this] { return shared_.board.read()->replica.core.role == raft::Role::kLeader; },
         shared_.probes);
     turn();
-    loop_.every(kLookMs, [this] {
-      look_at_connections();
-      // gRPC would go on sending a share of each client's calls here.
-      if (etcd_ != nullptr && !shared_.board.read()->replica.fenced.empty()) etcd_->port().close();
-      watches_.publish_use(shared_.limit_uses);
-    });
     return base::Status::ok();
   }
 
@@ -127,8 +123,22 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
   std::uint16_t http_port() const { return http_listener_->port(); }
 
   Pipeline& pipeline() { return pipeline_; }
-  /// There is work, which may need a tick.
-  void stir() { ticker_.wake_within(kTickMs); }
+  /// Something has happened that needs a tick.
+  void stir() {
+    is_stirred_ = true;
+    ticker_.wake_within(kTickMs);
+  }
+  void turn_if_due() {
+    if (base::boot_ms() >= turned_ms_ + kTickMs) turn();
+  }
+  /// A call that ends within a tick causes none.
+  void plan_turn() {
+    if (is_stirred_ || !host_.is_idle() || !watches_.is_idle())
+      return void(ticker_.wake_within(kTickMs));
+    const std::uint64_t slept_ms =
+        std::min<std::uint64_t>(base::boot_ms() - turned_ms_, kIdleTickMs);
+    ticker_.wake_after(kIdleTickMs - static_cast<std::uint32_t>(slept_ms));
+  }
   void drain_etcd(std::function<void()> then) {
     connections_.add((etcd_ == nullptr ? kj::READY_NOW : etcd_->port().drain())
                          .then([this] {
@@ -191,7 +201,8 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
     return caller;
   }
   void turn() {
-    const std::uint64_t now = base::boot_ms();
+    const std::uint64_t now = turned_ms_ = base::boot_ms();
+    is_stirred_ = false;
     shared_.activities.door.at_ms.store(now, std::memory_order_relaxed);
     if (!shared_.config.client_cert_auth && loop_.credentials() != nullptr)
       loop_.credentials()->require_client_certificates(!shared_.rights.read()->enabled);
@@ -206,7 +217,14 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
       next_bounding_ms_ = now + kBuffersMs;
       bound_buffers();
     }
-    ticker_.wake_within(host_.is_idle() && watches_.is_idle() ? kBuffersMs : kTickMs);
+    if (now >= next_look_ms_) {
+      next_look_ms_ = now + kLookMs;
+      look_at_connections();
+      // gRPC would go on sending a share of each client's calls here.
+      if (etcd_ != nullptr && !shared_.board.read()->replica.fenced.empty()) etcd_->port().close();
+      watches_.publish_use(shared_.limit_uses);
+    }
+    plan_turn();
   }
   /// Refuses the client if file descriptors are scarce. The databases and the links between members
   /// need them more: without them the member would end.
@@ -216,6 +234,7 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
       return;
     }
     sockets_.push_back(socket);
+    socket->on_growth([this] { stir(); });
     const auto calls = std::make_shared<kj::Canceler>();
     Caller caller = caller_of(*socket);
     caller.is_follower = become == nullptr;
@@ -308,7 +327,8 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
   const std::uint32_t max_clients_;
   const std::weak_ptr<void> client_mark_;
   net::Ticker ticker_;
-  std::uint64_t next_bounding_ms_ = 0;
+  bool is_stirred_ = false;
+  std::uint64_t turned_ms_ = 0, next_bounding_ms_ = 0, next_look_ms_ = 0;
   std::uint64_t connections_met_ = 0;
   /// Each connection of a client holds one reference, so the use count tells how many there are.
   const std::shared_ptr<int> clients_ = std::make_shared<int>(0);
@@ -356,9 +376,15 @@ Background DoorThread::on(BackgroundThread& thread) {
 
 void DoorThread::drain() {
   if (listeners_ == nullptr) return;
-  listeners_->stir();
-  for (auto& batch : answers_.drain()) listeners_->pipeline().answer(std::move(batch));
-  for (const std::function<void()>& task : tasks_.drain()) task();
+  for (auto& batch : answers_.drain()) {
+    if (batch.empty()) listeners_->stir();  // the status has changed
+    listeners_->pipeline().answer(std::move(batch));
+  }
+  const auto tasks = tasks_.drain();
+  if (tasks.empty()) return;
+  listeners_->turn_if_due();  // watches get their share of time for each tick
+  for (const std::function<void()>& task : tasks) task();
+  listeners_->plan_turn();
 }
 
 void DoorThread::run() {

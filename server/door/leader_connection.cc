@@ -109,7 +109,7 @@ kj::Promise<void> LeaderConnection::connected(std::shared_ptr<net::Socket> socke
         std::make_shared<net::SocketFaults>(shared_.faults.links(), route_.leader, heard_ms_));
   }
   net::peer::write_greeting({config.cluster, config.self, route_.leader}, *socket);
-  rpc_ = net::RpcClient::make(loop_, std::move(socket), {});
+  rpc_ = net::RpcClient::make(loop_, std::move(socket), {.holds_receipts = true});
   tasks_.add(rpc_->on_disconnect().then(
       [this] { close(rpc_->refusal().empty() ? "the connection was closed" : rpc_->refusal()); }));
   auto leader = rpc_->bootstrap().castAs<schema::Holdfast>();

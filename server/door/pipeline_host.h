@@ -29,7 +29,7 @@ class PipelineHost final : private SchedulerPort,
     Send send, send_leases;
     ApplyThread& apply;
     Background passwords, reader, ack_flag;
-    std::function<void()> tick_soon;
+    std::function<void()> idleness_changed;
   };
 
   PipelineHost(net::Loop& loop, const PipelineOptions& options, Shared& shared, Threads threads,
@@ -52,7 +52,7 @@ class PipelineHost final : private SchedulerPort,
   // SchedulerPort
   std::uint64_t now_us() const override;
   void flush_soon() override;
-  void tick_soon() override { threads_.tick_soon(); }
+  void idleness_changed() override { threads_.idleness_changed(); }
   // ReplicaPort
   bool send(std::vector<ClientRequest>&& requests, std::size_t size_bytes) override {
     return threads_.send(std::move(requests), size_bytes);

@@ -109,7 +109,7 @@ kj::Promise<void> Probe::connect(std::shared_ptr<Attempt> attempt) {
   return net::dial(loop_, address_, options_.timeout_ms)
       .then([this, attempt, start_us](std::shared_ptr<net::Socket> socket) {
         attempt->dial_ms = since_ms(start_us);
-        attempt->rpc = net::RpcClient::make(loop_, std::move(socket), net::ConnectionLimits{});
+        attempt->rpc = net::RpcClient::make(loop_, std::move(socket), {.holds_receipts = true});
         attempt->member = attempt->rpc->bootstrap().castAs<schema::Holdfast>();
         auto identify = attempt->client().identifyRequest();
         identify.setToken(token_);

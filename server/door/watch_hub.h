@@ -94,7 +94,7 @@ class WatchHub : private kj::TaskSet::ErrorHandler {
   /// Answers Holdfast.events.
   kj::Promise<void> events(EventsCall::Context context, const CallerPtr& caller);
   void pulled(PulledChanges pulled);
-  /// Call this every 10 ms, and soon after pulled(). While is_idle(), it may be rarer.
+  /// Call this every 10 ms. While is_idle(), it may be rarer, but is due before pulled().
   void tick(std::uint64_t now_ms);
   bool is_idle() const {
     return polls_ == 0 && deferred_.empty() && (streams_.empty() || tail_asked_ || !ring_runs_);

@@ -51,7 +51,6 @@ Pipeline::Pipeline(PipelineOptions options, PipelinePorts ports, DoorCounters& c
                 [this] { answer_unflagged(); }) {}
 
 void Pipeline::begin(const CallPtr& call) {
-  if (calls_.empty()) ports_.scheduler.tick_soon();
   call->id = ++last_id_;
   call->began_us = ports_.scheduler.now_us();
   call->deadline_ms = call->began_us / 1000 + call->timeout_ms;
@@ -62,6 +61,7 @@ void Pipeline::begin(const CallPtr& call) {
   }
   next_look_ms_ = std::min(next_look_ms_, call->deadline_ms);
   calls_.emplace(call->id, call);
+  if (calls_.size() == 1) ports_.scheduler.idleness_changed();
   Connection& connection = *call->caller->connection;
   // What operators ask for is always let in.
   const bool waits = call->managed && !call->own &&

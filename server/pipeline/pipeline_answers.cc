@@ -332,6 +332,7 @@ void Pipeline::cancel(const CallPtr& call) {
 void Pipeline::end(const CallPtr& call, Answer&& answer) {
   CHECK(!call->has_ended(), "a call ends once");
   const CallPtr kept = calls_.extract(call->id).mapped();
+  if (calls_.empty()) ports_.scheduler.idleness_changed();
   // The leader audits what was forwarded to it.
   if (call->stage != Stage::kLeader) ports_.record.audit(*call->caller, call->audit, answer.status);
   static_assert(kCallKinds.size() == std::variant_size_v<Call::Body>);

@@ -27,8 +27,8 @@ class SchedulerPort {
   std::uint64_t now_ms() const { return now_us() / 1000; }
   /// Asks for one Pipeline::flush(), after all that is ready to run now.
   virtual void flush_soon() = 0;
-  /// A call begins. Pipeline::tick() is due soon, even if the pipeline was idle.
-  virtual void tick_soon() = 0;
+  /// Pipeline::is_idle() has changed.
+  virtual void idleness_changed() = 0;
 
  protected:
   ~SchedulerPort() = default;

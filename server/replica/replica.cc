@@ -134,8 +134,8 @@ void Replica::advance(std::uint64_t boot_ms, std::uint64_t wall_ms,
 
 std::uint32_t Replica::idle_ms() const {
   const std::uint32_t idle_ms = core_.idle_ticks() * options_.tick_ms;
-  const bool works = !pending_.empty() || !later_writes_.empty() || !queued_writes_.empty() ||
-                     draining_ || wanted_time_ != base::HybridTime() ||
+  const bool works = !later_writes_.empty() || !queued_writes_.empty() || draining_ ||
+                     wanted_time_ != base::HybridTime() ||
                      lessor_.is_due_by(lease_clock_ms() + idle_ms);
   return works ? options_.tick_ms : idle_ms;
 }

@@ -241,6 +241,8 @@ Status ApplyThread::serve_pull(PullWork& work) {
 /// Looks again for changes that watches wait for. Results of writes and reads are sent first, so
 /// that clients do not wait for other clients' watches.
 Status ApplyThread::serve_pulls_that_wait() {
+  pulled_revision_.store(machine_->position().revision.value);
+  for (PullWork& work : next_pulls_.drain()) waiting_pulls_.push_back(std::move(work));
   if (waiting_pulls_.empty()) return Status::ok();
   watched_until_ms_.store(base::boot_ms() + kWatchedMs, std::memory_order_relaxed);
   has_waiting_pull_.store(false, std::memory_order_relaxed);

@@ -128,7 +128,14 @@ class ApplyThread : public ApplyPort {
     const bool is_first = !watched();
     watched_until_ms_.store(base::boot_ms() + kWatchedMs, std::memory_order_relaxed);
     if (is_first) post_({});  // the loop may be asleep
-    queue_.push(PullWork{std::move(pull), std::move(done)});
+    const auto has_news = [this, after = pull.after] {
+      return !after || after->value < pulled_revision_.load();
+    };
+    PullWork work{std::move(pull), std::move(done)};
+    if (has_news()) return queue_.push(std::move(work));
+    // A pull that would only wait wakes nobody. It is taken in after the next entries.
+    next_pulls_.push(std::move(work));
+    if (has_news()) queue_.wake();
   }
   /// A snapshot could not be read. Unless that is only an answer for a client, the member ends.
   void read_failed(base::Status status) { queue_.push(FailedRead{std::move(status)}); }
@@ -259,6 +266,8 @@ class ApplyThread : public ApplyPort {
   std::uint64_t next_spare_ms_ = 0;
   std::uint64_t next_look_ms_ = 0;
   /// Pulls that wait for a revision which does not exist yet.
+  base::Mailbox<PullWork> next_pulls_{SIZE_MAX, [] {}};
+  std::atomic<std::uint64_t> pulled_revision_{UINT64_MAX};  // when next_pulls_ was last drained
   std::vector<PullWork> waiting_pulls_;
   /// While anybody watches, one pull follows the other.
   std::atomic<std::uint64_t> watched_until_ms_{0};

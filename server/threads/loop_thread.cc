@@ -28,7 +28,8 @@
 namespace server {
 namespace {
 
-constexpr std::uint64_t kPublishEveryMs = 100;
+/// Each health report publishes the status, so this matters only with scaled times.
+constexpr std::uint64_t kPublishEveryMs = 150;
 /// How often a member tells the others where it can be reached.
 constexpr std::uint64_t kIntroduceEveryMs = 3000;
 /// After a certificate was revoked, or a member removed, their connections stay for a moment. So a
@@ -169,6 +170,7 @@ class LoopThread::Host : private LogPort,
       replica_.pump();
     }
     note_timelines();
+    const bool has_news = changed_;
     if (due || changed_ || drains_ || now >= next_publish_ms_) {
       next_publish_ms_ = now + kPublishEveryMs;
       publish(std::exchange(says_farewell_, false) || due);
@@ -177,6 +179,7 @@ class LoopThread::Host : private LogPort,
       if (contacts_.has_guests()) connect();
     }
     if (was_stuck) turned_ms.store(now, std::memory_order_release);
+    if (has_news) ports_.answer({});  // an idle door looks at the status
     if (!answers_.empty()) ports_.answer(std::exchange(answers_, {}));
     sleep();
     turning_ = false;
@@ -184,6 +187,7 @@ class LoopThread::Host : private LogPort,
 
   /// What is done once for each health report.
   void begin_round(std::uint64_t now_ms) {
+    links_->check();
     note_refusals();
     note_long_work();
     reach_.note(*links_, contacts_, now_ms);
@@ -194,16 +198,16 @@ class LoopThread::Host : private LogPort,
     }
   }
 
-  /// An idle member sleeps until its next heartbeat, timeout or health report. While writes come,
-  /// it ticks between them, too: late ticks show that it lacks the CPU.
+  /// An idle member sleeps until its next heartbeat, timeout or health report. If writes come
+  /// and the CPU may be short, it ticks between them: late ticks show which member lacks it.
   void sleep() {
     const std::uint64_t now_ms = now_us_ / 1000;
     if (const base::Index last = replica_.summary().last; std::exchange(last_, last) != last) {
       if (now_ms < std::exchange(appended_ms_, now_ms) + kBusyMs) busy_until_ms_ = now_ms + kBusyMs;
     }
-    const std::uint32_t idle_ms =
-        now_ms < busy_until_ms_ ? 0 : std::min(replica_.idle_ms(), observer_.idle_ms());
-    const std::uint64_t sleep_us = ticker_.wake_within(std::max(idle_ms, tick_ms_));
+    const bool ticks = now_ms < busy_until_ms_ && observer_.compares_loops();
+    const std::uint32_t idle_ms = ticks ? 0 : std::min(replica_.idle_ms(), observer_.idle_ms());
+    const std::uint64_t sleep_us = ticker_.wake_after(std::max(idle_ms, tick_ms_));
     observer_.sleeps_until(now_us_ + sleep_us);
     idle_until_ms_ = sleep_us / 1000 > tick_ms_ ? now_ms + sleep_us / 1000 - tick_ms_ : 0;
   }
@@ -287,7 +291,7 @@ class LoopThread::Host : private LogPort,
                  apply.waited_us.load(std::memory_order_relaxed),
                  processor_us(shared_.activities.loop).value_or(0), cpu_wait_us_};
     for (const auto& peer : contacts_.members()) {
-      const net::peer::Segments segments = links_->counters(peer.id).segments;
+      const net::peer::Segments segments = links_->segments(peer.id);
       own.segments[peer.id] = {segments.sent, segments.lost};
     }
     own.disk = shared_.volume->calls();

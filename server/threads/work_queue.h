@@ -55,7 +55,7 @@ class WorkQueue {
     return mailbox_.empty();
   }
 
- private:
+  /// Ends the wait() that is under way, or else the next one that finds nothing. Any thread.
   void wake() {
     {
       std::lock_guard lock(mutex_);
@@ -65,6 +65,7 @@ class WorkQueue {
     woken_.notify_one();
   }
 
+ private:
   mutable std::mutex mutex_;
   std::condition_variable woken_;
   bool awake_ = false;    // guarded by mutex_; set by writers, cleared by the reader

@@ -175,7 +175,7 @@ TEST(Rpc, ReceiptsLeaveWithTheNextCallOrSoonAfter) {
 
 void expect_no_writes_for_receipts(std::size_t call_bytes, std::uint32_t gap_ms) {
   constexpr std::uint64_t kCalls = 12;
-  const ConnectionLimits link{.answers_are_receipts = true};
+  const ConnectionLimits link{.holds_receipts = true};
   Loop loop;
   EchoServer server(loop, link);
   const auto socket = bare_socket(loop, server);
@@ -186,6 +186,12 @@ void expect_no_writes_for_receipts(std::size_t call_bytes, std::uint32_t gap_ms)
     calls.add(deliver(peer, call_bytes).eagerlyEvaluate(nullptr));
     ASSERT_TRUE(loop.wait(loop.timer().afterDelay(gap_ms * kj::MILLISECONDS), kPatienceMs));
   }
+  ASSERT_TRUE(run_until(loop, [&] { return server.counts->delivered == kCalls; }));
+  const auto served = server.sockets.at(0).lock();
+  EXPECT_LE(served->flushes(), kCalls / 2);
+  served->release_old_held();
+  EXPECT_GT(served->held_bytes(), 0u) << "they may still leave with an answer";
+  served->release_old_held();
   EXPECT_TRUE(loop.wait(kj::joinPromises(calls.finish()), kPatienceMs)) << "the last Return";
   EXPECT_LE(socket->flushes(), kCalls + 1);
 }

@@ -22,6 +22,15 @@ TEST(Ticker, RunsOnceAtTheEarliestTimeThatWasAskedFor) {
   EXPECT_EQ(runs, 1);
 }
 
+TEST(Ticker, IsPostponedOnlyByWakeAfter) {
+  Loop loop;
+  Ticker ticker(loop, [] {});
+  ticker.wake_within(10);
+  EXPECT_LE(ticker.wake_within(60'000), 10'000u);
+  EXPECT_GT(ticker.wake_after(60'000), 30'000'000u);
+  EXPECT_LE(ticker.wake_after(10), 10'000u);
+}
+
 TEST(Ticker, DoesNotRunOnceItIsGone) {
   Loop loop;
   int runs = 0;

@@ -60,7 +60,9 @@ TEST(Core, NothingIsDueBeforeTheIdleTicksAreOver) {
   EXPECT_GT(cluster.core(follower).idle_ticks(), Options().heartbeat_ticks);
 
   cluster.propose(leader, "under way");
-  EXPECT_EQ(cluster.core(leader).idle_ticks(), 1u);
+  EXPECT_GT(cluster.core(leader).idle_ticks(), 1u);
+  cluster.step(leader, Tick{Options().heartbeat_ticks});
+  EXPECT_EQ(cluster.core(leader).idle_ticks(), 1u) << "it takes long";
   cluster.run(20);
   cluster.isolate(follower);
   cluster.run(3 * Options().heartbeat_ticks);

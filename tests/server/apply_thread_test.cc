@@ -147,6 +147,31 @@ TEST(ApplyThread, TheNewestChangesStayAfterTheirCompaction) {
   EXPECT_EQ(changes.changes->changes.size(), 1u);
 }
 
+/// A pull that would only wait does not wake the thread. It may come just before, while or after
+/// the next entry is applied.
+TEST(ApplyThread, EachPullGetsTheNextChangeWhenEverItComes) {
+  std::promise<base::Revision> pulled;  // outlives the thread that keeps it
+  ApplyFixture fixture;
+  fixture.apply.apply({fixture.open_session()}, {1, 1});
+  fixture.start();
+  base::Revision seen = kv::kFirstRevision;
+  for (std::uint64_t i = 1; i <= 500; ++i) {
+    auto result = (pulled = {}).get_future();
+    const auto pull = [&] {
+      fixture.apply.pull({.id = i, .after = seen, .bytes = 1 << 20}, [&](PulledChanges got) {
+        std::exchange(pulled, {}).set_value(got.changes->through);
+      });
+    };
+    if (i % 2 == 0) pull();
+    fixture.apply.apply({fixture.put(i, "v")}, {1, 1});
+    for (std::uint64_t turn = 0; turn < i % 50; ++turn) std::this_thread::yield();
+    if (i % 2 != 0) pull();
+    ASSERT_EQ(result.wait_for(std::chrono::minutes(1)), std::future_status::ready);
+    seen = seen.next();
+    ASSERT_EQ(result.get(), seen);
+  }
+}
+
 /// The watch waits for the next change when the change and its compaction come together. In etcd it
 /// gets this change.
 TEST(ApplyThread, ACompactionOvertakesNoWatch) {

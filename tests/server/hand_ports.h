@@ -108,7 +108,7 @@ class HandPorts : public SchedulerPort,
  private:
   std::uint64_t now_us() const override { return now_us_; }
   void flush_soon() override { flushes_ = true; }
-  void tick_soon() override {}
+  void idleness_changed() override {}
 
   base::MemberId leader() const override { return leads; }
   Header header() const override { return {}; }

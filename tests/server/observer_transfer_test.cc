@@ -87,6 +87,26 @@ TEST_F(Observers, ALeaderThatWaitsForTheCpuYieldsOnlyIfTheOthersDoNot) {
   EXPECT_FALSE(member(1).yielded.empty());
 }
 
+TEST_F(Observers, AllCompareTheirLoopsWhileOneWaitsForACoreOrIsLate) {
+  leads(1);
+  const auto comparing = [&] {
+    return std::ranges::count_if(std::array{1, 2, 3},
+                                 [&](int id) { return member(id).observer.compares_loops(); });
+  };
+  run_ms(10'000);
+  EXPECT_EQ(comparing(), 0);
+  for (int i = 0; i < 30; ++i) {
+    member(1).own.times.loop_cpu_wait_us += 2000;
+    run_ms(10);
+  }
+  EXPECT_EQ(comparing(), 3);
+  run_ms(1000);
+  EXPECT_EQ(comparing(), 0);
+  starved_us_[MemberId(2)] = 30'000;
+  run_ms(300);
+  EXPECT_EQ(comparing(), 3);
+}
+
 TEST_F(Observers, OneLostPacketIsNoCauseAndTwoInASecondAre) {
   leads(1);
   const auto lose_one = [&] {
