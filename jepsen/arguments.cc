@@ -265,8 +265,9 @@ void add_check(CLI::App& app, Arguments& to) {
   add_releases(*verb, check.releases);
   add_ignore_tokens(*verb, check.ignores_tokens);
   verb->add_option("--seconds", check.seconds_max, "how long each search may take (default 60)");
-  verb->add_option("--states", check.states_max,
-                   "how many states each search may visit (default 32000000)");
+  verb->add_option(
+      "--states", check.states_max,
+      "how many states each search may visit (default 16000000, which take up to 768 MiB)");
   verb->add_option("--html", check.html, "draw the history and its verdict into this page");
   verb->add_flag("--expect", check.expect,
                  "a file in a folder `good` must be valid, one in `bad` invalid");

@@ -9,6 +9,7 @@
 #include "lab/ports.h"
 
 #include "etcd/source/channel.h"
+#include "jepsen/check/search.h"
 #include "jepsen/history/value.h"
 
 namespace jepsen {
@@ -72,7 +73,7 @@ struct CheckArguments {
   std::string releases;               // who may release a lock: owner or anyone; empty: not said
   bool ignores_tokens = false;
   std::uint32_t seconds_max = 60;
-  std::size_t states_max = 32'000'000;
+  std::size_t states_max = kMaxStates;
   bool expect = false;  // a file in a folder "good" or "bad" must get that verdict
   std::string html;     // the page to write; empty: none
 };

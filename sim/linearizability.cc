@@ -30,17 +30,21 @@ std::optional<std::uint32_t> effect(const RegisterCall& call, std::uint32_t stat
 class RegisterModel final : public jepsen::Model {
  public:
   explicit RegisterModel(const std::vector<RegisterCall>& calls) : calls_(calls) {}
-  std::uint32_t initial() override { return 0; }
-  std::optional<std::uint32_t> step(std::uint32_t state, std::size_t call) override {
-    return effect(calls_[call], state);
+  bool apply(std::size_t call) override {
+    const auto after = effect(calls_[call], states_.back());
+    if (after) states_.push_back(*after);
+    return after.has_value();
   }
-  bool only_reads(std::size_t call) override {
+  void undo() override { states_.pop_back(); }
+  jepsen::Hash state() const override { return jepsen::Hash::of(0, states_.back()); }
+  bool only_reads(std::size_t call) const override {
     return calls_[call].kind == RegisterCall::Kind::kRead ||
            calls_[call].kind == RegisterCall::Kind::kFailedCas;
   }
 
  private:
   const std::vector<RegisterCall>& calls_;
+  std::vector<std::uint32_t> states_{0};
 };
 
 /// Replaces each time by its place in the order of all times, as the search expects.

@@ -1,9 +1,12 @@
 #include "jepsen/check/appends.h"
 
 #include <algorithm>
+#include <span>
 #include <unordered_map>
+#include <unordered_set>
 
 #include "jepsen/check/graph.h"
+#include "jepsen/check/written.h"
 
 namespace jepsen {
 namespace {
@@ -18,29 +21,32 @@ constexpr Edges kRt = static_cast<Edges>(Edge::kTime);
 
 struct Append {
   Number operation = 0;
-  bool last = true;  // whether this is the operation's last append to the key
+  bool last = true;                     // whether this is the operation's last append to the key
+  std::optional<std::int64_t> after{};  // its append to the key before this one
+  bool is_read = false;
 };
 struct Read {
   Number operation = 0;
   /// Without those that the operation itself had appended before.
-  std::vector<std::int64_t> elements;
+  std::span<const std::int64_t> elements;
 };
 struct Key {
   std::unordered_map<std::int64_t, Append> appends;
   std::vector<Read> reads;
-  std::vector<std::int64_t> order;  // the longest list that was read
+  std::span<const std::int64_t> order;  // the longest list that was read
 };
 
 class Appends {
  public:
-  explicit Appends(const History& history) : history_(history), graph_(history.size()) {}
+  explicit Appends(const History& history)
+      : history_(history), has_happened_(history.size()), graph_(history.size()) {}
   Finding run();
 
  private:
   bool collect();
   bool collect(Number number);
   bool read_one(Number number, const Micro& micro, const std::vector<std::int64_t>& own);
-  bool check(const Key& key, const std::string& name);
+  bool check(Key& key, const std::string& name);
   void connect(const Key& key);
   void connect_time();
   void find_cycle();
@@ -51,6 +57,7 @@ class Appends {
 
   const History& history_;
   std::unordered_map<std::uint32_t, Key> keys_;
+  std::vector<bool> has_happened_;  // for each operation: it ended ok, or was seen
   Graph graph_;
   Finding finding_;
 };
@@ -62,8 +69,7 @@ bool Appends::read_one(Number number, const Micro& micro, const std::vector<std:
       std::equal(own.begin(), own.end(), all.end() - static_cast<long>(own.size()));
   if (!ends_with_own)
     return fail("internal: an operation did not read what it had appended itself", {number});
-  keys_[micro.key].reads.push_back(
-      {number, {all.begin(), all.end() - static_cast<long>(own.size())}});
+  keys_[micro.key].reads.push_back({number, all.first(all.size() - own.size())});
   return true;
 }
 
@@ -75,15 +81,10 @@ bool Appends::collect(Number number) {
       Key& key = keys_[micro.key];
       auto& mine = own[micro.key];
       if (!mine.empty() && operation.end != End::kFail) key.appends[mine.back()].last = false;
+      const Append append{number, true, mine.empty() ? std::nullopt : std::optional(mine.back())};
       mine.push_back(micro.value);
-      const auto [found, added] = key.appends.emplace(micro.value, Append{number, true});
-      if (added || operation.end == End::kFail) continue;
-      if (history_.operations[found->second.operation].end != End::kFail) {
-        finding_.verdict = Verdict::kEmpty;
-        finding_.why = "an element was appended twice, so the lists tell no order";
-        return false;
-      }
-      found->second = {number, true};
+      const auto [found, added] = key.appends.emplace(micro.value, append);
+      if (!added && operation.end != End::kFail) found->second = append;
     } else if (micro.kind == Kind::kList && operation.end == End::kOk && !operation.stale) {
       if (!read_one(number, micro, own[micro.key])) return false;
     }
@@ -94,16 +95,16 @@ bool Appends::collect(Number number) {
 bool Appends::collect() {
   for (Number i = 0; i < history_.size(); ++i) {
     if (!collect(i)) return false;
-    finding_.checked += history_.operations[i].end == End::kOk ? 1 : 0;
+    has_happened_[i] = history_.operations[i].end == End::kOk;
+    finding_.checked += has_happened_[i] ? 1 : 0;
   }
   return true;
 }
 
-bool Appends::check(const Key& key, const std::string& name) {
+bool Appends::check(Key& key, const std::string& name) {
   Number longest = 0;
   for (const Read& read : key.reads)
-    if (read.elements.size() >= key.order.size() && read.elements == key.order)
-      longest = read.operation;
+    if (std::ranges::equal(read.elements, key.order)) longest = read.operation;
   for (const Read& read : key.reads) {
     if (!std::equal(read.elements.begin(), read.elements.end(), key.order.begin()))
       return fail("incompatible order: two lists of the key " + name +
@@ -117,13 +118,12 @@ bool Appends::check(const Key& key, const std::string& name) {
       return fail("G1b: intermediate read: a list was read between two appends of one transaction",
                   {last->second.operation, read.operation});
   }
-  std::unordered_map<std::int64_t, int> times;
   for (const std::int64_t element : key.order) {
-    if (++times[element] > 1)
+    const auto found = key.appends.find(element);
+    if (found != key.appends.end() && std::exchange(found->second.is_read, true))
       return fail("duplicate: the element " + history_.values.name(element) + " of the key " +
                       name + " is there twice",
                   {longest});
-    const auto found = key.appends.find(element);
     const Operation* appender =
         found == key.appends.end() ? nullptr : &history_.operations[found->second.operation];
     if (appender == nullptr ||
@@ -134,6 +134,11 @@ bool Appends::check(const Key& key, const std::string& name) {
     if (appender->end == End::kFail)
       return fail("G1a: aborted read: an element was read whose append had failed",
                   {found->second.operation, longest});
+    if (const auto after = found->second.after; after && !key.appends.at(*after).is_read)
+      return fail("not linearizable: a list lacks what a transaction had appended before " +
+                      history_.values.name(element),
+                  {found->second.operation, longest});
+    has_happened_[found->second.operation] = true;
   }
   return true;
 }
@@ -145,24 +150,30 @@ void Appends::connect(const Key& key) {
   };
   for (std::size_t i = 0; i + 1 < key.order.size(); ++i)
     arrow(writer(key.order[i]), writer(key.order[i + 1]), Edge::kWriteWrite);
-  // An acknowledged element that is in no list came after the longest list that was read.
-  std::vector<Number> unread;
-  {
-    std::unordered_map<std::int64_t, bool> read;
-    for (const std::int64_t element : key.order) read[element] = true;
-    for (const auto& [element, append] : key.appends)
-      if (!read.contains(element) && history_.operations[append.operation].end == End::kOk)
-        unread.push_back(append.operation);
+  // An element that is in no list came after the longest list that was read. One node stands for
+  // all of them, so that not each reader of that list needs an arrow to each.
+  std::set<Number> unread;
+  for (const auto& [element, append] : key.appends)
+    if (!append.is_read && has_happened_[append.operation]) unread.insert(append.operation);
+  const Number all_unread = graph_.add_node();
+  for (const Number later : unread) {
+    arrow(all_unread, later, Edge::kWriteWrite);
+    if (!key.order.empty()) arrow(writer(key.order.back()), later, Edge::kWriteWrite);
   }
-  if (!key.order.empty())
-    for (const Number later : unread) arrow(writer(key.order.back()), later, Edge::kWriteWrite);
+  std::optional<Number> extender;  // has read the longest list, and appended to it
   for (const Read& read : key.reads) {
     if (!read.elements.empty())
       arrow(writer(read.elements.back()), read.operation, Edge::kWriteRead);
-    if (read.elements.size() < key.order.size())
+    if (read.elements.size() < key.order.size()) {
       arrow(read.operation, writer(key.order[read.elements.size()]), Edge::kReadWrite);
-    else
+    } else if (!unread.contains(read.operation)) {
+      arrow(read.operation, all_unread, Edge::kReadWrite);
+    } else if (extender) {
+      arrow(read.operation, *extender, Edge::kReadWrite);  // which is a cycle
+    } else {
+      extender = read.operation;
       for (const Number later : unread) arrow(read.operation, later, Edge::kReadWrite);
+    }
   }
 }
 
@@ -235,7 +246,7 @@ void Appends::find_cycle() {
     const auto steps = anomaly.one ? graph_.cycle_with_one(anomaly.edges, Edge::kReadWrite)
                                    : graph_.cycle(anomaly.edges);
     if (steps.empty()) continue;
-    std::vector<Graph::Step> known;  // without the nodes that are moments of time
+    std::vector<Graph::Step> known;  // without the nodes that are no operations
     for (const auto& step : steps)
       if (step.node < history_.size()) known.push_back(step);
     finding_.verdict = Verdict::kInvalid;
@@ -252,6 +263,11 @@ void Appends::find_cycle() {
 
 Finding Appends::run() {
   finding_.checker = "append";
+  if (!appends_are_unique(history_)) {
+    finding_.verdict = Verdict::kEmpty;
+    finding_.why = "an element was appended twice, so the lists tell no order";
+    return finding_;
+  }
   if (!collect()) return finding_;
   std::size_t reads = 0;
   for (auto& [number, key] : keys_) {
@@ -274,6 +290,16 @@ Finding Appends::run() {
 }
 
 }  // namespace
+
+bool appends_are_unique(const History& history) {
+  std::unordered_set<Written, HashOfWritten> appended;
+  return std::ranges::all_of(history.operations, [&](const Operation& operation) {
+    return operation.end == End::kFail ||
+           std::ranges::all_of(history.micros_of(operation), [&](const Micro& each) {
+             return each.kind != Kind::kAppend || appended.insert({each.key, each.value}).second;
+           });
+  });
+}
 
 Finding check_appends(const History& history) {
   return Appends(history).run();

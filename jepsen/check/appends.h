@@ -14,4 +14,7 @@ namespace jepsen {
 /// kEmpty: no list was read, or an element may have been appended to a key twice.
 Finding check_appends(const History& history);
 
+/// Whether no element may have been appended to a key twice.
+bool appends_are_unique(const History& history);
+
 }  // namespace jepsen

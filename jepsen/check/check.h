@@ -13,6 +13,7 @@
 #include "jepsen/check/availability.h"
 #include "jepsen/check/finding.h"
 #include "jepsen/check/outcomes.h"
+#include "jepsen/check/search.h"
 #include "jepsen/history/history.h"
 
 namespace jepsen {
@@ -29,7 +30,7 @@ struct CheckOptions {
   /// then is unknown.
   std::optional<bool> only_owners_release;
   bool ignores_tokens = false;
-  std::size_t states_max = 32'000'000;
+  std::size_t states_max = kMaxStates;
   std::function<bool()> expired;  // returns true when a search must give up
   std::uint32_t time_scale = 1;   // multiplies the bounds on times
   /// Checkers that must have found something to check. "availability" is one of them if faults were
@@ -59,7 +60,7 @@ Judgement check(History& history, const CheckOptions& asked = {});
 
 /// Checks whether each key is linearizable, without using revisions. check_registers() does so
 /// where it can, and search() does the rest. Large parts that search() would need are left out if
-/// check_revisions() covers them. If something is wrong, the
+/// check_revisions(), check_sets() or check_appends() covers them. If something is wrong, the
 /// finding is made small: the shortest beginning of the history that is wrong, without the reads
 /// that are not needed for that.
 Finding check_linearizable(const History& history, const CheckOptions& options);

@@ -1,6 +1,8 @@
 #include <algorithm>
+#include <iterator>
 
 #include "jepsen/check/anomaly.h"
+#include "jepsen/check/appends.h"
 #include "jepsen/check/check.h"
 #include "jepsen/check/registers.h"
 #include "jepsen/check/revisions.h"
@@ -15,86 +17,108 @@ using Answer = SearchResult::Answer;
 
 /// Judges the history up to some moment. Operations that had not ended by then count as open, and
 /// those that had not begun are left out.
-class Beginning {
+SearchResult look(const History& history, const CheckOptions& options, const Part& part,
+                  std::uint32_t until) {
+  StoreModel model(history, part, options.initial, options.only_owners_release.value_or(false),
+                   until);
+  if (model.lacks_a_write()) return {.answer = Answer::kNo};
+  return search(model.calls(), model, {options.states_max, options.expired});
+}
+
+/// Makes the proof of a wrong part small, as far as time and states allow.
+class Shortening {
  public:
-  Beginning(const History& history, const CheckOptions& options)
+  Shortening(const History& history, const CheckOptions& options)
       : history_(history), options_(options) {}
 
-  SearchResult look(const Part& part, std::uint32_t until) const {
-    Part begun;
+  /// The earliest end of an operation up to which the history is already wrong. A bisection finds
+  /// it, because each beginning of a correct history is correct. It is mostly just after `reached`.
+  std::uint32_t first_wrong_end(const Part& part, std::uint32_t reached) {
+    std::vector<std::uint32_t> ends;
+    for (const std::uint32_t number : part) {
+      const std::uint32_t end = history_.operations[number].returned;
+      if (end != kOpen && end >= reached) ends.push_back(end);
+    }
+    std::ranges::sort(ends);
+    const auto is_right = [&](std::uint32_t end) { return !is_wrong(part, end); };
+    auto from = ends.begin(), to = ends.end() - 1;
+    for (std::ptrdiff_t step = 8; step < to - from; step *= 8)
+      is_right(from[step]) ? from += step + 1 : to = from + step;
+    return *std::partition_point(from, to, is_right);
+  }
+
+  /// Removes the reads that are not needed for the contradiction. This is sound, because a correct
+  /// history stays correct without some of its reads.
+  Part without_needless_reads(const Part& part, std::uint32_t until) {
+    Part writes, reads;
     for (const std::uint32_t number : part) {
       const Operation& operation = history_.operations[number];
-      if (operation.invoked > until) continue;
-      if (operation.returned > until && only_reads(history_, operation)) continue;
-      begun.push_back(number);
+      if (operation.invoked <= until)
+        (only_reads(history_, operation) ? reads : writes).push_back(number);
     }
-    StoreModel model(history_, begun, options_.initial,
-                     options_.only_owners_release.value_or(false));
-    std::vector<Call> calls = model.calls();
-    for (Call& call : calls)
-      if (call.returned > until) call.returned = UINT32_MAX;
-    SearchBounds bounds;
-    bounds.states_max = options_.states_max;
-    bounds.expired = options_.expired;
-    return search(calls, model, bounds);
+    const auto with = [&](const Part& some) {
+      Part all;
+      std::ranges::merge(writes, some, std::back_inserter(all));
+      return all;
+    };
+    const auto drop = [&](std::size_t from, std::size_t count) {
+      Part fewer = reads;
+      fewer.erase(
+          fewer.begin() + static_cast<std::ptrdiff_t>(from),
+          fewer.begin() + static_cast<std::ptrdiff_t>(std::min(from + count, reads.size())));
+      if (!is_wrong(with(fewer), until)) return false;
+      reads = std::move(fewer);
+      return true;
+    };
+    if (constexpr std::size_t kLast = 16; reads.size() > kLast) drop(0, reads.size() - kLast);
+    // Each look goes over all writes, and only the end of a long proof is shown.
+    constexpr std::size_t kManyWrites = 10'000;
+    for (std::size_t size = writes.size() < kManyWrites ? reads.size() : 0; size > 0; size /= 2) {
+      for (std::size_t from = 0; from < reads.size() && !is_over();)
+        if (!drop(from, size)) from += size;
+    }
+    return with(reads);
   }
-  bool wrong(const Part& part, std::uint32_t until) const {
-    return look(part, until).answer == Answer::kNo;
-  }
+
+  /// Whether each look so far has come to an answer.
+  bool is_exact() const { return is_exact_; }
 
  private:
+  bool is_over() const {
+    constexpr int kMaxLooks = 200;
+    return looks_ >= kMaxLooks || (options_.expired && options_.expired());
+  }
+  bool is_wrong(const Part& part, std::uint32_t until) {
+    const Answer answer =
+        is_over() ? Answer::kUndecided : look(history_, options_, part, until).answer;
+    ++looks_;
+    is_exact_ = is_exact_ && answer != Answer::kUndecided;
+    return answer == Answer::kNo;
+  }
+
   const History& history_;
   const CheckOptions& options_;
+  int looks_ = 0;
+  bool is_exact_ = true;
 };
 
-/// The earliest end of an operation up to which the history is already wrong. A bisection finds it,
-/// because each beginning of a correct history is correct.
-std::uint32_t shortest(const History& history, const Part& part, const Beginning& beginning) {
-  std::vector<std::uint32_t> ends;
-  for (const std::uint32_t number : part)
-    if (history.operations[number].returned != kOpen)
-      ends.push_back(history.operations[number].returned);
-  std::sort(ends.begin(), ends.end());
-  const auto found = std::partition_point(
-      ends.begin(), ends.end() - 1, [&](std::uint32_t end) { return !beginning.wrong(part, end); });
-  return *found;
-}
-
-/// Removes the reads that are not needed for the contradiction. This is sound, because a correct
-/// history stays correct without some of its reads.
-Part without_needless_reads(const History& history, Part part, const Beginning& beginning,
-                            std::uint32_t until) {
-  std::erase_if(part,
-                [&](std::uint32_t number) { return history.operations[number].invoked > until; });
-  for (std::size_t size = part.size(); size > 0; size /= 2) {
-    for (std::size_t from = 0; from < part.size();) {
-      Part fewer;
-      bool dropped = false;
-      for (std::size_t i = 0; i < part.size(); ++i) {
-        const bool drop =
-            i >= from && i < from + size && only_reads(history, history.operations[part[i]]);
-        dropped = dropped || drop;
-        if (!drop) fewer.push_back(part[i]);
-      }
-      if (dropped && beginning.wrong(fewer, until))
-        part = std::move(fewer);
-      else
-        from += size;
-    }
-  }
-  return part;
-}
-
-Finding blame(const History& history, const Part& part, const Beginning& beginning) {
+Finding blame(const History& history, CheckOptions options, const Part& part,
+              const SearchResult& refuted) {
   Finding finding;
   finding.checker = "linearizable";
   finding.verdict = Verdict::kInvalid;
-  const std::uint32_t until = shortest(history, part, beginning);
-  const Part few = without_needless_reads(history, part, beginning, until);
+  // With fewer reads a search has more freedom. A shorter proof is not worth a much longer one.
+  options.states_max = std::min(
+      options.states_max, kStatesBesideRevisions + 4 * std::max(refuted.states, 4 * part.size()));
+  Shortening shortening(history, options);
+  const std::uint32_t until = shortening.first_wrong_end(part, refuted.reached);
+  const std::string lacks =
+      shortening.is_exact() ? "no order explains " : "no order explains the calls up to this: ";
+  const Part few = shortening.without_needless_reads(part, until);
   constexpr std::size_t kFew = 12;
   for (const std::uint32_t number : part)
     if (history.operations[number].returned == until)
-      finding.why = "no order explains " + describe(history, history.operations[number]);
+      finding.why = lacks + describe(history, history.operations[number]);
   // If there are many operations, only the last ones are shown.
   for (std::size_t i = few.size() - std::min(few.size(), kFew); i < few.size(); ++i) {
     finding.witness.push_back(few[i]);
@@ -117,6 +141,21 @@ bool revisions_cover(const History& history, const Part& part, bool fed) {
     if (has_place(history, operation, fed)) return true;
     return fed && std::ranges::none_of(micros, &Micro::reads);
   });
+}
+
+/// Whether check_sets() or check_appends() decides this part, as well as a search would.
+bool is_of_collections(const History& history, const Part& part, bool lists_tell_order) {
+  const auto has_only = [&](Micro::Kind write, Micro::Kind read) {
+    return std::ranges::all_of(part, [&](std::uint32_t number) {
+      const Operation& operation = history.operations[number];
+      return std::ranges::all_of(history.micros_of(operation), [&](const Micro& each) {
+        return each.kind == write || each.kind == read || each.kind == Micro::Kind::kUnread ||
+               (each.reads() && operation.end != End::kOk);
+      });
+    });
+  };
+  return has_only(Micro::Kind::kAdd, Micro::Kind::kMembers) ||
+         (lists_tell_order && has_only(Micro::Kind::kAppend, Micro::Kind::kList));
 }
 
 /// Whether the first operation only writes what is there anyway, as in an exported key. Without it
@@ -144,11 +183,12 @@ Finding check_linearizable(const History& history, const CheckOptions& options) 
   Finding all;
   all.checker = "linearizable";
   std::size_t by_order = 0, by_search = 0, states = 0;
-  // A search over thousands of operations may never end. If replies carry revisions,
-  // check_revisions() judges such a part instead, and a smaller one whose search gives up.
+  // A search over thousands of operations may never end. If replies carry revisions, or for sets
+  // and lists, another checker judges such a part, and a smaller one whose search gives up.
   constexpr std::size_t kSearchedOperations = 1000;
   const bool fed =
       std::ranges::any_of(history.notes, [](const Event& note) { return note.f == "feed"; });
+  const bool has_unique_appends = appends_are_unique(history);
   std::string undecided;
   const std::vector<bool> confirmed = find_confirmed(history, options.initial);
   for (Part& part : independent_parts(history)) {
@@ -165,19 +205,19 @@ Finding check_linearizable(const History& history, const CheckOptions& options) 
       ++by_order;
       continue;
     }
-    const bool is_covered = revisions_cover(history, part, fed);
+    const bool is_covered =
+        revisions_cover(history, part, fed) || is_of_collections(history, part, has_unique_appends);
     if (part.size() > kSearchedOperations && is_covered) {
       all.checked -= part.size();
       continue;
     }
     CheckOptions bounded = options;
     if (is_covered) bounded.states_max = std::min(options.states_max, kStatesBesideRevisions);
-    const Beginning beginning(history, bounded);
-    const SearchResult result = beginning.look(part, history.events);
+    const SearchResult result = look(history, bounded, part, kOpen);
     ++by_search;
     states += result.states;
     if (result.answer == Answer::kNo) {
-      Finding finding = blame(history, part, beginning);
+      Finding finding = blame(history, bounded, part, result);
       finding.checked = part.size();
       return name_anomaly(history, options.initial, std::move(finding));
     }

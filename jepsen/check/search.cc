@@ -1,6 +1,8 @@
 #include "jepsen/check/search.h"
 
 #include <algorithm>
+#include <new>
+#include <utility>
 
 #include "base/check.h"
 #include "base/random.h"
@@ -10,12 +12,6 @@ namespace {
 
 constexpr std::uint32_t kEnd = 0;  // the node at which the ring of events begins and ends
 constexpr std::uint32_t kNever = UINT32_MAX;
-
-struct Hash {
-  std::uint64_t low = 0, high = 0;
-  bool operator==(const Hash&) const = default;
-  void toggle(const Hash& other) { low ^= other.low, high ^= other.high; }
-};
 
 /// A set of hashes with open addressing.
 class Hashes {
@@ -55,7 +51,7 @@ class Hashes {
 class Search {
  public:
   Search(const std::vector<Call>& calls, Model& model, const SearchBounds& bounds)
-      : model_(model), bounds_(bounds), state_(model.initial()) {
+      : calls_(calls), model_(model), bounds_(bounds), is_candidate_(calls.size()) {
     base::Random random(0x5ea4c4);
     for (std::size_t i = 0; i < calls.size(); ++i) keys_.push_back({random.next(), random.next()});
     build(calls);
@@ -71,20 +67,22 @@ class Search {
     std::uint32_t before = kEnd, after = kEnd;
   };
   struct Step {
-    std::uint32_t node, state;  // the state before the step
-    bool forced;                // no other call needs to be tried in its place
+    std::uint32_t node;
+    bool forced;  // no other call needs to be tried in its place
   };
 
   void build(const std::vector<Call>& calls);
   void unlink(std::uint32_t node);
   void relink(std::uint32_t node);
-  void lift(std::uint32_t node, std::uint32_t state, bool forced);
-  bool first_visit(std::uint32_t call, std::uint32_t state);
-  bool take_reads();
+  void lift(std::uint32_t node, bool forced);
+  bool first_visit(std::uint32_t call);
+  void take_reads();
+  void choose_candidates();
   std::uint32_t back();
-  void remember();
   bool out_of_bounds();
+  SearchResult::Answer find_order();
 
+  const std::vector<Call>& calls_;
   Model& model_;
   const SearchBounds& bounds_;
   /// A random key for each call; together they make the hash of a set of calls.
@@ -93,7 +91,8 @@ class Search {
   std::vector<Step> steps_;
   Hash done_;
   Hashes visited_;
-  std::uint32_t state_;
+  std::vector<bool> is_candidate_;  // of the calls that have begun
+  std::vector<std::uint32_t> candidates_, others_;
   std::size_t returns_left_ = 0;
   std::uint64_t turns_ = 0;
   SearchResult result_;
@@ -142,18 +141,15 @@ void Search::relink(std::uint32_t node) {
   nodes_[nodes_[node].after].before = node;
 }
 
-bool Search::first_visit(std::uint32_t call, std::uint32_t state) {
+bool Search::first_visit(std::uint32_t call) {
   Hash hash = done_;
   hash.toggle(keys_[call]);
-  // The state is mixed as in SplitMix64, so that states and sets of calls are not confused.
-  base::Random low(state + 1), high(~static_cast<std::uint64_t>(state));
-  hash.toggle({low.next(), high.next()});
+  hash.toggle(model_.state());
   return visited_.insert(hash);
 }
 
-void Search::lift(std::uint32_t node, std::uint32_t state, bool forced) {
-  steps_.push_back({node, state_, forced});
-  state_ = state;
+void Search::lift(std::uint32_t node, bool forced) {
+  steps_.push_back({node, forced});
   done_.toggle(keys_[nodes_[node].call]);
   unlink(node);
   if (nodes_[node].match == kEnd) return;
@@ -161,21 +157,39 @@ void Search::lift(std::uint32_t node, std::uint32_t state, bool forced) {
   --returns_left_;
 }
 
-bool Search::take_reads() {
-  bool any = false;
+void Search::take_reads() {
   for (std::uint32_t at = nodes_[kEnd].after; at != kEnd && !nodes_[at].is_return;) {
-    const std::uint32_t next = nodes_[at].after;
-    if (nodes_[at].match != kEnd && model_.only_reads(nodes_[at].call) &&
-        model_.step(state_, nodes_[at].call)) {
-      const std::uint32_t match = nodes_[at].match;
-      lift(at, state_, true);
-      any = true;
-      at = next == match ? nodes_[match].after : next;
-      continue;
-    }
-    at = next;
+    const std::uint32_t next = nodes_[at].after, match = nodes_[at].match;
+    const bool fits =
+        match != kEnd && model_.only_reads(nodes_[at].call) && model_.apply(nodes_[at].call);
+    if (fits) lift(at, true);
+    at = fits && next == match ? nodes_[match].after : next;
   }
-  return any;
+}
+
+/// Requires: a call is left that has an end.
+void Search::choose_candidates() {
+  others_.clear();
+  std::uint32_t at = nodes_[kEnd].after;
+  for (; !nodes_[at].is_return; at = nodes_[at].after) {
+    CHECK(at != kEnd, "a return stands before the end");
+    others_.push_back(nodes_[at].call);
+    is_candidate_[nodes_[at].call] = false;
+  }
+  const std::uint32_t next_to_end = nodes_[at].call;
+  result_.reached = std::max(result_.reached, calls_[next_to_end].returned);
+  std::erase(others_, next_to_end);
+  candidates_.assign(1, next_to_end);
+  while (!candidates_.empty()) {
+    const std::uint32_t call = candidates_.back();
+    candidates_.pop_back();
+    is_candidate_[call] = true;
+    std::erase_if(others_, [&](std::uint32_t other) {
+      if (!model_.conflict(call, other)) return false;
+      candidates_.push_back(other);
+      return true;
+    });
+  }
 }
 
 /// Undoes the newest choice, and returns the node from which the search goes on. kEnd: there is no
@@ -185,7 +199,7 @@ std::uint32_t Search::back() {
     const Step step = steps_.back();
     steps_.pop_back();
     const Node& node = nodes_[step.node];
-    state_ = step.state;
+    model_.undo();
     done_.toggle(keys_[node.call]);
     if (node.match != kEnd) {
       relink(node.match);
@@ -197,61 +211,54 @@ std::uint32_t Search::back() {
   return kEnd;
 }
 
-/// Keeps the longest order so far, and the call that could not follow it.
-void Search::remember() {
-  if (steps_.size() < result_.order.size() && !result_.order.empty()) return;
-  result_.order.clear();
-  for (const Step& step : steps_) result_.order.push_back(nodes_[step.node].call);
-  for (std::uint32_t at = nodes_[kEnd].after; at != kEnd; at = nodes_[at].after) {
-    if (!nodes_[at].is_return) continue;
-    result_.stuck = nodes_[at].call;
-    return;
-  }
-}
-
 bool Search::out_of_bounds() {
-  constexpr std::uint64_t kBetween = 1 << 14;
+  constexpr std::uint64_t kBetween = 1 << 10;
   if (visited_.size() > bounds_.states_max) return true;
   return ++turns_ % kBetween == 0 && bounds_.expired && bounds_.expired();
 }
 
-SearchResult Search::run() {
-  (void)take_reads();
+SearchResult::Answer Search::find_order() {
+  take_reads();
   std::uint32_t at = nodes_[kEnd].after;
-  while (returns_left_ > 0) {
-    if (out_of_bounds()) {
-      result_.answer = SearchResult::Answer::kUndecided;
-      result_.states = visited_.size();
-      return result_;
-    }
-    CHECK(at != kEnd, "a return stands before the end");
+  for (bool has_moved = true; returns_left_ > 0;) {
+    if (out_of_bounds()) return SearchResult::Answer::kUndecided;
+    if (std::exchange(has_moved, true)) choose_candidates();
     const Node& node = nodes_[at];
-    if (!node.is_return) {
-      const auto after = model_.step(state_, node.call);
-      if (!after || !first_visit(node.call, *after)) {
-        at = node.after;
-        continue;
-      }
-      lift(at, *after, false);
-      (void)take_reads();
+    if (node.is_return) {
+      at = back();
+      if (at == kEnd) return SearchResult::Answer::kNo;
+      continue;
+    }
+    const bool fits = is_candidate_[node.call] && model_.apply(node.call);
+    if (fits && first_visit(node.call)) {
+      lift(at, false);
+      take_reads();
       at = nodes_[kEnd].after;
       continue;
     }
-    remember();
-    at = back();
-    if (at == kEnd && steps_.empty()) {
-      result_.answer = SearchResult::Answer::kNo;
-      result_.states = visited_.size();
-      return result_;
-    }
+    if (fits) model_.undo();
+    at = node.after;
+    has_moved = false;
   }
-  result_.order.clear();
-  for (const Step& step : steps_) result_.order.push_back(nodes_[step.node].call);
+  return SearchResult::Answer::kYes;
+}
+
+SearchResult Search::run() {
+  try {
+    result_.answer = find_order();
+  } catch (const std::bad_alloc&) {
+    result_.answer = SearchResult::Answer::kUndecided;
+  }
   result_.states = visited_.size();
   return result_;
 }
 
 }  // namespace
+
+Hash Hash::of(std::uint64_t place, std::uint64_t value) {
+  base::Random places(place);
+  return {base::Random(places.next() + value).next(), base::Random(places.next() ^ value).next()};
+}
 
 SearchResult search(const std::vector<Call>& calls, Model& model, const SearchBounds& bounds) {
   return Search(calls, model, bounds).run();

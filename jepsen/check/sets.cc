@@ -27,7 +27,11 @@ class Sets {
   void collect();
   bool reads_what_was_added();
   bool reads_all();
+  bool fail_for_missing(Number read, Number since);
   bool reads_are_nested();
+  std::span<const std::int64_t> elements_of(Number read) const {
+    return history_.elements_of(history_.micros_of(history_.operations[read]).front());
+  }
   std::vector<std::int64_t> sorted(Number read) const;
 
   const History& history_;
@@ -56,7 +60,7 @@ void Sets::collect() {
 }
 
 std::vector<std::int64_t> Sets::sorted(Number read) const {
-  const auto all = history_.elements_of(history_.micros_of(history_.operations[read]).front());
+  const auto all = elements_of(read);
   std::vector<std::int64_t> elements(all.begin(), all.end());
   std::sort(elements.begin(), elements.end());
   return elements;
@@ -89,37 +93,64 @@ bool Sets::reads_what_was_added() {
   return true;
 }
 
+/// A read is compared with all elements only if it has too few.
 bool Sets::reads_all() {
+  std::vector<std::uint32_t> known;
+  known.reserve(elements_.size());
+  for (const auto& [value, element] : elements_) known.push_back(element.known);
+  std::ranges::sort(known);
   for (const Number read : reads_) {
-    const auto elements = sorted(read);
-    const Operation& operation = history_.operations[read];
-    for (const auto& [value, element] : elements_) {
-      if (element.known >= operation.invoked) continue;
-      if (std::binary_search(elements.begin(), elements.end(), value)) continue;
-      const bool seen = element.by != element.adder;
-      std::vector<Number> witness = {element.adder};
-      if (seen) witness.push_back(element.by);
-      witness.push_back(read);
-      const bool returns = std::ranges::binary_search(sorted(reads_.back()), value);
-      return fail(std::string(returns ? "stale read" : "lost write") + ": the element " +
-                      history_.values.name(value) + " was " + (seen ? "seen" : "acknowledged") +
-                      ", and a later read lacks it",
-                  std::move(witness));
+    Number latest = read;  // of the read and the adds that it shows, the one that began last
+    std::vector<std::uint32_t> found;
+    for (const std::int64_t value : elements_of(read)) {
+      const Element& element = elements_.at(value);
+      latest = std::max(latest, element.adder);
+      found.push_back(element.known);
+    }
+    for (const Number since : {read, latest}) {
+      const auto is_due = [begun = history_.operations[since].invoked](std::uint32_t place) {
+        return place < begun;
+      };
+      if (std::ranges::count_if(found, is_due) <
+          std::ranges::partition_point(known, is_due) - known.begin())
+        return fail_for_missing(read, since);
     }
   }
   return true;
 }
 
+/// `read` lacks an element that was there before the operation `since` began.
+bool Sets::fail_for_missing(Number read, Number since) {
+  const auto elements = sorted(read);
+  const auto& [value, element] = *std::ranges::min_element(elements_, {}, [&](const auto& each) {
+    return std::ranges::binary_search(elements, each.first) ? kOpen : each.second.known;
+  });
+  const bool seen = element.by != element.adder;
+  std::vector<Number> witness = {element.adder};
+  if (seen) witness.push_back(element.by);
+  if (since != read) witness.push_back(since);
+  witness.push_back(read);
+  const std::string what =
+      "the element " + history_.values.name(value) + " was " + (seen ? "seen" : "acknowledged");
+  if (since != read)
+    return fail(
+        "not linearizable: " + what + " before another was added, and a read has only the other",
+        std::move(witness));
+  const bool returns = std::ranges::binary_search(sorted(reads_.back()), value);
+  return fail((returns ? "stale read: " : "lost write: ") + what + ", and a later read lacks it",
+              std::move(witness));
+}
+
 bool Sets::reads_are_nested() {
-  std::vector<std::pair<std::vector<std::int64_t>, Number>> all;
-  for (const Number read : reads_) all.emplace_back(sorted(read), read);
-  std::sort(all.begin(), all.end(),
-            [](const auto& a, const auto& b) { return a.first.size() < b.first.size(); });
-  for (std::size_t i = 0; i + 1 < all.size(); ++i) {
-    const auto& [smaller, one] = all[i];
-    const auto& [larger, other] = all[i + 1];
-    if (!std::includes(larger.begin(), larger.end(), smaller.begin(), smaller.end()))
-      return fail("long fork: two reads saw different elements first", {one, other});
+  std::vector<Number> by_size = reads_;
+  std::ranges::stable_sort(by_size, {}, [this](Number read) { return elements_of(read).size(); });
+  std::vector<std::int64_t> smaller;
+  for (std::size_t i = 0; i < by_size.size(); ++i) {
+    std::vector<std::int64_t> larger = sorted(by_size[i]);
+    if (!std::ranges::includes(larger, smaller))
+      return fail("long fork: two reads saw different elements first",
+                  {by_size[i - 1], by_size[i]});
+    smaller = std::move(larger);
   }
   return true;
 }

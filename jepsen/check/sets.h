@@ -9,7 +9,8 @@ namespace jepsen {
 
 /// The set is linearizable exactly if three things hold:
 /// - no read holds an element that nobody can have added by then;
-/// - each read holds all elements that were added, or seen, before it began;
+/// - each read holds all elements that were added, or seen, before it began, or before the add of
+///   one of its elements began;
 /// - of any two reads, one holds all elements of the other.
 /// Reads that accept whatever a single member has are left out. kEmpty: nobody read the set.
 Finding check_sets(const History& history);

@@ -3,8 +3,11 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <sstream>
 
+#include "jepsen/check/appends.h"
+#include "jepsen/check/sets.h"
 #include "jepsen/check_command.h"
 #include "jepsen/history/files.h"
 #include "tests/sim/effort.h"
@@ -36,6 +39,12 @@ void compare(std::uint64_t seed, Counts& counts) {
   } else if (has_flags || verdict != "unknown") {
     ASSERT_EQ(verdict, "invalid");
     ASSERT_TRUE(has_flags || !has_order(calls, {.owners = false}));
+  }
+  // In a long history these two judge without the search.
+  if (std::ranges::any_of(history->micros, &Micro::adds) && appends_are_unique(history.value())) {
+    const Finding alone =
+        (calls.model == Model::kSet ? check_sets : check_appends)(history.value());
+    ASSERT_EQ(alone.verdict != Verdict::kInvalid, has_order(calls, {})) << alone.why;
   }
   for (const Finding& finding : judgement.findings) {
     if (finding.verdict != Verdict::kInvalid) continue;

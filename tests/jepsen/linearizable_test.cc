@@ -12,37 +12,29 @@
 namespace jepsen {
 namespace {
 
-/// Tries every order of the calls, which is possible only for about a dozen calls.
-bool try_every_order(const std::vector<Call>& calls, Model& model, std::uint32_t state,
-                     std::vector<bool>& done) {
-  std::uint32_t first_end = UINT32_MAX;
-  bool left = false;
-  for (std::size_t i = 0; i < calls.size(); ++i) {
-    if (done[i]) continue;
-    first_end = std::min(first_end, calls[i].returned);
-    left = left || calls[i].returned != UINT32_MAX;
-  }
-  if (!left) return true;
-  for (std::size_t i = 0; i < calls.size(); ++i) {
-    if (done[i] || calls[i].invoked > first_end) continue;
-    const auto after = model.step(state, i);
-    if (!after) continue;
-    done[i] = true;
-    const bool found = try_every_order(calls, model, *after, done);
-    done[i] = false;
-    if (found) return true;
-  }
-  return false;
+/// Tries every order of calls on one register, which is possible only for about a dozen calls.
+bool try_every_order(const History& history, const std::vector<std::uint32_t>& left,
+                     std::int64_t value) {
+  std::uint32_t first_end = kOpen;
+  for (const std::uint32_t i : left)
+    first_end = std::min(first_end, history.operations[i].returned);
+  return first_end == kOpen || std::ranges::any_of(left, [&](std::uint32_t i) {
+           const Micro& micro = history.micros_of(history.operations[i])[0];
+           if (history.operations[i].invoked > first_end ||
+               (micro.reads() && micro.value != value) ||
+               (micro.kind == Micro::Kind::kCas && micro.expected != value) ||
+               (micro.kind == Micro::Kind::kMiss && micro.expected == value))
+             return false;
+           std::vector<std::uint32_t> rest = left;
+           std::erase(rest, i);
+           return try_every_order(history, rest, micro.writes() ? micro.value : value);
+         });
 }
 
 bool explained(const History& history) {
-  for (const auto& part : independent_parts(history)) {
-    StoreModel model(history, part, kAbsent);
-    const auto calls = model.calls();
-    std::vector<bool> done(calls.size());
-    if (!try_every_order(calls, model, model.initial(), done)) return false;
-  }
-  return true;
+  return std::ranges::all_of(independent_parts(history), [&](const auto& part) {
+    return try_every_order(history, part, kAbsent);
+  });
 }
 
 Finding finding_of(const std::string& edn, std::int64_t initial = kAbsent) {
