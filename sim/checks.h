@@ -110,6 +110,10 @@ class Checks {
   const Ledger& ledger() const { return ledger_; }
   Ledger& ledger() { return ledger_; }
   bool lost_data(std::size_t node) const { return nodes_[node].lost_data; }
+  /// Whether it was added again after a loss that nobody had noticed, and a peer has now told it.
+  bool noticed_loss_late(std::size_t node) const {
+    return nodes_[node].is_forgiven && nodes_[node].lost_data;
+  }
   base::Ordinal known_to_all(std::size_t node) const { return rules_.known_to_all(node); }
   /// The highest committed index that the node has synced.
   base::Index committed_and_synced(std::size_t node) const;

@@ -74,7 +74,10 @@ bool SoundMajority::holds_without(std::size_t node) const {
 }
 
 bool SoundMajority::is_lost() const {
-  if (!is_at_risk_) return false;
+  // Until such a loss is noticed, the server cannot know that a change takes the majority away.
+  bool is_at_risk = is_at_risk_;
+  for (std::size_t i = 0; i < cluster_.size(); ++i) is_at_risk |= checks_.noticed_loss_late(i);
+  if (!is_at_risk) return false;
   // A leader that commits overwrites what other members hold.
   if (const auto leader = cluster_.leader(); leader && cluster_.node(*leader).summary().can_read)
     return !can_elect(cluster_.node(*leader).status().core.configuration);
