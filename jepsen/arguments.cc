@@ -10,6 +10,7 @@
 #include "base/duration.h"
 #include "base/size.h"
 #include "base/text.h"
+#include "jepsen/check/kinds.h"
 #include "jepsen/history/edn.h"
 #include "jepsen/history/json_lines.h"
 #include "lab/process.h"
@@ -26,6 +27,19 @@ void add_releases(CLI::App& verb, std::string& releases) {
 
 void add_ignore_tokens(CLI::App& verb, bool& ignores) {
   verb.add_flag("--ignore-tokens", ignores, "the field `token` in the history is no fencing token");
+}
+
+void add_allow(CLI::App& verb, std::vector<std::string>& allowed) {
+  const auto take = [&allowed](const std::vector<std::string>& lists) {
+    for (const std::string& list : lists) {
+      const auto kinds = parse_kinds(list);
+      if (!kinds) throw CLI::ValidationError("--allow", kinds.status().detail());
+      allowed.insert(allowed.end(), kinds->begin(), kinds->end());
+    }
+  };
+  verb.add_option_function<std::vector<std::string>>(
+          "--allow", take, "pass if all anomalies are of these kinds, such as 'stale read,G2'")
+      ->allow_extra_args(false);
 }
 
 constexpr int kExitUsage = 2;
@@ -92,8 +106,9 @@ With the nemesis upgrade or swap, the cluster begins with the program of --old-s
 restarts each member with the new program, and then each with the old one. swap changes the
 program of one member, so other faults meet a mixed cluster. Both end with a finalize under load.
 
-With --overlap, the second fault of a pair hits another member, and writes may fail for as long as
-the pair lasts. Faults that destroy data or hit the whole cluster do not overlap.
+With --overlap, the second fault of a pair hits another member. If that takes the majority, writes
+may fail for as long as the pair lasts. Faults that destroy data or hit the whole cluster do not
+overlap. After each fault, a write must succeed within 5 s, or within --bound-ms if that is more.
 
 With --endpoints, the faults take turns, and every second one hits the leader. --fault and --heal
 get the victim as JEPSEN_MEMBER (1 is the first endpoint), JEPSEN_HOST and JEPSEN_ENDPOINT. They
@@ -110,6 +125,7 @@ void add_run_subjects(CLI::App& verb, RunArguments& run, TypedEndpoints& typed) 
       ->check(CLI::IsMember({"holdfast", "etcd"}));
   verb.add_flag("--serializable-reads", run.serializable_reads,
                 "read with serializable consistency, so that the checkers find a stale read");
+  add_allow(verb, run.allowed);
   add_releases(verb, run.releases);
   add_ignore_tokens(verb, run.ignores_tokens);
   verb.add_option("--endpoints", typed.list,
@@ -262,6 +278,8 @@ void add_check(CLI::App& app, Arguments& to) {
           "what a read of nil has seen (default: unknown, if it matters; anything, if --initial is "
           "not nil)")
       ->check(CLI::IsMember({"absent", "anything"}));
+  add_allow(*verb, check.allowed);
+  verb->add_flag("--json", check.as_json, "print one line of JSON for each file");
   add_releases(*verb, check.releases);
   add_ignore_tokens(*verb, check.ignores_tokens);
   verb->add_option("--seconds", check.seconds_max, "how long each search may take (default 60)");
@@ -370,7 +388,8 @@ Parsed parse_arguments(int argc, char** argv) {
   auto* report = app.add_subcommand("report", "checks a run again and writes its page anew");
   report->callback([&arguments] { arguments.verb = Verb::kReport; });
   report->add_option("DIR", arguments.folder, "of a run or a suite")->required();
-  auto* list = app.add_subcommand("list", "workloads, nemeses and the cells of the suites");
+  auto* list =
+      app.add_subcommand("list", "workloads, nemeses, anomalies and the cells of the suites");
   list->callback([&arguments] { arguments.verb = Verb::kList; });
   add_generate(app, arguments);
   tidy_flags(app, argc, argv);

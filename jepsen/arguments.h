@@ -33,6 +33,7 @@ struct RunArguments {
   std::string workload = "register";
   std::string releases;  // as in CheckArguments
   bool ignores_tokens = false;
+  std::vector<std::string> allowed;  // likewise
   std::string nemesis = "none";
   std::uint64_t seed = 1;
   std::uint32_t runs = 0;  // so many seeds, each with a folder below `out`; 0: not given
@@ -72,6 +73,8 @@ struct CheckArguments {
   std::optional<bool> nil_is_absent;  // false: a read of nil may have seen anything
   std::string releases;               // who may release a lock: owner or anyone; empty: not said
   bool ignores_tokens = false;
+  std::vector<std::string> allowed;  // the kinds of anomaly that pass
+  bool as_json = false;
   std::uint32_t seconds_max = 60;
   std::size_t states_max = kMaxStates;
   bool expect = false;  // a file in a folder "good" or "bad" must get that verdict

@@ -8,8 +8,10 @@
 #include "base/clock.h"
 #include "base/text.h"
 #include "jepsen/history/files.h"
+#include "jepsen/history/json_lines.h"
 #include "jepsen/report/page.h"
 #include "jepsen/report/report.h"
+#include "jepsen/result.h"
 
 namespace jepsen {
 namespace {
@@ -32,6 +34,13 @@ bool check_file(const std::string& path, const CheckArguments& how) {
   if (!history.is_ok()) {
     std::fprintf(stderr, "holdfast-jepsen: %s\n",
                  base::printable(history.status().detail()).c_str());
+    if (how.as_json) {
+      Value result = Value::map();
+      result.set("name", Value::text_of(path))
+          .set("verdict", Value::text_of(name_of(Verdict::kUnknown)))
+          .set("why", Value::text_of(history.status().detail()));
+      std::puts(to_json(result).c_str());
+    }
     return false;
   }
   const double read_s = seconds_since(start_us);
@@ -44,13 +53,21 @@ bool check_file(const std::string& path, const CheckArguments& how) {
         *how.nil_is_absent ? CheckOptions::NilReads::kNoValue : CheckOptions::NilReads::kAnything;
   if (!how.releases.empty()) options.only_owners_release = how.releases == "owner";
   options.ignores_tokens = how.ignores_tokens;
+  options.allowed = how.allowed;
   options.states_max = how.states_max;
   options.expired = expires_after(how.seconds_max);
   const std::uint64_t read_us = base::boot_us();
   const Judgement judgement = check(history.value(), options);
-  std::printf("%s: %s, %zu operations, read in %.2f s, checked in %.2f s\n%s",
-              base::printable(path).c_str(), name_of(judgement.verdict), history->size(), read_s,
-              seconds_since(read_us), words_of(judgement).c_str());
+  if (how.as_json) {
+    CellResult result = result_of(path, history.value(), judgement);
+    result.took_ms = (base::boot_us() - start_us) / 1000;
+    std::puts(json_of(result, judgement).c_str());
+  } else {
+    std::printf("%s: %s, %zu operations, read in %.2f s, checked in %.2f s\n%s",
+                base::printable(path).c_str(), name_of(judgement.verdict), history->size(), read_s,
+                seconds_since(read_us), words_of(judgement).c_str());
+  }
+  std::FILE* const for_people = how.as_json ? stderr : stdout;
   std::fflush(stdout);
   if (!how.html.empty()) {
     const base::Status written = write_page(how.html, page_of(path, history.value(), judgement));
@@ -58,14 +75,15 @@ bool check_file(const std::string& path, const CheckArguments& how) {
       std::fprintf(stderr, "holdfast-jepsen: %s\n", written.detail().c_str());
       return false;
     }
-    std::printf("read %s\n", how.html.c_str());
+    std::fprintf(for_people, "read %s\n", how.html.c_str());
   }
   const auto wanted = how.expect ? expected(path) : std::nullopt;
   if (!wanted) return judgement.verdict == Verdict::kValid;
   // A good history may hold nothing that can be checked.
   const bool as_expected = judgement.verdict == *wanted ||
                            (*wanted == Verdict::kValid && judgement.verdict == Verdict::kEmpty);
-  if (!as_expected) std::printf("  NOT AS EXPECTED: it is known to be %s\n", name_of(*wanted));
+  if (!as_expected)
+    std::fprintf(for_people, "  NOT AS EXPECTED: it is known to be %s\n", name_of(*wanted));
   return as_expected;
 }
 
@@ -86,14 +104,14 @@ std::function<bool()> expires_after(std::uint32_t seconds) {
 
 std::string words_of(const Judgement& judgement) {
   std::string text;
+  if (!judgement.anomalies.empty())
+    text += "  anomalies: " + base::printable(judgement.anomalies) + "\n";
+  if (!judgement.allowed.empty()) text += "  allowed: " + judgement.allowed + "\n";
   for (const Finding& finding : judgement.findings) {
-    text += "  " + finding.checker + ": " + name_of(finding.verdict) + ": " +
+    text += "  " + finding.checker + ": " + verdict_of(finding) + ": " +
             base::printable(finding.why) + "\n";
     for (const std::string& words : finding.words) text += "      " + base::printable(words) + "\n";
   }
-  std::string kinds;
-  for (const std::string& each : judgement.anomalies) kinds += (kinds.empty() ? "" : ", ") + each;
-  if (judgement.anomalies.size() > 1) text += "  anomalies: " + base::printable(kinds) + "\n";
   for (const std::string& calls : judgement.calls)
     text += "  calls of " + base::printable(calls) + "\n";
   const Outcomes& outcomes = judgement.outcomes;
@@ -116,7 +134,7 @@ int run_check(const CheckArguments& arguments) {
   }
   std::size_t right = 0;
   for (const std::string& file : arguments.files) right += check_file(file, arguments) ? 1 : 0;
-  if (arguments.files.size() > 1)
+  if (arguments.files.size() > 1 && !arguments.as_json)
     std::printf("%zu of %zu %s\n", right, arguments.files.size(),
                 arguments.expect ? "as expected" : "valid");
   return right == arguments.files.size() ? 0 : 1;

@@ -88,28 +88,6 @@ const lab::Act* find_nemesis(const std::string& name) {
   return name == kPartition.name ? &kPartition : lab::find_act(name);
 }
 
-Value about(std::uint64_t number) {
-  Value value = Value::map();
-  value.set("number", Value::of(static_cast<std::int64_t>(number)));
-  return value;
-}
-
-void write_proofs(Recorder& recorder, std::uint64_t number,
-                  const std::vector<std::string>& proofs) {
-  for (const std::string& proof : proofs) {
-    Value value = about(number);
-    value.set("text", Value::text_of(proof));
-    recorder.note("nemesis", "proof", std::move(value));
-  }
-}
-
-void skipped(Recorder& recorder, const Strike& strike, std::uint64_t number, const Status& why) {
-  Value value = about(number);
-  value.set("fault", Value::text_of(strike.order.act->name))
-      .set("text", Value::text_of(why.to_string()));
-  recorder.note("nemesis", "skipped", std::move(value));
-}
-
 /// Waits until `end_ms`. Meanwhile the act goes on as often as it asks for.
 void let_last(lab::Scene& scene, lab::Effect& effect, std::uint64_t end_ms) {
   std::uint64_t wait_ms = effect.go_on(scene);
@@ -171,6 +149,8 @@ std::vector<Strike> make_plan(const std::string& nemesis, const std::string& tar
                               std::uint64_t duration_ms, std::uint64_t seed,
                               std::uint64_t bound_ms) {
   constexpr std::uint64_t kCalmMinMs = 1500, kCalmMaxMs = 3000, kForMinMs = 2000, kForMaxMs = 5000;
+  // All members may have to start, and then to elect a leader.
+  constexpr std::uint64_t kRecoveryMs = 5000;
   const std::vector<const lab::Act*> acts = acts_of(nemesis).value();
   std::vector<Strike> plan;
   base::Random random(seed);
@@ -188,6 +168,7 @@ std::vector<Strike> make_plan(const std::string& nemesis, const std::string& tar
       if (target == name_of(one)) strike.target = one;
     strike.target = allowed(act, strike.target);
     strike.bound_ms = bound_of(act, strike.target, bound_ms);
+    strike.recovery_bound_ms = std::max(kRecoveryMs, bound_ms);
     // The last tenth of the time is for looking at the victims (carry_out), so a quarter is added.
     strike.for_ms = std::max(strike.for_ms, strike.bound_ms * 5 / 4);
     strike.order = draw_order(act, random);
@@ -207,13 +188,43 @@ std::vector<Strike> make_plan(const std::string& nemesis, const std::string& tar
   return plan;
 }
 
-bool let_overlap(std::vector<Strike>& plan) {
+bool let_overlap(std::vector<Strike>& plan, std::size_t nodes) {
   for (std::size_t i = 1; i < plan.size(); ++i) {
     if (plan[i - 1].overlaps || !may_overlap(plan[i - 1]) || !may_overlap(plan[i])) continue;
     plan[i].overlaps = true;
-    plan[i - 1].bound_ms = plan[i].bound_ms = 0;
+    // The first bound holds until the second strike begins. The pair ends with the first strike.
+    const bool has_bound = nodes >= 5 && plan[i - 1].bound_ms != 0 && plan[i].bound_ms != 0;
+    plan[i].bound_ms = has_bound ? std::max(plan[i - 1].bound_ms, plan[i].bound_ms) : 0;
+    plan[i].recovery_bound_ms = 0;
   }
   return std::ranges::any_of(plan, &Strike::overlaps);
+}
+
+void FaultNotes::begin(const Strike& strike, const std::string& fault, const std::string& targets,
+                       bool is_bound_assumed) {
+  Value value = about();
+  value.set("fault", Value::text_of(fault))
+      .set("order", Value::text_of(fault == strike.order.act->name ? strike.order.text() : fault))
+      .set("targets", Value::text_of(targets))
+      .set("target", Value::word(name_of(strike.target)))
+      .set("bound_ms", Value::of_count(strike.bound_ms))
+      .set("recovery_bound_ms", Value::of_count(strike.recovery_bound_ms));
+  if (is_bound_assumed) value.set("assumed", Value::of(1));
+  if (strike.overlaps) value.set("overlaps", Value::of(1));
+  recorder_.note("nemesis", "begin", std::move(value));
+}
+
+void FaultNotes::proof(const std::string& text) {
+  recorder_.note("nemesis", "proof", about().set("text", Value::text_of(text)));
+}
+
+void FaultNotes::skipped(const std::string& fault, const std::string& why) {
+  recorder_.note("nemesis", "skipped",
+                 about().set("fault", Value::text_of(fault)).set("text", Value::text_of(why)));
+}
+
+void FaultNotes::end() {
+  recorder_.note("nemesis", "end", about());
 }
 
 void carry_out(lab::Scene& scene, Recorder& recorder, const Strike& strike, std::uint64_t number,
@@ -221,29 +232,23 @@ void carry_out(lab::Scene& scene, Recorder& recorder, const Strike& strike, std:
   const lab::Act& act = *strike.order.act;
   const auto victims = spared ? std::vector{second_victim(scene, strike.target, *spared)}
                               : victims_of(scene, strike.target);
-  if (!victims.is_ok()) return skipped(recorder, strike, number, victims.status());
-  Value value = about(number);
-  value.set("fault", Value::text_of(act.name))
-      .set("order", Value::text_of(strike.order.text()))
-      .set("targets", Value::text_of(joined(scene.cluster, victims.value())))
-      .set("target", Value::word(name_of(strike.target)))
-      .set("bound_ms", Value::of(static_cast<std::int64_t>(strike.bound_ms)));
-  if (spared) value.set("overlaps", Value::of(1));
-  recorder.note("nemesis", "begin", std::move(value));
+  FaultNotes notes(recorder, number);
+  if (!victims.is_ok()) return notes.skipped(act.name, victims.status().to_string());
+  notes.begin(strike, act.name, joined(scene.cluster, victims.value()));
   const auto effect =
       lab::make_effect(strike.order, {scene.cluster.names(), victims.value(), "all", {}});
   const Status begun = effect->begin(scene);
   if (!begun.is_ok()) {
-    skipped(recorder, strike, number, begun);
+    notes.skipped(act.name, begun.to_string());
   } else {
     // The last tenth of the time is for looking at the victims, while the act still lasts.
     const std::uint64_t for_ms = strike.for_ms * scene.cluster.time_scale();
     let_last(scene, *effect, lab::Cluster::now_ms() + for_ms - for_ms / 10);
-    write_proofs(recorder, number, effect->prove(scene));
+    for (const std::string& proof : effect->prove(scene)) notes.proof(proof);
     if (meanwhile) meanwhile(victims->front());
   }
   const Status ended = effect->end(scene);
-  recorder.note("nemesis", "end", about(number));
+  notes.end();
   if (!ended.is_ok())
     recorder.note("nemesis", "wrong",
                   Value::text_of(std::string(act.name) + " did not end: " + ended.to_string()));

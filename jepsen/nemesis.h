@@ -31,11 +31,12 @@ bool swaps_programs(const std::string& nemesis);
 struct Strike {
   lab::Order order;  // without NODE, since `target` decides that
   Target target = Target::kRandom;
-  std::uint64_t calm_ms = 0;   // how long nothing happens before the act
-  std::uint64_t for_ms = 0;    // how long the act lasts once it has begun
-  std::uint64_t bound_ms = 0;  // how long writes may fail; 0: for as long as the act lasts
-  bool is_repetition = false;  // the plan has had this act before
-  bool overlaps = false;       // it begins and ends while the one before it lasts
+  std::uint64_t calm_ms = 0;            // how long nothing happens before the act
+  std::uint64_t for_ms = 0;             // how long the act lasts once it has begun
+  std::uint64_t bound_ms = 0;           // how long writes may fail; 0: for as long as the act lasts
+  std::uint64_t recovery_bound_ms = 0;  // how long they may fail after its end; 0: any time
+  bool is_repetition = false;           // the plan has had this act before
+  bool overlaps = false;                // it begins and ends while the one before it lasts
 };
 /// Makes a plan of acts with calm times between them. The same arguments always give the same plan,
 /// but not the same history. `target` is that of all acts, or "mixed". `bound_ms` replaces the
@@ -46,9 +47,27 @@ std::vector<Strike> make_plan(const std::string& nemesis, const std::string& tar
                               std::uint64_t duration_ms, std::uint64_t seed,
                               std::uint64_t bound_ms = 0);
 
-/// Lets every second strike overlap the one before it, if both acts allow that. Such a pair may
-/// take the majority, so it has no bound. Returns whether there is any pair.
-bool let_overlap(std::vector<Strike>& plan);
+/// Lets every second strike overlap the one before it, if both acts allow that. The second keeps a
+/// bound only if the pair leaves a majority of the nodes. Returns whether there is any pair.
+bool let_overlap(std::vector<Strike>& plan, std::size_t nodes);
+
+/// Writes the notes about one fault (check/availability.h).
+class FaultNotes {
+ public:
+  FaultNotes(Recorder& recorder, std::uint64_t number) : recorder_(recorder), number_(number) {}
+  /// `is_bound_assumed`: nobody has promised the recovery_bound_ms of the strike.
+  void begin(const Strike& strike, const std::string& fault, const std::string& targets,
+             bool is_bound_assumed = false);
+  void proof(const std::string& text);
+  void skipped(const std::string& fault, const std::string& why);
+  void end();
+
+ private:
+  Value about() const { return Value::map().set("number", Value::of_count(number_)); }
+
+  Recorder& recorder_;
+  const std::uint64_t number_;
+};
 
 /// Called in the middle of a fault, with the member that it has hit.
 using Meanwhile = std::function<void(std::size_t victim)>;

@@ -15,16 +15,40 @@ namespace {
 
 constexpr char kResultFile[] = "/result.json";
 
+Value list_of(const std::vector<std::string>& texts) {
+  Value list = Value::list();
+  for (const std::string& each : texts) list.items.push_back(Value::text_of(each));
+  return list;
+}
+
+void add_findings(const Judgement& judgement, Value& result) {
+  Value kinds = Value::list(), counts = Value::map(), allowed = Value::map(), all = Value::list();
+  for (const Finding& finding : judgement.findings) {
+    all.items.emplace_back(Value::map())
+        .set("checker", Value::text_of(finding.checker))
+        .set("verdict", Value::text_of(verdict_of(finding)))
+        .set("why", Value::text_of(finding.why))
+        .set("proof", list_of(finding.words));
+    if (finding.verdict != Verdict::kInvalid) continue;
+    if (!finding.is_allowed) kinds.items.push_back(Value::text_of(anomaly_of(finding)));
+    (finding.is_allowed ? allowed : counts)
+        .set(anomaly_of(finding), Value::of_count(finding.count));
+  }
+  result.set("anomalies", std::move(kinds))
+      .set("counts", std::move(counts))
+      .set("allowed", std::move(allowed))
+      .set("findings", std::move(all))
+      .set("notes", list_of(judgement.remarks));
+}
+
 }  // namespace
 
-Status write_result(const std::string& folder, const CellResult& result) {
+std::string json_of(const CellResult& result, const Judgement& judgement) {
   Value value = Value::map();
   value.set("name", Value::text_of(result.name))
       .set("verdict", Value::text_of(result.verdict))
       .set("why", Value::text_of(result.why));
-  Value anomalies = Value::list();
-  for (const std::string& each : result.anomalies) anomalies.items.push_back(Value::text_of(each));
-  value.set("anomalies", std::move(anomalies));
+  add_findings(judgement, value);
   const auto number = [&](const char* key, std::uint64_t n) {
     value.set(key, Value::of(static_cast<std::int64_t>(n)));
   };
@@ -35,8 +59,13 @@ Status write_result(const std::string& folder, const CellResult& result) {
   number("bounded", result.bounded);
   number("longest_ms", result.longest_ms);
   number("took_ms", result.took_ms);
+  return to_json(value);
+}
+
+Status write_result(const std::string& folder, const CellResult& result,
+                    const Judgement& judgement) {
   std::ofstream file(folder + kResultFile);
-  file << to_json(value) << "\n";
+  file << json_of(result, judgement) << "\n";
   return file.flush() ? Status::ok() : Status(Code::kIo, folder + kResultFile);
 }
 
@@ -68,7 +97,6 @@ CellResult result_of(const std::string& name, const History& history, const Judg
   result.name = name;
   result.verdict = name_of(judgement.verdict);
   result.why = judgement.why;
-  result.anomalies = judgement.anomalies;
   result.operations = history.size();
   for (const Operation& operation : history.operations)
     result.ok += operation.end == End::kOk ? 1 : 0;

@@ -10,8 +10,11 @@
 namespace jepsen {
 
 CellResult result_of(const std::string& name, const History& history, const Judgement& judgement);
+/// One line. Beside the numbers it has the kinds of anomaly, their counts, and all findings.
+std::string json_of(const CellResult& result, const Judgement& judgement);
 /// Errors: kIo.
-base::Status write_result(const std::string& folder, const CellResult& result);
+base::Status write_result(const std::string& folder, const CellResult& result,
+                          const Judgement& judgement);
 /// Errors: kIo, also if the file does not exist or cannot be understood.
 base::Result<CellResult> read_result(const std::string& folder);
 

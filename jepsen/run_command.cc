@@ -53,6 +53,9 @@ Value about_run(const RunArguments& how) {
       .set("api", Value::text_of(how.api))
       .set("typed", Value::text_of(typed_with_seed(how)));
   if (!how.releases.empty()) about.set("releases", Value::text_of(how.releases));
+  std::string allowed;
+  for (const std::string& kind : how.allowed) allowed += (allowed.empty() ? "" : ",") + kind;
+  if (!allowed.empty()) about.set("allow", Value::text_of(allowed));
   if (how.ignores_tokens) about.set("ignore_tokens", number(1));
   if (how.serializable_reads) about.set("serializable_reads", number(1));
   if (how.workload == "lock" && !how.repeats_locks()) about.set("new_leases", number(1));
@@ -70,8 +73,10 @@ std::vector<Strike> plan_of(const RunArguments& how) {
   std::vector<Strike> plan = make_plan(acts, how.target, how.duration_ms, how.seed, how.bound_ms);
   // Nobody knows how often the user's program writes, or how soon it tries another member.
   if (!how.command.empty() && how.bound_ms == 0)
+    for (Strike& strike : plan) strike.bound_ms = strike.recovery_bound_ms = 0;
+  if (!how.external.faults.empty() && how.bound_ms == 0)
     for (Strike& strike : plan) strike.bound_ms = 0;
-  if (how.overlaps) (void)let_overlap(plan);
+  if (how.overlaps) (void)let_overlap(plan, how.nodes);
   return plan;
 }
 
@@ -245,7 +250,7 @@ Status run_and_judge(const RunArguments& how, History& history, Judgement& judge
   if (!reported.is_ok()) return reported;
   CellResult result = result_of(name_of(how), history, judgement);
   result.took_ms = base::boot_ms() - start_ms;
-  return write_result(how.out, result);
+  return write_result(how.out, result, judgement);
 }
 
 int refuse_run(const Status& why) {
@@ -269,8 +274,8 @@ int run_one(RunArguments how) {
   if (const Status ran = run_and_judge(how, history, judgement); !ran.is_ok())
     return refuse_run(ran);
   std::printf("%s%s: %s (%zu operations)\nread %s/index.html\n", words_of(judgement).c_str(),
-              name_of(judgement.verdict), base::printable(judgement.why).c_str(), history.size(),
-              folder->c_str());
+              name_of(judgement.verdict), base::printable(headline_of(judgement)).c_str(),
+              history.size(), folder->c_str());
   std::fflush(stdout);
   return judgement.verdict == Verdict::kValid ? 0 : 1;
 }

@@ -8,6 +8,7 @@
 #include <fstream>
 #include <optional>
 
+#include "jepsen/check/kinds.h"
 #include "jepsen/check_command.h"
 #include "jepsen/nemesis.h"
 #include "jepsen/report/report.h"
@@ -207,7 +208,7 @@ Result<CellResult> judge_again(const std::string& folder) {
   CellResult result = result_of(name.string(), history, judgement.value());
   if (auto before = read_result(folder); before.is_ok()) {
     result.took_ms = before->took_ms;
-    const Status rewritten = write_result(folder, result);
+    const Status rewritten = write_result(folder, result, judgement.value());
     if (!rewritten.is_ok()) return rewritten;
   }
   std::printf("%s: %s\n%s", result.name.c_str(), result.verdict.c_str(),
@@ -347,6 +348,8 @@ int run_list() {
       std::printf("  %-16s %s %s\n", act.name, act.bound_ms != 0 ? "*" : " ", act.what);
   std::printf("  %-16s * the same as halves\n", "partition");
   for (const lab::Act& act : lab::upgrade_acts()) std::printf("  %-16s * %s\n", act.name, act.what);
+  std::printf("\nAnomalies, for --allow; the worst first\n");
+  for (const std::string& kind : names_of_kinds()) std::printf("  %s\n", kind.c_str());
   for (const char* const suite : {"ci", "nightly"}) {
     const auto cells = cells_of(suite);
     std::printf("\nSuite %s, %zu cells\n", suite, cells.size());

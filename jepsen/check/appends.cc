@@ -18,12 +18,13 @@ constexpr Edges kWw = static_cast<Edges>(Edge::kWriteWrite);
 constexpr Edges kWr = static_cast<Edges>(Edge::kWriteRead);
 constexpr Edges kRw = static_cast<Edges>(Edge::kReadWrite);
 constexpr Edges kRt = static_cast<Edges>(Edge::kTime);
+constexpr Edges kOnward = static_cast<Edges>(Edge::kOnward);
 
 struct Append {
   Number operation = 0;
   bool last = true;                     // whether this is the operation's last append to the key
   std::optional<std::int64_t> after{};  // its append to the key before this one
-  bool is_read = false;
+  bool is_read = false, is_lost = false;
 };
 struct Read {
   Number operation = 0;
@@ -34,46 +35,53 @@ struct Key {
   std::unordered_map<std::int64_t, Append> appends;
   std::vector<Read> reads;
   std::span<const std::int64_t> order;  // the longest list that was read
+  std::vector<Number> writers;          // of the elements of `order` that are no anomaly
+  std::vector<std::uint32_t> places;    // for each length of a list, how many of these it has
 };
 
 class Appends {
  public:
   explicit Appends(const History& history)
-      : history_(history), has_happened_(history.size()), graph_(history.size()) {}
-  Finding run();
+      : history_(history),
+        has_happened_(history.size()),
+        graph_(history.size()),
+        anomalies_(history, "append") {}
+  Findings run();
 
  private:
-  bool collect();
-  bool collect(Number number);
-  bool read_one(Number number, const Micro& micro, const std::vector<std::int64_t>& own);
-  bool check(Key& key, const std::string& name);
+  const Operation& at(Number number) const { return history_.operations[number]; }
+  void collect(Number number);
+  void read_one(Number number, const Micro& micro, const std::vector<std::int64_t>& own);
+  void drop_lost(Key& key, const std::string& name);
+  void drop_wrong_reads(Key& key, const std::string& name);
+  void find_writers(Key& key, Number longest, const std::string& name);
   void connect(const Key& key);
   void connect_time();
-  void find_cycle();
-  bool fail(std::string why, std::vector<Number> witness) {
-    return contradict(history_, finding_, std::move(why), std::move(witness));
-  }
+  void find_cycles();
+  void add_cycles(const std::string& kind, const Graph::Cycles& cycles);
   std::string why(const Graph::Step& step, Number to) const;
 
   const History& history_;
-  std::unordered_map<std::uint32_t, Key> keys_;
+  std::map<std::uint32_t, Key> keys_;
   std::vector<bool> has_happened_;  // for each operation: it ended ok, or was seen
   Graph graph_;
-  Finding finding_;
+  Anomalies anomalies_;
+  bool is_whole_ = true;
 };
 
-bool Appends::read_one(Number number, const Micro& micro, const std::vector<std::int64_t>& own) {
+void Appends::read_one(Number number, const Micro& micro, const std::vector<std::int64_t>& own) {
   const auto all = history_.elements_of(micro);
   const bool ends_with_own =
       all.size() >= own.size() &&
       std::equal(own.begin(), own.end(), all.end() - static_cast<long>(own.size()));
-  if (!ends_with_own)
-    return fail("internal: an operation did not read what it had appended itself", {number});
-  keys_[micro.key].reads.push_back({number, all.first(all.size() - own.size())});
-  return true;
+  if (ends_with_own) {
+    keys_[micro.key].reads.push_back({number, all.first(all.size() - own.size())});
+  } else {
+    anomalies_.add("internal: an operation did not read what it had appended itself", {number});
+  }
 }
 
-bool Appends::collect(Number number) {
+void Appends::collect(Number number) {
   const Operation& operation = history_.operations[number];
   std::unordered_map<std::uint32_t, std::vector<std::int64_t>> own;
   for (const Micro& micro : history_.micros_of(operation)) {
@@ -86,90 +94,140 @@ bool Appends::collect(Number number) {
       const auto [found, added] = key.appends.emplace(micro.value, append);
       if (!added && operation.end != End::kFail) found->second = append;
     } else if (micro.kind == Kind::kList && operation.end == End::kOk && !operation.stale) {
-      if (!read_one(number, micro, own[micro.key])) return false;
+      read_one(number, micro, own[micro.key]);
     }
   }
-  return true;
+  has_happened_[number] = operation.end == End::kOk;
 }
 
-bool Appends::collect() {
-  for (Number i = 0; i < history_.size(); ++i) {
-    if (!collect(i)) return false;
-    has_happened_[i] = history_.operations[i].end == End::kOk;
-    finding_.checked += has_happened_[i] ? 1 : 0;
+/// Counts the lost elements, and removes the reads that have one.
+void Appends::drop_lost(Key& key, const std::string& name) {
+  const Read last = key.reads.back();
+  std::uint32_t until = history_.is_last_read(at(last.operation)) ? kOpen : 0;
+  for (const std::int64_t element : last.elements) {
+    const auto found = key.appends.find(element);
+    if (found != key.appends.end() && at(found->second.operation).end != End::kFail)
+      until = std::max(until, at(found->second.operation).invoked);
   }
-  return true;
+  const bool is_final = until == kOpen;
+  until = std::min(until, at(last.operation).invoked);
+  // If a longer list goes on from the last one, its elements have only come late.
+  std::span<const std::int64_t> kept = last.elements;
+  for (const Read& read : key.reads) {
+    if (!is_final && read.elements.size() > kept.size() &&
+        std::ranges::equal(read.elements.first(last.elements.size()), last.elements))
+      kept = read.elements;
+  }
+  const std::unordered_set<std::int64_t> is_kept(kept.begin(), kept.end());
+  std::vector<std::pair<Number, std::int64_t>> lost;
+  for (auto& [element, append] : key.appends) {
+    const Operation& appender = at(append.operation);
+    append.is_lost =
+        appender.end == End::kOk && appender.returned < until && !is_kept.contains(element);
+    if (append.is_lost) lost.emplace_back(append.operation, element);
+  }
+  if (lost.empty()) return;
+  std::ranges::sort(lost);
+  for (const auto& [appender, element] : lost)
+    anomalies_.add("lost write: the element " + history_.values.name(element) + " of the key " +
+                       name + " was acknowledged, and the last read lacks it",
+                   {appender, last.operation});
+  std::erase_if(key.reads, [&](const Read& read) {
+    return std::ranges::any_of(read.elements, [&](std::int64_t element) {
+      const auto found = key.appends.find(element);
+      return found != key.appends.end() && found->second.is_lost;
+    });
+  });
 }
 
-bool Appends::check(Key& key, const std::string& name) {
+/// Finds the order of the key, and removes the reads that do not fit it.
+void Appends::drop_wrong_reads(Key& key, const std::string& name) {
   Number longest = 0;
   for (const Read& read : key.reads)
-    if (std::ranges::equal(read.elements, key.order)) longest = read.operation;
-  for (const Read& read : key.reads) {
+    if (read.elements.size() >= key.order.size())
+      key.order = read.elements, longest = read.operation;
+  const auto wrong = [this](const std::string& why, std::vector<Number> witness) {
+    anomalies_.add(why, std::move(witness));
+    return true;
+  };
+  std::erase_if(key.reads, [&](const Read& read) {
     if (!std::equal(read.elements.begin(), read.elements.end(), key.order.begin()))
-      return fail("incompatible order: two lists of the key " + name +
-                      " were read of which neither is a prefix of the other",
-                  {read.operation, longest});
-    if (read.elements.empty()) continue;
-    const auto last = key.appends.find(read.elements.back());
-    if (last != key.appends.end() && last->second.operation == read.operation)
-      return fail("internal: an operation read an element before it appended it", {read.operation});
-    if (last != key.appends.end() && !last->second.last)
-      return fail("G1b: intermediate read: a list was read between two appends of one transaction",
-                  {last->second.operation, read.operation});
-  }
+      return wrong("incompatible order: two lists of the key " + name +
+                       " were read of which neither is a prefix of the other",
+                   {read.operation, longest});
+    const auto last =
+        read.elements.empty() ? key.appends.end() : key.appends.find(read.elements.back());
+    if (last == key.appends.end()) return false;
+    if (last->second.operation == read.operation)
+      return wrong("internal: an operation read an element before it appended it",
+                   {read.operation});
+    return !last->second.last &&
+           wrong("G1b: intermediate read: a list was read between two appends of one transaction",
+                 {last->second.operation, read.operation});
+  });
+  find_writers(key, longest, name);
+}
+
+void Appends::find_writers(Key& key, Number longest, const std::string& name) {
+  key.places.push_back(0);
   for (const std::int64_t element : key.order) {
+    const auto what = [&] {
+      return "the element " + history_.values.name(element) + " of the key " + name;
+    };
     const auto found = key.appends.find(element);
-    if (found != key.appends.end() && std::exchange(found->second.is_read, true))
-      return fail("duplicate: the element " + history_.values.name(element) + " of the key " +
-                      name + " is there twice",
-                  {longest});
-    const Operation* appender =
-        found == key.appends.end() ? nullptr : &history_.operations[found->second.operation];
-    if (appender == nullptr ||
-        (appender->end == End::kFail && appender->invoked > history_.operations[longest].returned))
-      return fail("garbage: the element " + history_.values.name(element) + " of the key " + name +
-                      " was appended by nobody",
-                  {longest});
-    if (appender->end == End::kFail)
-      return fail("G1a: aborted read: an element was read whose append had failed",
-                  {found->second.operation, longest});
-    if (const auto after = found->second.after; after && !key.appends.at(*after).is_read)
-      return fail("not linearizable: a list lacks what a transaction had appended before " +
-                      history_.values.name(element),
-                  {found->second.operation, longest});
-    has_happened_[found->second.operation] = true;
+    const Number appender = found == key.appends.end() ? 0 : found->second.operation;
+    if (found != key.appends.end() && std::exchange(found->second.is_read, true)) {
+      anomalies_.add("duplicate: " + what() + " is there twice", {longest});
+    } else if (found == key.appends.end() ||
+               (at(appender).end == End::kFail && at(appender).invoked > at(longest).returned)) {
+      anomalies_.add("garbage: " + what() + " was appended by nobody", {longest});
+    } else if (at(appender).end == End::kFail) {
+      anomalies_.add("G1a: aborted read: an element was read whose append had failed",
+                     {appender, longest});
+    } else {
+      const auto after = found->second.after;
+      if (after && !key.appends.at(*after).is_read && !key.appends.at(*after).is_lost)
+        anomalies_.add("not linearizable: a list lacks what a transaction had appended before " +
+                           history_.values.name(element),
+                       {appender, longest});
+      has_happened_[appender] = true;
+      key.writers.push_back(appender);
+    }
+    key.places.push_back(static_cast<std::uint32_t>(key.writers.size()));
   }
-  return true;
 }
 
 void Appends::connect(const Key& key) {
-  const auto writer = [&](std::int64_t element) { return key.appends.at(element).operation; };
   const auto arrow = [&](Number from, Number to, Edge edge) {
     if (from != to) graph_.add(from, to, edge);
   };
-  for (std::size_t i = 0; i + 1 < key.order.size(); ++i)
-    arrow(writer(key.order[i]), writer(key.order[i + 1]), Edge::kWriteWrite);
+  const std::vector<Number>& writers = key.writers;
+  for (std::size_t i = 0; i + 1 < writers.size(); ++i)
+    arrow(writers[i], writers[i + 1], Edge::kWriteWrite);
   // An element that is in no list came after the longest list that was read. One node stands for
   // all of them, so that not each reader of that list needs an arrow to each.
   std::set<Number> unread;
   for (const auto& [element, append] : key.appends)
-    if (!append.is_read && has_happened_[append.operation]) unread.insert(append.operation);
+    if (!append.is_read && !append.is_lost && has_happened_[append.operation])
+      unread.insert(append.operation);
   const Number all_unread = graph_.add_node();
   for (const Number later : unread) {
-    arrow(all_unread, later, Edge::kWriteWrite);
-    if (!key.order.empty()) arrow(writer(key.order.back()), later, Edge::kWriteWrite);
+    arrow(all_unread, later, Edge::kOnward);
+    if (!writers.empty()) arrow(writers.back(), later, Edge::kWriteWrite);
   }
   std::optional<Number> extender;  // has read the longest list, and appended to it
   for (const Read& read : key.reads) {
-    if (!read.elements.empty())
-      arrow(writer(read.elements.back()), read.operation, Edge::kWriteRead);
-    if (read.elements.size() < key.order.size()) {
-      arrow(read.operation, writer(key.order[read.elements.size()]), Edge::kReadWrite);
+    const std::uint32_t place = key.places[read.elements.size()];
+    if (place > 0) arrow(writers[place - 1], read.operation, Edge::kWriteRead);
+    if (place < writers.size()) {
+      arrow(read.operation, writers[place], Edge::kReadWrite);
     } else if (!unread.contains(read.operation)) {
       arrow(read.operation, all_unread, Edge::kReadWrite);
     } else if (extender) {
-      arrow(read.operation, *extender, Edge::kReadWrite);  // which is a cycle
+      // One of the two appended after the other, and did not see that one.
+      if (extender != read.operation)
+        anomalies_.add("G-single: two transactions read the same list, and both appended to it",
+                       {*extender, read.operation});
     } else {
       extender = read.operation;
       for (const Number later : unread) arrow(read.operation, later, Edge::kReadWrite);
@@ -220,73 +278,78 @@ std::string Appends::why(const Graph::Step& step, Number to) const {
       return text + "did not see what came next:";
     case Edge::kTime:
       return text + "had ended before this began:";
+    case Edge::kOnward:
+      break;
   }
   return text;
 }
 
-void Appends::find_cycle() {
-  struct Anomaly {
-    const char* name;
-    Edges edges;
-    bool one;  // with exactly one arrow kReadWrite
-  };
-  constexpr Anomaly kAnomalies[] = {
-      {"G0", kWw, false},
-      {"G1c", kWw | kWr, false},
-      {"G-single", kWw | kWr, true},
-      {"G2", kWw | kWr | kRw, false},
-      {"G0-realtime", kWw | kRt, false},
-      {"G1c-realtime", kWw | kWr | kRt, false},
-      {"G-single-realtime", kWw | kWr | kRt, true},
-      {"G2-realtime", kWw | kWr | kRw | kRt, false},
-  };
-  // The last kind allows all arrows. If it has no cycle, no other kind has one.
-  if (graph_.cycle(kAnomalies[7].edges).empty()) return;
-  for (const Anomaly& anomaly : kAnomalies) {
-    const auto steps = anomaly.one ? graph_.cycle_with_one(anomaly.edges, Edge::kReadWrite)
-                                   : graph_.cycle(anomaly.edges);
-    if (steps.empty()) continue;
-    std::vector<Graph::Step> known;  // without the nodes that are no operations
-    for (const auto& step : steps)
-      if (step.node < history_.size()) known.push_back(step);
-    finding_.verdict = Verdict::kInvalid;
-    finding_.why = std::string(anomaly.name) + ": a dependency cycle of " +
-                   count_of(known.size(), "transaction");
-    for (std::size_t i = 0; i < known.size(); ++i) {
-      finding_.witness.push_back(known[i].node);
-      finding_.words.push_back(why(known[i], known[(i + 1) % known.size()].node));
+void Appends::add_cycles(const std::string& kind, const Graph::Cycles& cycles) {
+  is_whole_ = is_whole_ && cycles.is_whole;
+  if (cycles.count == 0) return;
+  std::vector<Graph::Step> known;  // without the nodes that are no operations
+  std::vector<Number> witness;
+  for (const auto& step : cycles.example)
+    if (step.node < history_.size()) known.push_back(step), witness.push_back(step.node);
+  Finding& finding = anomalies_.add(
+      kind + ": a dependency cycle of " + count_of(known.size(), "transaction"), witness);
+  if (finding.count == 1) {
+    for (std::size_t i = 0; i < known.size(); ++i)
+      finding.words[i] = why(known[i], known[(i + 1) % known.size()].node);
+    finding.words.emplace_back("the first of these again");
+  }
+  finding.count += cycles.count - 1;
+}
+
+/// Each search leaves out the cycles of the kinds that are special cases of its own: those that
+/// come before it here, and that need real time only if it does.
+void Appends::find_cycles() {
+  if (!graph_.keep_only_cycles()) return;
+  constexpr const char* kKinds[] = {"G0", "G1c", "G-single", "G-nonadjacent", "G2"};
+  constexpr unsigned kLevels = std::size(kKinds);
+  for (const bool is_timed : {false, true}) {
+    const auto has_ended_before = [&](Number one, Number other) {
+      return is_timed && one < history_.size() && at(one).returned < at(other).invoked;
+    };
+    for (unsigned level = 0; level < kLevels; ++level) {
+      const auto up_to_level = static_cast<std::uint16_t>((2U << level) - 1);
+      const Graph::Search search{
+          .edges = static_cast<Edges>(kWw | kOnward | (level > 0 ? kWr : 0) |
+                                      (level > 1 ? kRw : 0) | (is_timed ? kRt : 0)),
+          .without = static_cast<std::uint16_t>(
+              is_timed ? up_to_level | (up_to_level >> 1 << kLevels) : up_to_level >> 1),
+          .blamed = level == 0   ? Edge::kWriteWrite
+                    : level == 1 ? Edge::kWriteRead
+                                 : Edge::kReadWrite,
+          .mark = static_cast<std::uint16_t>(1U << (level + (is_timed ? kLevels : 0)))};
+      add_cycles(kKinds[level] + std::string(is_timed ? "-realtime" : ""),
+                 level == 2   ? graph_.cycles_with_one(search, has_ended_before)
+                 : level == 3 ? graph_.cycles_without_adjacent(search)
+                              : graph_.cycles(search));
     }
-    if (!known.empty()) finding_.words.push_back("the first of these again");
-    return;
   }
 }
 
-Finding Appends::run() {
-  finding_.checker = "append";
-  if (!appends_are_unique(history_)) {
-    finding_.verdict = Verdict::kEmpty;
-    finding_.why = "an element was appended twice, so the lists tell no order";
-    return finding_;
-  }
-  if (!collect()) return finding_;
+Findings Appends::run() {
+  if (!appends_are_unique(history_))
+    return anomalies_.or_else(Verdict::kEmpty,
+                              "an element was appended twice, so the lists tell no order");
+  for (Number i = 0; i < history_.size(); ++i) collect(i);
+  const auto checked = static_cast<std::uint64_t>(std::ranges::count(has_happened_, true));
   std::size_t reads = 0;
   for (auto& [number, key] : keys_) {
-    for (const Read& read : key.reads)
-      if (read.elements.size() > key.order.size()) key.order = read.elements;
     reads += key.reads.size();
-    if (!check(key, history_.key_name(number))) return finding_;
+    if (!key.reads.empty()) drop_lost(key, history_.key_name(number));
+    drop_wrong_reads(key, history_.key_name(number));
   }
-  if (reads == 0) {
-    finding_.verdict = Verdict::kEmpty;
-    finding_.why = "no list was read";
-    return finding_;
-  }
+  if (reads == 0) return anomalies_.or_else(Verdict::kEmpty, "no list was read");
   for (const auto& [number, key] : keys_) connect(key);
   connect_time();
-  find_cycle();
-  if (finding_.verdict == Verdict::kValid)
-    finding_.why = "no dependency cycle in " + count_of(reads, "list read");
-  return finding_;
+  find_cycles();
+  Findings findings = anomalies_.or_else(
+      Verdict::kValid, "no dependency cycle in " + count_of(reads, "list read"), checked);
+  for (Finding& each : findings) each.is_whole = is_whole_;
+  return findings;
 }
 
 }  // namespace
@@ -301,7 +364,7 @@ bool appends_are_unique(const History& history) {
   });
 }
 
-Finding check_appends(const History& history) {
+Findings check_appends(const History& history) {
   return Appends(history).run();
 }
 

@@ -9,10 +9,12 @@
 
 namespace jepsen {
 
-/// Finds these anomalies: duplicate, incompatible order, garbage, G1a (aborted read), G1b
-/// (intermediate read), internal, G0, G1c, G-single, G2, and each cyclic one with -realtime.
-/// kEmpty: no list was read, or an element may have been appended to a key twice.
-Finding check_appends(const History& history);
+/// Finds these anomalies: lost write, duplicate, incompatible order, garbage, G1a (aborted read),
+/// G1b (intermediate read), internal, G0, G1c, G-single, G-nonadjacent, G2, and each cyclic one
+/// with -realtime. Snapshot isolation allows only G2, in which two reads in a row each miss a
+/// write. An element is lost if the last read of its list lacks it, but has one that was appended
+/// later. kEmpty: no list was read, or an element may have been appended to a key twice.
+Findings check_appends(const History& history);
 
 /// Whether no element may have been appended to a key twice.
 bool appends_are_unique(const History& history);

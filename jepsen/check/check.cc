@@ -1,7 +1,6 @@
 #include "jepsen/check/check.h"
 
 #include <algorithm>
-#include <array>
 #include <map>
 #include <tuple>
 
@@ -10,10 +9,12 @@
 #include "jepsen/check/exactly_once.h"
 #include "jepsen/check/feed.h"
 #include "jepsen/check/fencing.h"
+#include "jepsen/check/kinds.h"
 #include "jepsen/check/locks.h"
 #include "jepsen/check/observed.h"
 #include "jepsen/check/revisions.h"
 #include "jepsen/check/sets.h"
+#include "jepsen/check/verdict.h"
 #include "jepsen/check/watches.h"
 
 namespace jepsen {
@@ -163,10 +164,6 @@ void note_untested(const Observed& observed, Judgement& judgement) {
         "not tested: durability, since only new keys were read after the last fault");
 }
 
-bool is_about_safety(const Finding& finding) {
-  return finding.checker != "availability" && finding.checker != "coverage";
-}
-
 /// Beside check_fencing(), the search reads the tokens of acquires.
 bool may_rest_on_tokens(const History& history, const Finding& finding) {
   return std::ranges::any_of(finding.witness, [&](std::uint32_t number) {
@@ -175,18 +172,6 @@ bool may_rest_on_tokens(const History& history, const Finding& finding) {
            (finding.checker == "fencing" || (history.micros[first].kind == Kind::kAcquire &&
                                              finding.why.starts_with("not linearizable")));
   });
-}
-
-/// Proofs come first, the simplest at the top: a named anomaly, on few keys, by values and not by
-/// revisions, in few operations.
-std::array<std::size_t, 5> difficulty_of(const History& history, const Finding& finding) {
-  if (finding.verdict != Verdict::kInvalid) return {2};
-  if (finding.witness.empty()) return {1};
-  std::set<std::uint32_t> keys;
-  for (const std::uint32_t number : finding.witness)
-    for (const Micro& micro : history.micros_of(history.operations[number])) keys.insert(micro.key);
-  return {0, finding.why.starts_with("not linearizable"), keys.size(),
-          finding.checker == "revisions", finding.witness.size()};
 }
 
 class Judge {
@@ -214,16 +199,16 @@ class Judge {
     take(check_revisions(history_, feed.value(), options_.initial));
     take(check_fencing(history_));
     CheckOptions searching = options_;
-    if (std::ranges::count(judgement_.findings, Verdict::kInvalid, &Finding::verdict) > 0)
+    if (options_.allowed.empty() &&
+        std::ranges::count(judgement_.findings, Verdict::kInvalid, &Finding::verdict) > 0)
       searching.states_max = std::min(searching.states_max, kStatesBesideRevisions);
     take(check_linearizable(history_, searching));
     if (shape.lists) take(check_appends(history_));
     if (shape.sets) take(check_sets(history_));
     take(check_exactly_once(history_, feed.value()));
     // A feed that cannot be read would make each event of a watch look wrong.
-    if (has_feed)
-      for (Finding& each : check_watches(history_, feed.value())) take(std::move(each));
-    for (Finding& each : check_locks(history_)) take(std::move(each));
+    if (has_feed) take(check_watches(history_, feed.value()));
+    take(check_locks(history_));
     take(check_leases(history_));
     if (!observed.anything) withhold_passes(advice_on_empty(history_, observed, counts_nil));
     take(check_availability(history_, judgement_.episodes, options_.time_scale));
@@ -234,7 +219,7 @@ class Judge {
     Finding run = check_run(history_);
     if (ours || run.verdict == Verdict::kInvalid) take(std::move(run));
     for (const std::string& doubt : history_.doubts) take(doubt_about_file(doubt));
-    conclude();
+    conclude(history_, options_.allowed, judgement_);
     judgement_.remarks = history_.remarks;
     if (judgement_.verdict == Verdict::kValid) note_untested(observed, judgement_);
     note_limits(history_, judgement_);
@@ -245,6 +230,9 @@ class Judge {
   bool required(const std::string& checker) const {
     return std::find(options_.required.begin(), options_.required.end(), checker) !=
            options_.required.end();
+  }
+  void take(Findings findings) {
+    for (Finding& each : findings) take(std::move(each));
   }
   void take(Finding finding) {
     if (finding.verdict == Verdict::kEmpty && !required(finding.checker)) return;
@@ -263,40 +251,14 @@ class Judge {
              (each.checker == "revisions" || each.checker == "linearizable" ||
               each.checker == "append" || each.checker == "set");
     });
-    if (!judgement_.findings.empty()) return;
+    const auto decides = [this](const Finding& each) {
+      return each.verdict != Verdict::kInvalid || !is_among(anomaly_of(each), options_.allowed);
+    };
+    if (std::ranges::any_of(judgement_.findings, decides)) return;
     Finding& finding = judgement_.findings.emplace_back();
     finding.checker = "linearizable";
     finding.verdict = Verdict::kEmpty;
     finding.why = "nothing was tested: " + advice;
-  }
-  void conclude() {
-    std::ranges::stable_sort(judgement_.findings, {},
-                             [this](const Finding& each) { return difficulty_of(history_, each); });
-    const Finding* worst = nullptr;
-    for (const Finding& finding : judgement_.findings) {
-      // Among equal verdicts safety is named first. Coverage is named last, because a suite repeats
-      // a run that lacks it.
-      const bool is_worse =
-          worst == nullptr || (finding.verdict == worst->verdict
-                                   ? !is_about_safety(*worst) && finding.checker != "coverage"
-                                   : worse(finding.verdict, worst->verdict) == finding.verdict);
-      if (is_worse) worst = &finding;
-    }
-    judgement_.verdict = worst == nullptr ? Verdict::kEmpty : worst->verdict;
-    if (worst != nullptr) judgement_.why = worst->checker + ": " + worst->why;
-    for (const Finding& finding : judgement_.findings) {
-      const std::string kind = anomaly_of(finding);
-      if (finding.verdict == Verdict::kInvalid &&
-          std::ranges::count(judgement_.anomalies, kind) == 0)
-        judgement_.anomalies.push_back(kind);
-    }
-    const bool is_safe = std::ranges::all_of(judgement_.findings, [](const Finding& finding) {
-      return !is_about_safety(finding) || finding.verdict == Verdict::kValid;
-    });
-    if (judgement_.verdict == Verdict::kInvalid && is_safe)
-      judgement_.why += ". No breach of safety was found";
-    if (judgement_.verdict == Verdict::kValid)
-      judgement_.why = "no anomalies found by " + count_of(judgement_.findings.size(), "checker");
   }
 
   History& history_;
@@ -347,6 +309,9 @@ Judgement check(History& history, const CheckOptions& asked) {
   if (options.ignores_tokens || history.about.contains("ignore_tokens")) {
     history.tokens.clear();
     history.remarks.emplace_back("not checked: fencing tokens, because of --ignore-tokens");
+  }
+  if (history.about.contains("allow") && options.allowed.empty()) {
+    if (const auto kinds = parse_kinds(history.about["allow"])) options.allowed = kinds.value();
   }
   if (!options.only_owners_release && history.about.contains("releases"))
     options.only_owners_release = history.about["releases"] == "owner";

@@ -1,5 +1,5 @@
 // Runs all checkers over one history. A new checker is a function that takes a History and returns
-// a Finding. Judge::run() in check.cc must call it. If a workload is worth nothing without it, its
+// Findings. Judge::run() in check.cc must call it. If a workload is worth nothing without it, its
 // name belongs to the `checkers` of that workload (workload.cc). docs/jepsen.md has a table of
 // them. Pure, except for the clock that `expired` asks; any thread.
 #pragma once
@@ -28,14 +28,15 @@ struct CheckOptions {
   NilReads nil_reads = NilReads::kEither;
   /// false: any process may release a lock, as in Knossos. Not set: a history that is valid only
   /// then is unknown.
-  std::optional<bool> only_owners_release;
+  std::optional<bool> only_owners_release{};
   bool ignores_tokens = false;
+  std::vector<std::string> allowed{};  // the kinds of anomaly that pass (kinds.h)
   std::size_t states_max = kMaxStates;
-  std::function<bool()> expired;  // returns true when a search must give up
-  std::uint32_t time_scale = 1;   // multiplies the bounds on times
+  std::function<bool()> expired{};  // returns true when a search must give up
+  std::uint32_t time_scale = 1;     // multiplies the bounds on times
   /// Checkers that must have found something to check. "availability" is one of them if faults were
   /// planned.
-  std::vector<std::string> required;
+  std::vector<std::string> required{};
 };
 
 /// Enough for a search whose answer the revisions have given already.
@@ -43,14 +44,19 @@ inline constexpr std::size_t kStatesBesideRevisions = 200'000;
 
 struct Judgement {
   Verdict verdict = Verdict::kEmpty;
-  std::string why;                     // comes from the finding that decided
-  std::vector<Finding> findings;       // from all checkers that had something to check
-  std::vector<std::string> anomalies;  // each kind that a checker has found, once
-  std::vector<std::string> calls;      // how those of each `f` have ended
+  std::string why;  // comes from the finding that decided
+  /// From all checkers that had something to check. Anomalies come first, the worst at the top,
+  /// and each kind once.
+  Findings findings;
+  std::string anomalies, allowed;  // "552 lost writes, 3 stale reads"; empty: none
+  std::vector<std::string> calls;  // how those of each `f` have ended
   Outcomes outcomes;
   std::vector<Episode> episodes;
   std::vector<std::string> remarks;  // what was left out or assumed
 };
+
+/// What follows the verdict: the counts of the anomalies if safety was breached, else the reason.
+std::string headline_of(const Judgement& judgement);
 
 /// Runs all checkers. First it looks for the outcomes of unknown writes and adds them to `history`.
 /// A checker that found nothing to check counts only if it is required; then it is kEmpty. The
@@ -59,10 +65,11 @@ struct Judgement {
 Judgement check(History& history, const CheckOptions& asked = {});
 
 /// Checks whether each key is linearizable, without using revisions. check_registers() does so
-/// where it can, and search() does the rest. Large parts that search() would need are left out if
-/// check_revisions(), check_sets() or check_appends() covers them. If something is wrong, the
-/// finding is made small: the shortest beginning of the history that is wrong, without the reads
-/// that are not needed for that.
-Finding check_linearizable(const History& history, const CheckOptions& options);
+/// where it can, and search() does the rest. It leaves out what check_sets() or check_appends()
+/// decides, and large parts that search() would need if check_revisions() covers them. If something
+/// is wrong, find_wrong_values() names what it can, and the history is judged again without that.
+/// The proof of what is still wrong then is made small: the shortest beginning of the history that
+/// is wrong, without the reads that are not needed for that.
+Findings check_linearizable(const History& history, const CheckOptions& options);
 
 }  // namespace jepsen

@@ -168,6 +168,28 @@ Finding coverage_of_command(const History& history, const std::vector<Episode>& 
   return finding;
 }
 
+Finding coverage_of_foreign(const History& history, Finding finding) {
+  finding.verdict = Verdict::kEmpty;
+  finding.why = "it is not known what was asked for";
+  const std::vector<Episode> faults = foreign_episodes_of(history);
+  if (faults.empty() || !faults.back().ended) return finding;
+  const Episode& last = faults.back();
+  std::uint64_t calls = 0;
+  for (const Operation& call : history.operations) {
+    const bool is_later = last.end_ns != 0 && call.invoked_ns != 0 ? call.invoked_ns >= last.end_ns
+                                                                   : call.invoked > last.end_place;
+    if (is_later && call.end == End::kOk) return finding;
+    calls += is_later ? 1 : 0;
+  }
+  if (calls == 0) return finding;
+  finding.verdict = Verdict::kUnknown;
+  finding.why = "no call succeeded after the last fault (" + last.fault + ") had ended, of " +
+                std::to_string(calls) +
+                ", so the history does not show that the store kept its data; let it recover, "
+                "and read again";
+  return finding;
+}
+
 }  // namespace
 
 Finding check_coverage(const History& history, const std::vector<Episode>& episodes,
@@ -178,11 +200,7 @@ Finding check_coverage(const History& history, const std::vector<Episode>& episo
   if (history.about.contains("command"))
     return coverage_of_command(history, episodes, observed, finding);
   const double rate = number(history, "rate");
-  if (rate == 0 || history.size() == 0) {
-    finding.verdict = Verdict::kEmpty;
-    finding.why = "it is not known what was asked for";
-    return finding;
-  }
+  if (rate == 0 || history.size() == 0) return coverage_of_foreign(history, finding);
   std::uint64_t first_ns = history.end_ns;
   for (const Episode& episode : episodes) first_ns = std::min(first_ns, episode.begin_ns);
   const std::uint64_t begin_ns = history.operations.front().invoked_ns;

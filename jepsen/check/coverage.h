@@ -17,7 +17,8 @@ namespace jepsen {
 /// - A fault was asked for and never injected.
 /// - Nothing was ever written during a fault that has a bound.
 /// - Nothing was written before the last fault was healed, or nothing observed after that.
-/// kEmpty: the history does not say what was asked for, because it is not one of our runs.
+/// A history that is not of our runs is kUnknown if calls were made after its last fault had ended,
+/// and none succeeded. Otherwise it is kEmpty, since it does not say what was asked for.
 Finding check_coverage(const History& history, const std::vector<Episode>& episodes,
                        const Observed& observed, std::uint64_t unknown);
 

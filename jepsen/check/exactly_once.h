@@ -11,6 +11,6 @@ namespace jepsen {
 
 /// Requires unique values, which it checks. The feed must tell of each acknowledged write, so it
 /// must reach to the last one. kEmpty: there is no feed.
-Finding check_exactly_once(const History& history, const Feed& feed);
+Findings check_exactly_once(const History& history, const Feed& feed);
 
 }  // namespace jepsen

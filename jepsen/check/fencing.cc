@@ -5,9 +5,9 @@
 
 namespace jepsen {
 
-Finding check_fencing(const History& history) {
-  Finding finding;
-  finding.checker = "fencing";
+Findings check_fencing(const History& history) {
+  Anomalies anomalies(history, "fencing");
+  std::uint64_t checked = 0;
   std::vector<std::pair<std::uint32_t, std::uint32_t>> events;  // place, operation
   for (std::uint32_t i = 0; i < history.size(); ++i) {
     const Operation& each = history.operations[i];
@@ -29,20 +29,18 @@ Finding check_fencing(const History& history) {
         continue;
       }
       if (before == highest.end()) continue;
-      ++finding.checked;
+      ++checked;
       const std::int64_t last = token(before->second);
       if (acquires ? token(i) > last : token(i) >= last) continue;
-      (void)contradict(history, finding,
-                       std::string("stale token: ") + (acquires ? "an acquire" : "a write") +
-                           " with token " + std::to_string(token(i)) +
-                           " succeeded after one with token " + std::to_string(last),
-                       {before->second, i});
-      return finding;
+      anomalies.add(std::string("stale token: ") + (acquires ? "an acquire" : "a write") +
+                        " with token " + std::to_string(token(i)) +
+                        " succeeded after one with token " + std::to_string(last),
+                    {before->second, i});
+      break;
     }
   }
-  finding.verdict = finding.checked == 0 ? Verdict::kEmpty : Verdict::kValid;
-  finding.why = "no stale token in " + count_of(finding.checked, "call");
-  return finding;
+  return anomalies.or_else(checked == 0 ? Verdict::kEmpty : Verdict::kValid,
+                           "no stale token in " + count_of(checked, "call"), checked);
 }
 
 }  // namespace jepsen

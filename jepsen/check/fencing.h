@@ -8,6 +8,6 @@ namespace jepsen {
 
 /// Of two calls on one key, of which one began after the other had ended: a later acquire has a
 /// higher token, and a later write no lower one. kEmpty: there are no two such calls.
-Finding check_fencing(const History& history);
+Findings check_fencing(const History& history);
 
 }  // namespace jepsen

@@ -5,6 +5,8 @@
 #include <cstdio>
 #include <utility>
 
+#include "jepsen/check/kinds.h"
+
 namespace jepsen {
 namespace {
 
@@ -90,6 +92,10 @@ std::string seconds(std::uint64_t ns) {
   return text;
 }
 
+std::string moment(const History& history, std::uint64_t ns) {
+  return seconds(ns - std::min(ns, history.begin_ns()));
+}
+
 std::string describe_call(const History& history, const Operation& operation) {
   std::string text;
   const bool ended = operation.end == End::kOk;
@@ -113,20 +119,54 @@ std::string describe(const History& history, const Operation& operation) {
   if (operation.invoked_ns == 0 && operation.returned_ns == 0)
     return text + ", events " + std::to_string(operation.invoked) + " to " +
            (operation.returned == kOpen ? "…" : std::to_string(operation.returned));
-  text += ", from " + seconds(operation.invoked_ns);
+  text += ", from " + moment(history, operation.invoked_ns);
   if (operation.end == End::kUnknown || operation.returned == kOpen)
     return text + " on, indeterminate";
-  return text + " to " + seconds(operation.returned_ns);
+  return text + " to " + moment(history, operation.returned_ns);
 }
 
-bool contradict(const History& history, Finding& finding, std::string why,
-                std::vector<std::uint32_t> witness) {
-  finding.verdict = Verdict::kInvalid;
-  finding.why = std::move(why);
-  for (const std::uint32_t number : witness)
-    finding.words.push_back(describe(history, history.operations[number]));
-  finding.witness = std::move(witness);
-  return false;
+Finding* Anomalies::find(std::string_view kind) {
+  const auto found = std::ranges::find_if(findings_, [kind](const Finding& each) {
+    return std::string_view(each.why).substr(0, each.why.find(':')) == kind;
+  });
+  return found == findings_.end() ? nullptr : &*found;
+}
+
+bool Anomalies::recurs(std::string_view kind) {
+  Finding* const known = find(kind);
+  if (known != nullptr) ++known->count;
+  return known != nullptr;
+}
+
+Finding& Anomalies::add(std::string why, std::vector<std::uint32_t> witness,
+                        std::vector<std::string> words) {
+  if (const std::string kind = why.substr(0, why.find(':')); recurs(kind)) return *find(kind);
+  Finding finding{checker_, Verdict::kInvalid, std::move(why), std::move(words),
+                  std::move(witness)};
+  if (!finding.witness.empty()) finding.from_ns = UINT64_MAX;
+  for (const std::uint32_t number : finding.witness) {
+    const Operation& operation = history_.operations[number];
+    finding.words.push_back(describe(history_, operation));
+    finding.from_ns = std::min(finding.from_ns, operation.invoked_ns);
+    finding.until_ns = std::max({finding.until_ns, operation.invoked_ns, operation.returned_ns});
+  }
+  return findings_.emplace_back(std::move(finding));
+}
+
+Finding& Anomalies::add_told(std::string why, std::vector<std::string> words, std::uint64_t from_ns,
+                             std::uint64_t until_ns) {
+  Finding& finding = add(std::move(why), {}, std::move(words));
+  if (finding.count == 1) finding.from_ns = from_ns, finding.until_ns = until_ns;
+  return finding;
+}
+
+Findings Anomalies::or_else(Verdict verdict, std::string why, std::uint64_t checked) {
+  std::ranges::stable_sort(findings_, {},
+                           [](const Finding& each) { return rank_of(anomaly_of(each)); });
+  if (findings_.empty() || verdict == Verdict::kUnknown)
+    findings_.push_back({checker_, verdict, std::move(why)});
+  for (Finding& each : findings_) each.checked = checked;
+  return std::move(findings_);
 }
 
 }  // namespace jepsen

@@ -3,6 +3,8 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "jepsen/history/history.h"
@@ -24,11 +26,25 @@ struct Finding {
   std::vector<std::uint32_t>
       witness{};              // if invalid: the few operations that contradict each other
   std::uint64_t checked = 0;  // how many operations
+
+  // If it is invalid, it stands for all anomalies of one kind, and proves one of them.
+  std::uint64_t count = 1;
+  bool is_whole = true;     // false: the checker could not go on, so there may be more of any kind
+  bool is_allowed = false;  // by --allow
+  std::uint64_t from_ns = 0, until_ns = 0;  // the time that the proof covers; 0: it has no times
 };
+/// What one checker has found: one finding for each kind of anomaly, the worst first. Without any
+/// anomaly there is a single one. If the checker also gave up somewhere, a last one is kUnknown.
+using Findings = std::vector<Finding>;
 
 /// The kind of anomaly with which an invalid finding begins, such as "stale read".
 inline std::string anomaly_of(const Finding& finding) {
   return finding.why.substr(0, finding.why.find(':'));
+}
+
+/// The name of its verdict, or "allowed".
+inline const char* verdict_of(const Finding& finding) {
+  return finding.is_allowed ? "allowed" : name_of(finding.verdict);
 }
 
 /// "1 fault", "2 faults".
@@ -37,15 +53,39 @@ std::string count_of(std::uint64_t count, const std::string& noun);
 std::string span_text(std::uint64_t ms);
 /// "2.5031 s".
 std::string seconds(std::uint64_t ns);
+/// Likewise for a time of the history, counted from History::begin_ns().
+std::string moment(const History& history, std::uint64_t ns);
 /// "read 101 from key 7 (n2, revision 17)".
 std::string describe_call(const History& history, const Operation& operation);
 /// "process 3 read 101 from key 7 (n2, revision 17), from 2.5030 s to 2.6110 s".
 std::string describe(const History& history, const Operation& operation);
 
-/// Makes `finding` invalid because the operations `witness` contradict each other. Their
-/// descriptions are added to `finding.words`. Returns false always, so that a check can end with
-/// this call.
-bool contradict(const History& history, Finding& finding, std::string why,
-                std::vector<std::uint32_t> witness);
+/// Counts the anomalies that a checker finds, and keeps the first proof of each kind.
+class Anomalies {
+ public:
+  Anomalies(const History& history, std::string checker)
+      : history_(history), checker_(std::move(checker)) {}
+
+  /// The operations `witness` contradict each other. `why` is "KIND: a sentence". The proof is
+  /// `words`, and then the descriptions of the witness. Returns the finding of that kind.
+  Finding& add(std::string why, std::vector<std::uint32_t> witness,
+               std::vector<std::string> words = {});
+  /// Likewise for a proof that is only `words`, about what happened between these times.
+  Finding& add_told(std::string why, std::vector<std::string> words, std::uint64_t from_ns,
+                    std::uint64_t until_ns);
+  /// Counts one more if this kind has its proof already. That spares the caller a costly add().
+  bool recurs(std::string_view kind);
+  bool empty() const { return findings_.empty(); }
+
+  /// The anomalies. If there are none, a finding with these contents. kUnknown is always added.
+  Findings or_else(Verdict verdict, std::string why, std::uint64_t checked = 0);
+
+ private:
+  Finding* find(std::string_view kind);
+
+  const History& history_;
+  const std::string checker_;
+  Findings findings_;
+};
 
 }  // namespace jepsen

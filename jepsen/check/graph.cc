@@ -1,22 +1,24 @@
 #include "jepsen/check/graph.h"
 
 #include <algorithm>
-#include <deque>
+#include <numeric>
 
 namespace jepsen {
 namespace {
 
 constexpr std::uint32_t kNoNode = UINT32_MAX;
+/// The example is the shortest of so many cycles.
+constexpr int kExamples = 64;
 
-bool has(Edges edges, Edge edge) {
-  return (edges & static_cast<Edges>(edge)) != 0;
+void keep_shorter(std::vector<Graph::Step>& best, std::vector<Graph::Step> other) {
+  if (best.empty() || other.size() < best.size()) best = std::move(other);
 }
 
 }  // namespace
 
 /// Finds the strongly connected components, with Tarjan's algorithm (1972) but without recursion.
 /// Returns the component of each node.
-std::vector<std::uint32_t> Graph::components(Edges allowed) const {
+std::vector<std::uint32_t> Graph::components(const Search& search) const {
   std::vector<std::uint32_t> component(size(), kNoNode), index(size(), kNoNode), low(size(), 0);
   std::vector<std::uint32_t> stack;
   std::vector<std::pair<std::uint32_t, std::size_t>> calls;  // node, and its next arrow to follow
@@ -33,7 +35,7 @@ std::vector<std::uint32_t> Graph::components(Edges allowed) const {
       bool went_down = false;
       while (arrow < after_[node].size()) {
         const Arrow& to = after_[node][arrow++];
-        if (!has(allowed, to.edge)) continue;
+        if (!to.is_in(search)) continue;
         if (index[to.to] == kNoNode) {
           calls.emplace_back(to.to, 0);
           went_down = true;
@@ -58,66 +60,127 @@ std::vector<std::uint32_t> Graph::components(Edges allowed) const {
   return component;
 }
 
-/// The shortest path that stays inside the component of `from`.
-std::vector<Graph::Step> Graph::path(std::uint32_t from, std::uint32_t to, Edges allowed,
-                                     const std::vector<std::uint32_t>& component) const {
-  std::vector<Step> came(size(), {kNoNode, Edge::kTime});
-  std::deque<std::uint32_t> queue = {from};
-  while (!queue.empty()) {
-    const std::uint32_t node = queue.front();
-    queue.pop_front();
-    for (const Arrow& arrow : after_[node]) {
-      if (!has(allowed, arrow.edge) || component[arrow.to] != component[from]) continue;
-      if (came[arrow.to].node != kNoNode) continue;
-      came[arrow.to] = {node, arrow.edge};
-      if (arrow.to != to) {
-        queue.push_back(arrow.to);
-        continue;
+/// For each node, the length of the longest path to it. Requires: there is no cycle.
+std::vector<std::uint32_t> Graph::depths(const Search& search) const {
+  const auto component = components(search);
+  std::vector<std::uint32_t> order(size()), depth(size(), 0);
+  std::iota(order.begin(), order.end(), 0U);
+  std::ranges::sort(order, std::greater(), [&](std::uint32_t node) { return component[node]; });
+  for (const std::uint32_t node : order)
+    for (const Arrow& arrow : after_[node])
+      if (arrow.is_in(search)) depth[arrow.to] = std::max(depth[arrow.to], depth[node] + 1);
+  return depth;
+}
+
+/// The shortest path of at least one arrow to a goal, without that goal. Empty: there is none.
+std::vector<Graph::Step> Graph::path(std::uint32_t from, const Search& search, const Test& may_pass,
+                                     const Test& is_goal) {
+  came_.resize(size(), {kNoNode, Edge::kTime});
+  std::vector<std::uint32_t> queue = {from};
+  std::vector<Step> steps;
+  for (std::size_t next = 0; next < queue.size() && steps.empty(); ++next) {
+    for (const Arrow& arrow : after_[queue[next]]) {
+      ++followed_;
+      if (!arrow.is_in(search) || came_[arrow.to].node != kNoNode) continue;
+      if (is_goal(arrow.to)) {
+        for (steps = {{queue[next], arrow.edge}}; steps.back().node != from;)
+          steps.push_back(came_[steps.back().node]);
+        break;
       }
-      std::vector<Step> steps;
-      for (std::uint32_t at = to; at != from || steps.empty(); at = came[at].node)
-        steps.push_back(came[at]);
-      std::reverse(steps.begin(), steps.end());
-      return steps;
+      if (!may_pass(arrow.to)) continue;
+      came_[arrow.to] = {queue[next], arrow.edge};
+      queue.push_back(arrow.to);
     }
   }
-  return {};
+  for (const std::uint32_t node : queue) came_[node].node = kNoNode;
+  std::ranges::reverse(steps);
+  return steps;
 }
 
-std::vector<Graph::Step> Graph::cycle(Edges allowed) const {
-  const auto component = components(allowed);
-  std::vector<Step> best;
-  constexpr int kTries = 64;
-  int tries = 0;
-  for (std::uint32_t node = 0; node < size() && tries < kTries; ++node) {
-    const bool inside =
-        std::any_of(after_[node].begin(), after_[node].end(), [&](const Arrow& arrow) {
-          return has(allowed, arrow.edge) && component[arrow.to] == component[node];
-        });
-    if (!inside) continue;
-    ++tries;
-    auto found = path(node, node, allowed, component);
-    if (!found.empty() && (best.empty() || found.size() < best.size())) best = std::move(found);
+bool Graph::keep_only_cycles() {
+  const auto component = components({.edges = UINT8_MAX});
+  bool has_cycle = false;
+  for (std::uint32_t node = 0; node < size(); ++node) {
+    std::erase_if(after_[node],
+                  [&](const Arrow& arrow) { return component[arrow.to] != component[node]; });
+    has_cycle = has_cycle || !after_[node].empty();
   }
-  return best;
+  return has_cycle;
 }
 
-std::vector<Graph::Step> Graph::cycle_with_one(Edges allowed, Edge once) const {
-  const auto component = components(allowed | static_cast<Edges>(once));
-  std::vector<Step> best;
-  constexpr int kTries = 64;
+Graph::Cycles Graph::cycles(const Search& search) {
+  const auto component = components(search);
+  std::vector<bool> is_counted(size());
+  Cycles found;
   int tries = 0;
-  for (std::uint32_t node = 0; node < size() && tries < kTries; ++node) {
+  for (std::uint32_t node = 0; node < size(); ++node) {
+    const auto is_inside = [&](std::uint32_t other) { return component[other] == component[node]; };
+    bool is_on_cycle = false;
+    for (Arrow& arrow : after_[node]) {
+      if (arrow.edge != search.blamed || !arrow.is_in(search) || !is_inside(arrow.to)) continue;
+      arrow.marks |= search.mark;
+      is_on_cycle = true;
+    }
+    if (!is_on_cycle) continue;
+    found.count += is_counted[component[node]] ? 0 : 1;
+    is_counted[component[node]] = true;
+    if (++tries > kExamples) continue;
+    keep_shorter(found.example,
+                 path(node, search, is_inside, [node](std::uint32_t to) { return to == node; }));
+  }
+  return found;
+}
+
+Graph::Cycles Graph::cycles_without_adjacent(const Search& search) {
+  // Each node becomes two. The odd one is reached by a blamed arrow, and no such arrow leaves it.
+  Graph doubled(2 * size());
+  for (std::uint32_t node = 0; node < size(); ++node) {
     for (const Arrow& arrow : after_[node]) {
-      if (arrow.edge != once || component[arrow.to] != component[node] || ++tries > kTries)
-        continue;
-      auto rest = path(arrow.to, node, allowed, component);
-      if (rest.empty() || (!best.empty() && rest.size() + 1 >= best.size())) continue;
-      best = {{node, once}};
-      best.insert(best.end(), rest.begin(), rest.end());
+      if (!arrow.is_in(search)) continue;
+      const bool is_blamed = arrow.edge == search.blamed;
+      doubled.add(2 * node, 2 * arrow.to + (is_blamed ? 1 : 0), arrow.edge);
+      if (!is_blamed)
+        doubled.add(2 * node + 1, 2 * arrow.to + (arrow.edge == Edge::kOnward ? 1 : 0), arrow.edge);
     }
   }
-  return best;
+  Cycles found = doubled.cycles(search);
+  for (Step& step : found.example) step.node /= 2;
+  for (std::size_t node = 0; node < size(); ++node) {
+    auto twin = doubled.after_[2 * node].begin();
+    for (Arrow& arrow : after_[node])
+      if (arrow.is_in(search)) arrow.marks |= (twin++)->marks;
+  }
+  return found;
+}
+
+Graph::Cycles Graph::cycles_with_one(
+    const Search& search, const std::function<bool(std::uint32_t, std::uint32_t)>& surely_reaches) {
+  Search others = search;
+  others.edges &= static_cast<Edges>(~static_cast<Edges>(search.blamed));
+  const auto depth = depths(others);
+  constexpr std::uint64_t kLeastEffort = 50'000'000, kEffortOfANode = 500;
+  const std::uint64_t until = followed_ + kLeastEffort + kEffortOfANode * size();
+  Cycles found;
+  for (std::uint32_t node = 0; node < size() && found.is_whole; ++node) {
+    const auto may_pass = [&](std::uint32_t other) { return depth[other] < depth[node]; };
+    for (Arrow& arrow : after_[node]) {
+      if (arrow.edge != search.blamed || !arrow.is_in(search) || !may_pass(arrow.to)) continue;
+      const bool needs_path = found.count < kExamples;
+      const auto is_goal = [&](std::uint32_t other) {
+        return other == node || (!needs_path && surely_reaches(other, node));
+      };
+      if (!is_goal(arrow.to)) {
+        auto steps = path(arrow.to, others, may_pass, is_goal);
+        if (steps.empty()) continue;
+        steps.insert(steps.begin(), {node, arrow.edge});
+        if (needs_path) keep_shorter(found.example, std::move(steps));
+      }
+      arrow.marks |= search.mark;
+      ++found.count;
+    }
+    found.is_whole = followed_ < until;
+  }
+  return found;
 }
 
 }  // namespace jepsen

@@ -3,7 +3,7 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
+#include <functional>
 #include <vector>
 
 namespace jepsen {
@@ -14,16 +14,13 @@ enum class Edge : std::uint8_t {
   kWriteRead = 2,   // the first wrote what the second read
   kReadWrite = 4,   // the first read what the second overwrote
   kTime = 8,        // the first had ended before the second began
+  kOnward = 16,     // continues the arrows into a node that stands for several operations
 };
 using Edges = std::uint8_t;
 
 class Graph {
  public:
   explicit Graph(std::size_t nodes) : after_(nodes) {}
-  struct Arrow {
-    std::uint32_t to;
-    Edge edge;
-  };
   void add(std::uint32_t from, std::uint32_t to, Edge edge) { after_[from].push_back({to, edge}); }
   std::uint32_t add_node() {
     after_.emplace_back();
@@ -35,17 +32,50 @@ class Graph {
     std::uint32_t node;
     Edge edge;  // to the next one
   };
-  /// Both return a short cycle, or nothing if there is none. cycle() uses only edges of the kinds
-  /// `allowed`. cycle_with_one() also uses exactly one edge of the kind `once`, which need not be
-  /// among `allowed`.
-  std::vector<Step> cycle(Edges allowed) const;
-  std::vector<Step> cycle_with_one(Edges allowed, Edge once) const;
+  struct Cycles {
+    std::uint64_t count = 0;
+    std::vector<Step> example;  // a short one
+    bool is_whole = true;       // false: the search gave up
+  };
+  /// A search breaks the cycles that it finds, by marking their arrows of the kind `blamed`. So a
+  /// later one that leaves those out finds other cycles only.
+  struct Search {
+    Edges edges = 0;            // the kinds of arrows that it follows
+    std::uint16_t without = 0;  // the marks of arrows that it does not
+    Edge blamed = Edge::kReadWrite;
+    std::uint16_t mark = 0;
+  };
+
+  /// Removes each arrow that is on no cycle. Returns whether any is left.
+  bool keep_only_cycles();
+  /// Counts the strongly connected components.
+  Cycles cycles(const Search& search);
+  /// Likewise, for cycles in which no two blamed arrows follow each other.
+  Cycles cycles_without_adjacent(const Search& search);
+  /// Counts the blamed arrows that are the only one of their kind on some cycle. `surely_reaches`
+  /// may know of a path without a search. Requires: the other arrows form no cycle.
+  Cycles cycles_with_one(const Search& search,
+                         const std::function<bool(std::uint32_t, std::uint32_t)>& surely_reaches);
 
  private:
-  std::vector<std::uint32_t> components(Edges allowed) const;
-  std::vector<Step> path(std::uint32_t from, std::uint32_t to, Edges allowed,
-                         const std::vector<std::uint32_t>& component) const;
+  struct Arrow {
+    std::uint32_t to;
+    Edge edge;
+    std::uint16_t marks = 0;
+    bool is_in(const Search& search) const {
+      return (search.edges & static_cast<Edges>(edge)) != 0 && (marks & search.without) == 0;
+    }
+  };
+  using Test = std::function<bool(std::uint32_t node)>;
+
+  std::vector<std::uint32_t> components(const Search& search) const;
+  std::vector<std::uint32_t> depths(const Search& search) const;
+  std::vector<Step> path(std::uint32_t from, const Search& search, const Test& may_pass,
+                         const Test& is_goal);
+
   std::vector<std::vector<Arrow>> after_;
+  std::vector<Step> came_;      // path() leaves it blank
+  std::uint64_t followed_ = 0;  // how many arrows path() has looked at
 };
 
 }  // namespace jepsen

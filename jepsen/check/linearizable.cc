@@ -1,9 +1,11 @@
 #include <algorithm>
 #include <iterator>
+#include <optional>
 
 #include "jepsen/check/anomaly.h"
 #include "jepsen/check/appends.h"
 #include "jepsen/check/check.h"
+#include "jepsen/check/kinds.h"
 #include "jepsen/check/registers.h"
 #include "jepsen/check/revisions.h"
 #include "jepsen/check/search.h"
@@ -105,8 +107,6 @@ class Shortening {
 Finding blame(const History& history, CheckOptions options, const Part& part,
               const SearchResult& refuted) {
   Finding finding;
-  finding.checker = "linearizable";
-  finding.verdict = Verdict::kInvalid;
   // With fewer reads a search has more freedom. A shorter proof is not worth a much longer one.
   options.states_max = std::min(
       options.states_max, kStatesBesideRevisions + 4 * std::max(refuted.states, 4 * part.size()));
@@ -177,73 +177,129 @@ void drop_unseen_elements(const History& history, const std::vector<bool>& confi
   });
 }
 
+class Parts {
+ public:
+  Parts(const History& history, const CheckOptions& options)
+      : history_(&history),
+        options_(options),
+        anomalies_(history, "linearizable"),
+        is_fed_(std::ranges::count(history.notes, "feed", &Event::f) > 0) {}
+
+  Findings run() {
+    const bool has_unique_appends = appends_are_unique(*history_);
+    const std::vector<bool> confirmed = find_confirmed(*history_, options_.initial);
+    for (Part& part : independent_parts(*history_)) {
+      drop_unseen_elements(*history_, confirmed, part);
+      if (!part.empty() && !history_->doubted_keys.contains(key_of(part)) &&
+          !is_of_collections(*history_, part, has_unique_appends))
+        take(part);
+    }
+    if (!undecided_.empty()) return anomalies_.or_else(Verdict::kUnknown, undecided_, checked_);
+    if (checked_ == 0) return anomalies_.or_else(Verdict::kEmpty, "no operation to check");
+    std::string why = "a linearization exists for " + count_of(checked_, "operation") + " on " +
+                      count_of(parts_, "independent key");
+    if (states_ > 0) why += " (" + count_of(states_, "state") + " searched)";
+    return anomalies_.or_else(Verdict::kValid, why, checked_);
+  }
+
+ private:
+  struct Judged {
+    SearchResult result;
+    std::optional<Finding> by_order{};  // from check_registers()
+    bool is_covered = false;            // by check_revisions()
+  };
+
+  std::uint32_t key_of(const Part& part) const {
+    return history_->micros[history_->operations[part[0]].first].key;
+  }
+  CheckOptions bounds(bool is_covered) const {
+    CheckOptions bounded = options_;
+    if (is_covered) bounded.states_max = std::min(bounded.states_max, kStatesBesideRevisions);
+    return bounded;
+  }
+
+  Judged judge(const Part& part) const {
+    const Part rest(part.begin() + (begins_with_initial(*history_, part, options_.initial) ? 1 : 0),
+                    part.end());
+    if (auto finding = check_registers(*history_, rest, options_.initial)) {
+      const Answer answer = finding->verdict == Verdict::kInvalid ? Answer::kNo : Answer::kYes;
+      return {{.answer = answer}, std::move(finding)};
+    }
+    // A search over thousands of operations may never end. If replies carry revisions, another
+    // checker judges such a part, and a smaller one whose search gives up.
+    constexpr std::size_t kSearchedOperations = 1000;
+    const bool is_covered = revisions_cover(*history_, part, is_fed_);
+    if (is_covered && part.size() > kSearchedOperations)
+      return {{.answer = Answer::kUndecided}, std::nullopt, true};
+    return {look(*history_, bounds(is_covered), part, kOpen), std::nullopt, is_covered};
+  }
+
+  void take(const Part& part) {
+    Judged judged = judge(part);
+    const auto is_left_to_revisions = [&] {
+      return judged.is_covered && judged.result.answer == Answer::kUndecided;
+    };
+    if (judged.result.answer != Answer::kYes && !is_left_to_revisions() &&
+        !std::exchange(has_swept_, true) && take_out_wrong_values(part))
+      judged = judge(part);
+    if (is_left_to_revisions()) return;
+    checked_ += part.size();
+    ++parts_;
+    states_ += judged.result.states;
+    if (judged.result.answer == Answer::kNo) add_unnamed(part, judged);
+    if (judged.result.answer == Answer::kUndecided)
+      undecided_ =
+          "the search gave up after " + std::to_string(judged.result.states) +
+          " states; raise --seconds and --states of `check`, or use fewer calls of the key " +
+          history_->key_name(key_of(part));
+  }
+
+  /// From now on, the history lacks what these calls have found. Returns whether `part` has any.
+  bool take_out_wrong_values(const Part& part) {
+    const std::vector<std::uint32_t> places =
+        find_wrong_values(*history_, options_.initial, anomalies_);
+    if (places.empty()) return false;
+    rest_ = *history_;
+    history_ = &rest_;
+    std::set<std::uint32_t> keys;
+    for (const std::uint32_t place : places) {
+      Micro& micro = rest_.micros[place];
+      micro.kind = micro.kind == Micro::Kind::kCas ? Micro::Kind::kWrite : Micro::Kind::kUnread;
+      keys.insert(micro.key);
+    }
+    return std::ranges::any_of(part, [&](std::uint32_t number) {
+      return std::ranges::any_of(rest_.micros_of(rest_.operations[number]),
+                                 [&](const Micro& each) { return keys.contains(each.key); });
+    });
+  }
+
+  void add_unnamed(const Part& part, const Judged& judged) {
+    const Micro::Kind kind = history_->micros[history_->operations[part[0]].first].kind;
+    const bool is_lock = kind == Micro::Kind::kAcquire || kind == Micro::Kind::kRelease;
+    if (!is_lock && anomalies_.recurs(kNotLinearizable)) return;
+    const Finding proof = judged.by_order
+                              ? *judged.by_order
+                              : blame(*history_, bounds(judged.is_covered), part, judged.result);
+    if (find_two_holders(*history_, proof.witness, anomalies_)) return;
+    Finding& finding = anomalies_.add("not linearizable: " + proof.why, proof.witness);
+    if (finding.count == 1) finding.words = proof.words;
+    finding.is_whole = false;
+  }
+
+  const History* history_;
+  History rest_;
+  const CheckOptions& options_;
+  Anomalies anomalies_;
+  const bool is_fed_;
+  bool has_swept_ = false;
+  std::size_t checked_ = 0, parts_ = 0, states_ = 0;
+  std::string undecided_;
+};
+
 }  // namespace
 
-Finding check_linearizable(const History& history, const CheckOptions& options) {
-  Finding all;
-  all.checker = "linearizable";
-  std::size_t by_order = 0, by_search = 0, states = 0;
-  // A search over thousands of operations may never end. If replies carry revisions, or for sets
-  // and lists, another checker judges such a part, and a smaller one whose search gives up.
-  constexpr std::size_t kSearchedOperations = 1000;
-  const bool fed =
-      std::ranges::any_of(history.notes, [](const Event& note) { return note.f == "feed"; });
-  const bool has_unique_appends = appends_are_unique(history);
-  std::string undecided;
-  const std::vector<bool> confirmed = find_confirmed(history, options.initial);
-  for (Part& part : independent_parts(history)) {
-    drop_unseen_elements(history, confirmed, part);
-    if (part.empty()) continue;
-    if (history.doubted_keys.contains(history.micros_of(history.operations[part[0]])[0].key))
-      continue;
-    all.checked += part.size();
-    const Part rest(part.begin() + (begins_with_initial(history, part, options.initial) ? 1 : 0),
-                    part.end());
-    if (auto finding = check_registers(history, rest, options.initial)) {
-      if (finding->verdict == Verdict::kInvalid)
-        return name_anomaly(history, options.initial, *finding);
-      ++by_order;
-      continue;
-    }
-    const bool is_covered =
-        revisions_cover(history, part, fed) || is_of_collections(history, part, has_unique_appends);
-    if (part.size() > kSearchedOperations && is_covered) {
-      all.checked -= part.size();
-      continue;
-    }
-    CheckOptions bounded = options;
-    if (is_covered) bounded.states_max = std::min(options.states_max, kStatesBesideRevisions);
-    const SearchResult result = look(history, bounded, part, kOpen);
-    ++by_search;
-    states += result.states;
-    if (result.answer == Answer::kNo) {
-      Finding finding = blame(history, bounded, part, result);
-      finding.checked = part.size();
-      return name_anomaly(history, options.initial, std::move(finding));
-    }
-    if (result.answer != Answer::kUndecided) continue;
-    if (is_covered) {
-      all.checked -= part.size();
-      --by_search;
-    } else {
-      undecided =
-          "the search gave up after " + std::to_string(result.states) +
-          " states; raise --seconds and --states of `check`, or use fewer calls of the key " +
-          history.key_name(history.micros_of(history.operations[part[0]])[0].key);
-    }
-  }
-  if (!undecided.empty()) {
-    all.verdict = Verdict::kUnknown;
-    all.why = undecided;
-  } else if (all.checked == 0) {
-    all.verdict = Verdict::kEmpty;
-    all.why = "no operation to check";
-  } else {
-    all.why = "a linearization exists for " + count_of(all.checked, "operation") + " on " +
-              count_of(by_order + by_search, "independent key");
-    if (by_search > 0) all.why += " (" + count_of(states, "state") + " searched)";
-  }
-  return all;
+Findings check_linearizable(const History& history, const CheckOptions& options) {
+  return Parts(history, options).run();
 }
 
 }  // namespace jepsen

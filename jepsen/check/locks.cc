@@ -22,63 +22,47 @@ std::string name(const Event& note, const char* key) {
 /// Goes through all notes.
 class Notes {
  public:
-  Notes(const History& history, std::string checker) : history_(history) {
-    finding_.checker = std::move(checker);
-  }
+  Notes(const History& history, std::string checker)
+      : history_(history), anomalies_(history, std::move(checker)) {}
 
  protected:
-  bool fail(const std::string& why, std::initializer_list<std::size_t> places) {
-    finding_.verdict = Verdict::kInvalid;
-    finding_.why = why;
+  void fail(const std::string& why, std::initializer_list<std::size_t> places) {
+    std::vector<std::string> words;
     for (const std::size_t place : places) {
       const Event& note = history_.notes[place];
       const std::uint64_t token = number(note, "token");
-      finding_.words.push_back(note.actor + " " + note.f + " at " + seconds(note.time_ns) +
-                               (token == 0 ? "" : ", token " + std::to_string(token)));
+      words.push_back(note.actor + " " + note.f + " at " + moment(history_, note.time_ns) +
+                      (token == 0 ? "" : ", token " + std::to_string(token)));
     }
-    return false;
+    anomalies_.add_told(why, std::move(words), history_.notes[std::min(places)].time_ns,
+                        history_.notes[std::max(places)].time_ns);
   }
   const History& history_;
-  Finding finding_;
+  Anomalies anomalies_;
 };
 
 class Locks final : private Notes {
  public:
   explicit Locks(const History& history) : Notes(history, "lock") {}
 
-  std::vector<Finding> run() {
-    std::vector<Finding> anomalies;
-    const auto keep = [&] {
-      Finding found = std::exchange(finding_, Finding{.checker = finding_.checker});
-      if (std::ranges::count(anomalies, anomaly_of(found), anomaly_of) == 0)
-        anomalies.push_back(std::move(found));
-    };
-    for (std::size_t i = 0; i < history_.notes.size(); ++i)
-      if (!take(i)) keep();
+  Findings run() {
+    for (std::size_t i = 0; i < history_.notes.size(); ++i) take(i);
     // If the run died, nobody may have had the time to take the lock.
     for (const auto& [name, lock] : locks_) {
-      if (!lock.last_turn || !history_.ended) continue;
-      (void)fail("deadlock: nobody could take the lock any more, although all faults had ended",
-                 {*lock.last_turn});
-      keep();
+      if (lock.last_turn && history_.ended)
+        fail("deadlock: nobody could take the lock any more, although all faults had ended",
+             {*lock.last_turn});
     }
-    return anomalies.empty() ? std::vector{summary()} : anomalies;
+    if (acquired_ == 0) return anomalies_.or_else(Verdict::kEmpty, "nobody acquired a lock");
+    return anomalies_.or_else(Verdict::kValid,
+                              count_of(acquired_, "acquire") + " with one holder at a time; " +
+                                  count_of(fenced_, "fenced write") + "; the resource refused " +
+                                  std::to_string(refused_) + " of " +
+                                  count_of(resources_, "token") + " as stale",
+                              acquired_ + resources_ + fenced_);
   }
 
  private:
-  Finding summary() {
-    finding_.checked = acquired_ + resources_ + fenced_;
-    if (acquired_ == 0) {
-      finding_.verdict = Verdict::kEmpty;
-      finding_.why = "nobody acquired a lock";
-      return finding_;
-    }
-    finding_.why = count_of(acquired_, "acquire") + " with one holder at a time; " +
-                   count_of(fenced_, "fenced write") + "; the resource refused " +
-                   std::to_string(refused_) + " of " + count_of(resources_, "token") + " as stale";
-    return finding_;
-  }
-
   struct Lock {
     std::optional<std::size_t> holder;            // the note of who holds it now
     std::map<std::uint64_t, std::size_t> tokens;  // the note of the acquisition of each token
@@ -90,7 +74,7 @@ class Locks final : private Notes {
     std::map<std::string, std::pair<std::size_t, std::size_t>> shut_out;
   };
 
-  bool take(std::size_t i) {
+  void take(std::size_t i) {
     const Event& note = history_.notes[i];
     if (note.f == "acquired") return acquire(locks_[name(note, "lock")], i);
     if (note.f == "last-turn") locks_[name(note, "lock")].last_turn = i;
@@ -108,10 +92,9 @@ class Locks final : private Notes {
     } else if (note.f == "fenced") {
       return write(locks_[name(note, "lock")], i);
     }
-    return true;
   }
 
-  bool acquire(Lock& lock, std::size_t i) {
+  void acquire(Lock& lock, std::size_t i) {
     ++acquired_;
     const std::uint64_t token = number(history_.notes[i], "token");
     lock.last_turn.reset();
@@ -128,49 +111,47 @@ class Locks final : private Notes {
               std::to_string(after->first),
           {i, after->second});
     lock.tokens[token] = i;
-    return true;
   }
 
   /// A late answer alone proves nothing, since the waiter may have had the lock before its lease
   /// ended. It cannot have if one other holder had the lock during the whole revoke.
-  bool lose_lease(Lock& lock, std::size_t i) {
+  void lose_lease(Lock& lock, std::size_t i) {
     const Event& note = history_.notes[i];
     const auto before = lock.shut_out.extract(note.actor);
     if (note.f == "answered") {
-      return !before || fail(
-                            "lock without a lease: a waiter got the lock, although its lease had "
-                            "ended while another held it",
-                            {before.mapped().first, before.mapped().second, i});
+      if (before)
+        fail(
+            "lock without a lease: a waiter got the lock, although its lease had "
+            "ended while another held it",
+            {before.mapped().first, before.mapped().second, i});
+      return;
     }
     if (lock.holder && (note.f == "revoking" || (before && before.mapped().first == lock.holder)))
       lock.shut_out[note.actor] = {*lock.holder, i};
-    return true;
   }
 
-  bool visit(Lock& lock, std::size_t i) {
+  void visit(Lock& lock, std::size_t i) {
     ++resources_;
     const std::uint64_t token = number(history_.notes[i], "token");
     if (number(history_.notes[i], "admitted") == 0) {
       ++refused_;
-      return true;
+      return;
     }
     if (lock.visitor && number(history_.notes[*lock.visitor], "token") > token)
       return fail("fencing violated: the resource accepted a stale token", {*lock.visitor, i});
     lock.visitor = i;
-    return true;
   }
 
-  bool write(Lock& lock, std::size_t i) {
+  void write(Lock& lock, std::size_t i) {
     const Event& note = history_.notes[i];
     ++fenced_;
-    if (number(note, "applied") == 0) return true;
+    if (number(note, "applied") == 0) return;
     const auto next = lock.tokens.upper_bound(number(note, "token"));
     if (next != lock.tokens.end() && next->first <= note.revision)
       return fail("fencing violated: a write under a token took place at revision " +
                       std::to_string(note.revision) + ", after the lock had gone to another",
                   {next->second, i});
     lock.written[note.revision] = i;
-    return true;
   }
 
   std::map<std::string, Lock> locks_;
@@ -181,25 +162,19 @@ class Leases final : private Notes {
  public:
   explicit Leases(const History& history) : Notes(history, "lease") {}
 
-  Finding run() {
-    for (std::size_t i = 0; i < history_.notes.size(); ++i)
-      if (!take(i)) return finding_;
+  Findings run() {
+    for (std::size_t i = 0; i < history_.notes.size(); ++i) take(i);
     for (const auto& [id, lease] : leases_) {
       if (!lease.dropped || !lease.there || lease.looked_ns < lease.gone_by_ns) continue;
-      (void)fail(
-          "missed expiry: the lease " + id + " was no longer renewed, and its key is still there",
-          {*lease.dropped});
-      return finding_;
+      fail("missed expiry: the lease " + id + " was no longer renewed, and its key is still there",
+           {*lease.dropped});
     }
-    finding_.checked = looks_;
-    if (looks_ == 0) {
-      finding_.verdict = Verdict::kEmpty;
-      finding_.why = "no lease was read";
-      return finding_;
-    }
-    finding_.why = "no early or missed expiry of " + count_of(leases_.size(), "lease") + "; " +
-                   std::to_string(gone_) + " of " + count_of(looks_, "read") + " found one expired";
-    return finding_;
+    if (looks_ == 0) return anomalies_.or_else(Verdict::kEmpty, "no lease was read");
+    return anomalies_.or_else(Verdict::kValid,
+                              "no early or missed expiry of " + count_of(leases_.size(), "lease") +
+                                  "; " + std::to_string(gone_) + " of " + count_of(looks_, "read") +
+                                  " found one expired",
+                              looks_);
   }
 
  private:
@@ -208,10 +183,10 @@ class Leases final : private Notes {
     std::uint64_t gone_by_ns = 0;  // the key must be gone from then on
     std::uint64_t looked_ns = 0;
     std::optional<std::size_t> dropped;
-    bool there = false;
+    bool there = false, is_blamed = false;
   };
 
-  bool take(std::size_t i) {
+  void take(std::size_t i) {
     const Event& note = history_.notes[i];
     if (note.f == "granted" || note.f == "renewed") {
       Lease& lease = leases_[name(note, "lease")];
@@ -223,21 +198,19 @@ class Leases final : private Notes {
     } else if (note.f == "looked") {
       return look(leases_[name(note, "lease")], i);
     }
-    return true;
   }
 
-  bool look(Lease& lease, std::size_t i) {
+  void look(Lease& lease, std::size_t i) {
     const Event& note = history_.notes[i];
     ++looks_;
     lease.there = number(note, "there") != 0;
     lease.looked_ns = number(note, "begun_ns");
-    if (lease.there) return true;
+    if (lease.there) return;
     ++gone_;
-    if (note.time_ns < lease.until_ns)
-      return fail("early expiry: the lease " + name(note, "lease") + " ended " +
-                      seconds(lease.until_ns - note.time_ns) + " too early",
-                  {i});
-    return true;
+    if (note.time_ns < lease.until_ns && !std::exchange(lease.is_blamed, true))
+      fail("early expiry: the lease " + name(note, "lease") + " ended " +
+               seconds(lease.until_ns - note.time_ns) + " too early",
+           {i});
   }
 
   std::map<std::string, Lease> leases_;
@@ -246,11 +219,11 @@ class Leases final : private Notes {
 
 }  // namespace
 
-std::vector<Finding> check_locks(const History& history) {
+Findings check_locks(const History& history) {
   return Locks(history).run();
 }
 
-Finding check_leases(const History& history) {
+Findings check_leases(const History& history) {
   return Leases(history).run();
 }
 

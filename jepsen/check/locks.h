@@ -26,9 +26,8 @@ namespace jepsen {
 /// - no write with a token happens after somebody has acquired the lock with the next token;
 /// - nobody is robbed, and nobody gets the lock whose lease has ended while another held it;
 /// - once all faults have ended, somebody acquires the lock again.
-/// Returns one finding for each kind of anomaly, or else a single one. kEmpty: nobody acquired a
-/// lock.
-std::vector<Finding> check_locks(const History& history);
+/// kEmpty: nobody acquired a lock.
+Findings check_locks(const History& history);
 
 /// The notes about a lease have the value {lease}, and further fields:
 ///   granted, renewed {ttl_ms asked_ns}   the call that began at asked_ns keeps it for ttl_ms
@@ -38,6 +37,6 @@ std::vector<Finding> check_locks(const History& history);
 ///   lease;
 /// - once the lease was `dropped`, and so is not renewed any more, its key is gone after
 ///   `gone_within_ms`.
-Finding check_leases(const History& history);
+Findings check_leases(const History& history);
 
 }  // namespace jepsen

@@ -30,7 +30,10 @@ std::uint64_t mixed(std::int64_t element) {
 class Replay {
  public:
   Replay(const History& history, const Feed& feed, std::int64_t initial)
-      : history_(history), feed_(feed), cells_(history.keys.size(), Cell{initial, 0, 0, {}}) {
+      : history_(history),
+        feed_(feed),
+        cells_(history.keys.size(), Cell{initial, 0, 0, {}}),
+        anomalies_(history, "revisions") {
     const auto nemesis = history.about.find("nemesis");
     compacts_ =
         nemesis == history.about.end() || nemesis->second.find("compact") != std::string::npos;
@@ -42,7 +45,7 @@ class Replay {
       }
     }
   }
-  Finding run();
+  Findings run();
 
  private:
   using Number = std::uint32_t;
@@ -52,19 +55,15 @@ class Replay {
     const auto micros = history_.micros_of(operation);
     return std::any_of(micros.begin(), micros.end(), [](const Micro& m) { return m.writes(); });
   }
-  bool step(Number number);
-  bool real_time(Number number);
-  bool gaps(std::uint64_t from, std::uint64_t to);
-  bool catch_up(std::uint64_t revision);
-  bool told(Number number);
-  bool reads_hold(Number number);
+  void step(Number number);
+  void check_real_time();
+  void gaps(std::uint64_t from, std::uint64_t to);
+  void catch_up(std::uint64_t revision);
+  void compare_with_feed(Number number);
+  std::size_t times_fed(std::uint32_t key, std::int64_t value);
+  void check_reads(Number number);
   bool read_holds(const Operation& operation, const Micro& micro, const Cell& cell);
   void write(std::uint32_t key, std::int64_t value, std::uint64_t revision);
-  /// Adds a contradiction. `words` come before the descriptions of the witness.
-  bool fail(std::string why, std::vector<Number> witness, std::vector<std::string> words = {}) {
-    finding_.words = std::move(words);
-    return contradict(history_, finding_, std::move(why), std::move(witness));
-  }
   const Operation& at(Number number) const { return history_.operations[number]; }
 
   const History& history_;
@@ -82,9 +81,9 @@ class Replay {
   std::size_t fed_ = 0;                                // how many changes of the feed were replayed
   std::uint64_t revision_ = 0;
   std::optional<Number> writer_;  // the writer of revision_
-  std::optional<Number> latest_;  // of all operations so far, the one that began last
+  std::unordered_map<Written, std::size_t, HashOfWritten> times_fed_;
   std::uint64_t unexplained_ = 0, unknown_ = 0;
-  Finding finding_;
+  Anomalies anomalies_;
 };
 
 void Replay::sort() {
@@ -119,51 +118,57 @@ void Replay::write(std::uint32_t key, std::int64_t value, std::uint64_t revision
   cell.sum += mixed(value);
 }
 
+/// Only an anomaly needs this, so the changes are counted at the first one.
+std::size_t Replay::times_fed(std::uint32_t key, std::int64_t value) {
+  if (times_fed_.empty())
+    for (const Change& each : feed_.changes) ++times_fed_[{each.key, each.value}];
+  return times_fed_[{key, value}];
+}
+
 /// Replays the changes that the feed reports up to a revision, and that no operation of the history
 /// is known to have made. They must come from writes whose revision is unknown.
-bool Replay::catch_up(std::uint64_t revision) {
+void Replay::catch_up(std::uint64_t revision) {
   for (; fed_ < feed_.changes.size() && feed_.changes[fed_].revision <= revision; ++fed_) {
     const Change& change = feed_.changes[fed_];
     const auto asked = unplaced_.find({change.key, change.value});
     if (asked == unplaced_.end() || asked->second == 0) {
-      const bool repeats =
-          change.value != kAbsent && std::ranges::count_if(feed_.changes, [&](const Change& each) {
-                                       return each.key == change.key && each.value == change.value;
-                                     }) > 1;
-      return fail(std::string(repeats ? "duplicate" : "unexpected") +
-                      " write: nobody asked for the change at revision " +
-                      std::to_string(change.revision) + ", where " + history_.key_name(change.key) +
-                      " became " +
-                      (change.value == kAbsent ? "nothing" : std::to_string(change.value)),
-                  {});
+      const bool repeats = change.value != kAbsent && times_fed(change.key, change.value) > 1;
+      anomalies_.add(std::string(repeats ? "duplicate" : "unexpected") +
+                         " write: nobody asked for the change at revision " +
+                         std::to_string(change.revision) + ", where " +
+                         history_.key_name(change.key) + " became " +
+                         (change.value == kAbsent ? "nothing" : std::to_string(change.value)),
+                     {});
+    } else {
+      --asked->second;
     }
-    --asked->second;
     write(change.key, change.value, change.revision);
     writers_.erase(change.key);
   }
-  return true;
 }
 
-bool Replay::gaps(std::uint64_t from, std::uint64_t to) {
+void Replay::gaps(std::uint64_t from, std::uint64_t to) {
   if (!feed_.known) {
     if (to > from) unexplained_ += to - from;
-    return true;
+    return;
   }
   // In a store that others use, the feed has only the keys of the run.
   if (history_.about.contains("endpoints")) return catch_up(to - 1);
   // Nothing is ever written at revision 1, with which a store begins.
   for (std::uint64_t revision = std::max(from, std::uint64_t{2});
-       revision < to && revision <= feed_.end; ++revision)
-    if (!feed_.explains(revision))
-      return fail("revision gap: nobody wrote revision " + std::to_string(revision) +
-                      ", and the change feed lacks it",
-                  {});
-  return catch_up(to - 1);
+       revision < to && revision <= feed_.end; ++revision) {
+    if (feed_.explains(revision)) continue;
+    anomalies_.add("revision gap: nobody wrote revision " + std::to_string(revision) +
+                       ", and the change feed lacks it",
+                   {});
+    break;
+  }
+  catch_up(to - 1);
 }
 
-/// Whether the feed reports this write just as it was asked for.
-bool Replay::told(Number number) {
-  if (!feed_.known || at(number).revision > feed_.end) return true;
+/// The feed must report this write just as it was asked for.
+void Replay::compare_with_feed(Number number) {
+  if (!feed_.known || at(number).revision > feed_.end) return;
   std::vector<std::pair<std::uint32_t, std::int64_t>> asked, found;
   for (const Micro& micro : history_.micros_of(at(number)))
     if (micro.writes()) asked.emplace_back(micro.key, micro.value);
@@ -172,20 +177,17 @@ bool Replay::told(Number number) {
   // The two are compared without regard to their order.
   std::sort(asked.begin(), asked.end());
   std::sort(found.begin(), found.end());
-  if (asked == found) return true;
+  if (asked == found) return;
   std::vector<std::string> words;
   for (const auto& [key, value] : found)
     words.push_back("the change feed: revision " + std::to_string(at(number).revision) + " wrote " +
                     std::to_string(value) + " to key " + history_.key_name(key));
   if (found.empty()) words.push_back("the change feed has no write at that revision");
-  const bool is_lost = std::ranges::any_of(asked, [&](const auto& write) {
-    return std::ranges::none_of(feed_.changes, [&](const Change& each) {
-      return std::pair(each.key, each.value) == write;
-    });
-  });
-  return fail(std::string(is_lost ? "lost write" : "wrong revision") +
-                  ": an acknowledged write differs from the change feed at its revision",
-              {number}, std::move(words));
+  const bool is_lost = std::ranges::any_of(
+      asked, [&](const auto& write) { return times_fed(write.first, write.second) == 0; });
+  anomalies_.add(std::string(is_lost ? "lost write" : "wrong revision") +
+                     ": an acknowledged write differs from the change feed at its revision",
+                 {number}, std::move(words));
 }
 
 bool Replay::read_holds(const Operation& operation, const Micro& micro, const Cell& cell) {
@@ -215,7 +217,7 @@ bool Replay::read_holds(const Operation& operation, const Micro& micro, const Ce
   }
 }
 
-bool Replay::reads_hold(Number number) {
+void Replay::check_reads(Number number) {
   const Operation& operation = at(number);
   std::map<std::uint32_t, Cell> own;  // what the operation itself had written before
   for (const Micro& micro : history_.micros_of(operation)) {
@@ -236,10 +238,11 @@ bool Replay::reads_hold(Number number) {
       const std::string read = is_same_value ? "the read says that it was written at revision " +
                                                    std::to_string(micro.modified)
                                              : "something else was read";
-      return fail("inconsistent read: at revision " + std::to_string(operation.revision) +
-                      " the key " + history_.key_name(micro.key) + " held " + what +
-                      ", written at revision " + std::to_string(cell.modified) + ", and " + read,
-                  std::move(witness));
+      anomalies_.add("inconsistent read: at revision " + std::to_string(operation.revision) +
+                         " the key " + history_.key_name(micro.key) + " held " + what +
+                         ", written at revision " + std::to_string(cell.modified) + ", and " + read,
+                     std::move(witness));
+      return;
     }
     if (micro.writes() && operation.count > 1) {
       Cell after = cell;
@@ -250,75 +253,72 @@ bool Replay::reads_hold(Number number) {
       own[micro.key] = std::move(after);
     }
   }
-  return true;
 }
 
-bool Replay::real_time(Number number) {
-  if (at(number).stale) return true;
-  if (latest_ && at(number).returned < at(*latest_).invoked) {
-    return fail((wrote(at(*latest_)) ? "real-time violation: a write got revision "
-                                     : "stale read: a read saw revision ") +
-                    std::to_string(at(*latest_).revision) +
-                    ", although a call had ended at revision " +
-                    std::to_string(at(number).revision) + " before it began",
-                {number, *latest_});
+/// No operation may begin after one has ended that comes later in the order of the revisions.
+void Replay::check_real_time() {
+  std::vector<std::pair<Number, Number>> wrong;
+  std::optional<Number> soonest;  // of the later operations, the first to end
+  for (auto each = order_.rbegin(); each != order_.rend(); ++each) {
+    if (at(*each).stale) continue;
+    if (soonest && at(*soonest).returned < at(*each).invoked) wrong.emplace_back(*each, *soonest);
+    if (!soonest || at(*each).returned < at(*soonest).returned) soonest = *each;
   }
-  if (!latest_ || at(number).invoked > at(*latest_).invoked) latest_ = number;
-  return true;
+  std::ranges::sort(wrong);
+  for (const auto& [late, ended] : wrong)
+    anomalies_.add((wrote(at(late)) ? "real-time violation: a write got revision "
+                                    : "stale read: a read saw revision ") +
+                       std::to_string(at(late).revision) +
+                       ", although a call had ended at revision " +
+                       std::to_string(at(ended).revision) + " before it began",
+                   {ended, late});
 }
 
-bool Replay::step(Number number) {
+void Replay::step(Number number) {
   const Operation& operation = at(number);
   const bool writes = wrote(operation);
-  if (writes && operation.revision == revision_ && writer_)
-    return fail("duplicate revision: two writes have one revision", {*writer_, number});
+  const bool is_second = writes && operation.revision == revision_ && writer_;
+  if (is_second)
+    anomalies_.add("duplicate revision: two writes have one revision", {*writer_, number});
   const std::uint64_t next = operation.revision + (writes ? 0 : 1);
-  if (next > revision_ + 1 && !gaps(revision_ + 1, next)) return false;
+  if (next > revision_ + 1) gaps(revision_ + 1, next);
   if (operation.revision > revision_) {
     revision_ = operation.revision;
     writer_.reset();
   }
-  if (!reads_hold(number) || !real_time(number)) return false;
-  if (!writes) return true;
+  if (!is_second) check_reads(number);
+  if (!writes) return;
   writer_ = number;
-  if (!told(number)) return false;
+  if (!is_second) compare_with_feed(number);
   for (const Micro& micro : history_.micros_of(operation)) {
     if (!micro.writes()) continue;
     write(micro.key, micro.value, operation.revision);
     writers_[micro.key] = number;
   }
-  return true;
 }
 
-Finding Replay::run() {
-  finding_.checker = "revisions";
+Findings Replay::run() {
   sort();
-  finding_.checked = order_.size();
-  if (order_.empty()) {
-    finding_.verdict = Verdict::kEmpty;
-    finding_.why = "no reply carries a revision";
-    return finding_;
-  }
+  if (order_.empty()) return anomalies_.or_else(Verdict::kEmpty, "no reply carries a revision");
   // Everything before the first operation was written by somebody else.
   if (!feed_.known) revision_ = at(order_.front()).revision - (wrote(at(order_.front())) ? 1 : 0);
-  for (const Number number : order_)
-    if (!step(number)) return finding_;
-  if (feed_.known && !gaps(revision_ + 1, std::max(revision_, feed_.end) + 1)) return finding_;
-  if (history_.has_all_writes() && unexplained_ > unknown_) {
-    (void)fail("revision gap: nobody wrote " + std::to_string(unexplained_) +
-                   " of the revisions, and only " + std::to_string(unknown_) +
-                   " writes are indeterminate",
-               {});
-    return finding_;
-  }
-  finding_.why = "all replies agree with revision order and real time, up to revision " +
-                 std::to_string(revision_);
-  return finding_;
+  for (const Number number : order_) step(number);
+  check_real_time();
+  if (feed_.known) gaps(revision_ + 1, std::max(revision_, feed_.end) + 1);
+  if (history_.has_all_writes() && unexplained_ > unknown_)
+    anomalies_.add("revision gap: nobody wrote " + std::to_string(unexplained_) +
+                       " of the revisions, and only " + std::to_string(unknown_) +
+                       " writes are indeterminate",
+                   {});
+  return anomalies_.or_else(Verdict::kValid,
+                            "all replies agree with revision order and real time, up to revision " +
+                                std::to_string(revision_),
+                            order_.size());
 }
 
 }  // namespace
 
-Finding check_revisions(const History& history, const Feed& feed, std::int64_t initial) {
+Findings check_revisions(const History& history, const Feed& feed, std::int64_t initial) {
   return Replay(history, feed, initial).run();
 }
 

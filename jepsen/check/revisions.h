@@ -20,7 +20,7 @@ namespace jepsen {
 /// - without a feed, if the history has all writes: there are not more unexplained revisions than
 ///   unknown writes.
 /// Where no feed tells, reads of keys that unknown writes may have changed are not judged.
-Finding check_revisions(const History& history, const Feed& feed, std::int64_t initial = kAbsent);
+Findings check_revisions(const History& history, const Feed& feed, std::int64_t initial = kAbsent);
 
 /// Whether its revision gives an operation its place in that order. The delete of an absent key
 /// makes no revision, and only a feed can tell it from one that does.

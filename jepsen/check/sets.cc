@@ -1,7 +1,11 @@
 #include "jepsen/check/sets.h"
 
 #include <algorithm>
+#include <optional>
 #include <unordered_map>
+#include <unordered_set>
+
+#include "jepsen/check/kinds.h"
 
 namespace jepsen {
 namespace {
@@ -13,31 +17,35 @@ struct Element {
   Number adder = 0;
   std::uint32_t known = kOpen;  // a read that begins after this place must find it
   Number by = 0;                // the operation that ended at that place
+  bool is_blamed = false;       // it is an anomaly already, so no read is wrong because of it
 };
 
 class Sets {
  public:
-  explicit Sets(const History& history) : history_(history) {}
-  Finding run();
+  explicit Sets(const History& history) : history_(history), anomalies_(history, "set") {}
+  Findings run();
 
  private:
-  bool fail(std::string why, std::vector<Number> witness) {
-    return contradict(history_, finding_, std::move(why), std::move(witness));
-  }
   void collect();
-  bool reads_what_was_added();
-  bool reads_all();
-  bool fail_for_missing(Number read, Number since);
-  bool reads_are_nested();
+  void look_at_elements(Number read);
+  void find_lost();
+  void add_lost(std::int64_t value);
+  void drop_incomplete_reads();
+  void add_incomplete(Number read, Number since);
+  void find_forks();
   std::span<const std::int64_t> elements_of(Number read) const {
     return history_.elements_of(history_.micros_of(history_.operations[read]).front());
   }
+  /// Without those that are blamed.
   std::vector<std::int64_t> sorted(Number read) const;
+  /// The operations that show that the element was there, and a sentence about that.
+  std::pair<std::vector<Number>, std::string> presence(std::int64_t value) const;
 
   const History& history_;
   std::unordered_map<std::int64_t, Element> elements_;
   std::vector<Number> reads_;
-  Finding finding_;
+  std::unordered_set<std::int64_t> garbage_, duplicates_;
+  Anomalies anomalies_;
 };
 
 void Sets::collect() {
@@ -60,49 +68,106 @@ void Sets::collect() {
 }
 
 std::vector<std::int64_t> Sets::sorted(Number read) const {
-  const auto all = elements_of(read);
-  std::vector<std::int64_t> elements(all.begin(), all.end());
-  std::sort(elements.begin(), elements.end());
+  std::vector<std::int64_t> elements;
+  for (const std::int64_t value : elements_of(read)) {
+    const auto found = anomalies_.empty() ? elements_.end() : elements_.find(value);
+    if (anomalies_.empty() || (found != elements_.end() && !found->second.is_blamed))
+      elements.push_back(value);
+  }
+  std::ranges::sort(elements);
+  elements.erase(std::unique(elements.begin(), elements.end()), elements.end());
   return elements;
 }
 
-bool Sets::reads_what_was_added() {
-  for (const Number read : reads_) {
-    const Operation& operation = history_.operations[read];
-    const auto elements = sorted(read);
-    for (std::size_t i = 0; i < elements.size(); ++i) {
-      const auto name = [&] { return "the element " + history_.values.name(elements[i]); };
-      if (i > 0 && elements[i] == elements[i - 1])
-        return fail("duplicate element: " + name() + " was read twice in one set", {read});
-      const auto found = elements_.find(elements[i]);
-      if (found == elements_.end())
-        return fail("garbage read: " + name() + " was read and added by nobody", {read});
-      Element& element = found->second;
-      const Operation& adder = history_.operations[element.adder];
-      if (adder.end == End::kFail && operation.returned < adder.invoked)
-        return fail("garbage read: " + name() + " was read and added by nobody", {read});
-      if (adder.end == End::kFail)
-        return fail("aborted read: " + name() + " was read, though its add had failed",
-                    {element.adder, read});
-      if (operation.returned < adder.invoked)
-        return fail("future read: " + name() + " was read before anybody added it",
-                    {read, element.adder});
-      if (operation.returned < element.known) element.known = operation.returned, element.by = read;
-    }
-  }
-  return true;
+std::pair<std::vector<Number>, std::string> Sets::presence(std::int64_t value) const {
+  const Element& element = elements_.at(value);
+  const std::string what = "the element " + history_.values.name(value) + " was ";
+  if (element.by == element.adder) return {{element.adder}, what + "acknowledged"};
+  return {{element.adder, element.by}, what + "seen"};
 }
 
-/// A read is compared with all elements only if it has too few.
-bool Sets::reads_all() {
+void Sets::look_at_elements(Number read) {
+  const Operation& operation = history_.operations[read];
+  std::vector<std::int64_t> values(elements_of(read).begin(), elements_of(read).end());
+  std::ranges::sort(values);
+  for (std::size_t i = 0; i < values.size(); ++i) {
+    const auto add = [&](const char* kind, const char* what, std::vector<Number> witness) {
+      anomalies_.add(kind + (": the element " + history_.values.name(values[i])) + what,
+                     std::move(witness));
+    };
+    if (i > 0 && values[i] == values[i - 1] && duplicates_.insert(values[i]).second)
+      add("duplicate element", " was read twice in one set", {read});
+    const auto found = elements_.find(values[i]);
+    if (found == elements_.end()) {
+      if (garbage_.insert(values[i]).second)
+        add("garbage read", " was read and added by nobody", {read});
+      continue;
+    }
+    Element& element = found->second;
+    const Operation& adder = history_.operations[element.adder];
+    const bool is_early = operation.returned < adder.invoked;
+    if (adder.end != End::kFail && !is_early) {
+      if (operation.returned < element.known) element.known = operation.returned, element.by = read;
+    } else if (std::exchange(element.is_blamed, true)) {
+      continue;
+    } else if (adder.end != End::kFail) {
+      add("future read", " was read before anybody added it", {read, element.adder});
+    } else if (is_early) {
+      add("garbage read", " was read and added by nobody", {read});
+    } else {
+      add("aborted read", " was read, though its add had failed", {element.adder, read});
+    }
+  }
+}
+
+void Sets::find_lost() {
+  std::vector<std::pair<std::uint32_t, std::int64_t>> lost;  // known, value
+  for (const Number read : reads_) {
+    const Operation& operation = history_.operations[read];
+    if (read != reads_.back() && !history_.is_last_read(operation)) continue;
+    const auto values = sorted(read);
+    for (auto& [value, element] : elements_) {
+      if (element.is_blamed || element.known > operation.invoked ||
+          std::ranges::binary_search(values, value))
+        continue;
+      element.is_blamed = true;
+      lost.emplace_back(element.known, value);
+    }
+  }
+  if (lost.empty()) return;
+  add_lost(std::ranges::min(lost).second);
+  for (std::size_t i = 1; i < lost.size(); ++i) (void)anomalies_.recurs("lost write");
+}
+
+/// The proof has the read from which on the element stayed away.
+void Sets::add_lost(std::int64_t value) {
+  auto [witness, what] = presence(value);
+  std::optional<Number> lacking;
+  for (const Number read : reads_) {
+    const Operation& operation = history_.operations[read];
+    if (operation.invoked < elements_.at(value).known) continue;
+    if (std::ranges::count(elements_of(read), value) == 0) {
+      lacking = lacking.value_or(read);
+      if (history_.is_last_read(operation)) break;
+    } else {
+      lacking.reset();
+    }
+  }
+  witness.push_back(lacking.value_or(reads_.back()));
+  anomalies_.add("lost write: " + what + ", and a later read lacks it", std::move(witness));
+}
+
+/// A read is compared with all elements only for a proof.
+void Sets::drop_incomplete_reads() {
   std::vector<std::uint32_t> known;
   known.reserve(elements_.size());
-  for (const auto& [value, element] : elements_) known.push_back(element.known);
+  for (const auto& [value, element] : elements_)
+    if (!element.is_blamed) known.push_back(element.known);
   std::ranges::sort(known);
-  for (const Number read : reads_) {
+  std::erase_if(reads_, [&](Number read) {
     Number latest = read;  // of the read and the adds that it shows, the one that began last
     std::vector<std::uint32_t> found;
-    for (const std::int64_t value : elements_of(read)) {
+    for (const std::int64_t value : sorted(read)) {
       const Element& element = elements_.at(value);
       latest = std::max(latest, element.adder);
       found.push_back(element.known);
@@ -112,66 +177,64 @@ bool Sets::reads_all() {
         return place < begun;
       };
       if (std::ranges::count_if(found, is_due) <
-          std::ranges::partition_point(known, is_due) - known.begin())
-        return fail_for_missing(read, since);
+          std::ranges::partition_point(known, is_due) - known.begin()) {
+        add_incomplete(read, since);
+        return true;
+      }
     }
-  }
-  return true;
+    return false;
+  });
 }
 
 /// `read` lacks an element that was there before the operation `since` began.
-bool Sets::fail_for_missing(Number read, Number since) {
-  const auto elements = sorted(read);
-  const auto& [value, element] = *std::ranges::min_element(elements_, {}, [&](const auto& each) {
-    return std::ranges::binary_search(elements, each.first) ? kOpen : each.second.known;
+void Sets::add_incomplete(Number read, Number since) {
+  if (anomalies_.recurs(since == read ? "stale read" : kNotLinearizable)) return;
+  const auto values = sorted(read);
+  const auto first_missing = std::ranges::min_element(elements_, {}, [&](const auto& each) {
+    return each.second.is_blamed || std::ranges::binary_search(values, each.first)
+               ? kOpen
+               : each.second.known;
   });
-  const bool seen = element.by != element.adder;
-  std::vector<Number> witness = {element.adder};
-  if (seen) witness.push_back(element.by);
+  auto [witness, what] = presence(first_missing->first);
   if (since != read) witness.push_back(since);
   witness.push_back(read);
-  const std::string what =
-      "the element " + history_.values.name(value) + " was " + (seen ? "seen" : "acknowledged");
-  if (since != read)
-    return fail(
-        "not linearizable: " + what + " before another was added, and a read has only the other",
-        std::move(witness));
-  const bool returns = std::ranges::binary_search(sorted(reads_.back()), value);
-  return fail((returns ? "stale read: " : "lost write: ") + what + ", and a later read lacks it",
-              std::move(witness));
+  anomalies_.add(since == read ? "stale read: " + what + ", and a later read lacks it"
+                               : "not linearizable: " + what +
+                                     " before another was added, and a read has only the other",
+                 std::move(witness));
 }
 
-bool Sets::reads_are_nested() {
-  std::vector<Number> by_size = reads_;
-  std::ranges::stable_sort(by_size, {}, [this](Number read) { return elements_of(read).size(); });
+void Sets::find_forks() {
+  std::vector<std::pair<std::size_t, Number>> by_size;
+  for (const Number read : reads_)
+    by_size.emplace_back(anomalies_.empty() ? elements_of(read).size() : sorted(read).size(), read);
+  std::ranges::sort(by_size);
   std::vector<std::int64_t> smaller;
   for (std::size_t i = 0; i < by_size.size(); ++i) {
-    std::vector<std::int64_t> larger = sorted(by_size[i]);
+    std::vector<std::int64_t> larger = sorted(by_size[i].second);
     if (!std::ranges::includes(larger, smaller))
-      return fail("long fork: two reads saw different elements first",
-                  {by_size[i - 1], by_size[i]});
+      anomalies_.add("long fork: two reads saw different elements first",
+                     {by_size[i - 1].second, by_size[i].second});
     smaller = std::move(larger);
   }
-  return true;
 }
 
-Finding Sets::run() {
-  finding_.checker = "set";
+Findings Sets::run() {
   collect();
-  finding_.checked = elements_.size() + reads_.size();
-  if (reads_.empty()) {
-    finding_.verdict = Verdict::kEmpty;
-    finding_.why = "the set was not read";
-    return finding_;
-  }
-  if (!reads_what_was_added() || !reads_all() || !reads_are_nested()) return finding_;
-  finding_.why = "no lost or unexpected element in " + count_of(reads_.size(), "read");
-  return finding_;
+  const std::size_t reads = reads_.size();
+  if (reads == 0) return anomalies_.or_else(Verdict::kEmpty, "the set was not read");
+  for (const Number read : reads_) look_at_elements(read);
+  find_lost();
+  drop_incomplete_reads();
+  find_forks();
+  return anomalies_.or_else(Verdict::kValid,
+                            "no lost or unexpected element in " + count_of(reads, "read"),
+                            elements_.size() + reads);
 }
 
 }  // namespace
 
-Finding check_sets(const History& history) {
+Findings check_sets(const History& history) {
   return Sets(history).run();
 }
 

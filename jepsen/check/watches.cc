@@ -25,8 +25,9 @@ std::uint64_t number(const Value* value) {
 
 class Watches {
  public:
-  Watches(const History& history, const Feed& feed) : history_(history), feed_(feed) {}
-  std::vector<Finding> run();
+  Watches(const History& history, const Feed& feed)
+      : history_(history), feed_(feed), anomalies_(history, "watch") {}
+  Findings run();
 
  private:
   struct Watch {
@@ -50,21 +51,21 @@ class Watches {
   const History& history_;
   const Feed& feed_;
   std::map<std::string, Watch> watches_;
-  std::vector<Finding> anomalies_;  // the first of each kind
+  Anomalies anomalies_;
 };
 
 bool Watches::fail(const std::string& what, std::size_t place, const char* anomaly) {
   const Event& note = history_.notes[place];
-  const auto is_of_this_kind = [&](const Finding& each) { return anomaly_of(each) == anomaly; };
-  if (std::ranges::any_of(anomalies_, is_of_this_kind)) return false;
-  Finding& finding = anomalies_.emplace_back();
-  finding.checker = "watch";
-  finding.verdict = Verdict::kInvalid;
-  finding.why = anomaly + (": " + note.actor) + ": " + what;
   const std::string who = note.actor + (note.node.empty() ? "" : ", at " + note.node);
+  std::vector<std::string> words;
   if (const std::uint64_t from = watches_[note.actor].from; from != 0)
-    finding.words.push_back(who + " watches from revision " + std::to_string(from) + " on");
-  finding.words.push_back(who + ", at " + seconds(note.time_ns) + ": " + what);
+    words.push_back(who + " watches from revision " + std::to_string(from) + " on");
+  words.push_back(who + ", at " + moment(history_, note.time_ns) + ": " + what);
+  // What this watch is told from here on cannot be compared with the feed.
+  anomalies_
+      .add_told(anomaly + (": " + note.actor) + ": " + what, std::move(words), note.time_ns,
+                note.time_ns)
+      .is_whole = false;
   return false;
 }
 
@@ -187,7 +188,7 @@ void Watches::reach_the_end() {
   }
 }
 
-std::vector<Finding> Watches::run() {
+Findings Watches::run() {
   for (std::size_t i = 0; i < history_.notes.size(); ++i) {
     const Event& note = history_.notes[i];
     if (note.f != "watch" && note.f != "batch" && note.f != "unwatch") continue;
@@ -201,24 +202,19 @@ std::vector<Finding> Watches::run() {
   for (const auto& [name, watch] : watches_) batches += watch.batches, events += watch.events;
   const bool is_empty = events == 0 || !feed_.known;
   if (!is_empty && is_feed_whole()) reach_the_end();
-  if (!anomalies_.empty()) return anomalies_;
-  Finding finding;
-  finding.checker = "watch";
-  finding.checked = events;
-  if (is_empty) {
-    finding.verdict = Verdict::kEmpty;
-    finding.why = events == 0 ? "no watch received an event" : "there is no feed to compare with";
-    return {finding};
-  }
-  finding.why = std::to_string(watches_.size()) + " watches received " + std::to_string(events) +
-                " events in " + std::to_string(batches) +
-                " batches; none lost, duplicated or reordered";
-  return {finding};
+  if (is_empty)
+    return anomalies_.or_else(Verdict::kEmpty, events == 0 ? "no watch received an event"
+                                                           : "there is no feed to compare with");
+  return anomalies_.or_else(Verdict::kValid,
+                            std::to_string(watches_.size()) + " watches received " +
+                                std::to_string(events) + " events in " + std::to_string(batches) +
+                                " batches; none lost, duplicated or reordered",
+                            events);
 }
 
 }  // namespace
 
-std::vector<Finding> check_watches(const History& history, const Feed& feed) {
+Findings check_watches(const History& history, const Feed& feed) {
   return Watches(history, feed).run();
 }
 

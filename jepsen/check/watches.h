@@ -19,6 +19,6 @@ namespace jepsen {
 /// mark of progress promises that no event up to its revision is still to come. If the run came to
 /// its end, a watch whose client has not left must also have reached the end of the feed. Returns
 /// one finding for each kind of anomaly, or else a single one. kEmpty: no watch was told anything.
-std::vector<Finding> check_watches(const History& history, const Feed& feed);
+Findings check_watches(const History& history, const Feed& feed);
 
 }  // namespace jepsen

@@ -18,7 +18,11 @@ base::Status CallLines::add(const Value& call, std::size_t line) {
   }
   const Value &client = *call.find("client"), &input = *call.find("input");
   const Value &began = *call.find("call"), &ended = *call.find("return");
-  if (input.find("f") == nullptr || input.find("value") == nullptr)
+  const Value *f = input.find("f"), *value = input.find("value");
+  const auto needs_value = [&] {
+    return f->text != "read" && f->text != "get" && !f->text.starts_with("del");
+  };
+  if (f == nullptr || (value == nullptr && needs_value()))
     return bad("the `input` of a call needs the fields `f` and `value`");
   if (!began.is_int() || began.number < 0 ||
       !(ended.is_nil() || (ended.is_int() && ended.number >= began.number)))
@@ -26,8 +30,8 @@ base::Status CallLines::add(const Value& call, std::size_t line) {
 
   Event invocation{.actor = spelling(client),
                    .type = Type::kInvoke,
-                   .f = input.find("f")->text,
-                   .value = *input.find("value"),
+                   .f = f->text,
+                   .value = value == nullptr ? Value::nil() : *value,
                    .time_ns = static_cast<std::uint64_t>(began.number),
                    .more = Value::map()};
   if (const Value* key = input.find("key")) invocation.more.set("key", *key);
@@ -41,6 +45,8 @@ base::Status CallLines::add(const Value& call, std::size_t line) {
   if (const Value* revision = call.find("revision"); revision != nullptr && revision->number > 0)
     completion.revision = static_cast<std::uint64_t>(revision->number);
   if (const Value* first = call.find("first")) completion.more.set("first", *first);
+  read_store_verb(invocation);
+  read_store_verb(completion);
   lines_.push_back({std::move(invocation), std::move(completion), line});
   return {};
 }

@@ -1,7 +1,10 @@
 #include "jepsen/history/event.h"
 
+#include <algorithm>
 #include <array>
 #include <utility>
+
+#include "base/text.h"
 
 namespace jepsen {
 namespace {
@@ -12,7 +15,18 @@ std::uint64_t number(const Value& value) {
   return value.is_int() && value.number > 0 ? static_cast<std::uint64_t>(value.number) : 0;
 }
 
-/// Translates the verbs of a key-value store. A delete is a write of no value.
+bool has_stem(const std::string& field, std::initializer_list<const char*> stems) {
+  const std::string name = base::lower_case(field);
+  return std::ranges::any_of(
+      stems, [&](const char* each) { return name.find(each) != std::string::npos; });
+}
+
+}  // namespace
+
+const char* name_of(Type type) {
+  return kNames[static_cast<std::size_t>(type)];
+}
+
 void read_store_verb(Event& event) {
   if (event.actor == "nemesis") return;
   if (event.f == "put") event.f = "write";
@@ -26,10 +40,25 @@ void read_store_verb(Event& event) {
   if (!names_key) event.value = Value::nil();
 }
 
-}  // namespace
-
-const char* name_of(Type type) {
-  return kNames[static_cast<std::size_t>(type)];
+std::string field_that_says_no(const Event& event) {
+  const auto is_false = [](const Value& value) {
+    return value.kind == Value::Kind::kBool && value.number == 0;
+  };
+  const bool is_lock = event.f == "acquire" || event.f == "release";
+  if (is_lock && is_false(event.value)) return "value";
+  if (event.f == "read" || event.f == "members") return "";
+  for (std::size_t i = 0; i + 1 < event.more.items.size(); i += 2) {
+    const std::string& field = event.more.items[i].text;
+    if (!is_false(event.more.items[i + 1])) continue;
+    // A call that can be refused may say so in any words, except those that speak of its way.
+    const bool says_no =
+        is_lock || event.f == "cas"
+            ? !has_stem(field, {"retr", "repeat", "cache", "stale", "time", "err", "fail", "leader",
+                                "local", "forward"})
+            : field == "ok" || has_stem(field, {"succe", "applied", "commit", "acknowledged"});
+    if (says_no) return field;
+  }
+  return "";
 }
 
 Value to_value(const Event& event, std::uint64_t index) {

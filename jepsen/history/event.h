@@ -50,6 +50,12 @@ struct Event {
   bool of_client() const { return process >= 0; }
 };
 
+/// Translates put, get and delete. A delete is a write of no value.
+void read_store_verb(Event& event);
+/// The field by which the answer of a call seems to say that the call did nothing, such as
+/// "swapped": false. Empty: there is none.
+std::string field_that_says_no(const Event& event);
+
 /// The event as one line of a file. Its keys are index, time, process, type, f, value, error, node,
 /// revision, term, and those of `more`.
 Value to_value(const Event& event, std::uint64_t index);

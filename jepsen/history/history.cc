@@ -275,6 +275,8 @@ Status HistoryBuilder::note(Event event) {
         {static_cast<std::uint32_t>(of->number), applied->number != 0, event.revision});
   }
   history_.ended = history_.ended || (event.actor == "harness" && event.f == "end");
+  if (event.actor == "harness" && event.f == "last-reads") history_.calm_from = history_.events;
+  event.index = history_.events;
   history_.notes.push_back(std::move(event));
   return Status::ok();
 }
@@ -329,6 +331,7 @@ Status HistoryBuilder::end(Event& event) {
   if (!status.is_ok()) return status;
   if (const auto told = read_fields(event, operation)) token = told;
   if (event.type == Type::kOk) {
+    doubt_refusal(event, operation);
     if (token && operation.count > 0) history_.tokens[operation.first] = *token;
     return status;
   }
@@ -339,6 +342,17 @@ Status HistoryBuilder::end(Event& event) {
   micro.value = register_value(*observed);
   operation.end = End::kOk;
   return Status::ok();
+}
+
+/// Such a call may have failed, so its keys can prove nothing.
+void HistoryBuilder::doubt_refusal(const Event& event, const Operation& operation) {
+  const std::string field = field_that_says_no(event);
+  if (field.empty()) return;
+  for (const Micro& micro : history_.micros_of(operation)) history_.doubted_keys.insert(micro.key);
+  if (refusal_.empty())
+    refusal_ = "event " + std::to_string(history_.events) + " ends a call of " + event.f +
+               " with `ok`, but its `" + base::excerpt(field) +
+               "` is false. Record a call that did nothing as `fail`, or leave that field out";
 }
 
 Status HistoryBuilder::read_end(const Event& event, Operation& operation) {
@@ -495,8 +509,8 @@ Status HistoryBuilder::read_one(const Event& event) {
   if (f == "add" || f == "members") return read_collection(event, name);
   if (!is_operation(f))
     return wrong(event,
-                 "it is not known what it does; f is one of read, write, cas, txn, add, "
-                 "members, versions, acquire and release. A delete is a write of null");
+                 "it is not known what it does; f is one of read, write, cas, get, put, delete, "
+                 "txn, add, members, versions, acquire and release");
   if (f == "cas" && event.value.is_list() && event.value.items.size() == 3)
     return wrong(event, "the value of a cas is [old new], or with a key [key [old new]]");
   const bool paired = has_key(f, event.value);
@@ -606,6 +620,7 @@ void HistoryBuilder::sum_up() {
   auto& remarks = history_.remarks;
   const bool ours = !history_.about.empty();
   if (!gap_.empty()) (ours ? doubts : remarks).push_back("events are missing or moved: " + gap_);
+  if (!refusal_.empty()) doubts.push_back(refusal_);
   if (history_.ended && !ours)
     doubts.emplace_back("it has the end of a run, but not its first line");
   if (lock_values_.size() > 1)

@@ -127,6 +127,12 @@ class History {
   /// Of the lock that this acquire asks for. UINT64_MAX: it has no lease.
   std::uint64_t earliest_expiry_ns(const Operation& acquire) const;
   std::size_t size() const { return operations.size(); }
+  /// The time from which proofs and charts count.
+  std::uint64_t begin_ns() const {
+    return about.empty() && size() > 0 ? operations[0].invoked_ns : 0;
+  }
+  /// Whether the call was made after the store had had the time to become calm.
+  bool is_last_read(const Operation& call) const { return call.invoked > calm_from; }
   /// Whether this is a run whose own clients were the only writers of the store.
   bool has_all_writes() const {
     return !about.empty() && !about.contains("endpoints") && !about.contains("command");
@@ -137,12 +143,13 @@ class History {
   std::vector<std::int64_t> elements;
   std::vector<std::string> keys;       // their names, by number
   std::vector<std::string> nodes{""};  // likewise
-  std::vector<Event> notes;            // the events that are not of clients, in order
+  std::vector<Event> notes;            // the events of others; `index` is their place
   std::vector<Resolution> resolutions;
   std::map<std::string, Tally> tallies;
   std::map<std::string, std::string> about;  // what the run says of itself in its first line
   std::uint64_t end_ns = 0;                  // the time of the last event
   std::uint32_t events = 0;
+  std::uint32_t calm_from = kOpen;  // the place of the note `last-reads`
   bool ended = false;  // whether the run came to its end; false: it died, or is not one of ours
   ValueNumbers values;
   std::vector<std::string> processes;  // their names, from kFirstNamedProcess on
@@ -194,6 +201,7 @@ class HistoryBuilder {
   void read_lock(const Event& event, const Value& name);
   std::int64_t register_value(const Value& value);
   std::optional<std::int64_t> read_fields(const Event& event, const Operation& operation);
+  void doubt_refusal(const Event& event, const Operation& operation);
   void settle_keys();
   void settle_minus_one();
   void sum_up();
@@ -221,6 +229,7 @@ class HistoryBuilder {
   std::int64_t index_ = -1;      // of the last event
   std::uint64_t called_ns_ = 0;  // the latest time of a call's event
   std::string time_text_;        // the last time of a call that is no number
+  std::string refusal_;          // the first `ok` that seems to say no
   std::string gap_;              // the first place where an index does not follow the one before
 };
 

@@ -12,6 +12,7 @@ const std::map<std::string, std::vector<std::string>>& note_forms() {
   static const std::map<std::string, std::vector<std::string>> kForms = {
       {"run", {}},
       {"load-ended", {}},
+      {"last-reads", {}},
       {"process-ended", {}},
       {"end", {}},
       {"wrong", {}},

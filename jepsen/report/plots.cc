@@ -30,7 +30,7 @@ double in_seconds(std::uint64_t ns) {
 class Drawing {
  public:
   Drawing(const History& history, double height)
-      : begin_ns_(begin_ns_of(history)),
+      : begin_ns_(history.begin_ns()),
         end_s_(std::max(since_begin_s(history.end_ns), 0.001)),
         height_(height) {}
 
@@ -97,10 +97,6 @@ void legend(Drawing& drawing, double y) {
 }
 
 }  // namespace
-
-std::uint64_t begin_ns_of(const History& history) {
-  return history.about.empty() && history.size() > 0 ? history.operations[0].invoked_ns : 0;
-}
 
 std::string draw_rate(const History& history, const std::vector<Episode>& episodes) {
   constexpr double kMostBuckets = 2000, kHeight = 190, kBottom = 165, kTop = 22;

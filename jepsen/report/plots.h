@@ -11,8 +11,6 @@
 
 namespace jepsen {
 
-/// Where the axis begins. The clock of another program need not begin at 0.
-std::uint64_t begin_ns_of(const History& history);
 /// How many calls ended in each quarter of a second, by the way they ended.
 std::string draw_rate(const History& history, const std::vector<Episode>& episodes);
 /// How long each call took, on a logarithmic scale. Of the successful calls it shows at most some

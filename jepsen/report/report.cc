@@ -1,7 +1,6 @@
 #include "jepsen/report/report.h"
 
 #include <algorithm>
-#include <array>
 #include <map>
 
 #include "jepsen/report/logs.h"
@@ -79,38 +78,31 @@ std::string name_of_call(const History& history, const Operation& operation) {
   return "";
 }
 
-std::string calls(const History& history, const Outcomes& outcomes) {
-  struct Count {
-    std::array<std::uint64_t, 3> ends{};
-    std::vector<double> took_ms;
-  };
-  std::map<std::string, Count> kinds;
+std::string calls(const History& history, const Judgement& judgement) {
+  std::map<std::string, std::vector<double>> took_ms;
   for (const Operation& operation : history.operations) {
-    Count& count = kinds[name_of_call(history, operation)];
-    const bool missed =
-        operation.count == 1 && history.micros_of(operation).front().kind == Micro::Kind::kMiss;
-    ++count.ends[static_cast<std::size_t>(missed ? End::kFail : operation.end)];
     if (operation.end == End::kOk && operation.returned_ns > operation.invoked_ns)
-      count.took_ms.push_back(static_cast<double>(operation.returned_ns - operation.invoked_ns) /
-                              1e6);
+      took_ms[name_of_call(history, operation)].push_back(
+          static_cast<double>(operation.returned_ns - operation.invoked_ns) / 1e6);
   }
-  TableRows rows = {{"call", "ok", "fail", "info", "median ms", "p99 ms", "max ms"}};
-  for (auto& [name, count] : kinds) {
-    std::sort(count.took_ms.begin(), count.took_ms.end());
-    const auto at = [&took = count.took_ms](double part) {
-      if (took.empty()) return std::string("–");
+  TableRows rows = {{"answered call", "median ms", "p99 ms", "max ms"}};
+  for (auto& [name, took] : took_ms) {
+    std::ranges::sort(took);
+    const auto at = [&took = took](double part) {
       return short_number(
           took[static_cast<std::size_t>(static_cast<double>(took.size() - 1) * part)]);
     };
-    rows.push_back({name, std::to_string(count.ends[0]), std::to_string(count.ends[1]),
-                    std::to_string(count.ends[2]), at(0.5), at(0.99), at(1)});
+    rows.push_back({name, at(0.5), at(0.99), at(1)});
   }
-  return "<h2>Calls</h2>\n" + html_table(rows) +
-         "<p class=faint>Indeterminate writes: " + std::to_string(outcomes.seen) + " read later, " +
-         std::to_string(outcomes.resolved) + " resolved by the store, " +
+  std::string html = "<h2>Calls</h2>\n";
+  for (const std::string& each : judgement.calls) html += "<p>Calls of " + escaped(each) + "</p>\n";
+  const Outcomes& outcomes = judgement.outcomes;
+  return html + "<p class=faint>Indeterminate writes (info): " + std::to_string(outcomes.seen) +
+         " read later, " + std::to_string(outcomes.resolved) + " resolved by the store, " +
          std::to_string(outcomes.open) +
-         " unresolved. Only the last count as info here. A compare-and-swap "
-         "that found another value counts as failed, and is checked as a read.</p>\n";
+         " unresolved. A compare-and-swap that found another value counts as failed, and is "
+         "checked as a read.</p>\n" +
+         (took_ms.empty() ? "" : html_table(rows));
 }
 
 /// On a narrow screen, people can scroll this sideways. Otherwise it would be too small to read.
@@ -121,10 +113,8 @@ std::string wide(const std::string& html) {
 std::string findings(const History& history, const Judgement& judgement) {
   TableRows rows = {{"checker", "verdict", "why"}};
   for (const Finding& finding : judgement.findings)
-    rows.push_back({finding.checker, Html{badge(name_of(finding.verdict))}, finding.why});
+    rows.push_back({finding.checker, Html{badge(verdict_of(finding))}, finding.why});
   std::string html = "<h2>Checkers</h2>\n" + html_table(rows);
-  for (const std::string& calls : judgement.calls)
-    html += "<p class=faint>Calls of " + escaped(calls) + "</p>\n";
   for (const std::string& remark : judgement.remarks)
     html += "<p class=faint>Note: " + escaped(remark) + "</p>\n";
   for (const Finding& finding : judgement.findings) {
@@ -159,13 +149,13 @@ std::string faults(const Judgement& judgement) {
 
 /// The operations around the first contradiction, or else the first ones.
 std::string timeline(const History& history, const Judgement& judgement) {
-  constexpr std::uint32_t kShown = 200, kBefore = 20;
+  constexpr std::uint32_t kShown = 200, kInView = 6, kBefore = 2;
   if (history.size() == 0) return "";
   std::vector<std::uint32_t> witness, shown;
   for (const Finding& finding : judgement.findings)
     if (witness.empty()) witness = finding.witness;
   const std::uint32_t first =
-      witness.empty() || history.size() <= kShown ? 0 : std::max(witness.back(), kBefore) - kBefore;
+      witness.empty() || witness.back() < kInView ? 0 : witness.back() - kBefore;
   for (std::uint32_t i = first; i < history.size() && shown.size() < kShown; ++i)
     shown.push_back(i);
   return "<h2>Timeline</h2>\n<p class=faint>Operations " + std::to_string(first + 1) + " to " +
@@ -174,44 +164,24 @@ std::string timeline(const History& history, const Judgement& judgement) {
          wide(draw_timeline(history, shown, witness, "timeline"));
 }
 
-/// The faults of a history of Jepsen itself, whose nemesis says `start…` and `stop…`.
-std::vector<Episode> foreign_episodes(const History& history) {
-  std::vector<Episode> episodes;
-  for (const Event& note : history.notes) {
-    if (note.actor != "nemesis") continue;
-    const bool is_on = !episodes.empty() && !episodes.back().ended;
-    if (!is_on && note.f.starts_with("start")) {
-      Episode& episode = episodes.emplace_back();
-      episode.fault = note.f;
-      episode.targets = "the nemesis";
-      episode.begin_ns = note.time_ns;
-      episode.end_ns = history.end_ns;
-    } else if (is_on && note.f.starts_with("stop")) {
-      episodes.back().end_ns = note.time_ns;
-      episodes.back().ended = true;
-    }
-  }
-  return episodes;
-}
-
 std::string body_of(const std::string& title, const History& history, const Judgement& judgement,
                     const std::vector<Reign>& reigns) {
-  const std::uint64_t took_ns = history.end_ns - begin_ns_of(history);
+  const std::uint64_t took_ns = history.end_ns - history.begin_ns();
   std::string body =
       "<h1>" + escaped(title) + ": " + badge(name_of(judgement.verdict)) + "</h1>\n<p>" +
-      escaped(judgement.why) + "</p>\n<p class=faint>" + std::to_string(history.size()) +
+      escaped(headline_of(judgement)) + "</p>\n<p class=faint>" + std::to_string(history.size()) +
       " operations" +
       (took_ns == 0 ? "" : " in " + short_number(static_cast<double>(took_ns) / 1e9) + " s") +
       (history.about.empty() ? "" : ", seed " + escaped(about(history, "seed"))) + "</p>\n";
   body += findings(history, judgement);
-  const auto episodes = judgement.episodes.empty() ? foreign_episodes(history) : judgement.episodes;
+  const auto episodes =
+      judgement.episodes.empty() ? foreign_episodes_of(history) : judgement.episodes;
   if (took_ns > 0) {
     body += "<h2>Throughput</h2>\n" + wide(draw_rate(history, episodes));
     body += "<h2>Latency</h2>\n" + wide(draw_latency(history, episodes));
   }
   if (!reigns.empty()) body += "<h2>Leaders</h2>\n" + wide(draw_leaders(history, episodes, reigns));
-  return body + faults(judgement) + timeline(history, judgement) +
-         calls(history, judgement.outcomes);
+  return body + faults(judgement) + timeline(history, judgement) + calls(history, judgement);
 }
 
 }  // namespace

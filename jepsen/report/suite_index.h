@@ -12,7 +12,6 @@ namespace jepsen {
 /// The result of one run, in numbers.
 struct CellResult {
   std::string name, verdict, why;
-  std::vector<std::string> anomalies;  // each kind once
   std::uint64_t operations = 0, ok = 0, unknown = 0;
   /// `bounded` counts the faults during which writes may fail only for a limited time.
   std::uint64_t faults = 0, bounded = 0;

@@ -75,19 +75,11 @@ class ExternalSystem final : public System {
     const std::size_t victim = victim_of(strike.target, spared);
     const std::string name = name_of_fault(fault);
     harness_.say(name + " of " + names_[victim] + ", " + harness_.progress());
-    Value about = Value::map();
-    about.set("number", Value::of(static_cast<std::int64_t>(number)));
-    const auto note = [&](const char* f, const Value& value) {
-      harness_.recorder.note("nemesis", f, value);
-    };
-    note("begin",
-         Value(about)
-             .set("fault", Value::text_of(name))
-             .set("targets", Value::text_of(names_[victim]))
-             .set("bound_ms", Value::of(strike.bound_ms == 0 ? 0 : harness_.how.bound_ms)));
+    FaultNotes notes(harness_.recorder, number);
+    notes.begin(strike, name, names_[victim], /*is_bound_assumed=*/harness_.how.bound_ms == 0);
     const std::string failure = run(how_.faults[fault], victim, /*yields=*/true);
     if (failure.empty()) {
-      note("proof", Value(about).set("text", Value::text_of("its command exited with 0")));
+      notes.proof("its command exited with 0");
       // A process that the command has asked to stop may take a moment.
       constexpr std::uint64_t kStopsMs = 1500;
       (void)harness_.let_run(kStopsMs);
@@ -106,7 +98,7 @@ class ExternalSystem final : public System {
     if (!unhealed.empty())
       harness_.abandon(names_[victim] + " may still have " + name +
                        ", so heal it by hand: --heal " + unhealed);
-    if (failure.empty() && unhealed.empty()) note("end", about);
+    if (failure.empty() && unhealed.empty()) notes.end();
   }
 
   void recover() override {

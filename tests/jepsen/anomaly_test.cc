@@ -3,7 +3,6 @@
 
 #include <gtest/gtest.h>
 
-#include <numeric>
 #include <sstream>
 
 #include "jepsen/history/files.h"
@@ -48,10 +47,8 @@ TEST(Anomalies, NoneIsFoundInALinearizableHistory) {
   for (int i = 0; i < 2000; ++i) {
     const History history = random_history(
         random, {.operations = 30, .values = i % 4, .unknown_percent = 10, .cas_percent = 40});
-    Finding all;
-    all.witness.resize(history.size());
-    std::iota(all.witness.begin(), all.witness.end(), 0U);
-    ASSERT_EQ(name_anomaly(history, kAbsent, all).why, "not linearizable: ") << i;
+    Anomalies anomalies(history, "linearizable");
+    ASSERT_TRUE(find_wrong_values(history, kAbsent, anomalies).empty()) << i;
   }
 }
 

@@ -30,7 +30,7 @@ std::string together(const std::vector<std::string>& values) {
   return begins + ends;
 }
 std::string why(const std::string& edn) {
-  const Finding finding = check_appends(history_of(edn));
+  const Finding finding = check_appends(history_of(edn)).front();
   return finding.verdict == Verdict::kInvalid ? finding.why.substr(0, finding.why.find(':'))
                                               : name_of(finding.verdict);
 }

@@ -189,7 +189,7 @@ bool fits(const std::string& anomaly, const Calls& calls,
     }
     return witness.size() == 2 && !has_order(few, {.owners = false});
   }
-  if (std::set<std::string>{"G0", "G1c", "G-single", "G2"}.contains(anomaly))
+  if (std::set<std::string>{"G0", "G1c", "G-single", "G-nonadjacent", "G2"}.contains(anomaly))
     return witness.size() > 1 && !has_order(calls, {.real_time = false});
   return std::ranges::any_of(witness, [&](std::uint32_t number) {
     const Call& call = calls.all[number];

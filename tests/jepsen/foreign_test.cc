@@ -235,7 +235,8 @@ TEST(ForeignHistories, WhatIsNotUnderstoodDoesNotPass) {
     EXPECT_EQ(verdict_on(text), "unknown") << text;
   EXPECT_EQ(verdict_on(does("acquire", ":a") + does("release", ":b"), true), "invalid");
   EXPECT_EQ(verdict_on(does("acquire", ":a") + does("release", ":b"), false), "valid+");
-  EXPECT_EQ(verdict_on(does("write", "1", ":success false") + reads("1")), "valid+");
+  EXPECT_EQ(verdict_on(does("write", "1", ":success false") + reads("1")), "unknown+");
+  EXPECT_EQ(verdict_on(does("write", "1", ":cached false") + reads("1")), "valid+");
   EXPECT_EQ(verdict_on(does("write", "1", ":time \"noon\"") + reads("1")), "valid+");
   EXPECT_EQ(verdict_on(reads("-1")), "empty+");
   EXPECT_EQ(verdict_on("{\"a\":" + std::string(200'000, '[') + std::string(200'000, ']') + "}"),
@@ -479,8 +480,8 @@ TEST(ForeignHistories, TheSimplestProofComesFirst) {
   History history = read_history("file", file).value();
   const Judgement judgement = check(history);
   EXPECT_TRUE(judgement.why.starts_with("linearizable: stale read: ")) << judgement.why;
-  EXPECT_EQ(judgement.findings.at(1).checker, "revisions");
-  EXPECT_EQ(judgement.findings.at(1).verdict, Verdict::kInvalid);
+  EXPECT_EQ(judgement.anomalies, "1 stale read");
+  EXPECT_EQ(judgement.findings.size(), 1u) << "the revisions prove the same";
 }
 
 TEST(ForeignHistories, CountersAndSetsWithKeysGetNoVerdict) {

@@ -198,7 +198,7 @@ TEST(Judgement, WhatLiesBeyondTheFeedOfARunThatDiedIsNotHeldAgainstIt) {
       "{:process 1, :f :cas, :value [1 [6 7]], :type :ok, :revision 3}";
   History history = history_of(begin + unknown);
   const Feed feed = read_feed(history).value();
-  EXPECT_EQ(check_revisions(history, feed).verdict, Verdict::kValid);
+  EXPECT_EQ(check_revisions(history, feed).front().verdict, Verdict::kValid);
 }
 
 }  // namespace

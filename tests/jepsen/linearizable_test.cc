@@ -41,7 +41,7 @@ Finding finding_of(const std::string& edn, std::int64_t initial = kAbsent) {
   const History history = history_of(edn);
   CheckOptions options;
   options.initial = initial;
-  return check_linearizable(history, options);
+  return check_linearizable(history, options).front();
 }
 
 TEST(Linearizable, WhatTheOrderOfValuesSaysIsWhatEveryOrderSays) {
@@ -156,7 +156,7 @@ TEST(Linearizable, WhatTheSearchBlamesIsShort) {
     options.values = 6;
     options.lies = 1;
     const History history = random_history(random, options);
-    const Finding finding = check_linearizable(history, {});
+    const Finding finding = check_linearizable(history, {}).front();
     if (finding.verdict == Verdict::kValid) continue;
     ASSERT_EQ(finding.verdict, Verdict::kInvalid);
     EXPECT_LE(finding.witness.size(), 12u);
@@ -174,9 +174,9 @@ TEST(Linearizable, ABoundThatIsMetIsNoPass) {
   const History history = random_history(random, options);
   CheckOptions bounds;
   bounds.states_max = 3;
-  EXPECT_EQ(check_linearizable(history, bounds).verdict, Verdict::kUnknown);
+  EXPECT_EQ(check_linearizable(history, bounds).front().verdict, Verdict::kUnknown);
   bounds.states_max = 1'000'000;
-  EXPECT_EQ(check_linearizable(history, bounds).verdict, Verdict::kValid);
+  EXPECT_EQ(check_linearizable(history, bounds).front().verdict, Verdict::kValid);
 }
 
 TEST(Linearizable, WhatASearchGivesUpIsLeftToTheRevisions) {
@@ -190,7 +190,7 @@ TEST(Linearizable, WhatASearchGivesUpIsLeftToTheRevisions) {
           ":value 1";
       edn += has_revisions ? ", :revision " + std::to_string(revision) + "}" : "}";
     }
-    EXPECT_EQ(check_linearizable(history_of(edn), bounds).verdict,
+    EXPECT_EQ(check_linearizable(history_of(edn), bounds).front().verdict,
               has_revisions ? Verdict::kEmpty : Verdict::kUnknown);
   }
 }

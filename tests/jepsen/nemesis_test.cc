@@ -26,12 +26,14 @@ TEST(Plans, OverlapInPairsThatHaveNoBound) {
   for (std::uint64_t seed = 1; seed <= 50; ++seed) {
     const auto plain = make_plan("kill+isolate+wipe+kill-all", "mixed", 60'000, seed);
     auto plan = plain;
-    ASSERT_TRUE(let_overlap(plan));
+    const std::size_t nodes = seed % 2 == 0 ? 3 : 5;
+    ASSERT_TRUE(let_overlap(plan, nodes));
     EXPECT_EQ(text_of(plan), text_of(plain));
     for (std::size_t i = 0; i < plan.size(); ++i) {
       const bool is_paired = plan[i].overlaps || (i + 1 < plan.size() && plan[i + 1].overlaps);
       EXPECT_FALSE(plain[i].overlaps);
-      EXPECT_EQ(plan[i].bound_ms, is_paired ? 0 : plain[i].bound_ms);
+      EXPECT_EQ(plan[i].bound_ms, plan[i].overlaps && nodes == 3 ? 0 : plain[i].bound_ms);
+      EXPECT_EQ(plan[i].recovery_bound_ms, plan[i].overlaps ? 0u : 5000u);
       EXPECT_TRUE(!is_paired || plan[i].order.act->is("kill") || plan[i].order.act->is("isolate"));
       EXPECT_FALSE(plan[i].overlaps && plan[i - 1].overlaps);
     }

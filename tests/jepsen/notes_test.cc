@@ -9,7 +9,8 @@
 namespace jepsen {
 namespace {
 
-std::string told(const Finding& finding) {
+std::string told(const Findings& findings) {
+  const Finding& finding = findings.front();
   return finding.verdict == Verdict::kInvalid ? finding.why : name_of(finding.verdict);
 }
 
@@ -63,7 +64,7 @@ std::string watch(const std::string& batches) {
                  "{:process :harness, :type :info, :f :end}");
   const auto all = read_feed(history);
   EXPECT_TRUE(all.is_ok());
-  const std::string why = told(check_watches(history, all.value()).front());
+  const std::string why = told(check_watches(history, all.value()));
   return why.substr(0, why.find(','));
 }
 
@@ -142,7 +143,7 @@ TEST(Watches, EachKindOfAnomalyIsToldOnce) {
     return begins(who, from) + batch_of(who, from - 1, 3, "[3 0 8 1 -1]");
   };
   EXPECT_EQ(anomalies(skips("a", 2) + skips("b", 2) + skips("c", 1) + skips("d", 9)),
-            (Kinds{"lost delete", "lost event", "event before the start"}));
+            (Kinds{"lost event", "lost delete", "event before the start"}));
 }
 
 std::string holder(int number, const std::string& f, const std::string& more,
@@ -152,7 +153,7 @@ std::string holder(int number, const std::string& f, const std::string& more,
          "}";
 }
 std::string locks(const std::string& edn) {
-  return told(check_locks(history_of(edn)).front());
+  return told(check_locks(history_of(edn)));
 }
 
 TEST(Locks, ALateAnswerIsWrongOnlyIfAnotherHeldTheLockDuringTheWholeRevoke) {
@@ -241,7 +242,7 @@ std::string write_at(std::uint64_t ms, int value) {
 }
 Finding availability(const std::string& edn) {
   const History history = history_of(edn);
-  return check_availability(history, episodes_of(history), 1);
+  return check_availability(history, episodes_of(history), 1).front();
 }
 
 TEST(Availability, HowLongWritesStayAway) {
@@ -267,7 +268,7 @@ TEST(Availability, HowLongWritesStayAway) {
   const std::string rest = often + nemesis(4000, "end", "") + write_at(4010, 4);
   EXPECT_EQ(availability(begin + proof + rest).verdict, Verdict::kValid);
   EXPECT_EQ(availability(begin + rest).why,
-            "ineffective fault: kill of n1 at 0.5100 s: the member shows no sign of it");
+            "ineffective fault: kill of n1 at 0.5000 s: the member shows no sign of it");
   EXPECT_EQ(availability(begin + proof + rest +
                          nemesis(4100, "skipped", ":fault \"hang-disk\", :text \"no answer\""))
                 .verdict,
@@ -292,7 +293,7 @@ TEST(Availability, IsJudgedUntilTheNextFaultBegins) {
   };
   EXPECT_EQ(availability(run(300)).verdict, Verdict::kValid);
   EXPECT_EQ(availability(run(2000)).why,
-            "late failover: kill of n1 at 0.1100 s: writes paused for 1.79 s (limit 1.5 s)");
+            "late failover: kill of n1 at 0.0100 s: writes paused for 1.79 s (limit 1.5 s)");
 }
 
 }  // namespace

@@ -76,7 +76,7 @@ TEST_F(Report, CountsASwapThatFoundAnotherValueAsFailedEverywhere) {
     {:process 0, :type :fail, :f :cas, :value [1 [4 6]], :observed 5})");
   ASSERT_TRUE(write_report(folder_, history, check(history)).is_ok());
   const std::string text = std::regex_replace(page(), std::regex("(<[^>]*>)+"), " ");
-  EXPECT_NE(text.find("compare-and-swap 0 1 0 "), std::string::npos) << text;
+  EXPECT_NE(text.find("cas: 0 ok, 1 fail, 0 info"), std::string::npos) << text;
 }
 
 TEST_F(Report, AKilledLeaderIsDrawnUntilItDied) {

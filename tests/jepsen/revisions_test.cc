@@ -14,7 +14,7 @@ Finding revisions_of(const std::string& edn) {
   (void)resolve_unknown(history);
   auto feed = read_feed(history);
   EXPECT_TRUE(feed.is_ok()) << feed.status().to_string();
-  return check_revisions(history, feed.value());
+  return check_revisions(history, feed.value()).front();
 }
 
 TEST(Revisions, AgreeWithTheOrderOfValues) {
@@ -29,9 +29,9 @@ TEST(Revisions, AgreeWithTheOrderOfValues) {
     options.unknown_percent = random.chance(2) ? 10 : 0;
     options.lies = random.chance(2) ? 1 : 0;
     History history = random_history(random, options);
-    const Finding without = check_linearizable(history, {});
+    const Finding without = check_linearizable(history, {}).front();
     (void)resolve_unknown(history);
-    const Finding finding = check_revisions(history, Feed());
+    const Finding finding = check_revisions(history, Feed()).front();
     if (options.lies == 0) {
       ASSERT_EQ(finding.verdict, Verdict::kValid) << i << finding.why;
     }
@@ -137,7 +137,7 @@ Finding exactly_once(const std::string& edn) {
   (void)resolve_unknown(history);
   const auto feed = read_feed(history);
   EXPECT_TRUE(feed.is_ok());
-  return check_exactly_once(history, feed.value());
+  return check_exactly_once(history, feed.value()).front();
 }
 
 TEST(ExactlyOnce, OfTwoWritesWithOneRevisionTheEarlierOneIsLost) {

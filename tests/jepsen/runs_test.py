@@ -58,7 +58,7 @@ class Example(Runs):
 class Lock(Runs):
     def test_a_holder_that_pauses_is_caught_unless_it_fences(self):
         words = ("--nemesis", "kill", "--", "/usr/bin/python3", ROOT / "examples/jepsen/lock.py")
-        self.expect("invalid", "invalid: fencing: stale token: a write", *words, "unfenced")
+        self.expect("invalid", r"(?s)fencing: invalid: stale token: a write.*\ninvalid: .*stale token", *words, "unfenced")
         out = self.expect("valid", "fencing: valid", *words, "fenced")
         self.assertRegex((out / "command.jsonl").read_text(), '"cas".*"fail"')
 
@@ -132,7 +132,7 @@ class Files(Runs):
             self.assertEqual(len(re.findall(r"\.edn: (valid|empty),", self.check(*keys))), len(keys))
 
     def test_a_stale_read_shows_in_each_export_and_is_drawn(self):
-        out = self.expect("invalid", "\ninvalid: linearizable: stale read: ", "--nemesis", "isolate",
+        out = self.expect("invalid", r"\ninvalid: \d+ stale read", "--nemesis", "isolate",
                           "--serializable-reads")
         for name in ("history.edn", "calls.jsonl"):
             self.assertIn("stale read: ", self.check("--html", "page.html", out / name))
@@ -216,13 +216,13 @@ class External(Runs):
         self.until(lambda: len(self.etcd.call(0, "kv/range", {"key": "AA==", "range_end": "AA=="})["kvs"]) > 3, str)
         os.kill(self.etcd.pids()[2], signal.SIGKILL)
         self.assertEqual(run.wait(PATIENCE_S), 1)
-        self.assertRegex(self.log("run"), r"\ninvalid: run: crashed member: ")
+        self.assertRegex(self.log("run"), r"\ninvalid: crashed member: ")
         self.etcd.heal()
 
     def test_its_serializable_reads_are_stale(self):
         """A read must meet a member that lags, and no fault here makes that certain."""
         said = self.run_program(*RUN, *self.flags, *self.PAUSE, "--serializable-reads", "--runs", "12").stdout
-        self.assertRegex(said, r"\ninvalid: \w+: stale read: ")
+        self.assertRegex(said, r"\ninvalid: \d+ stale read")
 
     def test_ctrl_c_heals(self):
         run = self.spawn("run", *RUN, *self.flags, *self.PAUSE)

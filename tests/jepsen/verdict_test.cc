@@ -1,0 +1,241 @@
+// A verdict counts each kind of anomaly, leads with the worst, and passes those that are allowed.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <sstream>
+
+#include "jepsen/check/kinds.h"
+#include "jepsen/check_command.h"
+#include "jepsen/history/files.h"
+#include "jepsen/history/json_lines.h"
+#include "jepsen/result.h"
+#include "tests/jepsen/histories.h"
+
+namespace jepsen {
+namespace {
+
+/// Writes a history as EDN, with a tenth of a second between its events.
+class Story {
+ public:
+  Story& line(const std::string& process, const std::string& type, const std::string& f,
+              const std::string& value) {
+    edn_ += "{:process " + process + ", :type :" + type + ", :f :" + f + ", :value " + value +
+            ", :time " + std::to_string(now_ns_ += 100 * kNsPerMs) + "}\n";
+    return *this;
+  }
+  Story& call(const std::string& f, const std::string& value, const std::string& end = "ok") {
+    return line("0", "invoke", f, f == "read" ? "nil" : value).line("0", end, f, value);
+  }
+  /// Transactions that all overlap.
+  Story& together(const std::vector<std::string>& values) {
+    for (const char* type : {"invoke", "ok"})
+      for (std::size_t i = 0; i < values.size(); ++i)
+        line(std::to_string(i), type, "txn", values[i]);
+    return *this;
+  }
+  Story& nemesis(const std::string& f, const std::string& value = "\"n1\"") {
+    return line(":nemesis", "info", f, value);
+  }
+  Story& wait_s(std::uint64_t seconds) {
+    now_ns_ += seconds * 1000 * kNsPerMs;
+    return *this;
+  }
+
+  Judgement judge(const std::string& allowed = "") const {
+    History history = history_of(edn_);
+    CheckOptions options;
+    options.allowed = parse_kinds(allowed).value();
+    return check(history, options);
+  }
+  std::string verdict(const std::string& allowed = "") const {
+    return name_of(judge(allowed).verdict);
+  }
+
+ private:
+  std::string edn_;
+  std::uint64_t now_ns_ = 86'400'000 * kNsPerMs;
+};
+
+std::string list_of(const std::vector<int>& elements) {
+  std::string text;
+  for (const int each : elements) text += " " + std::to_string(each);
+  return "[" + text + "]";
+}
+
+TEST(Verdicts, CountTheLostElementsAndTheStaleReadsOfASet) {
+  for (std::uint64_t seed = 1; seed <= 50; ++seed) {
+    base::Random random(seed);
+    Story story;
+    std::vector<int> held = {1000};
+    std::uint64_t lost = 0, stale = 0;
+    story.call("add", "1000");
+    for (int i = 0; i < 200; ++i) {
+      story.call("add", std::to_string(held.emplace_back(i)));
+      if (random.chance(10)) story.call("members", list_of(held));
+      if (i == 7 || random.chance(20)) ++stale, story.call("members", "[]");
+      for (int more = i == 9 || random.chance(30) ? 2 : 0; more > 0 && held.size() > 1; --more)
+        ++lost, held.pop_back();
+    }
+    const Judgement judgement = story.call("members", list_of(held)).judge();
+    ASSERT_EQ(judgement.anomalies,
+              count_of(lost, "lost write") + ", " + count_of(stale, "stale read"));
+    ASSERT_EQ(judgement.findings.size(), 2u) << words_of(judgement);
+    ASSERT_EQ(story.verdict("stale read"), "invalid");
+    ASSERT_EQ(story.verdict("Stale-Reads, lost write"), "valid");
+  }
+}
+
+/// Calls overlap and time out, and each read may return any earlier value.
+TEST(Verdicts, AReplicaThatLagsHasOnlyStaleReads) {
+  int stale = 0;
+  for (std::uint64_t seed = 1; seed <= 500; ++seed) {
+    base::Random random(seed);
+    Story story;
+    std::vector<int> past = {0};
+    std::map<std::string, std::pair<std::string, std::string>> open;  // f and value, by process
+    story.call("write", "0");
+    for (int step = 1; step <= 120; ++step) {
+      const std::string process = std::to_string(random.below(4)), own = std::to_string(step);
+      if (const auto ends = open.extract(process)) {
+        auto [f, value] = ends.mapped();
+        const bool misses = f == "cas" && std::stoi(value.substr(1)) != past.back();
+        if (f == "read") value = std::to_string(past[random.below(past.size())]);
+        if (f != "read" && !misses) past.push_back(std::stoi(value.substr(value.find(' ') + 1)));
+        story.line(process, misses ? "fail" : random.chance(10) ? "info" : "ok", f, value);
+        continue;
+      }
+      const auto& [f, value] = open[process] =
+          random.chance(2)   ? std::pair<std::string, std::string>("read", "nil")
+          : random.chance(2) ? std::pair<std::string, std::string>("write", own)
+                             : std::pair<std::string, std::string>(
+                                   "cas", "[" + std::to_string(past.back()) + " " + own + "]");
+      story.line(process, "invoke", f, value);
+    }
+    const Judgement judgement = story.judge("stale read");
+    ASSERT_EQ(judgement.verdict, Verdict::kValid) << seed << "\n" << words_of(judgement);
+    stale += judgement.allowed.empty() ? 0 : 1;
+  }
+  EXPECT_GT(stale, 450);
+}
+
+TEST(Verdicts, AStaleReadOfARegisterHidesNothing) {
+  Story story;
+  story.call("write", "1").call("write", "2").call("read", "1").call("read", "1");
+  EXPECT_EQ(story.judge().anomalies, "2 stale reads");
+  EXPECT_EQ(story.verdict("stale read"), "valid");
+  story.call("cas", "[2 3]").call("cas", "[2 4]").call("read", "9");
+  EXPECT_EQ(story.judge().anomalies, "1 lost update, 1 garbage read, 2 stale reads");
+  EXPECT_EQ(story.judge("stale read").anomalies, "1 lost update, 1 garbage read");
+  EXPECT_EQ(story.verdict("stale read"), "invalid");
+}
+
+TEST(Verdicts, AnOldValueInTheLastReadsIsLost) {
+  Story story;
+  story.call("write", "1").call("write", "2").line(":harness", "info", "last-reads", "nil");
+  EXPECT_EQ(story.call("read", "1").call("read", "1").judge().anomalies, "1 lost write");
+}
+
+TEST(Verdicts, AllowingG2TestsSnapshotIsolation) {
+  Story skew;
+  skew.together({"[[:append 1 1] [:r 2 []]]", "[[:append 2 1] [:r 1 []]]"})
+      .together({"[[:append 3 1] [:r 4 []]]", "[[:append 4 1] [:r 3 []]]"});
+  EXPECT_EQ(skew.judge().anomalies, "2 G2 cycles");
+  EXPECT_EQ(skew.verdict("G2"), "valid");
+  const auto beside_skew = [&](const std::vector<std::string>& values) {
+    return Story(skew).together(values).judge("G2").anomalies;
+  };
+  EXPECT_EQ(beside_skew({"[[:append 5 1]]", "[[:append 6 1]]", "[[:r 5 [1]] [:r 6 []]]",
+                         "[[:r 6 [1]] [:r 5 []]]"}),
+            "1 G-nonadjacent cycle");
+  EXPECT_EQ(beside_skew({"[[:r 5 []] [:append 5 1]]", "[[:r 5 []] [:append 5 2]]"}),
+            "1 G-single cycle");
+  EXPECT_EQ(beside_skew({"[[:r 1 []]]"}), "1 G-single-realtime cycle");
+}
+
+TEST(Verdicts, EachStaleReadOfALongListIsNamedAndLostElementsAreToo) {
+  Story story;
+  for (int i = 1; i <= 5000; ++i)
+    story.call("txn", "[[:append 1 " + std::to_string(i) + "]]").call("txn", "[[:r 1 []]]");
+  EXPECT_EQ(story.judge().anomalies, "5000 G-single-realtime cycles");
+  EXPECT_EQ(story.verdict("G-single-realtime"), "valid");
+  story.call("txn", "[[:r 1 [1 5000]]]");
+  EXPECT_EQ(story.judge("G-single-realtime").anomalies, "4998 lost writes");
+}
+
+TEST(Verdicts, TheProofNamesItsFaultByTheClockOfTheCharts) {
+  Story story;
+  story.call("write", "1").nemesis("start-partition").call("write", "2").call("read", "1");
+  const Judgement judgement = story.nemesis("stop-partition").call("read", "2").judge();
+  EXPECT_EQ(judgement.findings[0].words,
+            (std::vector<std::string>{
+                "process 0 wrote 1, from 0.0000 s to 0.1000 s",
+                "process 0 wrote 2, from 0.3000 s to 0.4000 s",
+                "process 0 read 1, from 0.5000 s to 0.6000 s",
+                "the fault in force: start-partition of n1, from 0.2000 s to 0.7000 s"}));
+  const Value json = from_json(json_of({}, judgement)).value();
+  EXPECT_EQ(to_json(*json.find("counts")), R"({"stale read":1})");
+}
+
+TEST(Verdicts, AStoreThatNeverReturnsIsUnknown) {
+  for (const auto& [begin, end] :
+       {std::pair{"start", "stop"}, {"kill", "start"}, {"pause", "resume"}, {"cut", "heal"}}) {
+    Story story;
+    story.call("write", "1").call("read", "1").nemesis(begin).call("read", "nil", "fail");
+    EXPECT_EQ(story.verdict(), "valid") << "the fault lasts";
+    EXPECT_EQ(story.nemesis(end).verdict(), "valid") << "nobody has called since";
+    EXPECT_EQ(story.call("read", "nil", "fail").verdict(), "unknown") << begin;
+    EXPECT_EQ(story.call("read", "1").verdict(), "valid");
+  }
+}
+
+TEST(Verdicts, RecoveryIsBoundedAfterAFaultThatStopsAllWrites) {
+  const auto after = [](std::uint64_t seconds, const std::string& more) {
+    Story story;
+    story.call("write", "1").call("read", "1");
+    story.nemesis("begin", "{:number 1, :recovery_bound_ms 5000" + more + "}")
+        .nemesis("proof", "{:number 1}")
+        .wait_s(30)
+        .nemesis("end", "{:number 1}");
+    return story.wait_s(seconds).call("write", "2").judge();
+  };
+  EXPECT_EQ(after(4, "").verdict, Verdict::kValid);
+  EXPECT_EQ(after(6, "").anomalies, "1 case of late recovery");
+  EXPECT_EQ(after(6, ", :assumed 1").verdict, Verdict::kUnknown);
+}
+
+TEST(Verdicts, AnOkThatSaysNoIsNoSuccess) {
+  const auto swap = [](const std::string& field, const std::string& read) {
+    Story story;
+    story.call("write", "1").line("0", "invoke", "cas", "[1 2]");
+    return story.line("0", "ok", "cas", "[1 2], " + field).call("read", read).verdict();
+  };
+  EXPECT_EQ(swap(":swapped false", "2"), "unknown");
+  EXPECT_EQ(swap(":swapped false", "1"), "unknown");
+  EXPECT_EQ(swap(":swapped true", "2"), "valid");
+  EXPECT_EQ(swap(":retried false", "1"), "invalid");
+  Story locks;
+  locks.call("acquire", "nil").line("1", "invoke", "acquire", "nil");
+  EXPECT_EQ(locks.line("1", "ok", "acquire", "false").verdict(), "unknown");
+}
+
+TEST(Verdicts, ALineForEachCallKnowsTheVerbsOfAStore) {
+  const auto verdict = [](const std::string& last) {
+    std::istringstream file(
+        R"({"client":0,"input":{"f":"put","key":"k","value":1},"output":1,"call":1,"return":2}
+           {"client":0,"input":{"f":"delete","key":"k"},"output":null,"call":3,"return":4}
+           {"client":0,"input":{"f":"get","key":"k"},"call":5,"return":6,"output":)" +
+        last + "}");
+    History history = read_history("calls", file).value();
+    return check(history, {.nil_reads = CheckOptions::NilReads::kNoValue}).verdict;
+  };
+  EXPECT_EQ(verdict("null"), Verdict::kValid);
+  EXPECT_EQ(verdict("1"), Verdict::kInvalid);
+}
+
+TEST(Verdicts, AKindThatIsMistypedIsRefused) {
+  EXPECT_NE(parse_kinds("stale raed").status().detail().find("did you mean `stale read`"),
+            std::string::npos);
+}
+
+}  // namespace
+}  // namespace jepsen
