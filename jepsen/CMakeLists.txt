@@ -8,7 +8,8 @@ holdfast_library(jepsen DEPENDS holdfast_jepsen_check holdfast_lab holdfast_guar
 target_link_libraries(holdfast_jepsen PRIVATE etcd_messages)
 target_compile_definitions(holdfast_jepsen PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
 # Its parts, each in a folder.
-file(GLOB parts CONFIGURE_DEPENDS actors/*.cc apis/*.cc drivers/*.cc report/*.cc systems/*.cc workloads/*.cc)
+file(GLOB parts CONFIGURE_DEPENDS actors/*.cc apis/*.cc drivers/*.cc nodes/*.cc report/*.cc systems/*.cc
+     workloads/*.cc)
 target_sources(holdfast_jepsen PRIVATE ${parts})
 add_executable(holdfast-jepsen main.cc)
 target_link_libraries(holdfast-jepsen PRIVATE holdfast_jepsen)

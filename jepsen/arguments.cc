@@ -44,53 +44,6 @@ void add_allow(CLI::App& verb, std::vector<std::string>& allowed) {
 
 constexpr int kExitUsage = 2;
 
-void add_run(CLI::App& app, Arguments& to, std::string& duration, std::string& ports) {
-  RunArguments& run = to.run;
-  auto* verb =
-      app.add_subcommand("run", "one cluster, one workload, one nemesis, judged at the end");
-  verb->callback([&to] { to.verb = Verb::kRun; });
-  verb->add_option("--nodes", run.nodes, "3 (default) or 5")->check(CLI::IsMember({3, 5}));
-  verb->add_option("--workload", run.workload, "see `list` (default: register)");
-  verb->add_option("--nemesis", run.nemesis,
-                   "see `list`; several with + or commas (default: none)");
-  verb->add_flag("--overlap", run.overlaps,
-                 "let every second fault begin while the one before lasts");
-  verb->add_option("--seed", run.seed, "decides what is done when, and to which member");
-  verb->add_option("--runs", run.runs, "try so many seeds, and stop at the first that is not valid")
-      ->check(CLI::Range(1, 1'000'000));
-  verb->add_option("--duration", duration, "how long the load runs under faults (default 20s)");
-  verb->add_option("--out", run.out,
-                   "a folder for history, logs and report (default: a new one in runs/)");
-  verb->add_option("--target", run.target,
-                   "who is hit: leader, follower, random, all; mixed (default): each in turn")
-      ->check(CLI::IsMember({"leader", "follower", "random", "all", "mixed"}));
-  verb->add_option("--rate", run.rate, "operations a second (default 300, for sets 100)")
-      ->check(CLI::Range(1, 20'000));
-  verb->add_option("--clients", run.clients,
-                   "how many clients make calls (default: four for each node, and at least 12)")
-      ->check(CLI::Range(1, 200));
-  verb->add_option("--watchers", run.watchers,
-                   "how many clients watch (default: one for each node, and one more)")
-      ->check(CLI::Range(1, 200));
-  verb->add_option("--keys", run.keys, "how many keys are in use at a time (default 8)")
-      ->check(CLI::Range(1, 1000));
-  verb->add_option("--operations-a-key", run.operations_a_key,
-                   "after so many, another key takes its place (default 200)")
-      ->check(CLI::Range(10, 1'000'000));
-  verb->add_option("--time-scale", run.time_scale, "stretches every time, for slow builds")
-      ->check(CLI::Range(1, 100));
-  verb->add_flag("!--no-retries", run.retries, "send each call only once");
-  verb->add_flag("--secure", run.secure, "make certificates for all, and use TLS everywhere");
-  verb->add_option("--bound-ms", run.bound_ms,
-                   "how long writes may fail when one member is hit (default: 1500)");
-  verb->add_option("--ports", ports, "the range of the members' ports (default 12000-31999)");
-  verb->add_option("--server", run.server, "holdfastd (default: the one beside this program)");
-  verb->add_option("--old-server", run.old_server,
-                   "the holdfastd of a release, for the nemeses upgrade and swap (default: "
-                   "--server with --max-cluster-version 1)")
-      ->check(CLI::ExistingFile);
-}
-
 /// What was typed for an external cluster.
 struct TypedEndpoints {
   std::string list;
@@ -98,36 +51,68 @@ struct TypedEndpoints {
 };
 
 constexpr char kRunNotes[] =
-    R"(Each member has four clients, which call in waves and mostly at two busy keys, so that their calls
-meet. One of the four stays with its member. The library's retries of a call are one operation in
-the history. With --no-retries, many more outcomes are unknown.
+    R"(With --node and --client, the run tests your own store. It starts each node with the address
+$JEPSEN_HOST, the addresses of all in $JEPSEN_HOSTS, and the directory $JEPSEN_DIR. A client gets
+the same variables. It reads a call such as {"f": "read", "key": 3} from standard input, and prints
+{"type": "ok", "value": 7}, or the type fail or info. docs/jepsen.md has examples.
 
-With the nemesis upgrade or swap, the cluster begins with the program of --old-server. upgrade
-restarts each member with the new program, and then each with the old one. swap changes the
-program of one member, so other faults meet a mixed cluster. Both end with a finalize under load.
+With `-- COMMAND…` at the end, your program takes the place of the workload. It calls
+$ETCDCTL_ENDPOINTS, $HOLDFAST_ENDPOINTS or your own store for $JEPSEN_SECONDS, and appends its
+history to the file $JEPSEN_HISTORY as JSON lines.
+
+--fault and --heal get the victim as JEPSEN_MEMBER, which counts from 1. They have no terminal, must
+exit within a minute, and write to nemesis.log. The faults take turns. --heal also runs if --fault
+fails, and after ctrl-C, SIGTERM or SIGHUP; the run is then not valid. After kill -9, heal and
+remove the keys yourself. With --endpoints, they also get JEPSEN_HOST and JEPSEN_ENDPOINT, every
+second fault hits the leader, and all endpoints must serve reads before each.
 
 With --overlap, the second fault of a pair hits another member. If that takes the majority, writes
 may fail for as long as the pair lasts. Faults that destroy data or hit the whole cluster do not
 overlap. After each fault, a write must succeed within 5 s, or within --bound-ms if that is more.
 
-With --endpoints, the faults take turns, and every second one hits the leader. --fault and --heal
-get the victim as JEPSEN_MEMBER (1 is the first endpoint), JEPSEN_HOST and JEPSEN_ENDPOINT. They
-have no terminal, must exit within a minute, and write to nemesis.log. Before each fault, all
-endpoints must serve reads. --heal also runs if --fault fails, and after ctrl-C, SIGTERM or
-SIGHUP; the run is then not valid. After kill -9, heal and remove the keys yourself.
+Each member has four clients, which call in waves and mostly at two busy keys, so that their calls
+meet. One of the four stays with its member. The library's retries of a call are one operation in
+the history. With --no-retries, many more outcomes are unknown.
 
-With `-- COMMAND…` at the end, your program takes the place of the workload. It calls
-$ETCDCTL_ENDPOINTS or $HOLDFAST_ENDPOINTS for $JEPSEN_SECONDS, and appends its history
-to the file $JEPSEN_HISTORY as JSON lines. docs/jepsen.md has examples.)";
+With the nemesis upgrade or swap, the cluster begins with the program of --old-server. upgrade
+restarts each member with the new program, and then each with the old one. swap changes the
+program of one member, so other faults meet a mixed cluster. Both end with a finalize under load.)";
 
-void add_run_subjects(CLI::App& verb, RunArguments& run, TypedEndpoints& typed) {
-  verb.add_option("--api", run.api, "what the clients speak: holdfast (default) or etcd")
-      ->check(CLI::IsMember({"holdfast", "etcd"}));
+void add_plan_flags(CLI::App& verb, RunArguments& run, std::string& duration) {
+  verb.add_option("--workload", run.workload, "see `list` (default: register)");
+  verb.add_option("--nemesis", run.nemesis, "see `list`; several with + or commas (default: none)");
+  verb.add_option("--duration", duration, "how long the load runs under faults (default 20s)");
+  verb.add_option("--nodes", run.nodes, "3 (default) or 5; any number for your own store")
+      ->check(CLI::Range(1, 25));
+  verb.add_flag("--overlap", run.overlaps,
+                "let every second fault begin while the one before lasts");
+  verb.add_option("--seed", run.seed, "decides what is done when, and to which member");
+  verb.add_option("--runs", run.runs, "try so many seeds, and stop at the first that is not valid")
+      ->check(CLI::Range(1, 1'000'000));
+  verb.add_option("--out", run.out,
+                  "a folder for history, logs and report (default: a new one in runs/)");
+  add_allow(verb, run.allowed);
+  verb.add_option("--bound-ms", run.bound_ms,
+                  "how long writes may fail when one member is hit (default: 1500 for Holdfast)");
   verb.add_flag("--serializable-reads", run.serializable_reads,
                 "read with serializable consistency, so that the checkers find a stale read");
-  add_allow(verb, run.allowed);
+}
+
+void add_store_flags(CLI::App& verb, RunArguments& run, TypedEndpoints& typed) {
+  verb.add_option("--node", run.node, "a shell command that runs one node of your own store")
+      ->type_name("COMMAND");
+  verb.add_option("--client", run.client, "a shell command that makes the calls to your own store")
+      ->type_name("COMMAND");
+  verb.add_option("--fault", run.external.faults,
+                  "a shell command that begins a fault, in a store that you have started")
+      ->allow_extra_args(false);
+  verb.add_option("--heal", run.external.heals,
+                  "the shell command that ends it; one for each fault")
+      ->allow_extra_args(false);
   add_releases(verb, run.releases);
   add_ignore_tokens(verb, run.ignores_tokens);
+  verb.add_option("--api", run.api, "what the clients speak: holdfast (default) or etcd")
+      ->check(CLI::IsMember({"holdfast", "etcd"}));
   verb.add_option("--endpoints", typed.list,
                   "test this running cluster by etcd's API: HOST:PORT or URLs, with commas");
   verb.add_option("--cacert", typed.files.ca_file, "the CA of that cluster's certificates")
@@ -138,17 +123,43 @@ void add_run_subjects(CLI::App& verb, RunArguments& run, TypedEndpoints& typed) 
       ->check(CLI::ExistingFile);
   verb.add_option("--prefix", run.external.prefix,
                   "write below this and a random name in that cluster (default holdfast-jepsen/)");
-  verb.add_option("--fault", run.external.faults,
-                  "a shell command that begins a fault at $JEPSEN_ENDPOINT")
-      ->allow_extra_args(false);
-  verb.add_option("--heal", run.external.heals,
-                  "the shell command that ends it; one for each fault")
-      ->allow_extra_args(false);
   verb.add_flag("--allow-damage", run.external.allows_damage,
                 "compact that cluster, and send calls that make some versions of etcd diverge");
   verb.add_flag("--repeat-locks", run.external.repeats_locks,
                 "let waiters in that cluster give up and call Lock again with the same lease");
-  verb.footer(kRunNotes);
+}
+
+void add_load_flags(CLI::App& verb, RunArguments& run) {
+  verb.add_option("--rate", run.rate, "operations a second (default 300, for sets 100)")
+      ->check(CLI::Range(1, 20'000));
+  verb.add_option("--clients", run.clients,
+                  "how many clients make calls (default: four for each node, and at least 12)")
+      ->check(CLI::Range(1, 200));
+  verb.add_option("--time-scale", run.time_scale,
+                  "stretches every time, for a slow store or machine")
+      ->check(CLI::Range(1, 100));
+  verb.add_option("--target", run.target,
+                  "who is hit: leader, follower, random, all; mixed (default): each in turn")
+      ->check(CLI::IsMember({"leader", "follower", "random", "all", "mixed"}));
+  verb.add_option("--keys", run.keys, "how many keys are in use at a time (default 8)")
+      ->check(CLI::Range(1, 1000));
+  verb.add_option("--operations-a-key", run.operations_a_key,
+                  "after so many, another key takes its place (default 200)")
+      ->check(CLI::Range(10, 1'000'000));
+  verb.add_option("--watchers", run.watchers,
+                  "how many clients watch (default: one for each node, and one more)")
+      ->check(CLI::Range(1, 200));
+}
+
+void add_maintainer_flags(CLI::App& verb, RunArguments& run, std::string& ports) {
+  verb.add_flag("!--no-retries", run.retries, "send each call only once");
+  verb.add_flag("--secure", run.secure, "make certificates for all, and use TLS everywhere");
+  verb.add_option("--ports", ports, "the range of the members' ports (default 12000-31999)");
+  verb.add_option("--server", run.server, "holdfastd (default: the one beside this program)");
+  verb.add_option("--old-server", run.old_server,
+                  "the holdfastd of a release, for the nemeses upgrade and swap (default: "
+                  "--server with --max-cluster-version 1)")
+      ->check(CLI::ExistingFile);
 }
 
 /// The first of these flags that was given, with `why` behind it. Empty: none was.
@@ -162,15 +173,18 @@ std::string misplaced(const CLI::App& verb, std::initializer_list<const char*> f
 /// Returns what is wrong, if anything.
 std::string read_external(const CLI::App& verb, const TypedEndpoints& typed, RunArguments& run) {
   ExternalArguments& to = run.external;
+  if (to.faults.size() != to.heals.size()) return "each --fault needs one --heal";
+  for (std::size_t i = 0; i < to.faults.size(); ++i)
+    run.nemesis = (i == 0 ? "" : run.nemesis + "+") + name_of_fault(i);
   if (verb.count("--endpoints") == 0)
-    return misplaced(verb,
-                     {"--cacert", "--cert", "--key", "--prefix", "--fault", "--heal",
-                      "--allow-damage", "--repeat-locks"},
-                     " needs --endpoints");
+    return misplaced(
+        verb, {"--cacert", "--cert", "--key", "--prefix", "--allow-damage", "--repeat-locks"},
+        " needs --endpoints");
+  if (verb.count("--node") + verb.count("--client") > 0)
+    return misplaced(verb, {"--node", "--client"}, " does not go with --endpoints");
   if (verb.count("--api") > 0 && run.api != "etcd") return "--endpoints works only with --api etcd";
   if (run.target == "all")
     return "--target all does not go with --endpoints; let your --fault hit all";
-  if (to.faults.size() != to.heals.size()) return "each --fault needs one --heal";
   if (typed.files.cert_file.empty() != typed.files.key_file.empty())
     return "--cert and --key need each other";
   // Each connection would ask for the passphrase.
@@ -192,11 +206,35 @@ std::string read_external(const CLI::App& verb, const TypedEndpoints& typed, Run
   if (to.endpoints.empty()) return "--endpoints is empty";
   run.api = "etcd";
   run.nodes = static_cast<std::uint32_t>(to.endpoints.size());
-  for (std::size_t i = 0; i < to.faults.size(); ++i)
-    run.nemesis = (i == 0 ? "" : run.nemesis + "+") + name_of_fault(i);
   return misplaced(
       verb, {"--nodes", "--nemesis", "--secure", "--ports", "--server", "--old-server"},
       " is for a cluster that the run starts; with --endpoints, see --fault and --cacert");
+}
+
+/// Returns what is wrong, if anything.
+std::string read_own_store(const CLI::App& verb, RunArguments& run) {
+  for (const auto& [flag, line] : {std::pair{"--node", run.node}, {"--client", run.client}}) {
+    if (verb.count(flag) > 0 && line.find_first_not_of("0123456789 ") == std::string::npos)
+      return std::string(flag) + " takes a shell command; " + flag + "s says how many there are";
+  }
+  if (run.starts_holdfast() && run.nodes != 3 && run.nodes != 5)
+    return "--nodes: a cluster of Holdfast has 3 or 5";
+  if (!run.has_own_store()) return "";
+  if (run.client.empty() && run.command.empty())
+    return run.node.empty() ? "--fault needs --endpoints, --client or `-- COMMAND`"
+                            : "--node needs --client or `-- COMMAND`, to make the calls";
+  if (!run.client.empty() && !run.command.empty()) return "give --client or `-- COMMAND`, not both";
+  if (!run.node.empty() && !run.external.faults.empty())
+    return "--fault is for a store that you start; with --node, see --nemesis";
+  if (run.node.empty() && verb.count("--nemesis") > 0)
+    return "--nemesis needs --node; for a store that you start, see --fault";
+  if (run.target == "mixed") run.target = "random";
+  if (run.target != "random" && (run.target != "all" || run.node.empty()))
+    return "--target " + run.target + " does not go with this store, whose victims are drawn";
+  return misplaced(verb,
+                   {"--api", "--serializable-reads", "--watchers", "--no-retries", "--secure",
+                    "--ports", "--server", "--old-server"},
+                   " is for Holdfast and etcd, and does not go with your own store");
 }
 
 /// Takes `-- COMMAND…` off the words of `run`. Returns how many are left.
@@ -372,16 +410,20 @@ void tidy_flags(CLI::App& app, int argc, char** argv) {
 Parsed parse_arguments(int argc, char** argv) {
   Arguments arguments;
   Parsed parsed;
-  CLI::App app("Jepsen-style testing of real Holdfast clusters.", "holdfast-jepsen");
+  CLI::App app("Jepsen-style tests of Holdfast, etcd, or your own store.", "holdfast-jepsen");
   base::use_plain_help(app);
   app.set_version_flag("--version", "holdfast-jepsen " HOLDFAST_VERSION, "print the version");
   app.require_subcommand(1);
   app.footer("Exit codes: 0 valid; 1 not valid, or nothing was tested; 2 usage.");
   std::string duration, ports;
-  add_run(app, arguments, duration, ports);
-  CLI::App& run = *app.get_subcommand("run");
   TypedEndpoints endpoints;
-  add_run_subjects(run, arguments.run, endpoints);
+  CLI::App& run =
+      *app.add_subcommand("run", "one cluster, one workload, one nemesis, judged at the end");
+  run.callback([&arguments] { arguments.verb = Verb::kRun; })->footer(kRunNotes);
+  add_plan_flags(run, arguments.run, duration);
+  add_store_flags(run, arguments.run, endpoints);
+  add_load_flags(run, arguments.run);
+  add_maintainer_flags(run, arguments.run, ports);
   const int own_words = take_command(argc, argv, arguments.run);
   add_check(app, arguments);
   add_suite(app, arguments);
@@ -424,6 +466,7 @@ Parsed parse_arguments(int argc, char** argv) {
   std::ranges::replace(arguments.run.nemesis, ',', '+');
   std::string wrong = read_external(run, endpoints, arguments.run);
   if (wrong.empty() && own_words < argc) wrong = read_command(run, arguments.run);
+  if (wrong.empty()) wrong = read_own_store(run, arguments.run);
   if (!wrong.empty()) {
     refuse(wrong);
     return parsed;

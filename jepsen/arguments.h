@@ -28,6 +28,8 @@ inline std::string name_of_fault(std::size_t index) {
   return "fault" + std::to_string(index + 1);
 }
 
+inline constexpr std::uint32_t kClientsANode = 4;
+
 struct RunArguments {
   std::uint32_t nodes = 3;
   std::string workload = "register";
@@ -55,10 +57,17 @@ struct RunArguments {
   std::string api = "holdfast";     // or "etcd"
   bool serializable_reads = false;  // all reads are, and the checkers demand linearizability
   ExternalArguments external;
+  std::string node, client;          // lines for the shell; empty: not given
   std::vector<std::string> command;  // the user's program, in place of a workload
   std::string typed;                 // the words after `run`, without --out, --seed and --runs
   bool overlaps = false;             // some faults begin while the one before lasts
 
+  /// Whether only the user's programs can call the store.
+  bool has_own_store() const {
+    return external.endpoints.empty() &&
+           !(node.empty() && client.empty() && external.faults.empty());
+  }
+  bool starts_holdfast() const { return external.endpoints.empty() && !has_own_store(); }
   /// Whether the run may compact, and make calls that damage a store with a known bug.
   bool may_damage() const { return external.endpoints.empty() || external.allows_damage; }
   /// Whether a waiter that has given up calls Lock again with the same lease. Even etcd 3.7.4 then

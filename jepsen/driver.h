@@ -14,6 +14,8 @@ class Driver {
   virtual ~Driver() = default;
   /// Waits until faults would meet its calls.
   virtual void await_calls() {}
+  /// Waits until the store takes writes, if the system cannot tell.
+  virtual void await_recovery() {}
   /// After the system has recovered. Ends the calls, lets the system settle, and completes the
   /// history.
   virtual void end() = 0;
@@ -21,6 +23,8 @@ class Driver {
 
 /// The clients, watches and other actors of a workload.
 std::unique_ptr<Driver> drive_workload(Harness& harness, System& system);
+/// A workload whose calls the user's client makes.
+std::unique_ptr<Driver> drive_client(Harness& harness, System& system);
 /// The user's command, which should call for `duration_ms`.
 std::unique_ptr<Driver> drive_command(Harness& harness, System& system, std::uint64_t duration_ms);
 

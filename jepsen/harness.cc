@@ -47,7 +47,7 @@ void Harness::say(const std::string& text) const {
 
 void Harness::wrong(const std::string& who, const std::string& what) {
   // Whoever runs another store may compact it or keep it down, and that breaks no promise.
-  if (!how.external.endpoints.empty()) return abandon(who + ": " + what);
+  if (!how.starts_holdfast()) return abandon(who + ": " + what);
   say(who + ": " + what);
   recorder.note(who, "wrong", Value::text_of(what));
 }

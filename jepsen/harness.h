@@ -15,6 +15,9 @@ namespace jepsen {
 /// How long a cluster may take to recover, and a command to exit. Only a failing run waits so long.
 inline constexpr std::uint64_t kPatienceMs = 60'000;
 
+/// How long the user's own store may take to start, and to serve again after a fault.
+inline constexpr std::uint64_t kStartsMs = 30'000;
+
 /// From now on SIGINT, SIGTERM and SIGHUP let the run end in order.
 void catch_interruptions();
 bool is_interrupted();

@@ -14,67 +14,65 @@
 
 namespace jepsen {
 
-struct LoadCounters {
-  std::uint64_t ok = 0, failed = 0, unknown = 0;
+/// How the clients reach the store (drivers/).
+class Callers {
+ public:
+  virtual ~Callers() = default;
+  virtual Role role_of(std::size_t client) const = 0;
+  /// Returns the end of the call. The `index` of the invocation is its place in the history.
+  virtual kj::Promise<Event> call(std::size_t client, const Action& action, Event invocation) = 0;
 };
 
 /// Each client has one call under way at a time. All clients call at the same moments, because only
-/// calls that overlap can show an error in their order. Of each four clients, one only reads, and
-/// one sticks to a single member. Half of the calls of that last one read whatever the member has.
+/// calls that overlap can show an error in their order.
 ///
 /// Invariants:
 /// - An invocation is written down before its call is sent, and an end after the answer was
 ///   understood.
-/// - `fail` is written only if the API says that the operation was surely not applied. After an
-///   unknown end, the client goes on under another process number. The checkers allow each process
-///   one call at a time, and the call with the unknown end may still be under way.
+/// - After an unknown end, the client goes on under another process number. The checkers allow each
+///   process one call at a time, and the call with the unknown end may still be under way.
 class Load final : private kj::TaskSet::ErrorHandler {
  public:
-  Load(Harness& harness, Api& api, Workload& workload);
+  Load(Harness& harness, Callers& callers, Workload& workload);
   ~Load();
 
   void begin();
-  /// From now on no more calls begin.
-  void stop() { stopping_ = true; }
-  /// Done when the last call under way has ended. Requires: stop() was called.
-  kj::Promise<void> on_idle();
-  /// Asks the store what became of each write whose end is unknown. Requires: on_idle() is done.
-  /// Returns how many outcomes stay unknown.
-  std::size_t resolve_unknown();
+  /// Begins no more calls, and waits for those under way. Returns whether they have ended.
+  bool end();
   /// Makes the last reads of the workload. Each is repeated
   /// until it is answered, or until timeout_ms are over. Returns false if some were not answered.
   bool last_reads(std::uint64_t timeout_ms);
+  /// Lets one client make them, until it gets no answer.
+  void try_last_reads(std::size_t client);
 
-  const LoadCounters& counters() const { return counters_; }
+  /// "120 ok, 3 failed, 1 unknown"
+  std::string progress() const;
+  /// How many calls that write have ended ok.
+  std::uint64_t writes() const { return writes_; }
+  const std::string& last_write_error() const { return last_write_error_; }
 
  private:
   struct Worker {
-    std::unique_ptr<Store> client;
+    std::size_t client = 0;
     std::int64_t process = 0;
     base::Random random{0};
-    Role role = Role::kAll;
     std::uint64_t due_ns = 0;
-  };
-  struct Unknown {
-    std::uint64_t place = 0;
-    base::SessionId session;
-    std::uint64_t sequence = 0;
   };
 
   kj::Promise<void> go_on(Worker& worker);
   kj::Promise<bool> perform(Worker& worker, Action action);
-  bool ended(Worker& worker, const Action& action, std::uint64_t place,
-             const client::Outcome& outcome);
+  bool is_answered(Worker& worker, const Action& action);
+  bool ended(Worker& worker, Event end);
   void taskFailed(kj::Exception&& exception) override;
 
   Harness& harness_;
-  Api& api_;
+  Callers& callers_;
   Recorder& recorder_;
   Workload& workload_;
   const RunArguments& options_;
   std::vector<std::unique_ptr<Worker>> workers_;
-  std::vector<Unknown> unknown_;
-  LoadCounters counters_;
+  std::uint64_t ok_ = 0, failed_ = 0, unknown_ = 0, writes_ = 0;
+  std::string last_write_error_;
   bool stopping_ = false;
   kj::TaskSet tasks_;
 };

@@ -8,6 +8,7 @@
 #include "jepsen/arguments.h"
 #include "jepsen/check_command.h"
 #include "jepsen/generate_command.h"
+#include "jepsen/nodes/process_tree.h"
 #include "jepsen/run_command.h"
 #include "jepsen/suite.h"
 #include "lab/process.h"
@@ -20,13 +21,14 @@ int run_command_line(int argc, char** argv) {
   std::signal(SIGCHLD, SIG_DFL);  // if it stayed ignored, children would leave no exit code
   // The lab starts members through this verb, so that they die with this program. No user types it.
   if (argc > 1 && std::string_view(argv[1]) == lab::kChildVerb) return lab::run_child(argc, argv);
+  if (argc > 1 && std::string_view(argv[1]) == kKeeperVerb) return run_keeper(argc, argv);
   const Parsed parsed = parse_arguments(argc, argv);
   if (!parsed.arguments) {
     std::fputs(parsed.text.c_str(), parsed.exit_code == 0 ? stdout : stderr);
     return parsed.exit_code;
   }
   // They are of another cluster, and new members would take them for their own.
-  if (parsed.arguments->run.external.endpoints.empty()) ::unsetenv("HOLDFAST_CERTS");
+  if (parsed.arguments->run.starts_holdfast()) ::unsetenv("HOLDFAST_CERTS");
   switch (parsed.arguments->verb) {
     case Verb::kRun:
       return run_seeds(parsed.arguments->run);

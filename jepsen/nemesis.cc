@@ -188,12 +188,15 @@ std::vector<Strike> make_plan(const std::string& nemesis, const std::string& tar
   return plan;
 }
 
-bool let_overlap(std::vector<Strike>& plan, std::size_t nodes) {
+bool let_overlap(std::vector<Strike>& plan, std::size_t nodes, bool from_outside) {
   for (std::size_t i = 1; i < plan.size(); ++i) {
-    if (plan[i - 1].overlaps || !may_overlap(plan[i - 1]) || !may_overlap(plan[i])) continue;
+    const bool hits_two = may_overlap(plan[i - 1]) && may_overlap(plan[i]);
+    const bool spares_some = plan[i - 1].target != Target::kAll && plan[i].target != Target::kAll;
+    if (plan[i - 1].overlaps || !(from_outside ? spares_some : hits_two)) continue;
     plan[i].overlaps = true;
     // The first bound holds until the second strike begins. The pair ends with the first strike.
-    const bool has_bound = nodes >= 5 && plan[i - 1].bound_ms != 0 && plan[i].bound_ms != 0;
+    const bool has_bound =
+        hits_two && nodes >= 5 && plan[i - 1].bound_ms != 0 && plan[i].bound_ms != 0;
     plan[i].bound_ms = has_bound ? std::max(plan[i - 1].bound_ms, plan[i].bound_ms) : 0;
     plan[i].recovery_bound_ms = 0;
   }

@@ -48,8 +48,9 @@ std::vector<Strike> make_plan(const std::string& nemesis, const std::string& tar
                               std::uint64_t bound_ms = 0);
 
 /// Lets every second strike overlap the one before it, if both acts allow that. The second keeps a
-/// bound only if the pair leaves a majority of the nodes. Returns whether there is any pair.
-bool let_overlap(std::vector<Strike>& plan, std::size_t nodes);
+/// bound only if the pair leaves a majority of the nodes. `from_outside`: the acts need no help
+/// of the members, so that any two can overlap that spare some. Returns whether there is any pair.
+bool let_overlap(std::vector<Strike>& plan, std::size_t nodes, bool from_outside = false);
 
 /// Writes the notes about one fault (check/availability.h).
 class FaultNotes {

@@ -63,6 +63,8 @@ Value about_run(const RunArguments& how) {
   if (compacts(how.workload) && !how.may_damage()) about.set("spares_store", number(1));
   if (!how.command.empty()) about.set("command", Value::text_of(how.command.front()));
   if (!how.external.endpoints.empty()) about.set("endpoints", number(how.nodes));
+  if (how.has_own_store())
+    about.set("own_store", Value::text_of(how.node.empty() ? "unseen" : "nodes"));
   return about;
 }
 
@@ -72,17 +74,18 @@ std::vector<Strike> plan_of(const RunArguments& how) {
   for (std::size_t i = 0; i < how.external.faults.size(); ++i) acts += "+pause";
   std::vector<Strike> plan = make_plan(acts, how.target, how.duration_ms, how.seed, how.bound_ms);
   // Nobody knows how often the user's program writes, or how soon it tries another member.
-  if (!how.command.empty() && how.bound_ms == 0)
+  if ((!how.command.empty() || how.has_own_store()) && how.bound_ms == 0)
     for (Strike& strike : plan) strike.bound_ms = strike.recovery_bound_ms = 0;
   if (!how.external.faults.empty() && how.bound_ms == 0)
     for (Strike& strike : plan) strike.bound_ms = 0;
-  if (how.overlaps) (void)let_overlap(plan, how.nodes);
+  if (how.overlaps) (void)let_overlap(plan, how.nodes, how.has_own_store());
   return plan;
 }
 
 /// Waits through the calm before a strike. Before some kills the clients rest, because a later
 /// write may repair what the member has not stored yet. The rest is short beside the usual bounds.
-bool await_strike(Harness& harness, System& system, const Strike& strike, std::uint64_t number) {
+bool await_strike(Harness& harness, System& system, Driver& driver, const Strike& strike,
+                  std::uint64_t number) {
   constexpr std::uint64_t kRestMs = 200, kLeastBoundMs = 1500;
   const RunArguments& how = harness.how;
   const std::string act = strike.order.act->name;
@@ -92,7 +95,8 @@ bool await_strike(Harness& harness, System& system, const Strike& strike, std::u
                      (how.bound_ms == 0 || how.bound_ms >= kLeastBoundMs);
   if (!harness.let_run(strike.calm_ms - (rests ? kRestMs : 0)) || !system.await_members())
     return false;
-  if (!rests) return true;
+  driver.await_recovery();
+  if (!rests || !harness.goes_on()) return harness.goes_on();
   harness.rests_until_ns = harness.recorder.now_ns() + 2 * kRestMs * how.time_scale * kNsPerMs;
   harness.cases.meet("a rest of the clients before a fault");
   return harness.let_run(kRestMs);
@@ -105,9 +109,11 @@ void call_and_break(Harness& harness, System& system) {
   for (const Strike& strike : plan) planned_ms += strike.calm_ms + strike.for_ms;
   planned_ms = std::max<std::uint64_t>(planned_ms, how.duration_ms);
   const std::uint64_t after_ms = plan.empty() ? kAfterFaultsMs : kCommandAfterFaultsMs;
-  const auto driver = how.command.empty() ? drive_workload(harness, system)
-                                          : drive_command(harness, system,
-                                                          (planned_ms + after_ms) * how.time_scale);
+  const auto driver =
+      !how.client.empty() ? drive_client(harness, system)
+      : how.command.empty()
+          ? drive_workload(harness, system)
+          : drive_command(harness, system, (planned_ms + after_ms) * how.time_scale);
   // A command may count its seconds from its start, so the wait for it costs repetitions.
   const std::uint64_t began_ms = base::boot_ms();
   if (!plan.empty()) driver->await_calls();
@@ -121,7 +127,7 @@ void call_and_break(Harness& harness, System& system) {
   bool goes_on = true;
   for (auto at = plan.begin(); goes_on && at != plan.end(); ++at) {
     if (at->overlaps || is_too_late(*at, at->calm_ms)) continue;
-    goes_on = await_strike(harness, system, *at, number + 1);
+    goes_on = await_strike(harness, system, *driver, *at, number + 1);
     if (!goes_on || is_too_late(*at, 0)) continue;
     system.strike(*at, ++number, std::nullopt, [&, next = at + 1](std::size_t victim) {
       if (next == plan.end() || !next->overlaps) return;
@@ -140,25 +146,33 @@ Status record_run(const RunArguments& how) {
   const bool is_external = !how.external.endpoints.empty();
   auto recorder = Recorder::open(how.out + "/history.jsonl");
   if (!recorder.is_ok()) return recorder.status();
-  auto nodes = is_external ? std::vector<lab::Node>() : lab::make_nodes(how.nodes, how.ports);
+  auto nodes =
+      how.starts_holdfast() ? lab::make_nodes(how.nodes, how.ports) : std::vector<lab::Node>();
   if (!nodes.is_ok()) return nodes.status();
   const std::string token = std::to_string(std::random_device()());
   if (how.secure) {
     Status certified = lab::use_certificates(how.out + kCertificates, token);
     if (!certified.is_ok()) return certified;
   }
-  if (is_external || !how.command.empty()) catch_interruptions();
+  if (how.has_own_store()) {
+    std::error_code error;
+    fs::create_directory(how.out + "/logs", error);
+  }
+  if (!how.starts_holdfast() || !how.command.empty()) catch_interruptions();
   Harness harness(how, std::move(recorder).value());
   harness.recorder.note("harness", "run", about_run(how));
   const auto system = is_external ? make_external_system(harness)
-                                  : make_lab_system(harness, std::move(nodes).value(), token);
+                      : how.starts_holdfast()
+                          ? make_lab_system(harness, std::move(nodes).value(), token)
+                      : how.node.empty() ? make_unseen_system(harness)
+                                         : make_node_system(harness);
   if (Status started = system->start(); !started.is_ok()) {
     // The same command should work once its endpoints do.
     std::error_code error;
     if (is_external) fs::remove(how.out + "/history.jsonl", error);
     return started;
   }
-  call_and_break(harness, *system);
+  if (harness.goes_on()) call_and_break(harness, *system);
   system->close();
   harness.end();
   return harness.recorder.status();
@@ -176,8 +190,14 @@ Status understand(const RunArguments& how) {
     return bad("--releases needs a command, whose history has locks");
   if (how.ignores_tokens && how.command.empty())
     return bad("--ignore-tokens needs a command, whose history has tokens");
-  if (const auto acts = acts_of(how.nemesis); !acts.is_ok() && how.external.endpoints.empty())
-    return acts.status();
+  if (!how.client.empty() && !suits_clients(how.workload))
+    return bad("--client takes the workloads register, set, append and txn");
+  if (how.external.faults.empty()) {
+    const auto acts = acts_of(how.nemesis);
+    if (!acts.is_ok()) return acts.status();
+    Status possible = how.node.empty() ? Status() : check_node_acts(acts.value(), how.nodes);
+    if (!possible.is_ok()) return possible;
+  }
   if (how.overlaps && (how.nodes < 2 || std::ranges::none_of(plan_of(how), &Strike::overlaps)))
     return bad(
         "--overlap: no two faults of this plan can overlap. It needs two members, and two faults "
@@ -194,6 +214,7 @@ std::string name_of(const RunArguments& arguments) {
   return arguments.workload + "-" + arguments.nemesis + "-" + std::to_string(arguments.nodes) +
          "-" + std::to_string(arguments.seed) +
          (!arguments.external.endpoints.empty() ? "-external"
+          : arguments.has_own_store()           ? "-own"
           : arguments.api == "etcd"             ? "-etcd"
                                                 : "") +
          (arguments.serializable_reads ? "-serializable" : "");
@@ -210,8 +231,12 @@ Result<Judgement> judge_folder(const std::string& folder, History& history) {
                                         history.about["time_scale"].c_str(), nullptr, 10)));
   if (const WorkloadText* text = find_workload(history.about["workload"]))
     options.required = text->checkers;
+  // The user's own store tells no revisions, and has no watch.
+  const bool is_own = history.about.contains("own_store");
+  if (is_own)
+    std::erase(options.required, "revisions"), std::erase(options.required, "exactly-once");
   if (history.about["nemesis"] != "none") options.required.push_back("availability");
-  if (!history.about.contains("endpoints")) options.required.emplace_back("digests");
+  if (!is_own && !history.about.contains("endpoints")) options.required.emplace_back("digests");
   return check(history, options);
 }
 
@@ -221,13 +246,13 @@ namespace {
 Status complete(RunArguments& how) {
   const Status understood = understand(how);
   if (!understood.is_ok()) return understood;
-  if (how.server.empty() && how.external.endpoints.empty()) {
+  if (how.server.empty() && how.starts_holdfast()) {
     auto found = lab::find_server_program();
     if (!found.is_ok()) return found.status();
     how.server = found.value();
   }
   // Each read returns the whole set, so the set must not grow too fast.
-  constexpr std::uint32_t kRate = 300, kRateOfSets = 100, kClientsANode = 4;
+  constexpr std::uint32_t kRate = 300, kRateOfSets = 100;
   if (how.rate == 0) how.rate = how.workload == "set" ? kRateOfSets : kRate;
   if (how.clients == 0) how.clients = kClientsANode * std::max(how.nodes, 3u);
   return Status::ok();
@@ -237,11 +262,13 @@ Status run_and_judge(const RunArguments& how, History& history, Judgement& judge
   const std::uint64_t start_ms = base::boot_ms();
   if (Status recorded = record_run(how); !recorded.is_ok()) return recorded;
   std::error_code error;
-  if (how.external.endpoints.empty()) fs::remove_all(how.out + "/data", error);
+  if (how.starts_holdfast()) fs::remove_all(how.out + "/data", error);
   if (how.secure) fs::remove_all(how.out + kCertificates, error);
   auto judged = judge_folder(how.out, history);
   if (!judged.is_ok()) return judged.status();
   judgement = std::move(judged).value();
+  if (!how.node.empty() && judgement.verdict == Verdict::kValid)
+    fs::remove_all(how.out + "/data", error);
   if (how.command.empty()) {
     const auto exported = export_history(how.out + "/history.jsonl");
     if (!exported.is_ok()) return exported.status();

@@ -11,6 +11,7 @@
 #include "jepsen/check/kinds.h"
 #include "jepsen/check_command.h"
 #include "jepsen/nemesis.h"
+#include "jepsen/nodes/cuts.h"
 #include "jepsen/report/report.h"
 #include "jepsen/report/suite_index.h"
 #include "jepsen/result.h"
@@ -348,7 +349,13 @@ int run_list() {
       std::printf("  %-16s %s %s\n", act.name, act.bound_ms != 0 ? "*" : " ", act.what);
   std::printf("  %-16s * the same as halves\n", "partition");
   for (const lab::Act& act : lab::upgrade_acts()) std::printf("  %-16s * %s\n", act.name, act.what);
-  std::printf("\nAnomalies, for --allow; the worst first\n");
+  std::printf("\nWith --client, the workloads are:");
+  for (const WorkloadText& text : workload_texts())
+    if (suits_clients(text.name)) std::printf(" %s", text.name);
+  std::printf("\nWith --node, the nemeses are:");
+  for (const lab::Act& act : lab::acts())
+    if (act.suits_runs() && suits_nodes(act)) std::printf(" %s", act.name);
+  std::printf(" partition\n\nAnomalies, for --allow; the worst first\n");
   for (const std::string& kind : names_of_kinds()) std::printf("  %s\n", kind.c_str());
   for (const char* const suite : {"ci", "nightly"}) {
     const auto cells = cells_of(suite);

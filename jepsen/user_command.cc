@@ -1,5 +1,6 @@
 #include "jepsen/user_command.h"
 
+#include <fcntl.h>
 #include <linux/close_range.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -15,7 +16,7 @@ namespace jepsen {
 
 UserCommand::UserCommand(const std::vector<std::string>& words,
                          const std::vector<std::string>& variables, const std::string& log_path,
-                         bool is_bound)
+                         bool is_bound, const std::vector<int>& inherited)
     : log_path_(log_path), is_bound_(is_bound) {
   std::error_code error;
   if (const auto size = std::filesystem::file_size(log_path, error); !error) logged_before_ = size;
@@ -25,6 +26,7 @@ UserCommand::UserCommand(const std::vector<std::string>& words,
   argv.insert(argv.end(), {"sh", "-c", R"(exec "$@")", "sh"});
   argv.insert(argv.end(), words.begin(), words.end());
   syscall(SYS_close_range, 3U, ~0U, CLOSE_RANGE_CLOEXEC);
+  for (const int each : inherited) fcntl(each, F_SETFD, 0);
   // Without a terminal, a prompt for a password fails at once and does not stop the command.
   const auto process = lab::spawn({argv, log_path, is_bound, /*own_session=*/true});
   if (process) {

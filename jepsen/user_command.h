@@ -13,14 +13,17 @@ namespace jepsen {
 class UserCommand {
  public:
   /// `variables` are NAME=VALUE. The program is looked for in PATH. With `is_bound`, it dies with
-  /// the harness, and what it has started dies with this object.
+  /// the harness, and what it has started dies with this object. It gets no descriptors but
+  /// the `inherited` ones.
   UserCommand(const std::vector<std::string>& words, const std::vector<std::string>& variables,
-              const std::string& log_path, bool is_bound);
+              const std::string& log_path, bool is_bound, const std::vector<int>& inherited = {});
   /// Kills its process group if it still runs.
   ~UserCommand();
   UserCommand(const UserCommand&) = delete;
   UserCommand& operator=(const UserCommand&) = delete;
 
+  /// Nothing if it does not run.
+  std::optional<pid_t> pid() { return has_exited() ? std::nullopt : std::optional(pid_); }
   bool has_exited();
   /// "exited with code 1: ITS LAST LINE; read LOG". Empty if it has exited with 0.
   std::string failure();

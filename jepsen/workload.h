@@ -56,6 +56,8 @@ class Workload {
   /// Writes of keys that belong to no operation. They are made before the first call.
   virtual std::vector<kv::Transaction> preparations() const { return {}; }
   virtual Action next(base::Random& random, Role role) = 0;
+  /// Is told the end of each call that has succeeded, or has observed a value.
+  virtual void learn(const Event& /*end*/) {}
   /// The reads that are made once all faults have ended.
   virtual std::vector<Action> last_reads() = 0;
   /// Translates a change of the store into the key and value that operations of this workload have.
@@ -78,6 +80,10 @@ struct WorkloadText {
 const std::vector<WorkloadText>& workload_texts();
 inline bool has_watches(const std::string& workload) {
   return workload == "watch" || workload == "mixed";
+}
+/// Whether the user's --client can make its calls.
+inline bool suits_clients(const std::string& workload) {
+  return workload == "register" || workload == "set" || workload == "append" || workload == "txn";
 }
 /// Whether the workload compacts the store, if it may.
 inline bool compacts(const std::string& workload) {

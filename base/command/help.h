@@ -34,6 +34,7 @@ inline std::string value_name(const CLI::Option& flag) {
       {"N", {"-scale", "-version"}}};
   const std::string type = flag.get_type_name(), name = flag.get_name();
   if (type.starts_with("UINT") || type.starts_with("INT") || type.starts_with("FLOAT")) return "N";
+  if (type == "COMMAND") return type;
   for (const auto& [value, all] : endings) {
     if (std::ranges::any_of(all, [&](const std::string& each) { return name.ends_with(each); }))
       return value;

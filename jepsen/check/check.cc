@@ -97,6 +97,8 @@ Finding check_run(const History& history) {
                       ? "completed; all members recovered, but the test keys remain"
                       : "completed; all members recovered, and the test keys were removed";
   }
+  if (const auto own = history.about.find("own_store"); history.ended && own != history.about.end())
+    finding.why = own->second == "nodes" ? "completed; no node exited by itself" : "completed";
   std::string reasons;
   for (const Event& note : history.notes)
     if (note.f == "abandoned") reasons += (reasons.empty() ? "" : "; ") + note.value.text;
@@ -134,7 +136,10 @@ void note_limits(const History& history, Judgement& judgement) {
                         ", because somebody else compacted the store");
   }
   if (history.about.empty() || history.has_all_writes()) return;
-  if (history.about.contains("command"))
+  const auto own = history.about.find("own_store");
+  if (own != history.about.end() && own->second == "unseen" && !judgement.episodes.empty())
+    remarks.emplace_back("not checked: whether a fault took effect");
+  if (own == history.about.end() && history.about.contains("command"))
     remarks.emplace_back(
         "not checked: watches and exactly-once writes, which need a built-in workload");
   if (std::string early = remark_on_early_exit(history); !early.empty())

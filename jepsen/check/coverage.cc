@@ -223,18 +223,20 @@ Finding check_coverage(const History& history, const std::vector<Episode>& episo
   };
   constexpr double kCalmPart = 0.5;
   constexpr std::uint64_t kUnknownPermille = 200, kContendedPermille = 50;
+  // In the user's own store, all nodes but one may refuse all calls.
+  const bool all_serve = !history.about.contains("own_store");
   // A time scale stretches the calm, so a slower machine makes as many calls in it.
-  if (calm_rate * std::max(1.0, number(history, "time_scale")) < rate * kCalmPart)
+  if (all_serve && calm_rate * std::max(1.0, number(history, "time_scale")) < rate * kCalmPart)
     return weak("only " + std::to_string(static_cast<int>(calm_rate)) +
                 " calls a second succeeded before the first fault, of " +
                 std::to_string(static_cast<int>(rate)) +
                 "; a slow or distant store needs a lower --rate");
   if (unknown_permille >= kUnknownPermille)
     return weak(percent(unknown_permille) + " of the calls were indeterminate (info)");
-  if (static_cast<double>(answered.size()) < number(history, "nodes"))
+  if (all_serve && static_cast<double>(answered.size()) < number(history, "nodes"))
     return weak("only " + count_of(answered.size(), "member") + " served calls");
   const bool shared_keys = history.keys.size() * 20 < history.size();
-  if (shared_keys && contended < kContendedPermille)
+  if (all_serve && shared_keys && contended < kContendedPermille)
     return weak("only " + percent(contended) +
                 " of the writes were contended; raise --clients, or lower --keys");
   if (const std::string missing = missing_case(history); !missing.empty())

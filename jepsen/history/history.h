@@ -135,7 +135,8 @@ class History {
   bool is_last_read(const Operation& call) const { return call.invoked > calm_from; }
   /// Whether this is a run whose own clients were the only writers of the store.
   bool has_all_writes() const {
-    return !about.empty() && !about.contains("endpoints") && !about.contains("command");
+    return !about.empty() && !about.contains("endpoints") && !about.contains("command") &&
+           !about.contains("own_store");
   }
 
   std::vector<Operation> operations;  // in the order of invocation

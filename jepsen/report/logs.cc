@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <fstream>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "base/duration.h"
@@ -50,6 +51,16 @@ std::vector<LogLine> read_logs(const std::string& folder, const History& history
   std::stable_sort(lines.begin(), lines.end(),
                    [](const LogLine& a, const LogLine& b) { return a.at_s < b.at_s; });
   return lines;
+}
+
+std::string links_to_logs(const std::string& folder) {
+  std::set<std::string> names;
+  std::error_code error;
+  for (const auto& entry : fs::directory_iterator(folder + "/logs", error))
+    if (entry.file_size(error) > 0) names.insert(escaped(entry.path().filename().string()));
+  std::string links;
+  for (const std::string& name : names) links += " <a href=\"logs/" + name + "\">" + name + "</a>";
+  return links.empty() ? "" : "<p>What nodes and clients printed:" + links + "</p>\n";
 }
 
 std::string html_of(const std::vector<LogLine>& lines) {

@@ -17,5 +17,7 @@ struct LogLine {
 std::vector<LogLine> read_logs(const std::string& folder, const History& history);
 /// The last lines as HTML, at most some hundred.
 std::string html_of(const std::vector<LogLine>& lines);
+/// A paragraph with a link to each log that is not empty.
+std::string links_to_logs(const std::string& folder);
 
 }  // namespace jepsen

@@ -193,7 +193,9 @@ std::string page_of(const std::string& title, const History& history, const Judg
 base::Status write_report(const std::string& folder, const History& history,
                           const Judgement& judgement) {
   const std::string title = title_of(history);
-  const std::vector<LogLine> logs = read_logs(folder, history);
+  // The lines of another store have times of their own form, so they cannot be merged.
+  const bool is_own = history.about.contains("own_store");
+  const auto logs = is_own ? std::vector<LogLine>() : read_logs(folder, history);
   std::string body = body_of(title, history, judgement, reigns_of(logs, history)) + rerun(history);
   body += "<h2>Files</h2>\n<p><a href=\"history.jsonl\">history.jsonl</a>: all that was recorded; ";
   body +=
@@ -203,7 +205,7 @@ base::Status write_report(const std::string& folder, const History& history,
           : "<a href=\"history.edn\">history.edn</a> for Knossos and Elle, <a "
             "href=\"keys/\">keys/</a> "
             "one file a register; <a href=\"calls.jsonl\">calls.jsonl</a>: a line a call.</p>\n";
-  body += html_of(logs);
+  body += is_own ? links_to_logs(folder) : html_of(logs);
   return write_page(folder + "/index.html", page(title, body));
 }
 

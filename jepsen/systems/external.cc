@@ -10,7 +10,7 @@
 #include "jepsen/apis/etcd.h"
 #include "jepsen/apis/etcd_messages.h"
 #include "jepsen/system.h"
-#include "jepsen/user_command.h"
+#include "jepsen/systems/user_faults.h"
 
 namespace jepsen {
 namespace {
@@ -45,7 +45,7 @@ class ExternalSystem final : public System {
             names_[0] + " takes no write below " + prefix_ + ": " + marked.status.detail()};
   }
 
-  Api& api() override { return *api_; }
+  Api* api() override { return api_.get(); }
   std::uint64_t first_revision() const override { return first_revision_; }
   std::optional<std::uint64_t> revision() override {
     const client::Outcome read = api_->call(0, kv::RangeOperation{{kMarkKey, ""}});
@@ -69,36 +69,20 @@ class ExternalSystem final : public System {
 
   void strike(const Strike& strike, std::uint64_t number, std::optional<std::size_t> spared,
               const Meanwhile& meanwhile) override {
-    // Every second strike hits the leader, and each fault should get its turn at that.
-    const std::size_t count = how_.faults.size(), turn = number - 1;
-    const std::size_t fault = (turn + (count % 2 == 0 ? turn / count : 0)) % count;
-    const std::size_t victim = victim_of(strike.target, spared);
-    const std::string name = name_of_fault(fault);
-    harness_.say(name + " of " + names_[victim] + ", " + harness_.progress());
-    FaultNotes notes(harness_.recorder, number);
-    notes.begin(strike, name, names_[victim], /*is_bound_assumed=*/harness_.how.bound_ms == 0);
-    const std::string failure = run(how_.faults[fault], victim, /*yields=*/true);
-    if (failure.empty()) {
-      notes.proof("its command exited with 0");
-      // A process that the command has asked to stop may take a moment.
-      constexpr std::uint64_t kStopsMs = 1500;
-      (void)harness_.let_run(kStopsMs);
-      may_be_down_.merge(who_refuses());
-      if (harness_.let_run(strike.for_ms - kStopsMs) && meanwhile) meanwhile(victim);
-    } else if (!is_interrupted()) {
-      harness_.abandon("the command of " + name + " " + failure);
-    }
-    // A command that has failed may have done a part of its work.
-    if (is_interrupted()) harness_.say("interrupted; healing " + names_[victim]);
-    const std::set<std::size_t> refused = who_refuses();
-    const std::string unhealed = run(how_.heals[fault], victim, /*yields=*/false);
+    const std::size_t member = victim_of(strike.target, spared);
+    UserVictim victim{
+        member,
+        names_[member],
+        {"JEPSEN_HOST=" + how_.endpoints[member].host, "JEPSEN_ENDPOINT=" + names_[member]}};
+    std::set<std::size_t> refused;
+    victim.after_fault = [this] { may_be_down_.merge(who_refuses()); };
+    victim.before_healing = [&] { refused = who_refuses(); };
     // The healing may restart members, too.
-    for (const std::size_t each : who_refuses())
-      if (each == victim || !refused.contains(each)) may_be_down_.insert(each);
-    if (!unhealed.empty())
-      harness_.abandon(names_[victim] + " may still have " + name +
-                       ", so heal it by hand: --heal " + unhealed);
-    if (failure.empty() && unhealed.empty()) notes.end();
+    victim.after_healing = [&] {
+      for (const std::size_t each : who_refuses())
+        if (each == member || !refused.contains(each)) may_be_down_.insert(each);
+    };
+    carry_out_user_fault(harness_, strike, number, victim, meanwhile);
   }
 
   void recover() override {
@@ -211,20 +195,6 @@ class ExternalSystem final : public System {
       if (leads == (target == Target::kLeader)) return member;
     }
     return first;
-  }
-
-  /// Returns UserCommand::failure(). `yields`: Ctrl-C ends the command.
-  std::string run(const std::string& line, std::size_t victim, bool yields) {
-    UserCommand command(
-        {"sh", "-c", line},
-        {"JEPSEN_MEMBER=" + std::to_string(victim + 1),
-         "JEPSEN_HOST=" + how_.endpoints[victim].host, "JEPSEN_ENDPOINT=" + names_[victim]},
-        harness_.how.out + "/nemesis.log", /*is_bound=*/false);
-    // A command that is cut short could take effect after the healing, so it gets some time.
-    (void)harness_.wait_until([&] { return command.has_exited() || (yields && is_interrupted()); },
-                              kPatienceMs);
-    (void)harness_.wait_until([&] { return command.has_exited(); }, Api::kCallMs);
-    return command.failure();
   }
 
   Harness& harness_;

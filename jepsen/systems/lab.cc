@@ -48,7 +48,7 @@ class LabSystem final : public System {
     return {};
   }
 
-  Api& api() override { return *api_; }
+  Api* api() override { return api_.get(); }
   std::optional<std::uint64_t> revision() override {
     std::optional<std::uint64_t> newest;
     for (const auto& status : cluster_.statuses()) {

@@ -113,9 +113,8 @@ inline client::Consistency consistency_of(bool stale) {
   return stale ? client::Consistency::kSerializable : client::Consistency::kLinearizable;
 }
 
-/// A read of one register. `seen` is called with the value that it held, unless it is null.
-inline Action read_of(const Keys& keys, std::int64_t key, bool stale,
-                      std::function<void(std::int64_t value)> seen = nullptr) {
+/// A read of one register.
+inline Action read_of(const Keys& keys, std::int64_t key, bool stale) {
   Action action;
   action.f = "read";
   action.stale = stale;
@@ -123,10 +122,9 @@ inline Action read_of(const Keys& keys, std::int64_t key, bool stale,
   action.call = [name = keys.name(key), stale](Store& store) {
     return store.read({.then = {range_of(name)}}, consistency_of(stale));
   };
-  action.tell = [key, seen](const client::Outcome& outcome, Event& end) {
+  action.tell = [key](const client::Outcome& outcome, Event& end) {
     const kv::KeyValue* item = item_of(outcome, 0);
     const std::int64_t value = item == nullptr ? -1 : number_of(item->value);
-    if (seen) seen(value);
     end.value = Value::list({Value::of(key), Value::of(value)});
     end.more.set("at", at_of({item}));
   };

@@ -14,6 +14,10 @@ Action Mixed::next(base::Random& random, Role role) {
   return parts_[random.below(parts_.size())]->next(random, role);
 }
 
+void Mixed::learn(const Event& end) {
+  for (const auto& part : parts_) part->learn(end);
+}
+
 std::vector<Action> Mixed::last_reads() {
   std::vector<Action> reads;
   for (const auto& part : parts_)

@@ -14,11 +14,11 @@ class Registers final : public Workload {
   Registers(Values& values, const WorkloadOptions& options, bool come_and_go)
       : values_(values), keys_("register", 0, options), come_and_go_(come_and_go) {}
   Action next(base::Random& random, Role role) override;
+  void learn(const Event& end) override;
   std::vector<Action> last_reads() override;
   std::optional<std::pair<Value, std::int64_t>> change(const kv::Event& event) const override;
 
  private:
-  Action read(std::int64_t key, bool stale);
   Action cas(std::int64_t key, std::int64_t expected, std::int64_t value);
 
   Values& values_;
