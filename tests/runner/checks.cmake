@@ -110,6 +110,7 @@ nightly(power-cuts 3 "tests/power/run" SHORT 1 "tests/power/run --cuts 20"
 nightly(jepsen 120 "ls -dt build/jepsen-nightly/*/ 2>/dev/null | tail -n +3 | xargs -r rm -rf
         holdfast-jepsen suite nightly --jobs 2 --resume --out build/jepsen-nightly/$(git rev-parse --short HEAD)"
         SHORT 4 "holdfast-jepsen suite ci --secure --jobs 2 --out build/jepsen/secure")
+nightly(stores 5 "tests/runner/isolated python3 -B tests/jepsen/own_store_test.py Examples" NEEDS setup:stores)
 nightly(scorecard 35 "tests/jepsen/scorecard" NEEDS go strace)
 
 # These need builds of their own, whose time their minutes include.

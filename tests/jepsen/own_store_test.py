@@ -1,0 +1,197 @@
+"""holdfast-jepsen with --node and --client: a toy store, and the examples. It is the one in PATH."""
+import json
+import os
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import unittest
+from pathlib import Path
+
+from rig import PATIENCE_S, ROOT, tier
+from rig.namespaces import isolate
+from rig.operated import Operated
+
+TOY = "/usr/bin/python3 toy_store.py" if Path("/usr/bin/python3").exists() else f"{sys.executable} toy_store.py"
+NODE, CLIENT = ("--node", f"{TOY} node"), ("--client", f"{TOY} client")
+NOBODY = 65534
+
+
+class OwnStore(Operated):
+    """Root runs the tester as an ordinary user, who gets copies of what it needs."""
+
+    def setUp(self):
+        super().setUp()
+        self.runs = 0
+        self.user = os.geteuid() or NOBODY
+        self.tester = ["holdfast-jepsen", "run"]
+        shutil.copy(ROOT / "tests/jepsen/toy_store.py", self.folder)
+        if os.geteuid() == 0:
+            shutil.copy(shutil.which("holdfast-jepsen"), self.folder)
+            os.chown(self.folder, NOBODY, NOBODY)
+            self.tester = ["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups",
+                           "./holdfast-jepsen", "run"]
+
+    def expect(self, verdict, pattern, *words, before=()):
+        """Returns the folder of the run."""
+        self.runs += 1
+        out = self.folder / f"run{self.runs}"
+        duration = () if "--duration" in words else ("--duration", "1s")
+        done = subprocess.run([*before, *self.tester, *duration, "--out", out, *words], cwd=self.folder, text=True,
+                              env=self.environment, capture_output=True, timeout=4 * PATIENCE_S)
+        said = done.stderr + done.stdout
+        self.assertRegex(said, rf"(?m)^{verdict}: ")
+        self.assertRegex(said, pattern)
+        self.assertEqual(done.returncode, int(verdict != "valid"), said)
+        self.assertEqual(self.survivors(), [])
+        return out
+
+    def survivors(self):
+        """The processes that a run in this folder has started."""
+        def is_ours(process):
+            try:
+                return f"JEPSEN_DIR={self.folder}/".encode() in (process / "environ").read_bytes()
+            except OSError:
+                return False
+        return [each.name for each in Path("/proc").glob("[0-9]*") if is_ours(each)]
+
+    def notes(self, out, kind):
+        events = map(json.loads, (out / "history.jsonl").read_text().splitlines())
+        return [each["value"] for each in events if each["process"] == "nemesis" and each["f"] == kind]
+
+
+@tier("ci", "runs.OwnStore", cost=30)
+class Partition(OwnStore):
+    def test_the_writes_that_a_cut_node_takes_alone_are_counted(self):
+        out = self.expect("invalid", r"\ninvalid: \d+ lost writes", "--node", f"{TOY} node splits", *CLIENT,
+                          "--workload", "set", "--nemesis", "isolate", "--clients", "3")
+        self.assertIn('href="logs/n1.log"', (out / "index.html").read_text())
+        self.assertEqual((out / "logs/n1.log").read_text(), f"serving as user {self.user}\n")
+
+    def test_what_cannot_work_is_refused(self):
+        for words, why in (("--node x", "needs --client"), ("--node 5 --client x", "--nodes says"),
+                           ("--client x --nemesis kill", "needs --node"), ("--client x --workload watch", "append"),
+                           ("--node x --client x --nemesis hang-disk", "Holdfast's members"),
+                           ("--node x --client x --nodes 1 --nemesis isolate", "more --nodes"),
+                           ("--node x --client x --target leader", "drawn"), ("--nodes 4", "3 or 5")):
+            done = self.run_program(*self.tester, *words.split())
+            self.assertEqual(done.returncode, 2, words)
+            self.assertIn(why, done.stderr)
+
+
+@tier("all", "runs.OwnFaults", alone=True)
+class Faults(OwnStore):
+    def test_a_sound_store_is_valid_with_each_workload_and_fault(self):
+        for workload, faults in (("register", "kill,pause,stop,halves"), ("set", "one-way-in,one-way-out"),
+                                 ("append", "bridge,ring,kill-all"), ("txn", "chained,isolate")):
+            out = self.expect("valid", "two faults at once", *NODE, *CLIENT, "--overlap", "--workload", workload,
+                              "--nemesis", faults)
+            self.assertEqual({each["number"] for each in self.notes(out, "proof")},
+                             set(range(1, len(faults.split(",")) + 1)))
+
+    def test_a_fault_reaches_processes_that_have_detached_themselves(self):
+        out = self.expect("valid", "2 faults", "--node", f"(setsid sleep 1000 &); (setsid {TOY} node &)", *CLIENT,
+                          "--nodes", "1", "--nemesis", "pause,kill")
+        self.assertEqual([each["text"] for each in self.notes(out, "proof")],
+                         ["2 processes of n1 stood still to the end", "SIGKILL ended 2 processes of n1"])
+
+    def test_all_processes_end_if_the_run_is_killed_during_a_pause(self):
+        run = self.spawn("run", *self.tester, "--node", f"(setsid {TOY} node &)", *CLIENT, "--nemesis", "pause")
+        self.until(lambda: "pause of n" in self.log("run"), lambda: self.log("run"))
+        self.assertGreater(len(self.survivors()), 3)
+        run.send_signal(signal.SIGKILL)
+        self.until(lambda: not self.survivors(), lambda: str(self.survivors()))
+
+    def test_nodes_have_no_route_to_the_outside(self):
+        out = self.expect("valid", "run: valid", "--node", f"tail -n +2 /proc/net/route | cut -f 2,8; {TOY} node", *CLIENT)
+        self.assertEqual((out / "logs/n2.log").read_text().splitlines()[:-1], ["00004D0A\t00FFFFFF"])
+
+    def test_without_namespaces_only_partitions_are_refused(self):
+        forbids = 'for each in user net; do echo 0 >/proc/sys/user/max_${each}_namespaces; done; exec "$@"'
+        self.tester[-2:-2] = ["unshare", "--map-root-user", "sh", "-ec", forbids, "sh"]
+        self.expect("valid", r"nodes at 127\.", *NODE, *CLIENT, "--nemesis", "kill")
+        done = self.run_program(*self.tester, *NODE, *CLIENT, "--nemesis", "kill,isolate")
+        self.assertEqual(done.returncode, 2)
+        self.assertIn("`isolate` needs network namespaces", done.stderr)
+
+    def test_a_store_that_the_user_has_started_needs_no_endpoints(self):
+        self.environment.update(JEPSEN_HOST="127.0.0.1", JEPSEN_HOSTS="127.0.0.1", JEPSEN_DIR=str(self.folder))
+        self.spawn("store", *f"{TOY} node".split())
+        self.expect("valid", "whether a fault took effect", *CLIENT, "--fault", "touch hit$JEPSEN_MEMBER",
+                    "--heal", "mv hit$JEPSEN_MEMBER healed")
+        self.assertTrue((self.folder / "healed").exists())
+        self.expect("unknown", "although nothing was written", *CLIENT)
+        program = """record() { echo '{"process":0,"type":"'$1'","f":"'$2'","value":'$3'}' >>$JEPSEN_HISTORY; }
+            record invoke write 1; record ok write 1; SECONDS=0
+            while ((SECONDS < JEPSEN_SECONDS)); do record invoke read null; record ok read 1; sleep 0.1; done"""
+        self.expect("valid", "calls ran during a fault", "--fault", "true", "--heal", "true",
+                    "--", "bash", "-c", program)
+
+
+@tier("all", "runs.OwnMistakes", alone=True)
+class Mistakes(OwnStore):
+    def test_a_client_that_hangs_or_dies_is_replaced(self):
+        for end, error in (("sleep 1000", "did not answer in time"), ("echo oh >&2; exit 3", "exited with code 3: oh")):
+            client = f"for i in $(seq 20); do read -r call; echo \"$call\"; done | {TOY} client; read -r call; {end}"
+            out = self.expect("valid", "run: valid", *NODE, "--client", client, "--duration", "6s", "--clients", "4")
+            events = [json.loads(each) for each in (out / "history.jsonl").read_text().splitlines()]
+            self.assertTrue(any(each["type"] == "info" and error in each.get("error", "") for each in events))
+            self.assertTrue(any(each["type"] == "ok" and each["process"] >= 4 for each in events))
+
+    def test_nonsense_is_named(self):
+        for client, why in (("while read -r call; do echo hello; done", "`hello`: that is no JSON object"),
+                            ("no-such-program", "the client exited with code 127"),
+                            ("cat", "must be ok, fail or info"), (f"{TOY} client | sed -u p", "after an answer"),
+                            ("""sed -u 's/.*/{"type": "ok", "value": 5}/'""", "first read returns 5")):
+            self.expect("unknown", f"\nunknown: .*{why}", *NODE, "--client", client)
+        self.expect("invalid", "stale read", *NODE, "--client", """sed -u 's/.*/{"type": "ok", "value": null}/'""")
+
+    def test_a_node_that_does_not_start_or_ends_is_named(self):
+        for node, why in (("no-such-program", "n. has ended by itself: it exited with code 127: .*no-such"),
+                          ("true", "exited with code 0"), (f"{TOY} node & sleep 2; exit 9", "exited with code 9"),
+                          (f"[ $JEPSEN_MEMBER != 2 ] || sleep 1000; {TOY} node", "n2 has opened no socket")):
+            self.expect("unknown", f"\nunknown: .*{why}", "--node", node, *CLIENT, "--duration", "5s")
+
+    def test_a_store_that_never_serves_is_named(self):
+        self.expect("unknown", r"\nunknown: .*never served a read \(.*refused",
+                    "--node", f"JEPSEN_HOST=127.0.0.1 {TOY} node", *CLIENT)
+        self.expect("unknown", r"\nunknown: .*takes no write.*\(read-only\)", *NODE, "--client",
+                    """sed -u '/"read"/{s/invoke/ok/;b};s/.*/{"type": "fail", "error": "read-only"}/'""")
+
+
+@tier("elsewhere")
+class Examples(OwnStore):
+    """It needs `scripts/setup stores`."""
+
+    def setUp(self):
+        super().setUp()
+        for each in ("redis_sentinel.py", "postgres_replica.py"):
+            shutil.copy(ROOT / "examples/jepsen" / each, self.folder)
+        for each in ("redis-tools", "postgresql-15"):
+            shutil.copytree(ROOT / "build/tools" / each / "usr", self.folder / "usr", symlinks=True, dirs_exist_ok=True)
+        self.environment["PATH"] = ":".join([f"{self.folder}/usr/bin", f"{self.folder}/usr/lib/postgresql/15/bin",
+                                             "/usr/bin", self.environment["PATH"]])
+
+    def test_redis_loses_writes_in_a_partition(self):
+        store = ("--node", "./redis_sentinel.py node", "--client", "./redis_sentinel.py client", "--workload", "set")
+        for seed in "123":
+            self.expect("valid", "set: valid", *store, "--seed", seed, "--duration", "3s")
+            self.expect("invalid", r"\ninvalid: \d+ lost writes", *store, "--seed", seed, "--nemesis", "isolate",
+                        "--duration", "30s")
+
+    def test_postgresql_keeps_the_promise_of_each_level(self):
+        def store(level):
+            return ("--node", "./postgres_replica.py node", "--client", f"./postgres_replica.py client {level}",
+                    "--nodes", "2", "--workload", "append", "--duration", "8s")
+
+        for seed in "123":
+            self.expect("valid", "append: valid", *store("serializable"), "--seed", seed, "--nemesis", "kill,isolate")
+            out = self.expect("invalid", r"\ninvalid: \d+ G2 cycle", *store("repeatable read"), "--seed", seed)
+            said = self.do("holdfast-jepsen", "check", "--allow", "G2", out / "history.jsonl")
+            self.assertTrue(re.search(r"allowed: \d+ G2", said), said)
+
+
+if __name__ == "__main__":
+    isolate()
+    unittest.main()
