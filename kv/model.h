@@ -55,8 +55,7 @@ class Model {
   std::map<std::uint64_t, Session> sessions;
 
  private:
-  /// What an operation gives, or why it refuses the whole transaction. Nothing is thrown, since the
-  /// WebAssembly build has no exceptions.
+  /// What an operation gives, or why it refuses the whole transaction.
   using Answer = std::variant<OperationResult, base::Code>;
 
   Reply apply_command(const AppliedEntry& entry);

@@ -28,9 +28,6 @@ function measures_of(model) {
     measures[0].name = "Holdfast, writes/s";
     measures.push(count("etcd, writes/s", "beside", writes));
   }
-  // Always there in the simulator, so that the chart keeps its height.
-  if (!IS_REAL)
-    measures.push(count("Refused a second", "refused", highest("refused", 20)));
   measures.push({
     name: "Slowest write",
     now: in_words((whole.at(-1)?.slowest ?? 0) / 1000),

@@ -143,21 +143,6 @@ const FAULTS = {
   },
 };
 
-/// What the simulated members can do without, to show what it is for. The keys are names of
-/// holdfastd.
-const PROTECTIONS = {
-  "stall-reactions": {
-    button: "Stuck members stop leading",
-    about: "Untick this, and the same happens again to members that go on leading when they hang.",
-  },
-  shedding: {
-    button: "Too many writes are refused",
-    about:
-      "Untick this, and the same happens again to members that accept every write, however " +
-      "many wait already.",
-  },
-};
-
 /// What the page says of members that do not work although nobody did anything to them here.
 const ENDED = { is: "does not run", whose: "which does not run" };
 const REMOVED = { is: "removed", whose: "which was removed from the cluster" };

@@ -3,7 +3,7 @@
 "use strict";
 
 /// `steps`: those of the shipped scenario `name`, without its healing.
-/// `more`: what else to try, on the simulated page and on that of a playground.
+/// `more`: what else to try.
 const LESSONS = [
   {
     name: "crash",
@@ -20,7 +20,7 @@ const LESSONS = [
     taught:
       "Only a majority commits, so the old leader confirmed nothing. When it returns, the new " +
       "leader’s entries replace those that it could not commit: watch the logs.",
-    more: { real: "Before that, try “Put” and both kinds of get at the old leader." },
+    more: "Before that, try “Put” and both kinds of get at the old leader.",
   },
   {
     name: "clock-skew",
@@ -44,7 +44,6 @@ const LESSONS = [
     taught:
       "Retries can keep a store down long after a burst. To prevent that, members refuse the " +
       "writes that would be too late.",
-    more: { simulated: "Untick “Too many writes are refused” to see it without." },
   },
   {
     name: "gray-failure",
@@ -54,7 +53,6 @@ const LESSONS = [
     taught:
       "Heartbeats prove only that a member runs. The leader noticed that it applies no entry, " +
       "and handed over.",
-    more: { simulated: "Untick “Stuck members stop leading” to see it without." },
   },
 ];
 
@@ -66,12 +64,11 @@ const END = (most_clients) =>
 class Guide {
   /// `play(steps)` does the lines of a scenario to the cluster, and `heal()` mends it.
   /// `most_clients`: the largest load that the page offers. `slower`: how to slow time down.
-  constructor(root, { play, heal, is_real, most_clients, slower }) {
+  constructor(root, { play, heal, most_clients, slower }) {
     this.root = root;
     this.end = END(most_clients);
     this.play = play;
     this.heal = heal;
-    this.kind = is_real ? "real" : "simulated";
     this.slower = slower;
     this.next = 0; // the lesson that comes next; -1: all are done
     this.done = new Set();
@@ -129,7 +126,7 @@ class Guide {
       this.shown = this.taught_of = null;
     this.has_begun = broken !== "";
     const { taught, more } = LESSONS[this.shown] ?? {};
-    const words = [taught, this.shown === 0 ? this.slower : more?.[this.kind]];
+    const words = [taught, this.shown === 0 ? this.slower : more];
     write(this.taught, this.taught_of === null ? "" : words.filter(Boolean).join(" "));
     const next = LESSONS[this.next] ? `Next: ${LESSONS[this.next].about}` : this.end;
     const about = this.shown === null ? next : HEAL;

@@ -1,6 +1,6 @@
 // What the page knows of the cluster. Takes the frames of source.js, and what was done to the
 // members. How healthy they are, only the verdict in the frames says.
-// Draws nothing. Times are microseconds, of the simulation or since 1970.
+// Draws nothing. Times are microseconds, since 1970.
 "use strict";
 
 const SECOND = 1e6;
@@ -17,11 +17,10 @@ const stores_nothing = ({ condition, hinders_writes }) =>
   hinders_writes && !["unserved", "apply-behind"].includes(condition);
 
 class Model {
-  constructor({ members, names, clients, off = [], read_only = false, time_scale = 1 }) {
+  constructor({ members, names, clients, read_only = false, time_scale = 1 }) {
     this.time_scale = time_scale; // members and clients are so many times slower
     this.read_only = read_only; // the page has no clients of its own, and gives no orders
     this.clients = clients;
-    this.off = off; // the protections that the members lack
     this.names = names ?? Array.from({ length: members }, (_, i) => `n${i + 1}`);
     /// What the cluster has found out: see cli/playground/page_verdict.h.
     this.verdict = { healthy: false, stops_to_outage: null, conditions: [] };
@@ -53,13 +52,9 @@ class Model {
     this.gap = 0; // the same since the last fault
     this.healed_at = -Infinity;
     this.wrong = "";
-    this.most = 0; // the most writes in a second so far
-    this.most_from = 0; // fewer clients get less done, so it is measured anew from then on
-    this.busy_at = Infinity; // when the members last got at least half of that done
     // When etcd, which may run beside a playground, last answered; null: there is none.
     this.beside = null;
     this.pause_beside = 0; // like `pause`
-    this.trace = ""; // a hash of everything that has happened, to compare runs
     /// As the newest frame has them: {name, runs, role, term, voted_for, commit, log, clocks,
     /// silent, membership}.
     /// `membership` is missing if nobody can come or go; else "voter", "learner" or "removed".
@@ -80,7 +75,6 @@ class Model {
     this.members = frame.members;
     if (frame.why?.length) this.last_day = frame.why.map(entry_of_why);
     this.wrong = frame.wrong;
-    this.trace = frame.hash;
     const leaders = frame.members.filter((member) => member.role === "leader");
     leaders.sort((a, b) => b.term - a.term);
     this.leader = leaders[0]?.name ?? null;
@@ -90,8 +84,8 @@ class Model {
     this.old_leader = is_second && newest.name === this.leader ? old.name : null;
     const bucket = this.bucket(frame.at);
     if (frame.revision) this.count_revisions(frame.revision, before);
-    // A real cluster has faults that the page was not told of.
-    if (frame.verdict.summary) this.story.begun ??= frame.events.find(is_news)?.at ?? null;
+    // A cluster has faults that the page was not told of.
+    this.story.begun ??= frame.events.find(is_news)?.at ?? null;
     // What was heard and what was answered belong together, in the order of their times.
     const events = [
       ...frame.events.map((event) => [event.at, () => this.story.heard(event)]),
@@ -105,12 +99,8 @@ class Model {
     for (const [at] of frame.beside ?? []) this.answered_beside(at);
     for (const second of frame.offered ?? []) this.offered_for_a_second(second);
     bucket.refused += frame.refused ?? 0;
-    if (frame.at >= this.most_from) this.most = Math.max(this.most, this.recent("writes"));
     // If nothing is answered at all, there is another reason for that.
-    const sheds = !this.off.includes("shedding") && !this.waiting();
-    if (sheds && this.refuses_many()) this.story.refused(frame.at);
-    if (!this.gets_little_done()) this.busy_at = frame.at;
-    if (this.has_collapsed()) this.story.collapsed(frame.at);
+    if (!this.waiting() && this.refuses_many()) this.story.refused(frame.at);
     for (const { name, runs } of frame.members) {
       const { kind, leads } = this.state(name);
       const shown = kind === "trouble" && leads ? "leads troubled" : kind;
@@ -141,13 +131,6 @@ class Model {
       const is_old = !log || !runs || silent === true;
       this.logs.set(name, { ...now, is_old, moved_at, stands: is_old || at - moved_at > STANDS });
     }
-  }
-
-  /// For stepping back to this moment.
-  copy() {
-    const copy = Object.setPrototypeOf(structuredClone({ ...this }), Model.prototype);
-    Object.setPrototypeOf(copy.story, Story.prototype);
-    return copy;
   }
 
   bucket(at) {
@@ -234,7 +217,6 @@ class Model {
     // Right after a healing, the story of that failure stays.
     const is_news = this.is_well() && !this.is_offering && at - this.healed_at > 3 * SECOND;
     this.story.loaded(at, clients, this.clients, is_news);
-    if (clients < this.clients) [this.most, this.most_from] = [0, at + SECOND + 2 * BUCKET];
     this.clients = clients;
   }
   /// An open load begins.
@@ -257,7 +239,7 @@ class Model {
     }
   }
   begin_trouble() {
-    const is_first = this.is_well() && !this.has_collapsed() && !this.is_offering;
+    const is_first = this.is_well() && !this.is_offering;
     if (is_first) this.pause = this.pause_beside = 0;
     this.gap = 0;
     return is_first;
@@ -270,7 +252,7 @@ class Model {
       if (is_meant(name) && is_over(fault)) this.faults.delete(name);
     if (!ENDED_BY[verb])
       for (const [order, { end }] of this.cuts) if (is_meant(end)) this.cuts.delete(order);
-    // Whoever was down is started. The next frame shows it, but time may stand still.
+    // Whoever was down is started. Only a later frame shows it.
     for (const member of this.members) if (is_meant(member.name)) member.runs = true;
     for (const band of this.bands)
       if (!(band.member ? this.faults.has(band.member) : this.cuts.has(band.order)))
@@ -383,14 +365,6 @@ class Model {
   /// After a pause many clients come back at once, and a few are refused. That is no news.
   refuses_many() {
     return this.recent("refused") > this.recent("writes") / 5;
-  }
-  gets_little_done() {
-    const leads = this.leader !== null && !this.out().includes(this.leader);
-    return leads && this.recent("writes") < this.most / 2;
-  }
-  /// Whether a healthy leader gets little done for long, because the members refuse nothing.
-  has_collapsed() {
-    return this.off.includes("shedding") && this.now - this.busy_at > 2 * SECOND;
   }
 
   is_troubled(name) {

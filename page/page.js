@@ -1,19 +1,7 @@
 // Connects the page: what the visitor does goes to the cluster, and what comes back is shown.
 "use strict";
 
-/// Whether the page shows real processes: those of a playground, or any cluster, read-only.
-const IS_REAL = typeof PLAYGROUND !== "undefined";
-/// `call_us`: the CPU time that a call takes of a simulated member. With 64 clients the members are
-/// near their limit then, and 256 are far too many.
-const CLUSTER = IS_REAL ? PLAYGROUND : { seed: 5, members: 5, clients: 16, call_us: 2000 };
-const PACES = [
-  ["Stop", 0],
-  ["10× slower", 0.1],
-  ["Real time", 1],
-];
-/// For so long a button says that it has done its work.
-const TOLD_MS = 3000;
-const LOADS = IS_REAL ? [0, 16, 128, 512] : [16, 64, 256];
+const LOADS = [0, 16, 128, 512];
 
 const element = (id) => document.getElementById(id);
 /// Makes an element with a text, or with children.
@@ -32,34 +20,24 @@ function choice(name, value, text, is_chosen, title = "") {
   return make("label", { title }, input, text);
 }
 
-let run = { cluster: CLUSTER, steps: [], until: WARM_UP, pace: 1 };
-if (!IS_REAL) run = read_link(location.hash, CLUSTER) ?? run;
-let model = new Model(run.cluster);
-let record = new Record(run);
-let moments = []; // where one may step back to: {at, model}
-let source = null; // until the cluster can be reached
-let failure = ""; // why it cannot be reached, or not any more
+const model = new Model(PLAYGROUND);
+const record = new Record();
+let failure = ""; // why the cluster cannot be reached any more
 let first_end = null; // of the link that the visitor is about to cut
 let wants_last_day = false; // in the place of the newest incident
 const strengths = new Map(); // what the visitor has set, by fault
 
 // ---- What the visitor does ----
 
-const pace = () => Number(new FormData(element("pace")).get("pace"));
 const chosen = () => new FormData(element("faults")).get("fault");
 /// How bad the chosen fault is to be; undefined: it has no strengths.
 function strength() {
   return strengths.get(chosen()) ?? FAULTS[chosen()].strength?.usual;
 }
-function set_pace(factor) {
-  element("pace").querySelector(`[value="${factor}"]`).checked = true;
-}
 
 /// The visitor does something to the cluster, all at one moment.
 function act(...orders) {
-  if (model.read_only) return;
-  record.interrupt();
-  source?.act(...orders);
+  if (!model.read_only) source.act(...orders);
 }
 
 /// Whether a click on the member heals it.
@@ -89,13 +67,8 @@ function cut_links(links) {
 }
 
 function heal_member(name) {
-  // This also heals links that others had cut. They must stay cut. Real members keep their own
-  // cuts, so only a partition has to be made again.
-  const is_lost = ({ end }) => end !== name && !(IS_REAL && model.names.includes(end));
-  const stay = [...model.cuts.keys()].filter((order) => is_lost(model.cuts.get(order)));
-  if (!IS_REAL)
-    for (const [other, { verb, strength }] of model.faults)
-      if (other !== name && FAULTS[verb].links) stay.push(order_of(verb, other, strength));
+  // This also ends a partition, which must stay. Other members keep their own cuts.
+  const stay = [...model.cuts.keys()].filter((it) => !model.names.includes(model.cuts.get(it).end));
   act(`heal ${name}`, ...stay);
 }
 
@@ -104,18 +77,16 @@ const is_broken = () => !model.is_well() || model.out().length > 0;
 function heal_everything() {
   if (is_broken()) act("heal");
   // A lesson may have left its number of clients.
-  if (!LOADS.includes(model.clients)) act(`clients ${CLUSTER.clients}`);
+  if (!LOADS.includes(model.clients)) act(`clients ${PLAYGROUND.clients}`);
 }
 
 /// It was done, or `wrong` says why not. Only now it is part of the story. `order`: the whole line,
 /// if somebody typed it; `what` explains its act.
 function acted({ at, words, wrong, led, what, order = words }) {
   if (wrong) {
-    record.came();
     model.story.add(model.now, "found", `This could not be done: ${words}`, wrong);
     return show();
   }
-  if (!IS_REAL && moments.at(-1)?.at !== at) moments.push({ at, model: model.copy() });
   const broken = model.broken(); // before this
   const named = with_names(words, model.names, model.leader, broken);
   const [verb, name] = plain_words(named);
@@ -125,73 +96,34 @@ function acted({ at, words, wrong, led, what, order = words }) {
   const step = is_all_healed ? "heal" : with_roles(order, model.names, leader, broken);
   record.came([at, named, step, order === words ? named : order]);
   show_load();
-  show(); // time may stand still
-}
-
-function begin(next) {
-  run = next;
-  record = new Record(run);
-  moments = [];
-  if (source) failure = "";
-  if (!IS_REAL) model = new Model(run.cluster);
-  model.expected_goodput = run.goodput ?? [];
-  set_pace(run.pace);
-  source?.begin(run);
-  show_load();
-}
-
-/// The same happens again, but the members lack the protections that are off.
-function switch_protections() {
-  const off = [...element("protections").querySelectorAll("input:not(:checked)")];
-  const cluster = { ...run.cluster, off: off.map((input) => input.value) };
-  const steps = record.again();
-  const { goodput } = run;
-  begin({ cluster, steps, until: WARM_UP, pace: 1, is_again: steps.length > 0, goodput });
-}
-
-/// To the moment before the visitor last did something.
-function step_back() {
-  const moment = moments.pop();
-  model = moment.model;
-  record.back_to(moment.at);
-  failure = "";
-  set_pace(0);
-  source.go_back(moment.at, record.steps);
-  show_load();
   show();
+}
+
+function begin({ steps, goodput }) {
+  model.expected_goodput = goodput;
+  source.play(steps);
 }
 
 // ---- Runs that are kept ----
 
 function save() {
-  const text = write_scenario({ cluster: run.cluster, steps: record.steps });
+  const text = write_scenario(model.names.length, record.steps);
   const file = new Blob([text], { type: "text/plain" });
   make("a", { href: URL.createObjectURL(file), download: "run.scenario" }).click();
 }
 async function open_file() {
   const [file] = element("file").files;
-  const read = read_scenario(await file.text(), CLUSTER);
+  const read = read_scenario(await file.text());
   element("file").value = ""; // so that the same file may be opened again
-  if (read.run) return begin(read.run);
+  if (read.steps) return begin(read);
   model.story.add(model.now, "found", `${file.name} cannot be played`, read.wrong);
   show();
 }
-/// A lesson of one step is done to the cluster as it is. One of several has a run of its own.
+/// A lesson of one step hits the leader that the visitor sees.
 function play(lines) {
-  const { run: played } = read_scenario(lines.join("\n"), run.cluster);
+  const played = read_scenario(lines.join("\n"));
   if (played.steps.length > 1) return begin(played);
   act(with_names(played.steps[0][1], model.names, model.leader));
-}
-async function share() {
-  const link = write_link({ cluster: run.cluster, steps: record.steps, until: model.now });
-  // Without an event, since this page is what the link would show.
-  history.replaceState(null, "", link);
-  const is_copied = await navigator.clipboard?.writeText(location.href).then(
-    () => true,
-    () => false,
-  );
-  write(element("share"), is_copied ? "Link copied" : "See address");
-  setTimeout(() => write(element("share"), "Share"), TOLD_MS);
 }
 
 // ---- What is shown ----
@@ -232,9 +164,6 @@ function clock_time(at) {
 }
 
 function show_story() {
-  const without = model.off.length ? "without a protection" : "with all protections";
-  const title = record.is_again ? `The same again, ${without}` : "What happened, and why";
-  write(element("story-title"), title);
   const begun = model.story.begun ?? 0;
   // The first election is no news.
   const is_calm = !model.story.entries.length;
@@ -249,13 +178,12 @@ function show_story() {
   const since = (at) => (at === begun ? "0 ms" : `+${in_words((at - begun) / 1000)}`);
   const time = is_day ? (at) => new Date(at / 1000).toDateString().slice(4, 10) : since;
   const election = shown.findLast((entry) => entry.is_election);
-  const clock = (at) => (IS_REAL ? [make("small", {}, clock_time(at))] : []);
   element("story").replaceChildren(
     ...shown.map((entry) =>
       make(
         "li",
         { className: entry === election ? `${entry.kind} election` : entry.kind },
-        make("time", {}, time(entry.at), ...clock(entry.at)),
+        make("time", {}, time(entry.at), make("small", {}, clock_time(entry.at))),
         make("i", { ariaHidden: "true" }, SIGNS[entry.kind]),
         make("div", {}, make("b", {}, entry.text), make("span", {}, entry.more)),
       ),
@@ -273,10 +201,8 @@ function show_newest() {
   story.classList.toggle("has-earlier", story.scrollTop > 0);
 }
 
-/// Others may have changed it, or time has gone back.
+/// Others may have changed it.
 function show_load() {
-  for (const input of element("protections").querySelectorAll("input"))
-    input.checked = !model.off.includes(input.value);
   for (const input of element("load").querySelectorAll("input"))
     input.checked = Number(input.value) === model.clients;
 }
@@ -293,8 +219,6 @@ function show_strength() {
 }
 
 function hint() {
-  if (pace() === 0) return "Time stands still. Choose “Real time” to go on.";
-  if (record.is_again && record.planned.length) return "In a moment the same happens again.";
   const { about, between } = FAULTS[chosen()];
   if (first_end) return `Now click another member. That cuts the link between it and ${first_end}.`;
   if (between) return about;
@@ -304,7 +228,7 @@ function hint() {
 function show() {
   if (chosen() !== "cut") first_end = null;
   show_sentence();
-  if (IS_REAL) show_members();
+  show_members();
   ring.show(model, action, first_end);
   show_story();
   draw_burst(element("burst"), model);
@@ -316,22 +240,14 @@ function show() {
   write(element("hint"), hint());
   show_strength();
   element("heal").disabled = !is_broken();
-  element("back").disabled = !moments.length;
   element("save").disabled = !record.steps.length;
-  // The dots on the links move as fast as time passes.
-  document.body.style.setProperty("--flow", pace() ? `${0.7 / pace()}s` : "0s");
 }
 
 // ---- The beginning ----
 
-/// The page is written for the simulator.
-function speak_of_processes() {
-  document.title = "Holdfast: this cluster";
-  document.body.classList.add("real");
-  write(element("sentence"), "Asking the cluster how it is.");
+function introduce() {
   const pace = model.time_scale > 1 ? `, with ${model.time_scale}× slower timers` : "";
   write(element("about"), `Your playground: real processes on this computer${pace}.`);
-  for (const id of ["share", "back", "pace", "protections"]) element(id).hidden = true;
   if (!model.read_only) return offer_key(element("key"), model.names);
   document.body.classList.add("read-only");
   write(element("about"), "Your cluster. This page changes nothing.");
@@ -344,7 +260,6 @@ function show_members() {
 }
 
 function how_to_slow_down() {
-  if (!IS_REAL) return "Too fast to see? Choose “10× slower”, and try it again.";
   return model.time_scale > 1 ? "" : "Too fast to see? Start the playground with --slow-motion.";
 }
 
@@ -354,26 +269,10 @@ function build_controls() {
     const label = choice("fault", verb, button, i === 0, title);
     document.querySelector("#faults .chips").append(label);
   });
-  for (const [name, factor] of PACES)
-    document
-      .querySelector("#pace fieldset")
-      .append(choice("pace", factor, name, factor === run.pace));
   for (const count of LOADS)
     document
       .querySelector("#load fieldset")
       .append(choice("load", count, String(count), count === model.clients));
-  for (const [name, { button, about }] of Object.entries(PROTECTIONS)) {
-    const defaultChecked = !run.cluster.off?.includes(name);
-    const box = make("input", { type: "checkbox", value: name, defaultChecked });
-    element("protections").append(make("label", { title: about }, box, button));
-  }
-  element("protections").onchange = switch_protections;
-  element("pace").onchange = () => {
-    source?.pace(pace());
-    show();
-  };
-  // Nobody looks, so nothing needs to happen.
-  document.onvisibilitychange = () => source?.pace(document.hidden ? 0 : pace());
   element("load").onchange = ({ target }) => act(`clients ${target.value}`);
   element("faults").onchange = show;
   element("strength").oninput = ({ target }) => {
@@ -385,12 +284,9 @@ function build_controls() {
     wants_last_day = !wants_last_day;
     show();
   };
-  element("back").onclick = step_back;
   element("save").onclick = save;
   element("open").onclick = () => element("file").click();
   element("file").onchange = open_file;
-  element("share").onclick = share;
-  onhashchange = () => location.reload();
   element("theme").onclick = () => {
     const scheme = getComputedStyle(document.documentElement).colorScheme;
     const is_dark =
@@ -401,24 +297,16 @@ function build_controls() {
 }
 
 build_controls();
-if (IS_REAL) speak_of_processes();
+introduce();
 const ring = new Ring(element("ring"), model, { click: click_member, cut: cut_links });
 const guide = new Guide(element("guide"), {
-  is_real: IS_REAL,
   most_clients: LOADS.at(-1),
   slower: how_to_slow_down(),
   play,
-  heal() {
-    heal_everything();
-    if (pace() !== 0) return;
-    source?.pace(1); // time stands still
-    set_pace(1);
-  },
+  heal: heal_everything,
 });
 let is_due = false;
-const first_run = run;
-const Source = IS_REAL ? PlaygroundSource : SimulatorSource;
-Source.start(run, {
+const source = new PlaygroundSource(PLAYGROUND, {
   frame(frame) {
     // Members have come or gone.
     if (frame.members.map(({ name }) => name).join() !== model.names.join())
@@ -434,10 +322,5 @@ Source.start(run, {
   },
   acted,
   failed,
-}).then(
-  (started) => {
-    source = started;
-    if (run !== first_run) source.begin(run); // the visitor was faster
-  },
-  (error) => failed(`There is no cluster: ${error}.`),
-);
+});
+source.listen(model.read_only ? "“holdfast page”" : "The playground");

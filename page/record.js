@@ -1,46 +1,65 @@
-// What was done to the cluster, so that it can be undone, repeated, saved and shared. Draws
-// nothing.
+// What was done to the cluster, and scenario files (lab/scenario.h), which repeat it. Draws nothing.
 "use strict";
 
-/// When a repeat does its first step. The visitor sees for a second that all is well.
-const REPEAT_AT = 5_000_000;
-
 class Record {
-  /// `steps`: what is to happen by itself, as [time, order]. `is_again`: this repeats what the
-  /// visitor did, to show what a protection is for.
-  constructor({ steps = [], is_again = false } = {}) {
-    this.planned = steps;
-    this.is_again = is_again;
+  constructor() {
     this.steps = []; // what was done, as [time, order, order with roles, line]
   }
 
-  /// An order was carried out; without an argument: it could not be. `line` is what somebody typed,
-  /// if that is more. It may reach several members, which are then told one after the other.
-  came([at, order, with_roles, line = order] = []) {
-    this.planned = this.planned.slice(1);
-    if (at === undefined) return;
+  /// An order was carried out. `line` is what somebody typed, if that is more. It may reach several
+  /// members, which are then told one after the other.
+  came([at, order, with_roles, line = order]) {
     const is_told = line !== order && this.steps.at(-1)?.[3] === line;
     if (!is_told) this.steps.push([at, order, with_roles, line]);
   }
-  /// The visitor does something else. So what was planned does not happen any more.
-  interrupt() {
-    this.planned = [];
-    this.is_again = false;
+}
+
+/// A run that is repeated begins half a second before its first step.
+const ms_after = (first, at) => 500 + Math.round((at - first) / 1000);
+
+/// The steps of a Record as a file, which `holdfast playground run` repeats.
+function write_scenario(members, steps) {
+  const first = steps[0]?.[0] ?? 0;
+  // A member may tell late when its fault began. No line may be earlier than the one above it.
+  let last = first;
+  const lines = steps.map(([at, , order]) => {
+    last = Math.max(last, at);
+    return `${ms_after(first, last)}ms  ${order}`;
+  });
+  return [
+    "# Made on the page of Holdfast.",
+    ...(members > 1 ? [`nodes ${members}`] : []),
+    ...lines,
+    `${ms_after(first, last) + 3000}ms  end`,
+    "",
+  ].join("\n");
+}
+
+const UNITS = { ms: 1000, s: 1e6, m: 60e6, h: 3600e6 };
+
+/// Reads any scenario file. Returns {steps, goodput}, or {wrong}: why the file cannot be played.
+/// Whoever carries out the orders finds out whether they make sense.
+function read_scenario(text) {
+  const steps = [];
+  for (const [i, line] of text.split("\n").entries()) {
+    const [time, ...words] = line.replace(/(^|\s)#.*/, "").match(/\S+/g) ?? [];
+    if (!time || time === "nodes" || time === "expect" || words[0] === "end") continue;
+    const [, amount, unit = "s"] = time.match(/^(\d+(?:\.\d+)?)(ms|s|m|h)?$/) ?? [];
+    if (amount === undefined || !words.length)
+      return { wrong: `Line ${i + 1} is no step such as “500ms hang-disk leader”: ${line}` };
+    steps.push([Number(amount) * UNITS[unit], words.join(" ")]);
   }
-  /// Time has gone back to this moment.
-  back_to(at) {
-    this.steps = this.steps.filter(([time]) => time < at);
-    this.interrupt();
-  }
-  /// What a repeat has to do: what was done since all was last well, and what was still to come. Other
-  /// members may lead this time, so members are named by their roles.
-  again() {
-    const done = this.steps.map(([at, , with_roles]) => [at, with_roles]);
-    const all = [...done, ...this.planned];
-    const from = 1 + all.slice(0, -1).findLastIndex(([, order]) => order === "heal");
-    const load = all.slice(0, from).findLast(([, order]) => order.startsWith("clients "));
-    const steps = all.slice(from);
-    if (load) steps.unshift([steps[0][0], load[1]]);
-    return steps.map(([at, order]) => [at - steps[0][0] + REPEAT_AT, order]);
-  }
+  if (!steps.length) return { wrong: "It has no step such as “500ms hang-disk leader”." };
+  return { steps, goodput: read_goodput(text, steps) };
+}
+
+/// What a scenario with one `load` expects of it: {percent, after}, in seconds of that load.
+function read_goodput(text, steps) {
+  const loads = steps.filter(([, order]) => order.split(" ")[0] === "load");
+  if (loads.length !== 1) return [];
+  const line = /^\s*expect\s+goodput\s+at\s+least\s+(\d+)%\s+after\s+([\d.]+)(ms|s|m|h)?(?!\S)/gm;
+  return [...text.matchAll(line)].map(([, percent, amount, unit = "s"]) => ({
+    percent: Number(percent),
+    after: Math.max(0, Math.ceil((Number(amount) * UNITS[unit] - loads[0][0]) / 1e6)),
+  }));
 }

@@ -106,7 +106,7 @@ class Ring {
   /// one of its links; null: none was.
   show(model, action, end) {
     const out = model.out(),
-      waiting = model.clients !== 0 && (model.waiting() || model.has_collapsed());
+      waiting = model.clients !== 0 && model.waiting();
     this.clients.classList.toggle("wait", waiting);
     write(this.clients.firstChild, String(model.clients ?? "your"));
     const [who, wait] = model.clients === 1 ? ["client", "waits"] : ["clients", "wait"];

@@ -1,11 +1,11 @@
-// Where the page gets its cluster from: the simulator, in a worker of this page, or real processes,
-// which `holdfast playground` runs. Both call the same functions of the page, in `on`:
+// Where the page gets its cluster from: real processes, which `holdfast playground` runs or
+// `holdfast page` asks. It calls these functions of the page, in `on`:
 // - frame: how things stand, and what has happened since the frame before; see Model.frame().
 // - acted: somebody did something to the cluster: {at, words}. `wrong` says why it was not done.
 // - failed: there is no cluster, or not any more. A sentence that says why.
 "use strict";
 
-/// An event of a member's journal, real or simulated.
+/// An event of a member's journal.
 function read_event({ at_ms, by, what, term, peer, reason, took_ms, condition, stage, member }) {
   const event = { at: Math.round(at_ms * 1000), who: by, what, why: reason };
   if (what !== "condition") return { ...event, term, peer, took_ms };
@@ -13,69 +13,23 @@ function read_event({ at_ms, by, what, term, peer, reason, took_ms, condition, s
   return { ...event, what: "finds", about: member, kind: condition, stage, why };
 }
 
-class SimulatorSource {
-  /// `run`: {cluster: {seed, members, clients}, steps, until, pace}; see worker.js.
-  static async start(run, on) {
-    if (typeof SIMULATOR === "undefined") throw "the simulator is not built yet; run scripts/page";
-    const source = new SimulatorSource();
-    const code = new Blob([SIMULATOR.worker], { type: "text/javascript" });
-    source.worker = new Worker(URL.createObjectURL(code));
-    source.era = 0;
-    const heard = {
-      ...on,
-      frame: (frame) => on.frame({ ...frame, events: frame.events.map(read_event) }),
-    };
-    source.worker.onmessage = ({ data: { era, ...told } }) => {
-      if (era !== source.era) return; // it is about a run that has ended
-      for (const [name, value] of Object.entries(told)) heard[name](value);
-    };
-    source.worker.onerror = (event) => on.failed(`There is no simulator: ${event.message}.`);
-    const packed = Uint8Array.from(atob(SIMULATOR.wasm), (letter) => letter.charCodeAt(0));
-    const stream = new Blob([packed]).stream().pipeThrough(new DecompressionStream("gzip"));
-    const wasm = await new Response(stream).arrayBuffer();
-    source.worker.postMessage({ era: 0, wasm, begin: run }, [wasm]);
-    return source;
-  }
-  send(call) {
-    this.worker.postMessage({ era: this.era, ...call });
-  }
-  /// Does what the orders say, in the language of `holdfast playground`, all at one moment.
-  act(...orders) {
-    this.send({ act: orders });
-  }
-  /// 1: as fast as real time; 0.1: ten times slower; 0: time stands still.
-  pace(factor) {
-    this.send({ pace: factor });
-  }
-  /// Another run takes the place of this one.
-  begin(run) {
-    ++this.era;
-    this.send({ begin: run });
-  }
-  /// Time stands still there. `steps`: what was done before that moment.
-  go_back(to, steps) {
-    ++this.era;
-    this.send({ go_back: { to, steps } });
-  }
-}
-
 /// Times are microseconds since 1970. The playground describes its frames in page_feed.h.
 class PlaygroundSource {
-  static async start(run, on) {
-    const source = new PlaygroundSource();
-    source.on = on;
-    source.clients = run.cluster.clients;
-    source.faults = new Map(); // what is wrong, by what it is wrong with: see place_of()
+  constructor({ clients }, on) {
+    this.on = on;
+    this.clients = clients;
+    this.faults = new Map(); // what is wrong, by what it is wrong with: see place_of()
+    this.timers = []; // of the steps that are still to be played
+  }
+  listen(who) {
     const frames = new EventSource("frames");
     let is_lost = false;
-    frames.onmessage = ({ data }) => source.take(JSON.parse(data));
+    frames.onmessage = ({ data }) => this.take(JSON.parse(data));
     frames.onopen = () => is_lost && location.reload();
     frames.onerror = () => {
       is_lost = true;
-      const who = run.cluster.read_only ? "“holdfast page”" : "The playground";
-      on.failed(`${who} does not answer. Has it ended?`);
+      this.on.failed(`${who} does not answer. Has it ended?`);
     };
-    return source;
   }
 
   take({ at_ms, faults = [], writes = [], clients, events, ...frame }) {
@@ -130,13 +84,11 @@ class PlaygroundSource {
       }
     }
   }
-  /// Does the steps of this run to the cluster as it is now, at the same distances of time.
-  begin({ steps }) {
+  /// Does these steps to the cluster as it is now, at the same distances of time.
+  play(steps) {
     const first = steps[0][0];
-    this.timers?.forEach((timer) => clearTimeout(timer));
+    this.timers.forEach((timer) => clearTimeout(timer));
     const later = ([at, words]) => setTimeout(() => this.act(words), (at - first) / 1000);
     this.timers = steps.map(later);
   }
-  /// Real time has one pace.
-  pace() {}
 }

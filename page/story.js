@@ -152,12 +152,6 @@ class Story {
     const more = "Clients ask for more than gets done. Those that are refused try again later.";
     this.once("refused", at, "found", "The members refuse some writes", more);
   }
-  collapsed(at) {
-    const more =
-      "The members accept every write. Each waits until its client has given up and asks again, so " +
-      "nearly all work is done for nobody.";
-    this.once("collapsed", at, "fault", "The cluster collapses", more);
-  }
   /// etcd runs beside the playground, and the same was done to it.
   etcd_goes_on(at, pause_ms) {
     if (this.begun === null) return;

@@ -21,11 +21,6 @@ function sentence_of(model) {
   if (model.begun === null)
     return [[`${number_of_members(names.length)} ${names.length > 1 ? "are" : "is"} starting.`]];
   if (model.wrong) return [["A check has failed: ", "bad"], [model.wrong]];
-  if (model.has_collapsed())
-    return [
-      ["The cluster has collapsed. ", "bad"],
-      ["It works on writes for which nobody waits any more."],
-    ];
   if (model.read_only && !model.members.some(({ runs }) => runs))
     return [["No member answers.", "bad"]];
   if (model.old_leader) return two_leaders(model);
@@ -113,11 +108,6 @@ function why_writes_wait(model) {
     works = model.working();
   if (voters.length === 1)
     return [["Writes wait", "bad"], [` for ${voters[0]}. No other member could lead.`]];
-  if (works >= model.needed && model.off.includes("stall-reactions"))
-    return [
-      ["Writes wait. ", "bad"],
-      ["The leader gets nothing done, and stays: a protection is off."],
-    ];
   const needed = in_letters(model.needed);
   if (works < model.needed) {
     const how = model.read_only ? "are known to work" : "work";
@@ -140,9 +130,6 @@ function margin_of(model) {
     spare = stops - 1;
   const needed = capital(in_letters(model.needed));
   if (model.begun === null) return "";
-  if (model.has_collapsed()) return "Let fewer clients write, or tick the protection again.";
-  if (works > model.needed && model.waiting() && model.off.includes("stall-reactions"))
-    return "The others could go on without this leader.";
   if (stops === null && !model.lacks_quorum()) return "It is not known how many members may fail.";
   if (spare < 0 && model.read_only) return "";
   if (spare < 0 || (model.lacks_quorum() && !model.read_only)) {

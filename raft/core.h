@@ -53,7 +53,7 @@ struct Options {
   std::size_t unapplied_bytes = 64 << 20;    // above it a follower refuses AppendEntries
   /// A member whose log is behind fetches the missing entries before it campaigns again (pull.cc).
   bool pull_before_candidacy = true;
-  /// A stalled leader steps down, and its followers stop supporting it. Tests, the page and
+  /// A stalled leader steps down, and its followers stop supporting it. Tests and
   /// `holdfastd --stall-reactions false` switch these two off, to show what they are for.
   /// Without the first, a leader that is barred from leading stays, too.
   bool step_down_on_stall = true;

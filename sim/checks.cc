@@ -497,7 +497,6 @@ void Checks::replied(const kv::Write& write, kv::Reply reply) {
       reply.repeated && reply.code == base::Code::kOk && reply.result.results.empty();
   reply.detail.clear();
   const std::vector<Judgement>& said = ledger_.judgements(write.session, write.sequence);
-  if (said.empty() && ledger_.has_forgotten(write.session, write.sequence)) return;
   std::string others;
   for (const Judgement& one : said) {
     if (one.transaction != write.transaction || one.seal != write.seal) continue;
@@ -514,7 +513,7 @@ void Checks::replied(const kv::Write& write, kv::Reply reply) {
 
 void Checks::replied(const kv::Transaction& read, base::Index applied,
                      const kv::TransactionResult& result) {
-  if (ledger_.has_forgotten(read, applied) || result == ledger_.read(read, applied)) return;
+  if (result == ledger_.read(read, applied)) return;
   journal_.violation("a read at index " + std::to_string(applied.value) + ", revision " +
                      std::to_string(result.revision.value) +
                      ", gives something else than the model has there");

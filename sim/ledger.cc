@@ -62,7 +62,6 @@ const Judgement* Ledger::run_of(const kv::Write& write) const {
 }
 
 bool Ledger::commit(std::size_t node, const raft::EntryPtr& entry) {
-  if (entry->index <= forgotten_) return false;
   if (entry->index <= before()) {
     journal_.violation("node " + std::to_string(node) + " commits " + show(*entry) +
                        ", which belongs to a generation before");
@@ -105,7 +104,7 @@ bool Ledger::commit(std::size_t node, const raft::EntryPtr& entry) {
 }
 
 kv::Model Ledger::model_after(base::Index through, const std::vector<raft::EntryPtr>& more) const {
-  CHECK(before() <= through && through <= last() && !forgotten_);
+  CHECK(before() <= through && through <= last());
   kv::Model model = model_before_;
   const auto apply = [&model](const raft::EntryPtr& entry) {
     (void)model.apply(server::to_applied(*entry).value());
@@ -116,7 +115,6 @@ kv::Model Ledger::model_after(base::Index through, const std::vector<raft::Entry
 }
 
 void Ledger::stand(std::size_t node, const kv::Position& position) {
-  if (position.applied < forgotten_) return;
   const auto wrong = [&](const std::string& what) {
     journal_.violation("node " + std::to_string(node) + " at index " +
                        std::to_string(position.applied.value) + " " + what);
@@ -179,68 +177,6 @@ void Ledger::take_events(std::size_t events_before) {
                        std::to_string(event.item.modify_revision.value) + " and before, at index " +
                        std::to_string(at->second.value));
   }
-}
-
-// ---- Forgetting ----
-
-void Ledger::forget_all_but(std::size_t kept) {
-  if (entries_.size() <= kept) return;
-  const auto count = static_cast<std::ptrdiff_t>(entries_.size() - kept);
-  const raft::Entry& newest = *entries_[static_cast<std::size_t>(count) - 1];
-  before_.applied = forgotten_ = newest.index;
-  before_.term = newest.term;
-  before_.hash = newest.hash;
-  before_.time = newest.time;
-  before_.revision = revisions_[static_cast<std::size_t>(count) - 1];
-  entries_.erase(entries_.begin(), entries_.begin() + count);
-  revisions_.erase(revisions_.begin(), revisions_.begin() + count);
-  digests_.erase(digests_.begin(), digests_.lower_bound(forgotten_));
-  std::erase_if(written_, [&](const auto& each) { return each.second <= forgotten_; });
-  std::erase_if(judgements_, [&](const auto& each) {
-    const auto& [write, said] = each;
-    if (said.back().index > forgotten_) return false;
-    std::uint64_t& last = forgotten_writes_[write.first];
-    last = std::max(last, write.second);
-    return true;
-  });
-  forget_events();
-}
-
-/// Of the events up to the forgotten entry, later reads see only the last one of each key.
-void Ledger::forget_events() {
-  std::vector<kv::Event>& history = model_.history;
-  std::vector<std::size_t> places;
-  for (const auto& [key, events] : events_) {
-    auto at = std::partition_point(events.begin(), events.end(), [&](std::size_t i) {
-      return history[i].item.modify_revision <= before_.revision;
-    });
-    if (at != events.begin() && !history[*std::prev(at)].deleted) --at;
-    places.insert(places.end(), at, events.end());
-  }
-  std::sort(places.begin(), places.end());
-  std::vector<kv::Event> kept;
-  kept.reserve(places.size());
-  events_.clear();
-  for (const std::size_t i : places) {
-    events_[history[i].item.key].push_back(kept.size());
-    kept.push_back(std::move(history[i]));
-  }
-  history = std::move(kept);
-}
-
-bool Ledger::has_forgotten(base::SessionId session, std::uint64_t sequence) const {
-  const auto last = forgotten_writes_.find(session);
-  return last != forgotten_writes_.end() && sequence <= last->second;
-}
-
-bool Ledger::has_forgotten(const kv::Transaction& read, base::Index applied) const {
-  if (!forgotten_) return false;
-  const auto is_older = [&](const kv::Operation& operation) {
-    const auto& range = std::get<kv::RangeOperation>(operation);
-    return (range.revision && range.revision < before_.revision) ||
-           (range.time != base::HybridTime() && range.time < before_.time);
-  };
-  return applied < forgotten_ || std::any_of(read.then.begin(), read.then.end(), is_older);
 }
 
 // ---- Reads of any state since the log began ----

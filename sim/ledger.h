@@ -77,14 +77,6 @@ class Ledger {
   /// The state after the entry at `through`, with the entries of `more` applied to it. They need
   /// not be committed.
   kv::Model model_after(base::Index through, const std::vector<raft::EntryPtr>& more) const;
-  /// Drops all but the newest `kept` entries and what they say, so that a run may go on for hours.
-  /// What members and clients say of earlier entries is not judged any more. Afterwards
-  /// model_after() cannot be called, and model().history lacks events that no later read can see.
-  void forget_all_but(std::size_t kept);
-  /// Whether judgements() has forgotten this write.
-  bool has_forgotten(base::SessionId session, std::uint64_t sequence) const;
-  /// Whether read() cannot answer any more.
-  bool has_forgotten(const kv::Transaction& read, base::Index applied) const;
   /// `told` is called for each lease that expires, when its end is committed.
   void on_lease_ended(std::function<void(base::LeaseId)> told) { lease_ended_ = std::move(told); }
   /// `told` is called for each write, once judgements() has it.
@@ -99,13 +91,10 @@ class Ledger {
 
   void run(const raft::Entry& entry);
   void take_events(std::size_t events_before);
-  void forget_events();
   kv::RangeResult range(const kv::RangeOperation& operation, base::Revision now) const;
 
   Journal& journal_;
   kv::Position before_;
-  base::Index forgotten_;  // the last entry that was forgotten; zero: none was
-  std::map<base::SessionId, std::uint64_t> forgotten_writes_;  // the last one of each session
   std::vector<raft::EntryPtr> entries_;
   std::map<base::Index, raft::Configuration> configurations_;
   std::vector<base::Revision> revisions_;  // after each entry

@@ -51,7 +51,7 @@ kv::Transaction transaction_of(const Operation& operation) {
 }  // namespace
 
 Operation& Operations::current() {
-  return workload_.history[current_ - workload_.forgotten];
+  return workload_.history[current_];
 }
 
 Operation Operations::on_a_key() {
@@ -159,7 +159,7 @@ void Operations::complete(const schema::Header& header, const kv::TransactionRes
       // A retry gets no results if they were too large to keep. Checks has judged the rest.
       const Judgement* run =
           result.results.empty() && repeated
-              ? workload_.checks.ledger().run_of(workload_.writes[current_ - workload_.forgotten])
+              ? workload_.checks.ledger().run_of(workload_.writes[current_])
               : nullptr;
       complete_write(done, run == nullptr ? result : run->reply.result);
     } else {

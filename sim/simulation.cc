@@ -75,19 +75,6 @@ void Simulation::set_clients(std::size_t count) {
   }
 }
 
-std::size_t Simulation::forget_the_past(std::size_t kept) {
-  CHECK(options_.watchers == 0 && options_.managed_clients == 0 && !workload_.stopping);
-  checks_.ledger().forget_all_but(kept);
-  std::size_t first = workload_.next_operation();
-  for (const auto& client : clients_) first = std::min(first, client->current().value_or(first));
-  const std::size_t count = first - workload_.forgotten;
-  const auto places = static_cast<std::ptrdiff_t>(count);
-  workload_.history.erase(workload_.history.begin(), workload_.history.begin() + places);
-  workload_.writes.erase(workload_.writes.begin(), workload_.writes.begin() + places);
-  workload_.forgotten = first;
-  return count;
-}
-
 Time Simulation::first_write_after(Time time) const {
   Time first = kOpen;
   for (const Operation& operation : workload_.history) {

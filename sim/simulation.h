@@ -69,11 +69,6 @@ class Simulation {
 
   /// From now on so many clients send requests.
   void set_clients(std::size_t count);
-  /// Drops all but the newest `kept` entries of the log, and every operation that has ended, so
-  /// that the run may go on for hours. Returns how many operations history() has lost at its
-  /// beginning. The run is the same with and without this, but less of it is checked. Requires:
-  /// there are no watchers and no managed clients, and neither run() nor finish() is called.
-  std::size_t forget_the_past(std::size_t kept);
 
   /// When a write that began after `time` first returned; kOpen: none has.
   Time first_write_after(Time time) const;

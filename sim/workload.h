@@ -44,10 +44,8 @@ struct Workload {
   /// The newest sequence numbers that clients write under, for the strangers (strangers.h).
   std::deque<std::pair<base::SessionId, std::uint64_t>> in_use{};
   std::uint64_t clients_at_work = options.clients;  // clients with higher ids rest
-  /// So many operations were dropped at the beginning of `history` and `writes`.
-  std::size_t forgotten = 0;
   /// The number of the next operation.
-  std::size_t next_operation() const { return forgotten + history.size(); }
+  std::size_t next_operation() const { return history.size(); }
 
   void use(base::SessionId session, std::uint64_t sequence);
   /// Runs `work` after `pause`. In some runs all clients rest now and then. What happens next, such
@@ -71,10 +69,6 @@ class Client {
   /// Reads these keys, which must be sorted, and all between them, even if the workload is
   /// stopping. Calls `done` when the read is answered.
   void read_everything(const std::vector<std::string>& keys, std::function<void()> done);
-  /// The number of the operation that it is doing; nullopt: it does none.
-  std::optional<std::size_t> current() const {
-    return busy_ && !opening_ ? std::optional(operations_.number()) : std::nullopt;
-  }
 
  private:
   using Attempt = std::uint64_t;

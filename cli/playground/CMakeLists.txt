@@ -1,8 +1,8 @@
 holdfast_library(playground DEPENDS holdfast_ctl CapnProto::kj-http)
 
-# The page, without what only the simulator needs.
+# The page.
 set(page ${PROJECT_SOURCE_DIR}/page)
-set(files index.html page.css source.js faults.js story.js log.js model.js verdict.js record.js link.js
+set(files index.html page.css source.js faults.js story.js log.js model.js verdict.js record.js
           chart.js strips.js figures.js key.js ring.js guide.js page.js)
 set(made ${CMAKE_CURRENT_BINARY_DIR}/page_files.cc)
 list(TRANSFORM files PREPEND ${page}/ OUTPUT_VARIABLE paths)

@@ -160,8 +160,7 @@ class PageDoor::Impl final : public kj::HttpService, private kj::TaskSet::ErrorH
   }
 
   Answer file(const std::string& name) const {
-    // Tells the page what it shows. Without a playground, scripts/page makes this file, and the
-    // simulator is in it.
+    // Tells the page what it shows.
     if (name == "cluster.js" && ports_.names != nullptr)
       return {.type = type_of(name),
               .body = "const PLAYGROUND = " +

@@ -40,7 +40,7 @@ class PageLoad final : private kj::TaskSet::ErrorHandler {
  public:
   /// Until set_clients() is called.
   static constexpr std::size_t kClients = 16;
-  /// How long a client thinks before its next write. The clients of the simulator do the same.
+  /// How long a client thinks before its next write.
   static constexpr std::uint64_t kThinkMinMs = 15, kThinkMaxMs = 80;
 
   /// A write that was answered.

@@ -1,5 +1,5 @@
 // Tries a playground with an etcd cluster beside it: the disks of both leaders hang, and the page shows
-// the writes of both. Called by `scripts/page --live`. With PICTURES=FOLDER it also
+// the writes of both. Called by `scripts/page`. With PICTURES=FOLDER it also
 // saves a screenshot there.
 "use strict";
 const assert = require("node:assert/strict");

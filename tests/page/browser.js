@@ -7,7 +7,6 @@ const { chromium } = require("playwright-core");
 const { fits, is_in_view } = require("./look.js");
 const { note_broken } = require("./lateness.js");
 
-/// A busy machine makes the time of the simulation pass slowly.
 const PATIENCE_MS = 120_000;
 const DESKTOP = { width: 1440, height: 960 };
 const LAPTOP = { width: 1366, height: 768 };
@@ -46,7 +45,7 @@ async function watch(t, browser, options = {}) {
   page.setDefaultTimeout(PATIENCE_MS);
   t.after(async () => {
     // If the test has failed already, nobody hears of an assertion here.
-    const wrong = await page.evaluate("IS_REAL && model.wrong").catch(() => "");
+    const wrong = await page.evaluate("model.wrong").catch(() => "");
     if (wrong || complaints.length) note_broken(wrong || complaints[0]);
     await page.close();
     assert.deepEqual(complaints, []);

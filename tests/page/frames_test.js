@@ -1,5 +1,5 @@
 // Shows the page of a playground frames that no real one would send within a test: of many members,
-// of members without a vote, and of members that were removed. Called by `scripts/page --live`.
+// of members without a vote, and of members that were removed. Called by `scripts/page`.
 "use strict";
 const assert = require("node:assert/strict");
 const { readFileSync } = require("node:fs");

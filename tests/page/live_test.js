@@ -1,5 +1,5 @@
 // Tries the page of a playground in a real browser: real processes, broken by clicks. Called by
-// `scripts/page --live`. With PICTURES=FOLDER it also saves screenshots there.
+// `scripts/page`. With PICTURES=FOLDER it also saves screenshots there.
 "use strict";
 const assert = require("node:assert/strict");
 const { execFileSync, spawn } = require("node:child_process");
@@ -7,7 +7,7 @@ const { once } = require("node:events");
 const { mkdtempSync, rmSync, writeFileSync } = require("node:fs");
 const { join } = require("node:path");
 const { after, afterEach, before, test } = require("node:test");
-const { DESKTOP, LAPTOP, PHONE, draw, launch, picture, says, take_lessons, tells, watch } =
+const { DESKTOP, LAPTOP, PHONE, draw, launch, picture, says, tab_to, take_lessons, tells, watch } =
   require("./browser.js");
 const { note_deaths } = require("./lateness.js");
 const { fits, is_in_view, is_legible, is_spoken } = require("./look.js");
@@ -128,6 +128,25 @@ test("everybody can use it, and a line across links cuts them", async (t) => {
   await says(page, "All is well again.");
 });
 
+test("the keyboard alone is enough, and so is a finger", async (t) => {
+  const page = await open(t);
+  await says(page, "All is well");
+  const press_at = async (selector, ...keys) => {
+    await page.evaluate(() => document.activeElement.blur());
+    await tab_to(page, selector);
+    for (const key of keys) await page.keyboard.press(key);
+  };
+  await press_at("[name=fault]", ...Array(5).fill("ArrowRight"));
+  for (const end of ["n2", "n3"]) await press_at(`[data-member=${end}]`, "Enter");
+  await tells(page, "You cut the link n2–n3");
+  await press_at("#heal", "Enter");
+  await says(page, "All is well again.");
+  const phone = await open(t, PHONE);
+  await says(phone, "All is well");
+  await phone.locator(".member.leads").tap();
+  await says(phone, "took over");
+});
+
 test("a saved run is repeated on real processes", async (t) => {
   const page = await open(t);
   await says(page, "All is well");
@@ -162,9 +181,7 @@ test("a saved run heals the member that it has broken, whoever that is now", asy
   await page.locator(`[data-member=${first}]`).click();
   await page.locator(`[data-member=${first}]:not(.trouble)`).waitFor();
   // What other tests did before is left out.
-  const saved = await page.evaluate(() =>
-    write_scenario({ cluster: run.cluster, steps: record.steps.slice(-3) }),
-  );
+  const saved = await page.evaluate(() => write_scenario(3, record.steps.slice(-3)));
   const path = join(home, "a.scenario");
   writeFileSync(path, saved);
   holdfast("playground", "heal");

@@ -1,5 +1,5 @@
 // Tries the page of a playground in slow motion: two real leaders, their logs, the visitor's key, and
-// the lessons. Called by `scripts/page --live`. With PICTURES=FOLDER it also saves screenshots.
+// the lessons. Called by `scripts/page`. With PICTURES=FOLDER it also saves screenshots.
 "use strict";
 const assert = require("node:assert/strict");
 const { execFileSync, spawnSync } = require("node:child_process");

@@ -1,5 +1,5 @@
-// Tries what the page makes of frames, orders, links and scenario files, without a browser. Called
-// by `scripts/page --test` and `--live`.
+// Tries what the page makes of frames, orders and scenario files, without a browser. Called by
+// `scripts/page`.
 "use strict";
 const assert = require("node:assert/strict");
 const { readFileSync } = require("node:fs");
@@ -8,22 +8,22 @@ const { test } = require("node:test");
 const vm = require("node:vm");
 
 /// The page's scripts share their names, as in a browser.
-const names = ["source", "faults", "story", "log", "model", "verdict", "record", "link", "guide"];
+const names = ["source", "faults", "story", "log", "model", "verdict", "record", "guide"];
 const scripts = names.map((name) =>
   readFileSync(join(__dirname, `../../page/${name}.js`), "utf8").replace('"use strict";', ""),
 );
-const page = vm.createContext({ structuredClone });
+const page = vm.createContext({});
 vm.runInContext(
   `${scripts.join("\n")}
   Object.assign(globalThis, { Model, PlaygroundSource, Record, about_of, links_cut_by, margin_of,
-    orders_that_cut, read_link, read_scenario, sentence_of, with_names, with_roles, write_link,
+    orders_that_cut, read_scenario, sentence_of, with_names, with_roles,
     write_scenario, LESSONS, LogAxis, replaced_in });`,
   page,
 );
 const plain = (value) => JSON.parse(JSON.stringify(value));
 
 const FIVE = ["n1", "n2", "n3", "n4", "n5"];
-const CLUSTER = { seed: 5, members: 5, clients: 16 };
+const CLUSTER = { members: 5, clients: 16 };
 const cut = (...links) =>
   plain(
     page.orders_that_cut(
@@ -49,8 +49,8 @@ test("the lessons are the shipped scenarios, without their healing", () => {
   for (const { name, steps } of page.LESSONS) {
     const file = readFileSync(join(__dirname, `../scenarios/${name}.scenario`), "utf8");
     const unhealed = file.replace(/^\S+ +(heal|clients 16)$/gm, "");
-    const [played, shipped] = [steps.join("\n"), unhealed].map((it) => page.read_scenario(it, {}));
-    assert.deepEqual(plain(played.run), plain(shipped.run), name);
+    const [played, shipped] = [steps.join("\n"), unhealed].map((it) => page.read_scenario(it));
+    assert.deepEqual(plain(played), plain(shipped), name);
   }
 });
 
@@ -145,7 +145,7 @@ test("a healing does not drop the story of a burst", () => {
 });
 
 test("the page judges the goodput that a scenario expects", () => {
-  const { goodput } = page.read_scenario("1s load\nexpect goodput at least 70% after 3s", {}).run;
+  const { goodput } = page.read_scenario("1s load\nexpect goodput at least 70% after 3s");
   for (const [counts, text] of [
     [[0, 0, 6, 8], "Writes are in time, as expected"],
     [[10, 10, 6, 7], "Too few writes are in time"],
@@ -211,38 +211,15 @@ test("whoever was broken is healed again, whoever leads by then", () => {
   assert.equal(roles("restart n2"), "restart broken2");
 });
 
-test("a link and a file hold the same run", () => {
-  const steps = [
-    [4250000, "hang-disk n5", "hang-disk leader"],
-    [6100000, "partition n1,n2/n3,n4,n5", "partition leader,follower/follower2"],
-    [7000000, "slow-disk n1 --delay 1.5s", "slow-disk leader --delay 1.5s"],
-    [8000000, "heal", "heal"],
-  ];
-  const run = page.read_link(page.write_link({ cluster: CLUSTER, steps, until: 9e6 }), CLUSTER);
-  assert.deepEqual(
-    plain(run.steps),
-    steps.map((step) => step.slice(0, 2)),
-  );
-  assert.equal(run.until, 9e6);
-  const text = page.write_scenario({ cluster: CLUSTER, steps });
-  assert.deepEqual(plain(page.read_scenario(text, CLUSTER).run.steps), plain(run.steps));
-  const real = page.read_scenario(text, { members: 5, clients: 16 }).run;
-  assert.equal(real.steps[0][1], "hang-disk leader", "another member may lead there");
-  const long = page.write_link({ cluster: CLUSTER, steps: [], until: 50 * 3600e6 });
-  assert.equal(page.read_link(long, CLUSTER).until, 50 * 3600e6, "a page may stay open for days");
-  for (const bad of ["", "#5", "#5/x/9", "#5/1.%/9", "#5/1/2/3"])
-    assert.equal(page.read_link(bad, CLUSTER), null, bad);
-});
-
 test("any scenario file can be played", () => {
-  const read = (text) => plain(page.read_scenario(text, CLUSTER));
-  const { run } = read(
+  const read = (text) => plain(page.read_scenario(text));
+  const { steps } = read(
     "# About it.\nnodes 3 5\n500ms kill leader # now\n2s  heal\n3 cut n1 n2\n5s end\nexpect leader stays\n",
   );
-  assert.deepEqual(run.steps, [
-    [4.5e6, "kill leader"],
-    [6e6, "heal"],
-    [7e6, "cut n1 n2"],
+  assert.deepEqual(steps, [
+    [0.5e6, "kill leader"],
+    [2e6, "heal"],
+    [3e6, "cut n1 n2"],
   ]);
   assert.match(read("500ms kill leader\nsoon heal").wrong, /^Line 2 is no step.*soon heal/);
   assert.match(read("nodes 3\n").wrong, /no step/);
@@ -262,7 +239,7 @@ const found = (condition, member, more) => ({
 /// A frame in which a write was answered.
 const frame = (at, now, stops_to_outage = Math.ceil(now.length / 2), ...conditions) => ({
   verdict: { healthy: !conditions.length, stops_to_outage, conditions },
-  ...{ at, members: now, events: [], writes: [[at, 2000]], wrong: "", hash: "" },
+  ...{ at, members: now, events: [], writes: [[at, 2000]], wrong: "" },
 });
 const sentence = (model) =>
   page
@@ -283,9 +260,8 @@ test("who is out of reach is told, and how many may still fail", () => {
     page.margin_of(model),
     /^Three of five members work together. Three are needed, so no more/,
   );
-  const earlier = model.copy();
   model.did("heal", 2e6);
-  assert.ok(model.is_well() && !earlier.is_well());
+  assert.ok(model.is_well());
   assert.doesNotMatch(sentence(model), /All is well/, "the cluster has not recovered yet");
   model.frame(frame(9e6, members(FIVE, "n3")));
   assert.match(sentence(model), /^All is well again/);
@@ -324,7 +300,6 @@ test("a member that has ended by itself does not count as working", () => {
   model.frame(frame(1e6, members(three, "n1", { n2: { runs: false } }), 1));
   assert.equal(sentence(model), "Writes go on without n2, which does not run.");
   assert.match(page.margin_of(model), /^Two of three members work. Two are needed, so no more/);
-  // Time may stand still after it was healed.
   model.did("heal n2", 1e6);
   assert.match(sentence(model), /^All is well again/);
   assert.equal(model.state("n2").is, "keeps a copy");
@@ -374,35 +349,6 @@ test("an order may mean all members, and name them by their numbers", () => {
   assert.ok(model.is_well());
 });
 
-test("a repeat has what was done since all was well, and what was still to come", () => {
-  const kill = [64e6, "kill n1", "kill leader"],
-    heal = [66e6, "heal", "heal"];
-  const planned = [kill, heal].map(([at, , roles]) => [at, roles]);
-  const record = new page.Record({ steps: planned, is_again: true });
-  const again = () => plain(record.again());
-  record.came(kill);
-  const both = [
-    [5e6, "kill leader"],
-    [7e6, "heal"],
-  ];
-  assert.deepEqual(again(), both, "nobody should wait a minute for the first step");
-  record.interrupt();
-  assert.deepEqual(again(), both.slice(0, 1), "the visitor did something else");
-  assert.ok(!record.is_again);
-  record.back_to(64e6);
-  assert.deepEqual(again(), []);
-  for (const step of [[60e6, "clients 64", "clients 64"], kill, heal]) record.came(step);
-  assert.deepEqual(again().slice(1), [
-    [9e6, "kill leader"],
-    [11e6, "heal"],
-  ]);
-  record.came([80e6, "stall n2", "stall leader"]);
-  assert.deepEqual(again(), [
-    [5e6, "clients 64"],
-    [5e6, "stall leader"],
-  ]);
-});
-
 test("one line is one step, however many members it reaches", () => {
   const record = new page.Record();
   const came = (at, words, roles, line) => record.came([at, words, roles, line]);
@@ -414,11 +360,9 @@ test("one line is one step, however many members it reaches", () => {
 });
 
 test("the times of a saved run never go back", () => {
-  const source = new page.PlaygroundSource();
   const told = [];
-  source.on = { acted: (each) => told.push(each), frame() {} };
-  source.clients = 16;
-  source.faults = new Map();
+  const on = { acted: (each) => told.push(each), frame() {} };
+  const source = new page.PlaygroundSource(CLUSTER, on);
   const cut = { act: "cut", order: "cut n1 n2", member: "n1", at_ms: 1000 },
     pause = { act: "pause", order: "pause n1", member: "n1", at_ms: 2000 };
   const take = (at_ms, ...faults) =>
@@ -430,7 +374,7 @@ test("the times of a saved run never go back", () => {
   assert.deepEqual(all, ["1000 cut n1 n2", "2000 pause n1", "3000 heal n1", "3000 cut n1 n2"]);
   // A member that could not be asked tells late when its fault began.
   const steps = [5e6, 9e6, 8e6].map((at) => [at, "kill n1", "kill leader"]);
-  const times = page.write_scenario({ cluster: { members: 3 }, steps }).match(/^\d+(?=ms)/gm);
+  const times = page.write_scenario(3, steps).match(/^\d+(?=ms)/gm);
   assert.deepEqual(plain(times), ["500", "4500", "4500", "7500"]);
 });
 

@@ -38,12 +38,9 @@ declare(style.continuations ci RUN tests/tidy/continuations)
 declare(style.lint ci ALONE RUN scripts/lint --last 6)
 declare(mutants all ALONE RUN tests/mutants/run --check)
 
-declare(page.build all ALONE RUN scripts/page)
-declare(page.trace all COMPUTES RUN scripts/page --check 1..3)
-declare(page.live all ALONE RUN tests/runner/may-be-late page.live scripts/page --live)
-set_tests_properties(page.trace page.live PROPERTIES DEPENDS page.build)
+declare(page.live all ALONE RUN tests/runner/may-be-late page.live scripts/page)
 # With empty caches these compile much.
-set_tests_properties(style.lint mutants page.build PROPERTIES TIMEOUT 3600)
+set_tests_properties(style.lint mutants PROPERTIES TIMEOUT 3600)
 
 # The parts of `scripts/test --all`, in the order in which they run. Tests that none names form the part `rest`.
 part(simulator 3 sim)
@@ -132,6 +129,3 @@ nightly(from-source 20 "tests/install/run clone fetch")
 nightly(debian-13 40 "tests/install/run debian-13" NEEDS root setup:roots)
 nightly(conda 40 "tests/install/run conda" NEEDS root micromamba setup:roots)
 nightly(arm64 90 "tests/install/arm64" NEEDS linux:6.7 setup:arm64)
-nightly(page-trace 15 "scripts/page --check 1..50" NEEDS setup:page)
-nightly(page 10 "scripts/page --test" NEEDS setup:page)
-nightly(page-memory 10 "scripts/page --memory" NEEDS setup:page)

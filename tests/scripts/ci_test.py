@@ -230,7 +230,7 @@ class Page(InScratch):
         died = """after(() => require("./lateness.js").note_deaths(() => '{"nodes": [{"restarts": 1}]}'));"""
         for body, expected in ((late, 75), (wrong, 1), (late + wrong, 1), (late + died, 1)):
             self.write("tests/page/words_test.js", 'const { after, test } = require("node:test");' + body)
-            code, said = self.shell("scripts/page --live")
+            code, said = self.shell("scripts/page")
             self.assertEqual(code, expected, said)
 
 

@@ -163,10 +163,6 @@ const std::vector<Layer> kLayers = {
       "jepsen/history",
       "jepsen/check"},
      {"CLI/"}},
-    {"page",
-     "",
-     {"base", "health", "raft", "lab", "sim", "cli/playground/page_verdict.h"},
-     {"kj/", "nlohmann/"}},
     {"tests", "", {"*"}, {"*"}},
 };
 
