@@ -49,6 +49,7 @@ bool UserCommand::has_exited() {
   waitid(P_PID, static_cast<id_t>(pid_), &info, WEXITED | WNOHANG | WNOWAIT);
   if (info.si_pid == 0) return false;
   const char* how = info.si_code == CLD_EXITED ? "exited with code " : "was killed by signal ";
+  if (info.si_code == CLD_EXITED) exit_code_ = info.si_status;
   exit_ = info.si_status == 0 ? "" : how + std::to_string(info.si_status);
   return true;
 }

@@ -25,6 +25,8 @@ class UserCommand {
   /// Nothing if it does not run.
   std::optional<pid_t> pid() { return has_exited() ? std::nullopt : std::optional(pid_); }
   bool has_exited();
+  /// 0 unless it has exited with another code.
+  int exit_code() const { return exit_code_; }
   /// "exited with code 1: ITS LAST LINE; read LOG". Empty if it has exited with 0.
   std::string failure();
 
@@ -33,6 +35,7 @@ class UserCommand {
   const bool is_bound_;
   std::uintmax_t logged_before_ = 0;
   pid_t pid_ = 0;  // not reaped before the destructor, so it names no other process
+  int exit_code_ = 0;
   std::optional<std::string> exit_;  // how it went wrong; empty: it did not
 };
 

@@ -247,9 +247,13 @@ Finding check_coverage(const History& history, const std::vector<Episode>& episo
     return weak("nothing was written during any " + idle);
   if (std::string blind = why_blind(history, episodes, observed); !blind.empty())
     return weak(std::move(blind));
-  finding.why = std::to_string(static_cast<int>(calm_rate)) + " calls a second without faults; " +
-                percent(contended) + " of writes contended; " + percent(unknown_permille) +
-                " of calls indeterminate";
+  const std::string planned =
+      calm_rate < rate * kCalmPart && !all_serve
+          ? ", of " + std::to_string(static_cast<int>(rate)) + " that were planned"
+          : "";
+  finding.why = std::to_string(static_cast<int>(calm_rate)) + " calls a second without faults" +
+                planned + "; " + percent(contended) + " of writes contended; " +
+                percent(unknown_permille) + " of calls indeterminate";
   return finding;
 }
 

@@ -46,7 +46,7 @@ class ClientDriver final : public Driver {
     await_recovery();
     if (harness_.how.nemesis != "none") (void)harness_.let_run(kNoticesMs);
     if (!load_.end() || !harness_.goes_on()) return;
-    harness_.say("healed, " + harness_.progress() + "; last reads");
+    harness_.say(harness_.progress() + "; last reads");
     if (!harness_.let_run(kCalmMs)) return;
     harness_.recorder.note("harness", "last-reads", Value::nil());
     if (!load_.last_reads(kStartsMs))

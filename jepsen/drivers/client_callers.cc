@@ -72,9 +72,10 @@ kj::Promise<Event> ClientCallers::take(std::size_t client, Event call,
     return unknown_end(std::move(call), kNoAnswer);
   }
   if (code == base::Code::kUnavailable) {
-    return harness_.loop.timer().afterDelay(kRest).then([&process, call] {
+    return harness_.loop.timer().afterDelay(kRest).then([this, client, &process, call] {
       ProcessTree& tree = process->tree();
       const std::string why = tree.has_ended() ? tree.ending() : "closed its output";
+      if (!starts_ms_ && tree.cannot_run()) return refuse(client, call, why);
       process = nullptr;
       return unknown_end(call, "the client " + why);
     });

@@ -29,6 +29,10 @@ class ProcessTree {
   bool has_socket();
   /// A tree ends with its last process, or when its command fails.
   bool has_ended() { return keeper_.has_exited(); }
+  /// Whether the shell has not found the program, or may not run it.
+  bool cannot_run() {
+    return has_ended() && (keeper_.exit_code() == 126 || keeper_.exit_code() == 127);
+  }
   /// "exited with code 1: ITS LAST LINE; read LOG". Requires: has_ended().
   std::string ending();
 

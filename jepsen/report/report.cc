@@ -97,12 +97,14 @@ std::string calls(const History& history, const Judgement& judgement) {
   std::string html = "<h2>Calls</h2>\n";
   for (const std::string& each : judgement.calls) html += "<p>Calls of " + escaped(each) + "</p>\n";
   const Outcomes& outcomes = judgement.outcomes;
+  const bool has_miss = std::ranges::count(history.micros, Micro::Kind::kMiss, &Micro::kind) > 0;
   return html + "<p class=faint>Indeterminate writes (info): " + std::to_string(outcomes.seen) +
          " read later, " + std::to_string(outcomes.resolved) + " resolved by the store, " +
-         std::to_string(outcomes.open) +
-         " unresolved. A compare-and-swap that found another value counts as failed, and is "
-         "checked as a read.</p>\n" +
-         (took_ms.empty() ? "" : html_table(rows));
+         std::to_string(outcomes.open) + " unresolved." +
+         (has_miss ? " A compare-and-swap that found another value counts as failed, and is "
+                     "checked as a read."
+                   : "") +
+         "</p>\n" + (took_ms.empty() ? "" : html_table(rows));
 }
 
 /// On a narrow screen, people can scroll this sideways. Otherwise it would be too small to read.
@@ -198,13 +200,11 @@ base::Status write_report(const std::string& folder, const History& history,
   const auto logs = is_own ? std::vector<LogLine>() : read_logs(folder, history);
   std::string body = body_of(title, history, judgement, reigns_of(logs, history)) + rerun(history);
   body += "<h2>Files</h2>\n<p><a href=\"history.jsonl\">history.jsonl</a>: all that was recorded; ";
-  body +=
-      history.about.contains("command")
-          ? "<a href=\"command.jsonl\">command.jsonl</a> and <a "
-            "href=\"command.log\">command.log</a>: what the command wrote.</p>\n"
-          : "<a href=\"history.edn\">history.edn</a> for Knossos and Elle, <a "
-            "href=\"keys/\">keys/</a> "
-            "one file a register; <a href=\"calls.jsonl\">calls.jsonl</a>: a line a call.</p>\n";
+  body += history.about.contains("command")
+              ? "<a href=\"command.jsonl\">command.jsonl</a> and <a "
+                "href=\"command.log\">command.log</a>: what the command wrote.</p>\n"
+              : "<a href=\"history.edn\">history.edn</a>: the same as EDN; "
+                "<a href=\"calls.jsonl\">calls.jsonl</a>: a line for each call.</p>\n";
   body += is_own ? links_to_logs(folder) : html_of(logs);
   return write_page(folder + "/index.html", page(title, body));
 }
