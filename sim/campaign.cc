@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/commit.h"
+#include "sim/excuses.h"
 #include "sim/shrink.h"
 #include "sim/simulation.h"
 #include "sim/totals.h"
@@ -234,8 +235,24 @@ class Campaign {
     for (const std::uint64_t seed : totals_.failed) {
       std::fprintf(stderr, "failed seed %llu\n", static_cast<Seed>(seed));
     }
+    const bool has_few_excuses = report_excuses();
     if (!saving_.is_ok()) return complain(saving_);
-    return totals_.failed.empty() ? 0 : 1;
+    return totals_.failed.empty() && has_few_excuses ? 0 : 1;
+  }
+
+  /// Returns whether they are within their bounds.
+  bool report_excuses() const {
+    bool are_few = true;
+    for (const Excuse& excuse : kExcuses) {
+      const auto found = totals_.seeds_with.find(excuse.name);
+      if (found == totals_.seeds_with.end()) continue;
+      const bool is_within = found->second <= excuse.most_of(done());
+      std::fprintf(stderr, "%llu of %llu seeds excused: %s%s\n", static_cast<Seed>(found->second),
+                   static_cast<Seed>(done()), excuse.name,
+                   is_within ? "" : "; FAILED, that is too many");
+      are_few = are_few && is_within;
+    }
+    return are_few;
   }
 
   const CampaignOptions options_;

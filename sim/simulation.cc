@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "sim/excuses.h"
 #include "sim/linearizability.h"
 #include "sim/revision_check.h"
 
@@ -90,6 +91,7 @@ void Simulation::await_write_after(Time healed_at) {
   constexpr std::uint64_t kFarBehind = 1000;
   const base::Index committed = checks_.ledger().last();
   base::Index replayed;
+  waits_since_term_ = highest_term();
   Time deadline = healed_at + options_.write_bound + time_to_copy();
   while (!journal_.violation() && first_write_after(healed_at) == kOpen && now() < deadline) {
     run_until(std::max(now() + kStep, queue_.next_at()));
@@ -136,6 +138,13 @@ void Simulation::write_in_the_last_world() {
   }
 }
 
+base::Term Simulation::highest_term() {
+  base::Term highest;
+  for (const auto& node : cluster_.nodes())
+    if (node->running()) highest = std::max(highest, node->summary().term);
+  return highest;
+}
+
 /// The known miss "Most disks are very slow, and the majority needs a member whose disk is fast".
 bool Simulation::needs_a_fast_disk_among_slow_ones() {
   constexpr Time kVerySlow = 300 * kMillisecond, kTimesFaster = 4;
@@ -157,13 +166,15 @@ bool Simulation::needs_a_fast_disk_among_slow_ones() {
 void Simulation::stands_still(const std::string& what) {
   if (!goes_on()) return;
   const SoundMajority& majority = nemesis_.majority();
-  if (!majority.is_lost() && needs_a_fast_disk_among_slow_ones()) {
+  // Under a leader that stays, the disks are no excuse.
+  const bool leaders_lose_terms = highest_term().value >= waits_since_term_.value + 2;
+  if (!majority.is_lost() && leaders_lose_terms && needs_a_fast_disk_among_slow_ones()) {
     is_excused_ = true;
-    return journal_.count("known miss of a fast disk among slow ones");
+    return journal_.count(kFastDiskAmongSlow.name);
   }
   if (!majority.is_lost()) return journal_.violation("liveness: " + what + majority.describe());
   is_excused_ = true;
-  journal_.count("majority lost");
+  journal_.count(kMajorityLost.name);
   journal_.line("the cluster has lost its majority");
   if (options_.ending != Ending::kRecovery) return;
   if (auto recovered = succession_.recover(now())) inheritance_ = std::move(recovered);
@@ -243,6 +254,7 @@ std::string Simulation::unsettled() {
 
 void Simulation::finish() {
   workload_.stopping = true;
+  waits_since_term_ = highest_term();
   // A member with a new directory fetches the whole log, in the worst case 200 entries a second.
   constexpr Time kEntry = 5 * kMillisecond;
   const auto& ledger = checks_.ledger();

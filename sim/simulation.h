@@ -92,6 +92,7 @@ class Simulation {
   bool goes_on() const { return !journal_.violation() && !is_excused_; }
   /// The cluster makes no progress. That is a violation, unless docs/limits.md excuses it.
   void stands_still(const std::string& what);
+  base::Term highest_term();
   bool needs_a_fast_disk_among_slow_ones();
   void await_progress();
   bool has_read_after(Time time) const;
@@ -139,6 +140,7 @@ class Simulation {
   ManagedClients managed_;
   Succession succession_;
   bool is_excused_ = false;
+  base::Term waits_since_term_;  // the highest one when the newest wait for progress began
   std::optional<Inheritance> inheritance_;  // what the next generation begins with
   std::unique_ptr<Simulation> next_;
 };
