@@ -356,6 +356,8 @@ Node::Answer Node::count_answer() {
   return [this](const server::RequestOutcome& outcome) {
     surroundings_.journal->count(outcome.status.is_ok() ? "operator's request done"
                                                         : "operator's request refused");
+    if (!outcome.status.is_ok() && surroundings_.journal->wants_lines())
+      surroundings_.journal->line("the operator's request is refused: " + outcome.status.detail());
   };
 }
 

@@ -161,7 +161,12 @@ void Operator::move_leader(std::size_t to) {
 bool Operator::restore_members() {
   if (everybody_votes()) return true;
   const auto now = members();
-  if (!now || has_open_change(cluster_.node(*cluster_.leader())) || !seat_newcomers()) return false;
+  if (!now) return false;
+  // Over long links, the claims of two newcomers can keep a change open at all times.
+  constexpr std::uint32_t kMostWaits = 40;
+  if (has_open_change(cluster_.node(*cluster_.leader())) && ++waits_ < kMostWaits) return false;
+  waits_ = 0;
+  if (!seat_newcomers()) return false;
   for (std::size_t i = 0; i < cluster_.size(); ++i) {
     const auto step = step_for(*now, i);
     if (!step) continue;

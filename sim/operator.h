@@ -64,6 +64,7 @@ class Operator {
   Cluster& cluster_;
   const Checks& checks_;
   SoundMajority& majority_;
+  std::uint32_t waits_ = 0;  // for how many calls restore_members() has met an open change
 };
 
 }  // namespace sim
