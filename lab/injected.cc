@@ -1,4 +1,5 @@
 // Acts that are done by the faults which members inject into themselves (effect.h).
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -35,6 +36,7 @@ class Injected final : public Effect {
       const auto set = scene.cluster.fault(each.member, each.change);
       if (set.is_ok()) {
         set_.emplace(each.member, each.change.name);
+        processes_[each.member] = scene.cluster.node(each.member).process;
         continue;
       }
       const Status undone = end(scene);
@@ -64,6 +66,7 @@ class Injected final : public Effect {
   Status end(Scene& scene) override {
     Status status;
     for (const auto& [i, name] : set_) {
+      if (scene.cluster.node(i).process != processes_[i]) continue;  // a new one has no faults
       FaultChange clear;
       clear.kind = FaultChange::Kind::kClear;
       clear.name = name;
@@ -77,6 +80,7 @@ class Injected final : public Effect {
   const std::vector<Injection> injections_;
   std::set<std::size_t> members_;
   std::set<std::pair<std::size_t, std::string>> set_;  // member and name of each fault that is on
+  std::map<std::size_t, ProcessId> processes_;         // in which they were set
   Caught caught_;
 };
 
