@@ -28,6 +28,7 @@ JournalEvent event_of(const nlohmann::ordered_json& json) {
   JournalEvent event{"",           number("at_ms"), text("what"),    number("term"),
                      text("peer"), text("reason"),  number("ran_ms")};
   event.condition = {text("condition"), text("stage"), text("member"), text("other")};
+  event.last_entry_ms = number("last_entry_ms");
   return event;
 }
 

@@ -120,6 +120,7 @@ class Leaders {
           change.text += ". Who led before is not known";
         }
       }
+      add_gap(reign, change);
       changes.push_back(std::move(change));
     }
     if (!reigns_.empty()) {
@@ -205,8 +206,20 @@ class Leaders {
     if (!before.withdrew.empty()) {
       change.text += "; support withdrawn by " + base::list_of_names(before.withdrew);
     }
-    if (change.took_ms)
-      change.text += ". Nobody led for " + std::to_string(*change.took_ms) + " ms";
+  }
+
+  /// A leader that has died, or stood still, has not written down when it stopped. Its last entry
+  /// tells that within a second, even if all members were down meanwhile.
+  void add_gap(const Reign& now, Happening& change) const {
+    const std::uint64_t last_ms = now.began ? now.began->last_entry_ms : 0;
+    const bool asked = now.stood && !now.stood->reason.empty();
+    const bool goes_by_entry =
+        last_ms != 0 && last_ms <= change.at_ms && right_clocks_.contains(now.leader) &&
+        (!change.took_ms || (!asked && change.at_ms - last_ms > *change.took_ms + kSameEventMs));
+    if (goes_by_entry) change.took_ms = change.at_ms - last_ms;
+    if (!change.took_ms) return;
+    change.text += ". Nobody led for " + std::to_string(*change.took_ms) + " ms" +
+                   (goes_by_entry ? ", counted from the last entry of the log" : "");
   }
 
   /// For how long nobody led. To compare the times of two members, both clocks must be right. But

@@ -93,7 +93,11 @@ std::vector<KeptRequest> requests_of(const std::vector<HealthAnswer>& answers,
 }
 
 std::string simple_traces(const std::vector<KeptRequest>& requests) {
-  if (requests.empty()) return "no request was slow (100 ms) or failed\n";
+  // Thousands of these may come in a second, so they would push out all others.
+  const std::string refusals =
+      "Calls that were refused at once are not kept: for lack of a leader, for overload, or as "
+      "invalid. The metric holdfast_door_answers_total counts them.\n";
+  if (requests.empty()) return "No request is kept. " + refusals;
   std::vector<std::vector<std::string>> rows = {
       {"TRACE", "MEMBER", "BEGAN", "KIND", "TOOK", "OUTCOME", "WHERE IT WAITED"}};
   for (const KeptRequest& request : requests) {

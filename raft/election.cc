@@ -132,6 +132,7 @@ void Core::Impl::become_leader() {
   stands_back_ = false;
   leaderless_terms_ = 0;
   trace(TraceKind::kBecameLeader, log_.last());
+  output_.trace.back().last_time = log_.last_time();
   if (log_.last_time() > newest_stamp_) {
     const std::uint64_t ahead_ms = log_.last_time().milliseconds() - newest_stamp_.milliseconds();
     trace(TraceKind::kStampsAhead, log_.last(), MemberId(),

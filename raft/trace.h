@@ -58,6 +58,7 @@ struct TraceEvent {
   Index index;
   MemberId peer;
   std::string detail;
+  base::HybridTime last_time = {};  // of kBecameLeader: the timestamp of the newest entry before
 };
 
 /// In kebab-case, such as "became-leader". These names stay as they are: golden files and log lines

@@ -22,6 +22,7 @@ struct JournalEvent {
   std::string reason = {};
   std::uint64_t ran_ms = 0;  // grows with the time that the member runs; 0: not reported
   health::ConditionKey condition = {};
+  std::uint64_t last_entry_ms = 0;
 };
 
 /// One condition with one stage, whoever has found it.

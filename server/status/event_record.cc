@@ -107,8 +107,14 @@ void EventRecord::trace(const raft::TraceEvent& event, const health::NameOf& nam
   // the others.
   const bool is_news = !limited || may_complain(event.peer, event.kind, now_ms, &left_out);
   if (decides(event.kind) && is_news) {
-    journal_.add({base::wall_ms(), std::string(raft::name_of(event.kind)), event.term.value,
-                  event.peer ? name_of(event.peer) : "", event.detail});
+    journal_.add({base::wall_ms(),
+                  std::string(raft::name_of(event.kind)),
+                  event.term.value,
+                  event.peer ? name_of(event.peer) : "",
+                  event.detail,
+                  0,
+                  {},
+                  event.last_time.milliseconds()});
   }
   const LogLevel level = level_of(event.kind);
   if (!lines_.enabled(level)) return;

@@ -28,6 +28,8 @@ struct JournalEvent {
   std::uint64_t ran_ms = 0;
   /// Of "condition" and "condition-ended". Otherwise its kind is empty.
   health::ConditionKey condition = {};
+  /// Of "became-leader": when the newest entry before its term was made. 0: not known.
+  std::uint64_t last_entry_ms = 0;
 };
 
 /// Invariants:

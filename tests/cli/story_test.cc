@@ -50,6 +50,21 @@ class Why : public ::testing::Test {
   std::map<std::string, ordered_json> documents_;
 };
 
+TEST_F(Why, AnOutageCountsFromTheLastEntryIfNobodyWroteDownItsBeginning) {
+  add("n1", 1000, "became-leader", 1, "", "");
+  add("n1", 13'000, "started", 1, "", "");
+  add("n2", 13'400, "became-leader", 2, "", "");
+  documents_["n2"]["events"].back()["last_entry_ms"] = 5000;
+  EXPECT_EQ(last_change().took_ms, std::nullopt) << "the clock of n2 may be wrong";
+  agree_on_time({"n1", "n2"});
+  EXPECT_EQ(last_change().took_ms, 8400u);
+  // A leader that was frozen gives up only when it goes on.
+  add("n2", 60'000, "stepped-down", 2, "", "no quorum for 600 ms");
+  add("n1", 60'300, "became-leader", 3, "", "");
+  documents_["n1"]["events"].back()["last_entry_ms"] = 20'000;
+  EXPECT_TRUE(last_change().text.ends_with("40300 ms, counted from the last entry of the log"));
+}
+
 TEST_F(Why, AHandOverNamesWhoWhyAndHowLong) {
   add("n1", 1000, "became-leader", 1, "", "");
   add("n1", 5000, "stalled", 1, "", "no log write has completed for 600 ms");

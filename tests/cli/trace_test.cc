@@ -36,7 +36,7 @@ TEST(Traces, SayWhereARequestWaited) {
   const std::string text = simple_traces(requests_of(two_members(), ""));
   EXPECT_NE(text.find("log sync 500 ms, n1 0.9 ms"), std::string::npos) << text;
   EXPECT_NE(text.find("not answered in time"), std::string::npos) << text;
-  EXPECT_EQ(simple_traces({}), "no request was slow (100 ms) or failed\n");
+  EXPECT_TRUE(simple_traces({}).starts_with("No request is kept. Calls that were refused"));
 }
 
 TEST(Traces, ForAViewerHaveABeginAndAnEndEach) {
