@@ -12,6 +12,7 @@
 #include "cli/print.h"
 #include "cli/upgrade_status.h"
 #include "client/client.h"
+#include "client/verdict/writes.h"
 #include "health/condition.h"
 
 namespace client::ctl {
@@ -211,6 +212,8 @@ std::string json_of(const ClusterStatus& cluster) {
                        {"healthy", cluster.healthy()},   {"tolerates", nullptr},
                        {"load_after_a_stop", nullptr},   {"size", cluster.size}};
   if (const auto more = cluster.tolerates()) json["tolerates"] = *more;
+  json["writes"] = name_of(cluster.writes);
+  json["to_heal"] = cluster.to_heal;
   if (cluster.load_after_a_stop) json["load_after_a_stop"] = *cluster.load_after_a_stop;
   json["overloaded"] = overload_json(cluster);
   json["protections_off"] = ordered_json::array();

@@ -96,6 +96,10 @@ Part part_of(ConditionKind kind) {
   return traits(kind).part;
 }
 
+bool still_stores(ConditionKind kind, std::optional<Stage> stage) {
+  return kind == ConditionKind::kStalled && stage == Stage::kApply;
+}
+
 bool is_repeated(ConditionKind kind) {
   return traits(kind).repeated;
 }

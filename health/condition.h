@@ -100,6 +100,8 @@ inline constexpr std::size_t kStages = 4;
 /// "disk", "network", "apply" or "cpu"; empty for no stage. These names never change.
 std::string_view name_of(std::optional<Stage> stage);
 std::optional<Stage> stage_of(std::string_view name);
+/// Whether a member that has no Part, because of this condition, still acknowledges entries.
+bool still_stores(ConditionKind kind, std::optional<Stage> stage);
 
 struct Condition {
   ConditionKind kind = ConditionKind::kStuck;

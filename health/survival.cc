@@ -23,6 +23,8 @@ class Voters {
       if (voter.outgoing) outgoing_ |= bit;
       if (voter.part != Part::kNone) acknowledging_ |= bit;
       if (voter.part == Part::kLeads) leading_ |= bit;
+      if (voter.stores) storing_ |= bit;
+      if (voter.leads) in_office_ |= bit;
       linked_[i] = bit;
       for (std::size_t j = 0; j < count_; ++j) {
         if (hears(voter, voters[j]) && hears(voters[j], voter)) linked_[i] |= Set{1} << j;
@@ -37,7 +39,8 @@ class Voters {
   bool can_write(Set running) const {
     for (std::size_t i = 0; i < count_; ++i) {
       const bool may_lead = ((running & leading_) >> i & 1) != 0;
-      if (may_lead && is_majority(linked_[i] & running & acknowledging_)) return true;
+      const Set helping = acknowledging_ | ((in_office_ >> i & 1) != 0 ? storing_ : 0);
+      if (may_lead && is_majority(linked_[i] & running & helping)) return true;
     }
     return false;
   }
@@ -55,7 +58,7 @@ class Voters {
   }
 
   const std::size_t count_;
-  Set incoming_ = 0, outgoing_ = 0, acknowledging_ = 0, leading_ = 0;
+  Set incoming_ = 0, outgoing_ = 0, acknowledging_ = 0, leading_ = 0, storing_ = 0, in_office_ = 0;
   std::array<Set, kMostVoters> linked_{};  // whom each one reaches in both directions, and itself
 };
 
@@ -80,14 +83,19 @@ void look_at_voters(std::vector<Voter>& voters, const Matrix& matrix,
                     const Timeouts& timeouts) {
   for (Voter& voter : voters) {
     voter.part = Part::kNone;
+    voter.stores = voter.leads = false;
     voter.hears.clear();
     const auto known = matrix.rows().find(voter.id);
     if (known == matrix.rows().end()) continue;
     const std::uint64_t age_ms = known->second.age_ms(now_ms);
     if (age_ms > timeouts.fresh_ms) continue;
     voter.part = Part::kLeads;
+    voter.stores = true;
+    voter.leads = known->second.row.leads;
     const auto lower = [&](const Condition& condition) {
       voter.part = std::min(voter.part, part_of(condition.kind));
+      if (part_of(condition.kind) == Part::kNone && !still_stores(condition.kind, condition.stage))
+        voter.stores = false;
     };
     for (const Condition& each : known->second.row.conditions) lower(each);
     for (const Condition& each : conditions) {

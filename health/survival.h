@@ -25,6 +25,8 @@ struct Voter {
   /// What it can do now. A member that nobody hears of can do nothing.
   Part part = Part::kNone;
   std::vector<base::MemberId> hears;
+  bool stores = false;  // it acknowledges entries, which one without a part may do, too
+  bool leads = false;   // now, so it needs no votes
 };
 
 /// The least number of members whose stop leaves nobody who can write: the cluster tolerates one

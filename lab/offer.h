@@ -36,6 +36,7 @@ struct OfferSecond {
   std::uint64_t offered = 0;
   std::uint64_t goodput = 0;  // puts that succeeded in time
   std::uint64_t retries = 0, failed = 0;
+  std::uint64_t refused = 0;  // attempts that ended with a refusal for overload
 };
 
 /// Requires: `order` is one of offer_act(). Errors: kInvalidArgument, naming the option.

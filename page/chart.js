@@ -16,7 +16,7 @@ function measures_of(model) {
   const highest = (what, least) => Math.max(least, ...whole.map((bucket) => bucket[what]));
   const count = (name, what, most) => ({
     name,
-    now: String(model.recent(what)),
+    now: model.is_lost ? "–" : String(model.recent(what)),
     height: 52,
     most,
     value: (bucket) => bucket[what],

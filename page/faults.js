@@ -145,12 +145,13 @@ const FAULTS = {
 
 /// What the page says of members that do not work although nobody did anything to them here.
 const ENDED = { is: "does not run", whose: "which does not run" };
+const OUT = { is: "does no work", whose: "which does no work" };
 const REMOVED = { is: "removed", whose: "which was removed from the cluster" };
 /// The same for a condition that the cluster has found.
 function found_trouble({ condition, stage }) {
   const where = condition === "slow" && stage ? ` (${stage})` : "";
   const is = condition === "dead" ? "silent" : condition.replaceAll("-", " ");
-  return { is: is + where, whose: `which ${finding_of(condition)}${where}` };
+  return { is: is + where, whose: `which ${finding_of(condition, stage)}${where}` };
 }
 
 /// `heal` ends everything that was done to a member. Two acts end only some of it.
@@ -229,39 +230,4 @@ function orders_that_cut(links, names) {
   if (groups.length < 2 || links_cut_by(parting, names).length !== links.length)
     return links.map(([a, b]) => `cut ${a} ${b}`);
   return [groups.length === 2 && groups[0].length === 1 ? `isolate ${groups[0][0]}` : parting];
-}
-
-// ---- Names and roles ----
-// When a run is repeated, another member may lead. So scenarios name members by their roles:
-// `leader`, `follower` (the next member after it), `follower2`, … A member to which something was
-// done keeps its place in the list of those, whoever leads by now: `broken`, `broken2`, … Then the
-// followers to which nothing was done are `healthy`, `healthy2`, …
-
-/// The other members, from the next one after the leader on.
-function followers(names, leader) {
-  const at = names.indexOf(leader);
-  return [...names.slice(at + 1), ...names.slice(0, at)];
-}
-/// `broken`: see Model.broken().
-function with_roles(order, names, leader, broken = []) {
-  const role = (name) => {
-    // A role has one digit at most.
-    const numbered = (kind, i) => (i < 9 ? `${kind}${i === 0 ? "" : i + 1}` : name);
-    if (broken.includes(name)) return numbered("broken", broken.indexOf(name));
-    if (!leader) return name;
-    if (name === leader) return "leader";
-    const others = followers(names, leader).filter((other) => !broken.includes(other));
-    return numbered(broken.length ? "healthy" : "follower", others.indexOf(name));
-  };
-  return order.replace(/\bn\d+\b/g, role);
-}
-function with_names(order, names, leader, broken = []) {
-  const name = (word, role, number) => {
-    if (role === "broken") return broken[Number(number || 1) - 1] ?? word;
-    if (!leader) return word;
-    if (role === "leader") return leader;
-    const is_meant = (other) => role === "follower" || !broken.includes(other);
-    return followers(names, leader).filter(is_meant)[Number(number || 1) - 1] ?? word;
-  };
-  return order.replace(/\b(leader|follower|broken|healthy)(\d?)\b/g, name);
 }

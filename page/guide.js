@@ -10,7 +10,9 @@ const LESSONS = [
     button: "Crash the leader",
     about: "All writes go through the leader. What if it crashes?",
     steps: ["500ms kill leader"],
-    taught: "The others noticed the silence, and elected a leader. Its entries have a new term.",
+    taught:
+      "Its connections closed, so the others elected a leader at once, without waiting for a " +
+      "timeout. The new entries have a new term.",
   },
   {
     name: "split-brain",
@@ -41,9 +43,7 @@ const LESSONS = [
       "1s load --value-size 10kB --rate 30 --burst-rate 150 --duration 12s",
       "expect goodput at least 70% after 9s",
     ],
-    taught:
-      "Retries can keep a store down long after a burst. To prevent that, members refuse the " +
-      "writes that would be too late.",
+    taught: "Retries can keep a store down long after a burst.",
   },
   {
     name: "gray-failure",
@@ -60,6 +60,13 @@ const BEGIN = "Five failures to try, at your own pace.";
 const HEAL = "It stays broken until you click “Heal everything”, or the next lesson.";
 const END = (most_clients) =>
   `Now it is your turn. Crash one member too many, or let ${most_clients} clients write.`;
+
+function refusals({ offered }) {
+  const count = offered.reduce((all, { refused }) => all + refused, 0);
+  return count
+    ? `To prevent that, the members refused ${count} attempts that would have been too late.`
+    : "Members prevent that by refusing writes that would be too late, but these refused none.";
+}
 
 class Guide {
   /// `play(steps)` does the lines of a scenario to the cluster, and `heal()` mends it.
@@ -107,11 +114,13 @@ class Guide {
     this.play(LESSONS[this.shown].steps);
   }
 
+  has_load() {
+    return LESSONS[this.shown]?.steps.some((step) => step.includes(" load "));
+  }
   /// Whether what the lesson teaches has happened.
   is_over(model) {
     if (this.shown === null || model.is_well()) return false;
-    const has_load = LESSONS[this.shown].steps.some((step) => step.includes(" load "));
-    if (has_load) return model.story.told.has("offer") && !model.is_offering;
+    if (this.has_load()) return model.story.told.has("offer") && !model.is_offering;
     return model.has_settled() && model.leader !== this.victim;
   }
 
@@ -126,7 +135,8 @@ class Guide {
       this.shown = this.taught_of = null;
     this.has_begun = broken !== "";
     const { taught, more } = LESSONS[this.shown] ?? {};
-    const words = [taught, this.shown === 0 ? this.slower : more];
+    // Only an election that waits for a timeout gets slower.
+    const words = [taught, more, this.shown === 1 && this.slower, this.has_load() && refusals(model)];
     write(this.taught, this.taught_of === null ? "" : words.filter(Boolean).join(" "));
     const next = LESSONS[this.next] ? `Next: ${LESSONS[this.next].about}` : this.end;
     const about = this.shown === null ? next : HEAL;

@@ -6,11 +6,13 @@ const MOST_ANSWERS = 4;
 const MOST_LETTERS = 200; // of a value that is shown. Others may have put a longer one
 
 /// [text, "good" | "bad", more]
-function answer_in_words({ outcome, value, revision, error }, is_put) {
+function answer_in_words({ outcome, value, revision, error }, { put, serializable }) {
+  const is_put = put !== undefined;
   if (outcome === "unknown")
     return ["No OK: the outcome is unknown.", "bad", `It may still be applied. ${error}`];
   if (outcome !== "ok") return [is_put ? "No OK: not applied." : "No answer.", "bad", error];
-  const at = `at revision ${with_commas(revision)}`;
+  const doubt = serializable ? ". It may be old: only this member was asked." : "";
+  const at = `at revision ${with_commas(revision)}${doubt}`;
   if (is_put) return ["OK", "good", at];
   if (value === undefined) return ["No such key", "good", at];
   const shown = value.length > MOST_LETTERS ? `${value.slice(0, MOST_LETTERS)}…` : value;
@@ -32,19 +34,20 @@ async function call_key(call) {
   return { outcome: "put" in call ? "unknown" : "failed", error: "The playground did not answer." };
 }
 
-function offer_key(form, names) {
+function offer_key(form, model) {
   const { member, value, get } = form.elements;
   const answers = form.querySelector("ol");
-  member.append(...names.map((name) => make("option", {}, name)));
+  member.append(...model.names.map((name) => make("option", {}, name)));
   const ask = async (what, call) => {
     const result = make("b", {}, "…");
     const more = make("span", { className: "soft" });
     answers.prepend(make("li", {}, `${what} at ${member.value}: `, result, " ", more));
     while (answers.children.length > MOST_ANSWERS) answers.lastChild.remove();
     const answer = await call_key({ member: member.selectedIndex, ...call });
-    const [text, kind, details] = answer_in_words(answer, "put" in call);
+    const [text, kind, details] = answer_in_words(answer, call);
     Object.assign(result, { textContent: text, className: kind });
-    more.textContent = details;
+    const named = (text, { name, address }) => text.replaceAll(address, name);
+    more.textContent = model.members.reduce(named, details);
   };
   form.onsubmit = (event) => {
     event.preventDefault();

@@ -12,9 +12,6 @@ const LONG_PAUSE = 0.12 * SECOND;
 const STANDS = 0.6 * SECOND;
 /// Conditions that a member has for lack of the others.
 const LONELY = ["no-leader", "no-quorum", "isolated"];
-/// With these two a member serves no clients, but still stores writes.
-const stores_nothing = ({ condition, hinders_writes }) =>
-  hinders_writes && !["unserved", "apply-behind"].includes(condition);
 
 class Model {
   constructor({ members, names, clients, read_only = false, time_scale = 1 }) {
@@ -23,7 +20,7 @@ class Model {
     this.clients = clients;
     this.names = names ?? Array.from({ length: members }, (_, i) => `n${i + 1}`);
     /// What the cluster has found out: see cli/playground/page_verdict.h.
-    this.verdict = { healthy: false, stops_to_outage: null, conditions: [] };
+    this.verdict = { healthy: false, writes: "unknown", out: [], conditions: [] };
     this.revision = 0; // of the store, if the frames have no writes
     this.story = new Story();
     this.last_day = []; // what `holdfast why` tells, as entries of a story
@@ -33,7 +30,7 @@ class Model {
     this.cuts = new Map();
     /// Every fault, for the chart: {member, verb, from, to}. Links have {order, end} and no member.
     this.bands = [];
-    this.offered = []; // the seconds of the newest open load: {second, offered, goodput}
+    this.offered = []; // the seconds of the newest open load: {second, offered, goodput, refused}
     this.is_offering = false; // that load goes on
     this.expected_goodput = []; // of that load: see read_goodput()
     this.buckets = [];
@@ -52,6 +49,7 @@ class Model {
     this.gap = 0; // the same since the last fault
     this.healed_at = -Infinity;
     this.wrong = "";
+    this.is_lost = false; // whoever sends the frames has ended
     // When etcd, which may run beside a playground, last answered; null: there is none.
     this.beside = null;
     this.pause_beside = 0; // like `pause`
@@ -70,7 +68,7 @@ class Model {
     if (!this.verdict.healthy && this.healed_at > -Infinity) this.healed_at = frame.at;
     this.verdict = frame.verdict;
     this.begun ??= frame.at;
-    this.last_write ||= frame.at;
+    this.last_write ||= this.last_write_before(frame);
     this.take_clocks(frame);
     this.members = frame.members;
     if (frame.why?.length) this.last_day = frame.why.map(entry_of_why);
@@ -86,6 +84,7 @@ class Model {
     if (frame.revision) this.count_revisions(frame.revision, before);
     // A cluster has faults that the page was not told of.
     this.story.begun ??= frame.events.find(is_news)?.at ?? null;
+    this.count_times_without_leader();
     // What was heard and what was answered belong together, in the order of their times.
     const events = [
       ...frame.events.map((event) => [event.at, () => this.story.heard(event)]),
@@ -98,14 +97,37 @@ class Model {
     this.waited(frame.at, bucket);
     for (const [at] of frame.beside ?? []) this.answered_beside(at);
     for (const second of frame.offered ?? []) this.offered_for_a_second(second);
-    bucket.refused += frame.refused ?? 0;
-    // If nothing is answered at all, there is another reason for that.
-    if (!this.waiting() && this.refuses_many()) this.story.refused(frame.at);
     for (const { name, runs } of frame.members) {
       const { kind, leads } = this.state(name);
       const shown = kind === "trouble" && leads ? "leads troubled" : kind;
       bucket.members[name] = runs || this.read_only || this.faults.has(name) ? shown : "off";
     }
+  }
+
+  /// The page may be opened in the middle of a pause. That began with the newest entry that a member
+  /// has applied, or else with the last fault.
+  last_write_before({ at, verdict, members }) {
+    if (verdict.writes !== "stopped") return at;
+    const stamps = members.flatMap(({ clocks }) => (clocks ? [clocks.hlc_ms * 1000] : []));
+    const known = stamps.length ? stamps : this.bands.map(({ from }) => from);
+    return known.length ? Math.min(at, Math.max(...known)) : at;
+  }
+  /// The members also know of pauses that no client of this page has met.
+  count_times_without_leader() {
+    for (const { at, took_ms = 0 } of this.last_day) {
+      if (this.story.begun === null || at <= this.story.begun || at > this.now) continue;
+      if (at - took_ms * 1000 >= this.begun) continue;
+      this.pause = Math.max(this.pause, took_ms * 1000);
+      if (at > Math.max(...this.bands.map(({ from }) => from)))
+        this.gap = Math.max(this.gap, took_ms * 1000);
+    }
+  }
+  /// No frames come any more, so what they have said is old.
+  lose() {
+    this.leader = this.old_leader = null;
+    this.members = this.members.map((member) => ({ ...member, silent: true }));
+    for (const log of this.logs.values()) log.is_old = true;
+    this.is_lost = true;
   }
 
   take_clocks({ at, members }) {
@@ -139,7 +161,7 @@ class Model {
     const next = this.buckets.length ? this.buckets.at(-1).at + BUCKET : begin;
     for (let each = Math.max(next, begin - SPAN); each <= begin; each += BUCKET) {
       const members = { ...this.buckets.at(-1)?.members };
-      this.buckets.push({ at: each, writes: 0, slowest: 0, refused: 0, beside: 0, members });
+      this.buckets.push({ at: each, writes: 0, slowest: 0, beside: 0, members });
     }
     while (this.buckets[0].at < at - SPAN - BUCKET) this.buckets.shift();
     return this.buckets.at(-1);
@@ -226,9 +248,10 @@ class Model {
     this.story.offer(at, order, this.is_well());
   }
   /// One of its seconds has ended.
-  offered_for_a_second({ at, second, offered, goodput, is_last }) {
+  offered_for_a_second({ at, second, offered, goodput, refused = 0, is_last }) {
     if (second === 0) return;
-    this.offered.push({ second, offered, goodput });
+    this.offered.push({ second, offered, goodput, refused });
+    if (refused) this.story.refused(at);
     this.story.offered(this.offered);
     if (!is_last) return;
     this.is_offering = false;
@@ -264,7 +287,7 @@ class Model {
 
   // ---- What follows from that ----
 
-  /// The members to which something was done, the first one first. lab/act.h has the same list.
+  /// The members to which something was done, the first one first.
   broken() {
     const standing = this.bands.filter(({ to }) => to === Infinity);
     const at = standing.map(({ member, end }) => member ?? end);
@@ -299,23 +322,15 @@ class Model {
   found_links() {
     return this.verdict.conditions.filter(({ other }) => other);
   }
-  /// The members that cannot store writes now.
+  /// The members that do not work, by the verdict, and those that have no process or no place.
   out() {
     if (this.begun === null) return [];
     return this.names.filter((name) => {
       const { runs, membership } = this.member(name);
-      const is_outside = membership === "removed" || name === this.old_leader;
-      if (this.verdict.out?.includes(name)) return true;
-      return !runs || is_outside || this.found(name).some(stores_nothing);
+      return !runs || membership === "removed" || (this.verdict.out ?? this.names).includes(name);
     });
   }
-  /// Whether too few voters work, or none of them hears a majority.
-  lacks_quorum() {
-    const alone = this.verdict.conditions.filter(({ condition }) => condition === "isolated");
-    const lost = [...this.out(), ...alone.map(({ member }) => member)];
-    return this.working() < this.needed || this.voters().every((name) => lost.includes(name));
-  }
-  /// How many voters can store writes now.
+  /// How many voters work.
   working() {
     const out = this.out();
     return this.voters().filter((name) => !out.includes(name)).length;
@@ -329,6 +344,7 @@ class Model {
     if (!runs) return this.read_only ? found_trouble({ condition: "unreachable" }) : ENDED;
     const [found] = this.found(name);
     const is_cut = this.names.some((other) => other !== name && this.is_cut(name, other));
+    if (!found && !is_cut && this.verdict.out?.includes(name)) return OUT;
     return !found || (is_cut && found.condition === "dead") ? FAULTS.cut : found_trouble(found);
   }
   get long_pause() {
@@ -341,11 +357,10 @@ class Model {
   span() {
     return Math.min(SPAN, Math.max(3 * SECOND, this.now - this.begun));
   }
+  /// What the page's clients meet. Without them, the verdict has to tell.
   waiting() {
-    if (this.read_only || this.clients === 0) {
-      const is_hindered = this.found(this.leader).some((each) => each.hinders_writes);
-      return !this.leader || is_hindered || this.verdict.stops_to_outage === 0;
-    }
+    if (this.is_lost) return true;
+    if (this.read_only || this.clients === 0) return this.verdict.writes !== "go-on";
     return this.now - this.last_write > this.long_pause;
   }
   /// Whether the page has told what came of the last fault: writes go on, or wait for long.
@@ -353,18 +368,14 @@ class Model {
     const since = Math.max(...this.bands.map((band) => band.from), 0);
     const out = this.out();
     const is_led = this.leader !== null && !out.includes(this.leader);
-    const can_write = !this.lacks_quorum();
+    const can_write = this.verdict.writes !== "stopped";
     return this.now - since > SECOND && (can_write ? is_led && !this.waiting() : this.waiting());
   }
-  /// How many of them there were in the last second. `what`: "writes", "refused" or "beside".
+  /// How many of them there were in the last second. `what`: "writes" or "beside".
   recent(what) {
     const recent = this.buckets.slice(-11, -1);
     const sum = recent.reduce((all, bucket) => all + bucket[what], 0);
     return recent.length ? Math.round((sum * SECOND) / BUCKET / recent.length) : 0;
-  }
-  /// After a pause many clients come back at once, and a few are refused. That is no news.
-  refuses_many() {
-    return this.recent("refused") > this.recent("writes") / 5;
   }
 
   is_troubled(name) {
@@ -393,6 +404,7 @@ class Model {
   /// The state of one member in a word or two, and what it means.
   state(name) {
     if (this.begun === null) return { kind: "follows", is: "starts" };
+    if (this.is_lost) return { kind: "trouble", is: "not known" };
     const { runs, silent, role, membership } = this.member(name);
     const leads = role === "leader" && runs && !silent;
     if (this.is_troubled(name))

@@ -24,6 +24,7 @@ const model = new Model(PLAYGROUND);
 const record = new Record();
 let failure = ""; // why the cluster cannot be reached any more
 let first_end = null; // of the link that the visitor is about to cut
+let usual_clients = LOADS.includes(model.clients) ? model.clients : LOADS[1];
 let wants_last_day = false; // in the place of the newest incident
 const strengths = new Map(); // what the visitor has set, by fault
 
@@ -75,9 +76,11 @@ function heal_member(name) {
 /// Whether something was done to a member, or one has ended by itself.
 const is_broken = () => !model.is_well() || model.out().length > 0;
 function heal_everything() {
-  if (is_broken()) act("heal");
+  // An order of the scenario may be on its way.
+  if (is_broken() || source.timers.length) act("heal");
+  source.stop();
   // A lesson may have left its number of clients.
-  if (!LOADS.includes(model.clients)) act(`clients ${PLAYGROUND.clients}`);
+  if (!LOADS.includes(model.clients)) act(`clients ${usual_clients}`);
 }
 
 /// It was done, or `wrong` says why not. Only now it is part of the story. `order`: the whole line,
@@ -87,14 +90,10 @@ function acted({ at, words, wrong, led, what, order = words }) {
     model.story.add(model.now, "found", `This could not be done: ${words}`, wrong);
     return show();
   }
-  const broken = model.broken(); // before this
-  const named = with_names(words, model.names, model.leader, broken);
-  const [verb, name] = plain_words(named);
-  const leader = led ? name : model.leader;
-  model.did(named, at, leader, what, strength_in(order));
-  const is_all_healed = verb === "heal" && model.is_well();
-  const step = is_all_healed ? "heal" : with_roles(order, model.names, leader, broken);
-  record.came([at, named, step, order === words ? named : order]);
+  const [verb, name] = plain_words(words);
+  model.did(words, at, led ? name : model.leader, what, strength_in(order));
+  record.came(at, words, verb === "heal" && model.is_well() ? "heal" : order, led);
+  if (LOADS.includes(model.clients)) usual_clients = model.clients;
   show_load();
   show();
 }
@@ -123,7 +122,7 @@ async function open_file() {
 function play(lines) {
   const played = read_scenario(lines.join("\n"));
   if (played.steps.length > 1) return begin(played);
-  act(with_names(played.steps[0][1], model.names, model.leader));
+  act(played.steps[0][1].replace("leader", model.leader));
 }
 
 // ---- What is shown ----
@@ -131,6 +130,7 @@ function play(lines) {
 /// There is no cluster, or not any more.
 function failed(why) {
   failure = why;
+  model.lose();
   show();
 }
 
@@ -150,7 +150,7 @@ function show_sentence() {
   const out = new Set(model.out());
   const pips = model.voters().map((name) => (out.has(name) ? "○" : "●"));
   write(element("pips"), failure ? "" : pips.join(""));
-  write(element("rate"), String(model.recent("writes")));
+  write(element("rate"), failure ? "–" : String(model.recent("writes")));
   write(element("pause"), model.pause ? in_words(model.pause / 1000) : "–");
   write(element("lost"), model.wrong ? "?" : "0");
 }
@@ -164,7 +164,7 @@ function clock_time(at) {
 }
 
 function show_story() {
-  const begun = model.story.begun ?? 0;
+  const begun = model.story.begun ?? model.story.entries[0]?.at;
   // The first election is no news.
   const is_calm = !model.story.entries.length;
   const is_day = model.read_only || (is_calm ? model.last_day.length > 1 : wants_last_day);
@@ -195,9 +195,22 @@ function show_newest() {
   const story = element("story");
   const size = `${story.clientHeight} ${story.scrollHeight}`;
   if (story.dataset.size === size) return;
-  story.dataset.size = size;
   story.style.setProperty("--cause", `${story.firstChild?.offsetHeight ?? 0}px`);
+  // The entries that stay in sight must not cover a part of the next one.
+  story.style.paddingBottom = "0";
   story.scrollTop = story.scrollHeight;
+  const pinned = [...story.children].filter((it) => getComputedStyle(it).position === "sticky");
+  let edge = story.getBoundingClientRect().top;
+  for (const { top, bottom } of pinned.map((it) => it.getBoundingClientRect()))
+    if (top <= edge + 1) edge = bottom;
+  for (const entry of story.children) {
+    const { top, bottom } = entry.getBoundingClientRect();
+    if (pinned.includes(entry) || entry === story.lastChild || top >= edge - 1 || bottom <= edge) continue;
+    story.style.paddingBottom = `${bottom - edge}px`;
+    story.scrollTop = story.scrollHeight;
+    break;
+  }
+  story.dataset.size = `${story.clientHeight} ${story.scrollHeight}`;
   story.classList.toggle("has-earlier", story.scrollTop > 0);
 }
 
@@ -239,7 +252,7 @@ function show() {
   draw_chart(element("chart"), model);
   write(element("hint"), hint());
   show_strength();
-  element("heal").disabled = !is_broken();
+  element("heal").disabled = !is_broken() && !source.timers.length;
   element("save").disabled = !record.steps.length;
 }
 
@@ -248,7 +261,7 @@ function show() {
 function introduce() {
   const pace = model.time_scale > 1 ? `, with ${model.time_scale}× slower timers` : "";
   write(element("about"), `Your playground: real processes on this computer${pace}.`);
-  if (!model.read_only) return offer_key(element("key"), model.names);
+  if (!model.read_only) return offer_key(element("key"), model);
   document.body.classList.add("read-only");
   write(element("about"), "Your cluster. This page changes nothing.");
 }

@@ -3,28 +3,29 @@
 
 class Record {
   constructor() {
-    this.steps = []; // what was done, as [time, order, order with roles, line]
+    this.steps = []; // what was done, as [time, line, whether it hit the leader]
   }
 
-  /// An order was carried out. `line` is what somebody typed, if that is more. It may reach several
+  /// `words` were carried out. `line` is what somebody typed, if that is more. It may reach several
   /// members, which are then told one after the other.
-  came([at, order, with_roles, line = order]) {
-    const is_told = line !== order && this.steps.at(-1)?.[3] === line;
-    if (!is_told) this.steps.push([at, order, with_roles, line]);
+  came(at, words, line, led) {
+    const is_told = line !== words && this.steps.at(-1)?.[1] === line;
+    if (!is_told) this.steps.push([at, line, led]);
   }
 }
 
 /// A run that is repeated begins half a second before its first step.
 const ms_after = (first, at) => 500 + Math.round((at - first) / 1000);
 
-/// The steps of a Record as a file, which `holdfast playground run` repeats.
+/// The steps of a Record as a file, which `holdfast playground run` repeats. It names members, and
+/// not roles: who wins an election differs each time, and after some faults nobody leads.
 function write_scenario(members, steps) {
   const first = steps[0]?.[0] ?? 0;
   // A member may tell late when its fault began. No line may be earlier than the one above it.
   let last = first;
-  const lines = steps.map(([at, , order]) => {
+  const lines = steps.map(([at, order, led]) => {
     last = Math.max(last, at);
-    return `${ms_after(first, last)}ms  ${order}`;
+    return `${ms_after(first, last)}ms  ${order}${led ? "  # it led" : ""}`;
   });
   return [
     "# Made on the page of Holdfast.",

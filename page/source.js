@@ -19,6 +19,7 @@ class PlaygroundSource {
     this.on = on;
     this.clients = clients;
     this.faults = new Map(); // what is wrong, by what it is wrong with: see place_of()
+    this.sent = Promise.resolve();
     this.timers = []; // of the steps that are still to be played
   }
   listen(who) {
@@ -69,8 +70,11 @@ class PlaygroundSource {
     }
   }
 
-  /// Does what the orders say, one after the other.
-  async act(...orders) {
+  /// Does what the orders say, one after the other, and after all earlier ones.
+  act(...orders) {
+    this.sent = this.sent.then(() => this.send(orders));
+  }
+  async send(orders) {
     for (const words of orders) {
       // No other web page can send this header.
       const order = { method: "POST", headers: { "Holdfast-Order": words } };
@@ -87,8 +91,14 @@ class PlaygroundSource {
   /// Does these steps to the cluster as it is now, at the same distances of time.
   play(steps) {
     const first = steps[0][0];
-    this.timers.forEach((timer) => clearTimeout(timer));
-    const later = ([at, words]) => setTimeout(() => this.act(words), (at - first) / 1000);
-    this.timers = steps.map(later);
+    this.stop();
+    const next = (words) => {
+      this.timers.shift();
+      this.act(words);
+    };
+    this.timers = steps.map(([at, words]) => setTimeout(next, (at - first) / 1000, words));
+  }
+  stop() {
+    for (const timer of this.timers.splice(0)) clearTimeout(timer);
   }
 }

@@ -43,17 +43,20 @@ const FINDINGS = {
   "split-brain": "leads a second cluster",
 };
 /// A newer member may know more of them.
-const finding_of = (condition) => FINDINGS[condition] ?? `has the condition “${condition}”`;
+function finding_of(condition, stage) {
+  if (condition === "stalled" && stage === "apply") return "applies no writes";
+  return FINDINGS[condition] ?? `has the condition “${condition}”`;
+}
 
 /// A line of `holdfast why` as an entry of a story.
-function entry_of_why({ at_ms, kind, member, condition, reason }) {
+function entry_of_why({ at_ms, kind, member, condition, stage, reason, took_ms }) {
   const at = at_ms * 1000;
   if (kind === "condition")
-    return { at, kind: "found", text: `${member} ${finding_of(condition)}`, more: reason };
+    return { at, kind: "found", text: `${member} ${finding_of(condition, stage)}`, more: reason };
   const sign = reason.startsWith("fault injected") ? "fault" : "step";
   if (kind !== "leader-change") return { at, kind: sign, text: member, more: reason };
   const [first, ...rest] = reason.split(". ");
-  return { at, kind: "good", text: `${member} ${first}`, more: rest.join(". ") };
+  return { at, kind: "good", text: `${member} ${first}`, more: rest.join(". "), took_ms };
 }
 
 const list = (names) =>
@@ -70,6 +73,7 @@ const ONE_GESTURE = 200_000;
 /// A new leader may pause once more, for so many microseconds.
 const SETTLES = 2_000_000;
 
+/// An entry keeps its meaning. Only a count in it may grow.
 class Story {
   constructor() {
     /// {at, kind: "fault" | "found" | "step" | "good", text, more, is_election}, the
@@ -79,7 +83,7 @@ class Story {
     this.told = new Map(); // entries that may still be added to, by what they are about
     this.votes = new Map(); // who voted, by term
     this.waits_for_write = false; // somebody leads anew, and no write has been answered since
-    this.went_on = null; // the entry that tells that writes go on
+    this.went_on = null; // when it was told that writes go on, and after which pause: {at, pause_ms}
   }
 
   /// The visitor did `verb` to a member. If several got the same at once, one entry tells it.
@@ -142,8 +146,9 @@ class Story {
     const is_met = offered > 0 && goodput * 100 >= offered * percent;
     const text = is_met ? "Writes are in time, as expected" : "Too few writes are in time";
     const more =
-      `After ${after} s of the load, ${goodput} succeeded in time while ${offered} were new. ` +
-      `The scenario expects ${percent}%.`;
+      `The scenario expects ${percent}% of the writes to succeed after ${after} s. ` +
+      `${offered} were offered then, and ${goodput} succeeded` +
+      (goodput > offered ? ", among them some that were offered earlier." : ".");
     this.add(at, is_met ? "good" : "fault", text, more);
   }
   /// The members have too much to do.
@@ -177,6 +182,8 @@ class Story {
     const did = { heal: "healed", restart: "restarted", resume: "resumed" }[verb];
     const whom = members ? list(members) : verb === "heal" ? "everything" : "all members";
     this.add(at, "good", `You ${did} ${whom}`, "Whoever missed writes gets them now.");
+    this.told.delete("asks");
+    this.told.delete("too few");
   }
 
   add(at, kind, text, more = "") {
@@ -201,7 +208,7 @@ class Story {
           `stalled ${who}`,
           at,
           "found",
-          `${who} notices that it cannot store writes`,
+          `${who} notices that it ${/appl/.test(why) ? "applies no" : "cannot store"} writes`,
           `It says: ${quote(why)}`,
         );
         break;
@@ -228,13 +235,12 @@ class Story {
         entry.who ??= who;
         // It asks again only if too few have agreed.
         if (entry.at !== at && entry.who === who)
-          entry.more = "Too few members agree, so it cannot lead.";
+          this.once("too few", at, "step", `Too few members agree, so ${who} cannot lead`);
         break;
       }
       case "became-leader": {
-        const asked = this.told.get("asks");
-        if (asked?.who === who) asked.more = "Enough others do not hear it, either, and agree.";
         this.told.delete("asks");
+        this.told.delete("too few");
         const voters = [...new Set(this.votes.get(term))].sort();
         const more = voters.length
           ? `${list(voters)} voted for it.`
@@ -246,7 +252,7 @@ class Story {
       }
       case "finds": {
         const key = `${about} ${kind} ${stage}`;
-        const entry = this.once(key, at, "found", `${about} ${finding_of(kind)}`, "");
+        const entry = this.once(key, at, "found", `${about} ${finding_of(kind, stage)}`, "");
         entry.by = [...new Set([...(entry.by ?? []), who])].sort();
         const found_by =
           entry.by.length > 2
@@ -255,8 +261,8 @@ class Story {
               ? "itself"
               : list(entry.by);
         // The member may have said why before.
-        const is_said = kind === "stalled" && this.told.has(`stalled ${about}`);
-        entry.more = `Found by ${found_by}${is_said ? "" : `: ${quote(why)}`}.`;
+        entry.why ??= kind === "stalled" && this.told.has(`stalled ${about}`) ? "" : `: ${quote(why)}`;
+        entry.more = `Found by ${found_by}${entry.why}.`;
         break;
       }
     }
@@ -272,9 +278,12 @@ class Story {
 
   /// A write was answered. Since the last fault, the longest time in which none was is `pause_ms`.
   answered(at, pause_ms) {
-    if (this.waits_for_write) this.went_on = this.add(at, "good", "Writes go on");
+    const is_longer =
+      this.went_on && at - this.went_on.at < SETTLES && pause_ms > 1.5 * this.went_on.pause_ms;
+    if (!this.waits_for_write && !is_longer) return;
+    const text = this.waits_for_write ? "Writes go on" : "Writes go on after another pause";
+    this.add(at, "good", text, `The longest pause was ${in_words(pause_ms)}.`);
+    this.went_on = { at, pause_ms };
     this.waits_for_write = false;
-    if (this.went_on && at - this.went_on.at < SETTLES)
-      this.went_on.more = `The longest pause was ${in_words(pause_ms)}.`;
   }
 }

@@ -69,7 +69,7 @@ function draw_logs(root, model) {
     const log = model.logs.get(name);
     const className = `log ${log?.is_old ? "old" : ""}`;
     const figures = log && `last ${with_commas(log.last)}, commit ${with_commas(log.commit)}`;
-    const text = log ? `${log.is_old ? "last known: " : ""}${figures}` : "not known";
+    const text = log ? `${log.is_old ? "was: " : ""}${figures}` : "not known";
     const strip = log ? strip_of(log, axis, width) : make("div");
     const made = make("div", { className }, make("b", {}, name), strip, make("p", {}, text));
     made.dataset.log = name;

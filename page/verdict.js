@@ -11,10 +11,6 @@ const capital = (text) => text[0].toUpperCase() + text.slice(1);
 const number_of_members = (count) =>
   `${capital(in_letters(count))} member${count === 1 ? "" : "s"}`;
 
-/// An open load has clients of its own.
-const who_asks = ({ clients, is_offering }) =>
-  is_offering || clients < 2 ? "Clients ask" : `${clients} clients ask`;
-
 /// The sentence, as pieces of [text, "good" | "bad" | undefined].
 function sentence_of(model) {
   const { names } = model;
@@ -29,12 +25,6 @@ function sentence_of(model) {
   const is_whole = model.is_well() && model.verdict.healthy && !out.length;
   if (model.waiting() || !model.leader) return why_writes_wait(model);
   if (is_whole && model.verdict.overloaded) return overload_of(model);
-  if (is_whole && model.refuses_many())
-    return [
-      [`${who_asks(model)} for too much. `],
-      ["The members refuse some writes", "bad"],
-      [", and so the others are answered."],
-    ];
   if (is_whole) {
     const is_relief = model.now - model.healed_at < RELIEF;
     const copied = names.length > 1 ? "every write is copied" : "every write is stored";
@@ -63,7 +53,6 @@ function overload_of(model) {
   const limits = { network: "Its links", disk: "Its disks", cpu: "Its processors" };
   const who = bottleneck === "apply" ? "Its state machines" : (limits[bottleneck] ?? "Its members");
   return [
-    [model.refuses_many() ? `${who_asks(model)} for too much. ` : ""],
     ["The cluster is overloaded. ", "bad"],
     [`${who} manage ${calls_per_second} calls a second.`],
   ];
@@ -108,35 +97,35 @@ function why_writes_wait(model) {
     works = model.working();
   if (voters.length === 1)
     return [["Writes wait", "bad"], [` for ${voters[0]}. No other member could lead.`]];
-  const needed = in_letters(model.needed);
-  if (works < model.needed) {
-    const how = model.read_only ? "are known to work" : "work";
+  if (model.verdict.writes === "stopped") {
+    const how = model.read_only ? "are known to work" : `work${works === 1 ? "s" : ""}`;
     const some = `${capital(in_letters(works))} of ${in_letters(voters.length)} ${how}`;
-    return [["Writes wait. ", "bad"], [`${some}, ${needed} are needed.`]];
+    const why = `${some}, ${in_letters(model.needed)} are needed.`;
+    return [["Writes have stopped. ", "bad"], [works < model.needed ? why : ""]];
   }
-  if (model.lacks_quorum())
-    return [["Writes wait. ", "bad"], [`No ${needed} members reach each other.`]];
   if (model.leader && !model.is_troubled(model.leader))
     return [["Writes wait ", "bad"], [`for ${model.leader}, which leads.`]];
   return [["Writes wait ", "bad"], ["until the members have chosen a new leader."]];
 }
 
-/// How many members may still fail. The number is that of `holdfast status`.
+/// The judgement of `holdfast status`: how many members may still fail, or must be healed.
 function margin_of(model) {
   const voters = model.voters(),
     total = voters.length,
     works = model.working(),
-    stops = model.verdict.stops_to_outage,
-    spare = stops - 1;
+    { writes, to_heal, tolerates: spare, out } = model.verdict;
   const needed = capital(in_letters(model.needed));
   if (model.begun === null) return "";
-  if (stops === null && !model.lacks_quorum()) return "It is not known how many members may fail.";
-  if (spare < 0 && model.read_only) return "";
-  if (spare < 0 || (model.lacks_quorum() && !model.read_only)) {
-    const what = model.cuts.size && !model.faults.size ? "the links" : "a member";
-    return `Every write that was confirmed is still there. Heal ${what}, and writes go on.`;
+  if (writes === "unknown") return "The members do not know yet whether writes go on.";
+  if (writes === "stopped") {
+    const what = model.cuts.size && !model.faults.size ? "The links" : null;
+    const heal = `${what ?? `At least ${number_of_members(to_heal).toLowerCase()}`} must be healed.`;
+    return model.read_only ? heal : `${heal} Every write that was confirmed is still there.`;
   }
-  if (spare > works - model.needed) {
+  if (total - out.length < model.needed)
+    return "Enough members still store the leader’s entries. If it fails, too few can elect another.";
+  const waits_long = model.waiting() && model.now - model.last_write > SECOND * model.time_scale;
+  if (spare > works - model.needed || waits_long) {
     const why = model.read_only ? "Some members do not answer here" : "The members have not noticed";
     return `${why}. By the leader’s count, ${in_letters(spare)} may still fail.`;
   }

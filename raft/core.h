@@ -408,6 +408,9 @@ struct CoreStatus : CoreSummary {
   StallCause stall_cause = StallCause::kNone;
   std::string stall_reason;
   std::uint32_t log_stall_ms = 0;  // a log write that is pending for so long counts as stalled
+  ProgressReport progress;         // as it tells its peers
+  /// Work that is pending for so long stands still. That is no stall if a majority shares it.
+  std::uint32_t standstill_ticks = UINT32_MAX;
   std::string quarantine_reason;
   std::vector<Member> awaited;  // the quarantine lasts at least until these have told their terms
   /// The leader refuses this data directory, because it knows another one under the name of this

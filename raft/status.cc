@@ -96,6 +96,9 @@ CoreStatus Core::Impl::status() const {
   status.stall_cause = stall_cause_;
   status.stall_reason = stall_reason_;
   status.log_stall_ms = stall_.log_limit(options_.stall_ticks + cpu_wait_) * options_.tick_ms;
+  constexpr std::uint32_t kStandstillTimeouts = 16;
+  status.progress = report();
+  status.standstill_ticks = kStandstillTimeouts * options_.election_ticks;
   status.quarantine_reason = quarantine_reason_;
   status.awaited = awaited();
   status.unknown_directory =

@@ -452,6 +452,10 @@ struct MemberStatus $Cxx.name("MemberStatusMessage") {
   votedFor @44 :Text;
   # The name of the member for which it has voted in `header.term`. Empty if it has not voted in that
   # term.
+  logStandsMs @45 :UInt64;
+  applyStandsMs @46 :UInt64;
+  # For how long its log, or its state machine, has completed none of the work that waits. 0: for less
+  # than 16 election timeouts.
 
   struct TermStart {
     term @0 :UInt64;

@@ -189,6 +189,9 @@ struct MemberStatus {
       protections_off{};           // the names of --protections-off, and stall-reactions
   std::vector<TermStart> terms{};  // the newest few of its log, oldest first
   std::string voted_for{};         // in its present term; empty: nobody, or it does not tell
+  /// For how long its log, or its state machine, has completed none of the work that waits. 0: for
+  /// less than 16 election timeouts.
+  std::uint64_t log_stands_ms = 0, apply_stands_ms = 0;
   bool leads() const { return role == "leader"; }
 };
 

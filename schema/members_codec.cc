@@ -162,6 +162,8 @@ MemberStatus read(MemberStatusMessage::Reader from) {
   to.authentication = from.getAuthentication();
   for (auto peer : from.getPeers()) to.peers.push_back(read_peer(peer));
   for (auto condition : from.getConditions()) to.conditions.push_back(read_condition(condition));
+  to.log_stands_ms = from.getLogStandsMs();
+  to.apply_stands_ms = from.getApplyStandsMs();
   const auto stops = from.getStopsToOutage();
   if (stops.isCount()) to.stops_to_outage = stops.getCount();
   const auto load = from.getLoadAfterAStop();
@@ -219,6 +221,8 @@ void write(const MemberStatus& from, MemberStatusMessage::Builder to) {
   for (unsigned i = 0; i < conditions.size(); ++i) {
     write_condition(from.conditions[i], conditions[i]);
   }
+  to.setLogStandsMs(from.log_stands_ms);
+  to.setApplyStandsMs(from.apply_stands_ms);
   if (from.stops_to_outage) to.getStopsToOutage().setCount(*from.stops_to_outage);
   if (from.load_after_a_stop) {
     const double percent = std::round(std::clamp(*from.load_after_a_stop, 0.0, 1000.0) * 100);

@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdio>
+#include <functional>
 #include <map>
 #include <mutex>
 #include <thread>
 
 #include "sim/diagnosis.h"
+#include "sim/outages.h"
 #include "sim/scorecard.h"
 
 namespace sim {
@@ -57,20 +59,19 @@ class DiagnosisTable {
   std::map<std::string, Row> rows_;
 };
 
-void print_misdiagnoses(std::uint64_t seed, const DiagnosisSeed& result) {
+void print_misdiagnoses(const char* flag, std::uint64_t seed, const DiagnosisSeed& result) {
   const std::string number = std::to_string(seed);
   std::printf("seed %s FAILED: %s\n", number.c_str(), result.about.c_str());
   for (const std::string& each : result.violations) std::printf("  %s\n", each.c_str());
-  std::printf("  again: holdfast-sim --diagnoses --seed %s --nodes %zu --trace\n", number.c_str(),
+  std::printf("  again: holdfast-sim %s --seed %s --nodes %zu --trace\n", flag, number.c_str(),
               result.run.members);
   std::fflush(stdout);
 }
 
-}  // namespace
-
-int run_diagnoses(const CampaignOptions& options) {
-  DiagnosisTable table;
-  Scorecard scorecard;
+/// Returns the exit code. `add` gets one result at a time, and `print` is called after the last.
+int run_seeds_of(const char* flag, decltype(run_diagnosis) run_seed, const CampaignOptions& options,
+                 const std::function<void(const DiagnosisSeed&)>& add,
+                 const std::function<void()>& print) {
   std::mutex mutex;
   std::atomic<std::uint64_t> taken = 0;
   std::size_t done = 0, failed = 0;
@@ -78,14 +79,13 @@ int run_diagnoses(const CampaignOptions& options) {
     for (std::uint64_t i = taken++; i <= options.last - options.first; i = taken++) {
       const std::uint64_t seed = options.first + i;
       const std::size_t nodes = options.nodes != 0 ? options.nodes : draw_usual_nodes(seed);
-      const DiagnosisSeed result = run_diagnosis(seed, nodes, options.trace);
+      const DiagnosisSeed result = run_seed(seed, nodes, options.trace);
       const std::lock_guard lock(mutex);
       ++done;
-      table.add(result.run);
-      scorecard.add(result);
+      add(result);
       if (!result.violations.empty()) {
         ++failed;
-        print_misdiagnoses(seed, result);
+        print_misdiagnoses(flag, seed, result);
       }
       if (failed > 0 && options.fail_fast) return;
     }
@@ -94,10 +94,33 @@ int run_diagnoses(const CampaignOptions& options) {
   for (std::jthread& other : others) other = std::jthread(work);
   work();
   others.clear();
-  table.print();
-  std::printf("\n%s\n", scorecard.text().c_str());
+  print();
   std::printf("%zu seeds, %zu failed\n", done, failed);
   return failed == 0 ? 0 : 1;
+}
+
+}  // namespace
+
+int run_diagnoses(const CampaignOptions& options) {
+  DiagnosisTable table;
+  Scorecard scorecard;
+  const auto add = [&](const DiagnosisSeed& result) {
+    table.add(result.run);
+    scorecard.add(result);
+  };
+  return run_seeds_of("--diagnoses", run_diagnosis, options, add, [&] {
+    table.print();
+    std::printf("\n%s\n", scorecard.text().c_str());
+  });
+}
+
+int run_outages(const CampaignOptions& options) {
+  std::map<std::string, std::size_t> verdicts;
+  const auto add = [&](const DiagnosisSeed& result) { ++verdicts[result.kind]; };
+  return run_seeds_of("--outages", run_outage, options, add, [&] {
+    for (const auto& [writes, count] : verdicts)
+      std::printf("writes %s: %zu seeds\n", writes.c_str(), count);
+  });
 }
 
 }  // namespace sim

@@ -56,12 +56,14 @@ bool is_usual(std::size_t nodes) {
   return nodes == 0 || nodes == 3 || nodes == 5;
 }
 
-int diagnose(const CLI::App& app, const sim::CampaignOptions& options) {
+int diagnose(const CLI::App& app, const sim::CampaignOptions& options, bool outages) {
   for (const char* flag : {"--scenario", "--short", "--worlds", "--resume", "--only-faults",
                            "--shrink", "--each", "--print-coverage"}) {
-    if (app.count(flag) > 0) return usage("--diagnoses", "seeds, --nodes, --jobs or --trace", flag);
+    if (app.count(flag) > 0)
+      return usage(outages ? "--outages" : "--diagnoses", "seeds, --nodes, --jobs or --trace",
+                   flag);
   }
-  return sim::run_diagnoses(options);
+  return outages ? sim::run_outages(options) : sim::run_diagnoses(options);
 }
 
 int simulate(int argc, char** argv) {
@@ -74,7 +76,7 @@ int simulate(int argc, char** argv) {
   std::string faults;
   std::string worlds;
   std::vector<std::string> scenarios;
-  bool shorter = false, shrinks = false, whole_only = false, diagnoses = false;
+  bool shorter = false, shrinks = false, whole_only = false, diagnoses = false, outages = false;
   auto* one = app.add_option("--seed", seed, "One seed");
   auto* many = app.add_option("--seeds", seeds, "Seeds A..B, both included (1..200)");
   one->excludes(many);
@@ -107,6 +109,7 @@ int simulate(int argc, char** argv) {
   app.add_flag("--print-coverage", options.coverage,
                "Prints at the end how often each thing happened");
   app.add_flag("--diagnoses", diagnoses, "Checks each diagnosis against the injected faults");
+  app.add_flag("--outages", outages, "Checks what `status` says of writes under several faults");
   try {
     base::parse_words(app, argc, argv);
   } catch (const CLI::ParseError& error) {
@@ -126,9 +129,9 @@ int simulate(int argc, char** argv) {
   if (!faults.empty() && !parse_faults(faults, options)) {
     return usage("--only-faults", "numbers with commas between them, or none", faults);
   }
-  if ((diagnoses || !scenarios.empty()) && !is_usual(options.nodes))
+  if ((diagnoses || outages || !scenarios.empty()) && !is_usual(options.nodes))
     return usage("--nodes", "3 or 5 with --scenario or --diagnoses", std::to_string(options.nodes));
-  if (diagnoses) return diagnose(app, options);
+  if (diagnoses || outages) return diagnose(app, options, outages);
   if (shrinks) return sim::shrink_seed(options, seed);
   std::signal(SIGABRT, print_last_words);
   if (!scenarios.empty()) return sim::run_scenarios(scenarios, options);

@@ -71,7 +71,11 @@ void VerdictCheck::check_problems(const client::Answers& answers) {
   for (const auto& [name, answer] : answers) {
     if (!answer.is_ok()) wrong.insert({"unreachable", "", name, ""});
   }
-  if (wrong.empty() && !verdict_.healthy()) complain("is not healthy, and has no cause", kFollowMs);
+  const bool stands_still = std::ranges::any_of(verdict_.members, [](const client::MemberRow& row) {
+    return row.status.log_stands_ms + row.status.apply_stands_ms > 0;
+  });
+  if (wrong.empty() && !stands_still && !verdict_.healthy())
+    complain("is not healthy, and has no cause", kFollowMs);
   for (health::ConditionKey key : wrong) {
     if (verdict_.healthy()) complain("is healthy beside " + text_of(key));
     // Only a member that answers can tell the names of the others.

@@ -1,7 +1,8 @@
 // Checks what `status` and `why` would tell an operator, in each sample of a run (diagnosis.h).
 // Runs on the thread of the simulation.
 //
-// - The cluster is healthy if and only if somebody leads, all answer, and nobody lists a condition.
+// - The cluster is healthy if and only if somebody leads, all answer, nobody lists a condition, and
+// no work stands still.
 // - The problems name each cause that a member lists. A standing condition changes none of them.
 // - A partition has its true sides, and a member that is cut off gets a side of its own.
 // - What is ongoing in `why` is in `status`, with the same stage, and the other way round.

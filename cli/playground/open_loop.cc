@@ -42,6 +42,7 @@ void OpenLoop::put(std::size_t client, std::uint32_t attempt) {
       return;
     }
     last_failure_ = outcome.status;
+    if (outcome.status.code() == base::Code::kOverloaded) ++second_.refused;
     ++(attempt < offer_.attempts ? second_.retries : second_.failed);
     if (attempt < offer_.attempts) put(client, attempt + 1);
   }));

@@ -182,6 +182,7 @@ class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
                         {"second", second.number},
                         {"offered", second.offered},
                         {"goodput", second.goodput},
+                        {"refused", second.refused},
                         {"is_last", open_loop_->has_ended()}});
     if (open_loop_->has_ended()) open_loop_ = nullptr;
   }
@@ -294,6 +295,7 @@ class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
     ordered_json json = {{"name", cluster_.name(i)},
                          {"runs", static_cast<bool>(member.process)},
                          {"membership", membership}};
+    json["address"] = cluster_.node(i).endpoint();
     if (!member.log.is_null()) json["log"] = member.log;
     json["silent"] = !member.status || base::boot_ms() > member.told_ms + kSilentMs;
     if (!member.status) return json;

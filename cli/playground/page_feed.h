@@ -72,7 +72,8 @@ class PageFeed {
 
   /// Each frame is a line of JSON:
   /// - at_ms: the moment that it shows, in ms since 1970;
-  /// - members: name, runs, membership (voter, learner or removed), and what the member said last:
+  /// - members: name, address, runs, membership (voter, learner or removed), and what the member
+  /// said last:
   ///   role, term, voted_for, commit, log and clocks (page_verdict.h). `silent`: that was a while
   ///   ago. `predates_leader`: it was asked before the newest leader was seen;
   /// - verdict: see page_verdict.h;
@@ -80,7 +81,7 @@ class PageFeed {
   ///   and whether the member led;
   /// - clients: how many write;
   /// - offered: each second of an open load that has ended: at, in microseconds, order, second,
-  ///   offered, goodput, and is_last. The second 0 only tells that the load begins;
+  ///   offered, goodput, refused, and is_last. The second 0 only tells that the load begins;
   /// - events: those of the members' journals, with `by`. A new leader also has took_ms, for how
   ///   long nobody led;
   /// - writes: when each was answered, and how long it took, in microseconds;

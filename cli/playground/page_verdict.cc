@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "client/verdict/writes.h"
+
 namespace client::ctl::playground {
 
 using nlohmann::ordered_json;
@@ -18,11 +20,13 @@ ordered_json verdict_json(const ClusterStatus& cluster) {
                        {"headline", headline_of(cluster)},
                        {"details", lines_below_headline(cluster)},
                        {"healthy", cluster.healthy()},
-                       {"stops_to_outage", nullptr},
+                       {"writes", name_of(cluster.writes)},
+                       {"to_heal", cluster.to_heal},
+                       {"tolerates", nullptr},
+                       {"out", cluster.out},
                        {"conditions", std::move(conditions)}};
-  if (cluster.stops_to_outage) json["stops_to_outage"] = *cluster.stops_to_outage;
-  // Without that count, the member that was asked may be the one that is cut off.
-  if (cluster.stops_to_outage) json["out"] = cluster.out;
+  if (std::ranges::none_of(cluster.members, &MemberRow::reachable)) json["out"] = nullptr;
+  if (const auto more = cluster.tolerates()) json["tolerates"] = *more;
   if (cluster.overload()) json["overloaded"] = overload_json(cluster);
   return json;
 }

@@ -12,8 +12,8 @@
 namespace client::ctl::playground {
 
 /// What `holdfast status` says: summary, the same as a headline and details, healthy,
-/// stops_to_outage (null: not known), out, and conditions. A member that does not answer has the
-/// condition "unreachable".
+/// writes, to_heal, tolerates (null: not known), out (null: nobody answers), and conditions. A
+/// member that does not answer has the condition "unreachable".
 nlohmann::ordered_json verdict_json(const ClusterStatus& cluster);
 
 /// What a member tells of its log: last, commit, and terms as in `status -w json`.

@@ -7,6 +7,7 @@
 #include "base/duration.h"
 #include "base/natural_order.h"
 #include "client/verdict/partition.h"
+#include "client/verdict/writes.h"
 #include "health/condition.h"
 #include "health/overload.h"
 
@@ -127,6 +128,8 @@ void add_member(const ClusterStatus& cluster, const MemberRow& row, std::vector<
     return is_standing(each) || (!cluster.sides.empty() && follows_from_partition(each));
   });
   if (!row.reachable) to.push_back(problem_of_unreachable(cluster, row, found));
+  if (const std::string why = why_it_stands_still(row.status); !why.empty())
+    to.push_back({row.name + ": " + why});
   for (std::size_t i = row.reachable ? 0 : 1; i < found.size(); ++i) {
     if (i > 0 && has_urgency(found[i], health::Urgency::kConsequence)) continue;
     to.push_back(problem_of(row.reachable ? of_one_that_answers(found[i]) : found[i]));
@@ -180,11 +183,12 @@ void add_standing(const ClusterStatus& cluster, std::vector<Problem>& to) {
 
 /// ", and the quorum is lost: only 1 of 3 members can be reached, 2 are needed", or an empty text.
 std::string lost_quorum_of(const ClusterStatus& cluster) {
-  const auto lost =
-      std::find_if(cluster.conditions.begin(), cluster.conditions.end(),
-                   [](const auto& each) { return each.condition.kind == "no-quorum"; });
-  return lost == cluster.conditions.end() ? ""
-                                          : ", and the quorum is lost: " + lost->condition.reason;
+  std::string reason;  // of the largest part
+  for (const auto& [condition, found_by] : cluster.conditions) {
+    const bool is_better = reason.empty() || std::ranges::count(cluster.out, condition.member) == 0;
+    if (condition.kind == "no-quorum" && is_better) reason = condition.reason;
+  }
+  return reason.empty() ? "" : ", and the quorum is lost: " + reason;
 }
 
 std::string tolerance_of(const ClusterStatus& cluster) {
@@ -244,7 +248,8 @@ std::string reason_of(const ClusterStatus& cluster, const MemberRow& row) {
   if (is_ahead_outside(cluster, row))
     return "it has writes that the members lack: keep its data directory";
   const std::vector<Condition> found = ranked_conditions(cluster, row.name);
-  if (!row.status.reason.empty() || found.empty()) return row.status.reason;
+  if (!row.status.reason.empty()) return row.status.reason;
+  if (found.empty()) return why_it_stands_still(row.status);
   const Condition worst = of_one_that_answers(found.front());
   return worst.kind + (worst.reason.empty() ? "" : ": " + worst.reason);
 }
@@ -314,6 +319,8 @@ std::string describe_protections(const ClusterStatus& cluster) {
 
 std::vector<std::string> lines_below_headline(const ClusterStatus& cluster) {
   std::vector<std::string> lines = details_of(cluster);
+  if (std::string writes = describe_writes(cluster); !writes.empty())
+    lines.push_back(std::move(writes));
   if (std::string off = describe_protections(cluster); !off.empty())
     lines.push_back(std::move(off));
   return lines;

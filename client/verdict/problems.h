@@ -30,7 +30,8 @@ std::vector<std::string> details_of(const ClusterStatus& cluster);
 std::map<std::string, std::vector<std::string>> protections_off(const ClusterStatus& cluster);
 /// "protections off: shedding at n1, n2 and n3". Empty: all are on.
 std::string describe_protections(const ClusterStatus& cluster);
-/// What stands below the headline: the details, and the protections that are off.
+/// What stands below the headline: the details, whether writes have stopped, and the protections
+/// that are off.
 std::vector<std::string> lines_below_headline(const ClusterStatus& cluster);
 /// The headline and the details on one line.
 std::string summary_of(const ClusterStatus& cluster);

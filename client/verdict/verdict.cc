@@ -7,7 +7,7 @@
 #include "client/heard_leader.h"
 #include "client/verdict/partition.h"
 #include "client/verdict/problems.h"
-#include "health/condition.h"
+#include "client/verdict/writes.h"
 
 namespace client {
 namespace {
@@ -124,57 +124,6 @@ std::vector<FoundCondition> conditions_of(const std::vector<MemberRow>& rows) {
   return all;
 }
 
-/// Whether the leader refuses whatever stores something. Others may have room and take its place
-/// soon, but until then nobody can write.
-bool refuses_writes(const MemberStatus& leader) {
-  return std::any_of(leader.conditions.begin(), leader.conditions.end(), [&](const auto& each) {
-    return each.member == leader.name && each.kind == "full";
-  });
-}
-
-/// Whether the answers show that this voter does not help with writes now. `peer`: how the witness
-/// sees it. What others say of a member does not count, because they may be the ones that are cut
-/// off. Nor is it enough that this client cannot reach it.
-bool is_out(const MemberRow* row, const PeerStatus& peer, const MemberStatus& witness) {
-  constexpr std::uint64_t kSilentMs = 1000;
-  const bool is_unheard = !peer.link_up || (witness.leads() && peer.silent_ms >= kSilentMs);
-  if (row == nullptr) return !peer.link_up;  // nobody has asked it, and heartbeats may be slow
-  if (!row->reachable) return is_unheard;
-  const MemberStatus& its = row->status;
-  const bool missed_election = witness.leads() && its.header.term < witness.header.term;
-  if (missed_election && (its.leads() || !its.ready)) return true;
-  return std::ranges::any_of(its.conditions, [&](const Condition& each) {
-    const auto kind = health::kind_of(each.kind);
-    if (each.member != its.name || !kind) return false;
-    return part_of(*kind) == health::Part::kNone ||
-           (is_unheard && *kind == health::ConditionKind::kNoQuorum);
-  });
-}
-
-/// Fills in `out`, and lowers `stops_to_outage` to what the other voters can bear.
-void count_voters(ClusterStatus& cluster, const MemberStatus& witness) {
-  std::vector<PeerStatus> all = witness.peers;
-  all.push_back({.member = witness.header.member,
-                 .name = witness.name,
-                 .link_up = true,
-                 .match = {},
-                 .client_address = "",
-                 .learner = witness.role == "learner"});
-  int voters = 0;
-  for (const PeerStatus& peer : all) {
-    const auto row = std::ranges::find_if(cluster.members, [&](const MemberRow& each) {
-      return each.belongs && each.name == peer.name;
-    });
-    if (peer.learner) continue;
-    ++voters;
-    if (is_out(row == cluster.members.end() ? nullptr : &*row, peer, witness))
-      cluster.out.push_back(peer.name);
-  }
-  // Only the witness can tell that nobody can write, since the answers are of different moments.
-  const int left = std::max(1, voters - static_cast<int>(cluster.out.size()) - voters / 2);
-  if (cluster.stops_to_outage > static_cast<std::uint32_t>(left)) cluster.stops_to_outage = left;
-}
-
 /// Fills in all that goes by the word of the witness.
 void ask_witness(ClusterStatus& cluster, const MemberStatus& witness) {
   for (const MemberRow& row : cluster.members) {
@@ -183,11 +132,9 @@ void ask_witness(ClusterStatus& cluster, const MemberStatus& witness) {
   }
   cluster.size = witness.peers.size() + 1;
   cluster.stops_to_outage = witness.stops_to_outage;
-  if (witness.leads() && refuses_writes(witness)) cluster.stops_to_outage = 0;
   cluster.load_after_a_stop = witness.load_after_a_stop;
   mark_strangers(cluster.members, witness);
   cluster.unasked = peers_without_row(cluster.members, witness);
-  count_voters(cluster, witness);
 }
 
 }  // namespace
@@ -264,8 +211,9 @@ ClusterStatus combine(const Answers& answers) {
     leader->leader = true;
     cluster.leader = leader->name;
   }
-  if (const MemberRow* witness = witness_of(cluster.members, leader))
-    ask_witness(cluster, witness->status);
+  const MemberRow* const witness = witness_of(cluster.members, leader);
+  if (witness != nullptr) ask_witness(cluster, witness->status);
+  judge_writes(cluster, witness == nullptr ? nullptr : &witness->status);
   cluster.conditions = conditions_of(cluster.members);
   for (MemberRow& row : cluster.members) {
     if (auto split = cluster.split_at(row))

@@ -46,6 +46,8 @@ struct Problem {
   std::vector<Condition> conditions = {};  // that the text names
 };
 
+enum class Writes : std::uint8_t { kUnknown, kGoOn, kStopped };
+
 struct ClusterStatus {
   std::vector<MemberRow> members;  // in the order of their names
   std::string leader;              // by its own word or a follower's; empty if nobody leads
@@ -54,7 +56,10 @@ struct ClusterStatus {
   /// known. The leader estimates it, or else the reachable member with the highest term. That
   /// estimate follows a failure only after a second, so the other answers can lower it.
   std::optional<std::uint32_t> stops_to_outage;
-  std::vector<std::string> out;  // the voters that those answers show not to help with writes
+  std::vector<std::string> out;  // the voters that those answers show not to work
+  Writes writes = Writes::kUnknown;
+  /// If writes have stopped, healing fewer members cannot help. More faults may show only then.
+  std::uint32_t to_heal = 0;
   /// How busy the busiest thread would be if one member stopped, by the same member's word.
   std::optional<double> load_after_a_stop;
   std::vector<FoundCondition> conditions;  // what is wrong with the members of the cluster

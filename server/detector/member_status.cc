@@ -27,6 +27,11 @@ void tell_core(const raft::CoreStatus& core, const MemberView& view, schema::Mem
   to.durable = core.durable;
   to.commit = core.commit;
   to.stalled = core.stalled;
+  const auto stands_ms = [&](std::uint32_t ticks) {
+    return ticks < core.standstill_ticks ? 0 : std::uint64_t{ticks} * view.tick_ms;
+  };
+  to.log_stands_ms = stands_ms(core.progress.log_pending_ticks);
+  to.apply_stands_ms = stands_ms(core.progress.apply_pending_ticks);
   to.quarantined = core.quarantined;
   to.step_down_reason = core.step_down_reason;
   to.leader_changes = core.leader_changes;

@@ -225,7 +225,14 @@ void Observer::count_stops(std::uint64_t now_us, const raft::CoreStatus& core) {
   for (health::Voter& voter : voters) {
     if (voter.id == options_.self) std::erase_if(voter.hears, is_closed);
     const auto peer = std::ranges::find(core.peers, voter.id, &raft::PeerStatus::id);
-    if (peer != core.peers.end() && !why_behind(core, *peer).empty())
+    const bool is_peer = peer != core.peers.end();
+    if (is_peer && !why_behind(core, *peer).empty())
+      voter.part = health::Part::kNone, voter.stores = false;
+    // Reports pass only between the leader and each follower.
+    if (is_peer && core.leader != voter.id && core.leader != options_.self) continue;
+    const raft::ProgressReport& told = is_peer ? peer->progress : core.progress;
+    if (told.log_pending_ticks >= core.standstill_ticks) voter.stores = false;
+    if (std::max(told.log_pending_ticks, told.apply_pending_ticks) >= core.standstill_ticks)
       voter.part = health::Part::kNone;
   }
   stops_to_outage_ = health::stops_to_outage(voters, options_.self);

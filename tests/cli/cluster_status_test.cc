@@ -147,6 +147,34 @@ TEST(ClusterStatus, ToleratesOnlyWhatTheVotersThatWorkCanBear) {
   }
 }
 
+/// A member whose state machine hangs stores entries, but neither votes nor leads.
+TEST(ClusterStatus, StuckFollowersStopNoWriteAndAStuckLeaderStopsAll) {
+  Answers answers = five_voters();
+  for (const char* each : {"h:2", "h:3", "h:4"}) answers.at(each).value().apply_stands_ms = 6000;
+  EXPECT_EQ(combine(answers).writes, Writes::kGoOn);
+  EXPECT_EQ(headline_of(combine(answers)), "degraded, tolerates 0 more failures, led by n1");
+  answers.at("h:1").value().apply_stands_ms = 7000;
+  const ClusterStatus cluster = combine(answers);
+  EXPECT_EQ(headline_of(cluster), "degraded, nobody can write, led by n1");
+  EXPECT_EQ(details_of(cluster).at(0), "n1: no entry has been applied for 7 s, although some wait");
+  EXPECT_EQ(lines_below_headline(cluster).back(),
+            "writes have stopped: at least 1 member must be healed");
+}
+
+TEST(ClusterStatus, ItSaysHowManyMembersMustBeHealed) {
+  for (std::uint32_t down = 3; down <= 5; ++down) {
+    Answers answers = five_voters();
+    answers.erase("h:6");
+    for (auto& [endpoint, answer] : answers)
+      for (PeerStatus& peer : answer->peers) peer.link_up = peer.member.value > down;
+    for (std::uint32_t i = 1; i <= down; ++i)
+      answers.insert_or_assign("h:" + std::to_string(i), refused());
+    const auto json = nlohmann::json::parse(json_of(combine(answers)));
+    EXPECT_EQ(json["writes"], "stopped");
+    EXPECT_EQ(json["to_heal"], down - 2);
+  }
+}
+
 /// The two followers do not hear each other. All three members are healthy, but if the leader
 /// stops, neither follower reaches a majority, and writes end.
 TEST(ClusterStatus, TheLeaderSaysWhatTheClusterTolerates) {

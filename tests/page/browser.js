@@ -9,7 +9,7 @@ const { note_broken } = require("./lateness.js");
 
 const PATIENCE_MS = 120_000;
 const DESKTOP = { width: 1440, height: 960 };
-const LAPTOP = { width: 1366, height: 768 };
+const LAPTOP = { width: 1366, height: 650 };
 const PHONE = {
   viewport: { width: 390, height: 844 },
   hasTouch: true,
@@ -94,6 +94,8 @@ const SHOWN = {
   async "cascading-failure"(page) {
     await tells(page, /Writes are in time, as expected|Too few writes are in time/);
     assert.match(await page.locator("#story").innerText(), /Writes are in time, as expected/);
+    await tells(page, "The members refuse some writes");
+    assert.match(await page.locator("#guide").innerText(), /refused \d+ attempts/);
     for (const bars of [".offered", ".successful"])
       assert.equal(await page.locator(`#burst svg ${bars}`).count(), 12);
     await is_in_view(page, "#burst");

@@ -28,7 +28,8 @@ async function show(t, members) {
     const tell = () => {
       const at_ms = Date.now();
       const voters = members.filter(({ membership }) => membership === "voter").length;
-      const verdict = { healthy: true, stops_to_outage: Math.ceil(voters / 2), conditions: [] };
+      const tolerates = Math.ceil(voters / 2) - 1;
+      const verdict = { healthy: true, writes: "go-on", tolerates, out: [], conditions: [] };
       const frame = { at_ms, members, verdict, faults: [], clients: 16, events: [], wrong: "" };
       answer.write(`data: ${JSON.stringify({ ...frame, writes: [[at_ms * 1000, 2000]] })}\n\n`);
     };

@@ -169,33 +169,6 @@ test("a saved run is repeated on real processes", async (t) => {
   await says(page, "All is well again.");
 });
 
-test("a saved run heals the member that it has broken, whoever that is now", async (t) => {
-  const page = await open(t);
-  await says(page, "All is well");
-  const first = await page.locator(".member.leads").getAttribute("data-member");
-  await page.locator(".member.leads").click();
-  await says(page, "took over");
-  await page.getByText("Slow disk", { exact: true }).click();
-  await page.locator(".member.follows").click();
-  await tells(page, "You slowed the disk of");
-  await page.locator(`[data-member=${first}]`).click();
-  await page.locator(`[data-member=${first}]:not(.trouble)`).waitFor();
-  // What other tests did before is left out.
-  const saved = await page.evaluate(() => write_scenario(3, record.steps.slice(-3)));
-  const path = join(home, "a.scenario");
-  writeFileSync(path, saved);
-  holdfast("playground", "heal");
-  await says(page, "All is well again.");
-  const told = holdfast("playground", "run", path);
-  const [, hung] = told.match(/(n\d): log syncs hang/);
-  const [, slowed] = told.match(/(n\d): log syncs take longer/);
-  assert.notEqual(slowed, hung);
-  const [, healed] = told.match(/every fault of (.*) has ended/);
-  assert.equal(healed, hung);
-  holdfast("playground", "heal");
-  await says(page, "All is well again.");
-});
-
 test("a slider sets how bad a real fault is", async (t) => {
   const page = await open(t);
   await says(page, "All is well");

@@ -106,7 +106,9 @@ test("a leader that is cut off commits nothing, and its entries are replaced", a
   const leader = await page.locator(".member.leads").getAttribute("data-member");
   assert.equal(await call(page, leader, "Put", "new"), "OK");
   assert.equal(await call(page, old, "Serializable get"), `“${marked}”`);
+  assert.match(await page.locator("#key li").first().innerText(), /It may be old/);
   assert.equal(await call(page, old, "Linearizable get"), "No answer.");
+  assert.doesNotMatch(await page.locator("#key").innerText(), /127\.0\.0\.1/);
   assert.equal(await call(page, old, "Put", "late"), "No OK: not applied.");
   const parted = await strips(page, (logs) => logs[place].at(-1).endsWith("open"));
   const [term, first, last] = parted[place].at(-1).split(" ").map(Number);
@@ -121,7 +123,7 @@ test("a leader that is cut off commits nothing, and its entries are replaced", a
   assert.equal(await call(page, old, "Linearizable get"), "“new”");
 
   holdfast("playground", "kill", old);
-  await page.locator(`[data-log=${old}].old`, { hasText: "last known" }).waitFor();
+  await page.locator(`[data-log=${old}].old`, { hasText: "was: last" }).waitFor();
 });
 
 test("two leaders are shown while there are two, and their logs part under load", async (t) => {

@@ -16,7 +16,7 @@ const page = vm.createContext({});
 vm.runInContext(
   `${scripts.join("\n")}
   Object.assign(globalThis, { Model, PlaygroundSource, Record, about_of, links_cut_by, margin_of,
-    orders_that_cut, read_scenario, sentence_of, with_names, with_roles,
+    orders_that_cut, read_scenario, sentence_of,
     write_scenario, LESSONS, LogAxis, replaced_in });`,
   page,
 );
@@ -187,30 +187,6 @@ test("orders that cut links are known from others", () => {
     assert.equal(links(other), null);
 });
 
-test("scenarios name members by their roles", () => {
-  const order = "partition n4,n5/n1,n2,n3";
-  const roles = page.with_roles(order, FIVE, "n4");
-  assert.equal(roles, "partition leader,follower/follower2,follower3,follower4");
-  assert.equal(page.with_names(roles, FIVE, "n4"), order);
-  assert.equal(page.with_names("kill leader", FIVE, "n2"), "kill n2");
-});
-
-test("whoever was broken is healed again, whoever leads by then", () => {
-  const model = new page.Model(CLUSTER);
-  model.broke("n5", "hang-disk", 1e6, true);
-  model.cut("cut n3 n4", [["n3", "n4"]], 2e6);
-  model.broke("n2", "kill", 3e6, false);
-  assert.deepEqual(plain(model.broken()), ["n5", "n3", "n2"]);
-  const roles = (order) => page.with_roles(order, FIVE, "n1", model.broken());
-  assert.equal(roles("heal n5"), "heal broken");
-  assert.equal(roles("restart n2"), "restart broken3");
-  assert.equal(roles("kill n4"), "kill healthy");
-  assert.equal(page.with_names("kill healthy", FIVE, "n1", model.broken()), "kill n4");
-  assert.equal(page.with_names("restart broken3", FIVE, null, model.broken()), "restart n2");
-  model.healed(["n5"], 4e6);
-  assert.equal(roles("restart n2"), "restart broken2");
-});
-
 test("any scenario file can be played", () => {
   const read = (text) => plain(page.read_scenario(text));
   const { steps } = read(
@@ -237,8 +213,11 @@ const found = (condition, member, more) => ({
   ...{ condition, member, other: "", reason: "", hinders_writes: true, ...more },
 });
 /// A frame in which a write was answered.
-const frame = (at, now, stops_to_outage = Math.ceil(now.length / 2), ...conditions) => ({
-  verdict: { healthy: !conditions.length, stops_to_outage, conditions },
+const frame = (at, now, stops = Math.ceil(now.length / 2), ...conditions) => ({
+  verdict: {
+    ...{ healthy: !conditions.length, writes: "go-on", tolerates: stops - 1, conditions },
+    out: conditions.filter((it) => it.hinders_writes).map(({ member }) => member),
+  },
   ...{ at, members: now, events: [], writes: [[at, 2000]], wrong: "" },
 });
 const sentence = (model) =>
@@ -351,12 +330,39 @@ test("an order may mean all members, and name them by their numbers", () => {
 
 test("one line is one step, however many members it reaches", () => {
   const record = new page.Record();
-  const came = (at, words, roles, line) => record.came([at, words, roles, line]);
-  for (const name of FIVE) came(1e6, `slow-disk ${name}`, "slow-disk all", "slow-disk all");
-  came(2e6, "stall n1", "stall leader --thread apply", "stall n1 --thread apply");
-  came(3e6, "stall n2", "stall leader --thread apply", "stall n2 --thread apply");
-  const stuck = "stall leader --thread apply";
-  assert.deepEqual(plain(record.steps.map((step) => step[2])), ["slow-disk all", stuck, stuck]);
+  for (const name of FIVE) record.came(1e6, `slow-disk ${name}`, "slow-disk all");
+  record.came(2e6, "stall n1", "stall n1 --thread apply", true);
+  assert.match(
+    page.write_scenario(5, record.steps),
+    /\n500ms {2}slow-disk all\n1500ms {2}stall n1 --thread apply {2}# it led\n4500ms/,
+  );
+});
+
+test("an election that was refused stays refused, and a finding keeps its words", () => {
+  const { story } = new page.Model(CLUSTER);
+  story.broke(0, "n1", "kill", true, true);
+  const finds = { what: "finds", about: "n1", kind: "dead" };
+  story.heard({ at: 1, who: "n2", ...finds, why: "for 800 ms" });
+  for (const at of [2, 3]) story.heard({ at, who: "n2", what: "became-pre-candidate" });
+  const before = plain(story.entries.slice(2));
+  assert.match(before.at(-1).text, /^Too few members agree/);
+  story.heard({ at: 4, who: "n3", ...finds, why: "for 8982 ms" });
+  story.heard({ at: 5, who: "n2", what: "became-leader", term: 2 });
+  assert.deepEqual(plain(story.entries.slice(2, 4)), before);
+  assert.equal(story.entries[1].more, "Found by n2 and n3: “for 800 ms”.");
+});
+
+test("a page that is opened late tells the whole pause", () => {
+  const stopped = new page.Model(CLUSTER);
+  stopped.did("kill n1,n2,n3", 1e6);
+  const now = frame(90e6, members(FIVE, null, { n4: { clocks: { hlc_ms: 1000 } } }));
+  stopped.frame({ ...now, writes: [], verdict: { ...now.verdict, writes: "stopped" } });
+  assert.equal(stopped.pause, 89e6);
+  const over = new page.Model(CLUSTER);
+  over.did("kill n1", 1e6);
+  const why = [{ at_ms: 90_000, kind: "leader-change", member: "n2", reason: "", took_ms: 89_000 }];
+  over.frame({ ...frame(200e6, members(FIVE, "n2")), why });
+  assert.equal(over.pause, 89e6);
 });
 
 test("the times of a saved run never go back", () => {
@@ -373,7 +379,7 @@ test("the times of a saved run never go back", () => {
   const all = told.map(({ at, words }) => `${at / 1000} ${words}`);
   assert.deepEqual(all, ["1000 cut n1 n2", "2000 pause n1", "3000 heal n1", "3000 cut n1 n2"]);
   // A member that could not be asked tells late when its fault began.
-  const steps = [5e6, 9e6, 8e6].map((at) => [at, "kill n1", "kill leader"]);
+  const steps = [5e6, 9e6, 8e6].map((at) => [at, "kill n1"]);
   const times = page.write_scenario(3, steps).match(/^\d+(?=ms)/gm);
   assert.deepEqual(plain(times), ["500", "4500", "4500", "7500"]);
 });

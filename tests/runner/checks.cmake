@@ -14,6 +14,7 @@ declare(runs.ci all ALONE RUN holdfast-jepsen suite ci --jobs 2 --out build/jeps
 
 # sim_test has the seeds below these, all of them only with --all.
 declare(diagnoses ci COMPUTES COST 100 RUN holdfast-sim --diagnoses --seeds 201..400)
+declare(outages ci COMPUTES COST 20 RUN holdfast-sim --outages --seeds 1..40)
 
 declare(released.upgrade gate COST 90 RUN tests/released/upgrade)
 declare(released.upgrade-from-1 ci COST 90 RUN tests/released/upgrade --from 1)
