@@ -9,8 +9,9 @@ namespace explore {
 namespace {
 
 constexpr std::array<std::string_view, kKinds> kNames = {
-    "propose", "read",   "crash",   "lose",   "lie",     "slow", "compact", "transfer", "withdraw",
-    "add",     "remove", "replace", "voters", "deliver", "tick", "timeout", "persist",  "install"};
+    "propose",  "read",   "crash",    "lose",    "lie",    "slow",    "compact",
+    "transfer", "resign", "withdraw", "add",     "remove", "replace", "voters",
+    "deliver",  "tick",   "timeout",  "persist", "install"};
 /// The id of a read has three bits for the reads that are left.
 constexpr std::uint32_t kMaxBudget = 7;
 

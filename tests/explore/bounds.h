@@ -23,6 +23,7 @@ enum class Kind : std::uint8_t {
   kSlow,      // from now until the next crash, each log write needs a kPersist
   kCompact,   // the log is compacted, so a member that lags needs a snapshot
   kTransfer,  // the id of the successor
+  kResign,    // the same. The leader does not wait until it has caught up, as at a stall.
   kWithdraw,  // a follower withdraws its support, and campaigns
   kAdd,       // the id of the member. These three change the members as the server does.
   kRemove,

@@ -32,6 +32,7 @@ These say how often something may happen (0):
   lie                        the same, and only its peers can notice
   slow                       a member's log writes wait, until it restarts
   compact                    a member compacts its log, so others may need a snapshot
+  resign                     the leader steps down at once, and asks any voter to lead
   withdraw                   a follower withdraws its support from the leader
 
 The exit code is 1 after a violation. A search that finds none is no proof.

@@ -57,7 +57,7 @@ void Model::add_actions(const World& world, std::uint32_t slot, std::vector<Acti
   if (own.role == raft::Role::kLeader) {
     add(Kind::kPropose);
     add_each(Kind::kVoters, 1, (1u << bounds_.slots()) - 1);
-    for (const Kind kind : {Kind::kTransfer, Kind::kAdd, Kind::kRemove})
+    for (const Kind kind : {Kind::kTransfer, Kind::kResign, Kind::kAdd, Kind::kRemove})
       add_each(kind, 1, bounds_.ids());
     // A replacement can end only if there is a twin to take the place.
     bounds_.twin != 0 ? add(Kind::kReplace, bounds_.twin)

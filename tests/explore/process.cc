@@ -140,6 +140,12 @@ bool Process::begin(Action action, const raft::Message* message) {
       return input(raft::ReadBarrier{{action.arg}});
     case Kind::kTransfer:
       return input(raft::TransferLeadership{1, raft::MemberId(action.arg), "asked"});
+    case Kind::kResign: {
+      const raft::MemberId next(action.arg);
+      if (next == core.options_.self || configuration().find_voter(next) == nullptr) return false;
+      core.give_up_leadership("resigned", next);
+      return input(raft::Tick());
+    }
     case Kind::kWithdraw:
       if (core.follower() == nullptr || !core.follower()->leader) return false;
       core.follower()->withdrawn = true;

@@ -71,6 +71,8 @@ std::string describe_action(const Model& model, Action action) {
       return "compacts its log";
     case Kind::kTransfer:
       return "is asked to transfer to " + member;
+    case Kind::kResign:
+      return "steps down at once, and asks " + member + " to lead";
     case Kind::kWithdraw:
       return "withdraws its support from the leader";
     case Kind::kAdd:

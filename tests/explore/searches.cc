@@ -12,7 +12,9 @@ std::vector<std::string> basic_searches() {
           "terms=2 propose=1 slow=1 crash=1",
           "terms=2 propose=1 lose=1",
           "terms=2 propose=1 read=2",
+          "terms=2 lose=1 read=1",
           "terms=2 read=1 spares=1 add=1",
+          "terms=2 propose=1 resign=1",
           "terms=2 voters=1",
           "terms=3 remove=2",
           "terms=3 propose=1 compact=1",
@@ -24,7 +26,7 @@ std::vector<std::string> paired_searches() {
   const std::vector<std::vector<std::string>> kinds = {
       {"lose=1"},
       {"remove=1", "replace=1", "voters=1", "spares=1 add=1"},
-      {"transfer=1"},
+      {"transfer=1", "propose=1 resign=1"},
       {"read=1"},
       {"propose=1 compact=1"},
       {"propose=1 slow=1"},
