@@ -66,6 +66,11 @@ int diagnose(const CLI::App& app, const sim::CampaignOptions& options, bool outa
   return outages ? sim::run_outages(options) : sim::run_diagnoses(options);
 }
 
+sim::Worlds worlds_of(const std::string& word) {
+  if (word == "mixed") return sim::Worlds::kMixed;
+  return word == "fast" ? sim::Worlds::kFast : sim::Worlds::kDrawn;
+}
+
 int simulate(int argc, char** argv) {
   CLI::App app{"Runs whole clusters on one thread from one seed, and checks what they promise.",
                "holdfast-sim"};
@@ -118,9 +123,7 @@ int simulate(int argc, char** argv) {
     return 2;
   }
   options.length = shorter ? sim::Length::kShort : sim::Length::kWhole;
-  if (worlds == "mixed") options.worlds = sim::Worlds::kMixed;
-  if (worlds == "fast") options.worlds = sim::Worlds::kFast;
-  if (worlds == "drawn") options.worlds = sim::Worlds::kDrawn;
+  if (!worlds.empty()) options.worlds = worlds_of(worlds);
   options.shrinks = !whole_only && !options.trace;
   if (one->count() > 0) options.first = options.last = seed;
   if (many->count() > 0 && !parse_seeds(seeds, options)) {

@@ -157,10 +157,9 @@ void Operations::complete(const schema::Header& header, const kv::TransactionRes
   if (done.verb != Verb::kCompact && !done.refused) {
     if (done.writes()) {
       // A retry gets no results if they were too large to keep. Checks has judged the rest.
-      const Judgement* run =
-          result.results.empty() && repeated
-              ? workload_.checks.ledger().run_of(workload_.writes[current_])
-              : nullptr;
+      const Judgement* run = result.results.empty() && repeated
+                                 ? workload_.checks.ledger().run_of(workload_.writes[current_])
+                                 : nullptr;
       complete_write(done, run == nullptr ? result : run->reply.result);
     } else {
       note_seen(done, result);

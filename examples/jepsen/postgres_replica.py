@@ -26,16 +26,18 @@ APPEND = "insert into lists values ({0}, '[{1}]') on conflict (key) do update se
 if sys.argv[1] == "node":
     os.execvp("sh", ["sh", "-c", NODE])
 level = " ".join(sys.argv[2:]) or "serializable"
-psql = Popen(["psql", "-XAtq", "-v", "VERBOSITY=sqlstate"], stdin=PIPE, stdout=PIPE, stderr=STDOUT, text=True, bufsize=1)
+psql = Popen(["psql", "-XAtq", "-v", "VERBOSITY=sqlstate"],
+             stdin=PIPE, stdout=PIPE, stderr=STDOUT, text=True, bufsize=1)
 assert psql.stdin and psql.stdout
 for call in map(json.loads, sys.stdin):
     parts = call["value"]
     statements = "".join((READ if kind == "r" else APPEND).format(key, value) for kind, key, value in parts)
     psql.stdin.write(f"begin isolation level {level}; {statements} commit;\n\\echo done\n")
-    rows = []
+    rows: list[str] = []
     while (row := psql.stdout.readline()) != "done\n":
         rows.append(row or sys.exit("".join(rows)))  # the tester records `info`, and starts another client
     errors = [row.split()[-1] for row in rows if not row.startswith("[")]
+    answer: dict[str, object]
     if errors:  # class 40 is a transaction that was rolled back
         answer = {"type": "fail" if errors[0].startswith("40") else "info", "error": errors[0]}
     else:

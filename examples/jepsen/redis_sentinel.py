@@ -17,7 +17,8 @@ def node() -> None:
         follows = "" if HOSTS[0] == HOST else f"replicaof {HOSTS[0]} 6379\n"
         Path("redis.conf").write_text(f"{both}{follows}appendonly yes\nappendfsync always\nrepl-diskless-sync no\n")
         Path("sentinel.conf").write_text(f"{both}sentinel monitor main {HOSTS[0]} 6379 {len(HOSTS) // 2 + 1}\n"
-                                         "sentinel down-after-milliseconds main 500\nsentinel failover-timeout main 1000\n")
+                                         "sentinel down-after-milliseconds main 500\n"
+                                         "sentinel failover-timeout main 1000\n")
     os.execvp("sh", ["sh", "-c", "redis-server ./sentinel.conf --sentinel & exec redis-server ./redis.conf"])
 
 

@@ -307,10 +307,8 @@ void doubt_unless_valid(History other, const CheckOptions& options, const std::s
   judgement.findings.push_back(std::move(finding));
 }
 
-}  // namespace
-
-Judgement check(History& history, const CheckOptions& asked) {
-  CheckOptions options = asked;
+/// The history of a run has the flags that the run was given.
+CheckOptions follow_flags(History& history, CheckOptions options) {
   if (options.ignores_tokens || history.about.contains("ignore_tokens")) {
     history.tokens.clear();
     history.remarks.emplace_back("not checked: fencing tokens, because of --ignore-tokens");
@@ -320,6 +318,13 @@ Judgement check(History& history, const CheckOptions& asked) {
   }
   if (!options.only_owners_release && history.about.contains("releases"))
     options.only_owners_release = history.about["releases"] == "owner";
+  return options;
+}
+
+}  // namespace
+
+Judgement check(History& history, const CheckOptions& asked) {
+  CheckOptions options = follow_flags(history, asked);
   const bool owner_is_open = !options.only_owners_release &&
                              std::ranges::count(history.micros, Kind::kRelease, &Micro::kind) > 0;
   using NilReads = CheckOptions::NilReads;

@@ -104,7 +104,8 @@ class Faults(OwnStore):
         self.until(lambda: not self.survivors(), lambda: str(self.survivors()))
 
     def test_nodes_have_no_route_to_the_outside(self):
-        out = self.expect("valid", "run: valid", "--node", f"tail -n +2 /proc/net/route | cut -f 2,8; {TOY} node", *CLIENT)
+        out = self.expect("valid", "run: valid", *CLIENT,
+                          "--node", f"tail -n +2 /proc/net/route | cut -f 2,8; {TOY} node")
         self.assertEqual((out / "logs/n2.log").read_text().splitlines()[:-1], ["00004D0A\t00FFFFFF"])
 
     def test_without_namespaces_only_partitions_are_refused(self):

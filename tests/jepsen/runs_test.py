@@ -58,7 +58,8 @@ class Example(Runs):
 class Lock(Runs):
     def test_a_holder_that_pauses_is_caught_unless_it_fences(self):
         words = ("--nemesis", "kill", "--", "/usr/bin/python3", ROOT / "examples/jepsen/lock.py")
-        self.expect("invalid", r"(?s)fencing: invalid: stale token: a write.*\ninvalid: .*stale token", *words, "unfenced")
+        self.expect("invalid", r"(?s)fencing: invalid: stale token: a write.*\ninvalid: .*stale token",
+                    *words, "unfenced")
         out = self.expect("valid", "fencing: valid", *words, "fenced")
         self.assertRegex((out / "command.jsonl").read_text(), '"cas".*"fail"')
 

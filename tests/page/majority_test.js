@@ -1,5 +1,6 @@
 // Takes the majority of five real members away, and reads what the page and `status` say then. Called
 // by `scripts/page`. With PICTURES=FOLDER it also saves screenshots there.
+/* global element, record, source, write_scenario */
 "use strict";
 const assert = require("node:assert/strict");
 const { execFileSync, spawnSync } = require("node:child_process");

@@ -48,10 +48,11 @@ TEST(Tree, CostlyHeadersReachFewSources) {
   expect_none(check_reach(
       tree(), "schema/client.capnp.h",
       {"schema/members_codec.", "client/", "server/door/", "etcd/snapshot_call.cc", "tests/"}));
-  expect_none(check_reach(
-      tree(), "asio",
-      {"net/", "cli/", "etcd/", "server/door/door_thread.cc", "server/door/leader_connection.cc",
-       "server/threads/contacts.cc", "server/threads/loop_thread.cc", "tests/"}));
+  expect_none(
+      check_reach(tree(), "asio",
+                  {"net/", "cli/", "etcd/", "server/door/door_thread.cc",
+                   "server/door/leader_connection.cc", "server/threads/contacts.cc",
+                   "server/threads/loop_thread.cc", "jepsen/nodes/client_process.cc", "tests/"}));
 }
 
 /// Its layer may include net/, since the replica links it. BannedCalls holds the rest.
