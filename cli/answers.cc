@@ -6,6 +6,7 @@
 
 #include "base/natural_order.h"
 #include "base/text.h"
+#include "cli/ask_members.h"
 #include "cli/cluster_status.h"
 #include "cli/report.h"
 #include "client/client.h"

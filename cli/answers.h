@@ -9,6 +9,7 @@
 #include "cli/cluster_status.h"
 #include "cli/conditions.h"
 #include "cli/global.h"
+#include "net/loop.h"
 
 namespace client::ctl {
 

@@ -1,7 +1,7 @@
 // `holdfast auth …`: turn authentication on or off.
 #include <algorithm>
 
-#include "cli/cluster_status.h"
+#include "cli/ask_members.h"
 #include "cli/report.h"
 #include "cli/rights.h"
 #include "cli/verb.h"

@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/random.h"
 #include "base/text.h"
+#include "cli/ask_members.h"
 #include "cli/bad_argument.h"
 #include "cli/bench_report.h"
 #include "cli/cluster_status.h"

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "cli/cluster_status.h"
+#include "cli/ask_members.h"
 #include "cli/report.h"
 #include "client/whole_answers.h"
 

@@ -4,8 +4,8 @@
 
 #include "base/clock.h"
 #include "base/text.h"
+#include "cli/ask_members.h"
 #include "cli/blocking_client.h"
-#include "cli/cluster_status.h"
 #include "cli/folders.h"
 #include "cli/login.h"
 #include "cli/scenarios.h"

@@ -16,7 +16,7 @@
 #include "base/cause.h"
 #include "base/duration.h"
 #include "base/hash.h"
-#include "cli/cluster_status.h"
+#include "cli/ask_members.h"
 
 namespace client::ctl {
 namespace {

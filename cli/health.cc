@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "cli/answers.h"
+#include "cli/ask_members.h"
 #include "cli/members.h"
 #include "cli/print.h"
 #include "cli/report.h"

@@ -2,9 +2,16 @@
 
 #include "base/text.h"
 #include "cli/bad_argument.h"
-#include "cli/transaction_text.h"
 
 namespace client::ctl {
+
+std::string prefix_end(std::string_view prefix) {
+  std::string end(prefix);
+  while (!end.empty() && static_cast<unsigned char>(end.back()) == 0xff) end.pop_back();
+  if (end.empty()) return std::string(1, '\0');
+  end.back() = static_cast<char>(static_cast<unsigned char>(end.back()) + 1);
+  return end;
+}
 
 kv::KeyRange range_of_prefix(const std::string& prefix) {
   // An empty key is not a key, so the range of all keys begins with the smallest one.

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 
 #include "base/status.h"
 #include "kv/types.h"
@@ -15,6 +16,11 @@ struct KeyWords {
   bool is_range() const { return prefix || from_key || !end.empty(); }
   kv::KeyRange range() const;
 };
+
+/// The end of the range of all keys that begin with `prefix`. It is the prefix up to its last byte
+/// below 0xff, with that byte raised by one. If there is no such byte, it is "\0", which stands for
+/// the end of all keys.
+std::string prefix_end(std::string_view prefix);
 
 /// All keys that begin with `prefix`, which may be empty.
 kv::KeyRange range_of_prefix(const std::string& prefix);

@@ -9,6 +9,7 @@
 
 #include "base/duration.h"
 #include "base/natural_order.h"
+#include "cli/ask_members.h"
 #include "cli/print.h"
 #include "cli/report.h"
 #include "cli/verb.h"

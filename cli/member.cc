@@ -6,8 +6,8 @@
 
 #include "base/clock.h"
 #include "base/text.h"
+#include "cli/ask_members.h"
 #include "cli/blocking_client.h"
-#include "cli/cluster_status.h"
 #include "cli/members.h"
 #include "cli/report.h"
 #include "cli/verb.h"

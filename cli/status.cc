@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "cli/answers.h"
+#include "cli/ask_members.h"
 #include "cli/cluster_status.h"
 #include "cli/report.h"
 #include "cli/signals.h"

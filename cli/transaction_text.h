@@ -24,9 +24,4 @@ namespace client::ctl {
 /// Errors: kInvalidArgument, naming the line. This does not check the limits; kv::validate() does.
 base::Result<kv::Transaction> parse_transaction(std::string_view file);
 
-/// The end of the range of all keys that begin with `prefix`. It is the prefix up to its last byte
-/// below 0xff, with that byte raised by one. If there is no such byte, it is "\0", which stands for
-/// the end of all keys.
-std::string prefix_end(std::string_view prefix);
-
 }  // namespace client::ctl

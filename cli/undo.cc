@@ -14,6 +14,7 @@
 #include "base/command/failure.h"
 #include "base/duration.h"
 #include "base/text.h"
+#include "cli/ask_members.h"
 #include "cli/bad_argument.h"
 #include "cli/blocking_client.h"
 #include "cli/cluster_status.h"

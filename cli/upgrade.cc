@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/clock.h"
+#include "cli/ask_members.h"
 #include "cli/blocking_client.h"
 #include "cli/report.h"
 #include "cli/upgrade_status.h"

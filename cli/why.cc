@@ -1,4 +1,5 @@
 // `holdfast why`: tells what happened in the last day.
+#include "cli/ask_members.h"
 #include "cli/print.h"
 #include "cli/report.h"
 #include "cli/story.h"

@@ -1,6 +1,7 @@
-# holdfast_library(NAME DEPENDS … [APART …])
-#                                   one library a folder, all its .cc files. Those of APART stay out of its
-#                                   unity unit, since only they need the code of client.capnp.
+# holdfast_library(NAME DEPENDS … [PARTS …] [APART …])
+#                                   one library a folder: all its .cc files, and those of the subfolders in PARTS.
+#                                   Those of APART stay out of its unity unit, since only they need the code of
+#                                   client.capnp.
 # holdfast_test(NAME DEPENDS … [SOURCES …] [COMPUTES])
 #                                   one test program a folder of tests/, all its *_test.cc files. It is not
 #                                   optimized, unless it COMPUTES much. Then fewer others run beside it, too.
@@ -34,8 +35,12 @@ function(holdfast_note_edits name)
 endfunction()
 
 function(holdfast_library name)
-  cmake_parse_arguments(ARG "" "" "DEPENDS;EXCLUDE;APART" ${ARGN})
+  cmake_parse_arguments(ARG "" "" "DEPENDS;EXCLUDE;PARTS;APART" ${ARGN})
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/*.h)
+  foreach(part ${ARG_PARTS})
+    file(GLOB more CONFIGURE_DEPENDS ${part}/*.cc ${part}/*.h)
+    list(APPEND sources ${more})
+  endforeach()
   foreach(pattern ${ARG_EXCLUDE})
     list(FILTER sources EXCLUDE REGEX ${pattern})
   endforeach()

@@ -298,7 +298,7 @@ MemberChange addition(const Backend& backend, const std::string& address,
   return wanted;
 }
 
-kj::Promise<Answer> add(Backend& backend, std::unique_ptr<rpc::MemberAddRequest> request) {
+kj::Promise<Answer> add_member(Backend& backend, std::unique_ptr<rpc::MemberAddRequest> request) {
   const std::string address = peer_address_of(*request);
   if (address.empty())
     return refuse({kInvalidArgument, "etcdserver: given member URLs are invalid"});
@@ -348,7 +348,7 @@ kj::Promise<Answer> update(Backend& backend, std::unique_ptr<rpc::MemberUpdateRe
 
 std::vector<Method> cluster_methods() {
   return {method_of("Cluster/MemberList", "/v3/cluster/member/list", list),
-          method_of("Cluster/MemberAdd", "/v3/cluster/member/add", add),
+          method_of("Cluster/MemberAdd", "/v3/cluster/member/add", add_member),
           method_of("Cluster/MemberRemove", "/v3/cluster/member/remove", remove),
           method_of("Cluster/MemberUpdate", "/v3/cluster/member/update", update),
           method_of("Cluster/MemberPromote", "/v3/cluster/member/promote", promote)};

@@ -13,7 +13,6 @@
 #include "client/verdict/verdict.h"
 #include "sim/network.h"
 #include "sim/node.h"
-#include "sim/workload.h"
 
 namespace sim {
 

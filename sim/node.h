@@ -309,4 +309,6 @@ class Node : private server::Transport, private server::ClientPort, private serv
   std::unique_ptr<Process> process_;
 };
 
+using Nodes = std::vector<std::unique_ptr<Node>>;
+
 }  // namespace sim

@@ -23,8 +23,6 @@
 
 namespace sim {
 
-using Nodes = std::vector<std::unique_ptr<Node>>;
-
 /// What all clients share. Invariant: if operation `i` of the history is a write, `writes[i]` is
 /// that write as it stands in the log.
 struct Workload {

@@ -5,6 +5,4 @@ if(HOLDFAST_ROCKSDB_ARCHIVE)
   set(rocksdb ${HOLDFAST_ROCKSDB_ARCHIVE} snappy lz4 zstd bz2 z)
 endif()
 holdfast_library(storage DEPENDS holdfast_raft holdfast_kv holdfast_base holdfast_schema ${rocksdb}
-                 CapnProto::capnp OpenSSL::Crypto)
-file(GLOB format1_sources CONFIGURE_DEPENDS format1/*.cc format1/*.h)
-target_sources(holdfast_storage PRIVATE ${format1_sources})
+                 CapnProto::capnp OpenSSL::Crypto PARTS format1)

@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <utility>
 
+#include "storage/disk_trial.h"
 #include "storage/files.h"
 #include "storage/pinned_directory.h"
 #include "storage/rocks_engine.h"
@@ -104,27 +105,6 @@ std::unique_ptr<kv::StateMachine> open_only_copy(const std::string& member_direc
 }
 
 }  // namespace
-
-Status try_disk(const std::string& member_directory, VolumeFaults* faults) {
-  const std::string place = member_directory + "/state.trial";
-  const auto try_once = [&]() -> Status {
-    if (Status status = remove_directory(place); !status.is_ok()) return status;
-    for (const bool reads : {false, true}) {
-      auto engine = RocksEngine::open(place, faults);
-      if (!engine) return engine.status();
-      if (reads) return engine.value()->get(kv::Space::kLatest, "key").status();
-      kv::EngineBatch batch;
-      batch.put(kv::Space::kLatest, "key", "value");
-      Status status = engine.value()->commit(batch);
-      if (status.is_ok()) status = engine.value()->flush();
-      if (!status.is_ok()) return status;
-    }
-    return Status::ok();
-  };
-  Status status = try_once();
-  const Status removed = remove_directory(place);
-  return status.is_ok() ? removed : status;
-}
 
 Status mark_state_for_discard(const std::string& member_directory, const std::string& reason) {
   return replace_file(member_directory + kStateMark, reason + "\n");

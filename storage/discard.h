@@ -35,11 +35,6 @@ base::Status discard_marked_state(const std::string& member_directory);
 /// The same for the log: DIR/member/discarded-log. Call it before the log is opened.
 base::Status discard_marked_log(const std::string& member_directory);
 
-/// Tries whether the disk can keep new data: makes a small database beside the others, syncs and
-/// closes it, and reads it again. `faults`: those injected into that disk; null: none. Errors: kIo,
-/// kDiskFull.
-base::Status try_disk(const std::string& member_directory, VolumeFaults* faults);
-
 /// Decides what must happen after a failure of the state while the member runs. Each failure is
 /// judged for itself: an I/O error that has passed says nothing about damage that is found later.
 /// Any thread.

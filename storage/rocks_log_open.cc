@@ -15,7 +15,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "storage/discard.h"
+#include "storage/disk_trial.h"
 #include "storage/fault_file_system.h"
 #include "storage/files.h"
 #include "storage/gated_file_system.h"

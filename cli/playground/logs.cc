@@ -1,6 +1,7 @@
 // `holdfast playground logs`: prints the log of a node, or that of the supervisor.
 #include <unistd.h>
 
+#include "cli/ask_members.h"
 #include "cli/bad_argument.h"
 #include "cli/playground/playground.h"
 #include "cli/report.h"

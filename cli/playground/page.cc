@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "cli/answers.h"
+#include "cli/ask_members.h"
 #include "cli/playground/page_door.h"
 #include "cli/playground/page_verdict.h"
 #include "cli/playground/playground.h"

@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "base/text.h"
+#include "cli/ask_members.h"
 #include "cli/playground/control.h"
 #include "cli/playground/reach.h"
 #include "cli/print.h"

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "cli/ask_members.h"
 #include "cli/bad_argument.h"
 #include "cli/blocking_client.h"
 #include "cli/flags.h"

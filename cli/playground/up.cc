@@ -12,6 +12,7 @@
 
 #include "base/clock.h"
 #include "base/partial_file.h"
+#include "cli/ask_members.h"
 #include "cli/bad_argument.h"
 #include "cli/flags.h"
 #include "cli/playground/control.h"

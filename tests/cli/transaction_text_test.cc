@@ -8,6 +8,7 @@
 
 #include <cstdio>
 
+#include "cli/key_words.h"
 #include "cli/print.h"
 #include "tests/base/saved_forms.h"
 

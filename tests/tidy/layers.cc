@@ -182,6 +182,19 @@ bool may_include(const Layer& layer, const std::string& path) {
                      });
 }
 
+/// Where a file stands in the order of its layer's parts. At their end: in none of them.
+auto part_of(const Layer& layer, const std::string& path) {
+  const std::string below = path.substr(layer.folder.size() + 1);
+  const std::string first = below.substr(0, below.find('/'));
+  const auto named = std::ranges::find(layer.parts, first);
+  return named != layer.parts.end() || first != below ? named : std::ranges::find(layer.parts, ".");
+}
+
+bool is_in_later_part(const Layer& layer, const std::string& included, const std::string& by) {
+  return !layer.parts.empty() && layer_of(included) == &layer &&
+         part_of(layer, included) > part_of(layer, by);
+}
+
 /// A pure folder may include only the C++ standard library, whose headers have no ending such as
 /// ".h".
 bool is_pure(const Layer& layer) {
@@ -278,7 +291,8 @@ Complaints check_includes(const Source& source) {
   Complaints complaints;
   if (!is_cpp(source)) return complaints;
   const Layer* layer = layer_of(source.path);
-  if (layer == nullptr)
+  if (layer == nullptr ||
+      (!layer->parts.empty() && part_of(*layer, source.path) == layer->parts.end()))
     return {complaint(source, 0, "this folder is missing in the table of tests/tidy/layers.cc")};
   for (const auto& include : includes_of(source)) {
     std::string wrong;
@@ -291,6 +305,8 @@ Complaints check_includes(const Source& source) {
       wrong = "\"" + include.path + "\" must be a path from the root of the project";
     } else if (!may_include(*layer, include.path)) {
       wrong = layer->folder + " may not include \"" + include.path + "\"";
+    } else if (is_in_later_part(*layer, include.path, source.path)) {
+      wrong = "\"" + include.path + "\" is in a later part of " + layer->folder;
     }
     if (!wrong.empty()) complaints.push_back(complaint(source, include.line, wrong));
   }

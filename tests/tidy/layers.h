@@ -15,6 +15,9 @@ struct Layer {
   std::string library;                   // its target in CMake; "" if it has none
   std::vector<std::string> may_include;  // folders; a name that ends in .h is that header only
   std::vector<std::string> third_party;  // beginnings of paths in <…>; "*": any
+  /// Its subfolders or single files, each of which may include only those before it. "." stands for
+  /// the other files of the folder itself. Empty: it has no such order.
+  std::vector<std::string> parts{};
 };
 
 const std::vector<Layer>& layers();
