@@ -1,5 +1,5 @@
-// What the calls of a member to its volume have taken: storage/volume_gate.h counts it, and the
-// failure detector judges it.
+// What the calls of a member to its volume have taken: storage/volume/volume_gate.h counts it, and
+// the failure detector judges it.
 #pragma once
 
 #include <cstdint>

@@ -20,7 +20,7 @@ namespace kv {
 /// so the position comes at its end, and a snapshot that was cut short has none.
 ///
 /// Snapshots hold these numbers. A new space takes the number of kMeta, so it needs a new format of
-/// snapshots (storage/snapshot.cc).
+/// snapshots (storage/snapshot/snapshot.cc).
 enum class Space : std::uint8_t {
   kLatest = 0,    // each key with its latest version
   kHistory = 1,   // every change, by revision

@@ -15,7 +15,7 @@ namespace raft {
 /// been opened. Both are far more than any cluster reaches.
 inline constexpr std::uint64_t kMostTermsAhead = std::uint64_t{1} << 32;
 inline constexpr std::uint64_t kMostOpenings = std::uint64_t{1} << 32;
-/// The longest possible Message::earlier_openings. The log keeps fewer (storage/log_guard.h).
+/// The longest possible Message::earlier_openings. The log keeps fewer (storage/log/log_guard.h).
 inline constexpr std::size_t kMostEarlierOpenings = 256;
 /// How far the log of an honest member can be ahead of ours, and how many log writes one opening
 /// can have made. Both are more than a cluster reaches in years.

@@ -25,11 +25,11 @@
 #include "server/threads/log_thread.h"
 #include "server/threads/loop_thread.h"
 #include "server/threads/watchdog.h"
-#include "storage/data_directory.h"
-#include "storage/discard.h"
+#include "storage/directory/data_directory.h"
+#include "storage/directory/discard.h"
 #include "storage/format1/conversion.h"
-#include "storage/volume.h"
-#include "storage/volume_owner.h"
+#include "storage/rocks/volume_owner.h"
+#include "storage/volume/volume.h"
 
 namespace server {
 namespace {

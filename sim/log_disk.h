@@ -14,7 +14,7 @@
 #include "server/replica/ports.h"
 #include "sim/event_queue.h"
 #include "sim/options.h"
-#include "storage/memory_log.h"
+#include "storage/log/memory_log.h"
 
 namespace sim {
 

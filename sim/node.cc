@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "kv/state_machine.h"
 #include "sim/node_process.h"
-#include "storage/data_directory.h"
+#include "storage/directory/data_directory.h"
 
 namespace sim {
 namespace {

@@ -26,8 +26,8 @@
 #include "sim/observation.h"
 #include "sim/options.h"
 #include "sim/snapshot_worker.h"
-#include "storage/memory_engine.h"
-#include "storage/memory_log.h"
+#include "storage/log/memory_log.h"
+#include "storage/state/memory_engine.h"
 
 namespace sim {
 

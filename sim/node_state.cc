@@ -4,8 +4,8 @@
 
 #include "base/check.h"
 #include "sim/node.h"
-#include "storage/data_directory.h"
-#include "storage/state_verdict.h"
+#include "storage/directory/data_directory.h"
+#include "storage/state/state_verdict.h"
 
 namespace sim {
 

@@ -7,7 +7,7 @@
 #include "server/detector/member_status.h"
 #include "sim/node.h"
 #include "sim/node_process.h"
-#include "storage/state_verdict.h"
+#include "storage/state/state_verdict.h"
 
 namespace sim {
 namespace {

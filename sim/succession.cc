@@ -6,8 +6,8 @@
 
 #include "base/check.h"
 #include "server/replica/cluster_id.h"
-#include "storage/data_directory.h"
-#include "storage/snapshot_file.h"
+#include "storage/directory/data_directory.h"
+#include "storage/snapshot/snapshot_file.h"
 
 namespace sim {
 namespace {

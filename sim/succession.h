@@ -15,8 +15,8 @@
 #include "kv/state_machine.h"
 #include "server/offline/next_generation.h"
 #include "sim/cluster.h"
-#include "storage/memory_engine.h"
-#include "storage/memory_log.h"
+#include "storage/log/memory_log.h"
+#include "storage/state/memory_engine.h"
 
 namespace sim {
 

@@ -17,7 +17,7 @@
 #include "server/door/state_threads.h"
 #include "server/pipeline/caller.h"
 #include "server/status/shared.h"
-#include "storage/snapshot_file.h"
+#include "storage/snapshot/snapshot_file.h"
 
 namespace server {
 

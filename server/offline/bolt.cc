@@ -12,7 +12,7 @@
 #include <optional>
 
 #include "base/bytes.h"
-#include "storage/files.h"
+#include "storage/volume/files.h"
 
 namespace server {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "raft/bounds.h"
 #include "server/replica/applied_entry.h"
-#include "storage/data_directory.h"
+#include "storage/directory/data_directory.h"
 
 namespace server {
 namespace {

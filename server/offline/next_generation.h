@@ -10,7 +10,7 @@
 #include "base/status.h"
 #include "kv/state_machine.h"
 #include "raft/core.h"
-#include "storage/log_store.h"
+#include "storage/log/log_store.h"
 
 namespace server {
 

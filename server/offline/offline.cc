@@ -23,10 +23,10 @@
 #include "server/process/log_sink.h"
 #include "server/process/option_table.h"
 #include "server/replica/cluster_id.h"
+#include "storage/directory/scratch_copy.h"
 #include "storage/format1/conversion.h"
 #include "storage/format1/original.h"
-#include "storage/scratch_copy.h"
-#include "storage/snapshot_file.h"
+#include "storage/snapshot/snapshot_file.h"
 
 namespace server {
 namespace {

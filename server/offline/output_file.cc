@@ -1,6 +1,6 @@
 #include "server/offline/output_file.h"
 
-#include "storage/files.h"
+#include "storage/volume/files.h"
 
 namespace server {
 

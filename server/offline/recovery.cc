@@ -6,9 +6,9 @@
 #include "base/clock.h"
 #include "server/offline/audit.h"
 #include "server/replica/cluster_id.h"
-#include "storage/discard.h"
+#include "storage/directory/discard.h"
 #include "storage/format1/conversion.h"
-#include "storage/identity.h"
+#include "storage/log/identity.h"
 
 namespace server {
 

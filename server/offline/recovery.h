@@ -9,8 +9,8 @@
 #include "kv/state_machine.h"
 #include "raft/core.h"
 #include "server/offline/next_generation.h"
-#include "storage/data_directory.h"
-#include "storage/new_directory.h"
+#include "storage/directory/data_directory.h"
+#include "storage/directory/new_directory.h"
 
 namespace server {
 

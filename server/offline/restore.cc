@@ -14,9 +14,9 @@
 #include "server/offline/next_generation.h"
 #include "server/process/preflight.h"
 #include "server/replica/cluster_id.h"
-#include "storage/files.h"
-#include "storage/new_directory.h"
-#include "storage/scratch_copy.h"
+#include "storage/directory/new_directory.h"
+#include "storage/directory/scratch_copy.h"
+#include "storage/volume/files.h"
 
 namespace server {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "base/status.h"
 #include "server/process/config.h"
-#include "storage/snapshot_file.h"
+#include "storage/snapshot/snapshot_file.h"
 
 namespace server {
 

@@ -8,7 +8,7 @@
 #include "kv/row.h"
 #include "schema/dump/sorted_keys.h"
 #include "schema/dump/writer.h"
-#include "storage/snapshot_file.h"
+#include "storage/snapshot/snapshot_file.h"
 
 namespace server {
 namespace {

@@ -7,8 +7,8 @@
 #include "kv/leases.h"
 #include "kv/rights_rows.h"
 #include "kv/transaction.h"
-#include "storage/files.h"
-#include "storage/rocks_engine.h"
+#include "storage/state/rocks_engine.h"
+#include "storage/volume/files.h"
 
 namespace server {
 namespace {

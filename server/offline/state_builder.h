@@ -15,7 +15,7 @@
 #include "kv/row.h"
 #include "server/offline/output_file.h"
 #include "server/offline/progress.h"
-#include "storage/snapshot_file.h"
+#include "storage/snapshot/snapshot_file.h"
 
 namespace server {
 

@@ -9,7 +9,7 @@
 #include "server/offline/bolt.h"
 #include "server/offline/conversions.h"
 #include "server/offline/etcd_rows.pb.h"
-#include "storage/memory_engine.h"
+#include "storage/state/memory_engine.h"
 
 namespace server {
 namespace {

@@ -11,7 +11,7 @@
 #include "base/size.h"
 #include "base/text.h"
 #include "server/process/option_table.h"
-#include "storage/memory_budget.h"
+#include "storage/state/memory_budget.h"
 
 namespace server {
 namespace {

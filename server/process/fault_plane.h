@@ -22,7 +22,7 @@
 #include "net/link_faults.h"
 #include "schema/members.h"
 #include "server/process/process_faults.h"
-#include "storage/faults.h"
+#include "storage/volume/faults.h"
 
 namespace server {
 

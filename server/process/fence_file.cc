@@ -2,7 +2,7 @@
 
 #include <sstream>
 
-#include "storage/files.h"
+#include "storage/volume/files.h"
 
 namespace server {
 

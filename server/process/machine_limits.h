@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "storage/memory_budget.h"
+#include "storage/state/memory_budget.h"
 
 namespace server {
 

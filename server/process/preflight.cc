@@ -8,7 +8,7 @@
 
 #include "server/process/certificates.h"
 #include "server/process/option_table.h"
-#include "storage/data_directory.h"
+#include "storage/directory/data_directory.h"
 
 namespace server {
 namespace {

@@ -4,7 +4,7 @@
 #include <variant>
 
 #include "storage/codec.h"
-#include "storage/data_directory.h"
+#include "storage/directory/data_directory.h"
 
 namespace server {
 

@@ -5,7 +5,7 @@
 
 #include <cerrno>
 
-#include "storage/files.h"
+#include "storage/volume/files.h"
 
 namespace server {
 namespace {

@@ -2,7 +2,7 @@
 
 #include "base/hash.h"
 #include "base/ids.h"
-#include "storage/files.h"
+#include "storage/volume/files.h"
 
 namespace server {
 namespace {

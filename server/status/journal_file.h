@@ -14,7 +14,7 @@
 #include "base/status.h"
 #include "server/process/log_sink.h"
 #include "server/status/journal.h"
-#include "storage/files.h"
+#include "storage/volume/files.h"
 
 namespace server {
 

@@ -28,7 +28,7 @@
 #include "server/status/space_probe.h"
 #include "server/status/status_board.h"
 #include "server/status/timelines.h"
-#include "storage/log_store.h"
+#include "storage/log/log_store.h"
 
 namespace server {
 

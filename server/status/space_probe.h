@@ -11,7 +11,7 @@
 
 #include "health/space.h"
 #include "server/process/process_faults.h"
-#include "storage/volume.h"
+#include "storage/volume/volume.h"
 
 namespace server {
 

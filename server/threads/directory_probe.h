@@ -5,7 +5,7 @@
 
 #include "base/status.h"
 #include "server/status/shared.h"
-#include "storage/data_directory.h"
+#include "storage/directory/data_directory.h"
 
 namespace server {
 

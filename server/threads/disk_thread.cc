@@ -4,8 +4,8 @@
 
 #include "base/clock.h"
 #include "server/status/divergence.h"
-#include "storage/discard.h"
-#include "storage/snapshot.h"
+#include "storage/directory/discard.h"
+#include "storage/snapshot/snapshot.h"
 
 namespace server {
 

@@ -18,8 +18,8 @@
 #include "server/threads/key_counter.h"
 #include "server/threads/snapshot_transfers.h"
 #include "server/threads/work_queue.h"
-#include "storage/log_store.h"
-#include "storage/snapshot_file.h"
+#include "storage/log/log_store.h"
+#include "storage/snapshot/snapshot_file.h"
 
 namespace server {
 

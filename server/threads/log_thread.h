@@ -14,7 +14,7 @@
 #include "server/status/space_probe.h"
 #include "server/threads/events.h"
 #include "server/threads/work_queue.h"
-#include "storage/log_store.h"
+#include "storage/log/log_store.h"
 
 namespace server {
 

@@ -12,7 +12,7 @@
 #include "kv/engine.h"
 #include "kv/state_machine.h"
 #include "raft/core.h"
-#include "storage/snapshot.h"
+#include "storage/snapshot/snapshot.h"
 
 namespace server {
 

@@ -14,7 +14,7 @@ namespace server {
 /// writes, it removes at least five revisions for four new ones. So the history does not grow,
 /// however much is written, and the cost is spread evenly over the writes. More would cost more
 /// than its time: if most rows of a new file are removals, RocksDB merges that file at once
-/// (kMostlyRemovals in storage/rocks_engine.cc).
+/// (kMostlyRemovals in storage/state/rocks_engine.cc).
 class SweepPace {
  public:
   static constexpr std::uint32_t kRest = 16;

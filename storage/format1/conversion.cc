@@ -8,13 +8,13 @@
 
 #include "kv/transaction_hash.h"
 #include "storage/codec.h"
-#include "storage/evidence.h"
+#include "storage/directory/new_directory.h"
 #include "storage/format1/original.h"
 #include "storage/format1/replay.h"
 #include "storage/format1/rows.h"
-#include "storage/identity.h"
-#include "storage/new_directory.h"
-#include "storage/rocks_engine.h"
+#include "storage/log/evidence.h"
+#include "storage/log/identity.h"
+#include "storage/state/rocks_engine.h"
 
 namespace storage::format1 {
 namespace {

@@ -28,7 +28,7 @@
 
 #include "base/status.h"
 #include "kv/position.h"
-#include "storage/data_directory.h"
+#include "storage/directory/data_directory.h"
 
 namespace storage::format1 {
 

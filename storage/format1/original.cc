@@ -6,11 +6,11 @@
 #include <utility>
 
 #include "base/open_files.h"
-#include "storage/evidence.h"
-#include "storage/files.h"
 #include "storage/format1/rows.h"
-#include "storage/rocks_status.h"
-#include "storage/watermark.h"
+#include "storage/log/evidence.h"
+#include "storage/log/watermark.h"
+#include "storage/rocks/rocks_status.h"
+#include "storage/volume/files.h"
 
 namespace storage::format1 {
 

@@ -11,7 +11,7 @@
 #include "kv/engine.h"
 #include "kv/position.h"
 #include "raft/entry.h"
-#include "storage/log_guard.h"
+#include "storage/log/log_guard.h"
 
 namespace storage::format1 {
 

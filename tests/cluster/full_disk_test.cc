@@ -15,7 +15,7 @@
 #include <thread>
 
 #include "base/random.h"
-#include "storage/volume.h"
+#include "storage/volume/volume.h"
 #include "tests/cluster/caller.h"
 #include "tests/cluster/lateness.h"
 

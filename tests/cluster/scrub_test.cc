@@ -7,7 +7,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "storage/rocks_engine.h"
+#include "storage/state/rocks_engine.h"
 #include "tests/cluster/nodes.h"
 
 namespace cluster {

@@ -7,7 +7,7 @@
 
 #include "base/random.h"
 #include "kv/state_machine.h"
-#include "storage/memory_engine.h"
+#include "storage/state/memory_engine.h"
 
 namespace conformance {
 namespace {

@@ -10,8 +10,8 @@
 #include <type_traits>
 
 #include "base/random.h"
-#include "storage/memory_engine.h"
-#include "storage/rocks_engine.h"
+#include "storage/state/memory_engine.h"
+#include "storage/state/rocks_engine.h"
 #include "tests/conformance/scratch.h"
 
 namespace conformance {

@@ -1,6 +1,6 @@
 // What storage::LogStore promises. Every test runs on the RocksDB log and on the log in memory,
 // which the simulator uses.
-#include "storage/log_store.h"
+#include "storage/log/log_store.h"
 
 #include <gtest/gtest.h>
 
@@ -9,8 +9,8 @@
 #include <memory>
 #include <thread>
 
-#include "storage/data_directory.h"
-#include "storage/memory_log.h"
+#include "storage/directory/data_directory.h"
+#include "storage/log/memory_log.h"
 #include "tests/conformance/log_writer.h"
 #include "tests/conformance/scratch.h"
 

@@ -9,7 +9,7 @@
 
 #include "base/check.h"
 #include "raft/core.h"
-#include "storage/log_store.h"
+#include "storage/log/log_store.h"
 
 namespace conformance {
 

@@ -8,8 +8,8 @@
 
 #include "base/random.h"
 #include "kv/state_machine.h"
-#include "storage/memory_engine.h"
-#include "storage/rocks_engine.h"
+#include "storage/state/memory_engine.h"
+#include "storage/state/rocks_engine.h"
 #include "tests/conformance/scratch.h"
 
 namespace conformance {

@@ -8,8 +8,8 @@
 #include <memory>
 
 #include "kv/row.h"
-#include "storage/memory_engine.h"
-#include "storage/rocks_engine.h"
+#include "storage/state/memory_engine.h"
+#include "storage/state/rocks_engine.h"
 #include "tests/conformance/scratch.h"
 #include "tests/kv/generator.h"
 

@@ -9,7 +9,7 @@
 #include "base/random.h"
 #include "raft/entry.h"
 #include "storage/codec.h"
-#include "storage/log_rows.h"
+#include "storage/log/log_rows.h"
 
 namespace {
 

@@ -9,9 +9,9 @@
 #include <thread>
 
 #include "server/threads/disk_thread.h"
-#include "storage/discard.h"
-#include "storage/memory_engine.h"
-#include "storage/memory_log.h"
+#include "storage/directory/discard.h"
+#include "storage/log/memory_log.h"
+#include "storage/state/memory_engine.h"
 #include "tests/conformance/scratch.h"
 
 namespace server {

@@ -6,7 +6,7 @@
 #include <filesystem>
 
 #include "server/threads/snapshot_transfers.h"
-#include "storage/rocks_engine.h"
+#include "storage/state/rocks_engine.h"
 #include "tests/conformance/scratch.h"
 #include "tests/raft/cluster.h"
 

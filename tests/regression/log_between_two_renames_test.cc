@@ -13,9 +13,9 @@
 #include <filesystem>
 #include <string>
 
-#include "storage/data_directory.h"
-#include "storage/identity.h"
-#include "storage/rocks_log.h"
+#include "storage/directory/data_directory.h"
+#include "storage/log/identity.h"
+#include "storage/log/rocks_log.h"
 #include "tests/conformance/log_writer.h"
 #include "tests/conformance/scratch.h"
 #include "tests/storage/child.h"

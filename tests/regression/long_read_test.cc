@@ -11,7 +11,7 @@
 #include "kv/row.h"
 #include "server/threads/apply_thread.h"
 #include "storage/codec.h"
-#include "storage/memory_engine.h"
+#include "storage/state/memory_engine.h"
 
 namespace regression {
 namespace {

@@ -9,7 +9,7 @@
 #include <thread>
 
 #include "server/threads/apply_thread.h"
-#include "storage/memory_engine.h"
+#include "storage/state/memory_engine.h"
 
 namespace server {
 namespace {

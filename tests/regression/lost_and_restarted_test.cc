@@ -12,8 +12,8 @@
 #include <utility>
 
 #include "raft/peers.h"
-#include "storage/data_directory.h"
-#include "storage/memory_log.h"
+#include "storage/directory/data_directory.h"
+#include "storage/log/memory_log.h"
 #include "tests/conformance/log_writer.h"
 
 namespace {

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "raft/core.h"
-#include "storage/data_directory.h"
-#include "storage/memory_log.h"
+#include "storage/directory/data_directory.h"
+#include "storage/log/memory_log.h"
 
 namespace {
 

@@ -14,9 +14,9 @@
 #include "base/check.h"
 #include "base/random.h"
 #include "kv/row.h"
-#include "storage/discard.h"
-#include "storage/files.h"
-#include "storage/rocks_engine.h"
+#include "storage/directory/discard.h"
+#include "storage/state/rocks_engine.h"
+#include "storage/volume/files.h"
 #include "tests/conformance/scratch.h"
 
 namespace storage {

@@ -16,8 +16,8 @@
 #include "net/peer/codec.h"
 #include "raft/bounds.h"
 #include "schema/peer.capnp.h"
-#include "storage/files.h"
-#include "storage/identity.h"
+#include "storage/log/identity.h"
+#include "storage/volume/files.h"
 #include "tests/schema/false_numbers.h"
 #include "tests/server/running_node.h"
 

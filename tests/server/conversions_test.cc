@@ -10,8 +10,8 @@
 #include <iterator>
 
 #include "server/offline/bolt.h"
-#include "storage/files.h"
-#include "storage/memory_engine.h"
+#include "storage/state/memory_engine.h"
+#include "storage/volume/files.h"
 #include "tests/kv/generator.h"
 #include "tests/server/running_node.h"
 

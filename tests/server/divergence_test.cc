@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "storage/files.h"
+#include "storage/volume/files.h"
 #include "tests/conformance/scratch.h"
 
 namespace server {

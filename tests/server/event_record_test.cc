@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <string>
 
-#include "storage/files.h"
+#include "storage/volume/files.h"
 #include "tests/server/running_node.h"
 
 namespace server::testing {

@@ -7,7 +7,7 @@
 #include <filesystem>
 
 #include "server/status/journal_file.h"
-#include "storage/files.h"
+#include "storage/volume/files.h"
 #include "tests/server/running_node.h"
 
 namespace server {

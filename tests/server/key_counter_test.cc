@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "storage/memory_engine.h"
+#include "storage/state/memory_engine.h"
 
 namespace server {
 namespace {

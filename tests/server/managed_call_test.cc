@@ -1,7 +1,7 @@
 // The fates of a managed call, such as one at the etcd port.
 #include "tests/server/managed_call.h"
 #include "kv/state_machine.h"
-#include "storage/memory_engine.h"
+#include "storage/state/memory_engine.h"
 
 namespace server {
 namespace {

@@ -5,7 +5,7 @@
 #include <thread>
 
 #include "server/door/wire.h"
-#include "storage/memory_log.h"
+#include "storage/log/memory_log.h"
 
 namespace server {
 namespace {

@@ -12,8 +12,8 @@
 
 #include "server/threads/apply_thread.h"
 #include "storage/codec.h"
-#include "storage/log_store.h"
-#include "storage/memory_engine.h"
+#include "storage/log/log_store.h"
+#include "storage/state/memory_engine.h"
 
 namespace server {
 

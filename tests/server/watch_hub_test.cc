@@ -11,7 +11,7 @@
 #include "net/loop.h"
 #include "schema/codec.h"
 #include "server/status/shared.h"
-#include "storage/memory_log.h"
+#include "storage/log/memory_log.h"
 
 namespace server {
 namespace {

@@ -1,5 +1,5 @@
 // The compactions of the state do not hold up the log.
-#include "storage/compaction_threads.h"
+#include "storage/rocks/compaction_threads.h"
 
 #include <gtest/gtest.h>
 #include <rocksdb/env.h>

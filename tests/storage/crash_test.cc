@@ -8,8 +8,8 @@
 #include <string>
 
 #include "base/random.h"
-#include "storage/data_directory.h"
-#include "storage/rocks_engine.h"
+#include "storage/directory/data_directory.h"
+#include "storage/state/rocks_engine.h"
 #include "tests/conformance/log_writer.h"
 #include "tests/conformance/scratch.h"
 #include "tests/storage/child.h"

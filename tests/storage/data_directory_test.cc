@@ -1,6 +1,6 @@
 // DataDirectory: a member's files are created once, opened by one process at a time, and refused
 // if they are damaged or belong to another member.
-#include "storage/data_directory.h"
+#include "storage/directory/data_directory.h"
 
 #include <gtest/gtest.h>
 #include <sys/stat.h>
@@ -10,10 +10,10 @@
 #include <string>
 
 #include "kv/state_machine.h"
-#include "storage/discard.h"
-#include "storage/identity.h"
-#include "storage/rocks_engine.h"
-#include "storage/scratch_copy.h"
+#include "storage/directory/discard.h"
+#include "storage/directory/scratch_copy.h"
+#include "storage/log/identity.h"
+#include "storage/state/rocks_engine.h"
 #include "tests/storage/log_host.h"
 
 namespace storage_test {

@@ -1,13 +1,13 @@
 // Discarding a state: a state that was marked is moved to discarded-state/ at the next start, even
 // if a crash interrupts that.
-#include "storage/discard.h"
+#include "storage/directory/discard.h"
 
 #include <gtest/gtest.h>
 
 #include <filesystem>
 #include <fstream>
 
-#include "storage/files.h"
+#include "storage/volume/files.h"
 #include "tests/conformance/scratch.h"
 
 namespace storage {

@@ -1,4 +1,4 @@
-#include "storage/empty_stretches.h"
+#include "storage/state/empty_stretches.h"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
 // The injected faults of a disk, such as a sync that hangs. Each must really affect what the log
 // and the state write.
-#include "storage/fault_file_system.h"
+#include "storage/rocks/fault_file_system.h"
 
 #include <gtest/gtest.h>
 #include <signal.h>
@@ -14,7 +14,7 @@
 #include <string>
 #include <thread>
 
-#include "storage/rocks_engine.h"
+#include "storage/state/rocks_engine.h"
 #include "tests/storage/log_host.h"
 
 namespace storage_test {

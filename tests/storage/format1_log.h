@@ -11,8 +11,8 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "storage/codec.h"
-#include "storage/log_rows.h"
-#include "storage/watermark.h"
+#include "storage/log/log_rows.h"
+#include "storage/log/watermark.h"
 
 namespace storage_test {
 

@@ -8,14 +8,14 @@
 #include <map>
 #include <thread>
 
-#include "storage/discard.h"
-#include "storage/evidence.h"
+#include "storage/directory/discard.h"
 #include "storage/format1/conversion.h"
 #include "storage/format1/rows.h"
-#include "storage/identity.h"
-#include "storage/memory_engine.h"
-#include "storage/rocks_engine.h"
-#include "storage/snapshot_file.h"
+#include "storage/log/evidence.h"
+#include "storage/log/identity.h"
+#include "storage/snapshot/snapshot_file.h"
+#include "storage/state/memory_engine.h"
+#include "storage/state/rocks_engine.h"
 #include "tests/conformance/scratch.h"
 #include "tests/storage/child.h"
 #include "tests/storage/format1_log.h"

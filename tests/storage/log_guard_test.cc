@@ -1,6 +1,6 @@
 // The log guard: how it reads the rows of a log, finds damage, and concludes from several pieces
 // of evidence whether synced data was lost.
-#include "storage/log_guard.h"
+#include "storage/log/log_guard.h"
 
 #include <gtest/gtest.h>
 
@@ -8,8 +8,8 @@
 #include <map>
 #include <string>
 
-#include "storage/append_plan.h"
-#include "storage/log_rows.h"
+#include "storage/log/append_plan.h"
+#include "storage/log/log_rows.h"
 
 namespace storage_test {
 namespace {

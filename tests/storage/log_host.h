@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "base/check.h"
-#include "storage/files.h"
-#include "storage/identity.h"
-#include "storage/rocks_log.h"
+#include "storage/log/identity.h"
+#include "storage/log/rocks_log.h"
+#include "storage/volume/files.h"
 #include "tests/conformance/log_writer.h"
 #include "tests/conformance/scratch.h"
 

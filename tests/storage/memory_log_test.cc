@@ -1,6 +1,6 @@
 // MemoryLog and MemoryLogDisk, the log of the simulator: what crashes and faults do to it. It uses
 // the same log guard as the RocksDB log.
-#include "storage/memory_log.h"
+#include "storage/log/memory_log.h"
 
 #include <gtest/gtest.h>
 

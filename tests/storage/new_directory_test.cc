@@ -1,14 +1,14 @@
 // NewDirectory: a member directory whose state comes from a snapshot file or from another member.
 // Afterwards it opens like any other. A crash leaves either all of it or nothing.
-#include "storage/new_directory.h"
+#include "storage/directory/new_directory.h"
 
 #include <gtest/gtest.h>
 
 #include <filesystem>
 
 #include "base/check.h"
-#include "storage/memory_engine.h"
-#include "storage/rocks_engine.h"
+#include "storage/state/memory_engine.h"
+#include "storage/state/rocks_engine.h"
 #include "tests/conformance/scratch.h"
 
 namespace storage {

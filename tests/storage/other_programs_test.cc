@@ -7,9 +7,9 @@
 #include <future>
 #include <map>
 
-#include "storage/data_directory.h"
-#include "storage/discard.h"
-#include "storage/rocks_engine.h"
+#include "storage/directory/data_directory.h"
+#include "storage/directory/discard.h"
+#include "storage/state/rocks_engine.h"
 #include "tests/conformance/log_writer.h"
 #include "tests/conformance/scratch.h"
 

@@ -6,8 +6,8 @@
 #include <memory>
 #include <optional>
 
-#include "storage/data_directory.h"
-#include "storage/memory_log.h"
+#include "storage/directory/data_directory.h"
+#include "storage/log/memory_log.h"
 #include "tests/conformance/log_writer.h"
 
 namespace storage_test {

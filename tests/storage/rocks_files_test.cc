@@ -1,14 +1,14 @@
 // RocksDB's MANIFEST must stay small, and its rollover must not cost the log.
-#include "storage/rocks_files.h"
+#include "storage/rocks/rocks_files.h"
 
 #include <gtest/gtest.h>
 #include <rocksdb/version.h>
 
 #include <set>
 
-#include "storage/log_database.h"
-#include "storage/log_rows.h"
-#include "storage/rocks_engine.h"
+#include "storage/log/log_database.h"
+#include "storage/log/log_rows.h"
+#include "storage/state/rocks_engine.h"
 #include "tests/storage/log_host.h"
 
 namespace storage_test {

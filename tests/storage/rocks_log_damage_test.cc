@@ -9,7 +9,7 @@
 #include <string>
 
 #include "base/random.h"
-#include "storage/evidence.h"
+#include "storage/log/evidence.h"
 #include "tests/storage/log_host.h"
 
 namespace storage_test {

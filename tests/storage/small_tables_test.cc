@@ -1,5 +1,5 @@
 // The number of the state's tables follows its data, and not its flushes.
-#include "storage/small_tables.h"
+#include "storage/state/small_tables.h"
 
 #include <gtest/gtest.h>
 
@@ -9,7 +9,7 @@
 #include <ranges>
 #include <thread>
 
-#include "storage/rocks_engine.h"
+#include "storage/state/rocks_engine.h"
 #include "tests/conformance/scratch.h"
 
 namespace storage {

@@ -1,6 +1,6 @@
 // Snapshot files, which serve as backups. Reading one gives what was written, and an altered file
 // is refused.
-#include "storage/snapshot_file.h"
+#include "storage/snapshot/snapshot_file.h"
 
 #include <gtest/gtest.h>
 #include <openssl/sha.h>
@@ -10,7 +10,7 @@
 
 #include "base/check.h"
 #include "kv/row.h"
-#include "storage/memory_engine.h"
+#include "storage/state/memory_engine.h"
 #include "tests/conformance/scratch.h"
 
 namespace storage {

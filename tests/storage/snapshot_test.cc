@@ -1,13 +1,13 @@
 // A snapshot is sent from one state machine to another, chunk by chunk. Runs on the RocksDB engine
 // and on the engine in memory.
-#include "storage/snapshot.h"
+#include "storage/snapshot/snapshot.h"
 
 #include <gtest/gtest.h>
 
 #include "base/check.h"
 #include "base/random.h"
-#include "storage/memory_engine.h"
-#include "storage/rocks_engine.h"
+#include "storage/state/memory_engine.h"
+#include "storage/state/rocks_engine.h"
 #include "tests/conformance/scratch.h"
 
 namespace storage {

@@ -11,7 +11,7 @@
 #include <string>
 
 #include "base/histogram.h"
-#include "storage/files.h"
+#include "storage/volume/files.h"
 #include "tests/storage/log_host.h"
 
 namespace storage_test {

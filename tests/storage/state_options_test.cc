@@ -1,9 +1,9 @@
 // The memtables of the state follow the budget of memory and the free room.
-#include "storage/state_options.h"
+#include "storage/state/state_options.h"
 
 #include <gtest/gtest.h>
 
-#include "storage/rocks_engine.h"
+#include "storage/state/rocks_engine.h"
 #include "tests/conformance/scratch.h"
 
 namespace storage {

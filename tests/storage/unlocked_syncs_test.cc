@@ -1,4 +1,4 @@
-#include "storage/unlocked_syncs.h"
+#include "storage/rocks/unlocked_syncs.h"
 
 #include <gtest/gtest.h>
 #include <rocksdb/db.h>

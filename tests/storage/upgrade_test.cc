@@ -4,7 +4,7 @@
 #include "kv/row.h"
 #include "kv/scrub.h"
 #include "kv/state_machine.h"
-#include "storage/memory_engine.h"
+#include "storage/state/memory_engine.h"
 
 namespace kv {
 namespace {

@@ -1,5 +1,5 @@
 // RocksDB's calls and the member's own pass one gate, which holds and times them.
-#include "storage/volume_gate.h"
+#include "storage/volume/volume_gate.h"
 
 #include <gtest/gtest.h>
 
@@ -8,9 +8,9 @@
 #include <future>
 
 #include "kv/state_machine.h"
-#include "storage/pinned_directory.h"
-#include "storage/rocks_engine.h"
-#include "storage/volume.h"
+#include "storage/state/rocks_engine.h"
+#include "storage/volume/pinned_directory.h"
+#include "storage/volume/volume.h"
 #include "tests/conformance/scratch.h"
 
 namespace storage {

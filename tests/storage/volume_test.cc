@@ -1,6 +1,6 @@
 // How a member divides its volume, and how it gives room back: by its reserve, and by removing what
 // nobody can read any more.
-#include "storage/volume.h"
+#include "storage/volume/volume.h"
 
 #include <gtest/gtest.h>
 
@@ -15,8 +15,8 @@
 #include "base/random.h"
 #include "kv/row.h"
 #include "kv/state_machine.h"
-#include "storage/rocks_engine.h"
-#include "storage/state_options.h"
+#include "storage/state/rocks_engine.h"
+#include "storage/state/state_options.h"
 #include "tests/conformance/scratch.h"
 
 namespace storage {

@@ -1,6 +1,6 @@
 // Finding claims (what was durable before a write) in RocksDB's write-ahead files, even after
 // damaged records.
-#include "storage/wal_scan.h"
+#include "storage/log/wal_scan.h"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
-// The zeros behind the end of a write-ahead file (storage/zeros_ahead.h): they spare syncs the work
-// for a growing file, and a crash that leaves them behind is no loss.
-#include "storage/zeros_ahead.h"
+// The zeros behind the end of a write-ahead file (storage/log/zeros_ahead.h): they spare syncs the
+// work for a growing file, and a crash that leaves them behind is no loss.
+#include "storage/log/zeros_ahead.h"
 
 #include <gtest/gtest.h>
 

@@ -33,7 +33,8 @@ TEST(Layers, AllowedIncludesPass) {
             0u);
   EXPECT_EQ(wrong("client/wire.cc", "#include \"kv/types.h\"\n#include \"net/loop.h\"\n"), 0u);
   EXPECT_EQ(wrong("net/peer/decode.cc", "#include \"raft/message.h\"\n"), 0u);
-  EXPECT_EQ(wrong("storage/rocks_log.cc", "#include <rocksdb/db.h>\n#include <unistd.h>\n"), 0u);
+  EXPECT_EQ(wrong("storage/log/rocks_log.cc", "#include <rocksdb/db.h>\n#include <unistd.h>\n"),
+            0u);
 }
 
 TEST(Layers, ForbiddenIncludesOfOursAreSeen) {
@@ -58,7 +59,7 @@ TEST(Layers, ForbiddenThirdPartiesAreSeen) {
   EXPECT_EQ(wrong("raft/core.cc", "#include <kj/async.h>\n"), 1u);
   EXPECT_EQ(wrong("kv/types.cc", "#include <rocksdb/db.h>\n"), 1u);
   EXPECT_EQ(wrong("net/loop.cc", "#include <rocksdb/db.h>\n"), 1u);
-  EXPECT_EQ(wrong("storage/files.cc", "#include <asio.hpp>\n"), 1u);
+  EXPECT_EQ(wrong("storage/volume/files.cc", "#include <asio.hpp>\n"), 1u);
   EXPECT_EQ(wrong("client/client.cc", "#include <CLI/CLI.hpp>\n"), 1u);
   EXPECT_EQ(wrong("raft/core.cc", "#include <unistd.h>\n"), 1u)
       << "raft must not include headers of the system";

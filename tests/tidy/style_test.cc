@@ -57,7 +57,7 @@ TEST(BannedCalls, ThreadsAreMadeInMainInTheWorkerAndInTestsOnly) {
   EXPECT_EQ(banned("sim/simulation.cc", code), 1u);
   EXPECT_EQ(banned("server/main.cc", code), 0u);
   EXPECT_EQ(banned("tests/server/node_test.cc", code), 0u);
-  EXPECT_EQ(banned("storage/faults.cc", "std::this_thread::sleep_for(t);\n"), 0u);
+  EXPECT_EQ(banned("storage/volume/faults.cc", "std::this_thread::sleep_for(t);\n"), 0u);
 }
 
 std::string lines(std::size_t count) {

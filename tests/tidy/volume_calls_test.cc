@@ -1,4 +1,4 @@
-// Each call of a running member to its data directory must pass storage/volume_gate.h.
+// Each call of a running member to its data directory must pass storage/volume/volume_gate.h.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -13,10 +13,13 @@ namespace {
 /// These run before a member serves, or without one, or use no file of its data directory.
 bool is_outside_the_gate(const std::string& path) {
   const auto below = [&](const char* prefix) { return path.starts_with(prefix); };
-  const auto exempt = {"server/offline/",          "server/process/",
-                       "storage/format1/",         "storage/data_directory.cc",
-                       "storage/new_directory.cc", "storage/scratch_copy.cc",
-                       "storage/snapshot_file.cc"};
+  const auto exempt = {"server/offline/",
+                       "server/process/",
+                       "storage/format1/",
+                       "storage/directory/data_directory.cc",
+                       "storage/directory/new_directory.cc",
+                       "storage/directory/scratch_copy.cc",
+                       "storage/snapshot/snapshot_file.cc"};
   return !(below("storage/") || below("server/")) || std::ranges::any_of(exempt, below);
 }
 
@@ -52,18 +55,18 @@ TEST(VolumeCalls, OfARunningMemberPassTheGate) {
   std::map<std::string, std::string> allowed = {
       // At the start.
       {"server/status/ack_flag_file.cc", "access "},
-      {"storage/discard.cc", "exists is_directory rename exists remove exists remove "},
-      {"storage/evidence.cc",
+      {"storage/directory/discard.cc", "exists is_directory rename exists remove exists remove "},
+      {"storage/log/evidence.cc",
        "recursive_directory_iterator directory_iterator directory_iterator create_hard_link "
        "copy_file copy_options "},
-      {"storage/files.cc", "canonical rmdir mkdir "},
+      {"storage/volume/files.cc", "canonical rmdir mkdir "},
       // /proc, and standard error.
       {"server/status/load_meter.cc", "ifstream ifstream "},
       {"server/status/node_metrics.cc", "opendir ifstream "},
       {"server/threads/watchdog.cc", "write "},
       // Behind the gate, and the default for tests.
-      {"storage/gated_file_system.cc", "Default "},
-      {"storage/log_database.cc", "Default "}};
+      {"storage/rocks/gated_file_system.cc", "Default "},
+      {"storage/log/log_database.cc", "Default "}};
   for (const Source& source : read_tree(SOURCE_ROOT)) {
     if (!is_cpp(source) || is_outside_the_gate(source.path)) continue;
     EXPECT_EQ(ungated_calls(source.text), allowed[source.path])
