@@ -1,5 +1,5 @@
 // The faults that a member can inject into itself, and the parser of their parameters. Members
-// (server/process/fault_plane.h) and the simulator (sim/steps.h) share them. Pure.
+// (server/process/fault_plane.h) and the simulator (sim/scenarios/steps.h) share them. Pure.
 #pragma once
 
 #include <cstdint>

@@ -8,7 +8,7 @@
 #include <set>
 #include <string>
 
-#include "sim/options.h"
+#include "sim/world/options.h"
 
 namespace sim {
 

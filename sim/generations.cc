@@ -1,6 +1,6 @@
 // The part of Simulation (simulation.h) that lets another generation of the cluster follow when a
 // run has ended well.
-#include "sim/schedule.h"
+#include "sim/faults/schedule.h"
 #include "sim/simulation.h"
 
 namespace sim {

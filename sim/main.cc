@@ -12,8 +12,8 @@
 #include "base/command/output.h"
 #include "base/command/usage.h"
 #include "sim/campaign.h"
-#include "sim/diagnosis_table.h"
-#include "sim/scenario_table.h"
+#include "sim/diagnoses/diagnosis_table.h"
+#include "sim/scenarios/scenario_table.h"
 
 namespace {
 

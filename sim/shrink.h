@@ -7,8 +7,8 @@
 #include <set>
 #include <vector>
 
-#include "sim/options.h"
-#include "sim/schedule.h"
+#include "sim/faults/schedule.h"
+#include "sim/world/options.h"
 
 namespace sim {
 

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "base/check.h"
+#include "sim/checks/linearizability.h"
+#include "sim/checks/revision_check.h"
 #include "sim/excuses.h"
-#include "sim/linearizability.h"
-#include "sim/revision_check.h"
 
 namespace sim {
 namespace {

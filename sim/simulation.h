@@ -30,20 +30,20 @@
 #include <utility>
 #include <vector>
 
-#include "sim/checks.h"
-#include "sim/cluster.h"
-#include "sim/event_queue.h"
-#include "sim/holders.h"
-#include "sim/journal.h"
-#include "sim/managed_clients.h"
-#include "sim/nemesis.h"
-#include "sim/options.h"
-#include "sim/readers.h"
-#include "sim/strangers.h"
-#include "sim/succession.h"
-#include "sim/watchers.h"
-#include "sim/workload.h"
-#include "sim/writers.h"
+#include "sim/checks/checks.h"
+#include "sim/clients/holders.h"
+#include "sim/clients/managed_clients.h"
+#include "sim/clients/readers.h"
+#include "sim/clients/strangers.h"
+#include "sim/clients/watchers.h"
+#include "sim/clients/workload.h"
+#include "sim/clients/writers.h"
+#include "sim/faults/nemesis.h"
+#include "sim/faults/succession.h"
+#include "sim/member/cluster.h"
+#include "sim/world/event_queue.h"
+#include "sim/world/journal.h"
+#include "sim/world/options.h"
 
 namespace sim {
 

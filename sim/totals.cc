@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/partial_file.h"
-#include "sim/journal.h"
+#include "sim/world/journal.h"
 
 namespace sim {
 namespace {

@@ -1,6 +1,6 @@
 // Tests of the simulator's checks (checks.h) in cases where they once missed a violation or
 // reported a wrong one: elections that overlap, and repairs that end.
-#include "sim/checks.h"
+#include "sim/checks/checks.h"
 
 #include <gtest/gtest.h>
 

@@ -1,9 +1,9 @@
-#include "sim/diagnosis.h"
+#include "sim/diagnoses/diagnosis.h"
 
 #include <gtest/gtest.h>
 
-#include "sim/options.h"
-#include "sim/scorecard.h"
+#include "sim/diagnoses/scorecard.h"
+#include "sim/world/options.h"
 #include "tests/sim/effort.h"
 
 namespace sim {

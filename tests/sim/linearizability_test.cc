@@ -1,4 +1,4 @@
-#include "sim/linearizability.h"
+#include "sim/checks/linearizability.h"
 
 #include <gtest/gtest.h>
 

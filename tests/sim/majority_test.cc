@@ -1,9 +1,9 @@
 // When a cluster that stands still is excused, and when it is not.
-#include "sim/majority.h"
+#include "sim/faults/majority.h"
 
 #include <gtest/gtest.h>
 
-#include "sim/operator.h"
+#include "sim/faults/operator.h"
 #include "sim/simulation.h"
 
 namespace sim {

@@ -1,8 +1,8 @@
-#include "sim/revision_check.h"
+#include "sim/checks/revision_check.h"
 
 #include <gtest/gtest.h>
 
-#include "sim/linearizability.h"
+#include "sim/checks/linearizability.h"
 
 namespace sim {
 namespace {

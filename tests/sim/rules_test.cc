@@ -1,5 +1,5 @@
 // Tests that each rule of rules.h finds a member that breaks it, and accepts members that keep it.
-#include "sim/rules.h"
+#include "sim/checks/rules.h"
 
 #include <gtest/gtest.h>
 

@@ -3,7 +3,7 @@
 
 #include <filesystem>
 
-#include "sim/scenario_table.h"
+#include "sim/scenarios/scenario_table.h"
 #include "tests/sim/effort.h"
 
 namespace sim {

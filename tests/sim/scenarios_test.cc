@@ -6,8 +6,8 @@
 #include <functional>
 #include <string>
 
-#include "sim/scenario.h"
-#include "sim/steps.h"
+#include "sim/scenarios/scenario.h"
+#include "sim/scenarios/steps.h"
 #include "tests/sim/effort.h"
 
 namespace sim {

@@ -10,9 +10,9 @@
 #include <fstream>
 #include <string>
 
-#include "sim/journal.h"
 #include "sim/simulation.h"
 #include "sim/totals.h"
+#include "sim/world/journal.h"
 
 namespace sim {
 namespace {

@@ -1,12 +1,12 @@
 // The worlds that seeds draw, and the checks that follow from them.
-#include "sim/world.h"
+#include "sim/world/world.h"
 
 #include <gtest/gtest.h>
 
 #include <set>
 
 #include "sim/simulation.h"
-#include "sim/traffic.h"
+#include "sim/world/traffic.h"
 
 namespace sim {
 namespace {

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <memory>
 
-#include "sim/pipeline_host.h"
+#include "sim/member/pipeline_host.h"
 #include "sim/simulation.h"
 #include "tests/sim/effort.h"
 

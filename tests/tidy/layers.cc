@@ -163,7 +163,8 @@ const std::vector<Layer> kLayers = {
       "lab",
       "jepsen/history",
       "jepsen/check"},
-     {"CLI/"}},
+     {"CLI/"},
+     {"world", "checks", "member", "clients", "faults", ".", "scenarios", "diagnoses", "main.cc"}},
     {"tests", "", {"*"}, {"*"}},
 };
 

@@ -21,7 +21,7 @@ bool is_pure(const std::string& path) {
 bool may_make_threads(const std::string& path) {
   return path.ends_with("/main.cc") || path.starts_with("tests/") || path.starts_with("jepsen/") ||
          path.starts_with("holdfast/worker.") || path == "sim/campaign.cc" ||
-         path == "sim/diagnosis_table.cc" || path == "cli/playground/witness.h" ||
+         path == "sim/diagnoses/diagnosis_table.cc" || path == "cli/playground/witness.h" ||
          path == "cli/playground/offer_step.h" || path == "net/names.cc";
 }
 

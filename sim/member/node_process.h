@@ -1,0 +1,49 @@
+// What ends with a process of a simulated node (node.h). Only node.cc and node_turns.cc include
+// this.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "server/status/apply_backlog.h"
+#include "sim/member/fenced_log.h"
+#include "sim/member/node.h"
+#include "sim/member/pipeline_host.h"
+
+namespace sim {
+
+inline constexpr std::uint64_t kTickMs = 10;
+
+/// Everything that ends with the process.
+struct Node::Process {
+  const std::shared_ptr<bool> alive = std::make_shared<bool>(true);
+  raft::ProcessId id;
+  std::unique_ptr<LogDisk> log;
+  std::optional<server::GenerationFence> fence;
+  std::unique_ptr<FencedLog> fenced_log;
+  std::unique_ptr<ApplyWorker> apply;
+  std::unique_ptr<SnapshotWorker> snapshots;
+  std::unique_ptr<server::Replica> replica;
+  std::unique_ptr<Observation> observation;  // null: this run has no observers
+  std::unique_ptr<PipelineHost> pipeline;
+  bool status_changed = false;               // in this turn
+  std::vector<std::function<void()>> inbox;  // what has arrived during a pause
+  server::ApplyBacklog backlog;
+  std::map<std::uint64_t, Answer> answers;
+  std::vector<std::pair<std::uint64_t, server::RequestOutcome>> finished;  // in this turn
+  std::uint64_t next_request = 1;
+  std::optional<base::Index> installed;  // a snapshot that was installed in this turn
+  bool state_failed = false;
+  bool turning = false;
+  raft::CoreSummary summary;  // as it was after the last turn; only a turn changes it
+  bool ending = false;        // the process will end by itself soon
+
+  ~Process() { *alive = false; }
+};
+
+}  // namespace sim
