@@ -15,6 +15,7 @@ target_compile_options(etcd_messages PRIVATE -w)
 target_link_libraries(etcd_messages PUBLIC protobuf::libprotobuf)
 
 holdfast_library(etcd DEPENDS holdfast_base holdfast_kv holdfast_schema holdfast_net holdfast_client
-                 etcd_messages CapnProto::kj-http ${NGHTTP2_LIBRARY} OpenSSL::Crypto ZLIB::ZLIB APART snapshot_call.cc)
+                 etcd_messages CapnProto::kj-http ${NGHTTP2_LIBRARY} OpenSSL::Crypto ZLIB::ZLIB
+                 PARTS transport backend kv watch locks admin APART admin/snapshot_call.cc)
 target_compile_definitions(holdfast_etcd PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
 add_subdirectory(source)

@@ -4,12 +4,12 @@
 #include <string_view>
 #include <utility>
 
-#include "etcd/backend.h"
+#include "etcd/admin/join.h"
+#include "etcd/backend/backend.h"
 #include "etcd/call_counts.h"
-#include "etcd/grpc.h"
-#include "etcd/http1.h"
-#include "etcd/join.h"
-#include "etcd/json.h"
+#include "etcd/transport/grpc.h"
+#include "etcd/transport/http1.h"
+#include "etcd/transport/json.h"
 #include "net/connection.h"
 #include "net/socket.h"
 #include "net/socket_faults.h"

@@ -116,8 +116,8 @@ Result<Configuration> replace(Configuration next, const MemberChange& change, Me
   return next;
 }
 
-/// `etcdctl member add` leaves a placeholder at the address (etcd/join.h), which says whether the
-/// new member is to vote.
+/// `etcdctl member add` leaves a placeholder at the address (etcd/admin/join.h), which says whether
+/// the new member is to vote.
 Result<Configuration> claim_new_name(Configuration next, MemberChange change) {
   const auto placeholder = std::ranges::find_if(next.learners, [&](const Member& each) {
     return each.peer_address == change.peer_address && !each.incarnation &&

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "etcd/grpc.h"
-#include "etcd/http1.h"
 #include "etcd/rpc.pb.h"
+#include "etcd/transport/grpc.h"
+#include "etcd/transport/http1.h"
 #include "net/connection.h"
 #include "net/loop.h"
 #include "tests/etcd/gzipped.h"

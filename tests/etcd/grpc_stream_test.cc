@@ -1,5 +1,5 @@
 // gRPC's frames: whole, cut into pieces, and wrong.
-#include "etcd/grpc_stream.h"
+#include "etcd/transport/grpc_stream.h"
 
 #include <gtest/gtest.h>
 

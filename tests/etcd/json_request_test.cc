@@ -1,9 +1,9 @@
 // What a request says in JSON is honoured or refused.
-#include "etcd/json_request.h"
+#include "etcd/transport/json_request.h"
 
 #include <gtest/gtest.h>
 
-#include "etcd/translate.h"
+#include "etcd/backend/translate.h"
 
 namespace etcd {
 namespace {

@@ -1,9 +1,9 @@
 // The port encodes the items of a long list itself. The bytes must be those of protobuf.
-#include "etcd/listing.h"
+#include "etcd/kv/listing.h"
 
 #include <gtest/gtest.h>
 
-#include "etcd/translate.h"
+#include "etcd/backend/translate.h"
 
 namespace etcd {
 namespace {

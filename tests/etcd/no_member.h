@@ -1,7 +1,7 @@
 // For tests that call no store, or bring their own.
 #pragma once
 
-#include "etcd/backend.h"
+#include "etcd/backend/backend.h"
 
 namespace etcd {
 

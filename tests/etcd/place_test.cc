@@ -1,6 +1,6 @@
 // Clients call Lock at two members, give up, call again and unlock. A seed draws when each of them
 // does that, and in which order the store carries out what the calls and their clean-ups ask of it.
-#include "etcd/place.h"
+#include "etcd/locks/place.h"
 
 #include <gtest/gtest.h>
 

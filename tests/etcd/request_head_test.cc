@@ -1,4 +1,4 @@
-#include "etcd/request_head.h"
+#include "etcd/transport/request_head.h"
 
 #include <gtest/gtest.h>
 

@@ -45,9 +45,9 @@ TEST(Tree, IncludesFollowTheLayers) {
 
 // One more source that needs such a header makes a unity build compile its whole library with it.
 TEST(Tree, CostlyHeadersReachFewSources) {
-  expect_none(check_reach(
-      tree(), "schema/client.capnp.h",
-      {"schema/members_codec.", "client/", "server/door/", "etcd/snapshot_call.cc", "tests/"}));
+  expect_none(check_reach(tree(), "schema/client.capnp.h",
+                          {"schema/members_codec.", "client/", "server/door/",
+                           "etcd/admin/snapshot_call.cc", "tests/"}));
   expect_none(
       check_reach(tree(), "asio",
                   {"net/", "cli/", "etcd/", "server/door/door_thread.cc",

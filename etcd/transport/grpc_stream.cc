@@ -1,0 +1,318 @@
+#include "etcd/transport/grpc_stream.h"
+
+#include <algorithm>
+#include <cstring>
+#include <utility>
+
+#include "base/clock.h"
+#include "etcd/transport/gzip.h"
+
+namespace etcd {
+namespace {
+
+constexpr std::size_t kQuotedBytes = 200;  // of a path, in an error
+constexpr kj::Duration kFirstMessageWait = 200 * kj::MILLISECONDS;
+
+/// gRPC sends the text of a status with every byte that is not plain ASCII as %XX.
+std::string percent_encoded(const std::string& text) {
+  static const char kDigits[] = "0123456789ABCDEF";
+  std::string out;
+  for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (byte >= 0x20 && byte < 0x7f && c != '%') {
+      out += c;
+    } else {
+      out += {'%', kDigits[byte >> 4], kDigits[byte & 15]};
+    }
+  }
+  return out;
+}
+
+/// The size of a message, as gRPC writes it: four bytes, the highest first.
+std::size_t read_size(std::string_view head) {
+  std::size_t size = 0;
+  for (const char byte : head) size = size << 8 | static_cast<unsigned char>(byte);
+  return size;
+}
+
+/// Removes the first `gone` bytes once they are the larger part of the text. So each byte is moved
+/// once at most.
+void trim(std::string& text, std::size_t& gone) {
+  if (gone < text.size() - gone) return;
+  text.erase(0, gone);
+  gone = 0;
+}
+
+}  // namespace
+
+GrpcStream::~GrpcStream() noexcept(false) {
+  free_room();
+  if (has_asked_ && !finished_)
+    peer_.state.ended(*method_, peer_.origin.address,
+                      {kCanceled, "the client has cancelled the call, or is gone"});
+}
+
+void GrpcStream::begin() {
+  const std::string& encoding = head_.grpc_encoding;
+  if (!encoding.empty() && encoding != "identity")
+    encoding_ = encoding == "gzip" ? Encoding::kGzip : Encoding::kUnknown;
+  if (head_.timeout_ms != 0) deadline_ms_ = base::boot_ms() + head_.timeout_ms;
+  begin_call();
+  count();
+  // A client can repeat long headers in a few bytes, in each of thousands of calls.
+  for (std::string* each :
+       {&head_.method, &head_.url, &head_.content_type, &head_.grpc_encoding, &head_.token})
+    std::string().swap(*each);
+}
+
+/// After any other code than kUnavailable, a client gives up all watches of the call for good.
+GrpcStatus GrpcStream::overloaded() const {
+  return {watches_ ? kUnavailable : kResourceExhausted, "etcdserver: too many requests"};
+}
+
+void GrpcStream::begin_call() {
+  watches_ = head_.url == kWatchPath;
+  method_ = find_method(peer_.state.methods, &Method::grpc_path, head_.url);
+  if (method_ != nullptr) peer_.state.begins(*method_, peer_.origin);
+  if (peer_.origin.is_other_account) {
+    finish(other_account());
+  } else if (peer_.memory.is_full()) {
+    finish(overloaded());
+  } else if (method_ == nullptr) {
+    finish(
+        {kUnimplemented, "holdfast: " + head_.url.substr(0, kQuotedBytes) + " is not supported"});
+  } else if (head_.requires_leader && peer_.state.member().leaderless) {
+    // handle_request() refuses it. A Go client that has yet to send its message would report EOF.
+    leader_lost_ = peer_.state.timer.afterDelay(kFirstMessageWait)
+                       .then([this] { end_leaderless(); })
+                       .eagerlyEvaluate(nullptr);
+  } else {
+    backend_ = peer_.state.backend_for(peer_.origin, head_.token, peer_.user);
+    call_ = method_->begin(*backend_, *this);
+    if (!head_.requires_leader || !streams()) return;
+    leader_lost_ = when_leaderless(peer_.state, *call_)
+                       .then([this] { end_leaderless(); })
+                       .eagerlyEvaluate(nullptr);
+  }
+}
+
+void GrpcStream::end_leaderless() {
+  if (finished_) return;
+  const bool tries_others = watches_ && head_.is_go_client;
+  finish(tries_others ? peer_.redirects.next(peer_.state.timer.now()) : no_leader());
+}
+
+void GrpcStream::data(std::string_view bytes) {
+  if (finished_) return;
+  received_.append(bytes);
+  moved(bytes.size());
+  count();
+}
+
+std::size_t GrpcStream::handle_request() {
+  const std::size_t before = received_.size() - used_;
+  if (!finished_ && call_ == nullptr) {
+    if (before == 0 && !is_request_complete()) return 0;
+    end_leaderless();
+  }
+  throttled_ = false;
+  while (!finished_ && !is_blocked() && take_message()) {
+  }
+  if (!finished_ && is_request_complete() && !end_told_ && !is_blocked()) {
+    end_told_ = true;
+    if (used_ == received_.size()) {
+      call_->ended();
+    } else {
+      finish({kInternal, "the request ended within a message"});
+    }
+  }
+  if (finished_) used_ = received_.size();
+  const std::size_t used = before - (received_.size() - used_);
+  trim(received_, used_);
+  count();
+  return used;
+}
+
+/// Hands the next message to the call. Returns false if it is not complete.
+bool GrpcStream::take_message() {
+  const std::string_view rest = std::string_view(received_).substr(used_);
+  if (rest.size() < kFrameHeadBytes) return false;
+  const std::size_t size = read_size(rest.substr(1, 4));
+  const bool compressed = rest[0] != 0;
+  if (compressed && encoding_ == Encoding::kUnknown) {
+    finish({kUnimplemented, "holdfast: this compression is not supported: use gzip, or none"});
+  } else if (compressed && (encoding_ == Encoding::kIdentity || rest[0] != 1)) {
+    finish({kInternal, "the flag of the message does not fit the header grpc-encoding"});
+  } else if (size > PortState::kRequestBytes) {
+    finish(message_too_large(PortState::kRequestBytes));
+  } else if (rest.size() < kFrameHeadBytes + size) {
+    if (peer_.memory.is_full()) finish(overloaded());
+    throttled_ = !finished_ && !take_room(size);
+    return false;
+  } else if (compressed && peer_.inflation.is_empty()) {
+    throttled_ = peer_.throttled = true;
+  } else {
+    used_ += kFrameHeadBytes + size;
+    const std::string_view bytes = rest.substr(kFrameHeadBytes, size);
+    compressed ? take_compressed(bytes) : hand_on(bytes);
+    if (streams()) free_room();
+  }
+  return true;
+}
+
+/// Whether the client may send the rest of a message. HTTP/2 opens a window once half of it is
+/// used, so only that half is sure.
+bool GrpcStream::take_room(std::size_t size) {
+  if (size + kFrameHeadBytes <= kWindowBytes / 2 || large_bytes_ > 0) return true;
+  std::size_t& all = peer_.large_request_bytes;
+  if (all > 0 && (all + size > kLargeRequestsBytes || peer_.memory.is_short())) return false;
+  all += large_bytes_ = size;
+  return true;
+}
+
+void GrpcStream::take_compressed(std::string_view bytes) {
+  if (peer_.memory.is_full()) return finish(overloaded());
+  std::string inflated;
+  const GrpcStatus status = gunzip(bytes, PortState::kRequestBytes, inflated);
+  peer_.inflation.take(inflated.size());
+  status.is_ok() ? hand_on(inflated) : finish(status);
+}
+
+void GrpcStream::hand_on(std::string_view bytes) {
+  auto message = method_->request();
+  if (!method_->streams) working_bytes_ += bytes.size();
+  if (!message->ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
+    return finish({kInternal, "the request is no message of the expected type"});
+  has_asked_ = true;
+  if (backend_ != nullptr) backend_->deadline_ms = deadline_ms_;
+  call_->take(std::move(message));
+  if (backend_ != nullptr) backend_->deadline_ms = 0;
+}
+
+/// Queues the head of a message. Returns the text that it ends; null if the call has ended.
+std::string* GrpcStream::begin_message(std::size_t size) {
+  // The client must not hear that nothing was applied: this may be the answer to a write.
+  if (peer_.memory.is_full() && waiting_bytes() + size > kDrainedBytes)
+    finish(grpc_status_of({base::Code::kTimeout, ""}));
+  if (finished_) return nullptr;
+  trim(waiting_, sent_);
+  std::string& to = later_.empty() ? waiting_ : later_.emplace_back();
+  to += '\0';  // not compressed
+  for (int shift = 24; shift >= 0; shift -= 8) to += static_cast<char>(size >> shift);
+  if (!later_.empty()) later_bytes_ += kFrameHeadBytes;
+  return &to;
+}
+
+void GrpcStream::send(const Message& message) {
+  const std::size_t size = message.ByteSizeLong();
+  std::string* to = begin_message(size);
+  if (to == nullptr) return;
+  const std::size_t begin = to->size();
+  to->resize(begin + size);
+  (void)message.SerializeWithCachedSizesToArray(
+      reinterpret_cast<std::uint8_t*>(to->data() + begin));
+  if (!later_.empty()) later_bytes_ += size;
+  count();
+  changed_();
+}
+
+/// Encoded messages that follow each other are read as one, with their lists joined.
+void GrpcStream::send_parts(std::vector<std::string> parts) {
+  std::size_t size = 0;
+  for (const std::string& part : parts) size += part.size();
+  if (begin_message(size) == nullptr) return;
+  for (std::string& part : parts) later_.push_back(std::move(part));
+  later_bytes_ += size;
+  count();
+  changed_();
+}
+
+void GrpcStream::send_fragments(std::vector<std::string> messages) {
+  for (std::string& each : messages) {
+    if (&each == &messages.front()) {
+      if (begin_message(each.size()) == nullptr) return;
+    } else {
+      begin_long(each.size());
+    }
+    send_piece(std::move(each));
+  }
+}
+
+void GrpcStream::begin_long(std::size_t size_bytes) {
+  std::string head(1, '\0');  // not compressed
+  for (int shift = 24; shift >= 0; shift -= 8) head += static_cast<char>(size_bytes >> shift);
+  send_piece(std::move(head));
+}
+
+void GrpcStream::send_piece(std::string bytes) {
+  if (finished_ || bytes.empty()) return;
+  later_bytes_ += later_.emplace_back(std::move(bytes)).size();
+  count();
+  changed_();
+}
+
+void GrpcStream::finish(const GrpcStatus& status) {
+  if (std::exchange(finished_, true)) return;
+  status_ = status;
+  working_bytes_ = 0;
+  free_room();
+  count();
+  if (has_asked_) {
+    peer_.state.ended(*method_, peer_.origin.address, status);
+  } else if (method_ != nullptr) {
+    peer_.state.refused(*method_, status);
+  }
+  changed_();
+}
+
+kj::Promise<void> GrpcStream::drained() {
+  if (waiting_bytes() <= kDrainedBytes) return kj::READY_NOW;
+  auto pair = kj::newPromiseAndFulfiller<void>();
+  drains_.push_back(kj::mv(pair.fulfiller));
+  return kj::mv(pair.promise);
+}
+
+void GrpcStream::stop() {
+  if (method_ != nullptr && (method_->streams || method_->waits))
+    finish({kUnavailable, "etcdserver: server stopped"});
+}
+
+bool GrpcStream::waits_for_client() const {
+  return waiting_bytes() > kDrainedBytes || (received_.size() > used_ && !is_busy() && !throttled_);
+}
+
+Http2Stream::Headers GrpcStream::head() const {
+  Headers all = {{":status", "200"}, {"content-type", "application/grpc"}};
+  if (encoding_ == Encoding::kUnknown) all.emplace_back("grpc-accept-encoding", "gzip");
+  return all;
+}
+
+Http2Stream::Headers GrpcStream::trailers() const {
+  Headers all = {{"grpc-status", std::to_string(status_.code)}};
+  if (!status_.is_ok()) all.emplace_back("grpc-message", percent_encoded(status_.text));
+  return all;
+}
+
+std::size_t GrpcStream::take_answer(std::uint8_t* to, std::size_t size) {
+  std::size_t taken = 0;
+  while (taken < size && waiting_bytes() > 0) {
+    if (sent_ == waiting_.size()) {
+      waiting_ = std::move(later_.front());
+      later_.pop_front();
+      later_bytes_ -= waiting_.size();
+      sent_ = 0;
+    }
+    const std::size_t piece = std::min(size - taken, waiting_.size() - sent_);
+    std::memcpy(to + taken, waiting_.data() + sent_, piece);
+    sent_ += piece;
+    taken += piece;
+  }
+  moved(taken);
+  count();
+  if (waiting_bytes() <= kDrainedBytes) {
+    for (auto& each : std::exchange(drains_, {})) each->fulfill();
+  }
+  return taken;
+}
+
+}  // namespace etcd
