@@ -2,7 +2,8 @@
 find_package(CLI11 REQUIRED)
 find_package(nlohmann_json REQUIRED)
 holdfast_library(ctl DEPENDS holdfast_lab holdfast_client holdfast_guard holdfast_verdict holdfast_etcd_source holdfast_dump
-                 CLI11::CLI11 nlohmann_json::nlohmann_json)
+                 CLI11::CLI11 nlohmann_json::nlohmann_json
+                 PARTS command diagnose history keys locks members backup access testing)
 target_compile_definitions(holdfast_ctl PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
 add_subdirectory(playground)
 add_executable(holdfast main.cc)

@@ -14,8 +14,8 @@
 #include "base/commit.h"
 #include "base/size.h"
 #include "base/text.h"
-#include "cli/bad_argument.h"
-#include "cli/print.h"
+#include "cli/command/bad_argument.h"
+#include "cli/command/print.h"
 #include "cli/verbs.h"
 #include "net/address.h"
 

@@ -6,10 +6,10 @@
 #include <optional>
 
 #include "base/command/usage.h"
+#include "cli/command/report.h"
+#include "cli/command/verb.h"
 #include "cli/command_line.h"
 #include "cli/completion_values.h"
-#include "cli/report.h"
-#include "cli/verb.h"
 
 namespace client::ctl {
 namespace {

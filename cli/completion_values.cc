@@ -4,11 +4,11 @@
 
 #include "base/clock.h"
 #include "base/text.h"
-#include "cli/ask_members.h"
-#include "cli/blocking_client.h"
-#include "cli/folders.h"
-#include "cli/login.h"
-#include "cli/scenarios.h"
+#include "cli/command/ask_members.h"
+#include "cli/command/blocking_client.h"
+#include "cli/command/folders.h"
+#include "cli/command/login.h"
+#include "cli/command/scenarios.h"
 
 namespace client::ctl {
 namespace {

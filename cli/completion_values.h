@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "cli/command/global.h"
 #include "cli/completion.h"
-#include "cli/global.h"
 
 namespace client::ctl {
 

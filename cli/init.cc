@@ -3,8 +3,8 @@
 
 #include "base/clock.h"
 #include "base/natural_order.h"
-#include "cli/report.h"
-#include "cli/verb.h"
+#include "cli/command/report.h"
+#include "cli/command/verb.h"
 #include "client/founding.h"
 
 namespace client::ctl {

@@ -1,7 +1,7 @@
 // The list of all commands, except for `playground`, which is in a folder of its own.
 #pragma once
 
-#include "cli/verb.h"
+#include "cli/command/verb.h"
 
 namespace client::ctl {
 

@@ -1,8 +1,8 @@
 // The acts of the lab (lab/acts.cc), such as `holdfast playground hang-disk leader`.
 #include <functional>
 
+#include "cli/command/report.h"
 #include "cli/playground/playground.h"
-#include "cli/report.h"
 #include "lab/act.h"
 
 namespace client::ctl::playground {

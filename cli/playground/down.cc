@@ -5,10 +5,10 @@
 #include <cstdio>
 #include <filesystem>
 
-#include "cli/bad_argument.h"
+#include "cli/command/bad_argument.h"
+#include "cli/command/report.h"
 #include "cli/playground/control.h"
 #include "cli/playground/playground.h"
-#include "cli/report.h"
 
 namespace client::ctl::playground {
 namespace {

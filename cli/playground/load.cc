@@ -3,11 +3,11 @@
 #include <cstdio>
 #include <nlohmann/json.hpp>
 
-#include "cli/bad_argument.h"
-#include "cli/flags.h"
+#include "cli/command/bad_argument.h"
+#include "cli/command/flags.h"
+#include "cli/command/report.h"
 #include "cli/playground/open_loop.h"
 #include "cli/playground/playground.h"
-#include "cli/report.h"
 
 namespace client::ctl::playground {
 namespace {

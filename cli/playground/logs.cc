@@ -1,10 +1,10 @@
 // `holdfast playground logs`: prints the log of a node, or that of the supervisor.
 #include <unistd.h>
 
-#include "cli/ask_members.h"
-#include "cli/bad_argument.h"
+#include "cli/command/ask_members.h"
+#include "cli/command/bad_argument.h"
+#include "cli/command/report.h"
 #include "cli/playground/playground.h"
-#include "cli/report.h"
 #include "client/client.h"
 #include "lab/act.h"
 

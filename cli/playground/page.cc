@@ -4,14 +4,14 @@
 #include <set>
 
 #include "base/clock.h"
-#include "cli/answers.h"
-#include "cli/ask_members.h"
+#include "cli/command/ask_members.h"
+#include "cli/command/print.h"
+#include "cli/command/report.h"
+#include "cli/command/signals.h"
+#include "cli/diagnose/answers.h"
 #include "cli/playground/page_door.h"
 #include "cli/playground/page_verdict.h"
 #include "cli/playground/playground.h"
-#include "cli/print.h"
-#include "cli/report.h"
-#include "cli/signals.h"
 
 namespace client::ctl::playground {
 namespace {

@@ -8,8 +8,8 @@
 #include <nlohmann/json.hpp>
 
 #include "base/ids.h"
+#include "cli/command/print.h"
 #include "cli/playground/page_files.h"
-#include "cli/print.h"
 #include "lab/act.h"
 #include "net/connection.h"
 #include "net/http_guard.h"

@@ -9,13 +9,13 @@
 
 #include "base/clock.h"
 #include "base/duration.h"
+#include "cli/command/print.h"
+#include "cli/diagnose/story.h"
 #include "cli/playground/etcd_load.h"
 #include "cli/playground/open_loop.h"
 #include "cli/playground/page_verdict.h"
 #include "cli/playground/playground.h"
 #include "cli/playground/reach.h"
-#include "cli/print.h"
-#include "cli/story.h"
 #include "client/client.h"
 #include "client/identity.h"
 

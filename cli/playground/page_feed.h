@@ -11,9 +11,9 @@
 #include <utility>
 #include <vector>
 
+#include "cli/diagnose/story.h"
 #include "cli/playground/page_key.h"
 #include "cli/playground/page_load.h"
-#include "cli/story.h"
 #include "lab/troubles.h"
 #include "net/loop.h"
 

@@ -3,9 +3,9 @@
 #include <nlohmann/json.hpp>
 
 #include "base/cause.h"
-#include "cli/bad_argument.h"
+#include "cli/command/bad_argument.h"
+#include "cli/command/print.h"
 #include "cli/playground/state.h"
-#include "cli/print.h"
 
 namespace client::ctl::playground {
 namespace {

@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <vector>
 
-#include "cli/conditions.h"
+#include "cli/diagnose/conditions.h"
 #include "client/verdict/problems.h"
 
 namespace client::ctl::playground {

@@ -5,7 +5,7 @@
 #include <random>
 
 #include "base/text.h"
-#include "cli/bad_argument.h"
+#include "cli/command/bad_argument.h"
 #include "cli/playground/etcd_beside.h"
 #include "net/password.h"
 

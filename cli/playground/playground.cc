@@ -11,11 +11,11 @@
 
 #include "base/clock.h"
 #include "base/text.h"
-#include "cli/ask_members.h"
+#include "cli/command/ask_members.h"
+#include "cli/command/print.h"
+#include "cli/command/report.h"
 #include "cli/playground/control.h"
 #include "cli/playground/reach.h"
-#include "cli/print.h"
-#include "cli/report.h"
 #include "client/client.h"
 #include "lab/act.h"
 

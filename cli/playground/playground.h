@@ -6,9 +6,9 @@
 #include <functional>
 #include <string>
 
-#include "cli/cluster_status.h"
+#include "cli/command/verb.h"
+#include "cli/diagnose/cluster_status.h"
 #include "cli/playground/state.h"
-#include "cli/verb.h"
 
 namespace client::ctl::playground {
 

@@ -2,7 +2,7 @@
 
 #include <sstream>
 
-#include "cli/bad_argument.h"
+#include "cli/command/bad_argument.h"
 #include "lab/act.h"
 
 namespace client::ctl::playground {

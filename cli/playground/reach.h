@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "cli/child.h"
-#include "cli/global.h"
+#include "cli/command/child.h"
+#include "cli/command/global.h"
 #include "cli/playground/state.h"
 
 namespace client::ctl::playground {

@@ -12,16 +12,16 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "cli/ask_members.h"
-#include "cli/bad_argument.h"
-#include "cli/blocking_client.h"
-#include "cli/flags.h"
+#include "cli/command/ask_members.h"
+#include "cli/command/bad_argument.h"
+#include "cli/command/blocking_client.h"
+#include "cli/command/flags.h"
+#include "cli/command/report.h"
+#include "cli/command/scenarios.h"
+#include "cli/diagnose/story.h"
 #include "cli/playground/offer_step.h"
 #include "cli/playground/playground.h"
 #include "cli/playground/witness.h"
-#include "cli/report.h"
-#include "cli/scenarios.h"
-#include "cli/story.h"
 #include "client/identity.h"
 #include "lab/scenario.h"
 

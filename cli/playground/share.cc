@@ -1,10 +1,10 @@
 // `holdfast playground share` and `power`: members that share a disk outside of the cluster, and
 // the device that turns them off. So people can try `holdfast fence` on real processes.
-#include "cli/holding.h"
+#include "cli/command/report.h"
+#include "cli/locks/holding.h"
 #include "cli/playground/control.h"
 #include "cli/playground/playground.h"
 #include "cli/playground/power.h"
-#include "cli/report.h"
 #include "client/identity.h"
 #include "lab/act.h"
 

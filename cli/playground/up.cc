@@ -12,15 +12,15 @@
 
 #include "base/clock.h"
 #include "base/partial_file.h"
-#include "cli/ask_members.h"
-#include "cli/bad_argument.h"
-#include "cli/flags.h"
+#include "cli/command/ask_members.h"
+#include "cli/command/bad_argument.h"
+#include "cli/command/flags.h"
+#include "cli/command/report.h"
 #include "cli/playground/control.h"
 #include "cli/playground/plan.h"
 #include "cli/playground/playground.h"
 #include "cli/playground/reach.h"
 #include "cli/playground/supervisor.h"
-#include "cli/report.h"
 
 namespace client::ctl::playground {
 namespace {

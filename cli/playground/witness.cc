@@ -7,7 +7,7 @@
 #include "base/cause.h"
 #include "base/clock.h"
 #include "base/scheduler_times.h"
-#include "cli/ask_members.h"
+#include "cli/command/ask_members.h"
 #include "cli/playground/playground.h"
 #include "client/identity.h"
 

@@ -14,7 +14,7 @@ void write_answer(const Answer& answer, const Shared& shared, schema::Outcome::B
 /// faults that could be injected.
 /// A new field also needs a place in schema/client.capnp (MemberStatus) and schema/members.h, and a
 /// line in both directions in schema/members_codec.cc. `holdfast status` shows only what
-/// cli/cluster_status.cc makes of the fields.
+/// cli/diagnose/cluster_status.cc makes of the fields.
 schema::MemberStatus status_of(const Shared& shared, const std::string& http_address, bool brief);
 /// The links that an injected fault can name: those to the other members, and "clients".
 FaultPeers fault_peers(const Shared& shared);

@@ -1,6 +1,6 @@
 // The commands of holdfastd that run no member, but work on files: `snapshot status`, `snapshot
 // restore` and `recover`. Users call them by `holdfast`, which starts holdfastd for them
-// (cli/server_program.h). Such a command is part of holdfastd because only holdfastd knows
+// (cli/backup/server_program.h). Such a command is part of holdfastd because only holdfastd knows
 // the formats of the files.
 #pragma once
 

@@ -18,7 +18,7 @@ namespace server {
 struct JournalEvent {
   std::uint64_t wall_ms = 0;  // by this member's clock
   /// In kebab-case, such as "stepped-down", "condition" or "fault-set". These names never change,
-  /// since cli/story.cc makes sentences from them.
+  /// since cli/diagnose/story.cc makes sentences from them.
   std::string what;
   std::uint64_t term = 0;
   std::string peer;    // a member's name; may be empty

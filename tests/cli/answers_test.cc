@@ -1,8 +1,8 @@
-#include "cli/answers.h"
+#include "cli/diagnose/answers.h"
 
 #include <gtest/gtest.h>
 
-#include "cli/matrix.h"
+#include "cli/diagnose/matrix.h"
 
 namespace client::ctl {
 namespace {

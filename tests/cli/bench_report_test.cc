@@ -1,4 +1,4 @@
-#include "cli/bench_report.h"
+#include "cli/testing/bench_report.h"
 
 #include <gtest/gtest.h>
 

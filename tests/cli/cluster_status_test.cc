@@ -1,4 +1,4 @@
-#include "cli/cluster_status.h"
+#include "cli/diagnose/cluster_status.h"
 
 #include <gtest/gtest.h>
 

@@ -5,7 +5,7 @@
 
 #include <cstdlib>
 
-#include "cli/server_program.h"
+#include "cli/backup/server_program.h"
 #include "tests/cli/parse.h"
 
 namespace client::ctl {

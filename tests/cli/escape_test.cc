@@ -1,4 +1,4 @@
-#include "cli/escape.h"
+#include "cli/command/escape.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "cli/fence_record.h"
+#include "cli/locks/fence_record.h"
 
 #include <gtest/gtest.h>
 

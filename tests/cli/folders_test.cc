@@ -1,4 +1,4 @@
-#include "cli/folders.h"
+#include "cli/command/folders.h"
 
 #include <gtest/gtest.h>
 

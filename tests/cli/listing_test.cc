@@ -1,6 +1,6 @@
 // Listings that are longer than one answer: the command line reads the rest with more calls, all at
 // the revision of the first one.
-#include "cli/listing.h"
+#include "cli/command/listing.h"
 
 #include <gtest/gtest.h>
 

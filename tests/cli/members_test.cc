@@ -1,4 +1,4 @@
-#include "cli/members.h"
+#include "cli/command/members.h"
 
 #include <gtest/gtest.h>
 

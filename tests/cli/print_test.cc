@@ -1,4 +1,4 @@
-#include "cli/print.h"
+#include "cli/command/print.h"
 
 #include <gtest/gtest.h>
 

@@ -6,7 +6,7 @@
 #include <array>
 #include <cstdlib>
 
-#include "cli/report.h"
+#include "cli/command/report.h"
 
 namespace client::ctl {
 namespace {

@@ -1,4 +1,4 @@
-#include "cli/report.h"
+#include "cli/command/report.h"
 
 #include <gtest/gtest.h>
 

@@ -1,10 +1,10 @@
-#include "cli/story.h"
+#include "cli/diagnose/story.h"
 
 #include <gtest/gtest.h>
 
 #include <map>
 
-#include "cli/matrix.h"
+#include "cli/diagnose/matrix.h"
 
 namespace client::ctl {
 namespace {

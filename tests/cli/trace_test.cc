@@ -1,5 +1,5 @@
 // `holdfast trace`: requests that several members have kept, in one list.
-#include "cli/trace.h"
+#include "cli/diagnose/trace.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "cli/transaction_text.h"
+#include "cli/keys/transaction_text.h"
 
 #include <gtest/gtest.h>
 
@@ -8,8 +8,8 @@
 
 #include <cstdio>
 
-#include "cli/key_words.h"
-#include "cli/print.h"
+#include "cli/command/key_words.h"
+#include "cli/command/print.h"
 #include "tests/base/saved_forms.h"
 
 namespace client::ctl {

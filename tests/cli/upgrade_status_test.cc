@@ -1,4 +1,4 @@
-#include "cli/upgrade_status.h"
+#include "cli/diagnose/upgrade_status.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -9,7 +9,7 @@
 #include <kj/compat/http.h>
 #include <nlohmann/json.hpp>
 
-#include "cli/child.h"
+#include "cli/command/child.h"
 #include "net/loop.h"
 #include "tests/cluster/command.h"
 

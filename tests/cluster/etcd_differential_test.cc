@@ -11,7 +11,7 @@
 #include <string>
 
 #include "base/random.h"
-#include "cli/escape.h"
+#include "cli/command/escape.h"
 #include "tests/cluster/etcd.h"
 #include "tests/cluster/nodes.h"
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/etcd_import.h"
+#include "cli/backup/etcd_import.h"
 #include "etcd/source/reader.h"
 #include "tests/cluster/etcd.h"
 #include "tests/cluster/nodes.h"

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/escape.h"
+#include "cli/command/escape.h"
 #include "tests/cluster/etcd.h"
 #include "tests/cluster/nodes.h"
 #include "tests/cluster/socket.h"

@@ -7,7 +7,7 @@
 #include <thread>
 #include <vector>
 
-#include "cli/escape.h"
+#include "cli/command/escape.h"
 #include "tests/cluster/etcd.h"
 #include "tests/cluster/http2.h"
 #include "tests/cluster/nodes.h"

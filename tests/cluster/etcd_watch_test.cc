@@ -9,7 +9,7 @@
 #include <string>
 
 #include "base/clock.h"
-#include "cli/escape.h"
+#include "cli/command/escape.h"
 #include "tests/cluster/etcd.h"
 #include "tests/cluster/http2.h"
 #include "tests/cluster/nodes.h"

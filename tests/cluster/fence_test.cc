@@ -16,7 +16,7 @@
 #include <set>
 #include <sstream>
 
-#include "cli/child.h"
+#include "cli/command/child.h"
 #include "tests/cluster/playground.h"
 
 namespace cluster {

@@ -11,7 +11,7 @@
 #include <thread>
 
 #include "base/random.h"
-#include "cli/child.h"
+#include "cli/command/child.h"
 #include "tests/cluster/command.h"
 
 namespace cluster {

@@ -8,7 +8,7 @@
 #include <set>
 
 #include "base/clock.h"
-#include "cli/child.h"
+#include "cli/command/child.h"
 #include "client/leases.h"
 #include "tests/cluster/caller.h"
 

@@ -10,7 +10,7 @@
 #include <sstream>
 #include <vector>
 
-#include "cli/child.h"
+#include "cli/command/child.h"
 #include "tests/cluster/nodes.h"
 
 namespace cluster {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/open_files.h"
-#include "cli/child.h"
+#include "cli/command/child.h"
 #include "kv/types.h"
 #include "tests/cluster/caller.h"
 #include "tests/cluster/nodes.h"

@@ -11,8 +11,8 @@
 
 #include "base/clock.h"
 #include "base/duration.h"
-#include "cli/undo_past.h"
-#include "cli/undo_report.h"
+#include "cli/history/undo_past.h"
+#include "cli/history/undo_report.h"
 #include "lab/process.h"
 #include "tests/cluster/caller.h"
 #include "tests/cluster/writers.h"

@@ -5,7 +5,7 @@
 #include <csignal>
 #include <nlohmann/json.hpp>
 
-#include "cli/child.h"
+#include "cli/command/child.h"
 #include "tests/cluster/caller.h"
 #include "tests/cluster/etcd.h"
 #include "tests/cluster/nodes.h"

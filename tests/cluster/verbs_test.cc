@@ -10,7 +10,7 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 
-#include "cli/child.h"
+#include "cli/command/child.h"
 #include "client/guard/mark.h"
 #include "tests/cluster/lateness.h"
 #include "tests/cluster/nodes.h"

@@ -21,7 +21,16 @@ TEST(Layers, NoneMayIncludeUpwards) {
   EXPECT_EQ(check_order(layers()), Complaints{});
   EXPECT_EQ(check_order({{"low", "", {"high"}, {}}, {"high", "", {"low"}, {}}}).size(), 1u);
   EXPECT_EQ(check_order({{"low", "", {"high/one.h"}, {}}, {"high", "", {}, {}}}).size(), 1u);
-  EXPECT_EQ(wrong("cli/put.cc", "#include \"cli/playground/state.h\"\n"), 1u);
+  EXPECT_EQ(wrong("cli/keys/put.cc", "#include \"cli/playground/state.h\"\n"), 1u);
+}
+
+TEST(Layers, APartIncludesOnlyThoseBeforeIt) {
+  EXPECT_EQ(wrong("cli/keys/put.cc", "#include \"cli/command/print.h\"\n"), 0u);
+  EXPECT_EQ(wrong("cli/command/print.cc", "#include \"cli/keys/precondition.h\"\n"), 1u);
+  EXPECT_EQ(wrong("cli/keys/put.cc", "#include \"cli/verbs.h\"\n"), 1u);
+  EXPECT_EQ(wrong("etcd/port.cc", "#include \"etcd/transport/grpc.h\"\n"), 0u);
+  EXPECT_EQ(wrong("etcd/host.h", "#include \"etcd/transport/grpc.h\"\n"), 1u);
+  EXPECT_EQ(wrong("cli/misc/thing.cc", ""), 1u);
 }
 
 TEST(Layers, AllowedIncludesPass) {
@@ -47,7 +56,7 @@ TEST(Layers, ForbiddenIncludesOfOursAreSeen) {
   EXPECT_EQ(wrong("net/loop.cc", "#include \"net/peer/links.h\"\n"), 1u);
   EXPECT_EQ(wrong("client/wire.cc", "#include \"net/peer/links.h\"\n"), 1u);
   EXPECT_EQ(wrong("client/wire.cc", "#include \"kv/row.h\"\n"), 1u);
-  EXPECT_EQ(wrong("client/client.cc", "#include \"cli/print.h\"\n"), 1u);
+  EXPECT_EQ(wrong("client/client.cc", "#include \"cli/command/print.h\"\n"), 1u);
   EXPECT_EQ(wrong("server/node.cc", "#include \"client/client.h\"\n"), 1u);
   EXPECT_EQ(wrong("server/threads/log_thread.cc", "#include \"server/door/wire.h\"\n"), 1u);
   EXPECT_EQ(wrong("server/replica/replica.cc", "#include \"server/status/shared.h\"\n"), 1u);

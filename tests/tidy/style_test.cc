@@ -160,7 +160,7 @@ TEST(References, WhatIsNotInTheRepositoryIsSeen) {
 }
 
 TEST(Mirror, ATestStandsWhereItsSubjectDoes) {
-  const std::vector<Source> tree = {{"kv/row.cc", ""}, {"cli/print.cc", ""}};
+  const std::vector<Source> tree = {{"kv/row.cc", ""}, {"cli/verbs.cc", ""}};
   EXPECT_EQ(check_mirror({"tests/kv/row_test.cc", ""}, tree).size(), 0u);
   EXPECT_EQ(check_mirror({"tests/cli/print_test.cc", ""}, tree).size(), 0u);
   EXPECT_EQ(check_mirror({"tests/cluster/kill_test.cc", ""}, tree).size(), 0u);

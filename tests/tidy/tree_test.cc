@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 
 #include "tests/tidy/layers.h"
@@ -74,6 +75,13 @@ TEST(Tree, NothingBannedIsCalled) {
 
 TEST(Tree, FilesAndFunctionsAreShort) {
   expect_each(check_sizes);
+}
+
+TEST(Tree, FoldersOfTheProductAreSmall) {
+  std::map<std::string, int> files;
+  for (const Source& each : tree())
+    if (!each.path.starts_with("tests/")) ++files[each.path.substr(0, each.path.rfind('/'))];
+  for (const auto& [folder, count] : files) EXPECT_LE(count, 60) << folder << " needs parts";
 }
 
 TEST(Tree, HeadersAndSourcesHaveTheirForm) {
