@@ -12,6 +12,7 @@
 #include "client/lock_queue.h"
 #include "client/member_connector.h"
 #include "schema/members_codec.h"
+#include "schema/status_codec.h"
 
 namespace client {
 
@@ -125,7 +126,7 @@ kj::Promise<LeaseCaller::Answer> LeaseCaller::send(std::shared_ptr<Question> que
   using Reply = capnp::Response<schema::Holdfast::LeasesResults>;
   auto told = request.send().then([](Reply&& reply) {
     Told answer;
-    answer.status = Status(static_cast<Code>(reply.getCode()), reply.getDetail().cStr());
+    answer.status = schema::read_status(reply);
     answer.leader = reply.getLeaderAddress().cStr();
     answer.leases = schema::read(reply.getLeases());
     return answer;

@@ -8,6 +8,7 @@
 #include "client/member_api.h"
 #include "client/wire.h"
 #include "schema/members_codec.h"
+#include "schema/status_codec.h"
 
 namespace client {
 namespace {
@@ -98,9 +99,8 @@ kj::Promise<base::Result<std::string>> traces(net::Loop& loop, std::string endpo
         return member.tracesRequest().send().then(
             [endpoint](capnp::Response<schema::Holdfast::TracesResults>&& reply)
                 -> base::Result<std::string> {
-              const auto code = static_cast<base::Code>(reply.getCode());
-              if (code != base::Code::kOk)
-                return base::Status(code, endpoint + ": " + std::string(reply.getDetail().cStr()));
+              if (const base::Status told = schema::read_status(reply); !told.is_ok())
+                return base::Status(told.code(), endpoint + ": " + told.detail());
               return std::string(reply.getJson().cStr());
             });
       },
@@ -127,9 +127,8 @@ kj::Promise<base::Result<std::vector<Fault>>> fault(net::Loop& loop, std::string
         return request.send().then(
             [endpoint](
                 capnp::Response<schema::Holdfast::FaultResults>&& reply) -> base::Result<Faults> {
-              const auto code = static_cast<base::Code>(reply.getCode());
-              if (code != base::Code::kOk)
-                return base::Status(code, endpoint + ": " + std::string(reply.getDetail().cStr()));
+              if (const base::Status told = schema::read_status(reply); !told.is_ok())
+                return base::Status(told.code(), endpoint + ": " + told.detail());
               return schema::read(reply.getFaults());
             });
       },

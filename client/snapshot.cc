@@ -8,6 +8,7 @@
 #include "client/client.h"
 #include "client/member_api.h"
 #include "schema/members_codec.h"
+#include "schema/status_codec.h"
 
 namespace client {
 namespace {
@@ -53,8 +54,8 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
         .then([self = shared_from_this()](auto&& reply) -> kj::Promise<Result<Header>> {
           if (reply.getOutcomes().size() != 1) return self->refused(Code::kProtocol, "no outcome");
           const auto outcome = reply.getOutcomes()[0];
-          const auto code = static_cast<Code>(outcome.getCode());
-          if (code != Code::kOk) return self->refused(code, outcome.getDetail().cStr());
+          if (const Status told = schema::read_status(outcome); !told.is_ok())
+            return self->refused(told.code(), told.detail());
           return self->open();
         });
   }
@@ -62,8 +63,8 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
   kj::Promise<Result<Header>> open() {
     return in_time(member_->snapshotRequest().send())
         .then([self = shared_from_this()](auto&& reply) -> kj::Promise<Result<Header>> {
-          const auto code = static_cast<Code>(reply.getCode());
-          if (code != Code::kOk) return self->refused(code, reply.getDetail().cStr());
+          if (const Status told = schema::read_status(reply); !told.is_ok())
+            return self->refused(told.code(), told.detail());
           self->header_ = schema::read(reply.getHeader());
           if (const auto& check = self->request_.check) {
             if (const Status status = check(self->header_); !status.is_ok())
@@ -77,8 +78,8 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
   kj::Promise<Result<Header>> read() {
     return in_time(snapshot_->readRequest().send())
         .then([self = shared_from_this()](auto&& reply) -> kj::Promise<Result<Header>> {
-          const auto code = static_cast<Code>(reply.getCode());
-          if (code != Code::kOk) return self->refused(code, reply.getDetail().cStr());
+          if (const Status told = schema::read_status(reply); !told.is_ok())
+            return self->refused(told.code(), told.detail());
           const auto bytes = reply.getData();
           const std::string_view data(reinterpret_cast<const char*>(bytes.begin()), bytes.size());
           if (base::hash64(data) != reply.getChecksum()) {

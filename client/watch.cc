@@ -18,6 +18,7 @@
 #include "kv/previous_pages.h"
 #include "schema/codec.h"
 #include "schema/members_codec.h"
+#include "schema/status_codec.h"
 
 namespace client {
 namespace {
@@ -56,7 +57,7 @@ Told read_batch(schema::WatchBatch::Reader from, const Header& header) {
     if (each.getHasPrevious()) event.previous = schema::read(each.getPrevious());
     told.batch.events.push_back(std::move(event));
   }
-  told.status = Status(static_cast<Code>(from.getCode()), from.getDetail().cStr());
+  told.status = schema::read_status(from);
   told.resume = Revision(from.getResume());
   told.fragment = from.getFragment();
   told.bytes = from.totalSize().wordCount * sizeof(capnp::word);
@@ -212,8 +213,7 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
     tasks_.add(request.send()
                    .then([this, number, connection](Reply&& reply) {
                      if (number != number_) return;
-                     const Status status(static_cast<Code>(reply.getCode()),
-                                         reply.getDetail().cStr());
+                     const Status status = schema::read_status(reply);
                      if (status.code() == Code::kUnauthenticated) {
                        ++denials_;
                        denial_ = with_login_failure(identity_, status);
@@ -359,7 +359,7 @@ class Watcher::Impl final : private kj::TaskSet::ErrorHandler {
   void added(std::uint64_t id, std::uint64_t wire, schema::WatchStream::AddResults::Reader reply) {
     const auto at = watches_.find(id);
     if (at == watches_.end() || at->second.wire != wire) return;
-    const Status status(static_cast<Code>(reply.getCode()), reply.getDetail().cStr());
+    const Status status = schema::read_status(reply);
     if (status.code() == Code::kOverloaded) {
       wires_.erase(std::exchange(at->second.wire, 0));
       stream_->without_room.emplace(id, status);

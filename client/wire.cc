@@ -5,6 +5,7 @@
 #include "client/channel.h"
 #include "schema/codec.h"
 #include "schema/members_codec.h"
+#include "schema/status_codec.h"
 
 namespace client {
 
@@ -22,11 +23,8 @@ Outcome read_outcome(schema::Outcome::Reader from) {
   outcome.recorded = from.getRecorded();
   outcome.members = schema::read(from.getMembers());
   outcome.secret = schema::text(from.getSecret());
-  const auto code = static_cast<base::Code>(from.getCode());
-  if (code != base::Code::kOk) {
-    outcome.status = base::Status(code, schema::text(from.getDetail()));
-    return outcome;
-  }
+  outcome.status = schema::read_status(from);
+  if (!outcome.status.is_ok()) return outcome;
   outcome.lacks_results = from.getDetail().size() > 0;
   outcome.open_change = schema::text(from.getOpenChange());
   auto result = schema::read(from.getResult());

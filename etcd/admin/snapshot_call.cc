@@ -9,6 +9,7 @@
 #include "base/hash.h"
 #include "client/member_api.h"
 #include "etcd/backend/backend.h"
+#include "schema/status_codec.h"
 
 namespace etcd {
 namespace {
@@ -151,7 +152,7 @@ class SnapshotCall final : public Call {
 
   template <class Results>
   GrpcStatus refusal(Results& reply) const {
-    const base::Status why(static_cast<base::Code>(reply.getCode()), reply.getDetail().cStr());
+    const base::Status why = schema::read_status(reply);
     // After "invalid auth token" etcdctl tries again for ever. That cannot help a certificate that
     // names no user.
     const bool by_certificate = !backend_.login.is_nobody() && backend_.login.token.empty();

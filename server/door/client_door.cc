@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "net/password.h"
 #include "schema/members_codec.h"
+#include "schema/status_codec.h"
 #include "server/door/open_call.h"
 #include "server/door/published_status.h"
 #include "server/door/submit.h"
@@ -155,13 +156,13 @@ class ClientDoor::Capability final : public Cancellable<schema::Holdfast> {
       return door().host.identities().find(token).then(
           [this, context, token](Result<kv::Author>&& found) mutable {
             if (found.is_ok()) call_it(found.value(), token);
-            answer(found.status(), context.getResults());
+            schema::write_status(found.status(), context.getResults());
           });
     }
     // A member could change all data anyway. So it may speak for its own clients.
     if (caller_->is_member) call_it({.user = user});
     const Status stranger(Code::kUnauthenticated, "only members speak for others");
-    answer(caller_->is_member ? Status::ok() : stranger, context.getResults());
+    schema::write_status(caller_->is_member ? Status::ok() : stranger, context.getResults());
     return kj::READY_NOW;
   }
   kj::Promise<void> status(StatusContext context) override {
@@ -176,7 +177,7 @@ class ClientDoor::Capability final : public Cancellable<schema::Holdfast> {
     const Status status = switch_fault(door().shared, context.getParams());
     audit_fault(context.getParams(), status);
     auto results = context.getResults();
-    answer(status, results);
+    schema::write_status(status, results);
     if (door().shared.config.allow_faults) {
       const auto faults = door().shared.faults.list(fault_peers(door().shared));
       schema::write(faults, results.initFaults(static_cast<unsigned>(faults.size())));
@@ -225,16 +226,12 @@ class ClientDoor::Capability final : public Cancellable<schema::Holdfast> {
   void audit_fault(schema::Holdfast::FaultParams::Reader fault, const Status& outcome) const {
     audit(door().shared.lines, *caller_, {audited_fault(fault)}, outcome);
   }
-  template <class Results>
-  static void answer(const Status& status, Results to) {
-    to.setCode(static_cast<std::uint16_t>(status.code()));
-    to.setDetail(base::printable(status.detail()));
-  }
   /// Fills in the fields `code` and `detail`. A method whose results have none fails.
   static void refuse(std::uint16_t method, const Status& why, AnyContext context) {
     if (is_events(method)) {
       auto results = context.getResults(capnp::MessageSize{64, 0});
-      return answer(why, results.initAs<schema::Holdfast::EventsResults>().initBatch());
+      return schema::write_status(why,
+                                  results.initAs<schema::Holdfast::EventsResults>().initBatch());
     }
     const auto type = capnp::Schema::from<schema::Holdfast>().getMethods()[method].getResultType();
     KJ_IF_MAYBE (code, type.findFieldByName("code")) {

@@ -13,6 +13,7 @@
 #include "net/socket.h"
 #include "schema/codec.h"
 #include "schema/members_codec.h"
+#include "schema/status_codec.h"
 #include "server/door/possible_answer.h"
 
 namespace server {
@@ -205,7 +206,7 @@ kj::Promise<std::vector<Answer>> LeaderConnection::ask_leases(const Call& call) 
   request.setDeadlineMs(left_ms(call));
   return request.send().then([count = question.leases.size()](auto&& reply) {
     std::vector<Answer> answers(1);
-    answers[0].status = {static_cast<Code>(reply.getCode()), reply.getDetail().cStr()};
+    answers[0].status = schema::read_status(reply);
     answers[0].leases = schema::read(reply.getLeases());
     if (answers[0].status.is_ok() && answers[0].leases.size() != count) answers.clear();
     return answers;

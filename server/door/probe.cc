@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "base/status.h"
+#include "schema/status_codec.h"
 
 namespace server {
 namespace {
@@ -34,9 +35,8 @@ schema::Outcome::Reader only_outcome(const capnp::Response<schema::Holdfast::Sub
                                      const char* what) {
   const auto outcomes = reply.getOutcomes();
   KJ_REQUIRE(outcomes.size() == 1, "an outcome for each call");
-  const auto code = static_cast<base::Code>(outcomes[0].getCode());
-  if (code == base::Code::kOk) return outcomes[0];
-  const base::Status status(code, outcomes[0].getDetail().cStr());
+  const base::Status status = schema::read_status(outcomes[0]);
+  if (status.is_ok()) return outcomes[0];
   const std::string text = std::string(what) + ": " + status.to_string();
   kj::throwFatalException(
       kj::Exception(kj::Exception::Type::FAILED, __FILE__, __LINE__, kj::heapString(text)));

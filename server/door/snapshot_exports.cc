@@ -6,9 +6,9 @@
 
 #include "base/clock.h"
 #include "base/hash.h"
-#include "base/text.h"
 #include "kv/rights.h"
 #include "schema/members_codec.h"
+#include "schema/status_codec.h"
 #include "server/door/audit_log.h"
 #include "server/door/published_status.h"
 #include "server/door/snapshot_expiry.h"
@@ -23,16 +23,6 @@ using base::Result;
 using base::Status;
 using Source = storage::SnapshotFileSource;
 using Part = Result<Source::Part>;
-
-namespace {
-
-template <class Results>
-void refuse(const Status& status, Results to) {
-  to.setCode(static_cast<std::uint16_t>(status.code()));
-  to.setDetail(base::printable(status.detail()));
-}
-
-}  // namespace
 
 struct SnapshotExports::Export {
   std::shared_ptr<Source> source;  // null until the state is frozen
@@ -95,7 +85,7 @@ kj::Promise<void> SnapshotExports::open(Opening::Context context, Caller caller)
 void SnapshotExports::freeze(Opening call, Caller caller) {
   if (const Status status = admit(); !status.is_ok()) {
     audit(shared_.lines, caller, {kAuditedSnapshot}, status);
-    return call.answer([&](auto results) { refuse(status, results); });
+    return call.answer([&](auto results) { schema::write_status(status, results); });
   }
   const std::uint64_t id = next_id_++;
   call.when_given_up([this, id] { drop(id); });
@@ -126,7 +116,7 @@ void SnapshotExports::opened(std::uint64_t id, Export& each) {
               "recover` if the majority is lost for good"};
   audit(shared_.lines, each.caller, {kAuditedSnapshot}, status);
   if (!status.is_ok()) {
-    call.answer([&](auto results) { refuse(status, results); });
+    call.answer([&](auto results) { schema::write_status(status, results); });
     return drop(id);
   }
   const Header header = header_of(shared_, position);
@@ -180,7 +170,7 @@ void SnapshotExports::done(SnapshotExportDone done) {
   Reading call = std::move(*each.reading);
   each.reading.reset();
   call.answer([&](auto results) {
-    if (!part.is_ok()) return refuse(part.status(), results);
+    if (!part.is_ok()) return schema::write_status(part.status(), results);
     const std::string& data = part->data;
     results.setData(kj::arrayPtr(reinterpret_cast<const kj::byte*>(data.data()), data.size()));
     results.setChecksum(base::hash64(data));

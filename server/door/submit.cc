@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/text.h"
 #include "kv/size.h"
 #include "schema/codec.h"
 #include "schema/members_codec.h"
+#include "schema/status_codec.h"
 #include "server/door/open_call.h"
 #include "server/door/wire.h"
 
@@ -150,8 +150,7 @@ Call::Body decode_question(schema::Holdfast::LeasesParams::Reader params) {
 
 void write_leases(const Answer& answer, const Shared& shared,
                   schema::Holdfast::LeasesResults::Builder to) {
-  to.setCode(static_cast<std::uint16_t>(answer.status.code()));
-  to.setDetail(base::printable(answer.status.detail()));
+  schema::write_status(answer.status, to);
   schema::write(answer.header, to.initHeader());
   to.setLeader(answer.leader.value);
   to.setLeaderAddress(client_address_of(shared, answer.leader));

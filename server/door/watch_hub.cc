@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "base/text.h"
 #include "schema/codec.h"
+#include "schema/status_codec.h"
 #include "server/door/published_status.h"
 #include "server/door/watch_stream.h"
 
@@ -15,16 +15,6 @@ using base::Code;
 using base::Result;
 using base::Status;
 using kv::Revision;
-
-namespace {
-
-template <class Results>
-void answer(const Status& status, Results to) {
-  to.setCode(static_cast<std::uint16_t>(status.code()));
-  to.setDetail(base::printable(status.detail()));
-}
-
-}  // namespace
 
 class WatchHub::Capability final : public Cancellable<schema::WatchStream> {
  public:
@@ -72,13 +62,13 @@ class WatchHub::Capability final : public Cancellable<schema::WatchStream> {
     Status status = watch.status();
     if (at == hub.streams_.end()) status = Status(Code::kLagging, "the stream has ended");
     if (!status.is_ok()) {
-      return call.answer([&](auto results) { answer(status, results); });
+      return call.answer([&](auto results) { schema::write_status(status, results); });
     }
     auto waiting = std::make_shared<AddCall>(std::move(call));
     hub.add(at->second, id, std::move(watch).value(),
             [waiting](const Status& refusal, Revision revision) {
               waiting->answer([&](auto results) {
-                answer(refusal, results);
+                schema::write_status(refusal, results);
                 if (refusal.is_ok()) results.setRevision(revision.value);
                 if (!refusal.is_ok()) results.setResume(revision.value);
               });
@@ -192,7 +182,7 @@ Result<WatchHub::Watch> WatchHub::understand(schema::WatchRequest::Reader reques
 
 kj::Promise<void> WatchHub::open(WatchContext context, const CallerPtr& caller) {
   if (Status status = admit_stream(caller->author); !status.is_ok()) {
-    answer(status, context.getResults());
+    schema::write_status(status, context.getResults());
     return kj::READY_NOW;
   }
   const std::uint64_t number = next_id_++;

@@ -1,9 +1,9 @@
 #include "server/door/watch_stream.h"
 
 #include "base/clock.h"
-#include "base/text.h"
 #include "schema/codec.h"
 #include "schema/members_codec.h"
+#include "schema/status_codec.h"
 #include "server/door/wire.h"
 
 namespace server {
@@ -56,8 +56,7 @@ void WatchHub::write(const Batch& batch, schema::WatchBatch::Builder to) {
   to.setWatch(batch.watch);
   to.setPrevious(batch.previous.value);
   to.setRevision(batch.revision.value);
-  to.setCode(static_cast<std::uint16_t>(batch.end.code()));
-  to.setDetail(base::printable(batch.end.detail()));
+  schema::write_status(batch.end, to);
   to.setResume(batch.resume.value);
   to.setFragment(batch.fragment);
   auto events = to.initEvents(static_cast<unsigned>(batch.changes.size()));

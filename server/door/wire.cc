@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "schema/codec.h"
 #include "schema/members_codec.h"
+#include "schema/status_codec.h"
 
 namespace server {
 namespace {
@@ -34,8 +35,7 @@ void write_answer(const Answer& answer, const Shared& shared, schema::Outcome::B
   to.setLeaderAddress(client_address_of(shared, answer.leader));
   if (!answer.members.empty())
     schema::write(answer.members, to.initMembers(static_cast<unsigned>(answer.members.size())));
-  to.setCode(static_cast<std::uint16_t>(answer.status.code()));
-  to.setDetail(base::printable(answer.status.detail()));  // a key may have a zero byte
+  schema::write_status(answer.status, to);
   to.setRepeated(answer.repeated);
   to.setRecorded(answer.recorded);
   if (!answer.status.is_ok()) return;
