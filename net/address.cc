@@ -9,13 +9,16 @@
 
 namespace net {
 
-bool is_wildcard(const std::string& address) {
-  const auto parsed = parse_address(address);
-  if (!parsed.is_ok()) return false;
+bool Address::is_wildcard() const {
   in_addr v4{};
   in6_addr v6{};
-  if (::inet_aton(parsed->host.c_str(), &v4) != 0) return v4.s_addr == 0;
-  return ::inet_pton(AF_INET6, parsed->host.c_str(), &v6) == 1 && IN6_IS_ADDR_UNSPECIFIED(&v6);
+  if (::inet_aton(host.c_str(), &v4) != 0) return v4.s_addr == 0;
+  return ::inet_pton(AF_INET6, host.c_str(), &v6) == 1 && IN6_IS_ADDR_UNSPECIFIED(&v6);
+}
+
+bool is_wildcard(const std::string& address) {
+  const auto parsed = parse_address(address);
+  return parsed.is_ok() && parsed->is_wildcard();
 }
 
 base::Result<Address> parse_address(const std::string& padded) {

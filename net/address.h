@@ -17,6 +17,11 @@ struct Address {
     const bool ipv6 = host.find(':') != std::string::npos;
     return (ipv6 ? "[" + host + "]" : host) + ":" + std::to_string(port);
   }
+  /// Whether the host is 0.0.0.0 or ::, in any spelling. A server can listen there, but a caller
+  /// reaches only its own machine.
+  bool is_wildcard() const;
+  /// The host at which this machine reaches a server that listens here.
+  std::string local_host() const { return is_wildcard() ? "127.0.0.1" : host; }
 };
 /// Reads "host:port". White space around it is dropped. Errors: kInvalidArgument, saying what is
 /// wrong.
@@ -26,8 +31,7 @@ base::Result<Address> parse_address(const std::string& padded);
 /// refused unless `tls` is on, since whoever writes it relies on encryption.
 base::Result<Address> parse_typed_address(const std::string& typed, bool tls);
 
-/// Whether the host of this HOST:PORT is 0.0.0.0 or ::. A server can listen there, but a caller
-/// reaches only its own machine.
+/// Whether this HOST:PORT is an address, and Address::is_wildcard().
 bool is_wildcard(const std::string& address);
 
 }  // namespace net

@@ -168,9 +168,7 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
   }
   /// Where the probe reaches this member. If it listens on all addresses, that includes loopback.
   net::Address own_address() const {
-    const std::string& host = shared_.config.listen_client.host;
-    const bool everywhere = host == "0.0.0.0" || host == "::" || host == "[::]";
-    return {everywhere ? "127.0.0.1" : host, client_listener_->port()};
+    return {shared_.config.listen_client.local_host(), client_listener_->port()};
   }
   /// Returns the `become_client` of ClientDoor::connect() for this connection. It counts the
   /// clients, and exposes the connection to the injected link faults. Operators meet neither, so

@@ -31,12 +31,10 @@ std::string_view audit_of(int code) {
 
 etcd::PortOptions port_options(const Config& config, net::LinkFaults& faults,
                                std::uint16_t client_port, std::weak_ptr<void> client_mark) {
-  const std::string& host = config.listen_client.host;
-  const bool everywhere = host == "0.0.0.0" || host == "::";
   etcd::PortOptions options{
       .listen = config.listen_etcd,
       .address = config.etcd_address(),
-      .endpoint = net::Address{everywhere ? "127.0.0.1" : host, client_port}.to_string(),
+      .endpoint = net::Address{config.listen_client.local_host(), client_port}.to_string(),
       .member = config.self,
       .cluster_token = config.cluster_token,
       .time_scale = config.time_scale,
@@ -49,7 +47,7 @@ etcd::PortOptions port_options(const Config& config, net::LinkFaults& faults,
     return each.host.find(':') != std::string::npos;
   });
   for (net::Address& each : options.listen)
-    if (each.host == "0.0.0.0" && !has_ipv6) each.host = "::";
+    if (each.is_wildcard() && !has_ipv6) each.host = "::";
   for (const MemberConfig& each : config.members) {
     options.initial_cluster.push_back(
         {each.id, each.name, each.peer.to_string(), each.client_address});

@@ -73,10 +73,6 @@ net::Address listening_for(const net::Address& reached) {
   return {"::", reached.port};
 }
 
-bool is_everywhere(const std::string& host) {
-  return host == "0.0.0.0" || host == "::";
-}
-
 /// Requires: the members are read already.
 Status read_listening(const Texts& texts, Config* config) {
   const MemberConfig& self = *config->find(config->self);
@@ -107,7 +103,7 @@ Status read_listening(const Texts& texts, Config* config) {
   if (status.is_ok() && config->listen_etcd.empty())
     return wrong(kAdvertiseEtcd, "needs --listen-etcd");
   if (status.is_ok() &&
-      (is_everywhere(config->advertise_etcd->host) || config->advertise_etcd->port == 0))
+      (config->advertise_etcd->is_wildcard() || config->advertise_etcd->port == 0))
     return wrong(kAdvertiseEtcd,
                  "no client can connect to " + texts.advertise_etcd + ": name one host and port");
   return status;
@@ -325,8 +321,7 @@ std::string Config::etcd_address() const {
   if (listen_etcd.empty()) return "";
   const auto outer = std::ranges::find_if_not(listen_etcd, is_loopback, &net::Address::host);
   const net::Address& at = outer == listen_etcd.end() ? listen_etcd.front() : *outer;
-  return net::Address{is_everywhere(at.host) ? find(self)->peer.host : at.host, at.port}
-      .to_string();
+  return net::Address{at.is_wildcard() ? find(self)->peer.host : at.host, at.port}.to_string();
 }
 
 std::vector<std::pair<std::string, net::Address>> Config::ports() const {

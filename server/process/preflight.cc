@@ -20,8 +20,9 @@ using base::Status;
 /// here.
 bool takes_address(const net::Address& wide, const net::Address& other) {
   const bool is_ipv4 = other.host.find_first_not_of("0123456789.") == std::string::npos;
+  const bool takes_ipv6 = wide.host.find(':') != std::string::npos;
   return wide.port == other.port && wide.port != 0 &&
-         (wide.host == other.host || wide.host == "::" || (wide.host == "0.0.0.0" && is_ipv4));
+         (wide.host == other.host || (wide.is_wildcard() && (takes_ipv6 || is_ipv4)));
 }
 
 }  // namespace

@@ -23,6 +23,13 @@ TEST(Address, ParsesHostAndPort) {
   }
 }
 
+TEST(Address, KnowsAWildcardInAnySpelling) {
+  for (const char* host : {"0.0.0.0", "0", "::", "::0", "0:0:0:0:0:0:0:0"})
+    EXPECT_EQ((Address{host, 1}.local_host()), "127.0.0.1") << host;
+  for (const char* host : {"10.0.0.0", "::1", "n0"})
+    EXPECT_EQ((Address{host, 1}.local_host()), host);
+}
+
 TEST(Rpc, CallsOfAllSizesArrive) {
   Loop loop;
   EchoServer server(loop, {});
