@@ -25,7 +25,7 @@ class Founder {
       if (status.is_ok()) return result_;
       if (!status.retryable() && status.code() != base::Code::kTimeout) return status;
       if (base::boot_ms() >= end_ms_ || !request_.waits(status.detail())) return give_up(status);
-      (void)loop_.wait(loop_.timer().afterDelay(kPauseMs * kj::MILLISECONDS), 2 * kPauseMs);
+      loop_.sleep(kPauseMs);
     }
   }
 
@@ -105,10 +105,9 @@ class Founder {
     std::string members;
     for (const Row& row : rows)
       members += row.name + "=" + base::to_hex(row.status.header.member.value) + ",";
-    base::Status told(base::Code::kTimeout, rows.front().endpoint + ": no answer");
-    (void)loop_.wait(ask_to_found(loop_, rows.front().endpoint, members, timeout_ms)
-                         .then([&](base::Status&& answer) { told = std::move(answer); }),
-                     max_question_ms(timeout_ms));
+    base::Status told = loop_.wait_for(
+        ask_to_found(loop_, rows.front().endpoint, members, timeout_ms),
+        max_question_ms(timeout_ms), {base::Code::kTimeout, rows.front().endpoint + ": no answer"});
     if (told.code() == base::Code::kClusterExists && !result_.is_new) {
       result_.detail = told.detail();
       return base::Status::ok();

@@ -56,6 +56,13 @@ constexpr std::string_view name_of(Breaker breaker) {
   return kNames[static_cast<std::size_t>(breaker)];
 }
 
+/// For a call that has ended without a member's answer.
+inline Outcome failed_outcome(base::Status status) {
+  Outcome outcome;
+  outcome.status = std::move(status);
+  return outcome;
+}
+
 /// What a client has seen of one endpoint since it began.
 struct EndpointReport {
   std::string address;

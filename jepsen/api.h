@@ -25,13 +25,7 @@ class Store {
   /// As client::Client::resolve(). Only called for an outcome that names a session.
   virtual kj::Promise<client::Outcome> resolve(base::SessionId /*session*/,
                                                std::uint64_t /*sequence*/) {
-    return outcome_of({base::Code::kUnsupported, "this API has no sessions"});
-  }
-
-  static client::Outcome outcome_of(base::Status status) {
-    client::Outcome outcome;
-    outcome.status = std::move(status);
-    return outcome;
+    return client::failed_outcome({base::Code::kUnsupported, "this API has no sessions"});
   }
 };
 

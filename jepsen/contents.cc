@@ -28,12 +28,10 @@ base::Result<std::uint64_t> hash_of(lab::Cluster& cluster, std::size_t member, b
   for (bool more = true; more;) {
     kv::Transaction transaction;
     transaction.then.push_back(part);
-    client::Outcome outcome;
-    outcome.status = {base::Code::kTimeout, "no answer"};
-    (void)cluster.loop().wait(
-        client->read(std::move(transaction), client::Consistency::kSerializable)
-            .then([&](client::Outcome&& told) { outcome = std::move(told); }),
-        2 * std::uint64_t{options.timeout_ms});
+    const client::Outcome outcome = cluster.loop().wait_for(
+        client->read(std::move(transaction), client::Consistency::kSerializable),
+        2 * std::uint64_t{options.timeout_ms},
+        client::failed_outcome({base::Code::kTimeout, "no answer"}));
     if (!outcome.status.is_ok()) return outcome.status;
     const auto& found = std::get<kv::RangeResult>(outcome.result.results.front());
     for (const kv::KeyValue& item : found.items) add_item(item, hasher);

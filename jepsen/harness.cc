@@ -71,7 +71,7 @@ bool Harness::wait_until(const std::function<bool()>& is_done, std::uint64_t tim
   const std::uint64_t end_ms = base::boot_ms() + timeout_ms * how.time_scale;
   while (!is_done()) {
     if (base::boot_ms() >= end_ms) return false;
-    (void)loop.wait(loop.timer().afterDelay(kLookMs * kj::MILLISECONDS), kPatienceMs);
+    loop.sleep(kLookMs);
   }
   return true;
 }

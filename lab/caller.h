@@ -28,12 +28,9 @@ class Caller {
   }
   client::Client& client() { return *client_; }
   client::Outcome wait(kj::Promise<client::Outcome> promise) {
-    client::Outcome outcome;
-    outcome.status = {base::Code::kTimeout, "no answer"};
     // The client ends the call after call_ms_. Twice that time passes only if it has a bug.
-    (void)loop_.wait(promise.then([&](client::Outcome&& told) { outcome = std::move(told); }),
-                     2 * std::uint64_t{call_ms_});
-    return outcome;
+    return loop_.wait_for(kj::mv(promise), 2 * std::uint64_t{call_ms_},
+                          client::failed_outcome({base::Code::kTimeout, "no answer"}));
   }
 
  private:

@@ -89,14 +89,10 @@ std::optional<client::MemberStatus> Cluster::status(std::size_t i, std::uint32_t
 }
 
 base::Result<std::vector<client::Fault>> Cluster::fault(std::size_t i, client::FaultChange change) {
-  using Faults = base::Result<std::vector<client::Fault>>;
   const std::uint32_t ms = kFaultMs * options_.time_scale;
-  Faults faults = base::Status(base::Code::kTimeout, "no answer");
-  (void)loop().wait(client::fault(loop(), nodes_[i].endpoint(), std::move(change), ms,
-                                  client::identity_of_environment())
-                        .then([&](Faults&& answer) { faults = std::move(answer); }),
-                    2 * ms);
-  return faults;
+  return loop().wait_for(client::fault(loop(), nodes_[i].endpoint(), std::move(change), ms,
+                                       client::identity_of_environment()),
+                         2 * std::uint64_t{ms}, base::Status(base::Code::kTimeout, "no answer"));
 }
 
 base::Status Cluster::heal(std::size_t i) {
@@ -162,11 +158,10 @@ base::Status Cluster::wait_until(Well wanted, std::uint64_t timeout_ms) {
 }
 
 void Cluster::sleep_ms(std::uint64_t ms) {
-  constexpr std::uint64_t kMoreMs = 60'000;  // the timer comes long before
   if (loop_ == nullptr)
     usleep(static_cast<useconds_t>(ms * 1000));
   else
-    (void)loop_->wait(loop_->timer().afterDelay(ms * kj::MILLISECONDS), ms + kMoreMs);
+    loop_->sleep(ms);
 }
 
 std::uint64_t Cluster::now_ms() {

@@ -8,6 +8,8 @@
 
 #include <kj/async.h>
 #include <kj/timer.h>
+#include <type_traits>
+#include <utility>
 
 namespace asio {
 class io_context;
@@ -55,6 +57,17 @@ class Loop {
   /// and tests, and must not be called inside a handler. Returns false after a time-out or stop().
   /// Throws what the promise failed with.
   bool wait(kj::Promise<void> promise, std::uint64_t timeout_ms);
+  /// The same for a promise of a value. Returns that, or `otherwise` where wait() returns false.
+  template <class T>
+  T wait_for(kj::Promise<T> promise, std::uint64_t timeout_ms, std::type_identity_t<T> otherwise) {
+    T value = std::move(otherwise);
+    (void)wait(promise.then([&value](T&& told) { value = std::move(told); }), timeout_ms);
+    return value;
+  }
+  /// Runs the loop for this long, or until stop(). Not inside a handler.
+  void sleep(std::uint64_t ms) {
+    (void)wait(timer().afterDelay(static_cast<std::int64_t>(ms) * kj::MILLISECONDS), 2 * ms + 1000);
+  }
 
   class Impl;
 

@@ -44,7 +44,7 @@ bool is_working_at(net::Loop& loop, const std::string& endpoint) {
     });
     (void)loop.wait(kj::mv(asked), max_question_ms(kAskVoterMs));
     if (works || !answers || base::boot_ms() >= until_ms) return works;
-    (void)loop.wait(kj::Promise<void>(kj::NEVER_DONE), kAskAgainMs);
+    loop.sleep(kAskAgainMs);
   }
 }
 

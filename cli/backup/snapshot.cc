@@ -200,14 +200,10 @@ Result<Saved> fetch(net::Loop& loop, const Global& global, Consistency consisten
   request.identity = global.client.identity;
   request.write = [progress](std::string_view data) { return progress->write(data); };
   request.check = [&statuses](const Header& header) { return check_generation(header, statuses); };
-  auto result = std::make_shared<Result<Header>>(Status(Code::kUnavailable, "no answer"));
-  (void)loop.wait(
-      snapshot(loop, endpoint, std::move(request)).then([result](Result<Header>&& header) {
-        *result = std::move(header);
-      }),
-      kLongestMs);
-  if (!result->is_ok()) return result->status();
-  return Saved{result->value(), endpoint, progress->bytes()};
+  const Result<Header> result = loop.wait_for(snapshot(loop, endpoint, std::move(request)),
+                                              kLongestMs, Status(Code::kUnavailable, "no answer"));
+  if (!result.is_ok()) return result.status();
+  return Saved{result.value(), endpoint, progress->bytes()};
 }
 
 /// Fetches the snapshot from the first endpoint that can give one.

@@ -85,14 +85,9 @@ Outcome BlockingClient::hash_password(std::string password) {
 base::Result<std::vector<LeaseTime>> BlockingClient::lease_times(std::vector<base::LeaseId> leases,
                                                                  bool renew) {
   if (leases_ == nullptr) leases_ = std::make_unique<LeaseCaller>(loop_, options_);
-  using Answer = base::Result<std::vector<LeaseTime>>;
-  auto answer = std::make_shared<Answer>(
+  return loop_.wait_for(
+      leases_->ask(std::move(leases), renew, timeout_ms_), timeout_ms_ + 1000,
       base::Status(base::Code::kInternal, "the client did not keep its deadline"));
-  (void)loop_.wait(leases_->ask(std::move(leases), renew, timeout_ms_).then([answer](Answer&& got) {
-    *answer = std::move(got);
-  }),
-                   timeout_ms_ + 1000);
-  return *answer;
 }
 
 base::Result<std::map<base::LeaseId, std::uint64_t>> BlockingClient::time_left_ms(
@@ -126,18 +121,17 @@ base::Result<kv::ClusterVersion> BlockingClient::cluster_version() {
 }
 
 void BlockingClient::sleep_ms(std::uint32_t ms) {
-  (void)loop_.wait(loop_.timer().afterDelay(ms * kj::MILLISECONDS), ms + 1000);
+  loop_.sleep(ms);
 }
 
 Outcome BlockingClient::wait(kj::Promise<Outcome> promise, std::uint64_t calls) {
   constexpr std::uint64_t kGraceMs = 1000;  // each call ends by itself before this is over
-  auto outcome = std::make_shared<Outcome>();
-  outcome->status = base::Status(base::Code::kInternal, "the client did not keep its deadline");
-  (void)loop_.wait(promise.then([outcome](Outcome&& o) { *outcome = std::move(o); }),
-                   2 * calls * timeout_ms_ + kGraceMs);
-  if (outcome->status.is_ok() && !std::exchange(was_served_, true) && isatty(STDERR_FILENO) != 0)
+  Outcome outcome = loop_.wait_for(
+      kj::mv(promise), 2 * calls * timeout_ms_ + kGraceMs,
+      failed_outcome({base::Code::kInternal, "the client did not keep its deadline"}));
+  if (outcome.status.is_ok() && !std::exchange(was_served_, true) && isatty(STDERR_FILENO) != 0)
     note_detour();
-  return *outcome;
+  return outcome;
 }
 
 /// Whoever writes at a minority and reads `OK` would believe that the minority has committed.

@@ -16,14 +16,12 @@ base::Status log_in_user(Global& global) {
   identity->times = global.client;
   global.client.identity = identity;
   net::Loop loop;
-  auto told = std::make_shared<base::Status>(base::Code::kUnavailable, "no member answers");
-  (void)loop.wait(
-      log_in(loop, identity).then([told](base::Status&& status) { *told = std::move(status); }),
-      global.client.timeout_ms + 1000);
-  if (told->code() != base::Code::kUnauthenticated) return *told;
+  base::Status told = loop.wait_for(log_in(loop, identity), global.client.timeout_ms + 1000,
+                                    {base::Code::kUnavailable, "no member answers"});
+  if (told.code() != base::Code::kUnauthenticated) return told;
   const std::string odd = oddity_of(password.value());
-  if (odd.empty()) return *told;
-  return {told->code(), told->detail() + "; the password that was given " + odd};
+  if (odd.empty()) return told;
+  return {told.code(), told.detail() + "; the password that was given " + odd};
 }
 
 }  // namespace client::ctl

@@ -72,7 +72,7 @@ class StatusVerb final : public Verb {
       for (const MemberRow& row : cluster->members)
         if (row.belongs && row.reachable && std::ranges::count(endpoints, row.endpoint) == 0)
           endpoints.push_back(row.endpoint);
-      (void)loop.wait(kj::Promise<void>(kj::NEVER_DONE), 1000);
+      loop.sleep(1000);
     }
     return kExitOk;
   }

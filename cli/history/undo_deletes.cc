@@ -36,7 +36,7 @@ base::Status UndoDeletes::await(base::Revision revision) {
     if (base::boot_ms() >= until_ms)
       return {base::Code::kUnavailable, "no member tells the changes"};
     watcher_.request_progress();
-    (void)loop_.wait(kj::Promise<void>(kj::NEVER_DONE), kLookAgainMs);
+    loop_.sleep(kLookAgainMs);
   }
   return {};
 }

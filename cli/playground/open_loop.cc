@@ -29,7 +29,7 @@ std::optional<lab::OfferSecond> OpenLoop::turn() {
 }
 
 std::optional<lab::OfferSecond> OpenLoop::wait_and_turn() {
-  (void)loop_.wait(loop_.timer().afterDelay(kj::MILLISECONDS), 1000);
+  loop_.sleep(1);
   return turn();
 }
 

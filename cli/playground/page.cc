@@ -133,7 +133,7 @@ class PageVerb final : public Verb {
       } else {
         feed.frames().clear();
       }
-      (void)loop.wait(kj::Promise<void>(kj::NEVER_DONE), kAskEveryMs);
+      loop.sleep(kAskEveryMs);
     }
     return kExitOk;
   }

@@ -18,11 +18,8 @@ constexpr std::uint64_t kSampleMs = 50, kBetweenWritesMs = 5;
 
 Outcome outcome_of(net::Loop& loop, kj::Promise<Outcome> call) {
   constexpr std::uint64_t kBeyondItsTimeoutMs = 60'000;
-  const auto outcome = std::make_shared<Outcome>();
-  outcome->status = {base::Code::kTimeout, "no answer"};
-  (void)loop.wait(call.then([outcome](Outcome&& got) { *outcome = std::move(got); }),
-                  kBeyondItsTimeoutMs);
-  return std::move(*outcome);
+  return loop.wait_for(kj::mv(call), kBeyondItsTimeoutMs,
+                       failed_outcome({base::Code::kTimeout, "no answer"}));
 }
 
 /// Of the calling thread, which began `span_ms` ago.
@@ -70,7 +67,7 @@ void Witness::watch(const std::stop_token& stop, bool writes) {
         cluster.members, [](const MemberRow& row) { return bool(row.status.leader); });
     sample.healthy = cluster.healthy();
     sample.conditions = all_conditions(cluster);
-    (void)loop.wait(kj::NEVER_DONE, kSampleMs);
+    loop.sleep(kSampleMs);
   }
   polls.clear();
   starved_ = lack_of_cpu(now_ms());

@@ -36,11 +36,9 @@ Faults change_faults(const std::string& endpoint, const FaultChange& change,
                      const Options& options) {
   const std::uint32_t timeout_ms = options.timeout_ms;
   net::Loop loop;
-  auto faults = std::make_shared<Faults>(base::Status(base::Code::kUnavailable, "no answer"));
-  auto answered = fault(loop, endpoint, change, timeout_ms, options.identity);
-  (void)loop.wait(answered.then([faults](Faults&& answer) { *faults = std::move(answer); }),
-                  max_question_ms(timeout_ms));
-  return *faults;
+  return loop.wait_for(fault(loop, endpoint, change, timeout_ms, options.identity),
+                       max_question_ms(timeout_ms),
+                       base::Status(base::Code::kUnavailable, "no answer"));
 }
 
 class FaultVerb final : public Verb {

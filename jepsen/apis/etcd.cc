@@ -55,8 +55,8 @@ class EtcdStore final : public Store {
 
   kj::Promise<client::Outcome> perform(const EtcdCall& call) {
     return send(call).then([this, path = call.path](const base::Result<GrpcReply>& reply) {
-      client::Outcome outcome =
-          reply ? etcd_outcome_of(path, reply.value(), prefix_) : outcome_of(reply.status());
+      client::Outcome outcome = reply ? etcd_outcome_of(path, reply.value(), prefix_)
+                                      : client::failed_outcome(reply.status());
       outcome.header.member = base::MemberId(member_ + 1);
       return outcome;
     });
@@ -107,12 +107,8 @@ std::string EtcdApi::name_of(base::MemberId member) const {
 
 client::Outcome EtcdApi::call(std::size_t member, kv::Operation operation) {
   EtcdStore store(loop_, members_, member);
-  client::Outcome outcome = Store::outcome_of({base::Code::kTimeout, "no answer"});
-  (void)loop_.wait(store.write({.then = {std::move(operation)}}).then([&](client::Outcome told) {
-    outcome = std::move(told);
-  }),
-                   kUntilAnsweredMs);
-  return outcome;
+  return loop_.wait_for(store.write({.then = {std::move(operation)}}), kUntilAnsweredMs,
+                        client::failed_outcome({base::Code::kTimeout, "no answer"}));
 }
 
 EtcdApi::Standing EtcdApi::standing_of(std::size_t member, std::uint32_t timeout_ms) {

@@ -136,10 +136,12 @@ EtcdCall etcd_call_of(const kv::Transaction& transaction, client::Consistency co
 client::Outcome etcd_outcome_of(const std::string& path, const etcd::source::GrpcReply& reply,
                                 const std::string& prefix) {
   if (reply.code != etcd::kOk)
-    return Store::outcome_of({code_of_refusal(reply), base::printable(base::excerpt(reply.text))});
+    return client::failed_outcome(
+        {code_of_refusal(reply), base::printable(base::excerpt(reply.text))});
   pb::TxnResponse response;
   if (!decode_response(path, reply.message, response) || response.header().revision() <= 0)
-    return Store::outcome_of({base::Code::kDisconnected, "its answer is not one of etcd's API"});
+    return client::failed_outcome(
+        {base::Code::kDisconnected, "its answer is not one of etcd's API"});
   client::Outcome outcome;
   outcome.header.cluster = base::ClusterId(response.header().cluster_id());
   outcome.header.term = base::Term(response.header().raft_term());

@@ -61,14 +61,10 @@ Event ApiCallers::end_of(const Action& action, Event end, const client::Outcome&
 std::size_t ApiCallers::resolve_unknown() {
   std::size_t open = 0;
   for (const Unknown& one : unknown_) {
-    client::Outcome outcome;
-    outcome.status = base::Status(base::Code::kTimeout, "");
+    client::Outcome outcome = client::failed_outcome({base::Code::kTimeout, ""});
     if (one.session)
-      (void)harness_.loop.wait(
-          stores_.front()->resolve(one.session, one.sequence).then([&](client::Outcome&& told) {
-            outcome = told;
-          }),
-          3ULL * Api::kCallMs * harness_.how.time_scale);
+      outcome = harness_.loop.wait_for(stores_.front()->resolve(one.session, one.sequence),
+                                       3ULL * Api::kCallMs * harness_.how.time_scale, outcome);
     const bool never = outcome.status.code() == base::Code::kSealed;
     if (!outcome.status.is_ok() && !never) {
       ++open;

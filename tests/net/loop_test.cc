@@ -61,6 +61,12 @@ TEST(Loop, WaitSaysWhetherThePromiseCameInTime) {
   EXPECT_THROW(loop.wait(KJ_EXCEPTION(FAILED, "as planned"), 1000), kj::Exception);
 }
 
+TEST(Loop, WaitForGivesTheValueOrTheOther) {
+  Loop loop;
+  EXPECT_EQ(loop.wait_for(kj::evalLater([] { return 1; }), 60'000, 2), 1);
+  EXPECT_EQ(loop.wait_for(kj::Promise<int>(kj::NEVER_DONE), 1, 2), 2);
+}
+
 TEST(Loop, TimersFireInOrderAndDroppedOnesNever) {
   Loop loop;
   std::vector<int> fired;
