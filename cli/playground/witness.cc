@@ -24,11 +24,9 @@ Outcome outcome_of(net::Loop& loop, kj::Promise<Outcome> call) {
 
 /// Of the calling thread, which began `span_ms` ago.
 std::string lack_of_cpu(std::uint64_t span_ms) {
-  // The playground's own members and clients compete with it, too.
-  constexpr std::uint64_t kOwnRivals = 3;
   const auto times = base::read_scheduler_times().value_or(base::SchedulerTimes());
   const std::uint64_t waited_ms = times.waited_ns / 1'000'000;
-  if (times.waited_ns <= kOwnRivals * times.ran_ns || waited_ms * 20 <= span_ms) return "";
+  if (!base::is_machine_busy(times.ran_ns, times.waited_ns, span_ms * 1'000'000)) return "";
   return "the run itself waited for the CPU for " + std::to_string(waited_ms) + " of " +
          std::to_string(span_ms) + " ms";
 }

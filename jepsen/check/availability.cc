@@ -4,6 +4,7 @@
 #include <map>
 
 #include "base/excerpt.h"
+#include "base/scheduler_times.h"
 
 namespace jepsen {
 namespace {
@@ -135,9 +136,7 @@ std::string why_starved(const History& history, std::uint64_t from_ns, std::uint
     waited_ms += number(note.value, "waited_ms");
     stalled_ms += number(note.value, "stalled_ms");
   }
-  // The run's own members compete with it, too.
-  constexpr std::uint64_t kOwnRivals = 3;
-  const bool has_rivals = waited_ms > kOwnRivals * ran_ms && waited_ms * 10 > span_ms;
+  const bool has_rivals = base::is_machine_busy(ran_ms, waited_ms, span_ms);
   if (!has_rivals && (stalled_ms == 0 || stalled_ms < late_ms)) return "";
   return "this machine was busy: the run itself did not get the CPU for " +
          std::to_string(std::max(waited_ms, stalled_ms)) + " of " + std::to_string(span_ms) +
