@@ -88,12 +88,14 @@ void Endpoints::failed(const std::string& address, const std::string& reason, st
   endpoint.aside_until_ms = now_ms + partly_random(std::min(kAsideMinMs << doublings, most_ms));
   endpoint.ask_at_ms = endpoint.aside_until_ms;
   endpoint.note = reason;
+  endpoint.lacks_leader = false;
   forget_leader(address);
 }
 
 void Endpoints::claims(const std::string& address, base::Term term, std::uint64_t now_ms) {
   heard(address, now_ms);
   find(address).note = "leader";
+  find(address).lacks_leader = false;
   if (confirmed() && leader_ != address && term <= leader_term_) return;
   leader_ = address;
   leader_term_ = term;
@@ -105,9 +107,11 @@ void Endpoints::claims(const std::string& address, base::Term term, std::uint64_
   }
 }
 
-void Endpoints::denies(const std::string& address, const std::string& why, std::uint64_t now_ms) {
+void Endpoints::denies(const std::string& address, const std::string& why, std::uint64_t now_ms,
+                       bool lacks_leader) {
   heard(address, now_ms);
   find(address).note = why;
+  find(address).lacks_leader = lacks_leader;
   forget_leader(address);
 }
 
@@ -195,7 +199,7 @@ std::vector<EndpointReport> Endpoints::report(std::uint64_t now_ms) const {
                             : aside(each, now_ms) ? Breaker::kOpen
                                                   : Breaker::kHalfOpen;
     reports.push_back({each.address, breaker, each.note, each.sent, each.answered, each.refused,
-                       each.budget.left()});
+                       each.budget.left(), each.lacks_leader});
   }
   return reports;
 }

@@ -59,7 +59,8 @@ class Endpoints {
   /// the same or a higher term.
   void claims(const std::string& address, base::Term term, std::uint64_t now_ms);
   /// The endpoint says that it does not lead. `why` is kept for describe().
-  void denies(const std::string& address, const std::string& why, std::uint64_t now_ms);
+  void denies(const std::string& address, const std::string& why, std::uint64_t now_ms,
+              bool lacks_leader = false);
   /// Another member says that `address` leads. This is believed, but not confirmed, if no leader is
   /// known and `address` has not failed since it was last heard. (Followers go on naming a dead
   /// leader for a while.) Returns whether `address` is believed to lead now.
@@ -122,6 +123,7 @@ class Endpoints {
     std::uint32_t failures = 0;   // in a row
     bool refuses = false;         // the last of them: see failed()
     std::string note = "not asked yet";
+    bool lacks_leader = false;                          // as `note` says
     std::uint64_t sent = 0, answered = 0, refused = 0;  // calls
     RetryBudget budget;
     std::optional<std::string> follows;  // see follows()

@@ -72,6 +72,7 @@ struct EndpointReport {
   std::uint64_t answered = 0;  // calls that it carried out
   std::uint64_t refused = 0;   // calls that it refused because it had too much to do
   double retry_budget = 0;     // how many refused calls may be sent again soon
+  bool lacks_leader = false;   // it last said that it knows no leader, or reaches no quorum
 };
 
 enum class Consistency : std::uint8_t { kLinearizable, kSerializable };

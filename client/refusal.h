@@ -1,17 +1,27 @@
 // Why a member that has told its status takes no writes. Pure.
 #pragma once
 
+#include <algorithm>
 #include <string>
 
+#include "base/wire_names.h"
 #include "client/outcome.h"
 
 namespace client {
 
+inline bool lacks_leader(const MemberStatus& status) {
+  return std::ranges::any_of(status.conditions, [&](const Condition& each) {
+    return each.member == status.name &&
+           (each.kind == base::kind::kNoLeader || each.kind == base::kind::kNoQuorum);
+  });
+}
+
 /// Only a member can tell that the quorum is lost: it may reach peers that the client does not.
 inline std::string why_no_leader(const MemberStatus& status) {
   for (const Condition& each : status.conditions)
-    if (each.kind == "no-quorum" && each.member == status.name) return "no quorum: " + each.reason;
-  const std::string kind = "no-leader: ";
+    if (each.kind == base::kind::kNoQuorum && each.member == status.name)
+      return "no quorum: " + each.reason;
+  const std::string kind = std::string(base::kind::kNoLeader) + ": ";
   if (status.reason.starts_with(kind)) return status.reason.substr(kind.size());
   return status.reason.empty() ? status.role : status.role + ", " + status.reason;
 }

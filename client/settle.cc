@@ -184,7 +184,8 @@ void Dispatcher::refused(const Attempt& attempt, const CallPtr& call, const base
     // tried.
     endpoints_.failed(attempt.address, base::cause_of(status), now_ms());
   } else {
-    endpoints_.denies(attempt.address, base::cause_of(status), now_ms());
+    endpoints_.denies(attempt.address, base::cause_of(status), now_ms(),
+                      status.code() == base::Code::kNoLeader);
     const bool elsewhere = leader != attempt.address && !options_.pinned;
     if (elsewhere && endpoints_.hint(leader) && call->retries < kFreeHops) {
       retry(call, kNextHopMs);

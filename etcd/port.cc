@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/wire_names.h"
 #include "etcd/admin/join.h"
 #include "etcd/backend/backend.h"
 #include "etcd/call_counts.h"
@@ -233,7 +234,7 @@ class Port::Impl final : private kj::TaskSet::ErrorHandler {
   }
   Page health_of_disks(bool needs_room) const {
     for (const client::Condition& each : host_.status().conditions) {
-      if (needs_room && each.kind == "full") return unhealthy("ALARM NOSPACE");
+      if (needs_room && each.kind == base::kind::kFull) return unhealthy("ALARM NOSPACE");
     }
     return {200, "{\"health\":\"true\",\"reason\":\"\"}"};
   }

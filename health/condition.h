@@ -19,8 +19,8 @@ namespace health {
 
 /// In the order in which a list names them: a condition often causes the later ones. Members send
 /// the names and not the numbers. A new kind that only its subject can find goes before kSlow, any
-/// other between kSlow and kStatesDiffer. It also needs its line in condition.cc, which says where
-/// to report it. `subject` and `other` are fields of Condition.
+/// other between kSlow and kStatesDiffer. It also needs its name in base/wire_names.h, and its line
+/// in condition.cc, which says where to report it. `subject` and `other` are fields of Condition.
 enum class ConditionKind : std::uint8_t {
   // The subject finds these of itself.
   kStuck,          // its event loop does not turn

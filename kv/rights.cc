@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/excerpt.h"
+#include "base/wire_names.h"
 #include "kv/leases.h"
 
 namespace kv {
@@ -232,7 +233,7 @@ Status grant(Role& role, const RightsOperation& operation) {
   role.rights |= operation.rights;
   const Permission& granted = operation.permission;
   if (operation.rights != 0) return Status::ok();
-  if (!granted.read && !granted.write) return refuse("permission not given");
+  if (!granted.read && !granted.write) return refuse(base::tag::kNoPermissionGiven);
   for (Permission& each : role.permissions) {
     if (each.range != granted.range) continue;
     each = granted;
@@ -252,7 +253,7 @@ Status revoke(Role& role, const RightsOperation& operation) {
     return operation.rights == 0 && each.range == operation.permission.range;
   });
   if (gone > 0 || had != role.rights) return Status::ok();
-  return refuse("permission is not granted to the role", role.name);
+  return refuse(base::tag::kPermissionNotGranted, role.name);
 }
 
 using Kind = RightsOperation::Kind;
@@ -261,17 +262,17 @@ Status change_role(Rights& rights, const RightsOperation& operation, const Limit
   const std::string& name = operation.role;
   const bool exists = rights.roles.contains(name);
   if (operation.kind == Kind::kAddRole) {
-    if (name.empty()) return refuse("role name is empty");
+    if (name.empty()) return refuse(base::tag::kEmptyRoleName);
     if (!is_printable(name)) return refuse("the name of a role has a control character");
-    if (exists) return refuse("role name already exists", name);
+    if (exists) return refuse(base::tag::kRoleExists, name);
     if (rights.roles.size() >= limits.users) return {Code::kTooLarge, "there are too many roles"};
     rights.roles[name].name = name;
     return Status::ok();
   }
-  if (!exists) return refuse("role name not found", name);
+  if (!exists) return refuse(base::tag::kNoSuchRole, name);
   if (operation.kind == Kind::kGrantPermission) return grant(rights.roles[name], operation);
   if (operation.kind == Kind::kRevokePermission) return revoke(rights.roles[name], operation);
-  if (rights.enabled && name == kRoot) return refuse("invalid auth management");
+  if (rights.enabled && name == kRoot) return refuse(base::tag::kRootMustStay);
   rights.roles.erase(name);
   std::vector<std::string> holders;
   for (const auto& [holder, user] : rights.users) {
@@ -284,22 +285,22 @@ Status change_role(Rights& rights, const RightsOperation& operation, const Limit
 Status add_user(Rights& rights, const RightsOperation& operation, const Limits& limits,
                 Index index) {
   const std::string& name = operation.user;
-  if (name.empty()) return refuse("user name is empty");
+  if (name.empty()) return refuse(base::tag::kEmptyUserName);
   if (!is_printable(name)) return refuse("the name of a user has a control character");
-  if (rights.users.contains(name)) return refuse("user name already exists", name);
+  if (rights.users.contains(name)) return refuse(base::tag::kUserExists, name);
   if (rights.users.size() >= limits.users) return {Code::kTooLarge, "there are too many users"};
   rights.users[name] = {.name = name, .password = operation.password, .password_set = index};
   return Status::ok();
 }
 
 Status change_user(Rights& rights, const RightsOperation& operation, Index index) {
-  if (!rights.users.contains(operation.user)) return refuse("user name not found", operation.user);
+  if (!rights.users.contains(operation.user)) return refuse(base::tag::kNoSuchUser, operation.user);
   User& user = rights.users[operation.user];
   const bool keeps_root = rights.enabled && user.name == kRoot;
   const std::string& role = operation.role;
   switch (operation.kind) {
     case Kind::kDeleteUser:
-      if (keeps_root) return refuse("invalid auth management");
+      if (keeps_root) return refuse(base::tag::kRootMustStay);
       rights.users.erase(operation.user);
       return Status::ok();
     case Kind::kSetPassword:
@@ -308,21 +309,22 @@ Status change_user(Rights& rights, const RightsOperation& operation, Index index
       user.logins.clear();
       return Status::ok();
     case Kind::kGrantRole:
-      if (role != kRoot && !rights.roles.contains(role)) return refuse("role name not found", role);
+      if (role != kRoot && !rights.roles.contains(role))
+        return refuse(base::tag::kNoSuchRole, role);
       if (!has_role(user, role)) user.roles.push_back(role);
       std::sort(user.roles.begin(), user.roles.end());
       return Status::ok();
     default:
-      if (keeps_root && role == kRoot) return refuse("invalid auth management");
+      if (keeps_root && role == kRoot) return refuse(base::tag::kRootMustStay);
       return std::erase(user.roles, role) > 0 ? Status::ok()
-                                              : refuse("role is not granted to the user", role);
+                                              : refuse(base::tag::kRoleNotGranted, role);
   }
 }
 
 Status enable(Rights& rights) {
   const auto root = rights.users.find(kRoot);
-  if (root == rights.users.end()) return refuse("root user does not exist");
-  if (!has_role(root->second, kRoot)) return refuse("root user does not have root role");
+  if (root == rights.users.end()) return refuse(base::tag::kNoRootUser);
+  if (!has_role(root->second, kRoot)) return refuse(base::tag::kRootLacksItsRole);
   rights.enabled = true;
   return Status::ok();
 }

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/duration.h"
 #include "base/text.h"
+#include "base/wire_names.h"
 #include "health/condition.h"
 #include "lab/offer.h"
 #include "lab/process.h"
@@ -198,8 +199,9 @@ std::uint32_t Scenario::lasts_ms() const {
 }
 
 bool tells_of_a_fault(std::string_view event) {
-  for (const char* each : {"condition", "stalled", "stepped-down", "became-pre-candidate",
-                           "became-candidate", "support-withdrawn"}) {
+  for (const char* each : {base::event::kCondition, base::event::kStalled,
+                           base::event::kSteppedDown, base::event::kBecamePreCandidate,
+                           base::event::kBecameCandidate, base::event::kSupportWithdrawn}) {
     if (event == each) return true;
   }
   return false;

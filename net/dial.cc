@@ -11,6 +11,7 @@
 #include <asio/ip/tcp.hpp>
 #include <asio/steady_timer.hpp>
 
+#include "base/wire_names.h"
 #include "net/connection.h"
 #include "net/handshake.h"
 #include "net/names.h"
@@ -76,8 +77,9 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
       if (cancelled || self->fulfiller_ == nullptr || Clock::now() < self->deadline_.expiry())
         return;
       const Address& address = self->address_;
-      self->fulfiller_->reject(
-          KJ_EXCEPTION(DISCONNECTED, "cannot connect in time", address.to_string().c_str()));
+      self->fulfiller_->reject(kj::Exception(
+          kj::Exception::Type::DISCONNECTED, __FILE__, __LINE__,
+          kj::str(base::tag::kCannotConnectInTime, "; address = ", address.to_string())));
       self->give_up();
     });
   }
@@ -188,7 +190,7 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
     // The form is that of KJ's own exceptions: "what; expression = value; …".
     kj::Exception exception(
         type, __FILE__, __LINE__,
-        kj::str("cannot connect; address = ", address_.to_string(), "; why = ", why));
+        kj::str(base::tag::kCannotConnect, "; address = ", address_.to_string(), "; why = ", why));
     std::exchange(fulfiller_, nullptr)->reject(kj::mv(exception));
   }
 

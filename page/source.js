@@ -8,7 +8,7 @@
 /// An event of a member's journal.
 function read_event({ at_ms, by, what, term, peer, reason, took_ms, condition, stage, member }) {
   const event = { at: Math.round(at_ms * 1000), who: by, what, why: reason };
-  if (what !== "condition") return { ...event, term, peer, took_ms };
+  if (what !== "condition") return { ...event, term, peer, took_ms, stage };
   const why = reason.slice(`${condition}: `.length);
   return { ...event, what: "finds", about: member, kind: condition, stage, why };
 }

@@ -2,7 +2,7 @@
 // and what the clients felt. It reads the events that the members have written down. Draws nothing.
 "use strict";
 
-/// What members find wrong with each other, by the names of health/condition.cc.
+/// What members find wrong with each other, by the names of base/wire_names.h.
 const FINDINGS = {
   stalled: "cannot store writes",
   dead: "is silent",
@@ -208,7 +208,7 @@ class Story {
           `stalled ${who}`,
           at,
           "found",
-          `${who} notices that it ${/appl/.test(why) ? "applies no" : "cannot store"} writes`,
+          `${who} notices that it ${stage === "apply" ? "applies no" : "cannot store"} writes`,
           `It says: ${quote(why)}`,
         );
         break;

@@ -412,6 +412,7 @@ void Core::Impl::review_health() {
   if (!stalled_) {
     stalled_ = true;
     trace(TraceKind::kStalled, Index(), MemberId(), reason);
+    output_.trace.back().is_of_apply = stall_cause_ == StallCause::kApply;
   }
   leave_office(reason);
 }

@@ -1,5 +1,6 @@
 // Copies the state of a core for status, metrics and logs. Changes nothing.
 #include "base/check.h"
+#include "base/wire_names.h"
 #include "raft/impl.h"
 
 namespace raft {
@@ -13,7 +14,7 @@ std::string_view name_of(Role role) {
     case Role::kCandidate:
       return "candidate";
     case Role::kLeader:
-      return "leader";
+      return base::role::kLeader;
   }
   CHECK(false, "a role without a name");
   return "";

@@ -5,35 +5,36 @@
 #include <iterator>
 
 #include "base/check.h"
+#include "base/wire_names.h"
 #include "raft/names.h"
 
 namespace raft {
 
 std::string_view name_of(TraceKind kind) {
   static constexpr std::string_view kNames[] = {"became-follower",
-                                                "became-pre-candidate",
-                                                "became-candidate",
-                                                "became-leader",
-                                                "stepped-down",
-                                                "leader-changed",
+                                                base::event::kBecamePreCandidate,
+                                                base::event::kBecameCandidate,
+                                                base::event::kBecameLeader,
+                                                base::event::kSteppedDown,
+                                                base::event::kLeaderChanged,
                                                 "vote-granted",
                                                 "vote-refused",
-                                                "support-withdrawn",
-                                                "stalled",
+                                                base::event::kSupportWithdrawn,
+                                                base::event::kStalled,
                                                 "recovered",
-                                                "handed-over",
+                                                base::event::kHandedOver,
                                                 "truncated",
                                                 "committed",
                                                 "peer-reset",
                                                 "peer-refused",
-                                                "quarantined",
+                                                base::event::kQuarantined,
                                                 "pulled",
-                                                "quarantine-ended",
-                                                "diverged",
+                                                base::event::kQuarantineEnded,
+                                                base::event::kDiverged,
                                                 "clock-refused",
                                                 "configuration-bound",
                                                 "configuration-changing",
-                                                "transfer-aborted",
+                                                base::event::kTransferAborted,
                                                 "promoted",
                                                 "no-member",
                                                 "peer-probing",

@@ -59,6 +59,7 @@ struct TraceEvent {
   MemberId peer;
   std::string detail;
   base::HybridTime last_time = {};  // of kBecameLeader: the timestamp of the newest entry before
+  bool is_of_apply = false;  // of kStalled: committed entries wait, and not writes of the log
 };
 
 /// In kebab-case, such as "became-leader". These names stay as they are: golden files and log lines

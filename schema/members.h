@@ -11,6 +11,7 @@
 
 #include "base/hlc.h"
 #include "base/ids.h"
+#include "base/wire_names.h"
 #include "kv/types.h"
 
 namespace schema {
@@ -192,7 +193,7 @@ struct MemberStatus {
   /// For how long its log, or its state machine, has completed none of the work that waits. 0: for
   /// less than 16 election timeouts.
   std::uint64_t log_stands_ms = 0, apply_stands_ms = 0;
-  bool leads() const { return role == "leader"; }
+  bool leads() const { return role == base::role::kLeader; }
 };
 
 }  // namespace schema

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/wire_names.h"
 #include "server/detector/own_conditions.h"
 #include "server/door/door_thread.h"
 #include "server/process/certificates.h"
@@ -346,8 +347,8 @@ Node::Impl::Impl(const Config& config, LogSink& lines, End end, FaultPlane& faul
       [this](const Status& each) { return state_guard_.judge_repeatable(each); });
   // Before the threads start, so that what earlier processes have written down comes first.
   journal_file_.open();
-  shared_.journal.add(
-      {base::wall_ms(), "started", shared_.board.read()->replica.core.term.value, "", ""});
+  shared_.journal.add({base::wall_ms(), base::event::kStarted,
+                       shared_.board.read()->replica.core.term.value, "", ""});
   disk_.save_with([this] {
     if (const Status status = directory_probe_.run_if_due(); !status.is_ok())
       watchdog_.fatal(status);

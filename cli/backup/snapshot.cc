@@ -16,6 +16,7 @@
 #include "base/clock.h"
 #include "base/partial_file.h"
 #include "base/text.h"
+#include "base/wire_names.h"
 #include "cli/backup/server_program.h"
 #include "cli/command/ask_members.h"
 #include "cli/command/bad_argument.h"
@@ -116,7 +117,7 @@ struct Saved {
 
 bool is_outside_cluster(const Result<MemberStatus>& status) {
   return status.is_ok() && std::ranges::any_of(status->conditions, [&](const Condition& each) {
-           return each.kind == "no-member" && each.member == status->name;
+           return each.kind == base::kind::kNoMember && each.member == status->name;
          });
 }
 

@@ -142,10 +142,7 @@ void BlockingClient::note_detour() const {
       if (each.answered > 0) served_by = each.address;
       continue;
     }
-    const bool cannot_serve = each.breaker != Breaker::kClosed ||
-                              each.note.starts_with("no quorum") ||
-                              each.note.find("no leader") != std::string::npos ||
-                              each.note.starts_with("the leader has been silent");
+    const bool cannot_serve = each.breaker != Breaker::kClosed || each.lacks_leader;
     if (each.answered > 0 || !cannot_serve) return;
     reasons += each.address + " could not serve (" + each.note + "); ";
   }

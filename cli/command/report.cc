@@ -6,6 +6,7 @@
 
 #include "base/command/failure.h"
 #include "base/text.h"
+#include "base/wire_names.h"
 #include "cli/command/print.h"
 #include "net/address.h"
 
@@ -23,7 +24,7 @@ const char* advice(const std::string& what, const base::Status& status) {
   if (code.code == base::Code::kNoLeader)
     return "`holdfast status` shows what the members lack. It is safe to try again.";
   if (code.code == base::Code::kUnavailable &&
-      status.detail().find("cannot connect") != std::string::npos)
+      status.detail().find(base::tag::kCannotConnect) != std::string::npos)
     return "Check the endpoints, and that the members run. It is safe to try again.";
   return code.retryable ? "It is safe to try again." : nullptr;
 }

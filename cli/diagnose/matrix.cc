@@ -9,6 +9,7 @@
 
 #include "base/duration.h"
 #include "base/natural_order.h"
+#include "base/wire_names.h"
 #include "cli/command/ask_members.h"
 #include "cli/command/print.h"
 #include "cli/command/report.h"
@@ -94,9 +95,9 @@ std::string life_of(const std::vector<FoundCondition>& conditions, const std::st
   std::string life = answers ? "alive" : "no answer";
   for (const FoundCondition& each : conditions) {
     if (each.condition.member != name) continue;
-    if (each.condition.kind == "dead" || each.condition.kind == "unheard")
+    if (each.condition.kind == base::kind::kDead || each.condition.kind == base::kind::kUnheard)
       return each.condition.kind;
-    if (each.condition.kind == "suspected") life = "suspected";
+    if (each.condition.kind == base::kind::kSuspected) life = "suspected";
   }
   return life;
 }

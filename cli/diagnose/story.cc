@@ -10,6 +10,7 @@
 #include "base/duration.h"
 #include "base/natural_order.h"
 #include "base/text.h"
+#include "base/wire_names.h"
 #include "cli/command/print.h"
 
 namespace client::ctl {
@@ -78,11 +79,11 @@ class Leaders {
     std::map<std::string, std::uint64_t> leading;
     std::map<std::pair<std::string, std::uint64_t>, Event> stood;
     for (const Event& event : events_of(answers)) {
-      if (event.what == "started") {
+      if (event.what == base::event::kStarted) {
         const auto led = leading.find(event.by);
         if (led != leading.end()) reigns_[led->second].process_ended = true;
         leading.erase(event.by);
-      } else if (event.what == "became-candidate") {
+      } else if (event.what == base::event::kBecameCandidate) {
         terms_.insert(event.term);
         stood.emplace(std::pair(event.by, event.term), event);
       } else {
@@ -139,18 +140,18 @@ class Leaders {
     return end;
   }
   void take(const Event& event, std::map<std::string, std::uint64_t>& leading) {
-    if (event.what == "became-leader") {
+    if (event.what == base::event::kBecameLeader) {
       Reign& reign = reign_of(event.term, event.by);
       reign.began = event;
       leading[event.by] = event.term;
-    } else if (event.what == "leader-changed" && !event.peer.empty()) {
+    } else if (event.what == base::event::kLeaderChanged && !event.peer.empty()) {
       reign_of(event.term, event.peer).told.emplace(event.by, event);
-    } else if (event.what == "stepped-down") {
+    } else if (event.what == base::event::kSteppedDown) {
       reign_of(event.term, event.by).gave_up = event;
       leading.erase(event.by);
-    } else if (event.what == "handed-over") {
+    } else if (event.what == base::event::kHandedOver) {
       reign_of(event.term, event.by).heir = event.peer;
-    } else if (event.what == "support-withdrawn") {
+    } else if (event.what == base::event::kSupportWithdrawn) {
       reign_of(event.term, event.peer).withdrew.push_back(event.by);
     }
   }
@@ -249,20 +250,23 @@ std::optional<Happening> line_of(const Event& event) {
   Happening happening;
   happening.at_ms = event.at_ms;
   happening.member = event.by;
-  if (event.what == "fault-set" || event.what == "fault-cleared") {
+  if (event.what == base::event::kFaultSet || event.what == base::event::kFaultCleared) {
     happening.kind = Happening::Kind::kFault;
     happening.text =
-        (event.what == "fault-set" ? "fault injected: " : "fault cleared: ") + event.reason;
-  } else if (event.what == "quarantined" || event.what == "quarantine-ended" ||
-             event.what == "diverged" || event.what == "transfer-aborted" ||
-             event.what == "overloaded" || event.what == "overload-ended") {
+        (event.what == base::event::kFaultSet ? "fault injected: " : "fault cleared: ") +
+        event.reason;
+  } else if (event.what == base::event::kQuarantined ||
+             event.what == base::event::kQuarantineEnded || event.what == base::event::kDiverged ||
+             event.what == base::event::kTransferAborted ||
+             event.what == base::event::kOverloaded || event.what == base::event::kOverloadEnded) {
     happening.text = event.what + (event.peer.empty() ? "" : " (" + event.peer + ")") +
                      (event.reason.empty() ? "" : ": " + event.reason);
-  } else if (event.what == "log-file-lost" || event.what == "history-compacted") {
+  } else if (event.what == base::event::kLogFileLost ||
+             event.what == base::event::kHistoryCompacted) {
     happening.text = event.reason;
-  } else if (event.what == "auto-join") {
+  } else if (event.what == base::event::kAutoJoin) {
     happening.text = "--auto-join: " + event.reason;
-  } else if (event.what == "peer-unreachable") {
+  } else if (event.what == base::event::kPeerUnreachable) {
     happening.text = "cannot reach " + event.peer + " " + event.reason;
   } else {
     return std::nullopt;

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/text.h"
+#include "base/wire_names.h"
 #include "cli/command/print.h"
 
 namespace client::ctl {
@@ -181,9 +182,9 @@ UpgradeStatus upgrade_of(const ClusterStatus& cluster, kv::ClusterVersion next) 
     if (!row.status.diverged.empty()) upgrade.diverged.push_back(row.name);
   }
   // No state is a majority's, so no member has taken the blame.
-  upgrade.states_differ =
-      std::any_of(cluster.conditions.begin(), cluster.conditions.end(),
-                  [](const auto& each) { return each.condition.kind == "states-differ"; });
+  upgrade.states_differ = std::any_of(
+      cluster.conditions.begin(), cluster.conditions.end(),
+      [](const auto& each) { return each.condition.kind == base::kind::kStatesDiffer; });
   upgrade.stage = stage_of(upgrade);
   return upgrade;
 }

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "base/clock.h"
+#include "base/wire_names.h"
 #include "cli/command/ask_members.h"
 #include "cli/command/print.h"
 #include "cli/command/report.h"
@@ -60,9 +61,9 @@ class ClusterFeed {
       if (!row.belongs || row.name.empty() || std::ranges::count(names, row.name) > 0) continue;
       names.push_back(row.name);
       learned_.push_back(row.endpoint);
-      if (row.status.role == "learner") {
+      if (row.status.role == base::role::kLearner) {
         learners_.insert(row.name);
-      } else if (row.reachable && row.status.role != "stuck") {
+      } else if (row.reachable && row.status.role != base::role::kStuck) {
         learners_.erase(row.name);
       }
     }

@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/duration.h"
+#include "base/wire_names.h"
 #include "cli/command/print.h"
 #include "cli/diagnose/story.h"
 #include "cli/playground/etcd_load.h"
@@ -219,7 +220,8 @@ class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
   /// Members say whether they have a vote, and the leader knows who was removed.
   void note_membership(std::size_t asked) {
     const MemberStatus& status = *members_[asked].status;
-    if (status.role != "stuck") members_[asked].has_vote = status.role != "learner";
+    if (status.role != base::role::kStuck)
+      members_[asked].has_vote = status.role != base::role::kLearner;
     // An earlier leader may not know yet that another one leads.
     if (!status.leads() || status.header.term < newest_term_) return;
     if (std::exchange(newest_term_, status.header.term) < status.header.term)
@@ -352,7 +354,8 @@ class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
     const HealthAnswer& health = members_[standing.member].health;
     if (health.answered()) {
       for (const ordered_json& event : health.document["events"]) {
-        if (event.value("what", "") == "fault-set" && at_ms_of(event) >= standing.since_ms)
+        if (event.value("what", "") == base::event::kFaultSet &&
+            at_ms_of(event) >= standing.since_ms)
           return at_ms_of(event);
       }
     }
@@ -369,8 +372,8 @@ class PageFeed::Watch final : private kj::TaskSet::ErrorHandler {
     for (auto at = events_.begin(); at != later; ++at) {
       ordered_json& event = at->event;
       for (const Happening& change : changes_) {
-        const bool is_it = event.value("what", "") == "became-leader" && change.took_ms &&
-                           change.member == event.value("by", "") &&
+        const bool is_it = event.value("what", "") == base::event::kBecameLeader &&
+                           change.took_ms && change.member == event.value("by", "") &&
                            change.at_ms == at_ms_of(event);
         if (is_it) event["took_ms"] = *change.took_ms;
       }

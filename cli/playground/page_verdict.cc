@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/wire_names.h"
 #include "client/verdict/writes.h"
 
 namespace client::ctl::playground {
@@ -12,8 +13,8 @@ ordered_json verdict_json(const ClusterStatus& cluster) {
   ordered_json conditions = ordered_json::array();
   for (const MemberRow& row : cluster.members) {
     if (row.belongs && !row.reachable && !row.name.empty())
-      conditions.push_back(
-          ctl::json_of(FoundCondition{{"unreachable", row.name, "", row.error, 0, true}, {}}));
+      conditions.push_back(ctl::json_of(
+          FoundCondition{{base::kind::kUnreachable, row.name, "", row.error, 0, true}, {}}));
   }
   for (const FoundCondition& each : cluster.conditions) conditions.push_back(ctl::json_of(each));
   ordered_json json = {{"summary", summary_of(cluster)},

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/natural_order.h"
+#include "base/wire_names.h"
 
 namespace client {
 namespace {
@@ -32,11 +33,11 @@ std::vector<Finding> findings_of(const std::vector<JournalEvent>& events) {
   std::map<std::string, std::vector<std::size_t>> open;  // the findings of each member that stand
   for (const JournalEvent& event : events) {
     std::vector<std::size_t>& own = open[event.by];
-    if (event.what == "condition") {
+    if (event.what == base::event::kCondition) {
       own.push_back(all.size());
       all.push_back({event});
-    } else if (event.what == "condition-ended" || event.what == "started") {
-      const bool lost = event.what == "started";
+    } else if (event.what == base::event::kConditionEnded || event.what == base::event::kStarted) {
+      const bool lost = event.what == base::event::kStarted;
       std::erase_if(own, [&](std::size_t at) {
         const bool ends = lost || all[at].began.condition == event.condition;
         if (ends) {

@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "base/natural_order.h"
+#include "base/wire_names.h"
 
 namespace client {
 namespace {
@@ -15,7 +16,7 @@ bool has_link_to(const MemberRow& from, const MemberRow& to) {
 
 /// A member that has just started has no links either, but does not say this.
 bool says_isolated(const MemberRow* row) {
-  return std::ranges::count(row->status.conditions, "isolated", &Condition::kind) > 0;
+  return std::ranges::count(row->status.conditions, base::kind::kIsolated, &Condition::kind) > 0;
 }
 
 }  // namespace
@@ -58,7 +59,8 @@ std::string describe_partition(const std::vector<std::vector<std::string>>& side
 
 bool follows_from_partition(const Condition& condition) {
   const std::string& kind = condition.kind;
-  return kind == "no-leader" || kind == "no-quorum" || kind == "isolated" || kind == "dead";
+  return kind == base::kind::kNoLeader || kind == base::kind::kNoQuorum ||
+         kind == base::kind::kIsolated || kind == base::kind::kDead;
 }
 
 }  // namespace client

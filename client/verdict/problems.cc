@@ -6,6 +6,7 @@
 
 #include "base/duration.h"
 #include "base/natural_order.h"
+#include "base/wire_names.h"
 #include "client/verdict/partition.h"
 #include "client/verdict/writes.h"
 #include "health/condition.h"
@@ -72,7 +73,7 @@ std::string endless_quarantine_of(const ClusterStatus& cluster) {
     if (row.status.peers.empty() && !all_answer) return "";
     for (const PeerStatus& peer : row.status.peers)
       if (!peer.learner) voters.insert(peer.name);
-    if (row.status.role == "learner") continue;
+    if (row.status.role == base::role::kLearner) continue;
     voters.insert(row.name);
     quarantined += row.status.quarantined ? 1 : 0;
   }
@@ -117,7 +118,7 @@ Problem problem_of_unreachable(const ClusterStatus& cluster, const MemberRow& ro
   problem.conditions.push_back(found.front());
   problem.text += ", " + found.front().kind;
   // Its own probe knows why nobody gets in, as when it has no descriptors left.
-  if (found.front().kind == "unserved") problem.text += ": " + found.front().reason;
+  if (found.front().kind == base::kind::kUnserved) problem.text += ": " + found.front().reason;
   return problem;
 }
 
@@ -163,8 +164,8 @@ void add_links(const ClusterStatus& cluster, std::vector<Problem>& to) {
       kinds[condition.kind].push_back(condition);
   }
   for (const auto& [kind, all] : kinds) {
-    std::string text =
-        std::to_string(all.size()) + " links are " + (kind == "slow-link" ? "slow" : kind);
+    std::string text = std::to_string(all.size()) + " links are " +
+                       (kind == base::kind::kSlowLink ? "slow" : kind);
     for (const Condition& each : all) {
       if (all.size() <= 2) to.push_back(problem_of(each));
       text += (&each == all.data() ? ": " : ", ") + each.member + "-" + each.other;
@@ -186,7 +187,7 @@ std::string lost_quorum_of(const ClusterStatus& cluster) {
   std::string reason;  // of the largest part
   for (const auto& [condition, found_by] : cluster.conditions) {
     const bool is_better = reason.empty() || std::ranges::count(cluster.out, condition.member) == 0;
-    if (condition.kind == "no-quorum" && is_better) reason = condition.reason;
+    if (condition.kind == base::kind::kNoQuorum && is_better) reason = condition.reason;
   }
   return reason.empty() ? "" : ", and the quorum is lost: " + reason;
 }
@@ -259,15 +260,16 @@ bool is_standing(const Condition& condition) {
 }
 
 Condition of_one_that_answers(Condition condition) {
-  if (condition.kind != "dead") return condition;
-  condition.kind = "unheard";
+  if (condition.kind != base::kind::kDead) return condition;
+  condition.kind = base::kind::kUnheard;
   condition.reason = "it answers clients, but " + condition.reason;
   return condition;
 }
 
 std::string describe_condition(const Condition& condition) {
   static const std::set<std::string> with_duration_in_reason = {
-      "stuck", "stalled", "no-agreed-time", "dead", "unheard", "stopped", "partial", "one-way"};
+      base::kind::kStuck,   base::kind::kStalled, base::kind::kNoAgreedTime, base::kind::kDead,
+      base::kind::kUnheard, base::kind::kStopped, base::kind::kPartial,      base::kind::kOneWay};
   std::string text = condition.member + (condition.other.empty() ? "" : " and " + condition.other);
   text += ": " + condition.kind;
   if (!with_duration_in_reason.contains(condition.kind))

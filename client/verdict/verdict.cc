@@ -4,6 +4,7 @@
 #include <set>
 
 #include "base/natural_order.h"
+#include "base/wire_names.h"
 #include "client/heard_leader.h"
 #include "client/verdict/partition.h"
 #include "client/verdict/problems.h"
@@ -164,7 +165,7 @@ std::optional<Condition> ClusterStatus::split_at(const MemberRow& row) const {
   const bool seems_deposed = !row.status.ready || std::ranges::count(row.status.peers, led.member,
                                                                      &PeerStatus::member) > 0;
   if (seems_deposed && !is_superseded(row.status.header, led)) return std::nullopt;
-  return Condition{.kind = "split-brain",
+  return Condition{.kind = base::kind::kSplitBrain,
                    .member = row.name,
                    .other = "",
                    .reason = "it leads a cluster of its own at " + row.endpoint + ", without " +
@@ -243,7 +244,8 @@ std::vector<Condition> all_conditions(const ClusterStatus& cluster) {
   std::vector<Condition> all;
   for (const FoundCondition& each : shown_conditions(cluster)) {
     all.push_back(each.condition);
-    if (each.condition.kind == "unheard") all.emplace_back(each.condition).kind = "dead";
+    if (each.condition.kind == base::kind::kUnheard)
+      all.emplace_back(each.condition).kind = base::kind::kDead;
   }
   for (const MemberRow& row : cluster.members) {
     if (row.belongs && !row.reachable) all.push_back({"unreachable", row.name, "", row.error});

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/duration.h"
+#include "base/wire_names.h"
 #include "health/condition.h"
 
 namespace client {
@@ -15,7 +16,7 @@ bool says(const MemberStatus& member, std::string_view kind) {
 }
 
 bool is_lonely(const MemberStatus& member) {
-  return says(member, "no-quorum") || says(member, "isolated");
+  return says(member, base::kind::kNoQuorum) || says(member, base::kind::kIsolated);
 }
 
 /// A voter, by its own word. What others say of it does not count, because they may be the ones
@@ -53,7 +54,7 @@ std::vector<Voter> voters_of(const ClusterStatus& cluster, const MemberStatus& w
   PeerStatus own;
   own.name = witness.name;
   own.link_up = true;
-  if (witness.role != "learner") voters.push_back(voter_of(cluster, own));
+  if (witness.role != base::role::kLearner) voters.push_back(voter_of(cluster, own));
   return voters;
 }
 
@@ -111,7 +112,8 @@ void judge_leader(ClusterStatus& cluster, const MemberStatus& leader,
   const std::uint32_t to_heal =
       std::min(to_keep_it, lacking(best_electorate(voters).size(), voters.size()));
   // Others may have room and take the place of a full leader, but until then nobody can write.
-  const bool blocks = leader.log_stands_ms + leader.apply_stands_ms > 0 || says(leader, "full");
+  const bool blocks =
+      leader.log_stands_ms + leader.apply_stands_ms > 0 || says(leader, base::kind::kFull);
   if (to_heal > 0 || blocks || cluster.stops_to_outage == 0U) return stop(cluster, to_heal);
   if (to_keep_it == 0 && cluster.stops_to_outage) cluster.writes = Writes::kGoOn;
 }
@@ -154,7 +156,7 @@ std::string describe_writes(const ClusterStatus& cluster) {
 }
 
 std::string why_it_stands_still(const MemberStatus& member) {
-  if (says(member, "stalled") || says(member, "stuck")) return "";
+  if (says(member, base::kind::kStalled) || says(member, base::kind::kStuck)) return "";
   if (member.log_stands_ms > 0)
     return "a write of its log has waited for " + base::format_duration(member.log_stands_ms, 1000);
   if (member.apply_stands_ms == 0) return "";

@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/wire_names.h"
 #include "etcd/backend/backend.h"
 #include "etcd/backend/read_pages.h"
 #include "etcd/backend/translate.h"
@@ -16,26 +17,25 @@ using client::Outcome;
 using Listed = kv::UsersOperation::Listed;
 using RightsKind = kv::RightsOperation::Kind;
 
-constexpr std::string_view kPrefix = "etcdserver: ";
-
-/// What the members refuse. Their texts hold the same words.
+/// What the members refuse, by its tag.
 GrpcStatus refusal_of(const Backend& backend, const base::Status& status) {
   static const std::array kKnown = {
-      GrpcStatus{kFailedPrecondition, "etcdserver: root user does not exist"},
-      GrpcStatus{kFailedPrecondition, "etcdserver: root user does not have root role"},
-      GrpcStatus{kFailedPrecondition, "etcdserver: user name already exists"},
-      GrpcStatus{kInvalidArgument, "etcdserver: user name is empty"},
-      GrpcStatus{kFailedPrecondition, "etcdserver: user name not found"},
-      GrpcStatus{kFailedPrecondition, "etcdserver: role name already exists"},
-      GrpcStatus{kFailedPrecondition, "etcdserver: role name not found"},
-      GrpcStatus{kInvalidArgument, "etcdserver: role name is empty"},
-      GrpcStatus{kInvalidArgument, "etcdserver: permission not given"},
-      GrpcStatus{kFailedPrecondition, "etcdserver: role is not granted to the user"},
-      GrpcStatus{kFailedPrecondition, "etcdserver: permission is not granted to the role"},
-      GrpcStatus{kInvalidArgument, "etcdserver: invalid auth management"}};
+      GrpcStatus{kFailedPrecondition, base::tag::kNoRootUser},
+      GrpcStatus{kFailedPrecondition, base::tag::kRootLacksItsRole},
+      GrpcStatus{kFailedPrecondition, base::tag::kUserExists},
+      GrpcStatus{kInvalidArgument, base::tag::kEmptyUserName},
+      GrpcStatus{kFailedPrecondition, base::tag::kNoSuchUser},
+      GrpcStatus{kFailedPrecondition, base::tag::kRoleExists},
+      GrpcStatus{kFailedPrecondition, base::tag::kNoSuchRole},
+      GrpcStatus{kInvalidArgument, base::tag::kEmptyRoleName},
+      GrpcStatus{kInvalidArgument, base::tag::kNoPermissionGiven},
+      GrpcStatus{kFailedPrecondition, base::tag::kRoleNotGranted},
+      GrpcStatus{kFailedPrecondition, base::tag::kPermissionNotGranted},
+      GrpcStatus{kInvalidArgument, base::tag::kRootMustStay}};
   if (status.code() == base::Code::kInvalidArgument) {
     for (const GrpcStatus& each : kKnown)
-      if (status.detail().find(each.text.substr(kPrefix.size())) != std::string::npos) return each;
+      if (status.detail().find(each.text) != std::string::npos)
+        return {each.code, "etcdserver: " + each.text};
   }
   return backend.say(status);
 }

@@ -5,6 +5,7 @@
 
 #include "base/identity.h"
 #include "base/ids.h"
+#include "base/wire_names.h"
 #include "etcd/admin/join.h"
 #include "etcd/backend/backend.h"
 #include "net/address.h"
@@ -86,7 +87,7 @@ kj::Promise<Answer> answer_with_members(Backend& backend, Outcome&& outcome) {
   // What is wrong with a change is in the detail, such as "n1 is the only voter".
   if (outcome.status.code() == base::Code::kInvalidArgument) status.code = kFailedPrecondition;
   // Callers compare the whole text, and try again.
-  if (outcome.status.detail().starts_with("unhealthy cluster"))
+  if (outcome.status.detail().starts_with(base::tag::kUnhealthyCluster))
     status = {kUnavailable, "etcdserver: unhealthy cluster"};
   if (!status.is_ok()) return refuse(std::move(status));
   auto asked = ask_addresses(backend, outcome.members);

@@ -4,6 +4,7 @@
 
 #include "base/hash.h"
 #include "base/ids.h"
+#include "base/wire_names.h"
 #include "etcd/admin/room.h"
 #include "etcd/backend/backend.h"
 #include "etcd/backend/read_pages.h"
@@ -29,10 +30,10 @@ void add_errors(const client::MemberStatus& told, rpc::StatusResponse& to) {
   if (!told.leader) to.add_errors(no_leader().text);
   for (const client::Condition& each : told.conditions) {
     const bool own = each.member == told.name && each.other.empty();
-    const bool broken = each.hinders_writes || each.kind == "diverged";
-    if (each.kind == "full") {
+    const bool broken = each.hinders_writes || each.kind == base::kind::kDiverged;
+    if (each.kind == base::kind::kFull) {
       to.add_errors("memberID:" + std::to_string(subject_of(each, told).value) + " alarm:NOSPACE ");
-    } else if (own && broken && each.kind != "no-leader") {
+    } else if (own && broken && each.kind != base::kind::kNoLeader) {
       to.add_errors(each.kind + ": " + each.member + ": " + each.reason);
     }
   }
@@ -57,7 +58,7 @@ kj::Promise<Answer> tell_status(Backend& backend, GrpcStatus unread = {}) {
   response->set_raftterm(told.header.term.value);
   response->set_raftindex(told.commit.value);
   response->set_raftappliedindex(told.header.applied.value);
-  response->set_islearner(told.role == "learner");
+  response->set_islearner(told.role == base::role::kLearner);
   add_errors(told, *response);
   return std::move(answer);
 }
@@ -95,7 +96,7 @@ kj::Promise<Answer> alarm(Backend& backend, std::unique_ptr<rpc::AlarmRequest> r
         const client::MemberStatus told = backend.port.host.status();
         auto [answer, response] = answer_at<rpc::AlarmResponse>(backend, told.header.revision);
         for (const client::Condition& each : told.conditions) {
-          if (each.kind != "full" || request->alarm() == rpc::CORRUPT) continue;
+          if (each.kind != base::kind::kFull || request->alarm() == rpc::CORRUPT) continue;
           const base::MemberId member = subject_of(each, told);
           if (request->memberid() != 0 && request->memberid() != member.value) continue;
           if (request->action() == rpc::AlarmRequest::DEACTIVATE) {

@@ -1,5 +1,7 @@
 #include "etcd/admin/room.h"
 
+#include "base/wire_names.h"
+
 namespace etcd {
 namespace {
 
@@ -12,8 +14,9 @@ kj::Promise<void> while_shrinking(const Backend& backend, std::uint64_t min_byte
     min_bytes = bytes;
     since = timer.now();
   }
-  const bool is_full = std::ranges::any_of(backend.port.host.status().conditions,
-                                           [](const auto& each) { return each.kind == "full"; });
+  const bool is_full =
+      std::ranges::any_of(backend.port.host.status().conditions,
+                          [](const auto& each) { return each.kind == base::kind::kFull; });
   if (!is_full || timer.now() - since >= kPatience * backend.port.options.time_scale)
     return kj::READY_NOW;
   return timer.afterDelay(50 * kj::MILLISECONDS).then([&backend, min_bytes, since] {

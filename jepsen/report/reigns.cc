@@ -2,6 +2,8 @@
 
 #include <cstdlib>
 
+#include "base/wire_names.h"
+
 namespace jepsen {
 namespace {
 
@@ -44,11 +46,11 @@ std::vector<Reign> reigns_of(const std::vector<LogLine>& lines, const History& h
   };
   for (const LogLine& line : lines) {
     close_what_died_before(line.at_s);
-    if (says(line, "became-leader")) {
+    if (says(line, base::event::kBecameLeader)) {
       close(line.at_s);
       reigns.push_back({line.node, term_of(line), line.at_s, line.at_s});
       open = true;
-    } else if (says(line, "stepped-down") && open && reigns.back().node == line.node) {
+    } else if (says(line, base::event::kSteppedDown) && open && reigns.back().node == line.node) {
       close(line.at_s);
     }
   }

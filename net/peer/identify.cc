@@ -7,6 +7,7 @@
 #include "base/excerpt.h"
 #include "base/hash.h"
 #include "base/text.h"
+#include "base/wire_names.h"
 #include "net/socket.h"
 
 namespace net::peer {
@@ -86,7 +87,7 @@ kj::Promise<Identified> identify_at(Loop& loop, const LinksOptions& own, const P
 std::string why_dial_failed(const kj::Exception& exception) {
   // KJ writes "what; expression = value; …". The last value is the reason.
   const std::string all = exception.getDescription().cStr();
-  if (all.starts_with("cannot connect in time")) return kNoConnection;
+  if (all.starts_with(base::tag::kCannotConnectInTime)) return kNoConnection;
   const auto equals = all.rfind(" = ");
   return equals == std::string::npos ? all : all.substr(equals + 3);
 }

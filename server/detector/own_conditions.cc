@@ -6,6 +6,7 @@
 #include "base/duration.h"
 #include "base/natural_order.h"
 #include "base/text.h"
+#include "base/wire_names.h"
 #include "net/revocations.h"
 
 namespace server {
@@ -243,11 +244,11 @@ void drop_outdated(std::vector<Condition>& all, base::MemberId self) {
 
 std::string_view role_name(const raft::CoreStatus& core, base::MemberId self, std::uint64_t loop_ms,
                            std::uint64_t now_ms, const ConditionLimits& limits) {
-  if (stuck(self, loop_ms, now_ms, limits.stuck_ms)) return "stuck";
+  if (stuck(self, loop_ms, now_ms, limits.stuck_ms)) return base::role::kStuck;
   const bool learns = core.role == raft::Role::kFollower &&
                       core.configuration.find(self) != nullptr &&
                       core.configuration.find_voter(self) == nullptr;
-  return learns ? "learner" : raft::name_of(core.role);
+  return learns ? base::role::kLearner : raft::name_of(core.role);
 }
 
 std::optional<health::Purpose> purpose_of(std::string_view word) {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/wire_names.h"
 #include "client/client.h"
 #include "client/identity.h"
 
@@ -82,7 +83,7 @@ class Claimant {
     journal(what);
   }
   void journal(const std::string& what) {
-    shared_.journal.add({base::wall_ms(), "auto-join", 0, "", what});
+    shared_.journal.add({base::wall_ms(), base::event::kAutoJoin, 0, "", what});
   }
 
   net::Loop& loop_;

@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/excerpt.h"
 #include "base/text.h"
+#include "base/wire_names.h"
 #include "net/password.h"
 #include "schema/members_codec.h"
 #include "schema/status_codec.h"
@@ -52,7 +53,8 @@ Status switch_fault(Shared& shared, schema::Holdfast::FaultParams::Reader params
     if (status.is_ok() && was_on) {
       shared.lines.write(LogLevel::kWarn, "fault cleared",
                          {{"fault", name.empty() ? "all" : name}});
-      shared.journal.add({base::wall_ms(), "fault-cleared", 0, "", name.empty() ? "all" : name});
+      shared.journal.add(
+          {base::wall_ms(), base::event::kFaultCleared, 0, "", name.empty() ? "all" : name});
     }
     return status;
   }
@@ -71,7 +73,7 @@ Status switch_fault(Shared& shared, schema::Holdfast::FaultParams::Reader params
         LogLevel::kWarn, "fault injected",
         {{"fault", name}, {"parameters", text}, {"for_ms", std::uint64_t{params.getForMs()}}});
     shared.journal.add(
-        {base::wall_ms(), "fault-set", 0, "", text.empty() ? name : name + " " + text});
+        {base::wall_ms(), base::event::kFaultSet, 0, "", text.empty() ? name : name + " " + text});
   }
   return status;
 }

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/system_random.h"
+#include "base/wire_names.h"
 #include "net/password.h"
 #include "server/door/bcrypt.h"
 #include "server/status/ack_flag_file.h"
@@ -74,7 +75,7 @@ void PipelineHost::follow_overload(std::uint64_t now_ms) {
                           counters_.written_bytes});
   const std::optional<health::Overload>& now = overload_.overload();
   if (std::exchange(counters_.overload, now).has_value() == now.has_value()) return;
-  const char* what = now ? "overloaded" : "overload-ended";
+  const char* what = now ? base::event::kOverloaded : base::event::kOverloadEnded;
   const std::string reason = now ? describe(*now) : "";
   shared_.journal.add({base::wall_ms(), what, 0, "", reason});
   shared_.lines.write(LogLevel::kInfo, what, {{"reason", reason}});

@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/text.h"
+#include "base/wire_names.h"
 #include "schema/codec.h"
 #include "schema/members_codec.h"
 #include "schema/status_codec.h"
@@ -71,7 +72,7 @@ schema::MemberStatus status_of(const Shared& shared, const std::string& http_add
   to.header = header_of(shared, replica.position);  // the digest belongs to this one
   to.header.term = replica.core.term;               // the role and the vote belong to this one
   to.role = role_name(replica.core, shared.config.self, loop_ms, base::boot_ms(), shared.limits);
-  const bool stuck = to.role == "stuck";
+  const bool stuck = to.role == base::role::kStuck;
   // Otherwise clients would wait for the stuck leader until their deadline.
   if (stuck) {
     to.leader = {};

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/excerpt.h"
 #include "base/text.h"
+#include "base/wire_names.h"
 #include "net/address.h"
 #include "net/revocations.h"
 
@@ -241,11 +242,10 @@ Status check_quorum(const raft::CoreStatus& leader, const Configuration& next, b
   }
   const std::size_t needed = voters.size() / 2 + 1;
   if (!changes || working >= needed) return Status::ok();
-  // The first words are those of etcd.
   return {Code::kInvalidArgument,
-          "unhealthy cluster: this change would leave " + std::to_string(working) + " of " +
-              std::to_string(voters.size()) + " voters working, and a quorum needs " +
-              std::to_string(needed) + ": " + others +
+          std::string(base::tag::kUnhealthyCluster) + ": this change would leave " +
+              std::to_string(working) + " of " + std::to_string(voters.size()) +
+              " voters working, and a quorum needs " + std::to_string(needed) + ": " + others +
               ". Nothing was changed. First repair or remove what has failed, or add a voter; "
               "`holdfast member` with --force makes the change anyway"};
 }

@@ -4,6 +4,7 @@
 #include <cstdio>
 
 #include "base/clock.h"
+#include "base/wire_names.h"
 
 namespace server {
 namespace {
@@ -58,8 +59,10 @@ void etcd_metrics(base::MetricsText& text, const Shared& shared, std::uint64_t w
   text.sample("etcd_server_id",
               {{"server_id", hex.substr(std::min(hex.find_first_not_of('0'), hex.size() - 1))}}, 1);
   text.gauge("etcd_server_has_leader", "1 if a leader is known.", core.leader ? 1 : 0);
-  text.gauge("etcd_server_is_leader", "1 if this member leads.", role == "leader" ? 1 : 0);
-  text.gauge("etcd_server_is_learner", "1 if this member is a learner.", role == "learner" ? 1 : 0);
+  text.gauge("etcd_server_is_leader", "1 if this member leads.",
+             role == base::role::kLeader ? 1 : 0);
+  text.gauge("etcd_server_is_learner", "1 if this member is a learner.",
+             role == base::role::kLearner ? 1 : 0);
   text.counter("etcd_server_leader_changes_seen_total", "Changes of leader seen.",
                real(core.leader_changes));
   text.gauge("etcd_server_proposals_committed_total", "Commit index.", real(core.commit.value));

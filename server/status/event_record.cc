@@ -1,6 +1,7 @@
 #include "server/status/event_record.h"
 
 #include "base/clock.h"
+#include "base/wire_names.h"
 #include "server/replica/replica.h"
 
 namespace server {
@@ -99,7 +100,8 @@ bool EventRecord::may_complain(base::MemberId peer, Subject subject, std::uint64
 void EventRecord::trace(const raft::TraceEvent& event, const health::NameOf& name_of,
                         std::uint64_t now_ms) {
   if (event.kind == TraceKind::kStalled && event.detail == kShuttingDown) {
-    return journal_.add({base::wall_ms(), "draining", event.term.value, "", event.detail});
+    return journal_.add(
+        {base::wall_ms(), base::event::kDraining, event.term.value, "", event.detail});
   }
   std::uint64_t left_out = 0;
   const bool limited = event.peer && complains(event.kind);
@@ -107,13 +109,11 @@ void EventRecord::trace(const raft::TraceEvent& event, const health::NameOf& nam
   // the others.
   const bool is_news = !limited || may_complain(event.peer, event.kind, now_ms, &left_out);
   if (decides(event.kind) && is_news) {
-    journal_.add({base::wall_ms(),
-                  std::string(raft::name_of(event.kind)),
-                  event.term.value,
-                  event.peer ? name_of(event.peer) : "",
-                  event.detail,
-                  0,
-                  {},
+    health::ConditionKey key;
+    if (event.kind == TraceKind::kStalled)
+      key.stage = health::name_of(event.is_of_apply ? health::Stage::kApply : health::Stage::kDisk);
+    journal_.add({base::wall_ms(), std::string(raft::name_of(event.kind)), event.term.value,
+                  event.peer ? name_of(event.peer) : "", event.detail, 0, key,
                   event.last_time.milliseconds()});
   }
   const LogLevel level = level_of(event.kind);
@@ -135,8 +135,8 @@ void EventRecord::condition_changed(const health::Condition& condition, bool sta
   const std::string about = other.empty() ? subject : subject + " and " + other;
   const health::ConditionKey key{std::string(health::name_of(condition.kind)),
                                  std::string(health::name_of(condition.stage)), subject, other};
-  journal_.add({base::wall_ms(), stands ? "condition" : "condition-ended", 0, about,
-                health::to_string(condition), 0, key});
+  journal_.add({base::wall_ms(), stands ? base::event::kCondition : base::event::kConditionEnded, 0,
+                about, health::to_string(condition), 0, key});
   const bool warns = stands && condition.kind != health::ConditionKind::kStopped;
   lines_.write(warns ? LogLevel::kWarn : LogLevel::kInfo, stands ? "condition" : "condition ended",
                {{"condition", key.kind},

@@ -5,6 +5,8 @@
 #include <map>
 #include <utility>
 
+#include "base/wire_names.h"
+
 namespace server {
 
 void Journal::add(JournalEvent event, std::uint64_t now_ms) {
@@ -30,7 +32,7 @@ std::deque<JournalEvent>::const_iterator Journal::least_needed() const {
     if (!each.condition.kind.empty()) most = std::max(most, ++times[each.condition]);
   }
   const auto is_of_load = [](const JournalEvent& each) {
-    return each.what.starts_with("overload");
+    return each.what == base::event::kOverloaded || each.what == base::event::kOverloadEnded;
   };
   if (static_cast<std::size_t>(std::ranges::count_if(events_, is_of_load)) > most)
     return std::ranges::find_if(events_, is_of_load);

@@ -17,8 +17,7 @@ namespace server {
 /// Invariant: `detail` never holds keys or values of clients.
 struct JournalEvent {
   std::uint64_t wall_ms = 0;  // by this member's clock
-  /// In kebab-case, such as "stepped-down", "condition" or "fault-set". These names never change,
-  /// since cli/diagnose/story.cc makes sentences from them.
+  /// Such as "stepped-down"; see base/wire_names.h.
   std::string what;
   std::uint64_t term = 0;
   std::string peer;    // a member's name; may be empty
@@ -26,7 +25,7 @@ struct JournalEvent {
   /// The journal sets this when it takes the event. It grows with the time that the member runs,
   /// also over restarts.
   std::uint64_t ran_ms = 0;
-  /// Of "condition" and "condition-ended". Otherwise its kind is empty.
+  /// Of "condition" and "condition-ended". Otherwise its kind is empty; "stalled" has a stage.
   health::ConditionKey condition = {};
   /// Of "became-leader": when the newest entry before its term was made. 0: not known.
   std::uint64_t last_entry_ms = 0;

@@ -30,6 +30,7 @@ std::optional<JournalEvent> event_of(std::string_view line) {
       event.condition = {json.at("condition"), json.at("stage"), json.at("member"),
                          json.at("other")};
     }
+    event.condition.stage = json.value("stage", "");
     event.last_entry_ms = json.value("last_entry_ms", std::uint64_t{0});
     return event;
   } catch (const nlohmann::json::exception&) {
@@ -46,6 +47,7 @@ nlohmann::ordered_json json_of(const JournalEvent& event) {
   const auto& [kind, stage, member, other] = event.condition;
   if (!kind.empty())
     json.update({{"condition", kind}, {"stage", stage}, {"member", member}, {"other", other}});
+  if (!stage.empty()) json["stage"] = stage;
   if (event.last_entry_ms != 0) json["last_entry_ms"] = event.last_entry_ms;
   return json;
 }

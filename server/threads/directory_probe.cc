@@ -3,6 +3,7 @@
 #include <string>
 
 #include "base/clock.h"
+#include "base/wire_names.h"
 
 namespace server {
 
@@ -26,7 +27,7 @@ base::Status DirectoryProbe::run_if_due() {
                              "/member/log, which is the Raft log. Nothing is lost. Keep jobs that "
                              "clean up logs out of the data directory";
   shared_.lines.write(LogLevel::kWarn, "the Raft log goes on in a new file", {{"reason", reason}});
-  shared_.journal.add({base::wall_ms(), "log-file-lost", 0, "", reason});
+  shared_.journal.add({base::wall_ms(), base::event::kLogFileLost, 0, "", reason});
   return base::Status::ok();
 }
 

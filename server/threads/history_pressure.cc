@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/clock.h"
+#include "base/wire_names.h"
 
 namespace server {
 
@@ -68,7 +69,8 @@ void HistoryPressure::follow_proposal(const kv::Position& position) {
                              ": old versions had nearly filled the volume of " + ended.member +
                              ". To choose what is kept, see `holdfast compact --help`";
   shared_.lines.write(LogLevel::kWarn, "history compacted for room", {{"reason", reason}});
-  shared_.journal.add({base::wall_ms(), "history-compacted", position.term.value, "", reason});
+  shared_.journal.add(
+      {base::wall_ms(), base::event::kHistoryCompacted, position.term.value, "", reason});
 }
 
 }  // namespace server

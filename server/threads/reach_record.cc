@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/text.h"
+#include "base/wire_names.h"
 
 namespace server {
 namespace {
@@ -82,7 +83,7 @@ void ReachRecord::tell(const std::string& name, const net::peer::DialFailure& fa
   lines_.write(LogLevel::kWarn, "cannot reach a member",
                {{"peer", name}, {"address", address}, {"reason", failure.reason}});
   if (journalled_.insert(name + text).second)
-    journal_.add({base::wall_ms(), "peer-unreachable", 0, name, text});
+    journal_.add({base::wall_ms(), base::event::kPeerUnreachable, 0, name, text});
 }
 
 std::vector<health::Condition> conditions_of_links(const net::peer::Links& links,

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "base/wire_names.h"
 #include "client/verdict/problems.h"
 
 namespace sim {
@@ -40,7 +41,8 @@ bool separates(const jepsen::InjectedFault& fault, const std::string& a, const s
 }  // namespace
 
 void VerdictCheck::add(client::JournalEvent event) {
-  if (event.what == "started" || !event.condition.kind.empty()) events_.push_back(std::move(event));
+  if (event.what == base::event::kStarted || !event.condition.kind.empty())
+    events_.push_back(std::move(event));
 }
 
 void VerdictCheck::sample(const client::Answers& answers, std::uint64_t now_ms) {
@@ -69,7 +71,7 @@ void VerdictCheck::check_problems(const client::Answers& answers) {
   }
   std::set<health::ConditionKey> wrong = listed_in(answers);
   for (const auto& [name, answer] : answers) {
-    if (!answer.is_ok()) wrong.insert({"unreachable", "", name, ""});
+    if (!answer.is_ok()) wrong.insert({base::kind::kUnreachable, "", name, ""});
   }
   const bool stands_still = std::ranges::any_of(verdict_.members, [](const client::MemberRow& row) {
     return row.status.log_stands_ms + row.status.apply_stands_ms > 0;
@@ -81,10 +83,11 @@ void VerdictCheck::check_problems(const client::Answers& answers) {
     // Only a member that answers can tell the names of the others.
     if (std::ranges::none_of(verdict_.members, &client::MemberRow::reachable)) continue;
     const bool is_reachable = answers.at(key.member).is_ok();
-    const bool is_explained = key.other.empty() ? key.kind == "dead" && !verdict_.sides.empty()
-                                                : !is_reachable || !answers.at(key.other).is_ok();
+    const bool is_explained = key.other.empty()
+                                  ? key.kind == base::kind::kDead && !verdict_.sides.empty()
+                                  : !is_reachable || !answers.at(key.other).is_ok();
     if (is_explained || jepsen::is_consequence(key.kind)) continue;
-    if (key.kind == "dead" && is_reachable) key.kind = "unheard";
+    if (key.kind == base::kind::kDead && is_reachable) key.kind = base::kind::kUnheard;
     key.stage.clear();
     if (!named.contains(key)) complain("does not name " + text_of(key));
   }
@@ -135,7 +138,8 @@ void VerdictCheck::check_episodes(const client::Answers& answers) {
   }
   for (const client::FoundCondition& each : verdict_.conditions) {
     // A journal has the changes of leader in the place of these.
-    if (each.condition.kind != "no-leader" && each.condition.kind != "no-quorum")
+    if (each.condition.kind != base::kind::kNoLeader &&
+        each.condition.kind != base::kind::kNoQuorum)
       in_status.insert(key_of(each.condition));
   }
   for (const health::ConditionKey& key : ongoing) {

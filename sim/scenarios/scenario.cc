@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/wire_names.h"
 #include "sim/scenarios/steps.h"
 
 namespace sim {
@@ -80,7 +81,7 @@ class Run {
  private:
   void noted(std::string_view what) {
     if (!leader_ || simulation_.now() >= end_) return;
-    if (what == "became-leader") ++run_.changes;
+    if (what == base::event::kBecameLeader) ++run_.changes;
     if (run_.detected_ms < 0 && lab::tells_of_a_fault(what)) run_.detected_ms = since_start();
   }
   std::int64_t since_start() {

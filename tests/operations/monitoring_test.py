@@ -33,7 +33,7 @@ class Rules(unittest.TestCase):
         self.assertEqual(set(re.findall(r"^### (Holdfast\w+)\n\n[^#\s]", RUNBOOK, re.M)), ALERTS)
 
     def test_the_runbook_has_a_row_for_each_condition(self) -> None:
-        kinds = set(re.findall(r'^    \{"([a-z-]+)"', (ROOT / "health/condition.cc").read_text(), re.M))
+        kinds = set(re.findall(r'= "(.*?)"', (ROOT / "base/wire_names.h").read_text().partition("}  // namespace")[0]))
         table = RUNBOOK.split("\n## Conditions\n")[1].split("\n## ")[0]
         self.assertEqual(set(re.findall(r"`(.*?)`", "".join(re.findall(r"^\|.*?\|", table, re.M)))), kinds)
 

@@ -385,8 +385,8 @@ test("the times of a saved run never go back", () => {
 });
 
 test("each condition is told, and in words", () => {
-  const source = readFileSync(join(__dirname, "../../health/condition.cc"), "utf8");
-  const kinds = source.match(/kTraits\[\].*?^};/ms)[0].match(/(?<=\{")[a-z-]+/g);
+  const source = readFileSync(join(__dirname, "../../base/wire_names.h"), "utf8");
+  const kinds = source.match(/^namespace base::kind.*?^}/ms)[0].match(/(?<== ")[a-z-]+/g);
   assert.ok(kinds.includes("stalled"));
   for (const kind of [...kinds, "of-a-newer-release"]) {
     const { story } = new page.Model(CLUSTER);

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <string>
 
+#include "server/status/journal_file.h"
 #include "storage/volume/files.h"
 #include "tests/server/running_node.h"
 
@@ -43,6 +44,21 @@ TEST(EventRecord, ComplainsOfAPeerOnceAMinute) {
   EXPECT_EQ(count("599 more such"), 1u) << text;
   EXPECT_EQ(count("peer=\"n3\""), 1u);
   EXPECT_LE(journal.read().size(), 70u);
+}
+
+TEST(EventRecord, AStallKeepsItsStageOverARestart) {
+  Journal journal;
+  LogSink lines({.node = "n1"});
+  EventRecord record(lines, journal);
+  for (const bool is_of_apply : {false, true}) {
+    record.trace(
+        {raft::TraceKind::kStalled, {}, {}, {}, "any words", {}, is_of_apply},
+        [](base::MemberId) { return std::string(); }, 0);
+  }
+  const auto events = decode_journal(encode_journal(journal.read()));
+  ASSERT_EQ(events.size(), 2u);
+  EXPECT_EQ(events[0].condition.stage, "disk");
+  EXPECT_EQ(events[1].condition.stage, "apply");
 }
 
 }  // namespace
