@@ -114,7 +114,7 @@ void Replica::advance(std::uint64_t boot_ms, std::uint64_t wall_ms,
   boot_ms_ += ticks * options_.tick_ms;
   // Renewals could not be confirmed while this leader waited for the CPU. They get that time back.
   if (ticks > election_ticks_)
-    expires_from_ms_ = boot_ms_ + std::min<std::uint64_t>(ticks * options_.tick_ms, cpu_wait_ms_);
+    leases_.end_none_for(std::min<std::uint64_t>(ticks * options_.tick_ms, cpu_wait_ms_));
   if (core_.summary().leader) led_ms_ += ticks * options_.tick_ms;
   bound_stamps();
   step(raft::Tick{static_cast<std::uint32_t>(std::min<std::uint64_t>(ticks, UINT32_MAX)),
@@ -124,7 +124,7 @@ void Replica::advance(std::uint64_t boot_ms, std::uint64_t wall_ms,
   fail_late_reads();
   if (is_fenced()) return;  // its data stay as they are
   follow_clocks(boot_ms);
-  count_leases();
+  leases_.count();
   scrub_if_due();
   if (boot_ms >= next_cut_ms_) {
     next_cut_ms_ = boot_ms + kCutEveryMs;
@@ -135,8 +135,7 @@ void Replica::advance(std::uint64_t boot_ms, std::uint64_t wall_ms,
 std::uint32_t Replica::idle_ms() const {
   const std::uint32_t idle_ms = core_.idle_ticks() * options_.tick_ms;
   const bool works = !later_writes_.empty() || !queued_writes_.empty() || draining_ ||
-                     wanted_time_ != base::HybridTime() ||
-                     lessor_.is_due_by(lease_clock_ms() + idle_ms);
+                     wanted_time_ != base::HybridTime() || leases_.is_due_within(idle_ms);
   return works ? options_.tick_ms : idle_ms;
 }
 
@@ -217,7 +216,7 @@ void Replica::dispatch(raft::Output output) {
   }
   if (output.reopen) ports_.log->reopen(std::move(*output.reopen));
   for (auto& request : output.persist) {
-    note_revokes(request);
+    leases_.note_revokes(request);
     if (!failed_) ports_.log->append(std::move(request));
   }
   for (auto& message : output.send) send(std::move(message));
@@ -266,8 +265,7 @@ void Replica::fail_everything() {
   waiting_times_.clear();
   appended_.clear();
   waiting_reads_.clear();
-  waiting_questions_.clear();
-  renewing_writes_.clear();
+  leases_.stop_waiting();
   held_changes_.clear();
   founders_.clear();
   changing_.clear();
@@ -327,9 +325,9 @@ void Replica::completed(EntriesApplied applied) {
   auto& [entries, replies, position, changed_rights] = applied;
   CHECK(!entries.empty() && entries.size() == replies.size(), "one reply an entry");
   CHECK(position.applied == entries.back()->index);
-  if (position.term != position_.term) tenure_ms_ = std::exchange(led_ms_, 0);
+  if (position.term != position_.term) leases_.set_tenure(std::exchange(led_ms_, 0));
   position_ = std::move(position);
-  follow_leadership();
+  leases_.follow_leadership();
   clock_.observe(position_.time);
   release_times();
   applied_entries_ += entries.size();
@@ -342,7 +340,7 @@ void Replica::completed(EntriesApplied applied) {
     if (entries[i]->kind == raft::EntryKind::kConfiguration) finish_changes(*entries[i], term);
   }
   step(raft::Applied{position_.applied});
-  count_leases();
+  leases_.count();
 }
 
 void Replica::answer_write(const raft::Entry& entry, kv::Reply reply, Term term) {
@@ -358,7 +356,7 @@ void Replica::answer_write(const raft::Entry& entry, kv::Reply reply, Term term)
   RequestOutcome outcome;
   outcome.reply = std::move(reply);
   outcome.header = header(term);
-  confirm_write(request, std::move(outcome));
+  leases_.confirm_write(request, pending_.at(request).session, std::move(outcome));
 }
 
 // ---- Snapshots ----
@@ -467,8 +465,8 @@ ReplicaStatus Replica::status() const {
   status.failed_reads = failed_reads_;
   status.applied_from = applied_from_;
   status.last_write = last_write_;
-  status.leases = lessor_.size();
-  status.expired_leases = lessor_.expired();
+  status.leases = leases_.lessor().size();
+  status.expired_leases = leases_.lessor().expired();
   return status;
 }
 

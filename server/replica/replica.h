@@ -8,20 +8,19 @@
 // | replica.cc | time, the effects of the core's steps, the results of the ports |
 // | replica_requests.cc | clients' requests from their arrival to their answer |
 // | replica_reads.cc | reads on their way to the apply thread and back |
-// | replica_leases.cc | how long leases have left, their checkpoints, and their end |
 // | replica_history.cc | clients that know another history |
 // | replica_founding.cc | the founding of a cluster |
 // | replica_upgrade.cc | the cluster version |
 // | replica_times.cc | timestamps, and reads of a past time |
+//
+// Leases are in a class of their own (leader_leases.h).
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
-#include <tuple>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -32,12 +31,10 @@
 #include "kv/state_machine.h"
 #include "raft/core.h"
 #include "server/replica/clock_jumps.h"
-#include "server/replica/lessor.h"
+#include "server/replica/leader_leases.h"
 #include "server/replica/membership.h"
 #include "server/replica/ports.h"
-#include "server/replica/renewal_checks.h"
 #include "server/replica/replay_point.h"
-#include "server/replica/unapplied_revokes.h"
 
 namespace server {
 
@@ -70,15 +67,6 @@ struct ReplicaPorts {
   Transport* transport = nullptr;
   ClientPort* clients = nullptr;
   TraceSink* trace = nullptr;
-};
-
-/// Asks how long leases have left. With `renew`, each lease first gets its full time again.
-struct LeaseQuestion {
-  std::vector<base::LeaseId> leases;
-  bool renew = false;
-  /// Who asks. For whoever wants to renew a lease that another user has granted, there is no such
-  /// lease. nullopt: somebody who may renew all.
-  std::optional<std::string> user = std::nullopt;
 };
 
 /// Why a member that drains gives up leadership, and calls itself unfit. That is no stall.
@@ -132,7 +120,7 @@ base::Status why_no_stale_reads(const raft::CoreStatus& core);
 /// - each accepted request gets exactly one ClientPort::finish(), unless the process ends before;
 /// - a read goes to the apply thread only after all entries up to its read index;
 /// - a write succeeds only when the entry with its own term and index is applied.
-class Replica {
+class Replica final : private LeaderLeases::Host {
  public:
   Replica(ReplicaOptions options, raft::Options core_options, raft::Recovered recovered,
           kv::Position position, ReplicaPorts ports);
@@ -247,7 +235,9 @@ class Replica {
   /// member does not lead.
   base::Index match(base::MemberId peer) const { return core_.match(peer); }
   ReplicaStatus status() const;
-  const std::map<std::string, std::uint64_t>& leases_by_user() const { return lessor_.by_user(); }
+  const std::map<std::string, std::uint64_t>& leases_by_user() const {
+    return leases_.lessor().by_user();
+  }
 
  private:
   /// How far a request has come. finish() ends it at any stage.
@@ -273,14 +263,7 @@ class Replica {
     base::Index index;            // kAppended: the entry's index
     kv::Transaction transaction;  // of a read; apply has it from kInApply on
     base::SessionId session;      // of a write: the session that sent it
-    LeaseQuestion question;       // kLeases
-    /// kLeases, once the leases were looked up: the answer so far, when that was, and in which
-    /// places it still waits for the end of a lease.
-    std::vector<LeaseTime> times;
-    std::uint64_t asked_ms = 0;
-    std::vector<std::size_t> ending;
-    base::Index barrier;  // kLeases: what was committed when the question came
-    Seen seen;            // kRead, kAheadOfLeader
+    Seen seen;                    // kRead, kAheadOfLeader
     /// Of an early read: its state has applied the log up to here. And its result, once that has
     /// come.
     std::optional<base::Index> early_index;
@@ -321,9 +304,9 @@ class Replica {
   base::Status admit(Kind kind, std::size_t bytes) const;
   Pending& add(Request request, Kind kind, std::size_t bytes);
   Pending* take_in(Request request, Kind kind, std::size_t bytes);
-  void finish(Request request, RequestOutcome outcome);
-  void fail(Request request, base::Code code, std::string detail, base::MemberId leader);
-  Header header(base::Term term) const;
+  void finish(Request request, RequestOutcome outcome) override;
+  void fail(Request request, base::Code code, std::string detail, base::MemberId leader) override;
+  Header header(base::Term term) const override;
   bool refuses_reads(Request request);
   void read_linearizable(Request request, kv::Transaction transaction, const Seen& seen);
   void take_proposal_outcomes(const std::vector<raft::ProposalOutcome>& outcomes);
@@ -344,10 +327,7 @@ class Replica {
   void completed(raft::Loaded loaded) { step(std::move(loaded)); }
   void completed(raft::LogCut cut);
   void completed(EntriesApplied applied);
-  void completed(const LeasesChanged& leases) {
-    lessor_.change(leases.changes, boot_ms_);
-    renewal_checks_.change(leases.changes);
-  }
+  void completed(const LeasesChanged& leases) { leases_.change(leases.changes); }
   void completed(ReadDone read);
   void completed(raft::SnapshotRead read) { step(std::move(read)); }
   void completed(raft::SnapshotStored stored) { step(stored); }
@@ -375,20 +355,13 @@ class Replica {
   void take_early_result(ReadDone read);
   void answer_read(Request request, ReadDone read);
 
-  // Leases (replica_leases.cc).
-  void follow_leadership();
-  void count_leases();
-  std::uint64_t lease_clock_ms() const;
-  void confirm_write(Request request, RequestOutcome outcome);
-  void confirm_renewals();
-  void follow_checkpoints();
-  void take_checkpoint_outcome(const raft::ProposalOutcome& outcome);
-  void queue_question(Request request, base::Index barrier);
-  void answer_waiting_leases();
-  bool knows_permissions(const Pending& pending);
-  bool ask_for_leases(Pending& pending);
-  std::optional<LeaseTime> ask_for_lease(const Pending& pending, base::LeaseId lease);
-  void note_revokes(const raft::PersistRequest& request);
+  // For leases_ (replica_requests.cc).
+  bool has_retired() const override { return failed_ || resigned_; }
+  void propose_checkpoint(kv::Checkpoint checkpoint) override;
+  void propose_expiry(kv::Expire expire) override;
+  void check_renewal(kv::Transaction check) override {
+    ports_.apply->read(kRenewalRequest, std::move(check));
+  }
 
   // The founding of a cluster (replica_founding.cc).
   void found(Request request, const std::string& members);
@@ -476,24 +449,9 @@ class Replica {
   std::vector<Request> changing_;        // stage kChanging
   std::vector<Request> moving_;          // stage kMoving
 
-  Lessor lessor_;
-  RenewalChecks renewal_checks_{
-      [this](kv::Transaction check) { ports_.apply->read(kRenewalRequest, std::move(check)); }};
-  UnappliedRevokes revokes_;  // while this member leads
-  base::Term leases_of_;      // the term in which lessor_ began to count
-  /// For how long a leader was known: since the first entry of the newest term was applied, and
-  /// in the term before.
-  std::uint64_t led_ms_ = 0, tenure_ms_ = 0;
-  base::Index checkpoint_at_;  // the entry of kCheckpointRequest; zero: none is in the log
-  std::uint64_t checkpoint_after_ms_ = 0;  // after a refusal
-  /// Applied writes whose answers wait until the checkpoints of their sessions' leases are cleared.
-  std::vector<std::pair<Request, RequestOutcome>> renewing_writes_;
-  std::size_t lease_questions_ = 0;
-  /// By the index that must be applied before they can be answered, and then by how many leases
-  /// they are about: who renews one lease does not wait behind those who ask for thousands.
-  std::set<std::tuple<base::Index, std::size_t, Request>> waiting_questions_;
-  std::size_t lease_looks_ = 0;       // how many leases were looked up in this tick
-  std::uint64_t lease_looks_ms_ = 0;  // which tick that is: its boot_ms_
+  LeaderLeases leases_{*this, core_, position_, boot_ms_, options_.tick_ms};
+  /// For how long a leader was known since the first entry of the newest term was applied.
+  std::uint64_t led_ms_ = 0;
 
   /// The log is durable up to this ordinal. Messages that need a higher one wait in deferred_. The
   /// core bounds how many there are.
@@ -509,7 +467,6 @@ class Replica {
   /// the cut. It may then restart the log, and a log must not be cut while it restarts.
   std::optional<StateReplaced> installed_;
   std::uint32_t cpu_wait_ms_ = 0;
-  std::uint64_t expires_from_ms_ = 0;  // no lease ends before
   std::vector<std::string> later_writes_;
   std::uint64_t later_writes_due_ms_ = 0;
   bool is_watched_ = false;  // at the last pump()

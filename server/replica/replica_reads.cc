@@ -55,8 +55,7 @@ void Replica::completed(ReadDone read) {
   if (const Request request = read.request; request == kEarlyRequest) {
     take_early_result(std::move(read));
   } else if (request == kRenewalRequest) {
-    renewal_checks_.checked(read.result.status().code(), boot_ms_);
-    if (read.result.is_ok() && renewal_checks_.is_idle()) answer_waiting_leases();
+    leases_.checked(read.result.status().code());
   } else {
     answer_read(request, std::move(read));
   }

@@ -12,6 +12,9 @@
 namespace server {
 namespace {
 
+/// How many questions about leases may be pending. They have a limit of their own, so that many
+/// reads and writes cannot keep a client from renewing its lease.
+constexpr std::size_t kMaxLeaseQuestions = 4096;
 using base::Code;
 using base::Index;
 using base::Status;
@@ -33,7 +36,7 @@ Status Replica::admit(Kind kind, std::size_t bytes) const {
   if (is_fenced()) return {Code::kUnavailable, fenced_};
   const bool from_operator = kind == Kind::kMembers || kind == Kind::kMoveLeader;
   const std::size_t most = options_.pending_requests + (from_operator ? kForOperators : 0);
-  if (pending_.size() - lease_questions_ >= most) {
+  if (pending_.size() - leases_.questions() >= most) {
     return {Code::kOverloaded, "too many requests are pending"};
   }
   // When nothing is pending, a request of any size is let in. Otherwise one that is larger than the
@@ -59,7 +62,6 @@ Replica::Pending& Replica::add(Request request, Kind kind, std::size_t bytes) {
   at->second.kind = kind;
   at->second.bytes = bytes;
   pending_bytes_ += bytes;
-  if (kind == Kind::kLeases) ++lease_questions_;
   return at->second;
 }
 
@@ -279,7 +281,7 @@ void Replica::pump() {
   if (!founders_.empty()) follow_founding();
   propose_first_rules();
   if (founding_) upgrade_new_cluster();
-  follow_checkpoints();
+  leases_.follow_checkpoints();
   follow_watches();
   if (!waiting_times_.empty() || wanted_time_ != base::HybridTime()) ask_for_an_entry();
   if (!queued_writes_.empty() || boot_ms_ >= later_writes_due_ms_) {
@@ -322,7 +324,7 @@ void Replica::finish(Request request, RequestOutcome outcome) {
   const Kind kind = at->second.kind;
   if (failed && kind == Kind::kWrite && at->second.stage != Stage::kQueued) ++failed_proposals_;
   if (failed && kind == Kind::kRead) ++failed_reads_;
-  if (kind == Kind::kLeases) --lease_questions_;
+  if (kind == Kind::kLeases) leases_.forget(request);
   outcome.index = at->second.index;
   pending_bytes_ -= at->second.bytes;
   pending_.erase(at);
@@ -348,6 +350,30 @@ Header Replica::header(Term term) const {
           .applied = position_.applied,
           .hash = position_.hash,
           .lacks_writes = last_write_.is_missing_at(position_)};
+}
+
+// ---- Leases ----
+
+void Replica::leases(Request request, LeaseQuestion question) {
+  if (is_fenced()) return refuse(request, {Code::kUnavailable, fenced_});
+  if (failed_ || draining_ || leases_.questions() >= kMaxLeaseQuestions) {
+    return refuse(request,
+                  failed_ || draining_
+                      ? base::Status(Code::kUnavailable, "this member is shutting down")
+                      : base::Status(Code::kOverloaded, "too many questions about leases"));
+  }
+  add(request, Kind::kLeases, 0);
+  leases_.add_question(request, std::move(question));
+  queued_reads_.push_back(request);
+}
+
+// Both are proposed as urgent (`true`), so that many uncommitted writes do not hold them up.
+void Replica::propose_checkpoint(kv::Checkpoint checkpoint) {
+  queued_writes_.push_back({kCheckpointRequest, {}, storage::encode(std::move(checkpoint)), true});
+}
+
+void Replica::propose_expiry(kv::Expire expire) {
+  queued_writes_.push_back({kOwnRequest, {}, storage::encode(std::move(expire)), true});
 }
 
 // ---- Membership ----
@@ -410,7 +436,7 @@ void Replica::take_proposal_outcomes(const std::vector<raft::ProposalOutcome>& o
   if (outcomes.empty()) return;
   std::optional<base::MemberId> leader;
   for (const auto& outcome : outcomes) {
-    if (outcome.id == kCheckpointRequest) take_checkpoint_outcome(outcome);
+    if (outcome.id == kCheckpointRequest) leases_.take_checkpoint_outcome(outcome);
     if (outcome.id == kOwnRequest || outcome.id == kCheckpointRequest) continue;
     if (outcome.code == Code::kOk) {
       note_appended(outcome);
@@ -463,7 +489,7 @@ void Replica::take_read_outcomes(const std::vector<raft::ReadOutcome>& outcomes)
     } else if (pending.kind == Kind::kAheadOfLeader) {
       answer_ahead_of_leader(outcome.id, outcome.index);
     } else if (pending.kind == Kind::kLeases) {
-      queue_question(outcome.id, outcome.index);
+      leases_.queue_question(outcome.id, outcome.index);
       about_leases = true;
     } else if (lacks(pending.seen, outcome.index)) {
       fail(outcome.id, Code::kOtherHistory, lacking(pending.seen, outcome.index),
@@ -475,7 +501,7 @@ void Replica::take_read_outcomes(const std::vector<raft::ReadOutcome>& outcomes)
       waiting_reads_.emplace(outcome.index, outcome.id);
     }
   }
-  if (about_leases) answer_waiting_leases();
+  if (about_leases) leases_.answer_questions();
 }
 
 }  // namespace server

@@ -1,49 +1,54 @@
-// Replica, part 3: leases on the leader. It answers how long leases have left, renews them, and
-// proposes the end of those that have run out. A renewal is confirmed only after a round of
-// heartbeats that began after it arrived. Otherwise a leader that was deposed without noticing
-// could confirm a renewal while the new leader ends the lease. For the same reason it waits until
-// a checkpoint of the lease is cleared (lessor.h). Loop thread.
+#include "server/replica/leader_leases.h"
+
 #include <algorithm>
 #include <utility>
 #include <vector>
-
-#include "server/replica/replica.h"
-#include "storage/codec.h"
 
 namespace server {
 
 using base::Code;
 
 namespace {
-/// How many questions about leases may be pending. They have a limit of their own, so that many
-/// reads and writes cannot keep a client from renewing its lease.
-constexpr std::size_t kMaxLeaseQuestions = 4096;
 /// How many leases the loop looks up in one tick. All questions together may be about millions, and
 /// meanwhile the loop would send no heartbeats.
 constexpr std::size_t kLooksInTick = 20'000;
 constexpr std::uint64_t kLateCheckMs = 250;
 }  // namespace
 
-void Replica::leases(Request request, LeaseQuestion question) {
-  if (is_fenced()) return refuse(request, {Code::kUnavailable, fenced_});
-  if (failed_ || draining_ || lease_questions_ >= kMaxLeaseQuestions) {
-    return refuse(request,
-                  failed_ || draining_
-                      ? base::Status(Code::kUnavailable, "this member is shutting down")
-                      : base::Status(Code::kOverloaded, "too many questions about leases"));
-  }
-  Pending& pending = add(request, Kind::kLeases, 0);
-  pending.question = std::move(question);
-  pending.asked_ms = boot_ms_;
-  queued_reads_.push_back(request);
+LeaderLeases::LeaderLeases(Host& host, const raft::Core& core, const kv::Position& position,
+                           const std::uint64_t& boot_ms, std::uint32_t tick_ms)
+    : host_(host),
+      core_(core),
+      position_(position),
+      boot_ms_(boot_ms),
+      tick_ms_(tick_ms),
+      renewal_checks_([&host](kv::Transaction check) { host.check_renewal(std::move(check)); }) {}
+
+void LeaderLeases::add_question(Request request, LeaseQuestion question) {
+  questions_.emplace(request, Pending{std::move(question), boot_ms_});
+}
+
+void LeaderLeases::stop_waiting() {
+  waiting_questions_.clear();
+  renewing_writes_.clear();
+}
+
+void LeaderLeases::change(const std::vector<kv::LeaseChange>& changes) {
+  lessor_.change(changes, boot_ms_);
+  renewal_checks_.change(changes);
+}
+
+void LeaderLeases::checked(Code code) {
+  renewal_checks_.checked(code, boot_ms_);
+  if (code == Code::kOk && renewal_checks_.is_idle()) answer_questions();
 }
 
 /// A round of heartbeats has confirmed that this member leads. The answer to a mere question still
 /// waits until the entry at `barrier` is applied. A renewal does not, so that locks are kept while
 /// much waits to be applied. It waits only for entries that can grant or end its lease, and for
 /// the first check of a lease without an owner.
-void Replica::queue_question(Request request, base::Index barrier) {
-  Pending& pending = pending_.at(request);
+void LeaderLeases::queue_question(Request request, base::Index barrier) {
+  Pending& pending = questions_.at(request);
   pending.barrier = barrier;
   const LeaseQuestion& question = pending.question;
   waiting_questions_.emplace(question.renew ? base::Index() : barrier, question.leases.size(),
@@ -51,7 +56,7 @@ void Replica::queue_question(Request request, base::Index barrier) {
 }
 
 /// Entries of earlier leaders need no note: leases are counted only once those are applied.
-void Replica::note_revokes(const raft::PersistRequest& request) {
+void LeaderLeases::note_revokes(const raft::PersistRequest& request) {
   if (core_.summary().role == raft::Role::kLeader) {
     revokes_.append(request.entries);
   } else {
@@ -61,13 +66,13 @@ void Replica::note_revokes(const raft::PersistRequest& request) {
 
 /// nullopt: the lease may be ending. A follower may have applied a revoke, and told a watch of it,
 /// before this member has. The lease gets its time all the same, since the revoke may be refused.
-std::optional<LeaseTime> Replica::ask_for_lease(const Pending& pending, base::LeaseId lease) {
+std::optional<LeaseTime> LeaderLeases::ask_for_lease(const Pending& pending, base::LeaseId lease) {
   const auto time = lessor_.ask(lease, pending.question.renew, boot_ms_);
   return revokes_.may_end(lease, pending.barrier) ? std::nullopt : time;
 }
 
 /// Begins the checks for all leases without an owner that the user wants to renew.
-bool Replica::knows_permissions(const Pending& pending) {
+bool LeaderLeases::knows_permissions(const Pending& pending) {
   const LeaseQuestion& question = pending.question;
   if (!question.renew || !question.user) return true;
   bool knows = true;
@@ -87,7 +92,7 @@ bool Replica::knows_permissions(const Pending& pending) {
 /// Returns whether the answer is complete. If the end of a lease was proposed, its outcome decides
 /// the answer. Each lease is looked up once, and later only those whose end was proposed: thousands
 /// of questions may wait, each of them about a thousand leases.
-bool Replica::ask_for_leases(Pending& pending) {
+bool LeaderLeases::ask_for_leases(Pending& pending) {
   const LeaseQuestion& question = pending.question;
   lease_looks_ += question.leases.size();
   // A follower may have applied the grant, and shown the lease, before this member has.
@@ -120,7 +125,7 @@ bool Replica::ask_for_leases(Pending& pending) {
 }
 
 /// Answers what can be answered now. The next tick goes on if there is more than one can do.
-void Replica::answer_waiting_leases() {
+void LeaderLeases::answer_questions() {
   revokes_.applied(position_.applied);
   if (waiting_questions_.empty()) return;
   if (std::exchange(lease_looks_ms_, boot_ms_) != boot_ms_) lease_looks_ = 0;
@@ -131,11 +136,11 @@ void Replica::answer_waiting_leases() {
     const auto [barrier, size, request] = *at;
     if (!leads) {
       at = waiting_questions_.erase(at);
-      fail(request, core.leader ? Code::kNotLeader : Code::kNoLeader, "", core.leader);
+      host_.fail(request, core.leader ? Code::kNotLeader : Code::kNoLeader, "", core.leader);
       continue;
     }
     if (barrier > position_.applied || !counts || lease_looks_ >= kLooksInTick) break;
-    Pending& pending = pending_.at(request);
+    Pending& pending = questions_.at(request);
     if (!ask_for_leases(pending)) {
       ++at;
       continue;
@@ -144,18 +149,18 @@ void Replica::answer_waiting_leases() {
     RequestOutcome outcome;
     outcome.leases = std::move(pending.times);
     outcome.is_read = true;
-    outcome.header = header(core.term);
-    finish(request, std::move(outcome));
+    outcome.header = host_.header(core.term);
+    host_.finish(request, std::move(outcome));
   }
 }
 
 /// Starts or stops the counting when leadership changes.
-void Replica::follow_leadership() {
+void LeaderLeases::follow_leadership() {
   const auto core = core_.summary();
   // A leader counts only once the first entry of its term is applied, since it may not know all
   // leases before. That entry is applied if the last applied entry is of this term.
   const bool leads =
-      core.role == raft::Role::kLeader && position_.term == core.term && !failed_ && !resigned_;
+      core.role == raft::Role::kLeader && position_.term == core.term && !host_.has_retired();
   if (!leads) {
     lessor_.follow();
   } else if (!lessor_.leads() || leases_of_ != core.term) {
@@ -167,31 +172,30 @@ void Replica::follow_leadership() {
 
 /// boot_ms_ lags by up to a tick, so a renewal may have come that much later than the lessor knows.
 /// Time runs out by this clock, which allows for that.
-std::uint64_t Replica::lease_clock_ms() const {
-  return boot_ms_ - std::min<std::uint64_t>(boot_ms_, options_.tick_ms);
+std::uint64_t LeaderLeases::clock_ms() const {
+  return boot_ms_ - std::min<std::uint64_t>(boot_ms_, tick_ms_);
 }
 
 /// A majority has acknowledged the entry of this write after it came in. That proves that this
 /// member still led, as a round of heartbeats would. So the answer confirms a renewal of the
 /// session's leases.
-void Replica::confirm_write(Request request, RequestOutcome outcome) {
-  const base::SessionId session = pending_.at(request).session;
+void LeaderLeases::confirm_write(Request request, base::SessionId session, RequestOutcome outcome) {
   if (lessor_.leads()) lessor_.renew(session, boot_ms_);
-  if (!lessor_.has_checkpoint(session)) return finish(request, std::move(outcome));
-  if (lessor_.leads()) return void(renewing_writes_.emplace_back(request, std::move(outcome)));
-  fail(request, Code::kLeadershipLost, "the next leader must renew the leases of this session",
-       core_.summary().leader);
+  if (!lessor_.has_checkpoint(session)) return host_.finish(request, std::move(outcome));
+  if (lessor_.leads()) return renewing_writes_.push_back({request, session, std::move(outcome)});
+  host_.fail(request, Code::kLeadershipLost,
+             "the next leader must renew the leases of this session", core_.summary().leader);
 }
 
-void Replica::confirm_renewals() {
-  for (auto& [request, outcome] : std::exchange(renewing_writes_, {}))
-    confirm_write(request, std::move(outcome));
-  answer_waiting_leases();
+void LeaderLeases::confirm_renewals() {
+  for (auto& [request, session, outcome] : std::exchange(renewing_writes_, {}))
+    confirm_write(request, session, std::move(outcome));
+  answer_questions();
 }
 
 /// Runs at the end of each turn, since renewals wait for it. A commit is enough: they do not wait
 /// for apply.
-void Replica::follow_checkpoints() {
+void LeaderLeases::follow_checkpoints() {
   if (position_.cluster_version < kv::kLeaseCheckpoints) return;
   follow_leadership();
   if (!lessor_.leads()) return;
@@ -201,29 +205,27 @@ void Replica::follow_checkpoints() {
     confirm_renewals();
   }
   if (boot_ms_ < checkpoint_after_ms_) return;
-  kv::Checkpoint checkpoint{leases_of_, lessor_.take_checkpoints(lease_clock_ms())};
+  kv::Checkpoint checkpoint{leases_of_, lessor_.take_checkpoints(clock_ms())};
   if (checkpoint.leases.empty()) return;
-  queued_writes_.push_back({kCheckpointRequest, {}, storage::encode(std::move(checkpoint)), true});
+  host_.propose_checkpoint(std::move(checkpoint));
 }
 
-void Replica::take_checkpoint_outcome(const raft::ProposalOutcome& outcome) {
+void LeaderLeases::take_checkpoint_outcome(const raft::ProposalOutcome& outcome) {
   const bool appended = outcome.code == Code::kOk;
   checkpoint_at_ = appended ? outcome.index : base::Index();
   if (appended) return;
   lessor_.checkpointed(false);
-  checkpoint_after_ms_ = boot_ms_ + options_.tick_ms;
+  checkpoint_after_ms_ = boot_ms_ + tick_ms_;
 }
 
 /// Runs at each tick and after entries were applied. Proposes the end of leases that have run out.
-void Replica::count_leases() {
+void LeaderLeases::count() {
   follow_leadership();
   confirm_renewals();
   if (!lessor_.leads() || boot_ms_ < expires_from_ms_) return;
-  std::vector<kv::LeaseGrant> due = lessor_.due(lease_clock_ms());
+  std::vector<kv::LeaseGrant> due = lessor_.due(clock_ms());
   if (due.empty()) return;
-  // Proposed as urgent (`true`), so that many uncommitted writes do not hold it up.
-  queued_writes_.push_back(
-      {kOwnRequest, {}, storage::encode(kv::Expire{leases_of_, std::move(due)}), true});
+  host_.propose_expiry({leases_of_, std::move(due)});
 }
 
 }  // namespace server
