@@ -6,39 +6,8 @@
 namespace base {
 namespace {
 
-constexpr std::uint32_t kReplacementCharacter = 0xfffd;
-
 bool is_surrogate(std::uint32_t code) {
   return code >= 0xd800 && code <= 0xdfff;
-}
-
-void append_utf8(std::string& text, std::uint32_t code) {
-  if (code < 0x80) {
-    text += static_cast<char>(code);
-    return;
-  }
-  int more = 1 + static_cast<int>(code >= 0x800) + static_cast<int>(code >= 0x10000);
-  text += static_cast<char>(0xff80U >> more | code >> (6 * more));
-  while (more-- > 0) text += static_cast<char>(0x80 | (code >> (6 * more) & 0x3f));
-}
-
-std::string from_utf16(std::string_view bytes, bool big_endian) {
-  const auto unit_at = [&](std::size_t at) -> std::uint32_t {
-    if (at + 1 >= bytes.size()) return kReplacementCharacter;
-    const std::uint32_t first = static_cast<unsigned char>(bytes[at]);
-    const std::uint32_t second = static_cast<unsigned char>(bytes[at + 1]);
-    return big_endian ? first << 8 | second : second << 8 | first;
-  };
-  std::string text;
-  for (std::size_t at = 0; at < bytes.size(); at += 2) {
-    std::uint32_t code = unit_at(at);
-    if ((code & 0xfc00) == 0xd800 && (unit_at(at + 2) & 0xfc00) == 0xdc00) {
-      at += 2;
-      code = 0x10000 + ((code & 0x3ff) << 10 | (unit_at(at) & 0x3ff));
-    }
-    append_utf8(text, is_surrogate(code) ? kReplacementCharacter : code);
-  }
-  return text;
 }
 
 /// Requires: `character` has a first byte of UTF-8, and as many more as that announces.
@@ -65,17 +34,20 @@ std::string hex_digits(std::uint32_t number, int count) {
 
 }  // namespace
 
-std::string plain_text(std::string_view file) {
-  std::string decoded;
-  if (file.starts_with("\xff\xfe") || file.starts_with("\xfe\xff")) {
-    decoded = from_utf16(file, file[0] == '\xfe');
-    file = decoded;
-  }
+Result<std::string_view> without_mark(std::string_view file) {
+  if (file.starts_with("\xff\xfe") || file.starts_with("\xfe\xff"))
+    return Status(Code::kInvalidArgument, "it is saved as UTF-16; save it as UTF-8");
   while (file.starts_with("\xef\xbb\xbf")) file.remove_prefix(3);
+  return file;
+}
+
+Result<std::string> plain_text(std::string_view file) {
+  const auto body = without_mark(file);
+  if (!body) return body.status();
   std::string text;
   text.reserve(file.size());
   char before = 0;
-  for (const char byte : file) {
+  for (const char byte : body.value()) {
     if (byte != '\n' || before != '\r') text += byte == '\r' ? '\n' : byte;
     before = byte;
   }

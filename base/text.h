@@ -7,11 +7,16 @@
 #include <string_view>
 #include <vector>
 
+#include "base/status.h"
+
 namespace base {
 
-/// The content of a text file in one form. A byte order mark is dropped, UTF-16 that has one
-/// becomes UTF-8, and CRLF and CR become LF. Half a character of UTF-16 becomes U+FFFD.
-std::string plain_text(std::string_view file);
+/// A user's file, or the first piece of one, without its byte order mark. Text is UTF-8. Other
+/// bytes stay as they are, since keys, values and passwords may have them. Errors:
+/// kInvalidArgument, if the mark is that of another encoding.
+Result<std::string_view> without_mark(std::string_view file);
+/// The same for a whole file, in which each line then ends with LF.
+Result<std::string> plain_text(std::string_view file);
 
 /// Text that a terminal shows on one line, and does not obey. Valid UTF-8 stays. Each byte of a
 /// control character, of a mark that reorders text, or of no character at all becomes \xNN.

@@ -35,9 +35,8 @@ bool is_unit(const std::string& word) {
 }
 
 /// The text as it looks: a no-break space, as in what is copied from a page, is a space.
-std::string as_it_looks(const std::string& file) {
+std::string as_it_looks(std::string text) {
   constexpr std::string_view kNoBreakSpace = "\u00a0";
-  std::string text = base::plain_text(file);
   for (std::size_t at = 0; (at = text.find(kNoBreakSpace, at)) != std::string::npos;)
     text.replace(at, kNoBreakSpace.size(), " ");
   return text;
@@ -209,7 +208,9 @@ bool tells_of_a_fault(std::string_view event) {
 
 base::Result<Scenario> parse_scenario(const std::string& text) {
   ScenarioParser parser;
-  std::istringstream lines(as_it_looks(text));
+  auto plain = base::plain_text(text);
+  if (!plain) return plain.status();
+  std::istringstream lines(as_it_looks(std::move(plain).value()));
   std::size_t number = 0;
   for (std::string line; std::getline(lines, line);) {
     ++number;

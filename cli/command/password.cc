@@ -20,16 +20,13 @@ namespace {
 base::Result<std::string> first_line(std::istream& from, const std::string& name) {
   constexpr std::size_t kMostBytes = 64 << 10;
   std::string text;
-  for (char byte = 0; text.size() <= kMostBytes && from.get(byte);) {
-    // In UTF-16, the byte of LF is also a half of other characters.
-    if (byte == '\n' && !text.starts_with("\xff\xfe") && !text.starts_with("\xfe\xff")) break;
-    text += byte;
-  }
+  for (char byte = 0; text.size() <= kMostBytes && from.get(byte) && byte != '\n';) text += byte;
   if (text.size() > kMostBytes)
     return bad("the first line of " + name +
                " has more than 64 KiB; name the file with the password");
-  text = base::plain_text(text);
-  std::string plain = text.substr(0, text.find('\n'));
+  const auto lines = base::plain_text(text);
+  if (!lines) return bad(name + ": " + lines.status().detail());
+  std::string plain = lines->substr(0, lines->find('\n'));
   if (plain.empty()) return bad(name + " holds no password in its first line");
   return plain;
 }

@@ -354,18 +354,19 @@ base::Result<kv::Operation> parse_operation(std::string_view line) {
 }
 
 /// Where lines end with LF, a lone CR may be part of a value. So such a text stays as it is.
-std::string lines_of_transaction(std::string_view file) {
-  const bool marked = file.starts_with("\xef\xbb\xbf") || file.starts_with("\xff\xfe") ||
-                      file.starts_with("\xfe\xff");
-  return marked || file.find('\n') == std::string_view::npos ? base::plain_text(file)
-                                                             : std::string(file);
+base::Result<std::string> lines_of_transaction(std::string_view file) {
+  const auto body = base::without_mark(file);
+  if (!body) return bad("standard input: " + body.status().detail());
+  if (file.find('\n') == std::string_view::npos) return base::plain_text(file);
+  return std::string(body.value());
 }
 
 }  // namespace
 
 base::Result<kv::Transaction> parse_transaction(std::string_view file) {
-  const std::string lines = lines_of_transaction(file);
-  std::string_view text = lines;
+  const auto lines = lines_of_transaction(file);
+  if (!lines) return lines.status();
+  std::string_view text = lines.value();
   kv::Transaction transaction;
   int section = 0;
   int line_number = 0;

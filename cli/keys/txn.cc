@@ -39,13 +39,13 @@ class TxnVerb final : public Verb {
     const auto text = read_stdin(4 * kv::Limits{}.transaction_bytes, "the transaction");
     if (!text.is_ok()) return fail("txn", text.status(), format);
     // Most likely the program that should have written the transaction has failed.
-    if (base::plain_text(text.value()).empty()) {
+    if (const auto body = base::without_mark(text.value()); body && body->empty()) {
       return fail_with(kExitUsage, "txn", bad("standard input is empty, so nothing was done"),
                        global.format);
     }
     auto parsed = parse_transaction(text.value());
     if (!parsed.is_ok()) return fail_with(kExitUsage, "txn", parsed.status(), format);
-    if (!base::is_utf8(base::plain_text(text.value()))) {
+    if (!base::is_utf8(text.value())) {
       note(
           "txn: standard input is not UTF-8, so keys and values are taken byte by byte. If it is "
           "text, save it as UTF-8");

@@ -180,14 +180,17 @@ Result<std::string> read_edn(const std::string& path, const std::string& text,
 }
 
 Result<std::string> read_either(const std::string& path, Pieces& file, const TakeMap& take) {
-  std::string text = file.next();
-  const bool utf16 = text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff");
-  if (text.starts_with("\xef\xbb\xbf")) text.erase(0, 3);
-  if (utf16 || !begins_as_json(text)) {
-    if (may_begin_history(utf16 ? base::plain_text(text) : text)) {
+  const std::string first = file.next();
+  const auto body = base::without_mark(first);
+  if (!body) return Status(Code::kCorrupt, path + ": " + body.status().detail());
+  std::string text(body.value());
+  if (!begins_as_json(text)) {
+    if (may_begin_history(text)) {
       for (std::string piece; !(piece = file.next()).empty();) text += piece;
     }
-    text = base::plain_text(text);
+    auto plain = base::plain_text(text);
+    if (!plain) return Status(Code::kCorrupt, path + ": " + plain.status().detail());
+    text = std::move(plain).value();
     if (!begins_as_json(text)) return read_edn(path, text, take);
   }
   return read_json(path, std::move(text), file, take);

@@ -13,8 +13,8 @@ namespace jepsen {
 using TakeEvent = std::function<base::Status(Event event, std::size_t line)>;
 
 /// Reads EDN or JSON, whichever the beginning of the text is: maps one after the other, or one
-/// vector of them. The text is UTF-8, or UTF-16 with a byte order mark. It never seeks, so `file`
-/// may be a pipe. Events in JSON and UTF-8 are never held as a whole. The maps may also be calls
+/// vector of them. The text is UTF-8. It never seeks, so `file`
+/// may be a pipe. Events in JSON are never held as a whole. The maps may also be calls
 /// (call_lines.h).
 ///
 /// Returns how JSON is cut off, in words; empty: it is not. A run that dies leaves such a file.

@@ -1,17 +1,15 @@
 #include "schema/dump/json_objects.h"
 
-#include <kj/encoding.h>
-
 #include <cerrno>
 #include <cstring>
 #include <iterator>
 #include <nlohmann/json.hpp>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/excerpt.h"
+#include "base/text.h"
 
 namespace schema {
 namespace {
@@ -22,7 +20,7 @@ using nlohmann::json;
 constexpr std::size_t kObjectBytes = 16 << 20;
 constexpr std::size_t kObjectValues = 1000;
 
-/// The bytes of a file as UTF-8. After a failure it seems to end.
+/// The bytes of a file. After a failure it seems to end.
 class TextInput {
  public:
   explicit TextInput(std::FILE* file) : file_(file) {}
@@ -74,32 +72,19 @@ class TextInput {
     return bytes;
   }
   void fill() {
-    std::string bytes = read(64 << 10);
-    if (is_first_ && bytes.starts_with("HOLDFAST\r\n"))
-      fail("it is a snapshot file: `holdfast export --snapshot FILE` prints its keys");
-    if (is_first_ && bytes.starts_with("\x1f\x8b")) fail("it is compressed: pipe it through zcat");
-    if (std::exchange(is_first_, false) &&
-        (bytes.starts_with("\xff\xfe") || bytes.starts_with("\xfe\xff")))
-      high_byte_ = bytes[0] == '\xfe' ? 0 : 1;
-    text_ = high_byte_ ? from_utf16(std::move(bytes), *high_byte_) : std::move(bytes);
+    text_ = read(64 << 10);
+    if (std::exchange(is_first_, false)) check_beginning();
     at_ = failure_.empty() ? 0 : text_.size();
   }
-  std::string from_utf16(std::string bytes, std::size_t high) {
-    // A surrogate pair must not be split.
-    if (bytes.size() >= 2 && (bytes[bytes.size() - 2 + high] & 0xfc) == 0xd8) bytes += read(2);
-    std::u16string units;
-    for (std::size_t i = 0; i + 1 < bytes.size(); i += 2) {
-      units += static_cast<char16_t>(static_cast<unsigned char>(bytes[i + high]) << 8 |
-                                     static_cast<unsigned char>(bytes[i + 1 - high]));
-    }
-    // Half a pair becomes bytes that the parser refuses, at their line.
-    const auto text = kj::decodeUtf16(kj::arrayPtr(units.data(), units.size()));
-    return std::string(text.begin(), text.end()) + (bytes.size() % 2 == 0 ? "" : "\xff");
+  void check_beginning() {
+    if (text_.starts_with("HOLDFAST\r\n"))
+      fail("it is a snapshot file: `holdfast export --snapshot FILE` prints its keys");
+    if (text_.starts_with("\x1f\x8b")) fail("it is compressed: pipe it through zcat");
+    if (const auto body = base::without_mark(text_); !body) fail(body.status().detail());
   }
 
   std::FILE* file_;
   bool is_first_ = true;
-  std::optional<std::size_t> high_byte_;  // of each unit of UTF-16; nothing: the file is UTF-8
   std::string text_, failure_;
   std::size_t at_ = 0, object_bytes_ = 0;
   std::uint64_t line_ = 1, text_line_ = 0;

@@ -1,5 +1,5 @@
 // Reads a JSON file of any size as a sequence of small objects, and knows the line of each. The
-// file is UTF-8, or UTF-16 with a byte order mark. Blocks. One thread.
+// file is UTF-8. Blocks. One thread.
 #pragma once
 
 #include <cstdint>

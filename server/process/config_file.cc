@@ -34,7 +34,9 @@ base::Result<std::string> config_text(const std::string& path) {
     return bad_config("the config file '" + path + "' cannot be read: " + strerror(error));
   if (bytes.size() > kMostConfigBytes)
     return bad_config(path + ": a config file has at most 1 MiB");
-  std::string text = base::plain_text(bytes);
+  auto read = base::plain_text(bytes);
+  if (!read) return bad_config(path + ": " + read.status().detail());
+  std::string text = std::move(read).value();
   if (text.find('\0') != std::string::npos)
     return bad_config(path + ": this is no text; save the config file as UTF-8");
   // What is copied from a web page has spaces that do not break, and spaces without a width.

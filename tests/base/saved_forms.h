@@ -19,7 +19,7 @@ inline std::string as_utf16(const std::string& text, bool big_endian) {
   return bytes;
 }
 
-/// `text` with random line ends, blanks around its lines, and in a random encoding.
+/// `text` with random line ends, blanks around its lines, and perhaps a byte order mark.
 inline std::string saved_somehow(Random& random, const std::string& text) {
   const char* const line_end = random.chance(2) ? "\r\n" : random.chance(3) ? "\r" : "\n";
   std::string saved;
@@ -32,7 +32,6 @@ inline std::string saved_somehow(Random& random, const std::string& text) {
     saved += line_end;
     if (random.chance(4)) saved += random.chance(2) ? "  " : "\t";
   }
-  if (random.chance(3)) return as_utf16(saved, random.chance(2));
   return random.chance(2) ? "\xef\xbb\xbf" + saved : saved;
 }
 

@@ -9,18 +9,15 @@ using namespace std::string_view_literals;
 
 TEST(PlainText, IsTheSameHoweverTheFileWasSaved) {
   for (const std::string_view file :
-       {"é\n\n😀\n"sv, "é\r\n\r\n😀\r\n"sv, "é\r\r😀\r"sv, "\xef\xbb\xbfé\n\r\n😀\n"sv,
-        "\xff\xfe\xe9\0\r\0\n\0\n\0\x3d\xd8\0\xde\n\0"sv,
-        "\xfe\xff\0\xe9\0\r\0\n\0\n\xd8\x3d\xde\0\0\n"sv})
-    EXPECT_EQ(plain_text(file), "é\n\n😀\n") << printable(file);
-  EXPECT_EQ(plain_text(""), "");
-  EXPECT_EQ(plain_text("\xff\xfe"), "");
-  EXPECT_EQ(plain_text("Jos\xe9\0"sv), "Jos\xe9\0"sv) << "other encodings are not guessed";
+       {"é\n\n😀\n"sv, "é\r\n\r\n😀\r\n"sv, "é\r\r😀\r"sv, "\xef\xbb\xbfé\n\r\n😀\n"sv})
+    EXPECT_EQ(plain_text(file).value(), "é\n\n😀\n") << printable(file);
+  EXPECT_EQ(plain_text("").value(), "");
+  EXPECT_EQ(plain_text("Jos\xe9\0"sv).value(), "Jos\xe9\0"sv) << "other encodings are not guessed";
 }
 
-TEST(PlainText, MarksWhatWasCutOff) {
-  EXPECT_EQ(plain_text("\xff\xfex\0y"sv), "x\ufffd");
-  EXPECT_EQ(plain_text("\xff\xfe\x3d\xd8x\0"sv), "\ufffdx");
+TEST(PlainText, NamesUtf16) {
+  for (const std::string_view file : {"\xff\xfex\0"sv, "\xfe\xff\0x"sv})
+    EXPECT_EQ(plain_text(file).status().detail(), "it is saved as UTF-16; save it as UTF-8");
 }
 
 TEST(Printable, KeepsText) {

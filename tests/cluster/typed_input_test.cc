@@ -38,9 +38,10 @@ TEST_F(TypedInput, APasswordFileIsTheSameFromEveryEditor) {
   const std::string saved = file_with("\xef\xbb\xbfp上\r\n");
   ASSERT_EQ(nodes().holdfast({"user", "add", "root", "--new-password-file", saved}).exit_code, 0);
   ASSERT_EQ(nodes().holdfast({"auth", "enable"}).exit_code, 0);
-  for (const std::string& file : {"p上"s, "p上\n"s, "p上\r\n\r\n"s, "p上\r"s,
-                                  "\xff\xfep\0\x0a\x4e\r\0\n\0"s, "\xfe\xff\0p\x4e\x0a\0\n"s})
+  for (const std::string& file : {"p上"s, "p上\n"s, "p上\r\n\r\n"s, "p上\r"s})
     EXPECT_EQ(put_as_root(file).err, "") << file;
+  EXPECT_NE(put_as_root("\xff\xfep\0\x0a\x4e\r\0\n\0"s).err.find("save it as UTF-8"),
+            std::string::npos);
   EXPECT_NE(put_as_root("p上 \n").err.find("ends with white space"), std::string::npos);
   EXPECT_NE(put_as_root("\np上\n").err.find("in its first line"), std::string::npos);
 }

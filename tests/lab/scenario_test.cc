@@ -148,6 +148,7 @@ TEST(Scenario, DropsNoExpectation) {
 TEST(Scenario, NamesWhatPeopleGetWrong) {
   EXPECT_EQ(why_not("0.0s heal\n0m heal"), "");
   EXPECT_EQ(why_not("500 ms heal"), "line 1: write 500ms, without a space");
+  EXPECT_EQ(why_not(base::as_utf16("1s heal", false)), "it is saved as UTF-16; save it as UTF-8");
   EXPECT_TRUE(why_not(base::as_utf16("1s heal", false).substr(2)).starts_with("line 1: a zero"));
   EXPECT_EQ(why_not("1s \x1b[2J").find('\x1b'), std::string::npos);
   EXPECT_EQ(read_scenario(HOLDFAST_SCENARIOS).status().code(), base::Code::kIo);

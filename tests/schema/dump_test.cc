@@ -10,6 +10,7 @@
 
 #include "base/random.h"
 #include "schema/dump/writer.h"
+#include "tests/base/saved_forms.h"
 
 namespace schema {
 namespace {
@@ -53,15 +54,6 @@ std::string exported(const Pairs& pairs) {
   return text;
 }
 
-std::string as_utf16(const std::string& text, bool is_big_endian) {
-  std::string bytes;
-  for (const char16_t unit : kj::encodeUtf16(kj::StringPtr(("\xef\xbb\xbf" + text).c_str()))) {
-    const auto high = static_cast<char>(unit >> 8), low = static_cast<char>(unit);
-    bytes += is_big_endian ? std::string{high, low} : std::string{low, high};
-  }
-  return bytes;
-}
-
 TEST(Dump, AnExportIsReadableWhereItsBytesAreText) {
   EXPECT_EQ(exported({{"größe", "a\n\"b\""}, {"\xff", ""}}), R"({"holdfast_export":1,"revision":7}
 {"key":"größe","value":"a\n\"b\""}
@@ -100,20 +92,17 @@ TEST(Dump, EachFormatIsReadHoweverItWasSaved) {
       }) {
     std::string crlf;
     for (const char byte : text) crlf += byte == '\n' ? "\r\n" : std::string(1, byte);
-    for (const std::string& form :
-         {text, crlf, "\xef\xbb\xbf" + crlf, as_utf16(crlf, false), as_utf16(text, true)}) {
+    for (const std::string& form : {text, crlf, "\xef\xbb\xbf" + crlf}) {
       const Loaded loaded = load_text(form);
       EXPECT_EQ(loaded.pairs, pairs) << text << loaded.error;
     }
   }
 }
 
-TEST(Dump, ASurrogatePairMayLieAcrossTwoReads) {
-  std::string value;
-  for (int i = 0; i < 20'000; ++i) value += "😀";
-  for (const char* key : {"a", "ab"})
-    EXPECT_TRUE(load_text(as_utf16(exported({{key, value}}), false)).pairs ==
-                (Pairs{{key, value}}));
+TEST(Dump, Utf16IsNamed) {
+  for (const bool is_big_endian : {false, true})
+    EXPECT_THAT(load_text(base::as_utf16(exported({{"a", "b"}}), is_big_endian)).error,
+                HasSubstr("saved as UTF-16"));
 }
 
 TEST(Dump, AFileThatIsCutAnywhereIsRefused) {
