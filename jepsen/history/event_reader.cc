@@ -60,12 +60,6 @@ bool may_begin_history(std::string_view text) {
                           text.find('\0') == std::string_view::npos);
 }
 
-Status hand_over(const std::string& path, std::size_t line, Result<Value> value,
-                 const TakeMap& take) {
-  if (!value.is_ok()) return at_line(path, line, value.status());
-  return take(std::move(value).value(), line);
-}
-
 /// In JSON a string and a colon follow the first brace. In EDN a keyword may follow a string, too.
 bool begins_as_json(std::string_view text) {
   const auto take = [&](char sign) {
@@ -82,79 +76,34 @@ bool begins_as_json(std::string_view text) {
          text.starts_with("true") || text.starts_with("false");
 }
 
-/// Finds where each object begins and ends, however lines are broken, and has it parsed.
-class JsonObjects {
- public:
-  JsonObjects(const std::string& path, const TakeMap& take) : path_(path), take_(take) {}
-
-  Status add(std::string_view piece) {
-    std::size_t begin = 0;
-    for (std::size_t i = 0; i < piece.size(); ++i) {
-      const char c = piece[i];
-      if (c == '\0') return wrong(kZeroByte);
-      if (depth_ == 0) {
-        begin = i;
-        if (Status status = between(c); !status.is_ok()) return status;
-      } else if (ends_object(c)) {
-        object_ += piece.substr(begin, i + 1 - begin);
-        Status status = hand_over(path_, first_line_, from_json(object_), take_);
-        if (!status.is_ok()) return status;
-        object_.clear();
-      }
-      line_ += c == '\n' ? 1 : 0;
-    }
-    if (depth_ > 0) object_ += piece.substr(begin);
-    return Status::ok();
-  }
-
-  Result<std::string> end() const {
-    if (depth_ == 0) return std::string(in_array_ ? "it is cut off: the last ] is missing" : "");
-    if (base::trimmed(object_).find('\n') != std::string_view::npos)
-      return at_line(path_, first_line_, {Code::kCorrupt, "this event does not end"});
-    return "it is cut off within line " + std::to_string(first_line_);
-  }
-
- private:
-  Status wrong(const std::string& what) const {
-    return at_line(path_, line_, {Code::kCorrupt, what});
-  }
-
-  Status between(char c) {
-    if (c == '{') {
-      depth_ = 1, first_line_ = line_;
-    } else if (c == (in_array_ ? ']' : '[')) {
-      in_array_ = !in_array_;
-    } else if (std::string_view(" \t\r\n,").find(c) == std::string_view::npos) {
-      return wrong(std::string("an event begins with {, and not with ") + c);
-    }
-    return Status::ok();
-  }
-
-  bool ends_object(char c) {
-    if (in_string_) {
-      if (c == '\n') return true;  // no string has one, so the parser will refuse the object
-      in_string_ = escaped_ || c != '"';
-      escaped_ = !escaped_ && c == '\\';
-      return false;
-    }
-    in_string_ = c == '"';
-    if (c == '{') ++depth_;
-    return c == '}' && --depth_ == 0;
-  }
-
-  const std::string& path_;
-  const TakeMap& take_;
-  std::string object_;  // its part in the pieces before
-  std::size_t line_ = 1, first_line_ = 1, depth_ = 0;
-  bool in_array_ = false, in_string_ = false, escaped_ = false;
-};
-
 Result<std::string> read_json(const std::string& path, std::string piece, Pieces& file,
                               const TakeMap& take) {
-  JsonObjects objects(path, take);
-  for (; !piece.empty(); piece = file.next())
-    if (Status status = objects.add(piece); !status.is_ok()) return status;
-  return objects.end();
+  JsonInput input(std::move(piece), [&file] { return file.next(); });
+  bool in_array = false;
+  while (!input.at_end()) {
+    const char first = input.peek();
+    const std::size_t line = input.line();
+    const auto wrong = [&](const std::string& what) {
+      return at_line(path, line, {Code::kCorrupt, what});
+    };
+    if (first == '{') {
+      auto map = from_json(input);
+      if (input.last() == '\0') return at_line(path, input.line(), {Code::kCorrupt, kZeroByte});
+      if (input.has_ended() && input.text_line() > line) return wrong("this event does not end");
+      if (input.has_ended()) return "it is cut off within line " + std::to_string(line);
+      if (!map) return at_line(path, line, map.status());
+      if (Status status = take(std::move(map).value(), line); !status.is_ok()) return status;
+      continue;
+    }
+    if (first == '\0') return wrong(kZeroByte);
+    if (first == (in_array ? ']' : '[')) {
+      in_array = !in_array;
+    } else if (std::string_view(" \t\r\n,").find(first) == std::string_view::npos) {
+      return wrong(std::string("an event begins with {, and not with ") + first);
+    }
+    input.advance();
+  }
+  return std::string(in_array ? "it is cut off: the last ] is missing" : "");
 }
 
 Result<std::string> read_edn(const std::string& path, const std::string& text,
@@ -173,8 +122,7 @@ Result<std::string> read_edn(const std::string& path, const std::string& text,
       return at_line(
           path, line,
           {Code::kCorrupt, "an event is no map; a history is JSON without comments, or EDN"});
-    if (Status status = hand_over(path, line, std::move(value), take); !status.is_ok())
-      return status;
+    if (Status status = take(std::move(value).value(), line); !status.is_ok()) return status;
   }
   return std::string();
 }

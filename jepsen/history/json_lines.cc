@@ -1,5 +1,6 @@
 #include "jepsen/history/json_lines.h"
 
+#include <iterator>
 #include <nlohmann/json.hpp>
 
 namespace jepsen {
@@ -63,7 +64,40 @@ class Sax final : public nlohmann::json_sax<nlohmann::json> {
   std::string error_;
 };
 
+/// How the parser reads a JsonInput. One without input is the end.
+struct Cursor {
+  using iterator_category = std::input_iterator_tag;
+  using value_type = char;
+  using difference_type = std::ptrdiff_t;
+  using pointer = const char*;
+  using reference = char;
+
+  char operator*() const { return input->peek(); }
+  Cursor& operator++() {
+    input->advance();
+    return *this;
+  }
+  bool operator==(const Cursor& /*end*/) const { return input->at_end(); }
+
+  JsonInput* input = nullptr;
+};
+
 }  // namespace
+
+bool JsonInput::fill() {
+  piece_ = has_ended_ ? "" : next_();
+  at_ = 0;
+  has_ended_ = piece_.empty();
+  return !has_ended_;
+}
+
+base::Result<Value> from_json(JsonInput& input) {
+  Sax sax;
+  if (!nlohmann::json::sax_parse(Cursor{&input}, Cursor(), &sax,
+                                 nlohmann::json::input_format_t::json, /*strict=*/false))
+    return base::Status(base::Code::kCorrupt, sax.error());
+  return sax.take();
+}
 
 base::Result<Value> from_json(std::string_view text) {
   Sax sax;
