@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -42,6 +43,14 @@ std::string_view trimmed(std::string_view text);
 
 /// The items of a list that commas or white space part. None of them is empty.
 std::vector<std::string> split_list(std::string_view text);
+
+/// "a, b, c", of what `show` makes of each item.
+template <class Items, class Show = std::identity>
+std::string with_commas(const Items& items, Show show = {}) {
+  std::string text;
+  for (const auto& each : items) (text += text.empty() ? "" : ", ") += show(each);
+  return text;
+}
 
 /// Changes only the letters of ASCII.
 std::string lower_case(std::string_view text);

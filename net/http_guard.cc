@@ -28,18 +28,6 @@ std::string refusal(std::size_t body_bytes_max) {
          std::to_string(text.size()) + "\r\n\r\n" + text;
 }
 
-std::string lower(std::string_view text) {
-  std::string out(text);
-  for (char& c : out) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return out;
-}
-
-std::string_view trimmed(std::string_view text) {
-  while (!text.empty() && (text.front() == ' ' || text.front() == '\t')) text.remove_prefix(1);
-  while (!text.empty() && (text.back() == ' ' || text.back() == '\t')) text.remove_suffix(1);
-  return text;
-}
-
 /// True if the line is not empty and has no byte that another parser could take for its end.
 bool is_plain(std::string_view line) {
   return !line.empty() && line.find('\r') == line.npos && line.find('\0') == line.npos;
@@ -60,8 +48,8 @@ std::pair<std::string, std::string_view> split_header(std::string_view line) {
   const std::size_t colon = line.find(':');
   if (colon == std::string_view::npos || line.front() == ' ' || line.front() == '\t') return {};
   const std::string_view name = line.substr(0, colon);
-  if (trimmed(name) != name) return {};
-  return {lower(name), trimmed(line.substr(colon + 1))};
+  if (base::trimmed(name) != name) return {};
+  return {base::lower_case(name), base::trimmed(line.substr(colon + 1))};
 }
 
 /// The size in the line that begins a chunk. Its extensions mean nothing.
@@ -78,7 +66,8 @@ std::optional<std::size_t> chunk_size(std::string_view line) {
 std::size_t to_origin_form(std::string& request) {
   const std::size_t before = request.size(), begin = request.find_first_of(" \r") + 1;
   for (const std::string_view scheme : {"http://", "https://"}) {
-    if (lower(std::string_view(request).substr(begin, scheme.size())) != scheme) continue;
+    if (base::lower_case(std::string_view(request).substr(begin, scheme.size())) != scheme)
+      continue;
     const std::size_t end = request.find_first_of("/? \r", begin + scheme.size());
     request.replace(begin, end - begin, request[end] == '/' ? "" : "/");
   }
@@ -254,12 +243,14 @@ Judged judge(std::string_view head, std::size_t body_bytes_max) {
     }
     const auto [name, value] = split_header(line);
     if (name.empty()) return {};
-    if (name == "connection" && std::ranges::count(base::split_list(lower(value)), "close") > 0)
+    if (name == "connection" &&
+        std::ranges::count(base::split_list(base::lower_case(value)), "close") > 0)
       last = true;
-    if (name == "expect") judged.expects_continue = !old && lower(value) == "100-continue";
+    if (name == "expect")
+      judged.expects_continue = !old && base::lower_case(value) == "100-continue";
     if (name == "transfer-encoding") {
       judged.chunked = true;
-      if (old || body_bytes_max == 0 || lower(value) != "chunked") return {};
+      if (old || body_bytes_max == 0 || base::lower_case(value) != "chunked") return {};
     } else if (name == "content-length") {
       const std::optional<std::size_t> length = plain_number(value);
       if (!length || *length > body_bytes_max) return {};

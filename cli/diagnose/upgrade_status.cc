@@ -12,12 +12,6 @@ namespace {
 
 using Stage = UpgradeStatus::Stage;
 
-std::string with_commas(const std::vector<std::string>& names) {
-  std::string text;
-  for (const std::string& name : names) text += (text.empty() ? "" : ", ") + name;
-  return text;
-}
-
 /// Also those whose client address nobody knows.
 std::vector<MemberRow> members_of(const ClusterStatus& cluster) {
   std::vector<MemberRow> members;
@@ -106,12 +100,12 @@ std::string next_step_of(const UpgradeStatus& upgrade) {
   if (upgrade.stage == Stage::kDiverged) {
     return "Do not go on: the new program seems to apply entries in another way. Start the old one "
            "on " +
-           with_commas(upgrade.diverged) +
+           base::with_commas(upgrade.diverged) +
            ", and keep member/discarded-state for a bug report. "
            "If the disk there was to blame, delete member/DIVERGED, and restart that member.";
   }
   if (!upgrade.silent.empty()) {
-    return "No answer from " + with_commas(upgrade.silent) + ". Read the log there" +
+    return "No answer from " + base::with_commas(upgrade.silent) + ". Read the log there" +
            (upgrade.stage == Stage::kFinished
                 ? ": a program that cannot apply this version ends."
                 : ", and start or remove each such member before you go on.");
@@ -137,7 +131,7 @@ std::string next_step_of(const UpgradeStatus& upgrade) {
              "begins one each hour, or as its --scrub-ms says.";
     case Stage::kRolling:
       return (is_proven(upgrade) ? "" : "No scrub has compared the two programs yet. ") +
-             ("Restart " + with_commas(upgrade.old)) + " with " + program +
+             ("Restart " + base::with_commas(upgrade.old)) + " with " + program +
              " in turn. Wait for `healthy` after each.";
     default:
       return "Save a snapshot, and run `holdfast upgrade finalize`. Until then, the old program "
@@ -150,7 +144,7 @@ std::string scrub_of(const UpgradeStatus::Row& row) {
   if (!row.member.reachable) return row.member.error;
   if (!status.diverged.empty()) return "DIVERGED: " + status.diverged;
   if (row.agreed_with.empty()) return "-";
-  return "agreed with " + with_commas(row.agreed_with) + " over " +
+  return "agreed with " + base::with_commas(row.agreed_with) + " over " +
          std::to_string(status.agreement.entries) + " entries";
 }
 
@@ -194,15 +188,15 @@ base::Status check_finalize(const UpgradeStatus& upgrade) {
   if (upgrade.stage == Stage::kDiverged) {
     why = upgrade.diverged.empty()
               ? "the members' states differ"
-              : "the new program has failed a scrub on " + with_commas(upgrade.diverged);
+              : "the new program has failed a scrub on " + base::with_commas(upgrade.diverged);
   } else if (!upgrade.old.empty()) {
-    why = with_commas(upgrade.old) + " cannot apply cluster version " +
+    why = base::with_commas(upgrade.old) + " cannot apply cluster version " +
           std::to_string(upgrade.target);
     if (!upgrade.silent.empty())
-      why += ", and there is no answer from " + with_commas(upgrade.silent);
+      why += ", and there is no answer from " + base::with_commas(upgrade.silent);
   } else if (upgrade.stage == Stage::kReady && !upgrade.silent.empty()) {
     // It may have failed a scrub, which only it knows.
-    why = "there is no answer from " + with_commas(upgrade.silent);
+    why = "there is no answer from " + base::with_commas(upgrade.silent);
   }
   if (why.empty()) return {};
   if (upgrade.version == upgrade.target)

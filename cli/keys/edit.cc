@@ -22,6 +22,7 @@
 #include "cli/command/verb.h"
 #include "cli/keys/precondition.h"
 #include "lab/process.h"
+#include "schema/dump/sorted_keys.h"
 
 namespace client::ctl {
 namespace {
@@ -36,7 +37,7 @@ std::string variable_or(const char* name, const std::string& otherwise) {
 base::Result<std::string> write_draft(const kv::KeyValue& item) {
   std::string ending = std::filesystem::path(item.key).extension();
   if (ending.size() > 12 || base::shell_word(ending) != ending) ending.clear();
-  const std::string folder = variable_or("TMPDIR", "/tmp");
+  const std::string folder = schema::temporary_folder();
   std::string path = folder + "/holdfast-edit-XXXXXX" + ending;
   const kj::AutoCloseFd file(::mkstemps(path.data(), static_cast<int>(ending.size())));
   if (file.get() < 0)

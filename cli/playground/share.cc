@@ -1,5 +1,6 @@
 // `holdfast playground share` and `power`: members that share a disk outside of the cluster, and
 // the device that turns them off. So people can try `holdfast fence` on real processes.
+#include "base/text.h"
 #include "cli/command/report.h"
 #include "cli/locks/holding.h"
 #include "cli/playground/control.h"
@@ -14,12 +15,6 @@ namespace {
 constexpr char kDisk[] = "shared-disk";  // the lock that stands for the disk
 
 /// The word as a shell reads it.
-std::string quoted(const std::string& word) {
-  std::string text = "'";
-  for (const char each : word) text += each == '\'' ? std::string("'\\''") : std::string(1, each);
-  return text + "'";
-}
-
 class PowerVerb final : public PlaygroundVerb {
  public:
   explicit PowerVerb(CLI::App& app) : PlaygroundVerb(app) {
@@ -66,13 +61,13 @@ class ShareVerb final : public PlaygroundVerb {
     const auto node = lab::resolve_node(node_, state->names(), "");
     if (!node.is_ok()) return report("playground share", node.status(), global.format);
     const lab::Node& member = state->nodes[node.value()];
-    const std::string holdfast = quoted(lab::self_path());
+    const std::string holdfast = base::shell_word(lab::self_path());
     Global at = global;
     at.client.endpoints = state->endpoints();
     at.client.identity = identity_of_environment();  // asking for the state has just changed it
     FencingOptions fencing;
     fencing.machine = member.name;
-    fencing.device = holdfast + " playground power --tag " + quoted(tag());
+    fencing.device = holdfast + " playground power --tag " + base::shell_word(tag());
     holding_.verb = "fence";
     holding_.name = kDisk;
     holding_.value = member.name;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/excerpt.h"
+#include "base/text.h"
 #include "jepsen/history/notes.h"
 
 namespace jepsen {
@@ -72,10 +73,8 @@ void remember(std::set<std::string>& names, const std::string& name) {
   if (names.size() < kExamples) names.insert(name);
 }
 
-std::string with_commas(const std::set<std::string>& names) {
-  std::string text;
-  for (const std::string& name : names) text += (text.empty() ? "" : ", ") + base::excerpt(name);
-  return text;
+std::string excerpts_of(const std::set<std::string>& names) {
+  return base::with_commas(names, [](const std::string& name) { return base::excerpt(name); });
 }
 
 }  // namespace
@@ -624,7 +623,7 @@ void HistoryBuilder::sum_up() {
   if (history_.ended && !ours)
     doubts.emplace_back("it has the end of a run, but not its first line");
   if (lock_values_.size() > 1)
-    doubts.push_back("acquire and release have the values " + with_commas(lock_values_) +
+    doubts.push_back("acquire and release have the values " + excerpts_of(lock_values_) +
                      ". Give --keys yes if these name locks, and --keys no if there is one lock");
   std::size_t stale = 0, versions = 0;
   for (const Operation& operation : history_.operations) {
@@ -643,9 +642,9 @@ void HistoryBuilder::sum_up() {
   if (layout_.guessed)
     remarks.emplace_back("pairs are taken as [key value]; --keys no takes them as values");
   if (!other_fields_.empty())
-    remarks.push_back("fields not looked at: " + with_commas(other_fields_));
+    remarks.push_back("fields not looked at: " + excerpts_of(other_fields_));
   if (!other_notes_.empty())
-    remarks.push_back("events not looked at: " + with_commas(other_notes_));
+    remarks.push_back("events not looked at: " + excerpts_of(other_notes_));
 }
 
 History HistoryBuilder::take() {
