@@ -47,6 +47,9 @@ jobs:
       options: --privileged --init --volume /dev:/dev
     env:
       NIGHTLY: ${{ matrix.command != '.ci/run' }}
+      CACHES: |
+        ~/.cache/ccache
+        ~/.cache/holdfast
     steps:
       - name: Install what the actions need
         run: |
@@ -57,13 +60,15 @@ jobs:
         with:
           fetch-depth: 0 # lint and the checks of releases read the history
           persist-credentials: false
-      - uses: actions/cache@v4
+      # Each job has a cache of its own, since jobs build different things and a key is saved only once.
+      - id: cache
+        uses: actions/cache/restore@v4
         with:
-          path: |
-            ~/.cache/ccache
-            ~/.cache/holdfast
-          key: build-${{ github.sha }}
-          restore-keys: build-
+          path: ${{ env.CACHES }}
+          key: ${{ matrix.command }}@${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: |
+            ${{ matrix.command }}@
+            .ci/run@
       - if: env.NIGHTLY == 'true'
         uses: actions/setup-go@v5
         with:
@@ -74,6 +79,11 @@ jobs:
         with:
           init-shell: none
       - run: ${{ matrix.command }}
+      - if: always() && steps.cache.outcome == 'success'
+        uses: actions/cache/save@v4
+        with:
+          path: ${{ env.CACHES }}
+          key: ${{ steps.cache.outputs.cache-primary-key }}
       - if: failure() || cancelled()
         uses: actions/upload-artifact@v4
         with:
