@@ -12,7 +12,8 @@ from functools import partial
 
 from cluster import Cluster, Store
 from faults import Injection, cluster_for
-from sandbox import Failed, Sandboxes
+from rig.processes import Failure
+from sandbox import Sandboxes
 
 BUSY_PROCESSES = 20
 OVERLOAD, SOURCES = 3, 4  # times the capacity, from so many processes
@@ -43,7 +44,7 @@ def bench(cluster: Cluster, seconds: float, *flags: str) -> float:
     try:
         return sum(json.loads(each.communicate()[0])["throughput_per_second"] for each in sources)
     except ValueError:
-        raise Failed("holdfast bench has printed no report") from None
+        raise Failure("holdfast bench has printed no report") from None
 
 
 def overload(cluster: Cluster, seconds: float) -> str:
@@ -95,7 +96,7 @@ def calm(sandboxes: Sandboxes, stores: list[Store], names: list[str], seconds: f
         for group in filter(None, [light, *([name] for name in names if name in HEAVY)]):
             results = sandboxes.run_all([(f"{store.name} {name}", trials[name]) for name in group], jobs=len(group))
             for name, result in results:
-                if isinstance(result, Failed):
+                if isinstance(result, Failure):
                     is_ok, words = False, f"FAILED: {result}"
                 else:
                     is_ok = result.is_calm(flaps=":" in name)

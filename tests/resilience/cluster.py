@@ -6,15 +6,15 @@ import json
 import os
 import signal
 import subprocess
-import time
+import urllib.error
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, TypeVar
 
 from network import Network, Process, host_of
-from rig.calls import tls_of
-from sandbox import Failed
+from rig.calls import call_etcd, tls_of
+from rig.processes import Failure, member_flags, until
 
 T = TypeVar("T")
 MAX_MEMBERS = 7
@@ -36,6 +36,11 @@ class Store:
 
 def loopback_of(member: int) -> str:
     return f"127.0.0.{member}"
+
+
+def addresses_of(host: str, member: int) -> dict[str, str]:
+    return {"client": f"{host}:7400", "peer": f"{host}:7401", "etcd": f"{host}:2379",
+            "http": f"{loopback_of(member)}:7402"}
 
 
 def make_certs(holdfast: Path, folder: Path) -> None:
@@ -68,11 +73,10 @@ class Cluster:
     def flags_of(self, i: int) -> list[str]:
         host, certs = self.host_of(i), self.store.certs / f"n{i}"
         if not self.store.is_etcd:
-            everybody = ",".join(f"n{k}={self.host_of(k)}:7401@{self.host_of(k)}:7400" for k in self.members)
-            return [f"--initial-cluster={everybody}", f"--cluster-token={TOKEN}", f"--certs={certs}",
-                    f"--listen-etcd={host}:2379", f"--listen-http={loopback_of(i)}:7402", "--join=false"]
+            cluster = {f"n{k}": addresses_of(self.host_of(k), k) for k in self.members}
+            return [*member_flags(f"n{i}", cluster, TOKEN), f"--certs={certs}", "--join=false"]
         everybody = ",".join(f"n{k}=https://{self.host_of(k)}:2380" for k in self.members)
-        flags = [f"--initial-cluster={everybody}", "--log-level=error",
+        flags = [f"--name=n{i}", f"--data-dir=n{i}", f"--initial-cluster={everybody}", "--log-level=error",
                  f"--listen-client-urls=https://{host}:2379", f"--advertise-client-urls=https://{host}:2379",
                  f"--listen-peer-urls=https://{host}:2380", f"--initial-advertise-peer-urls=https://{host}:2380"]
         for port in ("", "peer-"):
@@ -85,8 +89,7 @@ class Cluster:
             disk = [] if self.fsync_ms[i] is None else [self.store.rig, "disk", self.fsync_ms[i]]
             enter = [] if self.on_loopback else self.network.enter(i)
             log = f"n{i}/output" if self.logs_on_volume else f"n{i}"
-            self.running[i] = Process(log, *enter, *disk, self.store.server, f"--name=n{i}", f"--data-dir=n{i}",
-                                      *self.flags_of(i), *self.flags)
+            self.running[i] = Process(log, *enter, *disk, self.store.server, *self.flags_of(i), *self.flags)
 
     def form(self, seconds: float = 30) -> int:
         """Starts all members, and returns the leader once each has taken a write."""
@@ -115,28 +118,22 @@ class Cluster:
                 raise process.ended()
 
     def until(self, complaint: str, seconds: float, attempt: Callable[[], T | None]) -> T:
-        began = time.monotonic()
-        while not (result := attempt()):
+        def while_all_run() -> T | None:
             self.check()
-            waited = time.monotonic() - began
-            if waited > seconds:
-                raise Failed(f"{complaint} within {seconds:g} s")
-            time.sleep(min(0.5, 0.02 + waited / 20))
-        return result
+            return attempt()
+
+        if result := until(while_all_run, seconds):
+            return result
+        raise Failure(f"{complaint} within {seconds:g} s")
 
     def call(self, i: int, method: str, body: dict[str, Any], seconds: float = 2) -> dict[str, Any]:
         """One call of etcd's API, as JSON. The reply is empty if it failed."""
-        connection = http.client.HTTPSConnection(self.host_of(i), 2379, timeout=seconds, context=self.tls)
         try:
-            connection.request("POST", f"/v3/{method}", json.dumps(body).encode())
-            reply = connection.getresponse()
-            if reply.status == 200:
-                return json.loads(reply.read())
-            self.last_error = f"{method} at n{i}: {reply.read().decode(errors='replace').strip()}"
+            return call_etcd(f"{self.host_of(i)}:2379", method, body, self.tls, seconds)
+        except urllib.error.HTTPError as refusal:
+            self.last_error = f"{method} at n{i}: {refusal.read().decode(errors='replace').strip()}"
         except (OSError, http.client.HTTPException) as error:
             self.last_error = f"{method} at n{i}: {error}"
-        finally:
-            connection.close()
         return {}
 
     def put(self, i: int, key: bytes, value: bytes = b"", seconds: float = 2) -> bool:

@@ -11,7 +11,7 @@ import threading
 import time
 
 from cluster import Cluster, Store
-from sandbox import Failed
+from rig.processes import Failure
 
 CPU_PERIOD_S = 0.1  # as that of a cgroup's quota
 LINK_SETTINGS = {"delay": "delay_ms", "loss": "loss_percent", "bandwidth": "mbit"}
@@ -41,7 +41,7 @@ class Injection:
                 words = ["slow-apply", f"delay={self.strength:g}ms"] if on else ["clear"]
                 done = subprocess.run(self.cluster.holdfast([i], "fault", *words), capture_output=True, text=True)
                 if done.returncode != 0:
-                    raise Failed(f"holdfast fault: {done.stderr.strip()}")
+                    raise Failure(f"holdfast fault: {done.stderr.strip()}")
 
     def throttle(self) -> None:
         share = self.strength / 100

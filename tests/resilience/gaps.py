@@ -8,7 +8,8 @@ from functools import partial
 
 from cluster import Store
 from faults import Injection, cluster_for
-from sandbox import Failed, Sandboxes
+from rig.processes import Failure
+from sandbox import Sandboxes
 
 GAPS = {"kill": ("kill", 0), "hang": ("fsync", 3_600_000)}
 RATE = 500
@@ -43,7 +44,7 @@ def gaps(sandboxes: Sandboxes, stores: list[Store], names: list[str], seconds: f
         for turn in range(runs):
             for store in stores:
                 result = sandboxes.run(f"{store.name} {name} {turn + 1}", partial(measure, store, name, seconds))
-                if isinstance(result, Failed):
+                if isinstance(result, Failure):
                     raise result
                 measured[store].append(result)
         gaps_ms = {store: [gap for gap, _ in each] for store, each in measured.items()}

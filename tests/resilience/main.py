@@ -19,7 +19,8 @@ import worlds
 from cluster import MAX_MEMBERS, Store, make_certs
 from curves import ETCD, FAULTS, HEADER, HOLDFAST, PLACES, Point, Results, plan, read_runs, whole_map
 from drawing import draw
-from sandbox import Failed, Sandboxes, lacking
+from rig.processes import Failure
+from sandbox import Sandboxes, lacking
 from rig import ROOT
 from rig.stores import PROGRAMS, TOOLS, build
 from sweep import sweep
@@ -83,7 +84,7 @@ def build_rig() -> Path:
     rig, sources = TOOLS / "bin/rig", sorted(Path(__file__).with_name("go").glob("*.go"))
     if not rig.exists() or rig.stat().st_mtime < max(each.stat().st_mtime for each in sources):
         if not shutil.which("go"):
-            raise Failed("there is no Go, which builds the client and etcd; install it from https://go.dev/dl/")
+            raise Failure("there is no Go, which builds the client and etcd; install it from https://go.dev/dl/")
         subprocess.run(["go", "build", "-o", rig, *sources], cwd=ROOT / "tests/tools", check=True)
     return rig
 
@@ -93,13 +94,13 @@ def stores_of(options: argparse.Namespace, folder: Path) -> list[Store]:
     servers: dict[str, Path] = {}
     for name, given in [(HOLDFAST, options.bin), *((each.resolve().name, each) for each in options.others)]:
         if name in servers or name == ETCD:
-            raise Failed(f"each folder after --with needs a name of its own, and {name} is taken")
+            raise Failure(f"each folder after --with needs a name of its own, and {name} is taken")
         programs = given if (given / "holdfastd").exists() or name == HOLDFAST else given / "build/release/bin"
         copies = folder / f"bin-{len(servers)}"
         copies.mkdir()
         for program in (programs / "holdfastd", programs / "holdfast"):
             if not program.is_file():
-                raise Failed(f"{program} is missing; run in its checkout: scripts/build release {program.name}")
+                raise Failure(f"{program} is missing; run in its checkout: scripts/build release {program.name}")
             shutil.copy(program, copies)
         servers[name] = copies / "holdfastd"
     if options.mode in ("map", "real", "saturation") and options.etcd:
@@ -163,7 +164,7 @@ def run_real(options: argparse.Namespace, sandboxes: Sandboxes, stores: list[Sto
     of_one = [each for each in names if each in real.FAULTS and victims]
     of_all = [each for each in names if each in shared.FAULTS and "all" in places]
     if not of_one and not of_all:
-        raise Failed("none of these faults has a row at this place; leave out --at")
+        raise Failure("none of these faults has a row at this place; leave out --at")
     real.build_volume(stores[0].rig)
     holds = not of_one or real.real(sandboxes, stores, of_one, victims, PROGRAMS / "judge_diagnoses", options.jobs)
     return shared.shared(sandboxes, stores, of_all) and holds
@@ -197,7 +198,7 @@ def main(usage: str) -> int:
             results = Results(read_runs(options.results))
             return 0 if report(results, list(results.runs), options.svg or options.results.with_suffix(".svg")) else 1
         if complaint := lacking():
-            raise Failed(complaint)
+            raise Failure(complaint)
         for old in OUT.glob("data-*"):  # of runs that were killed
             if old == folder or not Path("/proc", old.name.removeprefix("data-")).exists():
                 shutil.rmtree(old, ignore_errors=True)
@@ -205,7 +206,7 @@ def main(usage: str) -> int:
         return 0 if run(options, folder) else 1
     except KeyboardInterrupt:
         print("resilience: interrupted", file=sys.stderr)
-    except (Failed, OSError, RuntimeError, ValueError, subprocess.CalledProcessError) as error:
+    except (Failure, OSError, RuntimeError, ValueError, subprocess.CalledProcessError) as error:
         print(f"resilience: {error}", file=sys.stderr)
     finally:
         shutil.rmtree(folder, ignore_errors=True)

@@ -9,7 +9,7 @@ import subprocess
 from pathlib import Path
 from typing import Any
 
-from sandbox import Failed
+from rig.processes import Failure
 
 
 def host_of(member: int) -> str:
@@ -19,7 +19,7 @@ def host_of(member: int) -> str:
 def ip(lines: list[str], *flags: str) -> None:
     done = subprocess.run(["ip", *flags, "-batch", "-"], input="\n".join(lines), capture_output=True, text=True)
     if done.returncode != 0:
-        raise Failed(f"ip: {done.stderr.strip()}")
+        raise Failure(f"ip: {done.stderr.strip()}")
 
 
 class Process:
@@ -39,9 +39,9 @@ class Process:
         except (OSError, ValueError):
             raise self.ended() from None
 
-    def ended(self) -> Failed:
+    def ended(self) -> Failure:
         last_lines = Path(f"{self.name}.log").read_text(errors="replace").splitlines()[-2:]
-        return Failed(f"{self.name} has ended: {' '.join(last_lines)}")
+        return Failure(f"{self.name} has ended: {' '.join(last_lines)}")
 
 
 class Network:

@@ -25,7 +25,8 @@ from time import monotonic as now
 from cluster import Cluster, Store, encoded
 from network import Process
 from real_faults import FAULTS, Host, repeated, run
-from sandbox import Failed, Sandboxes
+from rig.processes import Failure
+from sandbox import Sandboxes
 
 MAX_CLEARING_S = 20
 # A member first waits for its own state, and then lets another one feed its watches.
@@ -230,15 +231,15 @@ def real(sandboxes: Sandboxes, stores: list[Store], names: list[str], places: li
          jobs: int) -> bool:
     """Returns whether each row was played, and the first store has kept the promises in all."""
     if not judge.exists():
-        raise Failed(f"{judge} is missing; run: scripts/build release {judge.name}")
+        raise Failure(f"{judge} is missing; run: scripts/build release {judge.name}")
     rows = list(itertools.product(names, places, stores))
     trials = [(f"{name}/{place} {store.name}", partial(play, store, name, place, judge)) for name, place, store in rows]
     print("The longest pauses in seconds: of puts at the other members and at the sick one, of gets, of watches, and",
-          "of Holdfast's own client. In brackets: that member cannot serve. Failed: puts at the others.", sep="\n")
+          "of Holdfast's own client. In brackets: that member cannot serve. Failure: puts at the others.", sep="\n")
     print(LAYOUT.format("", "others", "failed", "sick", "gets", "watches", "own", "named as, after", ""), flush=True)
     failed = 0
     for (*_, store), (title, result) in zip(rows, sandboxes.run_all(trials, jobs)):
-        if isinstance(result, Failed):
+        if isinstance(result, Failure):
             failed += 1
             print(f"{title}: {result}", flush=True)
             continue

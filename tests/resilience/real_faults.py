@@ -16,7 +16,8 @@ from pathlib import Path
 
 from cluster import Cluster
 from network import Process
-from sandbox import FROZEN, Failed
+from rig.processes import Failure
+from sandbox import FROZEN
 
 VOLUME_MB = 256
 READS, CHANGES, ALL_CALLS, SYNCS, TABLE_SYNCS, BANDWIDTH, FOR_EVER = 1, 2, 7, 8, 16, 32, -1  # see faulty_volume.c
@@ -27,7 +28,7 @@ SETTLED_S = 11
 def run(*words: object, stdin: str = "") -> str:
     done = subprocess.run([str(word) for word in words], input=stdin, capture_output=True, text=True)
     if done.returncode != 0:
-        raise Failed(f"{' '.join(done.args)}: {done.stderr.strip()}")
+        raise Failure(f"{' '.join(done.args)}: {done.stderr.strip()}")
     return done.stdout
 
 
@@ -103,7 +104,7 @@ def freeze(host: Host) -> None:
     # Given a mere folder, fsfreeze would stop the machine's own file system.
     device = run("findmnt", "--noheadings", "--output=SOURCE", "--types=ext4", "--mountpoint", host.volume).strip()
     if Path(run("losetup", "--noheadings", "--output=BACK-FILE", device).strip()) != host.image:
-        raise Failed(f"{host.volume} is not the mount of {host.image}")
+        raise Failure(f"{host.volume} is not the mount of {host.image}")
     Path(FROZEN).write_text(str(host.volume))
     run("fsfreeze", "--freeze", host.volume)
 

@@ -15,16 +15,14 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, TypeVar
 
+from rig.processes import Failure
+
 T = TypeVar("T")
 ENTER = ["setpriv", "--pdeathsig", "KILL", "unshare", "--kill-child", "--pid", "--net", "--mount-proc"]
 PACKAGES = {"setpriv": "util-linux", "unshare": "util-linux", "nsenter": "util-linux", "mount": "mount",
             "ip": "iproute2"}
 # A trial that freezes a volume names it in this file. No kill ends a process that waits there.
 FROZEN = "frozen"
-
-
-class Failed(Exception):
-    """A trial could not do what it wanted."""
 
 
 def lacking() -> str | None:
@@ -48,7 +46,7 @@ class Sandboxes:
         self.folder, self.logs = folder, logs
         self.ending = threading.Event()
 
-    def run(self, name: str, trial: Callable[[], T]) -> T | Failed:
+    def run(self, name: str, trial: Callable[[], T]) -> T | Failure:
         with tempfile.TemporaryDirectory(dir=self.folder, ignore_cleanup_errors=True) as there:
             Path(there, "trial").write_bytes(pickle.dumps(trial))
             # No proxy and no HOLDFAST_ variable of the caller reaches the members.
@@ -66,9 +64,9 @@ class Sandboxes:
             for log in Path(there).glob("*.log"):
                 shutil.copy(log, kept)
         if not output:
-            return Failed(f"the trial ended without a result; its logs are in {kept}")
+            return Failure(f"the trial ended without a result; its logs are in {kept}")
         result = pickle.loads(output)
-        return Failed(f"{result}; the logs are in {kept}") if isinstance(result, Failed) else result
+        return Failure(f"{result}; the logs are in {kept}") if isinstance(result, Failure) else result
 
     def wait(self, process: subprocess.Popen[bytes]) -> bytes:
         while not self.ending.is_set():
@@ -78,7 +76,7 @@ class Sandboxes:
                 pass
         return b""
 
-    def run_all(self, trials: Iterable[tuple[str, Callable[[], T]]], jobs: int) -> Iterator[tuple[str, T | Failed]]:
+    def run_all(self, trials: Iterable[tuple[str, Callable[[], T]]], jobs: int) -> Iterator[tuple[str, T | Failure]]:
         with ThreadPoolExecutor(jobs) as pool:
             try:
                 for name, future in [(name, pool.submit(self.run, name, trial)) for name, trial in trials]:
@@ -94,7 +92,7 @@ def first_process() -> None:
     result: Any
     try:
         result = pickle.loads(Path("trial").read_bytes())()
-    except Failed as error:
+    except Failure as error:
         result = error
     sys.stdout.buffer.write(pickle.dumps(result))
     sys.stdout.flush()
@@ -102,6 +100,4 @@ def first_process() -> None:
 
 
 if __name__ == "__main__":
-    import sandbox  # the trial raises the Failed of this module, and not that of __main__
-
-    sandbox.first_process()
+    first_process()

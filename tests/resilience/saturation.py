@@ -20,7 +20,8 @@ from functools import partial
 from cluster import Cluster, Store
 from network import Process
 from real_faults import BANDWIDTH, Host, repeated
-from sandbox import Failed, Sandboxes
+from rig.processes import Failure
+from sandbox import Sandboxes
 
 CALM_S, CONNECTIONS = 0.5, 12
 BLAMES = {"slow", "stalled", "gray", "stuck", "unserved"}
@@ -100,7 +101,7 @@ def prepare(cluster: Cluster, row: Row) -> int:
     if row.behind_mb:
         cluster.kill(leader % len(hosts) + 1)
         if not all(cluster.put(leader, b"state/%d" % i, os.urandom(50_000)) for i in range(20 * row.behind_mb)):
-            raise Failed(cluster.last_error)
+            raise Failure(cluster.last_error)
     if row.mbit:
         cluster.network.impair(cluster.members, mbit=row.mbit)
     for host in hosts if row.disk_mb else []:
@@ -156,7 +157,7 @@ def saturation(sandboxes: Sandboxes, stores: list[Store], names: list[str]) -> b
     for name, store in itertools.product(names, stores):
         title = f"{name} {store.name}"
         seen = sandboxes.run(title, partial(play, store, ROWS[name]))
-        misses = ["not played"] if isinstance(seen, Failed) else seen.misses(KNOWN_MISSES.get(name, ROWS[name]))
+        misses = ["not played"] if isinstance(seen, Failure) else seen.misses(KNOWN_MISSES.get(name, ROWS[name]))
         print(f"{title:22} {seen}" + (f"\n    MISS: {'; '.join(misses)}" if misses else ""), flush=True)
         known = seen.misses(ROWS[name], "promised") if isinstance(seen, Seen) and not misses else []
         if known and store == stores[0]:

@@ -15,7 +15,8 @@ from functools import partial
 from cluster import Cluster, Store, encoded
 from real import COLD_KEYS, make_cold_keys
 from real_faults import READS, SYNCS, TABLE_SYNCS, Host, Injection, pulsed, repeated, stopped, volume
-from sandbox import Failed, Sandboxes
+from rig.processes import Failure
+from sandbox import Sandboxes
 
 CALL_S = 30
 # An election shows as these, and the changes of the leader are counted.
@@ -100,7 +101,7 @@ def play(store: Store, name: str) -> tuple[str, list[str]]:
             time.sleep(fault.seconds)
     cluster.check()
     if fault.file_system == "fuse" and not all(host.fuse.ask("0 0 0") for host in hosts):
-        raise Failed("the fault has hit no call of some member")
+        raise Failure("the fault has hit no call of some member")
     figures, misses = judge(fault, statuses)
     if not all(answered):
         misses.append(f"{answered.count(False)} calls failed, the last with {cluster.last_error}")
@@ -113,7 +114,7 @@ def shared(sandboxes: Sandboxes, stores: list[Store], names: list[str]) -> bool:
     for name, store in itertools.product(names, [each for each in stores if not each.is_etcd]):
         title = f"{name} {store.name}"
         result = sandboxes.run(title, partial(play, store, name))
-        figures, misses = ("not played", [str(result)]) if isinstance(result, Failed) else result
+        figures, misses = ("not played", [str(result)]) if isinstance(result, Failure) else result
         print(f"{title:38} {figures}{'  MISS' if misses else ''}", *misses, sep="\n    ", flush=True)
         holds = holds and not (misses and store == stores[0])
     return holds

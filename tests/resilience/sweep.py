@@ -17,7 +17,8 @@ from cluster import Cluster, Store
 from curves import HEADER, Point, Results, Run, append_run
 from faults import Injection, cluster_for
 from network import Process
-from sandbox import Failed, Sandboxes
+from rig.processes import Failure
+from sandbox import Sandboxes
 
 WRITERS = 16
 BASELINE_S, REACTION_S = 2, 3
@@ -94,9 +95,9 @@ def measure(store: Store, point: Point, warm_up_s: float, seconds: float) -> Run
     time.sleep(BASELINE_S)
     baseline = load.ask()
     if not baseline["rate"]:
-        raise Failed("the cluster took no write before the fault")
+        raise Failure("the cluster took no write before the fault")
     if cluster.until("nobody leads", 30, cluster.leader) != leader:
-        raise Failed("the leader changed before the fault")
+        raise Failure("the leader changed before the fault")
     if point.fresh:
         load.popen.kill()
         victims, load = begin_load(cluster, point.place, elect_another(cluster, leader))
@@ -127,7 +128,7 @@ def sweep(sandboxes: Sandboxes, stores: list[Store], points: list[Point], result
     for point in results.to_run(points, max_runs):
         name = f"{point.store} {point} {len(results.runs.get(point, [])) + 1}"
         run = sandboxes.run(name, partial(measure, by_name[point.store], point, warm_up_s, seconds))
-        if isinstance(run, Failed):
+        if isinstance(run, Failure):
             is_complete = False
             print(f"{point!s:36} {point.store:10} FAILED: {run}", flush=True)
             continue

@@ -13,7 +13,8 @@ from dataclasses import dataclass
 from functools import partial
 
 from cluster import Cluster, Store, encoded
-from sandbox import Failed, Sandboxes
+from rig.processes import Failure
+from sandbox import Sandboxes
 
 CALL_S = 30
 ROUNDS = 3
@@ -40,7 +41,7 @@ WORLDS = ["fsync:200", "fsync:700", "fsync:1500", "rtt:150", "rtt:280", "rtt:400
 
 
 class Life:
-    """Each step raises Failed, or returns what is worth saying."""
+    """Each step raises Failure, or returns what is worth saying."""
 
     def __init__(self, store: Store, world: World, seconds: float) -> None:
         self.cluster, self.world, self.seconds = Cluster(store, fsync_ms=world.fsync_ms), world, seconds
@@ -73,14 +74,14 @@ class Life:
 
     def put_large(self, i: int, size: int) -> None:
         if not self.cluster.put(i, b"large-%d" % self.payload, os.urandom(size), CALL_S):
-            raise Failed(f"a put of {size:,} bytes at n{i} failed")
+            raise Failure(f"a put of {size:,} bytes at n{i} failed")
         self.payload += size
 
     def overhead_since(self, before: list[int], payload: int) -> str:
         overhead = max(now - then for now, then in zip(self.cluster.network.carried(), before)) / payload
         words = f"{overhead:.2f} times the payload of {payload / 1e6:.1f} MB crossed the busiest link"
         if overhead > MAX_OVERHEAD:
-            raise Failed(words)
+            raise Failure(words)
         return words
 
     def first_write(self) -> str:
@@ -102,7 +103,7 @@ class Life:
             read = self.cluster.put(i, key, value, CALL_S) and self.cluster.call(i, "kv/range", {"key": encoded(key)},
                                                                                  CALL_S)
             if read and [each["value"] for each in read.get("kvs", [])] != [encoded(value)]:
-                raise Failed(f"n{i} did not return the value that it had just acknowledged")
+                raise Failure(f"n{i} did not return the value that it had just acknowledged")
             rounds.append(bool(read))
             return rounds[-ROUNDS:] == [True] * ROUNDS
 
@@ -169,7 +170,7 @@ def live(store: Store, world: World, seconds: float) -> tuple[bool, list[str]]:
         life.cluster.last_error = "none"
         try:
             words = step()
-        except Failed as error:
+        except Failure as error:
             return False, [*lines, f"{name:21} FAILED: {error}", f"{'last failed call':30} {life.cluster.last_error}",
                            f"{'status':30} {life.status()}"]
         lines.append(f"{name:21} {time.monotonic() - began:5.1f} s  {words}".rstrip())
@@ -182,7 +183,7 @@ def worlds(sandboxes: Sandboxes, stores: list[Store], names: list[str], seconds:
     for store in stores:
         trials = [(f"{store.name} {name}", partial(live, store, world_of(name), seconds)) for name in names]
         for name, result in sandboxes.run_all(trials, jobs=len(trials)):
-            is_ok, lines = (False, [str(result)]) if isinstance(result, Failed) else result
+            is_ok, lines = (False, [str(result)]) if isinstance(result, Failure) else result
             print(f"{name}: {'ok' if is_ok else 'MISS'}", *lines, sep="\n  ", flush=True)
             holds &= is_ok or store is not stores[0]
     return holds
