@@ -2,9 +2,10 @@
 #                                   one library a folder: all its .cc files, and those of the subfolders in PARTS.
 #                                   Those of APART stay out of its unity unit, since only they need the code of
 #                                   client.capnp.
-# holdfast_test(NAME DEPENDS … [SOURCES …] [COMPUTES])
+# holdfast_test(NAME DEPENDS … [SOURCES …] [BEYOND_GATE …] [COMPUTES])
 #                                   one test program a folder of tests/, all its *_test.cc files. It is not
 #                                   optimized, unless it COMPUTES much. Then fewer others run beside it, too.
+#                                   With BEYOND_GATE there is also NAME_gate_test, which lacks those files.
 # holdfast_cold(TARGET…)            with HOLDFAST_QUICK, these are optimized only lightly, which nearly halves the time
 #                                   to compile them. A program has one copy of each template: the first that it links.
 # The first two glob, so that adding a file is adding a file.
@@ -56,23 +57,42 @@ function(holdfast_library name)
 endfunction()
 
 function(holdfast_test name)
-  cmake_parse_arguments(ARG "COMPUTES" "" "DEPENDS;SOURCES" ${ARGN})
-  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_test.cc)
+  cmake_parse_arguments(ARG "COMPUTES" "" "DEPENDS;SOURCES;BEYOND_GATE" ${ARGN})
+  file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.cc)
   list(APPEND sources ${ARG_SOURCES})
   find_package(GTest REQUIRED)
-  add_executable(${name}_test ${sources})
-  set(kind computes)
-  if(NOT ARG_COMPUTES)
-    set(kind waits)
-    # glibc may warn that it fortifies only optimized code. _FORTIFY_SOURCE must stay all the same: the size of an
-    # endpoint of Asio 1.36 depends on it.
-    target_compile_options(${name}_test PRIVATE -O0 -Wno-cpp)
+  set(gate ${name}_test)
+  set(compiled ${name}_test)
+  if(ARG_BEYOND_GATE)
+    list(REMOVE_ITEM sources ${ARG_BEYOND_GATE})
+    set(gate ${name}_gate_test)
+    list(APPEND compiled ${name}_gate)
+    add_library(${name}_gate OBJECT ${sources})
+    add_executable(${gate})
+    add_executable(${name}_test ${ARG_BEYOND_GATE})
+    target_link_libraries(${gate} PRIVATE ${name}_gate)
+    target_link_libraries(${name}_test PRIVATE ${name}_gate)
+    add_dependencies(${name}_test ${gate})
+  else()
+    add_executable(${name}_test ${sources})
   endif()
-  # Each unit reads the same headers, which takes as long as five files. Larger ones would need too much memory.
-  if(NOT HOLDFAST_SANITIZE)
-    set_target_properties(${name}_test PROPERTIES UNITY_BUILD_BATCH_SIZE 24)
+  set(kind waits)
+  if(ARG_COMPUTES)
+    set(kind computes)
   endif()
-  target_include_directories(${name}_test PRIVATE ${PROJECT_SOURCE_DIR})
-  target_link_libraries(${name}_test PRIVATE ${ARG_DEPENDS} GTest::gtest GTest::gtest_main GTest::gmock)
+  foreach(target ${compiled})
+    if(NOT ARG_COMPUTES)
+      # glibc may warn that it fortifies only optimized code. _FORTIFY_SOURCE must stay all the same: the size of an
+      # endpoint of Asio 1.36 depends on it.
+      target_compile_options(${target} PRIVATE -O0 -Wno-cpp)
+    endif()
+    # Each unit reads the same headers, which takes as long as five files. Larger ones would need too much memory.
+    if(NOT HOLDFAST_SANITIZE)
+      set_target_properties(${target} PROPERTIES UNITY_BUILD_BATCH_SIZE 24)
+    endif()
+    target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR})
+    target_link_libraries(${target} PRIVATE ${ARG_DEPENDS} GTest::gtest GTest::gtest_main GTest::gmock)
+  endforeach()
   set_property(GLOBAL APPEND PROPERTY HOLDFAST_TESTS "${name} ${kind} $<TARGET_FILE:${name}_test>")
+  set_property(GLOBAL APPEND PROPERTY HOLDFAST_GATE ${gate})
 endfunction()

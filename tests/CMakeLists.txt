@@ -8,8 +8,7 @@ endforeach()
 # The test programs: a line each, "NAME computes|waits PATH".
 get_property(programs GLOBAL PROPERTY HOLDFAST_TESTS)
 # What the gate runs. The other tiers build everything.
-set(gate_targets ${programs})
-list(TRANSFORM gate_targets REPLACE " .*" _test)
+get_property(gate_targets GLOBAL PROPERTY HOLDFAST_GATE)
 add_custom_target(gate)
 add_dependencies(gate ${gate_targets} holdfast holdfastd holdfast-jepsen clock_offset)
 list(JOIN programs "\n" programs)

@@ -6,12 +6,18 @@ target_compile_definitions(holdfast_cluster PRIVATE HOLDFASTD_PATH="$<TARGET_FIL
                            HOLDFAST_PATH="$<TARGET_FILE:holdfast>"
                            HOLDFAST_ETCD="${CMAKE_SOURCE_DIR}/build/tools/etcd-server/usr/bin/etcd"
                            PUBLIC HOLDFAST_ETCDCTL="${CMAKE_SOURCE_DIR}/build/tools/etcd-client/usr/bin/etcdctl")
-holdfast_test(cluster DEPENDS holdfast_cluster etcd_messages holdfast_net_peer holdfast_storage CapnProto::kj-http)
 # scripts/setup puts Prometheus there.
-target_compile_definitions(cluster_test PRIVATE
+target_compile_definitions(holdfast_cluster INTERFACE
   HOLDFAST_PROMETHEUS="${CMAKE_SOURCE_DIR}/build/tools/prometheus/usr/bin/prometheus"
   HOLDFAST_ETCD="${CMAKE_SOURCE_DIR}/build/tools/etcd-server/usr/bin/etcd"
   HOLDFAST_JEPSEN="$<TARGET_FILE:holdfast-jepsen>"
   HOLDFAST_RULES="${CMAKE_SOURCE_DIR}/packaging/prometheus/holdfast.rules.yml")
-add_dependencies(cluster_test holdfastd holdfast holdfast-jepsen)
 holdfast_cold(holdfast_cluster)
+
+# These have no test that gate.txt names, so the gate does not compile them.
+set(beyond_gate alerts auto_join etcd_mixed etcd_move fence full_disk gray hostile_calls jepsen killed_change
+                large_delete large_state lease limits many_members memory overload playground)
+list(TRANSFORM beyond_gate APPEND _test.cc)
+holdfast_test(cluster DEPENDS holdfast_cluster etcd_messages holdfast_net_peer holdfast_storage CapnProto::kj-http
+              BEYOND_GATE ${beyond_gate})
+add_dependencies(cluster_gate_test holdfastd holdfast holdfast-jepsen)

@@ -107,13 +107,13 @@ class MemoryWithAShortLog : public Memory {
   MemoryWithAShortLog() : Memory({"--log-bytes-max", "1048576"}) {}
   /// Writes for a second, and returns how many bytes that were.
   std::uint64_t write() {
-    constexpr std::uint64_t kValueBytes = 1 << 16;
+    constexpr std::uint64_t kHeldValueBytes = 1 << 16;
     const Ended ended =
         nodes_.holdfast({"bench", "put", "-w", "json", "--duration", "1s", "--clients", "16",
-                         "--value-size", std::to_string(kValueBytes)});
+                         "--value-size", std::to_string(kHeldValueBytes)});
     EXPECT_EQ(ended.exit_code, 0) << ended.err;
     const auto told = nlohmann::json::parse(ended.out, nullptr, false);
-    return told.value("operations", std::uint64_t{0}) * kValueBytes;
+    return told.value("operations", std::uint64_t{0}) * kHeldValueBytes;
   }
   bool has_logged(std::size_t i, const std::string& what) {
     return nodes_.log(i).find(what) != std::string::npos;
