@@ -13,6 +13,7 @@
 #include "base/cause.h"
 #include "base/clock.h"
 #include "base/excerpt.h"
+#include "base/text.h"
 #include "cli/command/bad_argument.h"
 #include "cli/command/blocking_client.h"
 #include "cli/command/child.h"

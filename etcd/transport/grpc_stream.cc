@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "etcd/backend/backend.h"
 #include "etcd/transport/gzip.h"
 
 namespace etcd {

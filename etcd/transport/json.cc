@@ -2,6 +2,7 @@
 
 #include <google/protobuf/util/json_util.h>
 
+#include <kj/debug.h>
 #include <deque>
 #include <utility>
 

@@ -43,7 +43,7 @@ const std::vector<Layer> kLayers = {
      {"base", "schema", "net", "client", "kv/types.h", "kv/size.h", "kv/pages.h", "kv/changes.h",
       "kv/previous_pages.h", "kv/whole_results.h"},
      {"google/protobuf/", "kj/", "nghttp2/", "openssl/", "zlib.h"},
-     {".", "transport", "backend", "kv", "watch", "locks", "admin", "port.cc"}},
+     {".", "backend", "transport", "kv", "watch", "locks", "admin", "port.cc"}},
     {"server/process",
      "holdfast_server_process",
      {"base", "base/command", "raft", "kv", "schema", "storage", "net"},
