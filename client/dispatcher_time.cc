@@ -256,7 +256,7 @@ void Dispatcher::admit(Channel& channel, const MemberStatus& status, std::uint64
                  "belongs to another cluster, " + base::to_hex(status.header.cluster.value));
   // The channel stays unverified, so it gets no call, and search() asks again.
   if (verdict == KnownCluster::Verdict::kEmpty)
-    return endpoints_.denies(address, why_no_leader(status), now_ms(), lacks_leader(status));
+    return endpoints_.denies(address, why_no_leader(status), now_ms(), lack_of(status));
   if (cluster_ && cluster_ != status.header.cluster) leave_cluster();
   cluster_ = status.header.cluster;
   if (channel.state() != Channel::State::kOpen) return;  // a learned one, which was just left
@@ -271,7 +271,7 @@ void Dispatcher::admit(Channel& channel, const MemberStatus& status, std::uint64
     endpoints_.forget_all_but(members);
     watch_attempts(now);  // before later writes pass those that wait at the old leader
   } else {
-    endpoints_.denies(address, why_no_leader(status), now, lacks_leader(status));
+    endpoints_.denies(address, why_no_leader(status), now, lack_of(status));
     if (const PeerStatus* leader = heard_leader(status);
         leader != nullptr && options_.may_forward())
       endpoints_.follows(address, leader->client_address);

@@ -88,14 +88,14 @@ void Endpoints::failed(const std::string& address, const std::string& reason, st
   endpoint.aside_until_ms = now_ms + partly_random(std::min(kAsideMinMs << doublings, most_ms));
   endpoint.ask_at_ms = endpoint.aside_until_ms;
   endpoint.note = reason;
-  endpoint.lacks_leader = false;
+  endpoint.lack = Lack::kNothing;
   forget_leader(address);
 }
 
 void Endpoints::claims(const std::string& address, base::Term term, std::uint64_t now_ms) {
   heard(address, now_ms);
   find(address).note = "leader";
-  find(address).lacks_leader = false;
+  find(address).lack = Lack::kNothing;
   if (confirmed() && leader_ != address && term <= leader_term_) return;
   leader_ = address;
   leader_term_ = term;
@@ -108,10 +108,10 @@ void Endpoints::claims(const std::string& address, base::Term term, std::uint64_
 }
 
 void Endpoints::denies(const std::string& address, const std::string& why, std::uint64_t now_ms,
-                       bool lacks_leader) {
+                       Lack lack) {
   heard(address, now_ms);
   find(address).note = why;
-  find(address).lacks_leader = lacks_leader;
+  find(address).lack = lack;
   forget_leader(address);
 }
 
@@ -199,7 +199,7 @@ std::vector<EndpointReport> Endpoints::report(std::uint64_t now_ms) const {
                             : aside(each, now_ms) ? Breaker::kOpen
                                                   : Breaker::kHalfOpen;
     reports.push_back({each.address, breaker, each.note, each.sent, each.answered, each.refused,
-                       each.budget.left(), each.lacks_leader});
+                       each.budget.left(), each.lack != Lack::kNothing});
   }
   return reports;
 }
@@ -211,21 +211,24 @@ std::vector<std::string> Endpoints::addresses() const {
 }
 
 std::string Endpoints::describe() const {
-  std::vector<std::pair<std::string, std::string>>
-      groups;  // a note, and the addresses that have it
+  struct Group {
+    std::string note, addresses;
+    Lack lack;
+  };
+  std::vector<Group> groups;
   for (const auto& endpoint : endpoints_) {
     std::string note = endpoint.note;
     if (note.starts_with(endpoint.address + ": ")) note.erase(0, endpoint.address.size() + 2);
-    const auto same = std::ranges::find(groups, note, &decltype(groups)::value_type::first);
+    const auto same = std::ranges::find(groups, note, &Group::note);
     if (same == groups.end()) {
-      groups.emplace_back(note, endpoint.address);
+      groups.push_back({note, endpoint.address, endpoint.lack});
     } else {
-      same->second += ", " + endpoint.address;
+      same->addresses += ", " + endpoint.address;
     }
   }
   std::string causes, others;
-  for (const auto& [note, addresses] : groups) {
-    if (note.starts_with("no quorum")) {
+  for (const auto& [note, addresses, lack] : groups) {
+    if (lack == Lack::kQuorum) {
       causes += "; " + note + " (found by " + addresses + ")";
     } else {
       others += "; " + addresses + ": " + note;

@@ -13,6 +13,7 @@
 #include "base/ids.h"
 #include "base/random.h"
 #include "client/outcome.h"
+#include "client/refusal.h"
 #include "client/retry_budget.h"
 
 namespace client {
@@ -60,7 +61,7 @@ class Endpoints {
   void claims(const std::string& address, base::Term term, std::uint64_t now_ms);
   /// The endpoint says that it does not lead. `why` is kept for describe().
   void denies(const std::string& address, const std::string& why, std::uint64_t now_ms,
-              bool lacks_leader = false);
+              Lack lack = Lack::kNothing);
   /// Another member says that `address` leads. This is believed, but not confirmed, if no leader is
   /// known and `address` has not failed since it was last heard. (Followers go on naming a dead
   /// leader for a while.) Returns whether `address` is believed to lead now.
@@ -123,7 +124,7 @@ class Endpoints {
     std::uint32_t failures = 0;   // in a row
     bool refuses = false;         // the last of them: see failed()
     std::string note = "not asked yet";
-    bool lacks_leader = false;                          // as `note` says
+    Lack lack = Lack::kNothing;                         // as `note` says
     std::uint64_t sent = 0, answered = 0, refused = 0;  // calls
     RetryBudget budget;
     std::optional<std::string> follows;  // see follows()

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <cstdint>
 #include <string>
 
 #include "base/wire_names.h"
@@ -9,11 +10,17 @@
 
 namespace client {
 
-inline bool lacks_leader(const MemberStatus& status) {
-  return std::ranges::any_of(status.conditions, [&](const Condition& each) {
-    return each.member == status.name &&
-           (each.kind == base::kind::kNoLeader || each.kind == base::kind::kNoQuorum);
-  });
+/// What an endpoint that does not lead says that it lacks.
+enum class Lack : std::uint8_t { kNothing, kLeader, kQuorum };
+
+inline Lack lack_of(const MemberStatus& status) {
+  const auto says = [&](const char* kind) {
+    return std::ranges::any_of(status.conditions, [&](const Condition& each) {
+      return each.member == status.name && each.kind == kind;
+    });
+  };
+  if (says(base::kind::kNoQuorum)) return Lack::kQuorum;
+  return says(base::kind::kNoLeader) ? Lack::kLeader : Lack::kNothing;
 }
 
 /// Only a member can tell that the quorum is lost: it may reach peers that the client does not.

@@ -185,7 +185,7 @@ void Dispatcher::refused(const Attempt& attempt, const CallPtr& call, const base
     endpoints_.failed(attempt.address, base::cause_of(status), now_ms());
   } else {
     endpoints_.denies(attempt.address, base::cause_of(status), now_ms(),
-                      status.code() == base::Code::kNoLeader);
+                      status.code() == base::Code::kNoLeader ? Lack::kLeader : Lack::kNothing);
     const bool elsewhere = leader != attempt.address && !options_.pinned;
     if (elsewhere && endpoints_.hint(leader) && call->retries < kFreeHops) {
       retry(call, kNextHopMs);

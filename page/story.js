@@ -49,11 +49,11 @@ function finding_of(condition, stage) {
 }
 
 /// A line of `holdfast why` as an entry of a story.
-function entry_of_why({ at_ms, kind, member, condition, stage, reason, took_ms }) {
+function entry_of_why({ at_ms, kind, member, condition, stage, reason, took_ms, cleared }) {
   const at = at_ms * 1000;
   if (kind === "condition")
     return { at, kind: "found", text: `${member} ${finding_of(condition, stage)}`, more: reason };
-  const sign = reason.startsWith("fault injected") ? "fault" : "step";
+  const sign = kind === "fault" && !cleared ? "fault" : "step";
   if (kind !== "leader-change") return { at, kind: sign, text: member, more: reason };
   const [first, ...rest] = reason.split(". ");
   return { at, kind: "good", text: `${member} ${first}`, more: rest.join(". "), took_ms };

@@ -252,9 +252,8 @@ std::optional<Happening> line_of(const Event& event) {
   happening.member = event.by;
   if (event.what == base::event::kFaultSet || event.what == base::event::kFaultCleared) {
     happening.kind = Happening::Kind::kFault;
-    happening.text =
-        (event.what == base::event::kFaultSet ? "fault injected: " : "fault cleared: ") +
-        event.reason;
+    happening.is_cleared = event.what == base::event::kFaultCleared;
+    happening.text = (happening.is_cleared ? "fault cleared: " : "fault injected: ") + event.reason;
   } else if (event.what == base::event::kQuarantined ||
              event.what == base::event::kQuarantineEnded || event.what == base::event::kDiverged ||
              event.what == base::event::kTransferAborted ||
@@ -349,6 +348,7 @@ ordered_json json_of(const std::vector<Happening>& story) {
                          {"member", one.member},
                          {"text", one.text}};
     if (one.took_ms) each["took_ms"] = *one.took_ms;
+    if (one.kind == Happening::Kind::kFault) each["cleared"] = one.is_cleared;
     if (one.kind == Happening::Kind::kCondition) {
       each["condition"] = one.condition.kind;
       each["stage"] = one.condition.stage;

@@ -28,6 +28,7 @@ struct Happening {
   /// as `at_ms` if nobody knows when it ended, because each process that had found it ended first.
   std::uint64_t ended_ms = 0;
   health::ConditionKey condition = {};
+  bool is_cleared = false;  // of a fault
 };
 
 /// Local time with its zone: "23:08:47.646+01:00", or "22:08:47.646Z".

@@ -175,7 +175,7 @@ bool may_rest_on_tokens(const History& history, const Finding& finding) {
     const std::uint32_t first = history.operations[number].first;
     return history.tokens.contains(first) &&
            (finding.checker == "fencing" || (history.micros[first].kind == Kind::kAcquire &&
-                                             finding.why.starts_with("not linearizable")));
+                                             anomaly_of(finding) == kNotLinearizable));
   });
 }
 
