@@ -60,7 +60,7 @@ jobs:
         with:
           fetch-depth: 0 # lint and the checks of releases read the history
           persist-credentials: false
-      # Each job has a cache of its own, since jobs build different things and a key is saved only once.
+      # A job that compiles or lints more than .ci/run keeps a cache of its own. The others use that of the last push.
       - id: cache
         uses: actions/cache/restore@v4
         with:
@@ -79,7 +79,10 @@ jobs:
         with:
           init-shell: none
       - run: ${{ matrix.command }}
-      - if: always() && steps.cache.outcome == 'success'
+      - if: >-
+          always() && steps.cache.outcome == 'success' &&
+          contains(fromJSON('[".ci/run", "scripts/test --part rest", "scripts/nightly --short lint",
+          "scripts/nightly asan", "scripts/nightly tsan"]'), matrix.command)
         uses: actions/cache/save@v4
         with:
           path: ${{ env.CACHES }}
