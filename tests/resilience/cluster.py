@@ -122,7 +122,7 @@ class Cluster:
             self.check()
             return attempt()
 
-        if result := until(while_all_run, seconds):
+        if result := until(while_all_run, seconds, pause_s=0.1):
             return result
         raise Failure(f"{complaint} within {seconds:g} s")
 

@@ -235,7 +235,7 @@ def real(sandboxes: Sandboxes, stores: list[Store], names: list[str], places: li
     rows = list(itertools.product(names, places, stores))
     trials = [(f"{name}/{place} {store.name}", partial(play, store, name, place, judge)) for name, place, store in rows]
     print("The longest pauses in seconds: of puts at the other members and at the sick one, of gets, of watches, and",
-          "of Holdfast's own client. In brackets: that member cannot serve. Failure: puts at the others.", sep="\n")
+          "of Holdfast's own client. In brackets: that member cannot serve. Failed: puts at the others.", sep="\n")
     print(LAYOUT.format("", "others", "failed", "sick", "gets", "watches", "own", "named as, after", ""), flush=True)
     failed = 0
     for (*_, store), (title, result) in zip(rows, sandboxes.run_all(trials, jobs)):
