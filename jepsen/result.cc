@@ -1,8 +1,10 @@
 #include "jepsen/result.h"
 
+#include <algorithm>
 #include <fstream>
 #include <sstream>
 
+#include "jepsen/check/coverage.h"
 #include "jepsen/history/json_lines.h"
 
 namespace jepsen {
@@ -39,6 +41,19 @@ void add_findings(const Judgement& judgement, Value& result) {
       .set("allowed", std::move(allowed))
       .set("findings", std::move(all))
       .set("notes", list_of(judgement.remarks));
+}
+
+bool only_coverage_is_unknown(const Value& result) {
+  const auto has = [](const Value& map, const char* key, const char* text) {
+    const Value* found = map.find(key);
+    return found != nullptr && found->text == text;
+  };
+  const char* const unknown = name_of(Verdict::kUnknown);
+  const Value* findings = result.find("findings");
+  return has(result, "verdict", unknown) && findings != nullptr &&
+         std::ranges::all_of(findings->items, [&](const Value& each) {
+           return !has(each, "verdict", unknown) || has(each, "checker", kCoverageChecker);
+         });
 }
 
 }  // namespace
@@ -85,6 +100,7 @@ Result<CellResult> read_result(const std::string& folder) {
     return found == nullptr ? 0 : static_cast<std::uint64_t>(found->number);
   };
   result.name = string("name"), result.verdict = string("verdict"), result.why = string("why");
+  result.only_lacks_coverage = only_coverage_is_unknown(value.value());
   result.operations = number("operations"), result.ok = number("ok");
   result.unknown = number("unknown"), result.faults = number("faults");
   result.bounded = number("bounded"), result.longest_ms = number("longest_ms");

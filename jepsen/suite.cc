@@ -32,12 +32,6 @@ using base::Status;
 
 constexpr char kHarnessLog[] = "/harness.log";
 
-/// Whether all checkers but that of coverage are content. That happens, for example, if the machine
-/// stands still for a second before the first fault.
-bool only_lacks_coverage(const CellResult& result) {
-  return result.verdict == name_of(Verdict::kUnknown) && result.why.starts_with("coverage: ");
-}
-
 /// Runs the cells of a suite, several at a time. Each has a process of its own, so that a crash
 /// ends only one of them.
 class Suite {
@@ -129,7 +123,7 @@ class Suite {
       const std::size_t i = running.cell;
       const auto result = read_result(folder(i));
       if (!result.is_ok()) return end(i, failed(i, last_words(i)));
-      if (!only_lacks_coverage(result.value()) || repeated_[i]) return end(i, result.value());
+      if (!result->only_lacks_coverage || repeated_[i]) return end(i, result.value());
       return repeat(i, static_cast<std::size_t>(&running - running_.data()), result->why);
     }
   }

@@ -195,7 +195,7 @@ Finding coverage_of_foreign(const History& history, Finding finding) {
 Finding check_coverage(const History& history, const std::vector<Episode>& episodes,
                        const Observed& observed, std::uint64_t unknown) {
   Finding finding;
-  finding.checker = "coverage";
+  finding.checker = kCoverageChecker;
   finding.checked = history.size();
   if (history.about.contains("command"))
     return coverage_of_command(history, episodes, observed, finding);

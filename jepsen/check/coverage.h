@@ -8,6 +8,8 @@
 
 namespace jepsen {
 
+inline constexpr char kCoverageChecker[] = "coverage";
+
 /// kUnknown in these cases:
 /// - Before the first fault, calls succeeded at less than half of the wanted rate, divided by the
 ///   time scale.

@@ -3,13 +3,14 @@
 #include <algorithm>
 #include <array>
 
+#include "jepsen/check/coverage.h"
 #include "jepsen/check/kinds.h"
 
 namespace jepsen {
 namespace {
 
 bool is_about_safety(const Finding& finding) {
-  return finding.checker != "availability" && finding.checker != "coverage";
+  return finding.checker != "availability" && finding.checker != kCoverageChecker;
 }
 
 /// Anomalies come first. Of one kind, the simplest proof does: on few keys, by values and not by
@@ -81,7 +82,7 @@ const Finding* find_worst(const Findings& findings) {
     if (finding.is_allowed) continue;
     const bool is_worse =
         worst == nullptr || (finding.verdict == worst->verdict
-                                 ? worst->checker == "coverage" ||
+                                 ? worst->checker == kCoverageChecker ||
                                        (!is_about_safety(*worst) && is_about_safety(finding))
                                  : worse(finding.verdict, worst->verdict) == finding.verdict);
     if (is_worse) worst = &finding;

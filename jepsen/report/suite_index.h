@@ -12,6 +12,9 @@ namespace jepsen {
 /// The result of one run, in numbers.
 struct CellResult {
   std::string name, verdict, why;
+  /// The verdict is unknown, and all checkers but that of coverage are content. That happens, for
+  /// example, if the machine stands still for a second before the first fault.
+  bool only_lacks_coverage = false;
   std::uint64_t operations = 0, ok = 0, unknown = 0;
   /// `bounded` counts the faults during which writes may fail only for a limited time.
   std::uint64_t faults = 0, bounded = 0;

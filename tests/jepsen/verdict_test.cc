@@ -1,7 +1,9 @@
 // A verdict counts each kind of anomaly, leads with the worst, and passes those that are allowed.
 #include <gtest/gtest.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <sstream>
 
 #include "jepsen/check/kinds.h"
@@ -174,6 +176,23 @@ TEST(Verdicts, TheProofNamesItsFaultByTheClockOfTheCharts) {
                 "the fault in force: start-partition of n1, from 0.2000 s to 0.7000 s"}));
   const Value json = from_json(json_of({}, judgement)).value();
   EXPECT_EQ(to_json(*json.find("counts")), R"({"stale read":1})");
+}
+
+TEST(Verdicts, AStoredResultSaysWhetherItOnlyLacksCoverage) {
+  const std::string folder = testing::TempDir() + "holdfast-result-" + std::to_string(getpid());
+  std::filesystem::create_directories(folder);
+  const auto only_lacks_coverage = [&](Verdict of_coverage, Verdict of_sets) {
+    Judgement judgement;
+    judgement.findings = {{"coverage", of_coverage}, {"set", of_sets}};
+    judgement.verdict = worse(of_coverage, of_sets);
+    EXPECT_TRUE(write_result(folder, result_of("run", {}, judgement), judgement).is_ok());
+    return read_result(folder).value().only_lacks_coverage;
+  };
+  EXPECT_TRUE(only_lacks_coverage(Verdict::kUnknown, Verdict::kValid));
+  EXPECT_FALSE(only_lacks_coverage(Verdict::kUnknown, Verdict::kUnknown));
+  EXPECT_FALSE(only_lacks_coverage(Verdict::kUnknown, Verdict::kInvalid));
+  EXPECT_FALSE(only_lacks_coverage(Verdict::kValid, Verdict::kValid));
+  std::filesystem::remove_all(folder);
 }
 
 TEST(Verdicts, AStoreThatNeverReturnsIsUnknown) {
