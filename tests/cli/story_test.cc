@@ -258,10 +258,14 @@ TEST_F(Why, EachStageHasALineOfItsOwn) {
 
 TEST_F(Why, FaultsAreTold) {
   add("n1", 1000, "fault-set", 0, "", "hang-log-sync");
+  add("n1", 9000, "fault-cleared", 0, "", "hang-log-sync");
   const auto told = json_of(story());
-  ASSERT_EQ(told.size(), 1u);
+  ASSERT_EQ(told.size(), 2u);
   EXPECT_EQ(told[0]["kind"], "fault");
   EXPECT_EQ(told[0]["text"], "fault injected: hang-log-sync");
+  EXPECT_EQ(told[0]["cleared"], false);
+  EXPECT_EQ(told[1]["text"], "fault cleared: hang-log-sync");
+  EXPECT_EQ(told[1]["cleared"], true);
 }
 
 /// A new member hears of others before it knows their names, and then writes down their ids.
