@@ -139,8 +139,9 @@ class HttpGuard final : public kj::AsyncIoStream {
     const std::size_t end = bytes_.find(kEnd);
     const bool whole = end != std::string::npos && end + kEnd.size() <= kMaxHeadBytes;
     if (!whole) {
-      // A client of Cap'n Proto begins with a 0. It is told at once that this is the wrong port.
-      refused_ = bytes_.size() >= kMaxHeadBytes || bytes_.starts_with('\0');
+      // No head has a zero byte, and each message of Cap'n Proto has one in its first word. So its
+      // client is told at once that this is the wrong port.
+      refused_ = bytes_.size() >= kMaxHeadBytes || bytes_.find('\0') != std::string::npos;
       return false;
     }
     passed_ = end + kEnd.size();

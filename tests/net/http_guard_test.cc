@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "net/checked_frame.h"
+
 namespace net {
 namespace {
 
@@ -67,6 +69,26 @@ TEST(HttpGuard, OnlyHttp11HasChunksAndContinue) {
             HeadVerdict::kRefused);
   EXPECT_TRUE(judge("POST / HTTP/1.1\r\nExpect: 100-Continue\r\n\r\n", 100).expects_continue);
   EXPECT_FALSE(judge("POST / HTTP/1.0\r\nExpect: 100-continue\r\n\r\n", 100).expects_continue);
+}
+
+TEST(HttpGuard, AnswersACapnProtoMessageAtOnce) {
+  kj::EventLoop loop;
+  kj::WaitScope scope(loop);
+  const capnp::word content[2] = {};
+  const kj::ArrayPtr<const capnp::word> segments[] = {{content, 2}, {content, 1}, {content, 1}};
+  for (std::size_t count = 1; count <= std::size(segments); ++count) {
+    for (const auto frame : {plain_frame, checked_frame}) {
+      const std::string table = frame({segments, count}).table;
+      auto pipe = kj::newTwoWayPipe();
+      auto guarded = guard_http(kj::mv(pipe.ends[0]));
+      char request = 0, answer[12] = {};
+      auto sent = pipe.ends[1]->write(table.data(), table.size());
+      auto passed = guarded->tryRead(&request, 1, 1).eagerlyEvaluate(nullptr);
+      auto answered = pipe.ends[1]->tryRead(answer, sizeof answer, sizeof answer);
+      ASSERT_TRUE(answered.poll(scope)) << count << " segments";
+      EXPECT_EQ(std::string_view(answer, sizeof answer), "HTTP/1.1 400");
+    }
+  }
 }
 
 }  // namespace
