@@ -41,7 +41,7 @@ class OtherAuthorities(Desk):
 
     def serve(self, authorities: str) -> None:
         self.do(f"cat {authorities} >n1/ca.crt")
-        self.start(1, self.member(1, certs="n1"))
+        self.start(1, self.member(1, "--join=false", certs="n1"))
 
     def test_the_subject_decides(self) -> None:
         self.serve("root/tls.crt")
@@ -113,7 +113,7 @@ class OtherAuthorities(Desk):
         self.do(*blocks_under("An existing CA"))
         self.do("holdfast cert member n1 --dir pki; holdfast cert client app --dir pki")
         self.do("cp root/tls.crt pki/n1/ca.crt; cp root/tls.crt pki/app/ca.crt")
-        self.start(1, self.member(1, certs="pki"))
+        self.start(1, self.member(1, "--join=false", certs="pki"))
         self.do("holdfast --certs pki/app put k v")
 
 

@@ -4,6 +4,7 @@ import re
 import shlex
 import signal
 import unittest
+from datetime import UTC, datetime
 
 from rig import tier
 from rig.calls import fetch
@@ -74,14 +75,18 @@ class Causes(Operated):
     def test_a_store_whose_time_is_ahead_says_so(self) -> None:
         self.addresses = {"n1": self.addresses["n1"]}
         self.start_all()
+        self.do("holdfast", "put", "k", "old")
+        before = datetime.now(UTC).isoformat()
         self.do("holdfast", "fault", "clock-ahead", "by=30d")
         self.until(lambda: self.do("holdfast", "put", "k", "v") and
                    self.metrics("n1")["holdfast_raft_timestamp_ahead_seconds"] > 86400)
+        during = datetime.now(UTC).isoformat()
         self.do("holdfast", "fault", "clear")
         self.says("status", r"^  - n\d: time-ahead .* 720 h ahead of the clocks")
-        refused = self.run_holdfast("get", "k", "--at-time", "-1s")
+        refused = self.run_holdfast("get", "k", "--at-time", during)
         self.assertEqual((refused.returncode, refused.stdout), (1, ""))
-        self.assertIn("ahead of the clocks", refused.stderr)
+        self.assertRegex(refused.stderr, "ahead of the clocks|the clocks have jumped")
+        self.until(lambda: self.run_holdfast("get", "k", "--at-time", before).stdout == "old\n")
         self.assertEqual(self.do("holdfast", "get", "k"), "v\n")
 
     def test_a_planned_stop_is_no_failure(self) -> None:

@@ -34,7 +34,7 @@ import etcd ETCD --prefix none/; user add u --no-password; user passwd u --no-pa
 role grant-permission r read k; user grant-role u r; user get u; user list; role get r; role list
 role revoke-permission r read k; user revoke-role u r; role delete r; user delete u; auth disable; auth enable
 cert unrevoke 1F; bench put --clients 1 --duration 100ms; upgrade finalize; fence f --device true --wait 1s""")
-NEED_A_MEMBER = lines("status; health; matrix; why; trace; fault; auth status; page; init")
+NEED_A_MEMBER = lines("status; health; matrix; why; trace; fault; auth status; page; init --timeout 1s")
 WAIT_FOR_A_CLUSTER = lines("watch started --initial; status --watch")
 NEED_NO_CLUSTER = [*lines("""version; help; completion bash; cert ca --cluster-token t; cert member n1; cert client c
 cert revoke c; guard write --mark m --token 1 f; guard show --mark m; guard run --mark m --token 1 -- echo ran

@@ -213,7 +213,7 @@ class Typed(Developer):
     def test_an_initial_watch_keeps_a_file_current(self):
         put = "head -c 300000 /dev/urandom >value; holdfast put k <value"
         self.sh(f"{put}; holdfast put other v; holdfast compact 3")
-        self.spawn("watch", "holdfast", "watch", "k", "--initial", "--",
+        self.spawn("watch", "holdfast", "watch", "k", "--initial", "--no-value-variable", "--",
                    "sh", "-c", "cat $HOLDFAST_WATCH_VALUE_FILE >f")
         for _ in range(2):
             self.until(lambda: (self.folder / "f").read_bytes() == (self.folder / "value").read_bytes())

@@ -63,6 +63,9 @@ class Table(Developer):
         self.until(lambda: not re.search(pattern, self.shown(command)), lambda: self.shown(command))
         load = self.spawn("load", "holdfast", "bench", "put", "--rate", "400", "--duration", "60s")
         try:
+            if (command, pattern) == DAMAGED:  # an empty log cannot be damaged
+                count = f"holdfast get --prefix bench/ --count-only --consistency s --pinned --endpoints {endpoint}"
+                self.until(lambda: int(self.sh(count)) >= 20)
             self.assertEqual(self.run_holdfast("playground", *order.split()).stderr, "")
             self.until(lambda: re.search(pattern, self.shown(command)), lambda: self.shown(command))
         finally:
