@@ -136,8 +136,12 @@ inline bool run_until(Loop& loop, std::function<bool()> condition) {
 class RawClient {
  public:
   /// `from`: an own address, such as 127.0.0.2, to pass for another machine.
-  explicit RawClient(const Address& to, const char* from = nullptr) : socket(io) {
+  /// `receive_bytes`: of the kernel's buffer. If that shrinks below a window that was already
+  /// announced, packets are dropped, and sending can stall, too. So it is set before connecting.
+  explicit RawClient(const Address& to, const char* from = nullptr, int receive_bytes = 0)
+      : socket(io) {
     socket.open(asio::ip::tcp::v4());
+    if (receive_bytes > 0) socket.set_option(asio::socket_base::receive_buffer_size(receive_bytes));
     if (from != nullptr) socket.bind({asio::ip::make_address(from), 0});
     socket.connect({asio::ip::make_address(to.host), to.port});
   }

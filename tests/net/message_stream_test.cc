@@ -222,8 +222,7 @@ TEST(Abuse, AClientThatNeverReadsRepliesCannotMakeTheServerQueueThem) {
   ConnectionLimits limits;
   limits.write_buffer_bytes = 64 * 1024;
   EchoServer server(loop, limits);
-  RawClient raw(server.address());
-  raw.socket.set_option(asio::socket_base::receive_buffer_size(4096));
+  RawClient raw(server.address(), nullptr, 4096);
   raw.socket.non_blocking(true);
   std::size_t most_queued = 0, sent = 0;
   int stuck = 0;
