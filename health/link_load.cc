@@ -24,10 +24,13 @@ double queue_ms(const LinkRound& all) {
 
 void LinkLoad::round(const LinkRound& links, bool is_slow) {
   loaded_rounds_ = std::max(0, loaded_rounds_ - 1);
+  if (links.feeds_returned_member && is_slow) loaded_rounds_ = kLoadedRounds;
+  // Where all links are full, none costs more than another. That load must count, too, since the
+  // link that drains last keeps its figures longest.
+  is_slow = is_slow || links.sender_queue_ms >= kFullQueueMs;
   // The first slow round is left out, since its bytes may have passed before a fault began.
   const bool counts = slow_rounds_ > 0;
   slow_rounds_ = is_slow ? static_cast<int>(kRoundsPerSecond) : std::max(0, slow_rounds_ - 1);
-  if (links.feeds_returned_member && is_slow) loaded_rounds_ = kLoadedRounds;
   rounds_.push_front(links);
   if (rounds_.size() > kFullRounds) rounds_.pop_back();
   if (links.feeds_returned_member) rounds_.clear();

@@ -168,6 +168,39 @@ TEST_P(Leaders, LoadDoesNotHideAFollowerWhoseLinksAreAllLate) {
   EXPECT_EQ(slow(), "n2");
 }
 
+/// The peak of a link counts for two seconds after its queue has gone. So it may outlast the peaks
+/// of the other links, although its member was never worse than the others under the load.
+TEST_P(Leaders, TheFollowerWhoseQueueIsTheLastToDrainIsNotSlow) {
+  base::Random random(GetParam());
+  noise_ = [&](double ms) { return ms * static_cast<double>(random.between(90, 110)) / 100; };
+  edit_ = [](Row& row) {
+    for (LinkView& link : row.links)
+      link.append = filter_appends(link.append, 0, row, Row(), Timeouts());
+  };
+  const auto nobody_is_slow_for = [&](std::uint64_t rounds) {
+    for (; rounds > 0 && slow().empty(); --rounds) run_ms(100);
+    return slow().empty();
+  };
+  log_bytes_ = 500;
+  run_ms(3000);
+  for (int storm = 0; storm < 100; ++storm) {
+    const auto last = static_cast<unsigned>(random.between(2, GetParam()));
+    const auto queue_ms = static_cast<double>(random.between(100, 1000));
+    log_bytes_ = random.between(20'000, 1'000'000);
+    for (unsigned id = 2; id <= GetParam(); ++id) at(id).append_ms = queue_ms;
+    ASSERT_TRUE(nobody_is_slow_for(random.between(30, 60))) << storm;
+    everywhere(&Machine::append_ms, 0);
+    at(last).append_ms = queue_ms;
+    ASSERT_TRUE(nobody_is_slow_for(random.between(5, 25))) << storm;
+    at(last).append_ms = 0;
+    log_bytes_ = 500;
+    ASSERT_TRUE(nobody_is_slow_for(80)) << storm;
+  }
+  at(2).append_ms = 200;
+  run_ms(1200);
+  EXPECT_EQ(slow(), "n2") << "the storms are over, and excuse nothing";
+}
+
 TEST_P(Leaders, ALeaderThatWasNarrowBeforeTheLoadMovesOnceItIsFull) {
   run_ms(3000);
   log_bytes_ = 60'000;
