@@ -55,8 +55,6 @@ test("a refused election stays refused, and a pause keeps its length", async (t)
   holdfast("playground", "kill", followers[2]);
   await margin(page, "At least two members must be healed.");
   assert.equal(status().to_heal, 2);
-  const refusal = () => page.evaluate(() => model.story.entries.find((it) => /^Too few/.test(it.text)));
-  const refused = await refusal();
   // The playground stops its clients and forgets its frames after five seconds without a viewer.
   await page.goto("about:blank");
   const back_at = Date.now() + 7000;
@@ -64,6 +62,11 @@ test("a refused election stays refused, and a pause keeps its length", async (t)
   await page.goto(address);
   await says(page, "Writes have stopped.");
   assert.ok((await page.evaluate(() => model.pause)) > 7e6);
+  // The story is told anew from the journals, so it may name the other of the two that were left.
+  await tells(page, "Too few members agree");
+  const refusal = () => page.evaluate(() => model.story.entries.find((it) => /^Too few/.test(it.text)));
+  const refused = await refusal();
+  assert.ok(refused.at < back_at * 1000 - 5e6, "the refusal from before the reload is lost");
   await heal(page);
   await says(page, "All is well again.");
   await tells(page, /The longest pause was ([7-9]|\d\d+)\.\d s/);
