@@ -4,7 +4,8 @@
 #                                   client.capnp.
 # holdfast_test(NAME DEPENDS … [SOURCES …] [BEYOND_GATE …] [COMPUTES])
 #                                   one test program a folder of tests/, all its *_test.cc files. It is not
-#                                   optimized, unless it COMPUTES much. Then fewer others run beside it, too.
+#                                   optimized, unless it is cold or COMPUTES. One that COMPUTES runs on the time
+#                                   that the others leave, so none of its tests may depend on a clock.
 #                                   With BEYOND_GATE there is also NAME_gate_test, which lacks those files.
 # holdfast_cold(TARGET…)            with HOLDFAST_QUICK, these are optimized only lightly, which nearly halves the time
 #                                   to compile them. A program has one copy of each template: the first that it links.

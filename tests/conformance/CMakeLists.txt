@@ -1,2 +1,2 @@
-holdfast_test(conformance COMPUTES DEPENDS holdfast_storage)
+holdfast_test(conformance DEPENDS holdfast_storage)
 holdfast_cold(conformance_test)

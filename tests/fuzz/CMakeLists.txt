@@ -1,4 +1,4 @@
-holdfast_test(fuzz COMPUTES DEPENDS holdfast_jepsen_check holdfast_raft_cluster holdfast_net_peer holdfast_storage
+holdfast_test(fuzz DEPENDS holdfast_jepsen_check holdfast_raft_cluster holdfast_net_peer holdfast_storage
               holdfast_client SOURCES ports/handshakes.cc)
 
 # holdfast-fuzz, the program that attacks the ports of running members.
@@ -12,4 +12,4 @@ target_compile_definitions(holdfast-fuzz PRIVATE
 # Most of the compile time goes into headers that these files share.
 set_target_properties(holdfast-fuzz PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 16)
 add_dependencies(holdfast-fuzz holdfastd holdfast)
-holdfast_cold(holdfast-fuzz)
+holdfast_cold(fuzz_test holdfast-fuzz)

@@ -1,1 +1,2 @@
-holdfast_test(health DEPENDS holdfast_health holdfast_base)
+holdfast_test(health COMPUTES DEPENDS holdfast_health holdfast_base)
+holdfast_cold(health_test)

@@ -46,7 +46,7 @@ def declarations_of(file: Path) -> Iterator[str]:
         return
     for mark, classes in found.items():
         if mark.level != "elsewhere":
-            how = "ALONE " * mark.alone + "COMPUTES " * mark.computes + f"COST {mark.cost} " * bool(mark.cost)
+            how = "ALONE " * mark.alone + f"COST {mark.cost} " * bool(mark.cost)
             yield f"declare({mark.name} {mark.level} {how}RUN {mark.python} {path} {mark.flags} {' '.join(classes)})"
 
 

@@ -16,16 +16,15 @@ class Mark:
     level: Level = "ci"  # "elsewhere": a script or a part of the nightly names this class, and runs it
     name: str = ""  # for `scripts/test --only`. Classes of one file that have the same mark run in one process
     alone: bool = False  # it bounds a time, so no other test may run beside it
-    computes: bool = False  # it keeps a core busy
     cost: int = 0  # the test with the highest cost begins first
     python: str = "python3"
     flags: str = ""  # for its file
 
 
-def tier(level: Level, name: str = "", *, alone: bool = False, computes: bool = False, cost: int = 0,
-         python: str = "python3", flags: str = "") -> Callable[[Class], Class]:
+def tier(level: Level, name: str = "", *, alone: bool = False, cost: int = 0, python: str = "python3",
+         flags: str = "") -> Callable[[Class], Class]:
     def mark(tests: Class) -> Class:
-        tests.declared = Mark(level, name, alone, computes, cost, python, flags)  # type: ignore[attr-defined]
+        tests.declared = Mark(level, name, alone, cost, python, flags)  # type: ignore[attr-defined]
         return tests
     return mark
 

@@ -16,19 +16,23 @@ endif()
 
 # declare(NAME TIER [COMPUTES | ALONE] [COST SECONDS] [LABEL LABEL] RUN COMMAND…)
 #
-# TIER is gate, ci or all; each includes those before it. A core has two slots. A test that mostly waits takes one, one
-# that COMPUTES two, and beside one that runs ALONE there is no other. The highest COST begins first.
+# TIER is gate, ci or all; each includes those before it. Each core runs two tests that mostly wait, and one that
+# COMPUTES. That one gets only the time that the others leave, so it must not depend on a clock. Beside a test that
+# runs ALONE there is no other. The highest COST begins first.
 function(declare name tier)
   cmake_parse_arguments(PARSE_ARGV 2 ARG "COMPUTES;ALONE" "COST;LABEL" "RUN")
   if(sanitizers)
     list(PREPEND ARG_RUN ${source}/tests/runner/sanitized)
   endif()
+  set(kind waits)
+  if(ARG_COMPUTES)
+    set(kind computes)
+    list(PREPEND ARG_RUN chrt --idle 0)
+    math(EXPR limit_s "3 * ${limit_s}")  # on a slow machine it may have to wait for all the others
+  endif()
   add_test(${name} ${source}/tests/runner/isolated ${ARG_RUN})
   set_tests_properties(${name} PROPERTIES LABELS "${tier};${ARG_LABEL}" TIMEOUT ${limit_s} WORKING_DIRECTORY ${source}
-                       RUN_SERIAL ${ARG_ALONE})
-  if(ARG_COMPUTES)
-    set_tests_properties(${name} PROPERTIES PROCESSORS 2)
-  endif()
+                       RUN_SERIAL ${ARG_ALONE} RESOURCE_GROUPS ${kind}:1)
   if(ARG_COST)
     set_tests_properties(${name} PROPERTIES COST ${ARG_COST})
   endif()

@@ -152,6 +152,21 @@ class Runner(WithSuites):
         self.given({}, "declare(a gate RUN python3 listen.py a b)\ndeclare(b gate RUN python3 listen.py b a)")
         self.expect(2, 0)
 
+    def test_one_that_computes_runs_beside_those_that_wait_and_gives_way_to_them(self):
+        cores = os.sched_getaffinity(0)
+        self.addCleanup(os.sched_setaffinity, 0, cores)
+        os.sched_setaffinity(0, [min(cores)])
+        self.write("meet.py", """if True:
+            import os, pathlib, sys, time
+            assert (os.sched_getscheduler(0) == os.SCHED_IDLE) == (sys.argv[1] == "c")
+            pathlib.Path("build", sys.argv[1]).touch()
+            while "TESTS_SHARE_PORTS" not in os.environ and not {"a", "b", "c"} <= set(os.listdir("build")):
+                time.sleep(0.01)""")
+        self.given({}, """declare(a gate RUN python3 meet.py a)
+            declare(b gate RUN python3 meet.py b)
+            declare(c gate COMPUTES RUN python3 meet.py c)""")
+        self.expect(3, 0)
+
     def test_a_test_of_cluster_gets_a_second_try_only_if_it_was_late(self):
         self.given({"cluster": self.fails_once("echo '[   LATE   ] A.B'; exit 1")})
         self.assertIn("unsteady: cluster.A.B", self.expect(1, 0))
@@ -169,7 +184,7 @@ class Runner(WithSuites):
             self.expect(passed, 1 - passed)
 
 
-@tier("all", "scripts.sanitizers", computes=True)
+@tier("all", "scripts.sanitizers")
 class Sanitizers(WithSuites):
     def test_a_report_by_any_process_fails_the_test_without_a_second_try(self):
         options = (ROOT / "cmake/HoldfastOptions.cmake").as_posix()
@@ -234,7 +249,7 @@ class Page(InScratch):
             self.assertEqual(code, expected, said)
 
 
-@tier("ci", "scripts.lint", computes=True)
+@tier("ci", "scripts.lint", cost=90)
 class Lint(InScratch):
     DIVIDES = "int divide(int a) {\n  int zero = 0;\n  return a / zero;\n}\n"
     PLANTED = {  # file: its text, and what must be said of it
