@@ -1,17 +1,7 @@
 # Tests that start the real binaries, and then kill, damage and question them.
 find_package(nlohmann_json REQUIRED)
-holdfast_library(cluster DEPENDS holdfast_lab holdfast_ctl nlohmann_json::nlohmann_json
+holdfast_library(cluster DEPENDS holdfast_lab holdfast_ctl test_paths nlohmann_json::nlohmann_json
                  GTest::gtest CapnProto::kj-http EXCLUDE "_test\\.cc$")
-target_compile_definitions(holdfast_cluster PRIVATE HOLDFASTD_PATH="$<TARGET_FILE:holdfastd>"
-                           HOLDFAST_PATH="$<TARGET_FILE:holdfast>"
-                           HOLDFAST_ETCD="${CMAKE_SOURCE_DIR}/build/tools/etcd-server/usr/bin/etcd"
-                           PUBLIC HOLDFAST_ETCDCTL="${CMAKE_SOURCE_DIR}/build/tools/etcd-client/usr/bin/etcdctl")
-# scripts/setup puts Prometheus there.
-target_compile_definitions(holdfast_cluster INTERFACE
-  HOLDFAST_PROMETHEUS="${CMAKE_SOURCE_DIR}/build/tools/prometheus/usr/bin/prometheus"
-  HOLDFAST_ETCD="${CMAKE_SOURCE_DIR}/build/tools/etcd-server/usr/bin/etcd"
-  HOLDFAST_JEPSEN="$<TARGET_FILE:holdfast-jepsen>"
-  HOLDFAST_RULES="${CMAKE_SOURCE_DIR}/packaging/prometheus/holdfast.rules.yml")
 holdfast_cold(holdfast_cluster)
 
 # These have no test that gate.txt names, so the gate does not compile them.

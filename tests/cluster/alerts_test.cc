@@ -13,6 +13,7 @@
 #include "lab/ports.h"
 #include "lab/process.h"
 #include "tests/cluster/nodes.h"
+#include "tests/runner/paths.h"
 
 namespace cluster {
 namespace {
@@ -23,8 +24,9 @@ using nlohmann::json;
 class Alerts : public testing::Test {
  protected:
   void SetUp() override {
-    ASSERT_TRUE(std::filesystem::exists(HOLDFAST_PROMETHEUS))
-        << "there is no " << HOLDFAST_PROMETHEUS << ": run scripts/setup";
+    const std::string prometheus = paths::tool("prometheus", "prometheus");
+    ASSERT_TRUE(std::filesystem::exists(prometheus))
+        << "there is no " << prometheus << ": run scripts/setup";
     ASSERT_TRUE(nodes_.wait_ready());
     std::string targets;
     for (std::size_t i = 0; i < nodes_.size(); ++i) {
@@ -33,19 +35,18 @@ class Alerts : public testing::Test {
     }
     std::ofstream(scratch_.path() + "/prometheus.yml")
         << "global: {scrape_interval: 500ms, scrape_timeout: 500ms, evaluation_interval: 500ms}\n"
-        << "rule_files: [" << HOLDFAST_RULES << "]\n"
+        << "rule_files: [" << paths::source() << "/packaging/prometheus/holdfast.rules.yml]\n"
         << "scrape_configs:\n  - job_name: holdfast\n    static_configs:\n      - targets: ["
         << targets << "]\n";
     const auto ports = lab::free_ports(1, static_cast<std::uint64_t>(::getpid()));
     ASSERT_TRUE(ports.is_ok());
     port_ = ports.value().front();
-    auto started =
-        lab::spawn({{HOLDFAST_PROMETHEUS, "--config.file=" + scratch_.path() + "/prometheus.yml",
-                     "--storage.tsdb.path=" + scratch_.path() + "/data",
-                     "--web.listen-address=127.0.0.1:" + std::to_string(port_)},
-                    scratch_.path() + "/prometheus.log",
-                    false,
-                    false});
+    auto started = lab::spawn({{prometheus, "--config.file=" + scratch_.path() + "/prometheus.yml",
+                                "--storage.tsdb.path=" + scratch_.path() + "/data",
+                                "--web.listen-address=127.0.0.1:" + std::to_string(port_)},
+                               scratch_.path() + "/prometheus.log",
+                               false,
+                               false});
     ASSERT_TRUE(started.is_ok()) << started.status().to_string();
     process_ = started.value();
     ASSERT_TRUE(wait_until([&] { return http_get(port_, "/-/ready").code == 200; }))

@@ -8,11 +8,12 @@
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
-#include <iterator>
+#include <sstream>
 
 #include "base/clock.h"
 #include "lab/process.h"
 #include "tests/cluster/lateness.h"
+#include "tests/runner/paths.h"
 
 namespace cluster {
 
@@ -40,16 +41,16 @@ bool wait_until(std::uint64_t timeout_ms, const std::function<bool()>& holds) {
 }
 
 std::string holdfast_path() {
-  return HOLDFAST_PATH;
+  return paths::programs() + "/holdfast";
 }
 std::string holdfastd_path() {
-  return HOLDFASTD_PATH;
+  return paths::programs() + "/holdfastd";
 }
 
 Scratch::Scratch() {
   // The directory is made beside the binaries. Temporary folders are often in memory, where a sync
   // does nothing.
-  path_ = std::filesystem::path(HOLDFASTD_PATH).parent_path() / "cluster-XXXXXX";
+  path_ = paths::programs() + "/cluster-XXXXXX";
   if (mkdtemp(path_.data()) == nullptr) ADD_FAILURE() << "cannot make " << path_;
 }
 Scratch::~Scratch() {
@@ -58,8 +59,9 @@ Scratch::~Scratch() {
 }
 
 std::string read_file(const std::string& path) {
-  std::ifstream file(path, std::ios::binary);
-  return {std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
+  std::ostringstream text;
+  text << std::ifstream(path, std::ios::binary).rdbuf();
+  return std::move(text).str();
 }
 
 Ended run(const std::vector<std::string>& argv, const std::vector<std::string>& environment,

@@ -7,6 +7,7 @@
 
 #include "lab/ports.h"
 #include "net/connection.h"
+#include "tests/runner/paths.h"
 
 namespace cluster {
 
@@ -14,7 +15,7 @@ using nlohmann::json;
 
 Ended etcdctl(const std::string& endpoints, std::vector<std::string> words,
               const std::string& input) {
-  words.insert(words.begin(), {HOLDFAST_ETCDCTL, "--dial-timeout=30s", "--command-timeout=60s",
+  words.insert(words.begin(), {paths::etcdctl(), "--dial-timeout=30s", "--command-timeout=60s",
                                "--endpoints", endpoints});
   return run(words, {"ETCDCTL_API=3"}, kPatienceMs, input);
 }
@@ -78,7 +79,7 @@ Etcd::Etcd(const std::string& certs, const std::string& snapshot) {
   const std::string url =
       (certs.empty() ? "http://127.0.0.1:" : "https://127.0.0.1:") + std::to_string(port_);
   const std::string peer = "http://127.0.0.1:" + std::to_string(ports.at(1));
-  std::vector<std::string> command = {HOLDFAST_ETCD,
+  std::vector<std::string> command = {paths::tool("etcd-server", "etcd"),
                                       "--data-dir=" + scratch_.path() + "/etcd",
                                       "--listen-client-urls=" + url,
                                       "--advertise-client-urls=" + url,

@@ -12,6 +12,7 @@
 #include "tests/cluster/etcd.h"
 #include "tests/cluster/nodes.h"
 #include "tests/cluster/socket.h"
+#include "tests/runner/paths.h"
 
 namespace cluster {
 namespace {
@@ -44,7 +45,7 @@ class EtcdLockTest : public testing::Test {
   }
   /// Runs `script` while etcdctl holds the lock `job`.
   base::Status lock_with_etcdctl(client::ctl::Child& child, const std::string& script) {
-    return child.start({HOLDFAST_ETCDCTL, "--endpoints", "127.0.0.1:" + std::to_string(port()),
+    return child.start({paths::etcdctl(), "--endpoints", "127.0.0.1:" + std::to_string(port()),
                         "lock", "job", "--", "sh", "-c", script},
                        {{"ETCDCTL_API", "3"}});
   }

@@ -14,6 +14,7 @@
 #include "tests/cluster/http2.h"
 #include "tests/cluster/nodes.h"
 #include "tests/cluster/socket.h"
+#include "tests/runner/paths.h"
 
 namespace cluster {
 namespace {
@@ -280,7 +281,7 @@ TEST_F(EtcdWatchesOfThree, ThoseOfGoTellEachChangeOnceWhateverHappensToOneMember
   std::array<client::ctl::Child, 12> watches;
   const auto file = [&](std::size_t i) { return scratch.path() + "/" + std::to_string(i); };
   for (std::size_t i = 0; i < watches.size(); ++i) {
-    const std::string command = "exec " HOLDFAST_ETCDCTL " --dial-timeout=60s --endpoints " +
+    const std::string command = "exec " + paths::etcdctl() + " --dial-timeout=60s --endpoints " +
                                 endpoints + " watch k --rev 1 >" + file(i);
     ASSERT_TRUE(watches[i].start({"/bin/sh", "-c", command}, {{"ETCDCTL_API", "3"}}).is_ok());
   }

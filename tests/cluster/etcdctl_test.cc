@@ -9,6 +9,7 @@
 
 #include "tests/cluster/etcd.h"
 #include "tests/cluster/nodes.h"
+#include "tests/runner/paths.h"
 
 namespace cluster {
 namespace {
@@ -101,12 +102,12 @@ TEST_F(EtcdctlClusterTest, AWatchGoesOnAfterTheLeaderDied) {
   client::ctl::Child watch;
   Scratch scratch;
   const std::string told = scratch.path() + "/told";
-  ASSERT_TRUE(
-      watch
-          .start({"/bin/sh", "-c",
-                  "exec " HOLDFAST_ETCDCTL " --endpoints " + other + " watch key --rev 1 >" + told},
-                 {{"ETCDCTL_API", "3"}})
-          .is_ok());
+  ASSERT_TRUE(watch
+                  .start({"/bin/sh", "-c",
+                          "exec " + paths::etcdctl() + " --endpoints " + other +
+                              " watch key --rev 1 >" + told},
+                         {{"ETCDCTL_API", "3"}})
+                  .is_ok());
   ASSERT_EQ(etcdctl(other, {"put", "key", "before"}).exit_code, 0);
   ASSERT_TRUE(wait_until([&] { return read_file(told) == "PUT\nkey\nbefore\n"; }));
   nodes_.kill(leader);

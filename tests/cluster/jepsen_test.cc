@@ -13,6 +13,7 @@
 #include "base/random.h"
 #include "cli/command/child.h"
 #include "tests/cluster/command.h"
+#include "tests/runner/paths.h"
 
 namespace cluster {
 namespace {
@@ -20,7 +21,7 @@ namespace {
 namespace fs = std::filesystem;
 
 std::string jepsen_path() {
-  return HOLDFAST_JEPSEN;
+  return paths::programs() + "/holdfast-jepsen";
 }
 
 /// The processes whose command line names this folder.

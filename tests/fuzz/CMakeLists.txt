@@ -7,8 +7,6 @@ file(GLOB port_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/ports/*.cc)
 add_executable(holdfast-fuzz ${port_sources})
 target_include_directories(holdfast-fuzz PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(holdfast-fuzz PRIVATE holdfast_cluster holdfast_net_peer holdfast_kv etcd_messages CLI11::CLI11)
-target_compile_definitions(holdfast-fuzz PRIVATE
-  HOLDFAST_ETCDCTL="${CMAKE_SOURCE_DIR}/build/tools/etcd-client/usr/bin/etcdctl")
 # Most of the compile time goes into headers that these files share.
 set_target_properties(holdfast-fuzz PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 16)
 add_dependencies(holdfast-fuzz holdfastd holdfast)

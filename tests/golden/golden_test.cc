@@ -12,13 +12,14 @@
 #include <vector>
 
 #include "tests/golden/script.h"
+#include "tests/runner/paths.h"
 
 namespace golden {
 namespace {
 
 std::vector<std::string> scripts() {
   std::vector<std::string> names;
-  for (const auto& file : std::filesystem::directory_iterator(GOLDEN_FOLDER)) {
+  for (const auto& file : std::filesystem::directory_iterator(paths::source() + "/tests/golden")) {
     if (file.path().extension() == ".txt" && file.path().stem() != "CMakeLists") {
       names.push_back(file.path().stem().string());
     }
@@ -30,7 +31,7 @@ std::vector<std::string> scripts() {
 class Golden : public ::testing::TestWithParam<std::string> {};
 
 TEST_P(Golden, Replays) {
-  const std::filesystem::path path = std::filesystem::path(GOLDEN_FOLDER) / (GetParam() + ".txt");
+  const std::filesystem::path path = paths::source() + "/tests/golden/" + GetParam() + ".txt";
   std::ifstream in(path);
   std::stringstream expected;
   expected << in.rdbuf();

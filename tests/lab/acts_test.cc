@@ -9,6 +9,7 @@
 
 #include "lab/effect.h"
 #include "lab/process.h"
+#include "tests/runner/paths.h"
 
 namespace lab {
 namespace {
@@ -53,7 +54,7 @@ std::string row_of(const Act& act) {
 }
 
 TEST(Acts, AreTheTableOfTheDocumentation) {
-  const auto document = read_file(SOURCE_ROOT "/docs/playground.md");
+  const auto document = read_file(paths::source() + "/docs/playground.md");
   ASSERT_TRUE(document.is_ok()) << document.status().to_string();
   std::string table;
   for (const Act& act : acts()) table += row_of(act);

@@ -8,6 +8,7 @@
 #include "lab/expectations.h"
 #include "lab/process.h"
 #include "tests/base/saved_forms.h"
+#include "tests/runner/paths.h"
 
 namespace lab {
 namespace {
@@ -151,7 +152,7 @@ TEST(Scenario, NamesWhatPeopleGetWrong) {
   EXPECT_EQ(why_not(base::as_utf16("1s heal", false)), "it is saved as UTF-16; save it as UTF-8");
   EXPECT_TRUE(why_not(base::as_utf16("1s heal", false).substr(2)).starts_with("line 1: a zero"));
   EXPECT_EQ(why_not("1s \x1b[2J").find('\x1b'), std::string::npos);
-  EXPECT_EQ(read_scenario(HOLDFAST_SCENARIOS).status().code(), base::Code::kIo);
+  EXPECT_EQ(read_scenario(paths::scenarios()).status().code(), base::Code::kIo);
 }
 
 std::string all_that_it_says(const std::string& text) {
@@ -166,7 +167,7 @@ std::string all_that_it_says(const std::string& text) {
 }
 
 TEST(Scenario, SaysTheSameHoweverItIsSaved) {
-  for (const auto& file : std::filesystem::directory_iterator(HOLDFAST_SCENARIOS)) {
+  for (const auto& file : std::filesystem::directory_iterator(paths::scenarios())) {
     std::string clean = read_file(file.path()).value();
     std::erase_if(clean, [](char c) { return (c & 0x80) != 0; });
     clean.insert(0, "# Caf\u00e9.\n");
@@ -187,7 +188,7 @@ TEST(Scenario, SaysTheSameHoweverItIsSaved) {
 
 TEST(Scenario, EveryOneOfTheTestsIsUnderstood) {
   std::size_t files = 0;
-  for (const auto& file : std::filesystem::directory_iterator(HOLDFAST_SCENARIOS)) {
+  for (const auto& file : std::filesystem::directory_iterator(paths::scenarios())) {
     ++files;
     const auto scenario = read_scenario(file.path());
     EXPECT_TRUE(scenario.is_ok()) << scenario.status().to_string();

@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "sim/scenarios/scenario_table.h"
+#include "tests/runner/paths.h"
 #include "tests/sim/effort.h"
 
 namespace sim {
@@ -16,7 +17,7 @@ using lab::Scenario;
 constexpr std::size_t kClients = 16;
 
 Scenario scenario(const std::string& name) {
-  auto read = read_scenario(std::string(HOLDFAST_SCENARIOS) + "/" + name + ".scenario");
+  auto read = read_scenario(paths::scenarios() + "/" + name + ".scenario");
   CHECK(read.is_ok(), read.status().to_string());
   return std::move(read).value();
 }
@@ -39,7 +40,7 @@ TEST_P(ScenarioFiles, DoesWhatItExpects) {
 
 std::vector<std::string> names() {
   std::vector<std::string> all;
-  for (const auto& file : std::filesystem::directory_iterator(HOLDFAST_SCENARIOS))
+  for (const auto& file : std::filesystem::directory_iterator(paths::scenarios()))
     all.push_back(file.path().stem());
   std::sort(all.begin(), all.end());
   // Sanitizers take ten times as long, so only one file is run: it has elections, lost messages and
@@ -56,7 +57,7 @@ INSTANTIATE_TEST_SUITE_P(Files, ScenarioFiles, ::testing::ValuesIn(names()), [](
 
 TEST(ScenariosThatAreNotSimulated, AreThoseWithoutACounterpart) {
   std::vector<std::string> left_out;
-  for (const auto& file : std::filesystem::directory_iterator(HOLDFAST_SCENARIOS)) {
+  for (const auto& file : std::filesystem::directory_iterator(paths::scenarios())) {
     const std::string name = file.path().stem();
     if (!not_simulated(scenario(name)).empty()) left_out.push_back(name);
   }
@@ -124,7 +125,7 @@ TEST(AStep, ThatCannotBeTakenFailsTheRun) {
 }
 
 TEST(ScenariosThatAreNotSimulated, DoNotPassAlone) {
-  EXPECT_EQ(run_scenarios({HOLDFAST_SCENARIOS "/log-lines-blocked.scenario"}, {}), 1);
+  EXPECT_EQ(run_scenarios({paths::scenarios() + "/log-lines-blocked.scenario"}, {}), 1);
 }
 
 // ---- Each reaction, switched off ----

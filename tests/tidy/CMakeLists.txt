@@ -1,4 +1,3 @@
 # Checks the source tree itself: style, sizes, and which folder may include which.
 holdfast_library(tidy EXCLUDE "_test\\.cc$")
-holdfast_test(tidy COMPUTES DEPENDS holdfast_tidy)
-target_compile_definitions(tidy_test PRIVATE SOURCE_ROOT="${CMAKE_SOURCE_DIR}")
+holdfast_test(tidy COMPUTES DEPENDS holdfast_tidy test_paths)

@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 
+#include "tests/runner/paths.h"
 #include "tests/tidy/layers.h"
 #include "tests/tidy/style.h"
 
@@ -12,7 +13,7 @@ namespace tidy {
 namespace {
 
 const std::vector<Source>& tree() {
-  static const std::vector<Source> kTree = read_tree(SOURCE_ROOT);
+  static const std::vector<Source> kTree = read_tree(paths::source());
   return kTree;
 }
 

@@ -5,6 +5,7 @@
 #include <map>
 #include <regex>
 
+#include "tests/runner/paths.h"
 #include "tests/tidy/source.h"
 
 namespace tidy {
@@ -67,7 +68,7 @@ TEST(VolumeCalls, OfARunningMemberPassTheGate) {
       // Behind the gate, and the default for tests.
       {"storage/rocks/gated_file_system.cc", "Default "},
       {"storage/log/log_database.cc", "Default "}};
-  for (const Source& source : read_tree(SOURCE_ROOT)) {
+  for (const Source& source : read_tree(paths::source())) {
     if (!is_cpp(source) || is_outside_the_gate(source.path)) continue;
     EXPECT_EQ(ungated_calls(source.text), allowed[source.path])
         << source.path << ": use on_volume()";

@@ -7,6 +7,7 @@
 #include "etcd/rpc.pb.h"
 #include "tests/cluster/command.h"
 #include "tests/fuzz/ports/taps.h"
+#include "tests/runner/paths.h"
 
 namespace fuzz {
 namespace {
@@ -44,7 +45,7 @@ std::vector<Message> split(const std::string& stream) {
 void use_etcdctl(const std::string& endpoint) {
   const auto ctl = [&](std::vector<std::string> words, const std::string& input = "",
                        std::uint64_t timeout_ms = cluster::kPatienceMs) {
-    words.insert(words.begin(), {HOLDFAST_ETCDCTL, "--endpoints", endpoint});
+    words.insert(words.begin(), {paths::etcdctl(), "--endpoints", endpoint});
     return cluster::run(words, {"ETCDCTL_API=3"}, timeout_ms, input).out;
   };
   ctl({"put", "zz/a", "1"});
@@ -110,7 +111,7 @@ bool harms(const etcd::rpc::TxnRequest& request, const std::string& prefix) {
 }  // namespace
 
 std::vector<Conversation> record_etcd(cluster::Nodes& nodes) {
-  if (cluster::run({HOLDFAST_ETCDCTL, "version"}).exit_code != 0) return {};
+  if (cluster::run({paths::etcdctl(), "version"}).exit_code != 0) return {};
   std::vector<std::uint16_t> ports;
   for (std::size_t i = 0; i < nodes.size(); ++i) ports.push_back(nodes.members().node(i).etcd_port);
   Taps taps(ports);
