@@ -124,14 +124,19 @@ void BottommostCompactor::begin() {
 
 /// RocksDB deletes the input of a compaction at its end, unless a read or a question for a property
 /// still holds that version of the tables. Then the files stay until the next flush or compaction,
-/// which a quiet or full member may never have. Enabling deletions makes it look for them. It looks
-/// twice after each change, since a read may be in the way once more.
+/// which a quiet or full member may never have. RocksDB has no call that only looks for them, but
+/// it does so at the end of a pause of deletions. This makes such a pause twice after each change,
+/// since a read may be in the way once more.
+///
+/// RocksDB counts the pauses, and begins one of its own after a failed write of the MANIFEST, which
+/// may or may not name the newest tables then. Ending that pause would delete them.
 void BottommostCompactor::delete_obsolete_tables() {
   std::uint64_t versions = 0;
   db_.GetAggregatedIntProperty(rocksdb::DB::Properties::kCurrentSuperVersionNumber, &versions);
   if (std::exchange(versions_, versions) != versions) searches_left_ = 2;
   if (searches_left_ == 0) return;
   --searches_left_;
+  if (!db_.DisableFileDeletions().ok()) return;
 #if ROCKSDB_MAJOR >= 9
   (void)db_.EnableFileDeletions();
 #else
