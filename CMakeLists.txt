@@ -5,7 +5,7 @@
 # the target Holdfast::client, and keeps its own settings.
 cmake_minimum_required(VERSION 3.25)
 # C is enabled because Debian's CapnProto package configuration needs it.
-project(holdfast VERSION 0.10.0 LANGUAGES C CXX)
+project(holdfast VERSION 0.11.0 LANGUAGES C CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)

@@ -48,7 +48,7 @@ struct AddOperation {
     to.add(revisions).add(age_ms);
   }
   void operator()(const GrantOperation& one) {
-    // Members of 0.9.0 do not see the last field, and must get the same hash.
+    // Sessions have stored hashes from before the last field.
     const auto& [lease, ttl_ms, of_session, has_no_owner] = one;
     to.add(lease.value).add(ttl_ms).add(std::uint64_t{of_session});
   }

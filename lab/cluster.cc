@@ -342,9 +342,8 @@ std::vector<std::string> Cluster::arguments(std::size_t i) const {
   if (options_.etcd) words.insert(words.end(), {"--listen-etcd", node.etcd_endpoint()});
   if (!options_.certs.empty()) words.insert(words.end(), {"--certs", options_.certs});
   if (node.auto_joins) words.emplace_back("--auto-join");
-  // It is always given, so that HOLDFAST_JOIN does not count. Release 0.9.0 has no `init`.
-  const bool founds = options_.founds_itself || (node.is_old && !options_.old_server.empty());
-  words.emplace_back(founds && !node.joins ? "--join=false" : "--join");
+  // It is always given, so that HOLDFAST_JOIN does not count.
+  words.emplace_back(options_.founds_itself && !node.joins ? "--join=false" : "--join");
   if (node.is_old && options_.old_server.empty()) words.emplace_back("--max-cluster-version=1");
   if (node.is_old && !options_.old_server.empty()) words.front() = options_.old_server;
   words.insert(words.end(), options_.flags.begin(), options_.flags.end());

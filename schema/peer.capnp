@@ -4,7 +4,7 @@
 #
 # raft/message.h has the same messages as C++ types. net/peer/codec.h translates between the two.
 # A field `cluster` is the hash of the cluster token, and `clusterId` the id of the sender's cluster
-# (server/replica/cluster_id.h). That is 0 if the sender has no data, or is of release 0.9.0.
+# (server/replica/cluster_id.h). That is 0 if the sender has no data.
 #
 # Only append: never reuse, retype or renumber a field.
 using Cxx = import "/capnp/c++.capnp";
@@ -33,15 +33,14 @@ interface Peer {
   # The caller has got so many more bytes of a large message from the callee, which therefore waits
   # on. Sent ten times a second at most. With 0 bytes it only says whose connection this is.
 
-  identify @4 () -> (cluster :UInt64, member :UInt64, readsPacked :Bool, callee :PeerProcess,
-                     refuses :UInt64, original :Text, quarantined :Bool, exchanges :Bool,
+  identify @4 () -> (cluster :UInt64, member :UInt64, unused1 :Bool, callee :PeerProcess,
+                     refuses :UInt64, original :Text, quarantined :Bool, unused2 :Bool,
                      generation :UInt64, generationChecksum :UInt64, clusterId :UInt64,
                      protocol :UInt32, etcdAddress :Text, etcdChecksum :UInt64);
   # Asked first on a connection. The caller hangs up if it has not reached the member that it
   # wants, and can say why.
-  # `protocol` rises with each release that changes what members tell each other. If it is 0, the
-  # protocol is 1 with `exchanges`, and otherwise too old: the caller then refuses the member.
-  # `readsPacked` and `exchanges` are always true. Members of protocol 1 look at them.
+  # `protocol` rises with each release that changes what members tell each other. The caller refuses
+  # a member whose protocol is too old. Releases before 0.10.0 leave it at 0.
   # If `refuses` is the caller's nonce, the caller is a copy of the member at `original`.
   # `generation` is that of the callee's data. It counts only with its checksum (net/peer/identify.h),
   # which is 0 for an empty directory. So does `etcdAddress`, which is as in client.capnp's status.

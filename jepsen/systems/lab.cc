@@ -35,10 +35,8 @@ class LabSystem final : public System {
     for (const std::size_t i : cluster_.all()) cluster_.let_be_old(i, swaps_programs(how_.nemesis));
     harness_.say("starting " + std::to_string(how_.nodes) + " members");
     base::Status status = cluster_.start_all();
-    // If it fails, the wait says which member has ended, and why. An older release founds by
-    // itself.
-    if (status.is_ok() && (how_.old_server.empty() || !swaps_programs(how_.nemesis)))
-      (void)cluster_.found(kPatienceMs);
+    // If it fails, the wait says which member has ended, and why.
+    if (status.is_ok()) (void)cluster_.found(kPatienceMs);
     if (status.is_ok()) status = cluster_.wait_until(lab::Well::kWhole, kPatienceMs);
     if (!status.is_ok())
       return {status.code(),

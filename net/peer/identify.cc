@@ -1,6 +1,5 @@
 #include "net/peer/identify.h"
 
-#include <algorithm>
 #include <string_view>
 #include <utility>
 
@@ -24,7 +23,7 @@ Identified read_answer(schema::Peer::IdentifyResults::Reader answer, const Links
   }
   if (says_copy(answer.getCallee())) return {kCopyAnswers};
   Identified found{"", read_process(answer.getCallee()), answer.getQuarantined()};
-  found.protocol = std::max<std::uint32_t>(answer.getProtocol(), answer.getExchanges() ? 1 : 0);
+  found.protocol = answer.getProtocol();
   found.cluster = base::ClusterId(answer.getClusterId());
   constexpr std::size_t kAddressBytes = 300;
   if (own.process.nonce != 0 && answer.getRefuses() == own.process.nonce)

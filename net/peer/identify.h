@@ -16,11 +16,11 @@ namespace net::peer {
 
 /// The number of this program's protocol, and the lowest one that it works beside. See
 /// Peer.identify.
-inline constexpr std::uint32_t kProtocol = 2, kOldestProtocol = 1;
+inline constexpr std::uint32_t kProtocol = 2, kOldestProtocol = 2;
 
 inline constexpr char kTooOld[] =
-    "it runs a release older than 0.9.0: upgrade all members to 0.9.0 first, or stop them all and "
-    "start them with this release";
+    "it runs a release older than 0.10.0: upgrade all members to 0.10.0 first, or stop them all "
+    "and start them with this release";
 inline constexpr char kNoConnection[] = "no connection in time";
 inline constexpr char kCopyAnswers[] = "a copy of the member answers there: stop it";
 
@@ -32,9 +32,9 @@ struct Identified {
   /// Of its data. Nothing: it has none, or the answer was damaged.
   std::optional<std::uint64_t> generation{};
   bool is_on_detour = false;  // it answers elsewhere than its stored address leads
-  base::ClusterId cluster{};  // zero: it has none, or does not tell
+  base::ClusterId cluster{};  // zero: it has none
   std::uint32_t protocol = 0;
-  std::optional<std::string> etcd_address{};  // as in LinksOptions; nothing: it does not tell
+  std::optional<std::string> etcd_address{};  // as in LinksOptions; nothing: it was damaged
 };
 
 /// A newer generation stops the caller, so a flipped bit must not make one.

@@ -476,11 +476,9 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
       auto results = context.getResults();
       results.setCluster(links_.options_.cluster.value);
       results.setMember(links_.options_.self.value);
-      results.setReadsPacked(links_.options_.limits.reads_packed);
       write_process(links_.options_.process, !links_.original_.empty(), results.initCallee());
       results.setQuarantined(links_.callbacks_.is_quarantined());
       if (inflow_->is_refused) results.setRefuses(inflow_->process.nonce);
-      results.setExchanges(true);
       results.setProtocol(kProtocol);
       results.setEtcdAddress(links_.options_.etcd_address);
       results.setEtcdChecksum(address_checksum(links_.options_.etcd_address));

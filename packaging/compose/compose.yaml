@@ -2,7 +2,7 @@
 name: holdfast
 
 x-container: &container
-  image: ${IMAGE:-localhost/holdfast:0.10.0}
+  image: ${IMAGE:-localhost/holdfast:0.11.0}
   pull_policy: never
   read_only: true
   cap_drop: [ALL]

@@ -234,7 +234,6 @@ void Observer::receive(MemberId from, const std::string& bytes, std::uint64_t no
   if (const auto message = decode_swim(bytes)) return send(swim_.receive(from, *message));
   auto rows = decode_rows(bytes);
   if (!rows || rows->empty() || rows->front().row.observer != from) return;
-  // Members of older versions know only rows, and send them to everybody.
   swim_.heard(from);
   const auto at = peers_.find(from);
   if (at == peers_.end()) return;

@@ -55,8 +55,7 @@ class WatchHub : private kj::TaskSet::ErrorHandler {
   static constexpr std::size_t kStreams = 8'000;  // of the client port, with calls of events()
   /// How often a quiet stream gets a mark: a batch without changes.
   static constexpr std::uint64_t kMarkEveryMs = 500;
-  /// A client that cancels the watch with this id, and has none, gets the next mark at once. Older
-  /// members ignore that.
+  /// A client that cancels the watch with this id, and has none, gets the next mark at once.
   static constexpr std::uint64_t kProgressRequest = 0;
   /// The least time between two reads of new changes, so that they are sent in batches under load.
   static constexpr std::uint64_t kTailEveryMs = 5;

@@ -31,7 +31,7 @@ class Results : public testing::Test {
     kj::Promise<void> identify(IdentifyContext context) override {
       context.getResults().setCluster(kCluster.value);
       context.getResults().setMember(kPlayed.value);
-      context.getResults().setExchanges(test_.exchanges_);
+      context.getResults().setProtocol(test_.protocol_);
       write_process(kProcess, false, context.getResults().initCallee());
       return kj::READY_NOW;
     }
@@ -137,7 +137,8 @@ class Results : public testing::Test {
   LinkFaults faults_;
   raft::Message result_ = message(kPlayed, kReal, raft::HeartbeatReply{});
   base::ClusterId cluster_ = kCluster;
-  bool exchanges_ = true, damages_ = false, cuts_ = false, is_up_ = false;
+  std::uint32_t protocol_ = kProtocol;
+  bool damages_ = false, cuts_ = false, is_up_ = false;
   std::vector<bool> takes_reply_;  // of each call that the played member got
   std::uint64_t replies_ = 0;      // that the real member has taken
   std::vector<kj::Promise<void>> served_;
@@ -185,7 +186,7 @@ TEST_F(Results, EndWhenTheCallsOfThePeerDo) {
 }
 
 TEST_F(Results, APeerThatWasRolledBackTooFarIsRefusedAndNotHeard) {
-  exchanges_ = false;
+  protocol_ = 0;
   served_.clear();
   ASSERT_TRUE(run_until(loop_, [&] {
     return std::ranges::count(links_->reach(kPlayed).failures, kTooOld, &DialFailure::reason) > 0;
@@ -198,7 +199,7 @@ TEST_F(Results, APeerThatWasRolledBackTooFarIsRefusedAndNotHeard) {
   };
   deliver_reply();
   EXPECT_EQ(replies_, 0u);
-  exchanges_ = true;
+  protocol_ = kProtocol;
   ASSERT_TRUE(run_until(loop_, [&] { return is_up_; }));
   deliver_reply();
   EXPECT_EQ(replies_, 1u);

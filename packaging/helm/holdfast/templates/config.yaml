@@ -15,8 +15,6 @@ data:
     cluster-token = {{ include "holdfast.token" . | quote }}
     initial-cluster = {{ join "," $members }}
     auto-join = true
-    {{- /* It is the default, but a pod of 0.9.0 that restarts during an upgrade reads this file, too. */}}
-    join = true
     certs = /certs
     listen-http = [::]:7402
     listen-etcd = [::]:2379
