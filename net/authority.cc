@@ -25,11 +25,13 @@ namespace {
 struct Free {
   void operator()(X509* certificate) const { X509_free(certificate); }
   void operator()(EVP_PKEY* key) const { EVP_PKEY_free(key); }
+  void operator()(X509_NAME* name) const { X509_NAME_free(name); }
   void operator()(BIO* memory) const { BIO_free(memory); }
   void operator()(X509_EXTENSION* extension) const { X509_EXTENSION_free(extension); }
 };
 using Certificate = std::unique_ptr<X509, Free>;
 using Key = std::unique_ptr<EVP_PKEY, Free>;
+using Name = std::unique_ptr<X509_NAME, Free>;
 using Memory = std::unique_ptr<BIO, Free>;
 
 /// A machine whose clock is a little behind must be able to use a new certificate at once.
@@ -181,10 +183,11 @@ std::vector<std::string> hosts_of(const std::string& certificate) {
     const GENERAL_NAME* name = sk_GENERAL_NAME_value(names, i);
     char address[INET6_ADDRSTRLEN] = "";
     if (name->type == GEN_DNS) {
-      hosts.emplace_back(reinterpret_cast<const char*>(name->d.dNSName->data),
-                         name->d.dNSName->length);
-    } else if (name->type == GEN_IPADD && (name->d.ip->length == 4 || name->d.ip->length == 16)) {
-      inet_ntop(name->d.ip->length == 4 ? AF_INET : AF_INET6, name->d.ip->data, address,
+      hosts.emplace_back(reinterpret_cast<const char*>(ASN1_STRING_get0_data(name->d.dNSName)),
+                         ASN1_STRING_length(name->d.dNSName));
+    } else if (const int bytes = name->type == GEN_IPADD ? ASN1_STRING_length(name->d.ip) : 0;
+               bytes == 4 || bytes == 16) {
+      inet_ntop(bytes == 4 ? AF_INET : AF_INET6, ASN1_STRING_get0_data(name->d.ip), address,
                 sizeof address);
       hosts.emplace_back(address);
     }
@@ -197,11 +200,12 @@ Result<CertificateTexts> make_authority(const std::string& cluster_token, std::u
   const Key key(EVP_EC_gen("P-256"));
   Certificate certificate = begin(key.get(), days);
   X509* it = certificate.get();
-  X509_NAME* subject = X509_get_subject_name(it);
-  if (cluster_token.empty() || !add(subject, NID_commonName, "Holdfast CA") ||
-      !add(subject, NID_organizationName, cluster_token))
+  const Name subject(X509_NAME_new());
+  if (cluster_token.empty() || !add(subject.get(), NID_commonName, "Holdfast CA") ||
+      !add(subject.get(), NID_organizationName, cluster_token))
     return wrong("a cluster token in a certificate has 1 to 64 letters");
-  X509_set_issuer_name(it, subject);
+  X509_set_subject_name(it, subject.get());
+  X509_set_issuer_name(it, subject.get());
   CHECK(extend(it, it, NID_basic_constraints, "critical,CA:TRUE") &&
         extend(it, it, NID_key_usage, "critical,keyCertSign,cRLSign") &&
         extend(it, it, NID_subject_key_identifier, "hash"));
@@ -227,8 +231,10 @@ Result<CertificateTexts> make_certificate(const CertificateTexts& authority,
   const Key key(EVP_EC_gen("P-256"));
   Certificate certificate = begin(key.get(), options.days);
   X509* it = certificate.get();
-  const Status named = write_subject(X509_get_subject_name(it), options, issuer.get());
+  const Name subject(X509_NAME_new());
+  const Status named = write_subject(subject.get(), options, issuer.get());
   if (!named.is_ok()) return named;
+  X509_set_subject_name(it, subject.get());
   X509_set_issuer_name(it, X509_get_subject_name(issuer.get()));
   // A client's certificate cannot pass for that of a member: TLS itself checks this purpose.
   const char* purposes = options.is_member ? "serverAuth,clientAuth" : "clientAuth";

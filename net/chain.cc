@@ -11,11 +11,10 @@ namespace net {
 namespace {
 
 std::vector<X509*> trusted_by(const SSL_CTX* context) {
-  const STACK_OF(X509_OBJECT)* all = X509_STORE_get0_objects(SSL_CTX_get_cert_store(context));
+  STACK_OF(X509)* all = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(context));
   std::vector<X509*> trusted;
-  for (int i = 0; i < sk_X509_OBJECT_num(all); ++i) {
-    if (X509* each = X509_OBJECT_get0_X509(sk_X509_OBJECT_value(all, i))) trusted.push_back(each);
-  }
+  for (int i = 0; i < sk_X509_num(all); ++i) trusted.push_back(sk_X509_value(all, i));
+  sk_X509_pop_free(all, X509_free);  // the store still holds them
   return trusted;
 }
 

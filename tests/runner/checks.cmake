@@ -132,4 +132,5 @@ nightly(chart 6 "tests/kubernetes/chart" NEEDS root ${packages} setup:kubernetes
 nightly(from-source 20 "tests/install/run clone fetch")
 nightly(debian-13 40 "tests/install/run debian-13" NEEDS root setup:roots)
 nightly(conda 40 "tests/install/run conda" NEEDS root micromamba setup:roots)
+nightly(newest 10 "tests/install/newest" NEEDS micromamba)
 nightly(arm64 90 "tests/install/arm64" NEEDS linux:6.7 setup:arm64)
