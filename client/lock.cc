@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "client/channel.h"
+#include "client/held_lock.h"
 #include "client/known_cluster.h"
 #include "client/lock_queue.h"
 #include "client/watch.h"
@@ -23,11 +24,13 @@ using base::Status;
 using Token = Result<Revision>;
 
 constexpr std::uint32_t kLookAgainMs = 100;  // after something that failed and may pass
-/// A holder watches its key from then on. A lock that is held for less needs no watch.
-constexpr std::uint32_t kWatchAfterMs = 100;
 /// Within this time, the first waiter for a free lock takes it or leaves, unless it has crashed.
 constexpr std::uint32_t kTurnMs = 500;
-constexpr std::uint32_t kVerifyEveryMs = 1000;  // while a holder gets no watch
+/// A holder has at least so long to put its key in the queue back, which outlasts an election.
+constexpr std::uint32_t kLeastGapMs = 5000;
+/// So often a waiter without a key looks for that of the holder, which may never come back.
+constexpr int kGapLooks = 10;
+constexpr std::uint32_t kSilentMs = 2000;  // a member that serves a watch says something sooner
 
 /// Whether the same request may succeed a moment later.
 bool may_pass(Code code) {
@@ -94,7 +97,7 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
     }
     kv::Transaction transaction;
     transaction.fences.push_back({lock_.name, token_});
-    transaction.compares = {has_own_lease(lock_.name), has_own_lease(own_key())};
+    transaction.compares = {has_own_lease(lock_.name)};
     transaction.then.push_back(kv::PutOperation{lock_.name, value, false, lease_});
     transaction.then.push_back(kv::PutOperation{own_key(), std::move(value), false, lease_});
     return client_->write(std::move(transaction))
@@ -107,6 +110,7 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
 
   kj::Promise<Status> release() {
     released_ = true;
+    if (held_) held_->stop();
     token_ = Revision();
     finish(Status(Code::kLeaseNotFound, "the lock was released while acquire() waited"));
     KJ_IF_MAYBE (granted, granted_) {
@@ -127,7 +131,7 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
   struct Line {
     Revision revision;
     std::optional<kv::KeyValue> holder;
-    std::vector<kv::KeyValue> queue;  // with the key of a holder, unless that is of release 0.9.0
+    std::vector<kv::KeyValue> queue;  // a holder may have no key here
     std::size_t other_keys = 0;       // in its range
   };
 
@@ -142,14 +146,14 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
 
   /// Ends acquire(), if it waits. Nothing is written for it after that.
   void finish(Token token) {
-    if (watch_ != 0) watcher_.cancel(std::exchange(watch_, 0));
+    stop_watching();
     KJ_IF_MAYBE (waiting, waiting_) {
       if (token.is_ok()) {
         token_ = token.value();
-        while_held(kWatchAfterMs, [this] {
-          watch_own_keys(token_);
-          verify();
-        });
+        held_.emplace(
+            loop_, *client_, watcher_,
+            HeldLock::Holding{lock_.name, lease_, token_, std::max(timeout_ms_, kLeastGapMs)},
+            [this](const Status& why) { lose(why); });
       }
       auto fulfiller = kj::mv(*waiting);
       waiting_ = nullptr;
@@ -185,11 +189,11 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
       if (waiting_ == nullptr) return;
       const std::uint64_t waited_ms = base::boot_ms() - began_ms_;
       const bool may_be_free =
-          !saw_holder_ && (watch_ == 0 || base::boot_ms() < watched_ms_ + kTurnMs);
+          !saw_holder_ && (watches_.empty() || base::boot_ms() < watched_ms_ + kTurnMs);
       if (waited_ms < lock_.wait_ms || (may_be_free && waited_ms <= timeout_ms_))
         return limit_wait();
       const std::string name = "'" + lock_.name + "'";
-      if (!has_waited_ || !keeper_.holds(lease_) || watcher_.silent_ms() >= 2 * kVerifyEveryMs)
+      if (!has_waited_ || !keeper_.holds(lease_) || watcher_.silent_ms() >= kSilentMs)
         return finish(Status(Code::kUnavailable,
                              name + " was not acquired in time: no member says who holds it"));
       finish(busy(saw_holder_));
@@ -207,7 +211,7 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
   /// A new leader gives the old lease its whole time again, and its key would hold up the line.
   void queue_again() {
     ++round_;
-    if (watch_ != 0) watcher_.cancel(std::exchange(watch_, 0));
+    stop_watching();
     keeper_.release(lease_);
     step(client_->revoke(lease_), [this](Outcome&& outcome) {
       const Code code = outcome.status.code();
@@ -250,64 +254,11 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
     look();
   }
 
-  void while_held(std::uint32_t after_ms, std::function<void()> work) {
-    tasks_.add(loop_.timer().afterDelay(after_ms * kj::MILLISECONDS).then([this, work] {
-      if (token_) work();
-    }));
-  }
-
-  /// The lease outlives a delete or a put of its keys, so its renewals do not tell of those.
-  void watch_own_keys(Revision seen) {
-    for (const auto& [id, key] :
-         {std::pair{&watch_, lock_.name}, std::pair{&queue_watch_, own_key()}}) {
-      if (*id != 0) continue;
-      *id = watcher_.watch(
-          {.range = {key, ""}, .from = seen.next()},
-          [this](WatchBatch&& batch) -> kj::Promise<void> {
-            for (const WatchEvent& each : batch.events)
-              judge_key(each.event.deleted ? nullptr : &each.event.item);
-            return kj::READY_NOW;
-          },
-          [ended = id](const Status&, Revision) { *ended = 0; });
-    }
-  }
-
-  /// Reads the keys if a watch has ended, or if no member serves them.
-  void verify() {
-    const auto again = [this] { while_held(kVerifyEveryMs, [this] { verify(); }); };
-    if (watch_ != 0 && queue_watch_ != 0 && watcher_.silent_ms() < kVerifyEveryMs) return again();
-    kv::Transaction gets;
-    for (const std::string& key : {lock_.name, own_key()})
-      gets.then.emplace_back(kv::RangeOperation{.range = {key, ""}, .keys_only = true});
-    tasks_.add(client_->read(std::move(gets)).then([this, again](Outcome&& outcome) {
-      const Code code = outcome.status.code();
-      // This holder will never see its key again.
-      if (code == Code::kRolledBack || code == Code::kOtherHistory ||
-          code == Code::kPermissionDenied)
-        return lose(outcome.status);
-      again();
-      for (const std::size_t place : {0U, 1U}) {
-        const auto* found = result_of<kv::RangeResult>(outcome, place);
-        if (found == nullptr) return;
-        judge_key(found->items.empty() ? nullptr : &found->items.front());
-      }
-      if (token_) watch_own_keys(outcome.result.revision);
-    }));
-  }
-
-  /// `key`: one of the holder's two; null if it is missing.
-  void judge_key(const kv::KeyValue* key) {
-    if (key == nullptr || key->create_revision > token_) {
-      lose({Code::kFenced, "the key of the lock was deleted, or its lease has ended"});
-    } else if (key->lease != lease_) {
-      lose({Code::kFenced, "the key of the lock was overwritten without its lease"});
-    }
-  }
-
   void lose(const Status& why) {
     if (waiting_ != nullptr && has_waited_ && why.code() == Code::kTimeout) return queue_again();
     finish(why);
     if (!std::exchange(token_, Revision())) return;
+    held_->stop();
     keeper_.release(lease_);
     if (!lost_) return;
     // Posted, so that nothing of this lock is running when `lost` destroys it.
@@ -325,6 +276,14 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
       if (!outcome.status.is_ok()) return failed(outcome.status);
       look();
     });
+  }
+
+  /// The next look joins the line again, at its end.
+  void leave_line() {
+    kv::Transaction transaction;
+    transaction.then.push_back(kv::DeleteOperation{{own_key(), ""}});
+    step(client_->write(std::move(transaction)),
+         [this](Outcome&& outcome) { outcome.status.is_ok() ? look() : failed(outcome.status); });
   }
 
   void look() {
@@ -391,8 +350,17 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
     if (tries_once() && !is_free && own == line.queue.end()) return give_way(line);
     if (!lease_) return grant();
     if (is_free && line.other_keys <= kMostComparedKeys) return take(line.revision);
+    // etcd's observers take the oldest key for the leader. So after a delete, the key that the
+    // holder puts back (held_lock.h) must come first.
+    const std::string holders_key = line.holder ? queue_key(lock_.name, line.holder->lease) : "";
+    const auto holders = std::ranges::find(line.queue, holders_key, &kv::KeyValue::key);
+    const bool is_gap = has_waited_ && line.holder && holders == line.queue.end();
+    if (own == line.queue.end() && is_gap && gap_looks_++ < kGapLooks) return look_again();
+    gap_looks_ = 0;
     // Also if the answer to enqueue() was a failure, or somebody has deleted the key.
     if (own == line.queue.end()) return enqueue();
+    if (holders != line.queue.end() && holders->create_revision > own->create_revision)
+      return leave_line();
     const kv::KeyValue* before = nullptr;
     for (const kv::KeyValue& other : line.queue) {
       if (other.create_revision >= own->create_revision) continue;
@@ -405,8 +373,9 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
     ++decisions_;
     if (holder.empty() && before != nullptr) tell_if_unmoved(first_in(line));
     if (before != nullptr) return wait_for(before->key, line.revision);
-    if (line.holder) return wait_for(lock_.name, line.revision);
-    take(Revision());
+    if (!line.holder) return take(Revision());
+    wait_for(lock_.name, line.revision);
+    if (line.holder->lease) wait_for(holders_key, line.revision);  // it may come back
   }
 
   /// For people: who is first in a queue, and does not take the lock. Requires: there is one.
@@ -420,7 +389,7 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
   void tell_if_unmoved(std::string first) {
     step(loop_.timer().afterDelay(kTurnMs * kj::MILLISECONDS).then([] { return true; }),
          [this, first = std::move(first), decisions = decisions_](bool) {
-           if (waits_ && decisions == decisions_ && watch_ != 0) waits_(first);
+           if (waits_ && decisions == decisions_ && !watches_.empty()) waits_(first);
          });
   }
 
@@ -442,23 +411,28 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
     WatchOptions options;
     options.range = {key, ""};
     options.from = seen.next();
-    watch_ = watcher_.watch(
+    watches_.push_back(watcher_.watch(
         options,
         [this](WatchBatch&& batch) -> kj::Promise<void> {
           // A key also leaves the queue by a put without its lease.
-          const auto is_gone = [this](const WatchEvent& each) {
+          const auto comes_or_goes = [this](const WatchEvent& each) {
             const kv::KeyValue& item = each.event.item;
-            return each.event.deleted || (item.key != lock_.name && !is_in_queue(item, lock_.name));
+            return each.event.deleted || item.version == 1 ||
+                   (item.key != lock_.name && !is_in_queue(item, lock_.name));
           };
-          if (std::ranges::none_of(batch.events, is_gone)) return kj::READY_NOW;
-          watcher_.cancel(std::exchange(watch_, 0));
+          if (std::ranges::none_of(batch.events, comes_or_goes)) return kj::READY_NOW;
+          stop_watching();
           look();
           return kj::READY_NOW;
         },
         [this](const Status&, Revision) {
-          watch_ = 0;
+          stop_watching();
           look_again();
-        });
+        }));
+  }
+
+  void stop_watching() {
+    for (const std::uint64_t id : std::exchange(watches_, {})) watcher_.cancel(id);
   }
 
   /// `empty_at`: a revision at which the queue was empty. Zero: this one is the first in it.
@@ -509,14 +483,15 @@ class Lock::Impl final : private kj::TaskSet::ErrorHandler {
   bool released_ = false;
   bool has_waited_ = false;  // for another holder or waiter
   bool saw_holder_ = false;
+  int gap_looks_ = 0;
   std::uint64_t decisions_ = 0;  // how often it has found its place in the queue
   std::uint64_t round_ = 0;      // rises when a waiter gives up its lease
   std::uint64_t began_ms_ = 0;   // when acquire() was called
   LeaseId lease_;
   Revision token_;
-  std::uint64_t watch_ = 0;
-  std::uint64_t queue_watch_ = 0;  // of a holder, on its key in the queue
-  std::uint64_t watched_ms_ = 0;   // when a waiter began to watch the key before it
+  std::optional<HeldLock> held_;        // from the acquisition on
+  std::vector<std::uint64_t> watches_;  // of a waiter
+  std::uint64_t watched_ms_ = 0;        // when a waiter began to watch the key before it
   const std::shared_ptr<int> alive_ = std::make_shared<int>(0);  // gone when this is
   kj::TaskSet tasks_;
 };

@@ -39,8 +39,9 @@ struct LockOptions {
 /// - held() turns false before the members can give the lock to somebody else: a tenth of the time
 ///   to live earlier, by this machine's own clock. This is so however long the process slept.
 /// - If somebody deletes or overwrites the key, the lock is lost with kFenced, as soon as a watch
-///   tells of it. The next holder begins after release(), or after the end of the lease. The lock
-///   is also lost with its key in the queue, and then the next holder may have begun already.
+///   tells of it. The next holder begins after release(), or after the end of the lease.
+/// - A key in the queue that is deleted is put back. The lock is lost then only if a client of etcd
+///   may have got it meanwhile (held_lock.h).
 /// - `lost` is called at most once, after acquire() has succeeded and before release().
 /// - After release() nothing is written for this lock any more, whatever was under way.
 class Lock {

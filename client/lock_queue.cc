@@ -30,6 +30,7 @@ bool takes_free_lock(const kv::Transaction& transaction) {
 bool is_in_queue(const kv::KeyValue& item, const std::string& name) {
   if (!item.lease || !item.key.starts_with(name + "/")) return false;
   std::string_view digits = std::string_view(item.key).substr(name.size() + 1);
+  if (digits == std::to_string(static_cast<std::int64_t>(item.lease.value))) return true;
   const bool is_negative = digits.starts_with('-');  // as Go writes an id with a sign
   digits.remove_prefix(is_negative ? 1 : 0);
   std::uint64_t id = 0;

@@ -30,7 +30,8 @@ constexpr base::LeaseId lease_for_lock(base::LeaseId random) {
 bool takes_free_lock(const kv::Transaction& transaction);
 inline constexpr std::size_t kMostComparedKeys = 1000;
 
-/// Whether the key is NAME/ and its own lease in hex. Other keys below NAME/ are users' data.
+/// Whether the key is NAME/ and its own lease in hex, or in decimal as the client of etcd for Node
+/// writes it. Other keys below NAME/ are users' data.
 bool is_in_queue(const kv::KeyValue& item, const std::string& name);
 /// Whether it holds the lock as soon as it is the oldest key. Requires: is_in_queue().
 bool is_of_etcd(const kv::KeyValue& item, const std::string& name);

@@ -402,7 +402,8 @@ class Lease {
 /// The lock is the key with its name. Write that key with proclaim() only. To break a lock, delete
 /// the key: its holder loses it a moment later, with kLeaseNotFound, and the next one gets it once
 /// that holder has released it, or its lease has ended. The holder and each waiter also have a key
-/// NAME/LEASE, so this lock and etcd's locks of the same name exclude each other.
+/// NAME/LEASE, so this lock and etcd's locks of the same name exclude each other. If that key is
+/// deleted, the holder puts it back, or loses the lock if a client of etcd may have got it.
 class Lock {
  public:
   /// Whether the lock is surely still held. This turns false a tenth of the time to live before

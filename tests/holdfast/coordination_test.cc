@@ -174,6 +174,19 @@ TEST_F(Coordination, AHolderThatIsNotHealthyLosesItsLock) {
   EXPECT_FALSE(lock.held());
 }
 
+TEST_F(Coordination, ALeaderProclaimsWhileItsKeyInTheQueueIsGone) {
+  auto lock = store_.lock("cleared", {.value = "first", .ttl = std::chrono::hours(1)});
+  ASSERT_TRUE(lock.ok()) << lock.error().message;
+  Lock held = lock.value();
+  const std::string key = store_.get_range(KeyRange::prefix("cleared/")).value().items.at(0).key;
+  for (int i = 0; i < 200; ++i) {
+    ASSERT_EQ(store_.del(key).outcome(), Outcome::kApplied);
+    ASSERT_EQ(held.proclaim(std::to_string(i)).outcome(), Outcome::kApplied);
+    ASSERT_EQ(value_of(key), std::to_string(i)) << "an older value must not come back";
+  }
+  EXPECT_TRUE(held.held());
+}
+
 TEST_F(Coordination, AHolderLearnsThatItsKeyWasTaken) {
   for (const Operation& taking : {Operation::del("taken"), Operation::put("taken", "by force")}) {
     auto lock = store_.lock("taken", {.ttl = std::chrono::hours(1)});

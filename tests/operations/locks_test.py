@@ -1,5 +1,7 @@
 """Holdfast's locks beside those of etcd, the causes of deletes, and leases, with the programs in PATH."""
+import base64
 import json
+import random
 import signal
 import subprocess
 import sys
@@ -85,7 +87,8 @@ class SharedLocks(Locking):
             self.etcd("lease/grant", ID=lease, TTL=600)
         for key, lease, blocks in (("job/7", 0, False), ("job/7", 0x1234, False), ("job/x/7", 7, False),
                                    ("job/7x", 7, False), ("job/7", 7, True), ("job/1234", 0x1234, True),
-                                   ("job/-5", -5, True), ("job/fffffffffffffffb", -5, True), ("job/5", -5, False)):
+                                   ("job/-5", -5, True), ("job/fffffffffffffffb", -5, True), ("job/5", -5, False),
+                                   ("job/4660", 0x1234, True), ("job/04660", 0x1234, False), ("job/4660", 7, False)):
             self.etcd("kv/put", key=b64(key), lease=lease)
             tried = self.run_holdfast("lock", "job", "--wait", "0", "--", "true")
             self.assertEqual(tried.returncode, 3 if blocks else 0, f"{key} {lease}: {tried.stderr}")
@@ -104,14 +107,6 @@ class SharedLocks(Locking):
         self.assertEqual(holder.wait(PATIENCE_S), 1)
         self.runs("holder", "next")
         self.finish("next")
-
-    def test_a_holder_gives_up_without_its_key_in_the_queue(self):
-        holder = self.join("own", "holder")
-        self.runs("holder")
-        self.do("holdfast", "del", *self.queue())
-        self.until(lambda: self.lines("signalled"))
-        self.finish("holder")
-        self.assertEqual(holder.wait(PATIENCE_S), 1)
 
     def test_a_key_that_leaves_the_queue_by_a_put_holds_up_nobody(self):
         self.join("own", "holder")
@@ -132,7 +127,7 @@ class SharedLocks(Locking):
         self.runs("next")
 
     def test_a_holder_without_a_key_in_the_queue_is_waited_for(self):
-        """Release 0.9.0 holds a lock so."""
+        """The client of etcd for Node holds a lock so."""
         self.etcd("lease/grant", ID=9, TTL=600)
         self.etcd("kv/put", key=b64("job"), lease=9)
         self.join("own", "next")
@@ -155,6 +150,112 @@ class SharedLocks(Locking):
             leader.send_signal(signal.SIGINT)
         self.assertEqual([each for each in self.log("listener").split() if each in ("anna", "bert", "cleo")],
                          ["anna", "bert", "cleo"])
+
+
+@tier("ci", "operations.cleared-queue", cost=8)
+class ClearedQueue(Locking):
+    """Somebody deletes the key that a holder has in the queue."""
+
+    def oldest_first(self):
+        items = self.etcd("kv/range", key=b64("job/"), range_end=b64("job0"), sort_target="CREATE", sort_order="ASCEND")
+        return [base64.b64decode(each["key"]).decode() for each in items.get("kvs", [])]
+
+    def clear(self):
+        self.do("holdfast", "del", "--prefix", "job/")
+
+    def begin(self, *flags):
+        holder = self.join("own", "holder", "--ttl", "600", *flags)
+        self.runs("holder")
+        return holder, *self.queue()
+
+    def require_loss(self, holder, pattern):
+        self.logs("holder", pattern)
+        self.finish("holder")
+        self.assertEqual(holder.wait(PATIENCE_S), 1)
+
+    def test_a_job_clears_the_prefix_of_its_own_lock(self):
+        job = ('for i in 1 2 3; do holdfast put job/a old; holdfast del --prefix job/;'
+               ' until holdfast get --prefix job/0; do sleep 0.02; done; done; holdfast put job/a new')
+        self.do("holdfast", "lock", "job", "--", "sh", "-ec", job)
+        self.assertEqual(self.queue(), ["job/a"])
+
+    def test_waiters_queue_behind_the_key_that_comes_back(self):
+        holder, key = self.begin()
+        for who in ("second", "third"):
+            self.join("own", who)
+        for delete in (self.clear, lambda: self.do("holdfast", "del", key)):
+            holder.send_signal(signal.SIGSTOP)
+            delete()
+            self.until(lambda: len(self.queue()) == 2)
+            holder.send_signal(signal.SIGCONT)
+            self.until(lambda: len(queue := self.oldest_first()) == 3 and queue[0] == key)
+        self.join("etcd", "last")
+        self.runs("holder")
+        self.assertEqual(self.lines("signalled"), [])
+        (self.folder / "done").touch()
+        self.assertEqual(holder.wait(PATIENCE_S), 0)
+        self.until(lambda: len(self.lines("order")) == 4)
+
+    def test_a_leader_has_its_value_again(self):
+        self.spawn("leader", "holdfast", "elect", "job", "anna")
+        key, = self.until(self.queue)
+        lease = self.etcd("kv/range", key=b64("job"))["kvs"][0]["lease"]
+        self.etcd("kv/put", key=b64("job"), value=b64("newest"), lease=lease)
+        self.clear()
+        self.until(self.queue)
+        self.assertEqual(self.do("holdfast", "get", key).split()[-1], "newest")
+
+    def test_a_waiting_campaign_of_go_ends_the_holder(self):
+        holder, key = self.begin()
+        self.spawn("campaign", *self.etcdctl, "elect", "job", "bert")
+        self.until(lambda: len(self.queue()) == 2)
+        self.clear()
+        self.require_loss(holder, f"'{key}' in the queue was deleted, and a client of etcd")
+
+    def test_a_holder_that_cannot_know_who_came_gives_up(self):
+        holder, _ = self.begin()
+        holder.send_signal(signal.SIGSTOP)
+        self.clear()
+        self.do("holdfast", "put", "started", "again")
+        self.do("holdfast", "compact", str(self.revision()))
+        holder.send_signal(signal.SIGCONT)
+        self.require_loss(holder, "in the queue was deleted, and .*compacted")
+
+    def test_the_holder_gives_up_just_if_a_key_of_etcds_kind_was_in_the_gap(self):
+        """The holder is stopped while the steps run, so its put comes after all of them."""
+        keys = {"hex": "job/1234", "decimal": "job/4660", "own kind": f"job/{0x1234:016x}", "data": "job/12"}
+        self.etcd("lease/grant", ID=0x1234, TTL=600)
+        for seed in range(16):
+            draw, present, in_gap = random.Random(seed), set(), None
+            (self.folder / "order").write_text("")
+            (self.folder / "holder.done").unlink(missing_ok=True)
+            holder, key = self.begin()
+            holder.send_signal(signal.SIGSTOP)
+            steps = draw.choices(list(keys), k=draw.randrange(5)) + [draw.choice(["clear", "delete"])]
+            draw.shuffle(steps)
+            for step in steps:
+                if step in ("clear", "delete"):
+                    in_gap = set(present)
+                    self.clear() if step == "clear" else self.do("holdfast", "del", key)
+                    present = set() if step == "clear" else present
+                elif step in present:
+                    self.etcd("kv/deleterange", key=b64(keys[step]))
+                    present.remove(step)
+                else:
+                    self.etcd("kv/put", key=b64(keys[step]), lease=0x1234)
+                    present.add(step)
+                    in_gap = None if in_gap is None else in_gap | {step}
+            holder.send_signal(signal.SIGCONT)
+            if in_gap & {"hex", "decimal"}:
+                self.until(lambda: self.lines("signalled"), lambda steps=steps: f"a loss after {steps}")
+                (self.folder / "signalled").unlink()
+            else:
+                for _ in range(2):  # the second put shows that the holder has judged the first gap
+                    self.until(lambda key=key: key in self.queue(), lambda steps=steps: f"the key after {steps}")
+                    self.clear()
+            self.finish("holder")
+            self.assertEqual(holder.wait(PATIENCE_S), 1 if in_gap & {"hex", "decimal"} else 0, steps)
+            self.clear()
 
 
 @tier("ci", "operations.waiting", cost=8)
