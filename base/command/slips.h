@@ -31,6 +31,11 @@ inline std::string in_flags(const CLI::App& command, std::span<const char* const
     const std::size_t equals = word.find('=');
     const std::string name = word.substr(0, equals);
     if (equals == std::string::npos) {
+      // If a flag may stand alone, CLI11 does not tell that from an empty value.
+      const bool may_stand_alone =
+          flag->get_items_expected_min() == 0 && flag->get_items_expected_max() > 0;
+      if (may_stand_alone && i + 1 < words.size() && *words[i + 1] == '\0')
+        return name + " is empty: " + help::text_of(*flag);
       if (flag->get_items_expected_min() == 0 || ++i == words.size()) continue;
       const bool takes_flags = name == "--value" || name == "--server-flag";
       if (!takes_flags && std::string_view(words[i]).starts_with("--") &&

@@ -18,9 +18,10 @@ namespace {
 class ExportVerb final : public Verb {
  public:
   explicit ExportVerb(CLI::App& app) {
-    app.add_option("PREFIX", prefix_, "only keys that begin with this (default: all)");
+    prefix_option_ =
+        app.add_option("PREFIX", prefix_, "only keys that begin with this (default: all)");
     app.add_option("--prefix", flagged_prefix_,
-                   "the same, as for import; alone, it changes nothing")
+                   "only keys that begin with this; without a value, it changes nothing")
         ->expected(0, 1);
     CLI::Option* revision = app.add_option(
         "--rev", revision_.value, "the keys as they were after this revision (default: now)");
@@ -37,6 +38,9 @@ class ExportVerb final : public Verb {
   }
 
   base::Status prepare(const Global& global) override {
+    // A script whose variable is unset must not get all keys, which it may then import.
+    if (prefix_option_->count() > 0 && prefix_.empty())
+      return bad("PREFIX is empty; give one that is not empty, or leave it out for all keys");
     if (!prefix_.empty() && !flagged_prefix_.empty())
       return bad("there are two prefixes, " + prefix_ + " and " + flagged_prefix_ + "; give one");
     prefix_ += flagged_prefix_;
@@ -89,6 +93,7 @@ class ExportVerb final : public Verb {
     return (*ttls_ms_)[lease];
   }
 
+  const CLI::Option* prefix_option_ = nullptr;
   std::string prefix_, flagged_prefix_;
   base::Revision revision_;
   std::optional<std::string> snapshot_;
