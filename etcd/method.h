@@ -15,6 +15,7 @@
 #include <kj/async.h>
 
 #include "etcd/grpc_status.h"
+#include "etcd/rope.h"
 
 namespace etcd {
 
@@ -26,19 +27,10 @@ class Reply {
  public:
   virtual ~Reply() noexcept(false) = default;
   virtual void send(const Message& message) = 0;
-  /// For a long message of a stream, so that it is in memory only once: encode() each of its parts,
-  /// and then send them as one message. Later parts hold only more items of the message's last
-  /// field, which is a list, and its only one. Each part holds at least one item.
   virtual std::string encode(const Message& part) const = 0;
-  virtual void send_parts(std::vector<std::string> parts) = 0;
-  /// Sends each of these encoded messages. For the bounds on memory they count as one.
-  virtual void send_fragments(std::vector<std::string> messages) {
-    for (std::string& each : messages) {
-      std::vector<std::string> one;
-      one.push_back(std::move(each));
-      send_parts(std::move(one));
-    }
-  }
+  /// Sends messages of a stream that were put together from such parts. For the bounds on memory
+  /// they count as one.
+  virtual void send_encoded(std::vector<Rope> messages) = 0;
   /// For the one answer of a call, if it is too long to be in memory: begin_long(), and then its
   /// encoded bytes piece by piece. Only gRPC needs `size_bytes`.
   virtual void begin_long(std::size_t size_bytes) = 0;

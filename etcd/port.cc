@@ -8,6 +8,7 @@
 #include "etcd/admin/join.h"
 #include "etcd/backend/backend.h"
 #include "etcd/call_counts.h"
+#include "etcd/transport/counted_socket.h"
 #include "etcd/transport/grpc.h"
 #include "etcd/transport/http1.h"
 #include "etcd/transport/json.h"
@@ -89,6 +90,9 @@ class Port::Impl final : private kj::TaskSet::ErrorHandler {
           std::make_shared<net::SocketFaults>(*options_.faults, net::kClients, ++exposed_));
       origin.unexposed = nullptr;
     };
+    state_.wants_room = [this] {
+      if (!std::exchange(makes_room_, true)) background_.add(make_room());
+    };
     state_.refused = [this](const Method& method, const GrpcStatus& status) {
       counts_.add(method, status.code);
     };
@@ -160,10 +164,23 @@ class Port::Impl final : private kj::TaskSet::ErrorHandler {
   kj::Promise<void> serve(std::shared_ptr<net::Socket> socket) {
     static constexpr std::string_view kPreface = "PRI * HTTP/2.0";
     socket->attach(options_.client_mark.lock());
-    return socket->fill(kPreface.size()).then([this, socket](bool) -> kj::Promise<void> {
+    auto counted = kj::heap<CountedSocket>(state_.memory, socket);
+    auto forget =
+        kj::defer([this, at = sockets_.insert(counted.get()).first] { sockets_.erase(at); });
+    auto served = socket->fill(kPreface.size()).then([this, socket](bool) -> kj::Promise<void> {
       const std::string_view all(socket->data(), socket->available());
       return all.starts_with(kPreface) ? serve_grpc(socket) : serve_http1(state_, socket);
     });
+    return served.attach(kj::mv(counted), kj::mv(forget));
+  }
+
+  /// Drops the clients that take nothing, for as long as the memory is nearly full.
+  kj::Promise<void> make_room() {
+    makes_room_ = state_.memory.is_nearly_full();
+    if (!makes_room_) return kj::READY_NOW;
+    for (CountedSocket* each : sockets_) each->close_if_stalled();
+    for (GrpcConnection* each : grpc_) each->reset_stalled();
+    return state_.timer.afterDelay(1 * kj::SECONDS).then([this] { return make_room(); });
   }
 
   kj::Promise<void> serve_grpc(std::shared_ptr<net::Socket> socket) {
@@ -254,9 +271,11 @@ class Port::Impl final : private kj::TaskSet::ErrorHandler {
   CallCounts counts_;
   std::uint64_t exposed_ = 0;  // connections; it seeds their faults
   bool is_closed_ = false;
+  bool makes_room_ = false;  // make_room() runs
   PortParts port_;
   Origin pages_;  // of the reads that /health makes
   kj::TaskSet background_;
+  std::set<CountedSocket*> sockets_;
   std::set<GrpcConnection*> grpc_;
   kj::TaskSet connections_;
   std::vector<std::unique_ptr<net::Listener>> listeners_;

@@ -13,6 +13,7 @@
 #include <kj/timer.h>
 
 #include "etcd/host.h"
+#include "etcd/memory.h"
 #include "etcd/method.h"
 #include "etcd/slots.h"
 #include "net/accounts.h"
@@ -22,53 +23,6 @@ class Socket;
 }
 
 namespace etcd {
-
-/// A bound for the bytes of requests that are not complete, of answers that are being put together,
-/// and of answers that clients have not taken. The port has one, and each connection has a smaller
-/// one, so that no client can use up all.
-class Memory {
- public:
-  explicit Memory(std::size_t limit_bytes, Memory* all = nullptr)
-      : limit_bytes_(limit_bytes), all_(all) {}
-  Memory(const Memory&) = delete;
-  Memory& operator=(const Memory&) = delete;
-  /// Then whatever needs more is refused.
-  bool is_full() const { return bytes_ > limit_bytes_ || (all_ != nullptr && all_->is_full()); }
-  /// Then clients that take nothing of their streams lose them.
-  bool is_short() const {
-    return bytes_ > limit_bytes_ / 2 || (all_ != nullptr && all_->is_short());
-  }
-  /// Then the events of watches wait, so that they do not fill it.
-  bool is_nearly_full() const {
-    return bytes_ > limit_bytes_ / 4 * 3 || (all_ != nullptr && all_->is_nearly_full());
-  }
-  std::size_t bytes() const { return bytes_; }
-
- private:
-  friend class HeldBytes;
-  void change(std::size_t from, std::size_t to) {
-    bytes_ += to - from;
-    if (all_ != nullptr) all_->change(from, to);
-  }
-
-  const std::size_t limit_bytes_;
-  Memory* const all_;
-  std::size_t bytes_ = 0;
-};
-
-/// Bytes that count for as long as this exists.
-class HeldBytes {
- public:
-  explicit HeldBytes(Memory& memory) : memory_(memory) {}
-  ~HeldBytes() { set(0); }
-  HeldBytes(const HeldBytes&) = delete;
-  HeldBytes& operator=(const HeldBytes&) = delete;
-  void set(std::size_t bytes) { memory_.change(std::exchange(bytes_, bytes), bytes); }
-
- private:
-  Memory& memory_;
-  std::size_t bytes_ = 0;
-};
 
 /// The connection of a client, as its calls see it.
 struct Origin {
@@ -114,6 +68,8 @@ struct PortState {
   /// The create revisions of the newest places whose turn this port has announced (place.h).
   std::set<base::Revision> granted_places{};
   Memory memory{kHeldBytes};
+  /// Called while watches wait for that memory.
+  std::function<void()> wants_room = [] {};
   std::function<void(const Method& method, Origin& origin)> begins = [](const Method&, Origin&) {};
   /// Called when a call of a client at `address` has ended. kCanceled: nobody waited for its end.
   std::function<void(const Method& method, const std::string& address, const GrpcStatus& status)>

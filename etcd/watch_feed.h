@@ -30,8 +30,8 @@ class WatchSink {
   /// The changes live only during the call. More come once the promise has resolved, and ends at
   /// any time. The promise may outlive the sink.
   virtual kj::Promise<void> tell(const std::vector<Changed>& batches) = 0;
-  /// While this is false, no changes come.
-  virtual bool has_room() const { return true; }
+  /// While this is false, no changes come. `for_little`: they take only a few KiB.
+  virtual bool has_room(bool /*for_little*/) const { return true; }
 };
 
 /// Watches of one user that share a sink. Its methods never call the sink.

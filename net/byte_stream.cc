@@ -1,6 +1,5 @@
 // A KJ byte stream over a net::Socket, for kj-http: byte_stream() of net/connection.h.
 #include <algorithm>
-#include <cstring>
 #include <utility>
 
 #include <kj/debug.h>
@@ -21,13 +20,13 @@ class ByteStream final : public kj::AsyncIoStream {
   kj::Promise<size_t> tryRead(void* buffer, size_t min_bytes, size_t max_bytes) override {
     return socket_->fill(std::max<size_t>(min_bytes, 1)).then([=, this](bool) {
       const size_t bytes = std::min(max_bytes, socket_->available());
-      std::memcpy(buffer, socket_->data(), bytes);
+      std::copy_n(socket_->data(), bytes, static_cast<char*>(buffer));
       socket_->consume(bytes);
       return bytes;
     });
   }
 
-  /// The socket copies what it is given, and fails if that is too much. So a long text goes to it
+  /// The socket copies what it is given, and a client may never take it. So a long text goes to it
   /// part by part.
   kj::Promise<void> write(const void* buffer, size_t size) override {
     const size_t part = std::min(size, kPartBytes);
@@ -51,7 +50,7 @@ class ByteStream final : public kj::AsyncIoStream {
   void abortRead() override { socket_->close("reading was given up"); }
 
  private:
-  static constexpr size_t kPartBytes = 1 << 20;
+  static constexpr size_t kPartBytes = 64 << 10;
 
   const std::shared_ptr<Socket> socket_;
 };

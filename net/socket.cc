@@ -30,7 +30,6 @@ constexpr std::size_t kFlushBytes = 128 * 1024;
 // Bytes that may leave later are receipts. A member drops its messages while too many of its calls
 // are unanswered (Link::has_room), so only a few receipts may wait.
 constexpr std::size_t kMostLaterBytes = 4096;
-constexpr std::size_t kKeepBytes = 4 << 20;  // larger buffers are freed once they are empty
 
 constexpr int kUnacknowledgedMs = 30000;  // how long sent bytes may stay unacknowledged
 
@@ -58,14 +57,12 @@ void flip_a_bit(char* bytes, std::size_t size, Pacer& pacer) {
   bytes[bit / 8] = static_cast<char>(bytes[bit / 8] ^ (1 << (bit % 8)));
 }
 
-void release_if_large(std::vector<char>& buffer) {
-  if (buffer.capacity() > kKeepBytes) std::vector<char>().swap(buffer);
-}
-
 }  // namespace
 
 Socket::Socket(asio::ip::tcp::socket socket, kj::PromiseFulfillerPair<void> closed)
     : socket_(std::move(socket)),
+      spare_(asio::use_service<SpareBuffers>(
+          asio::query(socket_.get_executor(), asio::execution::context))),
       last_active_us_(base::boot_us()),
       closed_fulfiller_(kj::mv(closed.fulfiller)),
       closed_(closed.promise.fork()) {
@@ -98,23 +95,15 @@ Socket::~Socket() {
 void Socket::consume(std::size_t bytes) {
   CHECK(bytes <= available());
   read_begin_ += bytes;
-  // Bytes that a fault holds up lie behind read_end_. So nothing may move before they are handed
-  // on.
-  if (read_begin_ != read_end_ || reads_buffer_) return;
-  read_begin_ = read_end_ = 0;
-  release_if_large(read_buffer_);
+  release_read_buffer();
 }
 
-void Socket::free_empty_buffers() {
-  const auto free = [](std::vector<char>& buffer) { std::vector<char>().swap(buffer); };
-  if (available() == 0 && !reads_buffer_) {
-    read_begin_ = read_end_ = 0;
-    free(read_buffer_);
-  }
-  if (queued_bytes() == 0) {
-    free(write_buffer_);
-    free(writing_);
-  }
+/// Bytes that a fault holds up lie behind read_end_. So nothing may move before they are handed on.
+void Socket::release_read_buffer() {
+  if (available() > 0 || reads_buffer_ || read_buffer_.capacity() == 0) return;
+  read_begin_ = read_end_ = 0;
+  spare_.for_reading.give(std::exchange(read_buffer_, {}));
+  recount();
 }
 
 kj::Promise<bool> Socket::fill(std::size_t bytes) {
@@ -131,6 +120,7 @@ kj::Promise<bool> Socket::fill(std::size_t bytes) {
 
 /// Makes room for one chunk behind read_end_, by moving the unread bytes or enlarging the buffer.
 void Socket::make_room() {
+  if (read_buffer_.empty()) read_buffer_ = spare_.for_reading.take();
   if (read_buffer_.size() - read_end_ >= kReadChunkBytes) return;
   if (read_begin_ > 0) {
     std::memmove(read_buffer_.data(), read_buffer_.data() + read_begin_, available());
@@ -147,6 +137,7 @@ void Socket::read_more() {
   if (reading_ || !open_) return;
   reading_ = true;
   // Most connections wait most of the time. They need no buffer for that.
+  release_read_buffer();
   socket_.async_wait(asio::ip::tcp::socket::wait_read,
                      [self = shared_from_this()](const asio::error_code& error) {
                        if (!self->open_) return;
@@ -158,6 +149,7 @@ void Socket::read_more() {
 /// An operation of Asio would cost another turn of the reactor before its handler runs.
 void Socket::read_some() {
   make_room();
+  recount();
   reading_ = false;
   const ssize_t received = ::recv(descriptor(), read_buffer_.data() + read_end_,
                                   read_buffer_.size() - read_end_, MSG_DONTWAIT);
@@ -261,7 +253,13 @@ void Socket::write(const void* bytes, std::size_t size, Leave leave) {
     faults_->pacer.written(size, base::boot_us(), impairment);
   }
   const char* from = static_cast<const char*>(bytes);
+  const std::size_t capacity = write_buffer_.capacity();
+  if (capacity == 0 && writing_.empty()) {
+    write_buffer_ = spare_.for_writing.take();
+    write_buffer_.clear();
+  }
   write_buffer_.insert(write_buffer_.end(), from, from + size);
+  if (write_buffer_.capacity() != capacity) recount();
   if (write_buffer_.size() >= kFlushBytes) {
     flush();
   } else if (leave == Leave::kLater && write_buffer_.size() < kMostLaterBytes) {
@@ -315,32 +313,45 @@ void Socket::flush() {
 void Socket::send() {
   ++flushes_;
   sent_bytes_ += writing_.size();
-  // The kernel nearly always takes a small write whole. The rest is left to Asio.
-  if (writing_.size() < kFlushBytes && !faults_) {
+  // The kernel mostly takes a write whole. The rest is left to Asio.
+  if (!faults_) {
     const ssize_t sent =
         ::send(descriptor(), writing_.data(), writing_.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
     if (sent < 0 && errno != EAGAIN && errno != EINTR)
       return close(std::generic_category().message(errno));
-    writing_.erase(writing_.begin(), writing_.begin() + std::max<ssize_t>(sent, 0));
-    if (writing_.empty()) {
+    const auto rest = writing_.begin() + std::max<ssize_t>(sent, 0);
+    if (rest == writing_.end()) {
+      writing_.clear();
       last_active_us_ = base::boot_us();
       return on_written();
     }
+    // The other side may never take the rest, so that gets a buffer of just its size.
+    spare_.for_writing.give(std::exchange(writing_, std::vector<char>(rest, writing_.end())));
     settle_drains();
   }
+  recount();
   asio::async_write(socket_, asio::buffer(writing_),
                     [self = shared_from_this()](const asio::error_code& error, std::size_t) {
                       self->last_active_us_ = base::boot_us();
                       self->writing_.clear();
-                      release_if_large(self->writing_);
                       if (!self->open_) return;
                       if (error) return self->close(error.message());
                       self->on_written();
                     });
 }
 
+/// The smaller one has mostly held only the tail of a message.
+void Socket::release_write_buffers() {
+  if (queued_bytes() > 0) return;
+  if (writing_.capacity() < write_buffer_.capacity()) writing_.swap(write_buffer_);
+  write_buffer_ = std::vector<char>();
+  spare_.for_writing.give(std::exchange(writing_, {}));
+  recount();
+}
+
 void Socket::on_written() {
   flush();
+  release_write_buffers();
   settle_drains();
   if (!open_ || !shutdown_wanted_ || queued_bytes() > 0) return;
   if (tls_ != nullptr && !std::exchange(farewell_sent_, true)) {

@@ -19,6 +19,7 @@
 
 #include "net/shown_certificate.h"
 #include "net/socket_faults.h"
+#include "net/spare_buffers.h"
 #include "net/tls.h"
 
 namespace net {
@@ -29,6 +30,7 @@ namespace net {
 /// nothing of what was sent for 30 s, or if the other machine has been gone for about as long.
 /// Invariants:
 /// - At most one read and one write operation of Asio are under way.
+/// - A socket that has nothing to consume and nothing to send holds no buffer.
 /// - Once the socket has failed or was closed, nothing more is read or written, and everybody who
 ///   waits is told.
 class Socket : public std::enable_shared_from_this<Socket> {
@@ -41,6 +43,7 @@ class Socket : public std::enable_shared_from_this<Socket> {
 
   // ---- Reading: nothing is read from the kernel unless fill() asks for it ----
 
+  /// Valid until the next consume() or fill().
   const char* data() const { return read_buffer_.data() + read_begin_; }
   std::size_t available() const { return read_end_ - read_begin_; }
   /// Requires: bytes <= available().
@@ -89,9 +92,8 @@ class Socket : public std::enable_shared_from_this<Socket> {
   void count_as_buffer(std::size_t bytes) { above_bytes_ = bytes; }
   /// `grown` is called whenever the read buffer has grown for a large message.
   void on_growth(std::function<void()> grown) { grown_ = std::move(grown); }
-  /// Frees the buffers, unless they hold something. They are kept after each message, because the
-  /// next one mostly comes soon.
-  void free_empty_buffers();
+  /// `count` is called with buffer_bytes() whenever the buffers have changed. Null: nobody is.
+  void count_buffers(std::function<void(std::size_t)> count) { count_ = std::move(count); }
   /// When bytes last came in or were taken by the kernel, on the clock of base::boot_us().
   std::uint64_t last_active_us() const { return last_active_us_; }
   /// How many bytes have come in, as they were on the wire.
@@ -158,8 +160,14 @@ class Socket : public std::enable_shared_from_this<Socket> {
   void on_written();
   void settle_drains();
   void make_room();
+  void release_read_buffer();
+  void release_write_buffers();
+  void recount() const {
+    if (count_) count_(buffer_bytes());
+  }
 
   asio::ip::tcp::socket socket_;
+  SpareBuffers& spare_;
   std::unique_ptr<Tls> tls_;              // null: nothing is encrypted
   std::shared_ptr<SocketFaults> faults_;  // null: there are none
   bool flush_awaited_ = false;            // a timer will call flush()
@@ -183,6 +191,7 @@ class Socket : public std::enable_shared_from_this<Socket> {
   std::string held_;
   bool held_is_old_ = false;
   std::function<void()> grown_;
+  std::function<void(std::size_t)> count_;
   bool flush_scheduled_ = false;
   bool flushes_later_ = false;  // the timer of flush_later() runs
   bool shutdown_wanted_ = false;

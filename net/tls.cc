@@ -1,5 +1,6 @@
 #include "net/tls.h"
 
+#include <openssl/buffer.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
@@ -141,6 +142,16 @@ Status refused(const std::string& why) {
 std::string text_of(const Identity& owner) {
   return (owner.is_member ? "the member '" : "the client '") + owner.name +
          (owner.of_one_cluster ? "' of the cluster '" + owner.cluster + "'" : "'");
+}
+
+/// A BIO in memory keeps the room of the most that it has ever held.
+void release_if_large(BIO* memory) {
+  constexpr std::size_t kKeptBytes = 4096;
+  BUF_MEM* buffer = nullptr;
+  if (BIO_ctrl_pending(memory) > 0) return;
+  BIO_get_mem_ptr(memory, &buffer);
+  if (buffer->max <= kKeptBytes) return;
+  if (BUF_MEM* empty = BUF_MEM_new()) BIO_set_mem_buf(memory, empty, BIO_CLOSE);
 }
 
 }  // namespace
@@ -393,7 +404,19 @@ bool Tls::is_version_1_2() const {
   return SSL_version(ssl_) == TLS1_2_VERSION;
 }
 
+/// OpenSSL gets the bytes record by record, so that its own buffers stay small.
 Status Tls::decrypt(std::string_view received, std::vector<char>& plain) {
+  Status status;
+  do {
+    const std::string_view part = received.substr(0, kRecordBytes);
+    received.remove_prefix(part.size());
+    status = decrypt_part(part, plain);
+  } while (status.is_ok() && !received.empty());
+  release_if_large(SSL_get_rbio(ssl_));
+  return status;
+}
+
+Status Tls::decrypt_part(std::string_view received, std::vector<char>& plain) {
   if (!received.empty())
     BIO_write(SSL_get_rbio(ssl_), received.data(), static_cast<int>(received.size()));
   char record[kRecordBytes];  // to read into `plain` would zero that much for each small message
@@ -419,11 +442,17 @@ Status Tls::decrypt(std::string_view received, std::vector<char>& plain) {
 }
 
 bool Tls::encrypt(std::vector<char>& bytes) {
+  constexpr std::size_t kOverheadBytes = 32;  // of a record
   ERR_clear_error();
-  const int size = static_cast<int>(bytes.size());
-  if (SSL_write(ssl_, bytes.data(), size) != size) return false;
+  const std::vector<char> plain = bytes;
   bytes.clear();
-  take_output(bytes);
+  bytes.reserve(plain.size() + (plain.size() / kRecordBytes + 1) * kOverheadBytes);
+  for (std::size_t at = 0; at < plain.size(); at += kRecordBytes) {
+    const int size = static_cast<int>(std::min<std::size_t>(plain.size() - at, kRecordBytes));
+    if (SSL_write(ssl_, plain.data() + at, size) != size) return false;
+    take_output(bytes);
+  }
+  release_if_large(SSL_get_wbio(ssl_));
   return true;
 }
 

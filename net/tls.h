@@ -102,6 +102,7 @@ class Tls {
  private:
   friend class Credentials;
   friend struct TlsCallbacks;
+  base::Status decrypt_part(std::string_view received, std::vector<char>& plain);
   void take_output(std::vector<char>& to);
   base::Status failure() const;
   std::string refusal_of_time() const;

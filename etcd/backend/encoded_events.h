@@ -3,8 +3,8 @@
 #pragma once
 
 #include <cstddef>
+#include <deque>
 #include <memory>
-#include <string>
 #include <vector>
 
 #include "etcd/method.h"
@@ -12,25 +12,23 @@
 
 namespace etcd {
 
-/// Invariant: it holds no more than kMaxBytes, and the event that was asked for last.
+/// Invariant: it keeps no more than kMaxBytes, or else the newest event alone. It also finds older
+/// ones for as long as an answer holds them.
 class EncodedEvents {
  public:
   static constexpr std::size_t kMaxBytes = 4 << 20;
-  using Text = std::shared_ptr<const std::string>;
 
-  /// The change as an item of WatchResponse.events, in the encoding of `reply`.
-  Text encode(const Reply& reply, const kv::Change& change, bool with_previous);
+  /// The change as an item of WatchResponse.events, in the encoding of `reply`. `of_port` outlives
+  /// this and the result.
+  std::shared_ptr<const SharedText> encode(const Reply& reply, const kv::Change& change,
+                                           bool with_previous, Memory& of_port);
 
  private:
-  /// A revision changes a key only once, so these two name an event.
-  struct Slot {
-    base::Revision revision;
-    std::string key;
-    Text text;
-  };
+  struct Encoded;
 
-  std::vector<Slot> slots_;
-  std::size_t bytes_ = 0;
+  std::vector<std::weak_ptr<const Encoded>> slots_;
+  std::deque<std::shared_ptr<const Encoded>> kept_;
+  std::size_t bytes_ = 0;  // of kept_
 };
 
 }  // namespace etcd

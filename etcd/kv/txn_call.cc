@@ -114,6 +114,9 @@ class TxnCall : public std::enable_shared_from_this<TxnCall> {
     const bool is_long = std::ranges::any_of(ran_, &Ran::lacks_items);
     const bool fits =
         writes_ || !backend_.memory.is_short() || kv::size_bytes(result_) <= kSmallBytes;
+    // It has waited for memory in vain. Each read that begins now would hold its pages on top.
+    if (slot_ != nullptr && !writes_ && backend_.memory.is_nearly_full())
+      return refuse(grpc_status_of({base::Code::kOverloaded, ""}));
     if (slot_ == nullptr && is_long) slot_ = backend_.try_large_answer();
     if (slot_ != nullptr || (fits && !is_long)) return fill_in();
     // A read waits for its turn without its results, and is then made again.

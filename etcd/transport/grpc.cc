@@ -18,8 +18,8 @@ namespace {
 
 constexpr std::uint32_t kStreams = 10'000;  // at once on one connection
 constexpr std::uint32_t kConnectionWindowBytes = 8 << 20;
-constexpr std::size_t kQueuedBytes = 256 << 10;  // in the socket, before nghttp2 is asked for more
-constexpr std::uint64_t kLookMs = 10'000;     // how often answers are looked at that nobody takes
+constexpr std::size_t kQueuedBytes = 64 << 10;  // in the socket, before nghttp2 is asked for more
+constexpr std::uint64_t kLookMs = 10'000;       // how often answers are looked at that nobody takes
 constexpr std::uint64_t kLastWordsMs = 1000;  // for what is still to be sent when a connection ends
 constexpr std::uint64_t kThrottleMs = 20;     // until streams go on that wait for Peer::inflation
 /// The whole frame that answers the ping with which grpc-go sizes its window.
@@ -101,6 +101,15 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
                           nghttp2_session_get_last_proc_stream_id(session_), NGHTTP2_NO_ERROR,
                           nullptr, 0);
     for (const auto& [id, stream] : streams_) stream->stop();
+    plan_send();
+  }
+
+  /// While the socket is the bottleneck, a stream may wait for its turn however fast its client is.
+  void reset_stalled() {
+    if (socket_->queued_bytes() > 0) return;
+    for (const auto& [id, stream] : streams_) {
+      if (stream->is_stalled()) reset(id, *stream);
+    }
     plan_send();
   }
 
@@ -396,19 +405,23 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
   }
 
   /// Ends streams whose client does not go on. Otherwise a few of them could hold all the memory
-  /// that the port may use. A watch may wait for a paused client while there is enough memory. gRPC
-  /// reports REFUSED_STREAM as UNAVAILABLE, after which clients repeat the call. So a write must
-  /// not get that code.
+  /// that the port may use. A watch may wait for a paused client while there is enough memory.
   void look_later() {
     tasks_.add(state_.timer.afterDelay(kLookMs * kj::MILLISECONDS).then([this] {
       for (const auto& [id, stream] : streams_) {
-        if (!stream->is_abandoned() || (stream->streams() && !peer_.memory.is_short())) continue;
-        const auto code = stream->streams() ? NGHTTP2_REFUSED_STREAM : NGHTTP2_ENHANCE_YOUR_CALM;
-        nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, id, code);
+        if (stream->is_abandoned() && (!stream->streams() || peer_.memory.is_short()))
+          reset(id, *stream);
       }
       plan_send();
       look_later();
     }));
+  }
+
+  /// gRPC reports REFUSED_STREAM as UNAVAILABLE, after which clients repeat the call. So a write
+  /// must not get that code.
+  void reset(std::int32_t id, const Http2Stream& stream) {
+    const auto code = stream.streams() ? NGHTTP2_REFUSED_STREAM : NGHTTP2_ENHANCE_YOUR_CALM;
+    nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, id, code);
   }
 
   void taskFailed(kj::Exception&&) override { socket_->close("the connection has failed"); }
@@ -442,6 +455,9 @@ kj::Promise<void> GrpcConnection::run() {
 }
 void GrpcConnection::drain() {
   impl_->drain();
+}
+void GrpcConnection::reset_stalled() {
+  impl_->reset_stalled();
 }
 
 }  // namespace etcd

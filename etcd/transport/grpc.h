@@ -22,6 +22,8 @@ class GrpcConnection {
   /// Tells the client to go elsewhere, and ends the calls that would never end by themselves. The
   /// connection then ends with the last call.
   void drain();
+  /// One look of a Standstill: ends the calls whose client takes nothing of a long answer.
+  void reset_stalled();
 
  private:
   class Impl;

@@ -1,7 +1,6 @@
 #include "etcd/transport/grpc_stream.h"
 
 #include <algorithm>
-#include <cstring>
 #include <utility>
 
 #include "base/clock.h"
@@ -39,9 +38,16 @@ std::size_t read_size(std::string_view head) {
 /// Removes the first `gone` bytes once they are the larger part of the text. So each byte is moved
 /// once at most.
 void trim(std::string& text, std::size_t& gone) {
-  if (gone < text.size() - gone) return;
-  text.erase(0, gone);
+  if (gone == 0 || gone < text.size() - gone) return;
+  text.substr(gone).swap(text);  // erase() would keep the room
   gone = 0;
+}
+
+/// What precedes a message of this size.
+std::string frame_head(std::size_t size) {
+  std::string head(1, '\0');  // not compressed
+  for (int shift = 24; shift >= 0; shift -= 8) head += static_cast<char>(size >> shift);
+  return head;
 }
 
 }  // namespace
@@ -190,64 +196,41 @@ void GrpcStream::hand_on(std::string_view bytes) {
   if (backend_ != nullptr) backend_->deadline_ms = 0;
 }
 
-/// Queues the head of a message. Returns the text that it ends; null if the call has ended.
-std::string* GrpcStream::begin_message(std::size_t size) {
+/// Returns false if the call has ended.
+bool GrpcStream::admit_message(std::size_t size) {
   // The client must not hear that nothing was applied: this may be the answer to a write.
   if (peer_.memory.is_full() && waiting_bytes() + size > kDrainedBytes)
     finish(grpc_status_of({base::Code::kTimeout, ""}));
-  if (finished_) return nullptr;
-  trim(waiting_, sent_);
-  std::string& to = later_.empty() ? waiting_ : later_.emplace_back();
-  to += '\0';  // not compressed
-  for (int shift = 24; shift >= 0; shift -= 8) to += static_cast<char>(size >> shift);
-  if (!later_.empty()) later_bytes_ += kFrameHeadBytes;
-  return &to;
+  return !finished_;
 }
 
 void GrpcStream::send(const Message& message) {
   const std::size_t size = message.ByteSizeLong();
-  std::string* to = begin_message(size);
-  if (to == nullptr) return;
-  const std::size_t begin = to->size();
-  to->resize(begin + size);
+  if (!admit_message(size)) return;
+  std::string bytes = frame_head(size);
+  bytes.resize(kFrameHeadBytes + size);
   (void)message.SerializeWithCachedSizesToArray(
-      reinterpret_cast<std::uint8_t*>(to->data() + begin));
-  if (!later_.empty()) later_bytes_ += size;
-  count();
-  changed_();
+      reinterpret_cast<std::uint8_t*>(bytes.data() + kFrameHeadBytes));
+  send_piece(std::move(bytes));
 }
 
-/// Encoded messages that follow each other are read as one, with their lists joined.
-void GrpcStream::send_parts(std::vector<std::string> parts) {
-  std::size_t size = 0;
-  for (const std::string& part : parts) size += part.size();
-  if (begin_message(size) == nullptr) return;
-  for (std::string& part : parts) later_.push_back(std::move(part));
-  later_bytes_ += size;
-  count();
-  changed_();
-}
-
-void GrpcStream::send_fragments(std::vector<std::string> messages) {
-  for (std::string& each : messages) {
-    if (&each == &messages.front()) {
-      if (begin_message(each.size()) == nullptr) return;
-    } else {
-      begin_long(each.size());
-    }
-    send_piece(std::move(each));
+void GrpcStream::send_encoded(std::vector<Rope> messages) {
+  if (!admit_message(messages.front().size())) return;
+  for (Rope& each : messages) {
+    waiting_.append(frame_head(each.size()));
+    waiting_.append(std::move(each));
   }
+  count();
+  changed_();
 }
 
 void GrpcStream::begin_long(std::size_t size_bytes) {
-  std::string head(1, '\0');  // not compressed
-  for (int shift = 24; shift >= 0; shift -= 8) head += static_cast<char>(size_bytes >> shift);
-  send_piece(std::move(head));
+  send_piece(frame_head(size_bytes));
 }
 
 void GrpcStream::send_piece(std::string bytes) {
   if (finished_ || bytes.empty()) return;
-  later_bytes_ += later_.emplace_back(std::move(bytes)).size();
+  waiting_.append(std::move(bytes));
   count();
   changed_();
 }
@@ -295,19 +278,7 @@ Http2Stream::Headers GrpcStream::trailers() const {
 }
 
 std::size_t GrpcStream::take_answer(std::uint8_t* to, std::size_t size) {
-  std::size_t taken = 0;
-  while (taken < size && waiting_bytes() > 0) {
-    if (sent_ == waiting_.size()) {
-      waiting_ = std::move(later_.front());
-      later_.pop_front();
-      later_bytes_ -= waiting_.size();
-      sent_ = 0;
-    }
-    const std::size_t piece = std::min(size - taken, waiting_.size() - sent_);
-    std::memcpy(to + taken, waiting_.data() + sent_, piece);
-    sent_ += piece;
-    taken += piece;
-  }
+  const std::size_t taken = waiting_.take(to, size);
   moved(taken);
   count();
   if (waiting_bytes() <= kDrainedBytes) {

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <memory>
 #include <string>
@@ -40,8 +39,7 @@ class GrpcStream final : public Http2Stream, public Reply {
 
   void send(const Message& message) override;
   std::string encode(const Message& part) const override { return part.SerializeAsString(); }
-  void send_parts(std::vector<std::string> parts) override;
-  void send_fragments(std::vector<std::string> messages) override;
+  void send_encoded(std::vector<Rope> messages) override;
   void begin_long(std::size_t size_bytes) override;
   void send_piece(std::string bytes) override;
   void finish(const GrpcStatus& status) override;
@@ -58,7 +56,7 @@ class GrpcStream final : public Http2Stream, public Reply {
   Headers trailers() const override;
   bool finished() const override { return finished_; }
   const GrpcStatus& status() const { return status_; }
-  std::size_t waiting_bytes() const override { return waiting_.size() - sent_ + later_bytes_; }
+  std::size_t waiting_bytes() const override { return waiting_.size(); }
   std::size_t take_answer(std::uint8_t* to, std::size_t size) override;
   bool streams() const override { return method_ != nullptr && method_->streams; }
   /// Ends the call, unless it ends soon by itself.
@@ -83,11 +81,13 @@ class GrpcStream final : public Http2Stream, public Reply {
   void free_room() { peer_.large_request_bytes -= std::exchange(large_bytes_, 0); }
   void take_compressed(std::string_view bytes);
   void hand_on(std::string_view bytes);
-  std::string* begin_message(std::size_t size);
+  bool admit_message(std::size_t size);
   GrpcStatus overloaded() const;
   void count() {
     const std::size_t open_bytes = call_ == nullptr || finished_ ? 0 : kCallBytes;
-    held_.set(open_bytes + received_.size() - used_ + working_bytes_ + waiting_bytes());
+    const std::size_t received_bytes = received_.empty() ? 0 : received_.capacity();
+    held_.set(open_bytes + received_bytes + working_bytes_ + waiting_.own_bytes(),
+              waiting_.shared_bytes());
   }
 
   Peer& peer_;
@@ -103,10 +103,7 @@ class GrpcStream final : public Http2Stream, public Reply {
   std::size_t working_bytes_ = 0;  // of the request that a call with one answer works on
   bool has_asked_ = false;         // the call has got a message, and may have done what it asks for
   bool end_told_ = false;          // the call knows that the request is complete
-  std::string waiting_;            // of the answer; the first sent_ bytes are gone
-  std::size_t sent_ = 0;
-  std::deque<std::string> later_;  // what follows on waiting_, from the first send_parts() on
-  std::size_t later_bytes_ = 0;
+  Rope waiting_;                   // of the answer
   bool finished_ = false;
   GrpcStatus status_;
   std::vector<kj::Own<kj::PromiseFulfiller<void>>> drains_;

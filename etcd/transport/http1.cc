@@ -50,7 +50,7 @@ class Exchange final : public HttpResponse {
         .then([this]() -> kj::Promise<void> {
           if (to_.get() != nullptr) return kj::READY_NOW;
           // This makes kj-http close the connection without a response of its own.
-          return write("").then([]() -> kj::Promise<void> {
+          return write(Rope()).then([]() -> kj::Promise<void> {
             return KJ_EXCEPTION(DISCONNECTED, "the response has ended");
           });
         });
@@ -70,12 +70,17 @@ class Exchange final : public HttpResponse {
     streams_ = !size;
     if (size) pauses_ = nullptr;
   }
-  kj::Promise<void> write(std::string text) override {
-    text_ = std::move(text.insert(0, std::exchange(unsent_head_, "")));
-    held_.set(body_.size() + text_.size());
-    return (to_.get() != nullptr ? *to_ : *http10_).write(text_.data(), text_.size()).then([this] {
-      std::string().swap(text_);
-      held_.set(body_.size());
+  kj::Promise<void> write(Rope text) override {
+    text_ = Rope(std::exchange(unsent_head_, ""));
+    text_.append(std::move(text));
+    count();
+    auto pieces = KJ_MAP(each, text_.pieces()) {
+      return kj::arrayPtr(each.data(), each.size()).asBytes();
+    };
+    auto written = (to_.get() != nullptr ? *to_ : *http10_).write(pieces);
+    return written.attach(kj::mv(pieces)).then([this] {
+      text_ = Rope();
+      count();
     });
   }
   /// kj-http does not read while an answer is being written, so it would not notice that the client
@@ -88,6 +93,8 @@ class Exchange final : public HttpResponse {
   }
 
  private:
+  void count() { held_.set(body_.capacity() + text_.own_bytes()); }
+
   /// kj-http would send the last chunk. And in HTTP/1.0 an orderly close is the end of the body.
   void reset() {
     const linger at_once{.l_onoff = 1, .l_linger = 0};
@@ -103,7 +110,7 @@ class Exchange final : public HttpResponse {
     if (part == 0) return true;
     if (state_.memory.is_full()) return false;
     body_.resize(before + part);
-    held_.set(body_.size());
+    count();
     return from.tryRead(body_.data() + before, part, part)
         .then([this, &from, before, part](std::size_t got) -> kj::Promise<bool> {
           body_.resize(before + got);
@@ -121,7 +128,7 @@ class Exchange final : public HttpResponse {
   bool streams_ = false;  // the response has begun, and has no length
   std::string unsent_head_;
   std::string body_;  // of the request
-  std::string text_;  // that is being written
+  Rope text_;         // that is being written
   HeldBytes held_;
   kj::Own<kj::AsyncOutputStream> to_;
   kj::Promise<void> pauses_ = nullptr;

@@ -11,6 +11,7 @@
 
 #include "etcd/port_state.h"
 #include "etcd/require_leader.h"
+#include "etcd/transport/standstill.h"
 #include "etcd/transport/token_bucket.h"
 
 namespace etcd {
@@ -87,11 +88,10 @@ class Http2Stream {
   virtual void end_call() {}
   /// To be called every few seconds. Returns true if the client has taken nothing of a long answer,
   /// and sent nothing of a request that it has begun, since the third call before this one.
-  bool is_abandoned() {
-    constexpr int kLooks = 3;
-    const bool stands = waits_for_client() && !std::exchange(moved_, false);
-    looks_ = stands ? looks_ + 1 : 0;
-    return looks_ > kLooks;
+  bool is_abandoned() { return abandonment_.look(waits_for_client(), moved_bytes_) > 3; }
+  /// The same for a long answer, while the port needs room.
+  bool is_stalled() {
+    return stall_.look(waiting_bytes() > kDrainedBytes, moved_bytes_) >= Standstill::kStalledLooks;
   }
 
   // Kept by the connection.
@@ -105,12 +105,12 @@ class Http2Stream {
   static constexpr std::size_t kDrainedBytes = 64 << 10;
 
   virtual bool waits_for_client() const = 0;
-  void moved(std::size_t bytes) { moved_ = moved_ || bytes > 0; }
+  void moved(std::size_t bytes) { moved_bytes_ += bytes; }
 
  private:
   bool request_complete_ = false;
-  bool moved_ = false;  // bytes have come or gone since is_abandoned() last looked
-  int looks_ = 0;       // how many calls of is_abandoned() have seen no progress
+  std::uint64_t moved_bytes_ = 0;  // that have come or gone
+  Standstill abandonment_, stall_;
 };
 
 }  // namespace etcd

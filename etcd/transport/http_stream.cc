@@ -1,7 +1,5 @@
 #include "etcd/transport/http_stream.h"
 
-#include <algorithm>
-#include <cstring>
 #include <utility>
 
 namespace etcd {
@@ -62,8 +60,8 @@ void HttpStream::send_head(unsigned status, const std::string& type,
   changed_();
 }
 
-kj::Promise<void> HttpStream::write(std::string text) {
-  if (text.empty()) return kj::READY_NOW;
+kj::Promise<void> HttpStream::write(Rope text) {
+  if (text.size() == 0) return kj::READY_NOW;
   waiting_ = std::move(text);
   count();
   changed_();
@@ -73,23 +71,18 @@ kj::Promise<void> HttpStream::write(std::string text) {
 }
 
 std::size_t HttpStream::take_answer(std::uint8_t* to, std::size_t size) {
-  const std::size_t taken = std::min(size, waiting_bytes());
-  std::memcpy(to, waiting_.data() + sent_, taken);
-  sent_ += taken;
+  const std::size_t taken = waiting_.take(to, size);
   moved(taken);
-  if (taken > 0 && waiting_bytes() == 0) {
-    std::string().swap(waiting_);
-    sent_ = 0;
-    count();
-    taken_->fulfill();
-  }
+  count();
+  if (taken > 0 && waiting_bytes() == 0) taken_->fulfill();
   return taken;
 }
 
 void HttpStream::count() {
   held_.set(kCallBytes + head_.url.size() + head_.token.size() + head_.method.size() +
-            head_.content_type.size() + head_.grpc_encoding.size() + body_.size() +
-            waiting_.size());
+                head_.content_type.size() + head_.grpc_encoding.size() + body_.capacity() +
+                waiting_.own_bytes(),
+            waiting_.shared_bytes());
 }
 
 }  // namespace etcd

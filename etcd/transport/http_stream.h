@@ -22,14 +22,14 @@ class HttpStream final : public Http2Stream, private HttpResponse {
   Headers head() const override { return response_head_; }
   bool finished() const override { return finished_; }
   bool is_cut_short() const override { return cut_short_; }
-  std::size_t waiting_bytes() const override { return waiting_.size() - sent_; }
+  std::size_t waiting_bytes() const override { return waiting_.size(); }
   std::size_t take_answer(std::uint8_t* to, std::size_t size) override;
   bool streams() const override { return streams_; }
 
  private:
   void send_head(unsigned status, const std::string& type,
                  std::optional<std::size_t> size) override;
-  kj::Promise<void> write(std::string text) override;
+  kj::Promise<void> write(Rope text) override;
   kj::Promise<void> client_gone() override { return kj::NEVER_DONE; }  // this object ends then
   bool waits_for_client() const override { return !started_ || waiting_bytes() > 0; }
   void start(kj::Promise<void> answered);
@@ -44,8 +44,7 @@ class HttpStream final : public Http2Stream, private HttpResponse {
   bool finished_ = false;
   bool cut_short_ = false;
   Headers response_head_;
-  std::string waiting_;  // of the answer; the first sent_ bytes are gone
-  std::size_t sent_ = 0;
+  Rope waiting_;  // of the answer
   kj::Own<kj::PromiseFulfiller<void>> taken_;
   HeldBytes held_;
   kj::Promise<void> task_ = nullptr;  // last, so that it goes before what it uses

@@ -15,8 +15,8 @@ namespace {
 /// Around each message of a stream.
 constexpr const char* kLineBegin = "{\"result\":";
 constexpr const char* kLineEnd = "}\n";
-/// Some clients take each chunk of HTTP for one message. So a line is cut only after so many bytes.
-constexpr std::size_t kChunkBytes = 4 << 20;
+/// A shorter answer is sent even while the memory of the port is full.
+constexpr std::size_t kShortAnswerBytes = 64 << 10;
 
 /// Bytes become base64, and numbers of 64 bits become strings. That is how Protocol Buffers define
 /// JSON.
@@ -62,40 +62,32 @@ class JsonCall final : public Reply {
   }
   bool requires_leader() const override { return requires_leader_; }
   void send(const Message& message) override {
-    if (finished_) return;
-    texts_.push_back(method_.streams ? kLineBegin + to_json(message) + kLineEnd : to_json(message));
-    count();
-    wake();
+    std::vector<Rope> one;
+    one.emplace_back(to_json(message));
+    send_encoded(std::move(one));
   }
   std::string encode(const Message& part) const override {
     std::string text = to_json(part);
     text.shrink_to_fit();  // or it takes up to twice its size
     return text;
   }
-  /// Each part ends with the `]}` of its list, and each later one begins with `{"name":[`.
-  void send_parts(std::vector<std::string> parts) override {
+  void send_encoded(std::vector<Rope> messages) override {
+    // The client must not hear that nothing was applied: this may be the answer to a write.
+    if (state_.memory.is_full() && messages.front().size() > kShortAnswerBytes)
+      finish(grpc_status_of({base::Code::kTimeout, ""}));
     if (finished_) return;
-    texts_.emplace_back(kLineBegin);
-    bool cut = false;
-    for (std::size_t i = 0; i < parts.size(); ++i) {
-      std::string part = std::move(parts[i]);
-      if (i > 0) part.replace(0, part.find('[') + 1, ",");
-      if (i + 1 < parts.size()) part.resize(part.size() - 2);
-      cut = cut || texts_.back().size() >= kChunkBytes;
-      if (cut) {
-        texts_.push_back(std::move(part));
-      } else {
-        texts_.back() += part;
-      }
+    for (Rope& each : messages) {
+      Rope& line = texts_.emplace_back(method_.streams ? kLineBegin : "");
+      line.append(std::move(each));
+      line.append(method_.streams ? kLineEnd : "");
     }
-    texts_.back() += kLineEnd;
     count();
     wake();
   }
   void begin_long(std::size_t) override { is_long_ = true; }
   void send_piece(std::string bytes) override {
     if (finished_ || bytes.empty()) return;
-    texts_.push_back(std::move(bytes));
+    texts_.emplace_back(std::move(bytes));
     count();
     wake();
   }
@@ -120,8 +112,8 @@ class JsonCall final : public Reply {
     woken_ = kj::mv(pair.fulfiller);
     return kj::mv(pair.promise);
   }
-  std::string take_text() {
-    std::string text = std::move(texts_.front());
+  Rope take_text() {
+    Rope text = std::move(texts_.front());
     texts_.pop_front();
     count();
     if (texts_.empty()) {
@@ -141,7 +133,7 @@ class JsonCall final : public Reply {
   }
   void count() {
     std::size_t bytes = 0;
-    for (const std::string& text : texts_) bytes += text.size();
+    for (const Rope& text : texts_) bytes += text.own_bytes();
     held_.set(bytes);
   }
 
@@ -149,7 +141,7 @@ class JsonCall final : public Reply {
   const Method& method_;
   const std::string address_;
   const bool requires_leader_;
-  std::deque<std::string> texts_;
+  std::deque<Rope> texts_;
   bool is_long_ = false;
   bool finished_ = false;
   GrpcStatus status_;
@@ -192,14 +184,18 @@ kj::Promise<void> write_lines(JsonCall& call, HttpResponse& to) {
   if (!call.finished()) return call.writable().then([&call, &to] { return write_lines(call, to); });
   if (call.status().is_ok()) return kj::READY_NOW;
   if (call.is_long()) return KJ_EXCEPTION(DISCONNECTED, "the answer is cut short");
-  return to.write(last_failure_json(call.status()));
+  return to.write(Rope(last_failure_json(call.status())));
 }
 
 /// A stream has a line for each message, until the call ends.
 kj::Promise<void> write_answer(JsonCall& call, HttpResponse& response) {
   const bool streams = call.is_chunked();
   if (!call.status().is_ok() && !(streams && call.has_text())) return fail(response, call.status());
-  if (!streams) return send_page(response, {200, call.has_text() ? call.take_text() : "{}"});
+  if (!streams) {
+    Rope text = call.has_text() ? call.take_text() : Rope("{}");
+    response.send_head(200, "application/json", text.size());
+    return response.write(std::move(text));
+  }
   response.send_head(200, "application/json", std::nullopt);
   return write_lines(call, response);
 }
@@ -239,7 +235,7 @@ Page failure_page(const GrpcStatus& status) {
 
 kj::Promise<void> send_page(HttpResponse& response, Page page) {
   response.send_head(page.status, page.type, page.body.size());
-  return response.write(std::move(page.body));
+  return response.write(Rope(std::move(page.body)));
 }
 
 kj::Promise<void> answer_http(PortState& state, const RequestHead& head, const std::string& body,

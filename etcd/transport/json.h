@@ -20,8 +20,8 @@ class HttpResponse {
   /// Without a `size`, the body is a stream.
   virtual void send_head(unsigned status, const std::string& type,
                          std::optional<std::size_t> size) = 0;
-  /// One at a time.
-  virtual kj::Promise<void> write(std::string text) = 0;
+  /// One at a time. Each text is one chunk of HTTP/1.1, which some clients take for one message.
+  virtual kj::Promise<void> write(Rope text) = 0;
   /// Is rejected when the client has gone, unless that cancels the answer in any case.
   virtual kj::Promise<void> client_gone() = 0;
 };

@@ -14,7 +14,7 @@ bool lacks_previous(const Changed& batch) {
 }
 
 PreviousValues::PreviousValues(Backend& backend, std::vector<kv::Change>& events)
-    : backend_(backend), pages_(events, WholeRange::kBytes) {}
+    : backend_(backend), events_(events), pages_(events, WholeRange::kBytes) {}
 
 kj::Promise<GrpcStatus> PreviousValues::read() {
   auto question = pages_.next();

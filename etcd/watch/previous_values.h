@@ -14,8 +14,7 @@ namespace etcd {
 bool lacks_previous(const Changed& batch);
 
 /// Reads the missing ones into a batch, about 1 MiB at a time, each at the revision before its
-/// change. As in etcd, a value stays missing if it was compacted meanwhile. So do those of one
-/// revision that are beyond WholeRange::kBytes, since a revision is one answer.
+/// change. As in etcd, a value stays missing if it was compacted meanwhile.
 class PreviousValues {
  public:
   /// `events` must outlive this, and this the promises of read().
@@ -25,9 +24,16 @@ class PreviousValues {
   kj::Promise<GrpcStatus> read();
   /// So many of the first events have all that they will get.
   std::size_t complete() const { return pages_.complete(); }
+  /// A revision is one answer, so its values may take WholeRange::kBytes. This is the one that has
+  /// more; 0: none has. Requires: read() is not called after that.
+  base::Revision too_large() const {
+    return pages_.has_given_up() ? events_[complete() - 1].event.item.modify_revision
+                                 : base::Revision();
+  }
 
  private:
   Backend& backend_;
+  const std::vector<kv::Change>& events_;
   kv::PreviousPages pages_;
 };
 

@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "etcd/backend/backend.h"
 #include "etcd/backend/translate.h"
+#include "etcd/backend/whole_range.h"
 #include "etcd/watch/watch_writer.h"
 #include "etcd/watch/watches.h"
 
@@ -53,7 +54,10 @@ std::string refusal_text(const GrpcStatus& status) {
 class WatchCall final : public Call, private WatchSink, private kj::TaskSet::ErrorHandler {
  public:
   WatchCall(Backend& backend, Reply& reply)
-      : backend_(backend), reply_(reply), writer_(backend, reply), tasks_(*this) {}
+      : backend_(backend),
+        reply_(reply),
+        writer_(backend, reply, [this](std::int64_t id, base::Revision at) { give_up(id, at); }),
+        tasks_(*this) {}
 
   void take(std::unique_ptr<Message> message) override {
     requests_.push_back(std::move(static_cast<rpc::WatchRequest&>(*message)));
@@ -249,7 +253,22 @@ class WatchCall final : public Call, private WatchSink, private kj::TaskSet::Err
     }
     return writer_.drained();
   }
-  bool has_room() const override { return !backend_.memory.is_nearly_full(); }
+  bool has_room(bool for_little) const override {
+    if (for_little) return !backend_.memory.is_full();
+    if (backend_.state.memory.is_nearly_full()) backend_.state.wants_room();
+    return !backend_.memory.is_nearly_full();
+  }
+
+  /// To a client of etcd, a missing previous value was compacted. And a client that began again at
+  /// this revision would fail again. So it hears "compacted", and lists its keys anew.
+  void give_up(std::int64_t id, base::Revision at) {
+    const auto number = numbers_.find(id);
+    if (number == numbers_.end()) return;
+    feed_.cancel(number->second);
+    end({.watch = number->second, .end = {base::Code::kCompacted, ""}, .resume = at.next()},
+        ": holdfast: the previous values of revision " + std::to_string(at.value) +
+            " take more than " + std::to_string(WholeRange::kBytes >> 20) + " MiB");
+  }
 
   /// Tells the clients that want it up to where nothing has happened. Nobody else would do that
   /// while the store is quiet.
@@ -275,7 +294,7 @@ class WatchCall final : public Call, private WatchSink, private kj::TaskSet::Err
 
   /// The watch cannot go on. A Go program gets no reason for that, unless the answer names the
   /// revision from which another watch can go on.
-  void end(const Changed& batch) {
+  void end(const Changed& batch, const std::string& explanation = "") {
     const Watch watch = watches_.extract(batch.watch).mapped();
     const std::int64_t id = watch.style.id;
     const base::Code why = batch.end.code();
@@ -296,7 +315,7 @@ class WatchCall final : public Call, private WatchSink, private kj::TaskSet::Err
     if (why == base::Code::kRolledBack) resume = backend_.state.revision;
     last.set_compact_revision(static_cast<std::int64_t>(resume.value));
     const std::string limit = why == base::Code::kOverloaded ? ": " + batch.end.detail() : "";
-    last.set_cancel_reason(backend_.say(batch.end).text + limit);
+    last.set_cancel_reason(backend_.say(batch.end).text + limit + explanation);
     reply_.send(last);
     end_if_over();
   }

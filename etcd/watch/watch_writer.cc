@@ -18,53 +18,53 @@ kj::Promise<void> retry_delay(const Backend& backend) {
   return backend.state.timer.afterDelay(200 * kj::MILLISECONDS);
 }
 
-/// One answer. It is put together from encoded events, in parts. Only a part with a single event
-/// exceeds kFragmentBytes.
+/// One answer, or its fragments. Only a fragment with a single event exceeds kFragmentBytes.
 class WatchWriter::Encoder {
  public:
   Encoder(WatchWriter& writer, const WatchStyle& style, base::Revision at)
-      : writer_(writer), style_(style), at_(at) {}
+      : writer_(writer), style_(style), at_(at), is_json_(writer.reply_.is_json()) {}
 
   void add(const kv::Change& change, bool with_previous) {
     constexpr std::size_t kFragmentBytes = 3 << 19;  // as in etcd
-    auto event = writer_.backend_.port.events.encode(writer_.reply_, change, with_previous);
-    if (!open_.empty() && open_bytes_ + event->size() > kFragmentBytes)
-      close_part(style_.fragments);
-    open_.push_back(std::move(event));
-    open_bytes_ += open_.back()->size() + 1;
+    Backend& backend = writer_.backend_;
+    auto event =
+        backend.port.events.encode(writer_.reply_, change, with_previous, backend.state.memory);
+    if (style_.fragments && events_.size() > 0 &&
+        events_.size() + event->view().size() > kFragmentBytes)
+      close_message(/*is_fragment=*/true);
+    if (is_json_ && events_.size() > 0) events_.append(",");
+    events_.append(std::move(event));
   }
 
   /// Requires: add() was called.
   void send() {
-    close_part(false);
-    if (!style_.fragments) return writer_.reply_.send_parts(std::move(parts_));
-    writer_.reply_.send_fragments(std::move(parts_));
+    close_message(/*is_fragment=*/false);
+    writer_.reply_.send_encoded(std::move(messages_));
   }
 
-  std::size_t size_bytes() const { return bytes_ + open_bytes_; }
+  /// Without the events that it shares.
+  std::size_t own_bytes() const { return closed_bytes_ + events_.own_bytes(); }
 
  private:
-  /// A part is an encoded WatchResponse. Its events are its last field.
-  void close_part(bool is_fragment) {
-    const bool has_head = parts_.empty() || style_.fragments, is_json = writer_.reply_.is_json();
-    rpc::WatchResponse head = has_head ? writer_.response(style_.id, at_) : rpc::WatchResponse();
-    head.set_fragment(is_fragment);
-    std::string& part = parts_.emplace_back(writer_.reply_.encode(head));
-    if (is_json) part.replace(part.size() - 1, 1, has_head ? R"(,"events":[)" : R"("events":[)");
-    part.reserve(part.size() + open_bytes_ + 1);
-    for (const EncodedEvents::Text& event : open_) part.append(*event).append(is_json ? "," : "");
-    if (is_json) part.replace(part.size() - 1, 1, "]}");
-    bytes_ += part.size();
-    open_.clear();
-    open_bytes_ = 0;
+  /// The events are the last field of a WatchResponse.
+  void close_message(bool is_fragment) {
+    rpc::WatchResponse response = writer_.response(style_.id, at_);
+    response.set_fragment(is_fragment);
+    std::string head = writer_.reply_.encode(response);
+    if (is_json_) head.replace(head.size() - 1, 1, R"(,"events":[)");
+    Rope& message = messages_.emplace_back(std::move(head));
+    message.append(std::exchange(events_, {}));
+    if (is_json_) message.append("]}");
+    closed_bytes_ += message.own_bytes();
   }
 
   WatchWriter& writer_;
   const WatchStyle style_;
   const base::Revision at_;
-  std::vector<EncodedEvents::Text> open_;
-  std::vector<std::string> parts_;
-  std::size_t open_bytes_ = 0, bytes_ = 0;
+  const bool is_json_;
+  Rope events_;  // of the next message
+  std::vector<Rope> messages_;
+  std::size_t closed_bytes_ = 0;
 };
 
 /// A batch whose previous values are still to be read.
@@ -82,7 +82,8 @@ struct WatchWriter::Held {
 
   /// Encodes the changes that are complete, and sends each revision that is whole.
   void send_complete(WatchWriter& writer) {
-    while (next < values.complete()) {
+    const base::Revision too_large = values.too_large();
+    while (next < values.complete() && changes[next].event.item.modify_revision != too_large) {
       const kv::Change change = std::move(changes[next++]);
       const base::Revision revision = change.event.item.modify_revision;
       if (!open) open.emplace(writer, style, revision);
@@ -91,7 +92,7 @@ struct WatchWriter::Held {
       open->send();
       open.reset();
     }
-    memory.set(bytes + (open ? open->size_bytes() : 0));
+    memory.set(bytes + (open ? open->own_bytes() : 0));
   }
 
   const WatchStyle style;
@@ -104,8 +105,8 @@ struct WatchWriter::Held {
   HeldBytes memory;
 };
 
-WatchWriter::WatchWriter(Backend& backend, Reply& reply)
-    : backend_(backend), reply_(reply), tasks_(*this) {}
+WatchWriter::WatchWriter(Backend& backend, Reply& reply, GiveUp give_up)
+    : backend_(backend), reply_(reply), give_up_(std::move(give_up)), tasks_(*this) {}
 
 WatchWriter::~WatchWriter() noexcept(false) = default;
 
@@ -160,6 +161,10 @@ void WatchWriter::complete() {
         return kj::READY_NOW;
       }
       first.send_complete(*this);
+      if (const base::Revision revision = first.values.too_large()) {
+        forget(first.style.id);
+        give_up_(first.style.id, revision);
+      }
     }
     return reply_.drained().then([this, &first] {
       if (!first.is_wanted || first.next == first.changes.size()) held_.pop_front();

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -43,7 +44,11 @@ class ReadOutage {
 ///   batches of the same watch wait.
 class WatchWriter : private kj::TaskSet::ErrorHandler {
  public:
-  WatchWriter(Backend& backend, Reply& reply);
+  /// The previous values of this revision do not fit into an answer. The watch was sent all events
+  /// before it, and is sent no others.
+  using GiveUp = std::function<void(std::int64_t id, base::Revision revision)>;
+
+  WatchWriter(Backend& backend, Reply& reply, GiveUp give_up);
   ~WatchWriter() noexcept(false);
 
   rpc::WatchResponse response(std::int64_t id, base::Revision at) const;
@@ -69,6 +74,7 @@ class WatchWriter : private kj::TaskSet::ErrorHandler {
 
   Backend& backend_;
   Reply& reply_;
+  const GiveUp give_up_;
   std::deque<std::unique_ptr<Held>> held_;
   std::vector<kj::Own<kj::PromiseFulfiller<void>>> drains_;
   ReadOutage outage_;

@@ -34,7 +34,7 @@ class Watches : private WatchSink {
 
  private:
   kj::Promise<void> tell(const std::vector<Changed>& batches) override;
-  bool has_room() const override { return sink_.has_room(); }
+  bool has_room(bool for_little) const override { return sink_.has_room(for_little); }
   void send_away(std::uint64_t id);
   kj::Promise<void> told_by_another(std::uint64_t id, client::WatchBatch&& batch);
   void ended_by_another(std::uint64_t id, const base::Status& why, base::Revision resume);

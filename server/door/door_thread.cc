@@ -241,25 +241,28 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
         net::serve_rpc(loop_, std::move(socket), kj::mv(client), options_.connection)
             .attach(kj::defer([calls] { calls->cancel("the connection has ended"); })));
   }
-  /// Closes the connections that hold most of the memory, until all together hold little enough.
+  /// Closes the connections that have held most memory for longest, until all together hold little
+  /// enough. So a client that reads outlasts those that do not.
   void bound_buffers() {
-    std::vector<std::pair<std::size_t, std::shared_ptr<net::Socket>>> sizes;
+    std::vector<std::pair<std::uint64_t, std::shared_ptr<net::Socket>>> weights;
+    const std::uint64_t now_us = base::boot_us();
     std::size_t all = 0;
     for (const auto& each : sockets_) {
       auto socket = each.lock();
       if (socket == nullptr || !socket->open()) continue;
       const std::size_t bytes = socket->buffer_bytes();
       all += bytes;
-      if (bytes > kSmallBytes) sizes.emplace_back(bytes, std::move(socket));
+      const std::uint64_t held_ms = (now_us - socket->last_active_us()) / 1000 + kBuffersMs;
+      if (bytes > kSmallBytes) weights.emplace_back(bytes * held_ms, std::move(socket));
     }
     if (all <= options_.buffer_bytes) return;
-    std::sort(sizes.begin(), sizes.end(), std::greater<>());
+    std::sort(weights.begin(), weights.end(), std::greater<>());
     const std::uint64_t before = all;
     std::uint64_t closed = 0;
-    for (auto at = sizes.begin(); at != sizes.end() && all > options_.buffer_bytes;
+    for (auto at = weights.begin(); at != weights.end() && all > options_.buffer_bytes;
          ++at, ++closed) {
+      all -= at->second->buffer_bytes();
       at->second->close("clients take too much memory, and this connection most of it");
-      all -= at->first;
     }
     if (closed == 0) return;
     shared_.lines.write(
@@ -267,11 +270,6 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
         {{"closed", closed}, {"bytes", before}, {"limit_bytes", options_.buffer_bytes}});
   }
   void look_at_connections() {
-    const std::uint64_t now_us = base::boot_us();
-    for (const auto& each : sockets_) {
-      const auto socket = each.lock();
-      if (socket && now_us > socket->last_active_us() + 1'000'000) socket->free_empty_buffers();
-    }
     const auto gone = [](const auto& socket) { return socket.expired(); };
     std::erase_if(sockets_, gone);
     std::erase_if(http_sockets_, gone);

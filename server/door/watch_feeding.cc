@@ -16,6 +16,8 @@ namespace {
 
 /// What a look at one change takes of the room in a batch, whether the change is sent or not.
 constexpr std::size_t kLookBytes = 2;
+/// As many connections as the etcd port takes hold a part of its memory with batches of this size.
+constexpr std::size_t kLittleBytes = 16 << 10;
 /// So many watches get their mark in one message.
 constexpr std::size_t kMaxMarks = 4096;
 /// Reads of the history run on the apply thread, and each may hold a large revision.
@@ -25,6 +27,9 @@ constexpr std::size_t kRereadBytes = 32 << 10;
 /// The etcd port encodes each batch as it gets it. One large value for hundreds of streams takes
 /// seconds, above all as JSON. So it gets this much time in a tick, and other calls go in between.
 constexpr std::uint64_t kSendUs = 20'000;
+/// Each stream of the client port gets a copy of its batch, which the door counts only once it is
+/// in the socket. So these get this much in a tick.
+constexpr std::size_t kSendBytes = 16 << 20;
 
 }  // namespace
 
@@ -213,7 +218,25 @@ void WatchHub::feed(const StreamPtr& stream) {
 }
 
 bool WatchHub::must_wait(const Stream& stream) const {
-  return !stream.has_room() || (sent_us_ >= kSendUs && !timed_.contains(stream.number));
+  if (timed_.contains(stream.number)) return sent_bytes_ >= kSendBytes && !has_little_news(stream);
+  if (sent_us_ >= kSendUs) return true;
+  return !stream.has_room(/*for_little=*/false) &&
+         !(stream.has_room(/*for_little=*/true) && has_little_news(stream));
+}
+
+/// Such a stream does not wait for the large batches of others.
+bool WatchHub::has_little_news(const Stream& stream) const {
+  std::size_t bytes = 0;
+  for (const std::uint64_t id : stream.awake) {
+    const Watch& watch = stream.watches.at(id);
+    if (watch.through < ring_.after()) return false;
+    ring_.visit(*watch.group, watch.through, [&bytes](const kv::Change& change) {
+      bytes += change.size_bytes();
+      return bytes <= kLittleBytes;
+    });
+    if (bytes > kLittleBytes) return false;
+  }
+  return true;
 }
 
 void WatchHub::feed_deferred() {
@@ -359,7 +382,10 @@ void WatchHub::mark(const StreamPtr& stream) {
 
 /// Notes what each watch is told, removes the watches that end with it, and sends it.
 void WatchHub::send(const StreamPtr& stream, const std::vector<Batch>& batches) {
+  const bool is_copied = timed_.contains(stream->number);
   for (const Batch& batch : batches) {
+    for (std::size_t i = 0; is_copied && i < batch.changes.size(); ++i)
+      sent_bytes_ += batch.changes[i]->size_bytes();
     const auto at = stream->watches.find(batch.watch);
     if (at == stream->watches.end()) continue;
     at->second.told = batch.revision;

@@ -382,7 +382,7 @@ void WatchHub::drop(std::uint64_t number) {
 // ---- Time ----
 
 void WatchHub::tick(std::uint64_t now_ms) {
-  sent_us_ = 0;
+  sent_us_ = sent_bytes_ = 0;
   recent_.expire(now_ms);
   if (streams_.empty() && deferred_.empty()) return shares_.clear();
   pull_tail(now_ms);

@@ -138,6 +138,7 @@ class WatchHub : private kj::TaskSet::ErrorHandler {
   void tail_pulled(PulledChanges pulled);
   void feed(const StreamPtr& stream);
   bool must_wait(const Stream& stream) const;
+  bool has_little_news(const Stream& stream) const;
   void feed_deferred();
   void plan_feed(const StreamPtr& stream);
   void catch_up(const StreamPtr& stream, kv::Revision after);
@@ -181,8 +182,9 @@ class WatchHub : private kj::TaskSet::ErrorHandler {
   std::unordered_map<std::uint64_t, std::function<void(PulledChanges)>> pulls_;
   std::map<std::uint64_t, StreamPtr> streams_;
   std::set<std::uint64_t> timed_;   // the streams of the client port, which have deadlines
-  std::deque<StreamPtr> deferred_;  // the others that wait for room or for their turn
+  std::deque<StreamPtr> deferred_;  // those that wait for room or for their turn
   std::uint64_t sent_us_ = 0;       // how long sending has taken since the last tick
+  std::size_t sent_bytes_ = 0;      // since then, at the client port
   std::size_t catch_ups_ = 0;       // reads of the history that are under way
   std::vector<StreamPtr> behind_;   // the streams that wait for their turn at that
   RightsBoard::Copy rights_;        // at the last tick

@@ -27,7 +27,9 @@ class WatchHub::Local final : public Stream {
   bool wants_mark(std::uint64_t) const override { return false; }
   Status overdue(std::uint64_t) const override { return Status::ok(); }
   bool takes_any_size() const override { return true; }
-  bool has_room() const override { return sink != nullptr && sink->has_room(); }
+  bool has_room(bool for_little) const override {
+    return sink != nullptr && sink->has_room(for_little);
+  }
   bool wants(std::uint64_t id) const override { return beginning.contains(id); }
 
   void park(WatchHub& hub, std::uint64_t id) {

@@ -71,8 +71,8 @@ class WatchHub::Stream {
   virtual bool polls() const { return false; }
   /// Whether it takes a revision above kRevisionBytes.
   virtual bool takes_any_size() const { return false; }
-  /// While it has none, it is not fed.
-  virtual bool has_room() const { return true; }
+  /// While it has none, it is not fed. See WatchHub::has_little_news().
+  virtual bool has_room(bool /*for_little*/) const { return true; }
   /// Whether a watch that was added is still to begin.
   virtual bool wants(std::uint64_t) const { return true; }
 

@@ -6,7 +6,7 @@ holdfast_cold(holdfast_cluster)
 
 # These have no test that gate.txt names, so the gate does not compile them.
 set(beyond_gate alerts auto_join etcd_mixed etcd_move fence full_disk gray hostile_calls jepsen killed_change
-                large_delete large_state lease limits many_members memory overload playground)
+                large_delete large_state lease limits many_clients many_members memory overload playground)
 list(TRANSFORM beyond_gate APPEND _test.cc)
 holdfast_test(cluster DEPENDS holdfast_cluster etcd_messages holdfast_net_peer holdfast_storage CapnProto::kj-http
               BEYOND_GATE ${beyond_gate})

@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "etcd/rpc.pb.h"
+#include "etcd/transport/counted_socket.h"
 #include "etcd/transport/grpc.h"
 #include "etcd/transport/http1.h"
 #include "net/connection.h"
@@ -366,6 +367,41 @@ TEST_F(Connection, APausedClientKeepsItsStreamsUntilMemoryIsShort) {
   pass(11);
   EXPECT_EQ(reset_code(1), kRefusedStream);
   EXPECT_GT(send_timeout_ms(), 0);
+}
+
+TEST_F(Connection, AnIdleOneHoldsNoBufferHoweverOftenItPings) {
+  for (const bool http2 : {true, false}) {
+    connect(http2);
+    Memory memory(SIZE_MAX);
+    const CountedSocket counted(memory, served_);
+    const std::string key(60'000, 'k'), json = R"({"key":")" + key + "\"}";
+    const std::string call = put_bytes(key.substr(0, 16'000));
+    send(http2 ? grpc_head(1, "/echo") + message_frame(1, call, kEndStream) +
+                     frame(kPing, 0, 0, "the ping")
+               : "POST /echo HTTP/1.1\r\nContent-Length: " + std::to_string(json.size()) +
+                     "\r\n\r\n" + json);
+    ASSERT_TRUE(comes(http2 ? call : json));
+    ASSERT_TRUE(!http2 || comes("the ping"));
+    EXPECT_TRUE(until([&] { return served_->buffer_bytes() + memory.bytes() == 0; }));
+  }
+}
+
+TEST_F(Connection, OneWhoseClientTakesNothingIsCountedAndClosedOnDemand) {
+  connect(false);
+  Memory memory(SIZE_MAX);
+  CountedSocket counted(memory, served_);
+  for (int i = 0; i <= Standstill::kStalledLooks; ++i) counted.close_if_stalled();
+  ASSERT_TRUE(served_->open()) << "nothing waits for this client";
+  reading_ = nullptr;
+  answer_.set_key(std::string(30'000'000, 'k'));
+  send("POST /stream HTTP/1.1\r\nContent-Length: 2\r\n\r\n{}");
+  ASSERT_TRUE(until([&] { return served_->queued_bytes() > 0; }));
+  EXPECT_GE(memory.bytes(), served_->queued_bytes());
+  EXPECT_LT(memory.bytes(), 300'000U) << "the socket copies only a part";
+  EXPECT_TRUE(until([&] {
+    counted.close_if_stalled();
+    return !served_->open();
+  }));
 }
 
 TEST_F(Connection, AWaitingCallHasTenMinutesOfSilence) {

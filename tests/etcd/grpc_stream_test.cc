@@ -198,7 +198,8 @@ TEST(WatchRedirects, OnlyAClientThatKeepsComingBackHearsNoLeader) {
 TEST_F(GrpcStreamTest, RefusesNewCallsWhileTooMuchIsHeld) {
   auto slow = open("/echo");
   slow->data(framed("key").substr(0, 7));
-  EXPECT_EQ(state_.memory.bytes(), GrpcStream::kCallBytes + 7);
+  EXPECT_GE(state_.memory.bytes(), GrpcStream::kCallBytes + 7);
+  EXPECT_LE(state_.memory.bytes(), GrpcStream::kCallBytes + 32) << "a string has some spare room";
   HeldBytes others(peer_.memory);
   others.set(kMemoryBytes);
   EXPECT_EQ(open("/echo")->status().code, kResourceExhausted);
@@ -289,10 +290,10 @@ TEST_F(GrpcStreamTest, EndsWhenNobodyTakesItsAnswersAndMemoryIsFull) {
 
 TEST_F(GrpcStreamTest, FragmentsFillTheMemoryAsOneMessageDoes) {
   auto stream = open("/echo");
-  stream->send_fragments(std::vector<std::string>(100, std::string(100'000, 'k')));
+  stream->send_encoded(std::vector<Rope>(100, Rope(std::string(100'000, 'k'))));
   EXPECT_FALSE(stream->finished());
   EXPECT_EQ(stream->waiting_bytes(), 100 * (5 + 100'000U));
-  stream->send_fragments({"more"});
+  stream->send_encoded({Rope("more")});
   EXPECT_TRUE(stream->finished());
 }
 
@@ -344,7 +345,9 @@ TEST_F(GrpcStreamTest, PartsAreOneMessageAndKeepTheirPlace) {
   part.add_events()->mutable_kv()->set_key("a");
   const std::string encoded = stream->encode(part);
   stream->send(put);
-  stream->send_parts({encoded, encoded});
+  Rope both(encoded);
+  both.append(encoded);
+  stream->send_encoded({both});
   stream->send(put);
   const std::string expected = framed("k") +
                                std::string{0, 0, 0, 0, static_cast<char>(2 * encoded.size())} +

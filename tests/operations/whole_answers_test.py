@@ -1,5 +1,6 @@
 """A command that succeeds has given its whole answer. The programs are those in PATH."""
 import base64
+import http.client
 import json
 import signal
 import socket
@@ -7,7 +8,7 @@ import subprocess
 import threading
 import unittest
 
-from rig import tier
+from rig import PATIENCE_S, tier
 from rig.calls import call_etcd
 from rig.namespaces import isolate
 from rig.operated import Operated
@@ -66,6 +67,35 @@ class WholeAnswers(OneMember):
         self.logs("watch", r"\n")
         self.assertEqual([base64.b64decode(each["prev_kv"]["value"]).decode()
                           for each in json.loads(self.log("watch"))["events"]], [LARGE] * 25)
+
+    def test_a_watch_at_the_etcd_port_is_cancelled_rather_than_lack_previous_values(self):
+        def call(method, **body):
+            return call_etcd(self.addresses["n1"]["etcd"], method, body)
+
+        def watch(start):
+            connection = http.client.HTTPConnection(self.addresses["n1"]["etcd"], timeout=PATIENCE_S)
+            self.addCleanup(connection.close)
+            connection.request("POST", "/v3/watch", json.dumps(
+                {"create_request": {**everything, "start_revision": start, "prev_kv": True, "filters": ["NOPUT"]}}))
+            return [json.loads(line)["result"] for line in connection.getresponse()][1:]
+
+        everything, value = {"key": "YQ==", "range_end": "Yg=="}, "A" * 1_400_000
+        for i in range(68):
+            call("kv/put", key=base64.b64encode(f"a{i:02}".encode()).decode(), value=value)
+        first = int(call("kv/deleterange", key="YTAw", range_end="YTAy")["header"]["revision"])
+        call("kv/deleterange", **everything)
+        whole, cancelled = watch(first)
+        self.assertEqual([each["prev_kv"]["value"] == value for each in whole["events"]], [True, True])
+        self.assertEqual((cancelled["canceled"], int(cancelled["compact_revision"])), (True, first + 1))
+        self.assertRegex(cancelled["cancel_reason"], f"compacted.*previous values of revision {first + 1}")
+        # A client that goes on from the revision that it was told must not be told the same again.
+        self.assertEqual([int(each["compact_revision"]) for each in watch(first + 1)], [first + 2])
+
+    def test_an_empty_prefix_exports_nothing(self):
+        for line in (["export", ""], ["export", "--prefix", ""], ["export", "", "--prefix", "app/"]):
+            done = self.call(line)
+            self.assertEqual((done.returncode, done.stdout), (2, ""), line)
+        self.assertIn('"started"', self.call(["export"]).stdout)
 
     def test_a_repeated_write_has_its_results_or_says_that_it_was_applied(self):
         for line, text, code, says in (
