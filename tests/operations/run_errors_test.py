@@ -101,7 +101,7 @@ class Work(Operated):
         until(lambda: self.members["n1"].poll() is not None, patience_s)
         self.stop("n1", signal.SIGKILL)
         self.start("n1", *FLAGS)
-        self.wait(lambda: self.set_aside() or self.call("kv/range", key="AA=="))
+        self.wait(lambda: self.metrics("n1"))  # the start has judged the data by then
         self.assertEqual((self.set_aside(), self.members["n1"].poll()), ([], None), self.last_words("n1", 12))
 
         def has_all():

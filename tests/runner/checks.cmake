@@ -102,7 +102,7 @@ nightly(start-errors 25 "tests/runner/isolated python3 tests/operations/start_er
         SHORT 3 "HOLDFAST_CALLS=150 tests/runner/isolated python3 tests/operations/start_errors_test.py EachCall"
         NEEDS strace)
 set(run_errors "tests/runner/isolated python3 tests/operations/run_errors_test.py")
-nightly(run-errors 10 "${run_errors}" SHORT 2 "HOLDFAST_CALLS=8 ${run_errors}")
+nightly(run-errors 15 "${run_errors}" SHORT 2 "HOLDFAST_CALLS=8 ${run_errors}")
 nightly(quotas 2 "tests/runner/isolated --as-root python3 tests/operations/quotas_test.py" SHORT
         NEEDS root /dev/loop-control setup:power)
 nightly(power-cuts 3 "tests/power/run" SHORT 1 "tests/power/run --cuts 20"
