@@ -136,7 +136,9 @@ base::Status Channel::begin_tls(const Endpoint& endpoint, std::uint64_t deadline
   bio_.reset(BIO_push(secured, bio_.release()));
   SSL* tls = nullptr;
   BIO_get_ssl(secured, &tls);
-  if (SSL_set1_host(tls, endpoint.host.c_str()) != 1)
+  X509_VERIFY_PARAM* wanted = SSL_get0_param(tls);
+  if (X509_VERIFY_PARAM_set1_ip_asc(wanted, endpoint.host.c_str()) != 1 &&
+      X509_VERIFY_PARAM_set1_host(wanted, endpoint.host.c_str(), 0) != 1)
     return {base::Code::kInvalidArgument, "no certificate can name this host"};
   SSL_set_tlsext_host_name(tls, endpoint.host.c_str());
   while (status.is_ok() && BIO_do_handshake(secured) != 1) status = await_retry(deadline_ms);
