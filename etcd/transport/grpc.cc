@@ -18,8 +18,8 @@ namespace {
 
 constexpr std::uint32_t kStreams = 10'000;  // at once on one connection
 constexpr std::uint32_t kConnectionWindowBytes = 8 << 20;
-constexpr std::size_t kQueuedBytes = 64 << 10;  // in the socket, before nghttp2 is asked for more
-constexpr std::uint64_t kLookMs = 10'000;       // how often answers are looked at that nobody takes
+constexpr std::size_t kQueuedBytes = 128 << 10;  // in the socket, before nghttp2 is asked for more
+constexpr std::uint64_t kLookMs = 10'000;     // how often answers are looked at that nobody takes
 constexpr std::uint64_t kLastWordsMs = 1000;  // for what is still to be sent when a connection ends
 constexpr std::uint64_t kThrottleMs = 20;     // until streams go on that wait for Peer::inflation
 /// The whole frame that answers the ping with which grpc-go sizes its window.
