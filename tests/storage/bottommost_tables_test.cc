@@ -38,8 +38,7 @@ class ManifestFails final : public rocksdb::FileSystemWrapper {
         : FSWritableFileOwnerWrapper(std::move(file)), fails_(fails) {}
     rocksdb::IOStatus Sync(const rocksdb::IOOptions& options,
                            rocksdb::IODebugContext* debug) override {
-      return fails_.exchange(false) ? rocksdb::IOStatus::IOError("injected")
-                                    : target()->Sync(options, debug);
+      return fails_.exchange(false) ? rocksdb::IOStatus::IOError() : target()->Sync(options, debug);
     }
 
    private:
