@@ -38,7 +38,8 @@ json JsonClient::post(const std::string& path, const json& body) {
                       answer = got.cStr();
                     });
                   });
-  KJ_REQUIRE(loop_.wait(kj::mv(done), kPatienceMs), "the server does not answer");
+  KJ_REQUIRE(loop_.wait(kj::mv(done), kPatienceMs), "the server does not answer", port_,
+             path.c_str());
   json reply = json::parse(answer);
   // In etcd a reply that reports an error has HTTP trailers, which kj-http cannot read. So the next
   // call needs a new connection.
