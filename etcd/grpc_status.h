@@ -29,6 +29,7 @@ struct GrpcStatus {
   /// Clients compare it literally with etcd's own texts. So these must not be changed.
   std::string text;
   bool is_ok() const { return code == kOk; }
+  bool operator==(const GrpcStatus&) const = default;
 };
 
 /// What an etcd server would say in this case.

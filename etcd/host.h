@@ -23,12 +23,14 @@ namespace etcd {
 /// As the member has last published it: at each change of its role, and ten times a second.
 struct MemberView {
   bool has_leader = true;
-  bool leaderless = false;    // it has had no leader for longer than a failover takes
-  bool caught_up = true;      // its state has been current at some time since its start
-  bool awaits_data = false;   // its data directory is new, and its state empty
-  bool is_copy = false;       // of another member's data directory
-  std::string fenced{};       // why a newer generation has fenced it; empty: none has
-  base::ClusterId cluster{};  // zero: it has no data yet
+  bool leaderless = false;        // it has had no leader for longer than a failover takes
+  bool sends_clients_on = false;  // it cannot serve, and others may; calls then wait for no leader
+  bool is_left_out = false;       // because the cluster does not take it for a member
+  bool caught_up = true;          // its state has been current at some time since its start
+  bool awaits_data = false;       // its data directory is new, and its state empty
+  bool is_copy = false;           // of another member's data directory
+  std::string fenced{};           // why a newer generation has fenced it; empty: none has
+  base::ClusterId cluster{};      // zero: it has no data yet
   base::Term term{};
   base::Revision revision{};
   std::uint64_t db_bytes = 0;        // of the state; never 0
@@ -134,6 +136,8 @@ class Host {
   virtual std::shared_ptr<void> connect() = 0;
   virtual std::unique_ptr<Store> open(const Login& login,
                                       const std::shared_ptr<void>& connection) = 0;
+  /// How many writes and other changes have succeeded on this connection.
+  virtual std::uint64_t changes_of(const std::shared_ptr<void>& connection) const = 0;
   /// A call has ended that would change members, users, roles or settings. `outcome`: of gRPC.
   virtual void audit(const std::string& from, const std::string& call, int outcome) = 0;
 };

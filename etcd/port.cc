@@ -1,5 +1,6 @@
 #include "etcd/port.h"
 
+#include <algorithm>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -20,6 +21,9 @@ namespace etcd {
 namespace {
 
 constexpr std::uint32_t kDrainMs = 1000;
+/// How long a member that sends its clients on lets a new connection wait. gRPC uses its other
+/// endpoints meanwhile, and a probe with a timeout of a second still gets its answer.
+constexpr kj::Duration kLateGreeting = 500 * kj::MILLISECONDS;
 
 PortState::Methods all_methods() {
   PortState::Methods all;
@@ -72,6 +76,7 @@ class Port::Impl final : private kj::TaskSet::ErrorHandler {
         state_{.timer = loop.timer(),
                .methods = all_methods(),
                .member = [&host] { return host.view(); },
+               .changes_of = [&host](const Origin& its) { return host.changes_of(its.connection); },
                .has_tls = loop.credentials() != nullptr,
                .initial_cluster = options_.initial_cluster},
         port_{loop_, options_, host_, background_},
@@ -169,9 +174,20 @@ class Port::Impl final : private kj::TaskSet::ErrorHandler {
         kj::defer([this, at = sockets_.insert(counted.get()).first] { sockets_.erase(at); });
     auto served = socket->fill(kPreface.size()).then([this, socket](bool) -> kj::Promise<void> {
       const std::string_view all(socket->data(), socket->available());
-      return all.starts_with(kPreface) ? serve_grpc(socket) : serve_http1(state_, socket);
+      if (!all.starts_with(kPreface)) return serve_http1(state_, socket);
+      return await_greeting(state_.timer.now() + kLateGreeting).then([this, socket] {
+        return serve_grpc(socket);
+      });
     });
     return served.attach(kj::mv(counted), kj::mv(forget));
+  }
+
+  kj::Promise<void> await_greeting(kj::TimePoint latest) {
+    const kj::TimePoint now = state_.timer.now();
+    if (now >= latest || !host_.view().sends_clients_on) return kj::READY_NOW;
+    return state_.timer.atTime(std::min(latest, now + kLateGreeting / 10)).then([this, latest] {
+      return await_greeting(latest);
+    });
   }
 
   /// Drops the clients that take nothing, for as long as the memory is nearly full.

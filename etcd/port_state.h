@@ -16,6 +16,7 @@
 #include "etcd/memory.h"
 #include "etcd/method.h"
 #include "etcd/slots.h"
+#include "etcd/watch_redirects.h"
 #include "net/accounts.h"
 
 namespace net {
@@ -61,12 +62,15 @@ struct PortState {
   /// `url`: a path, and its query.
   std::function<kj::Promise<Page>(const std::string& url)> page{};
   std::function<MemberView()> member = [] { return MemberView(); };
+  /// Host::changes_of(). Requires: backend_for() was called.
+  std::function<std::uint64_t(const Origin&)> changes_of = [](const Origin&) { return 0U; };
   bool has_tls = false;
   std::vector<InitialMember> initial_cluster{};
   base::Revision revision{};  // the newest one that any caller was told
   base::Term term{};          // the highest one
   /// The create revisions of the newest places whose turn this port has announced (place.h).
   std::set<base::Revision> granted_places{};
+  KeptRedirects redirects{};
   Memory memory{kHeldBytes};
   /// Called while watches wait for that memory.
   std::function<void()> wants_room = [] {};

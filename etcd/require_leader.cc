@@ -9,16 +9,4 @@ kj::Promise<void> when_leaderless(const PortState& state, const Call& call) {
   });
 }
 
-/// A connection may have many calls. Those that end close together count as one round.
-GrpcStatus WatchRedirects::next(kj::TimePoint now) {
-  constexpr int kMaxRounds = 4;
-  constexpr kj::Duration kRound = 100 * kj::MILLISECONDS, kForgetAfter = 5 * kj::SECONDS;
-  if (now - round_began_ > kForgetAfter) rounds_ = 0;
-  if (rounds_ == 0 || (rounds_ <= kMaxRounds && now - round_began_ >= kRound)) {
-    ++rounds_;
-    round_began_ = now;
-  }
-  return rounds_ <= kMaxRounds ? leader_changed() : no_leader();
-}
-
 }  // namespace etcd

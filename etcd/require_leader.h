@@ -2,8 +2,6 @@
 // leader" for final, and gives up its watches. Runs on the thread of the port.
 #pragma once
 
-#include <kj/time.h>
-
 #include "etcd/port_state.h"
 
 namespace etcd {
@@ -18,18 +16,5 @@ inline GrpcStatus leader_changed() {
 
 /// Resolves once the member is leaderless, and no other member serves the call.
 kj::Promise<void> when_leaderless(const PortState& state, const Call& call);
-
-/// A leaderless member cannot tell whether it is cut off, or the majority is lost. So it first
-/// sends the watches of a connection on to their next endpoint. A client that keeps coming back has
-/// no better one.
-class WatchRedirects {
- public:
-  /// How to end a call of Watch.
-  GrpcStatus next(kj::TimePoint now);
-
- private:
-  int rounds_ = 0;
-  kj::TimePoint round_began_ = kj::origin<kj::TimePoint>();
-};
 
 }  // namespace etcd

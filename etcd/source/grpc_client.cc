@@ -27,6 +27,7 @@ struct Call {
   GrpcReply reply;
   std::int32_t stream = 0;
   bool stays_open = true, ended = false, too_large = false;
+  bool is_refused = false;  // by REFUSED_STREAM, or by a GOAWAY that names an earlier stream
 };
 
 Call& call_of(void* user_data) {
@@ -68,8 +69,9 @@ int take_data(nghttp2_session*, std::uint8_t, std::int32_t, const std::uint8_t* 
   return 0;
 }
 
-int take_end(nghttp2_session*, std::int32_t, std::uint32_t, void* user_data) {
+int take_end(nghttp2_session*, std::int32_t, std::uint32_t error, void* user_data) {
   call_of(user_data).ended = true;
+  call_of(user_data).is_refused = error == NGHTTP2_REFUSED_STREAM;
   return 0;
 }
 
@@ -158,7 +160,9 @@ GrpcClient::GrpcClient(Endpoint endpoint, std::uint32_t timeout_ms, std::uint32_
 GrpcClient::~GrpcClient() = default;
 
 base::Status GrpcClient::connect() {
-  if (connection_ != nullptr) return {};
+  if (connection_ != nullptr && nghttp2_session_check_request_allowed(connection_->session) != 0)
+    return {};
+  connection_ = nullptr;
   base::Result<Channel> channel = Channel::open(endpoint_, base::boot_ms() + timeout_ms_);
   if (!channel) return channel.status();
   connection_ = std::make_unique<Connection>(std::move(channel).value(), window_bytes_);
@@ -196,6 +200,8 @@ base::Result<GrpcReply> GrpcClient::call(const std::string& path, const std::str
   base::Status status = begin(path, token);
   if (status.is_ok()) status = send(request, /*is_last=*/true);
   while (status.is_ok() && !connection_->call.ended) status = connection_->advance(deadline_ms);
+  if (connection_ != nullptr && connection_->call.is_refused)
+    status = {base::Code::kNoLeader, "it cannot serve now, and sends its clients to other members"};
   base::Result<GrpcReply> reply =
       status.is_ok() ? finish(std::move(connection_->call.reply)) : status;
   if (!reply) connection_ = nullptr;

@@ -31,11 +31,12 @@ class GrpcClient {
   ~GrpcClient();
 
   /// Connects first if there is no connection. `token` proves who calls, and may be empty. An error
-  /// closes the connection. Errors: those of Channel, and kTooLarge above kMostReplyBytes.
+  /// closes the connection. Errors: those of Channel; kTooLarge above kMostReplyBytes; kNoLeader if
+  /// the server has turned the call away, so that it had no effect.
   base::Result<GrpcReply> call(const std::string& path, const std::string& request,
                                const std::string& token);
 
-  /// Does nothing if there is a connection. Errors: those of Channel.
+  /// Does nothing if there is a connection that takes calls. Errors: those of Channel.
   base::Status connect();
 
   // A call in steps, for a stream or for an answer that may never come. It ends with this object.

@@ -69,6 +69,7 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
     peer_.origin.is_other_account = socket_->is_of_other_account();
     peer_.origin.certificate = socket_->shown_certificate();
     peer_.origin.unexposed = socket_.get();
+    peer_.redirects = state.redirects.take(peer_.origin.address, state.timer.now());
     open_session();
     const nghttp2_settings_entry settings[] = {
         {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, kStreams},
@@ -97,9 +98,7 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
   }
 
   void drain() {
-    nghttp2_submit_goaway(session_, NGHTTP2_FLAG_NONE,
-                          nghttp2_session_get_last_proc_stream_id(session_), NGHTTP2_NO_ERROR,
-                          nullptr, 0);
+    go_away("");
     for (const auto& [id, stream] : streams_) stream->stop();
     plan_send();
   }
@@ -254,6 +253,8 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
   // ---- Requests ----
 
   void open_stream(std::int32_t id) {
+    // nghttp2 takes new streams until the GOAWAY has left, and their client will repeat them.
+    if (goes_away_) return refuse_stream(id);
     const auto changed = [this, id] {
       changed_.insert(id);
       plan_send();
@@ -287,6 +288,27 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
     nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, id, NGHTTP2_PROTOCOL_ERROR);
     resets_.take(1);
     close_stream(id);
+  }
+
+  /// Tells the client that it may repeat this call, even a write.
+  void refuse_stream(std::int32_t id) {
+    nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, id, NGHTTP2_REFUSED_STREAM);
+  }
+
+  /// The calls that have begun go on, and the client makes all others on another connection.
+  void go_away(std::string_view why) {
+    if (std::exchange(goes_away_, true)) return;
+    nghttp2_submit_goaway(session_, NGHTTP2_FLAG_NONE,
+                          nghttp2_session_get_last_proc_stream_id(session_), NGHTTP2_NO_ERROR,
+                          reinterpret_cast<const std::uint8_t*>(why.data()), why.size());
+  }
+
+  /// gRPC repeats a refused call once. The GOAWAY comes first, so that it does not do so here.
+  void turn_away(std::int32_t id) {
+    if (!goes_away_)
+      state_.redirects.keep(peer_.origin.address, peer_.redirects, state_.timer.now());
+    go_away(no_leader().text);
+    refuse_stream(id);
   }
 
   void call_services() {
@@ -385,6 +407,7 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
       nghttp2_session_resume_data(session_, id);
       return;
     }
+    if (stream->is_turned_away()) return turn_away(id);
     Http2Stream::Headers head = stream->head();
     // An answer without a body has its trailers in the head.
     const bool only_head = stream->finished() && stream->waiting_bytes() == 0;
@@ -432,6 +455,7 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
   Peer peer_;
   TokenBucket resets_;
   bool closes_ = false;  // see linger()
+  bool goes_away_ = false;
   std::map<std::int32_t, std::unique_ptr<Http2Stream>> streams_;
   std::vector<std::unique_ptr<Http2Stream>> closed_;         // to be destroyed outside of nghttp2
   std::vector<std::pair<std::int32_t, Received>> received_;  // what the services were not told yet

@@ -95,6 +95,7 @@ void GrpcStream::begin_call() {
                        .eagerlyEvaluate(nullptr);
   } else {
     backend_ = peer_.state.backend_for(peer_.origin, head_.token, peer_.user);
+    earlier_changes_ = peer_.state.changes_of(peer_.origin);
     call_ = method_->begin(*backend_, *this);
     if (!head_.requires_leader || !streams()) return;
     leader_lost_ = when_leaderless(peer_.state, *call_)
@@ -106,7 +107,17 @@ void GrpcStream::begin_call() {
 void GrpcStream::end_leaderless() {
   if (finished_) return;
   const bool tries_others = watches_ && head_.is_go_client;
-  finish(tries_others ? peer_.redirects.next(peer_.state.timer.now()) : no_leader());
+  finish(tries_others ? peer_.redirects->next(peer_.state.timer.now()) : no_leader());
+}
+
+/// For a call that ends with "no leader". That promises only that its last step had no effect, and
+/// a call such as Lock has several. So nothing may have changed on its connection since it began.
+bool GrpcStream::is_better_elsewhere() const {
+  const MemberView member = peer_.state.member();
+  if (!member.sends_clients_on || response_submitted || waiting_bytes() > 0) return false;
+  if (method_->grpc_path.starts_with("/etcdserverpb.Maintenance/")) return false;
+  if (head_.requires_leader && (watches_ || !member.is_left_out)) return false;
+  return backend_ == nullptr || peer_.state.changes_of(peer_.origin) == earlier_changes_;
 }
 
 void GrpcStream::data(std::string_view bytes) {
@@ -238,6 +249,7 @@ void GrpcStream::send_piece(std::string bytes) {
 void GrpcStream::finish(const GrpcStatus& status) {
   if (std::exchange(finished_, true)) return;
   status_ = status;
+  is_turned_away_ = status.code == kUnavailable && status == no_leader() && is_better_elsewhere();
   working_bytes_ = 0;
   free_room();
   count();

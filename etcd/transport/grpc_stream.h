@@ -55,6 +55,7 @@ class GrpcStream final : public Http2Stream, public Reply {
   Headers head() const override;
   Headers trailers() const override;
   bool finished() const override { return finished_; }
+  bool is_turned_away() const override { return is_turned_away_; }
   const GrpcStatus& status() const { return status_; }
   std::size_t waiting_bytes() const override { return waiting_.size(); }
   std::size_t take_answer(std::uint8_t* to, std::size_t size) override;
@@ -76,6 +77,7 @@ class GrpcStream final : public Http2Stream, public Reply {
   bool is_busy() const { return call_ != nullptr && call_->is_busy(); }
   void begin_call();
   void end_leaderless();
+  bool is_better_elsewhere() const;
   bool take_message();
   bool take_room(std::size_t size);
   void free_room() { peer_.large_request_bytes -= std::exchange(large_bytes_, 0); }
@@ -104,7 +106,8 @@ class GrpcStream final : public Http2Stream, public Reply {
   bool has_asked_ = false;         // the call has got a message, and may have done what it asks for
   bool end_told_ = false;          // the call knows that the request is complete
   Rope waiting_;                   // of the answer
-  bool finished_ = false;
+  std::uint64_t earlier_changes_ = 0;  // PortState::changes_of() when the call began
+  bool finished_ = false, is_turned_away_ = false;
   GrpcStatus status_;
   std::vector<kj::Own<kj::PromiseFulfiller<void>>> drains_;
   HeldBytes held_;

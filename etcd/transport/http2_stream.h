@@ -35,7 +35,7 @@ struct Peer {
   bool throttled = false;  // a stream waits for `inflation`; the connection must come back to it
   std::string user;        // the name in the client's certificate, if it has one
   std::size_t large_request_bytes = 0;  // of those that streams may send now, or work on
-  WatchRedirects redirects;
+  std::shared_ptr<WatchRedirects> redirects = std::make_shared<WatchRedirects>();
 };
 
 /// A stream has a function `changed`, which it calls whenever there is something new to send.
@@ -74,6 +74,8 @@ class Http2Stream {
   virtual bool finished() const = 0;
   /// Whether the rest of the answer cannot be sent, so that the stream must be reset.
   virtual bool is_cut_short() const { return false; }
+  /// Whether the call has ended without any effect, and its client should repeat it elsewhere.
+  virtual bool is_turned_away() const { return false; }
   virtual std::size_t waiting_bytes() const = 0;
   /// Copies at most `size` bytes of the answer to `to`.
   virtual std::size_t take_answer(std::uint8_t* to, std::size_t size) = 0;

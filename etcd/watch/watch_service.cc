@@ -9,6 +9,7 @@
 #include "etcd/backend/backend.h"
 #include "etcd/backend/translate.h"
 #include "etcd/backend/whole_range.h"
+#include "etcd/require_leader.h"
 #include "etcd/watch/watch_writer.h"
 #include "etcd/watch/watches.h"
 
@@ -49,8 +50,8 @@ std::string refusal_text(const GrpcStatus& status) {
 /// - The first answer about a watch says that it was created, and comes before its events.
 /// - All changes of one revision are in one answer, unless the client wants it in parts.
 /// - An answer without events says: all events up to its revision were sent.
-/// - Unless its client requires a leader, the call waits through any outage. Some clients never
-///   start a watch again.
+/// - Unless its client requires a leader, the call waits through any outage of a member of the
+///   cluster. Some clients never start a watch again.
 class WatchCall final : public Call, private WatchSink, private kj::TaskSet::ErrorHandler {
  public:
   WatchCall(Backend& backend, Reply& reply)
@@ -140,11 +141,18 @@ class WatchCall final : public Call, private WatchSink, private kj::TaskSet::Err
       request_outage_.note(left == 0);
       if (was_busy && !is_busy()) reply_.ready();
       end_if_over();
+      if (left > 0 && backend_.state.member().is_left_out) send_on();
       return (left > 0 ? retry_delay(backend_) : kj::READY_NOW).then([this] {
         asking_ = false;
         ask();
       });
     }));
+  }
+
+  /// This member will begin no watch until a person acts. If the call has had no answer yet, gRPC
+  /// can repeat it elsewhere. Otherwise the client must start its watches anew.
+  void send_on() {
+    reply_.finish(has_answered_ || reply_.requires_leader() ? leader_changed() : no_leader());
   }
 
   static std::size_t size_bytes(const rpc::WatchRequest& request) {
@@ -160,6 +168,7 @@ class WatchCall final : public Call, private WatchSink, private kj::TaskSet::Err
 
   /// `allowed`: what the cluster says of this client.
   void handle(const rpc::WatchRequest& request, const GrpcStatus& allowed) {
+    has_answered_ = true;
     if (request.has_create_request()) create(request.create_request(), allowed);
     if (request.has_cancel_request()) cancel(request.cancel_request().watch_id());
     if (request.has_progress_request()) {
@@ -358,6 +367,7 @@ class WatchCall final : public Call, private WatchSink, private kj::TaskSet::Err
   std::size_t request_bytes_ = 0;           // of requests_
   bool asking_ = false;                     // for the newest revision
   bool ended_ = false;                      // the client will send no more requests
+  bool has_answered_ = false;               // a request was dealt with
   bool looks_ = false;                      // look_later() was called
   /// A client may use the id of a watch again. So each watch also has a number.
   std::unordered_map<std::int64_t, std::uint64_t> numbers_;

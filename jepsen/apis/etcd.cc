@@ -62,12 +62,12 @@ class EtcdStore final : public Store {
     });
   }
 
-  /// Once there is a connection, the request may have arrived.
+  /// Once there is a connection, the request may have arrived, unless it was turned away.
   base::Result<GrpcReply> exchange(const EtcdCall& call) {
     if (base::Status connected = grpc_.connect(); !connected.is_ok()) return connected;
     auto reply = grpc_.call(call.path, call.request, "");
-    if (!reply) return base::Status(base::Code::kDisconnected, reply.status().detail());
-    return reply;
+    if (reply || reply.status().code() == base::Code::kNoLeader) return reply;
+    return base::Status(base::Code::kDisconnected, reply.status().detail());
   }
 
   net::Loop& loop_;

@@ -15,7 +15,9 @@ namespace {
 Identified read_answer(schema::Peer::IdentifyResults::Reader answer, const LinksOptions& own,
                        base::MemberId peer) {
   if (answer.getCluster() != own.cluster.value) {
-    return {"it belongs to another cluster, which has another token: compare --cluster-token"};
+    return {
+        .wrong = "it belongs to another cluster, which has another token: compare --cluster-token",
+        .cluster = base::ClusterId(answer.getClusterId())};
   }
   if (answer.getMember() != peer.value) {
     return {"another member answers there (id " + base::to_hex(answer.getMember()) +

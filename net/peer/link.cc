@@ -69,6 +69,8 @@ void Link::seen_at(const std::string& ip) {
 
 Reach Link::reach() const {
   Reach reach;
+  reach.cluster = cluster_;
+  reach.protocol = protocol_;
   if (is_up_) reach.via = via_;
   if (is_up_ && dialled_ != peer_.address) reach.moved_to = dialled_;
   for (const DialFailure* each : {&failure_, &other_failure_}) {
@@ -119,6 +121,7 @@ void Link::note_dial(std::uint64_t began_ms) {
 
 void Link::failed(const kj::Exception& exception) {
   why_ = why_dial_failed(exception);
+  cluster_ = {};
   if (exception.getType() == kj::Exception::Type::FAILED) refused(why_);
   lost();
 }
@@ -164,6 +167,8 @@ void Link::identify(std::function<void(const Identified&)> take) {
         under_way_bytes_ -= kCallBytes;
         found.is_on_detour = dialled_ != peer_.address || !via_.empty();
         knows_generation_ = found.generation.has_value();
+        cluster_ = found.cluster;
+        protocol_ = found.protocol;
         why_ = found.wrong.empty() ? hooks_.vet(found) : found.wrong;
         why_.empty() ? take(found) : lost();
       },

@@ -126,6 +126,8 @@ class Link : private kj::TaskSet::ErrorHandler {
   std::weak_ptr<Socket> socket_;    // of rpc_
   kj::Maybe<schema::Peer::Client> client_;
   raft::ProcessId process_;
+  base::ClusterId cluster_;        // as in Reach
+  std::uint32_t protocol_ = 0;     // likewise
   bool knows_generation_ = false;  // of the peer
   bool has_answered_ = false;      // ever, so the port is the right one
   bool is_up_ = false;

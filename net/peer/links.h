@@ -78,6 +78,9 @@ struct Reach {
   std::string copy_at{};
   /// LinksOptions::etcd_address of the peer, as it has last told it. Nothing: it never has.
   std::optional<std::string> etcd_address{};
+  /// The cluster of whoever answers at its address. Zero: it has none yet, or nobody answers.
+  base::ClusterId cluster{};
+  std::uint32_t protocol = 0;  // as it has last told it; 0: it never has
 };
 
 /// Messages that are sent in one turn of the loop leave in one write.

@@ -72,6 +72,8 @@ etcd::MemberView EtcdDoor::view() const {
   const auto status = parts_.shared.board.read();
   return {.has_leader = static_cast<bool>(status->replica.core.leader),
           .leaderless = parts_.pipeline.is_leaderless(),
+          .sends_clients_on = parts_.pipeline.sends_clients_on(),
+          .is_left_out = parts_.pipeline.is_left_out(),
           .caught_up = parts_.pipeline.has_caught_up(),
           .awaits_data = status->replica.core.awaits_data,
           .is_copy = status->is_copy,
@@ -121,6 +123,10 @@ std::unique_ptr<etcd::Store> EtcdDoor::open(const etcd::Login& login,
                 .uncertified = login.uncertified,
                 .certificate = login.certificate};
   return make_etcd_store(loop_.timer(), clients_, std::move(caller), login.token);
+}
+
+std::uint64_t EtcdDoor::changes_of(const std::shared_ptr<void>& connection) const {
+  return static_cast<const Connection*>(connection.get())->changes;
 }
 
 void EtcdDoor::audit(const std::string& from, const std::string& call, int outcome) {

@@ -36,6 +36,7 @@ class EtcdDoor final : private etcd::Host {
   std::shared_ptr<void> connect() override { return std::make_shared<Connection>(); }
   std::unique_ptr<etcd::Store> open(const etcd::Login& login,
                                     const std::shared_ptr<void>& connection) override;
+  std::uint64_t changes_of(const std::shared_ptr<void>& connection) const override;
   void audit(const std::string& from, const std::string& call, int outcome) override;
 
   net::Loop& loop_;

@@ -149,6 +149,8 @@ class PipelineStore final : public etcd::Store {
     if (const kv::Author* author = clients_.parts().host.identities().find_in_use(token_))
       become(*author);
     if (is_identified()) return base::Status::ok();
+    if (pipeline_.sends_clients_on() && !pipeline_.find_login(token_))
+      return base::Status(base::Code::kUnavailable, "this member cannot check the token now");
     return clients_.parts().host.identities().find(token_).then(
         [this](base::Result<kv::Author>&& found) {
           if (found) become(found.value());

@@ -4,6 +4,7 @@
 #include <memory>
 #include <vector>
 
+#include "server/door/standing.h"
 #include "server/pipeline/answer.h"
 #include "server/pipeline/caller.h"
 #include "server/status/shared.h"
@@ -39,6 +40,8 @@ class PublishedStatus final : public StatusPort {
     return shared_.board.read()->replica.core.log_stall_ms;
   }
   bool is_cut_off() const override;
+  bool is_left_out() const override { return server::is_left_out(*shared_.board.read()); }
+  bool others_may_serve() const override { return server::others_may_serve(*shared_.board.read()); }
   health::WritePath write_path() const override {
     return shared_.board.read()->observer.write_path;
   }

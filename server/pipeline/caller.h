@@ -20,6 +20,7 @@ struct Connection {
   std::size_t range_reads = 0;    // among them
   std::uint64_t passwords = 0;    // how often it has asked for one to be checked or hashed
   std::uint64_t answered_ms = 0;  // when a call last succeeded
+  std::uint64_t changes = 0;      // how many calls with an effect have succeeded
   std::size_t small_bytes = 0;    // of its small writes
   std::uint64_t late_ms = 0;      // when a write was last dropped as too late
   std::deque<std::weak_ptr<Call>> unadmitted;

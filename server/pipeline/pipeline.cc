@@ -121,6 +121,7 @@ void Pipeline::dispatch(const CallPtr& call) {
   call->wake_ms = UINT64_MAX;
   if (Status status = check_certificate(*call); !status.is_ok())
     return fail(call, std::move(status));
+  if (waits_in_vain(*call)) return turn_away(call);
   const base::MemberId leader = ports_.status.leader();
   const bool forwards = goes_to_leader(*call, leader);
   if (!forwards && (call->is<LogInRequest>() || call->is<HashRequest>()))
@@ -283,6 +284,7 @@ void Pipeline::tick(std::uint64_t now_ms) {
   if (leader) led_ms_ = now_ms;
   if (leader && is_new()) catch_up(now_ms);
   if (std::exchange(leader_, leader) != leader) follow_leader(now_ms);
+  judge_standing(now_ms);
   const std::uint64_t waited_us = ports_.status.apply_waits_us();
   admission_.tick(now_ms, waited_us);
   read_turns_.tick(now_ms, waited_us);

@@ -20,7 +20,7 @@
 // | raft::Options::uncommitted_bytes | writes that are not committed yet |
 //
 // pipeline.cc has the way there, pipeline_answers.cc the way back, pipeline_rights.cc who may go
-// on, and pipeline_window.cc when a write begins.
+// on, pipeline_window.cc when a write begins, and pipeline_standing.cc when clients should leave.
 #pragma once
 
 #include <cstdint>
@@ -98,6 +98,11 @@ class Pipeline {
   std::uint32_t managed_timeout_ms() const { return options_.managed_timeout_ms; }
   /// Whether this member has had no leader for longer than a failover takes.
   bool is_leaderless() const;
+  /// Whether this member cannot serve, and others may. A managed call that needs a leader then
+  /// fails at once, unless it may have been applied.
+  bool sends_clients_on() const { return sends_clients_on_; }
+  /// Whether the reason is that the cluster does not take it for a member.
+  bool is_left_out() const { return is_left_out_; }
   /// Not empty if managed writes have waited for longer than a failover, and none was answered.
   std::string why_writes_hang() const;
   /// Whether the state has been current at some time since this process started.
@@ -153,6 +158,10 @@ class Pipeline {
   void give_room(FairQueue& queue, Call::Room room);
   bool is_late(const Call& write) const;
   void note_applied(const Sent& attempt);
+  // pipeline_standing.cc
+  void judge_standing(std::uint64_t now_ms);
+  bool waits_in_vain(const Call& call) const;
+  void turn_away(const CallPtr& call);
   // pipeline_rights.cc
   bool is_allowed(const CallPtr& call);
   base::Status check_certificate(const Call& call) const;
@@ -206,6 +215,8 @@ class Pipeline {
   std::uint64_t next_look_ms_ = UINT64_MAX;  // no call needs tick() before
   std::uint64_t led_ms_ = 0;                 // when a leader was last known
   const std::uint64_t started_ms_ = led_ms_;
+  std::uint64_t belonged_ms_ = led_ms_;  // when this member was last not left out
+  bool is_left_out_ = false, sends_clients_on_ = false;
   base::MemberId leader_;          // as last seen
   std::uint64_t catch_up_ms_ = 0;  // when catch_up() may ask again
   std::uint64_t write_answered_ms_ = 0, write_applied_ms_ = 0;

@@ -201,7 +201,8 @@ bool Pipeline::retries(const CallPtr& call, const Answer& answer) {
                                            : call->attempts.conclude(answer.status, false));
   }
   const std::uint64_t now_ms = clock_ms();
-  const bool outwaited = now_ms >= std::max(led_ms_, call->began_us / 1000) +
+  const bool outwaited = (sends_clients_on_ && code != Code::kOverloaded) ||
+                         now_ms >= std::max(led_ms_, call->began_us / 1000) +
                                        failover_ms(ports_.leader.round_trip_ms());
   if ((code == Code::kOverloaded || code == Code::kTimeoutBeforeSend) && is_late(*call))
     return false;
@@ -348,6 +349,7 @@ void Pipeline::end(const CallPtr& call, Answer&& answer) {
   if (call->managed && answer.status.is_ok())
     floor_.note_answer(answer.header, answer.result.revision);
   Connection& connection = *call->caller->connection;
+  connection.changes += !call->own && call->has_effect() && answer.status.is_ok();
   range_reads_ -= call->reads_range;
   connection.range_reads -= call->reads_range;
   if (call->is<LeasesRequest>()) {

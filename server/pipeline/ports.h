@@ -55,6 +55,10 @@ class StatusPort {
   virtual std::uint64_t stall_ms() const = 0;
   /// Whether this member hears no majority, or belongs to none.
   virtual bool is_cut_off() const = 0;
+  /// Whether a cluster exists, and this member is no part of it.
+  virtual bool is_left_out() const = 0;
+  /// Whether the others could be a majority without this member.
+  virtual bool others_may_serve() const = 0;
   /// How long the oldest committed entry has waited to be applied.
   virtual std::uint64_t apply_waits_us() const = 0;
   virtual health::WritePath write_path() const = 0;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "etcd/require_leader.h"
 #include "etcd/rpc.pb.h"
 #include "etcd/transport/counted_socket.h"
 #include "etcd/transport/grpc.h"
@@ -27,7 +28,8 @@ enum FrameType : char {
   kReset = 3,
   kSettings = 4,
   kPing = 6,
-  kGoAway = 7
+  kGoAway = 7,
+  kWindowUpdate = 8
 };
 constexpr char kEndStream = 1, kAck = 1, kEndHeaders = 4;
 constexpr int kProtocolError = 1, kRefusedStream = 7, kCancel = 8, kEnhanceYourCalm = 11;
@@ -124,6 +126,14 @@ class Connection : public testing::Test {
                                 }),
         method<rpc::PutRequest>(
             "/slow", "", [](Backend&, Put) -> kj::Promise<Answer> { return kj::NEVER_DONE; })};
+    for (const char* path : {"/write", "/etcdserverpb.Maintenance/Status"}) {
+      state_.methods.push_back(method<rpc::PutRequest>(path, path, [this](Backend&, Put put) {
+        changes_ += put->key() == "changes";
+        return refuse(put->key() == "unknown" ? grpc_status_of({base::Code::kTimeout, ""})
+                                              : no_leader());
+      }));
+    }
+    state_.changes_of = [this](const Origin&) { return changes_; };
     state_.member = [this] { return member_; };
     state_.page = [](const std::string& url) -> kj::Promise<Page> {
       return Page{url == "/well" ? 200U : url == "/ill" ? 503U : 404U, "the page"};
@@ -150,6 +160,7 @@ class Connection : public testing::Test {
       return;
     }
     auto connection = kj::heap<GrpcConnection>(state_, served_);
+    connection_ = connection.get();
     serving_ = connection->run().attach(kj::mv(connection)).eagerlyEvaluate([](kj::Exception&&) {});
     send("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(kSettings, 0, 0, "") +
          frame(kSettings, kAck, 0, ""));
@@ -215,6 +226,8 @@ class Connection : public testing::Test {
   MemberView member_;
   rpc::PutRequest answer_;
   int taken_ = 0;  // messages at /stream
+  std::uint64_t changes_ = 0;
+  GrpcConnection* connection_ = nullptr;
   std::unique_ptr<net::Listener> listener_;
   std::shared_ptr<net::Socket> client_, served_;
   std::string got_;
@@ -336,6 +349,65 @@ TEST_F(Connection, FramesAfterTheEndCauseNoReset) {
   ASSERT_TRUE(until([&] { return served_->received_bytes() > received; }));
   pass(2);
   EXPECT_TRUE(until([&] { return !served_->open(); })) << "the client does not close";
+  EXPECT_EQ(taken_, 0);
+}
+
+TEST_F(Connection, ACallWithoutEffectIsTurnedAwayAndThoseThatHaveBegunGoOn) {
+  connect(true);
+  member_.sends_clients_on = true;
+  send(grpc_head(1, "/stream") + grpc_head(3, "/write") + grpc_head(5, "/slow") +
+       message_frame(5, "", kEndStream) + message_frame(3, "", kEndStream));
+  EXPECT_EQ(reset_code(3), kRefusedStream);
+  const std::string go_away =
+      frame(kGoAway, 0, 0, big_endian(5, 4) + big_endian(0, 4) + no_leader().text);
+  EXPECT_LT(got_.find(go_away), got_.find(frame(kReset, 0, 3, big_endian(kRefusedStream, 4))));
+  send(grpc_head(7, "/stream") + message_frame(7, "") + message_frame(1, ""));
+  EXPECT_NE(first(kData, 1), "none");
+  EXPECT_EQ(taken_, 1);
+  EXPECT_TRUE(frames(kReset, 5).empty() && frames(kHeaders, 3).empty());
+}
+
+TEST_F(Connection, OtherCallsAreAnsweredAtAMemberThatSendsItsClientsOn) {
+  connect(true);
+  std::uint32_t id = 1;
+  const auto is_answered = [&](const std::string& path, const std::string& key, Fields more = {}) {
+    id += 2;
+    send(grpc_head(id, path, std::move(more)) + message_frame(id, put_bytes(key), kEndStream));
+    return until([&] { return frames(kHeaders, id).size() + frames(kReset, id).size() > 0; }) &&
+           frames(kReset, id).empty();
+  };
+  EXPECT_TRUE(is_answered("/write", "k")) << "nobody else can serve";
+  member_.sends_clients_on = true;
+  EXPECT_TRUE(is_answered("/echo", "k"));
+  EXPECT_TRUE(is_answered("/etcdserverpb.Maintenance/Status", "k"));
+  EXPECT_TRUE(is_answered("/write", "unknown"));
+  EXPECT_TRUE(is_answered("/write", "changes")) << "an earlier step has had an effect";
+  EXPECT_TRUE(is_answered("/write", "k", {{"hasleader", "true"}}));
+  EXPECT_TRUE(frames(kGoAway, 0).empty());
+  member_.is_left_out = true;
+  EXPECT_FALSE(is_answered("/write", "k", {{"hasleader", "true"}}));
+}
+
+/// The client repeats such a call, so a write would be applied twice.
+TEST_F(Connection, NoCallBeginsBehindAGoAwayThatWaitsToBeSent) {
+  connect(true);
+  answer_.set_key(std::string(30'000'000, 'k'));
+  reading_ = nullptr;
+  constexpr std::uint32_t kWindow = 1 << 30;
+  send(frame(kSettings, 0, 0, big_endian(4, 2) + big_endian(kWindow, 4)) +
+       frame(kWindowUpdate, 0, 0, big_endian(kWindow, 4)) + grpc_head(1, "/long") +
+       message_frame(1, "", kEndStream));
+  std::uint64_t sent = 0;
+  ASSERT_TRUE(until([&] {
+    for (int i = 0; i < 100; ++i) turn();
+    const std::uint64_t before = std::exchange(sent, served_->sent_bytes());
+    return before == sent && served_->queued_bytes() > 0;
+  }));
+  connection_->drain();
+  const std::uint64_t received = served_->received_bytes();
+  send(grpc_head(3, "/stream") + message_frame(3, ""));
+  ASSERT_TRUE(
+      until([&] { return served_->received_bytes() > received && served_->available() == 0; }));
   EXPECT_EQ(taken_, 0);
 }
 

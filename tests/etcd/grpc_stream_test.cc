@@ -195,6 +195,17 @@ TEST(WatchRedirects, OnlyAClientThatKeepsComingBackHearsNoLeader) {
   }
 }
 
+TEST(WatchRedirects, TheCountGoesOnAtTheNextConnectionOfTheSameHost) {
+  KeptRedirects kept;
+  const kj::TimePoint now = kj::origin<kj::TimePoint>();
+  const auto first = kept.take("a:1", now), second = kept.take("a:2", now);
+  kept.keep("a:1", first, now);
+  kept.keep("a:2", second, now);
+  EXPECT_NE(kept.take("b:1", now), first);
+  EXPECT_EQ(kept.take("a:3", now), first);
+  EXPECT_NE(kept.take("a:4", now + 3 * kj::SECONDS), second) << "that client has not returned";
+}
+
 TEST_F(GrpcStreamTest, RefusesNewCallsWhileTooMuchIsHeld) {
   auto slow = open("/echo");
   slow->data(framed("key").substr(0, 7));

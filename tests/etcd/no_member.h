@@ -33,6 +33,7 @@ class NoMember final : private Host, private kj::TaskSet::ErrorHandler {
   std::unique_ptr<Store> open(const Login&, const std::shared_ptr<void>&) override {
     return nullptr;
   }
+  std::uint64_t changes_of(const std::shared_ptr<void>&) const override { return 0; }
   void audit(const std::string&, const std::string&, int) override {}
   void taskFailed(kj::Exception&&) override {}
 

@@ -102,6 +102,7 @@ class HandPorts : public SchedulerPort,
   std::deque<Attempt> attempts;
   std::deque<std::function<void()>> work;
   std::vector<std::string> audited_changes;
+  bool cut_off = false, left_out = false, others_are_up = true;
   DoorCounters counters;
   std::optional<Pipeline> pipeline;
 
@@ -121,7 +122,9 @@ class HandPorts : public SchedulerPort,
   base::Index logged() const override { return log_has; }
   bool is_stalled() const override { return stalled; }
   std::uint64_t stall_ms() const override { return stalls_after_ms; }
-  bool is_cut_off() const override { return false; }
+  bool is_cut_off() const override { return cut_off; }
+  bool is_left_out() const override { return left_out; }
+  bool others_may_serve() const override { return others_are_up; }
   health::WritePath write_path() const override { return path; }
   std::uint64_t apply_waits_us() const override { return waits_us; }
   std::vector<schema::Member> members_of(const raft::Configuration&) const override { return {}; }
