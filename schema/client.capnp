@@ -149,6 +149,10 @@ interface Holdfast {
   # one that has not applied the login yet waits for it. The other parameters are only for members, which
   # forward calls of a client: its name, the serial number of its certificate, and the name in that
   # certificate if it is a member's.
+
+  branch @10 () -> (member :Holdfast);
+  # Only for a follower, at the peer port. `member` is like a further connection: it has its own
+  # `identify`, and its own share of the leader's capacity.
 }
 
 struct LeaseTime $Cxx.name("LeaseTimeMessage") {

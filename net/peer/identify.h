@@ -16,7 +16,7 @@ namespace net::peer {
 
 /// The number of this program's protocol, and the lowest one that it works beside. See
 /// Peer.identify.
-inline constexpr std::uint32_t kProtocol = 2, kOldestProtocol = 2;
+inline constexpr std::uint32_t kProtocol = 3, kOldestProtocol = 2;
 
 inline constexpr char kTooOld[] =
     "it runs a release older than 0.10.0: upgrade all members to 0.10.0 first, or stop them all "

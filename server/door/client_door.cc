@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "base/wire_names.h"
 #include "net/password.h"
+#include "net/socket.h"
 #include "schema/members_codec.h"
 #include "schema/status_codec.h"
 #include "server/door/open_call.h"
@@ -85,15 +86,18 @@ Status switch_fault(Shared& shared, schema::Holdfast::FaultParams::Reader params
 class ClientDoor::Capability final : public Cancellable<schema::Holdfast> {
  public:
   Capability(std::shared_ptr<const Parts*> door, std::function<Status()> become_client,
-             std::shared_ptr<kj::Canceler> calls, Caller caller)
+             std::shared_ptr<kj::Canceler> calls, Caller caller,
+             std::shared_ptr<Forwarding> forwarding, bool is_branch)
       : door_of_(std::move(door)),
         become_client_(std::move(become_client)),
         calls_(std::move(calls)),
+        forwarding_(std::move(forwarding)),
+        is_branch_(is_branch),
         caller_(std::make_shared<const Caller>(std::move(caller))) {
-    ++(*door_of_)->counters.connections;
+    (*door_of_)->counters.connections += !is_branch_;
   }
   ~Capability() noexcept {
-    if (*door_of_ != nullptr) --(*door_of_)->counters.connections;
+    if (*door_of_ != nullptr) (*door_of_)->counters.connections -= !is_branch_;
   }
 
   using AnyContext = capnp::CallContext<capnp::AnyPointer, capnp::AnyPointer>;
@@ -132,7 +136,23 @@ class ClientDoor::Capability final : public Cancellable<schema::Holdfast> {
   }
 
   kj::Promise<void> submit(SubmitContext context) override {
-    return calls_->wrap(server::submit(door(), context, caller_, is_client()));
+    auto answered = calls_->wrap(server::submit(door(), context, caller_, is_client()));
+    if (forwarding_ == nullptr) return answered;
+    return answered.then([this, context]() mutable {
+      const auto socket = forwarding_->socket.lock();
+      const std::size_t bytes = context.getResults().totalSize().wordCount * sizeof(capnp::word);
+      if (socket != nullptr && !forwarding_->backlog.admits(share_, bytes, socket->sent_bytes()))
+        kj::throwFatalException(KJ_EXCEPTION(OVERLOADED, "too many large answers wait to be sent"));
+    });
+  }
+  kj::Promise<void> branch(BranchContext context) override {
+    KJ_REQUIRE(forwarding_ != nullptr, "only members forward calls, at the peer port");
+    KJ_REQUIRE(*door_of_ != nullptr, "the door is closed");
+    Caller caller = *caller_;
+    caller.connection = std::make_shared<Connection>();
+    context.getResults().setMember(
+        kj::heap<Capability>(door_of_, nullptr, calls_, std::move(caller), forwarding_, true));
+    return kj::READY_NOW;
   }
   kj::Promise<void> identify(IdentifyContext context) override {
     const std::string user = context.getParams().getUser();
@@ -283,13 +303,18 @@ class ClientDoor::Capability final : public Cancellable<schema::Holdfast> {
   /// Cancels the calls of this connection when it ends. Cap'n Proto does so too, but if a faulty
   /// client has used one question id for two calls, it knows only one of them.
   const std::shared_ptr<kj::Canceler> calls_;
+  const std::shared_ptr<Forwarding> forwarding_;
+  const bool is_branch_;
+  AnswerBacklog::Share share_;
   CallerPtr caller_;
   std::uint64_t next_renewal_ms_ = 0;
 };
 
 schema::Holdfast::Client ClientDoor::connect(std::function<Status()> become_client,
-                                             std::shared_ptr<kj::Canceler> calls, Caller caller) {
-  return kj::heap<Capability>(self_, std::move(become_client), std::move(calls), std::move(caller));
+                                             std::shared_ptr<kj::Canceler> calls, Caller caller,
+                                             std::shared_ptr<Forwarding> forwarding) {
+  return kj::heap<Capability>(self_, std::move(become_client), std::move(calls), std::move(caller),
+                              std::move(forwarding), false);
 }
 
 }  // namespace server

@@ -11,11 +11,18 @@
 #include <string>
 
 #include "schema/client.capnp.h"
+#include "server/door/answer_backlog.h"
 #include "server/door/pipeline_host.h"
 #include "server/door/snapshot_exports.h"
 #include "server/door/watch_hub.h"
 
 namespace server {
+
+/// A connection on which a follower forwards calls.
+struct Forwarding {
+  std::weak_ptr<net::Socket> socket;
+  AnswerBacklog backlog{};
+};
 
 class ClientDoor {
  public:
@@ -42,8 +49,10 @@ class ClientDoor {
   /// `caller`: who it is, as far as its certificate says.
   /// `calls` holds the unanswered calls of the connection. The caller cancels them when the
   /// connection ends.
+  /// `forwarding`: null, unless the connection has come to the peer port.
   schema::Holdfast::Client connect(std::function<base::Status()> become_client,
-                                   std::shared_ptr<kj::Canceler> calls, Caller caller);
+                                   std::shared_ptr<kj::Canceler> calls, Caller caller,
+                                   std::shared_ptr<Forwarding> forwarding = nullptr);
   const Parts& parts() const { return parts_; }
 
  private:

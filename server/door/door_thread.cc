@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <map>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -27,6 +28,7 @@ constexpr std::uint32_t kLookMs = 1000;  // how often open and refused connectio
 /// A connection that holds less is never closed for its memory. One that is in use holds about half
 /// of this: 64 KiB to read into, and its answers.
 constexpr std::size_t kSmallBytes = 128 << 10;
+constexpr std::uint64_t kStuckUs = 2'000'000;  // a connection that has moved no byte for so long
 /// How often the bytes in buffers are added up, while they grow.
 constexpr std::uint32_t kBuffersMs = 50;
 /// How often an idle door ticks. A LeaderConnection takes a longer pause for a standstill.
@@ -236,13 +238,22 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
     const auto calls = std::make_shared<kj::Canceler>();
     Caller caller = caller_of(*socket);
     caller.is_follower = become == nullptr;
-    auto client = client_->connect(std::move(become), calls, std::move(caller));
-    connections_.add(
-        net::serve_rpc(loop_, std::move(socket), kj::mv(client), options_.connection)
-            .attach(kj::defer([calls] { calls->cancel("the connection has ended"); })));
+    net::ConnectionLimits limits = options_.connection;
+    std::shared_ptr<Forwarding> forwarding;
+    if (caller.is_follower) {
+      forwarding = followers_[socket.get()] = std::make_shared<Forwarding>(Forwarding{socket});
+      limits.write_buffer_hard_bytes = AnswerBacklog::kMostBytes;
+    }
+    auto client = client_->connect(std::move(become), calls, std::move(caller), forwarding);
+    connections_.add(net::serve_rpc(loop_, socket, kj::mv(client), limits)
+                         .attach(kj::defer([this, calls, socket] {
+                           calls->cancel("the connection has ended");
+                           followers_.erase(socket.get());
+                         })));
   }
   /// Closes the connections that have held most memory for longest, until all together hold little
-  /// enough. So a client that reads outlasts those that do not.
+  /// enough. So a client that reads outlasts those that do not. A follower that reads keeps its
+  /// connection, since that serves all of its clients.
   void bound_buffers() {
     std::vector<std::pair<std::uint64_t, std::shared_ptr<net::Socket>>> weights;
     const std::uint64_t now_us = base::boot_us();
@@ -259,10 +270,16 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
     std::sort(weights.begin(), weights.end(), std::greater<>());
     const std::uint64_t before = all;
     std::uint64_t closed = 0;
-    for (auto at = weights.begin(); at != weights.end() && all > options_.buffer_bytes;
-         ++at, ++closed) {
-      all -= at->second->buffer_bytes();
-      at->second->close("clients take too much memory, and this connection most of it");
+    for (const auto& [weight, socket] : weights) {
+      if (all <= options_.buffer_bytes) break;
+      all -= socket->buffer_bytes();
+      const auto follower = followers_.find(socket.get());
+      if (follower != followers_.end() && now_us < socket->last_active_us() + kStuckUs) {
+        follower->second->backlog.squeeze();
+      } else {
+        socket->close("clients take too much memory, and this connection most of it");
+        ++closed;
+      }
     }
     if (closed == 0) return;
     shared_.lines.write(
@@ -330,6 +347,7 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
   const std::shared_ptr<int> clients_ = std::make_shared<int>(0);
   const std::shared_ptr<int> members_ = std::make_shared<int>(0);
   std::vector<std::weak_ptr<net::Socket>> sockets_, http_sockets_;
+  std::map<const net::Socket*, std::shared_ptr<Forwarding>> followers_;
   net::ListenerCounters told_of_client_port_, told_of_etcd_port_;
   std::uint64_t scarce_ = 0;  // clients refused because file descriptors were scarce
   PipelineHost host_;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "server/door/forwarded_identity.h"
 
 namespace server {
 namespace {
@@ -19,35 +20,6 @@ constexpr std::uint64_t kCheckAgainMs = 200;
 /// A failure that lasts so long is no failover.
 constexpr std::uint64_t kErrorAfterMs = 2000;
 
-/// Whose call the leader is to take this for. A login needs no user, and that of one caller must
-/// not be taken for all of its machine. The pipeline's own calls serve each certificate of their
-/// user.
-Caller forwarded_as(const Call& call) {
-  Caller caller = *call.caller;
-  if (call.is<LogInRequest>()) caller.author = {};
-  if (call.own) caller.certificate = {};
-  return caller;
-}
-
-std::string name_of(const Call& call) {
-  const Caller& caller = *call.caller;
-  const std::string serial = call.own ? "" : caller.certificate.serial;
-  const std::string lane = (call.is<LeasesRequest>() ? "leases " : "") + serial;
-  if (call.is<LogInRequest>()) return lane + " machine " + host_of(caller);
-  if (!caller.token.empty()) return lane + " token " + caller.token;
-  return caller.author.user.empty() ? lane : lane + " user " + caller.author.user;
-}
-
-client::IdentityPtr identity_of(const Caller& caller) {
-  if (caller.author.user.empty() && caller.certificate.serial.empty()) return nullptr;
-  auto identity = std::make_shared<client::Identity>();
-  identity->forwarded = caller.certificate;
-  if (caller.author.user.empty()) return identity;
-  identity->token = caller.token;
-  if (caller.token.empty()) identity->speaks_for = caller.author.user;
-  return identity;
-}
-
 }  // namespace
 
 Forwarder::Forwarder(net::Loop& loop, Shared& shared, bool checks,
@@ -62,6 +34,15 @@ void Forwarder::follow(base::MemberId leader) {
   leader_ = leader;
   patience_ms_ = kPatienceMs * shared_.config.time_scale;
   failed_since_ms_ = next_check_ms_ = 0;
+  note_protocol();
+}
+
+/// While the protocol is not known, a wrong guess only costs a retry.
+void Forwarder::note_protocol() {
+  constexpr std::uint32_t kWithoutBranches = 2;
+  const auto status = shared_.board.read();
+  const auto reach = status->reach.find(leader_);
+  leader_has_branches_ = reach == status->reach.end() || reach->second.protocol != kWithoutBranches;
 }
 
 std::optional<LeaderConnection::Route> Forwarder::find_route() {
@@ -80,14 +61,15 @@ std::optional<LeaderConnection::Route> Forwarder::find_route() {
 }
 
 /// Null if the leader has no known address, or there are too many connections.
-LeaderConnection* Forwarder::connection(const std::string& name, const Call* call) {
+LeaderConnection* Forwarder::connection(Lane lane, const std::string& owner) {
+  const auto name = std::pair(lane, owner);
   if (const auto found = connections_.find(name); found != connections_.end())
     return found->second.get();
   const auto route = find_route();
   if (!route || connections_.size() >= kMaxConnections) return nullptr;
   auto made = std::make_unique<LeaderConnection>(
-      loop_, shared_, *route, call == nullptr ? nullptr : identity_of(forwarded_as(*call)),
-      patience_ms_, [this, &report = reports_[leader_]](std::uint64_t attempt, Answer&& answer) {
+      loop_, shared_, *route, owner, patience_ms_,
+      [this, &report = reports_[leader_]](std::uint64_t attempt, Answer&& answer) {
         report.answered += answer.status.is_ok();
         report.refused += answer.status.code() == Code::kOverloaded;
         answered_(attempt, std::move(answer));
@@ -95,19 +77,21 @@ LeaderConnection* Forwarder::connection(const std::string& name, const Call* cal
   return connections_.emplace(name, std::move(made)).first->second.get();
 }
 
-LeaderConnection* Forwarder::connection_for(const Call& call) {
+LeaderConnection* Forwarder::connection_for(const Call& call, const std::string& identity) {
   constexpr std::size_t kBacklogBytes = 16 << 10;
-  const std::string name = name_of(call);
-  LeaderConnection* shared = connection(name, &call);
-  if (shared == nullptr || !call.is<ReadRequest>() || shared->in_flight_bytes() < kBacklogBytes)
-    return shared;
-  LeaderConnection* own = connection("reads " + name, &call);
-  return own != nullptr ? own : shared;
+  const std::string owner = leader_has_branches_ ? "" : identity;
+  if (call.is<LeasesRequest>() || call.is<LogInRequest>()) return connection(Lane::kUrgent, owner);
+  LeaderConnection* main = connection(Lane::kMain, owner);
+  if (main == nullptr || !call.is<ReadRequest>() || main->in_flight_bytes() < kBacklogBytes)
+    return main;
+  LeaderConnection* reads = connection(Lane::kReads, owner);
+  return reads != nullptr ? reads : main;
 }
 
 void Forwarder::send(const CallPtr& call, base::MemberId leader) {
   follow(leader);
-  LeaderConnection* to = connection_for(*call);
+  const std::string identity = identity_name_of(*call);
+  LeaderConnection* to = connection_for(*call, identity);
   if (to == nullptr || to->is_closed()) {
     const std::string why = to != nullptr   ? to->reason()
                             : !find_route() ? "the address of the leader is not known"
@@ -115,7 +99,7 @@ void Forwarder::send(const CallPtr& call, base::MemberId leader) {
     return answered_(call->attempt, answer_of({Code::kUnavailable, why}, shared_));
   }
   ++reports_[leader_].sent;
-  to->add(call);
+  to->add(identity, call);
   if (unflushed_.empty() || unflushed_.back() != to) unflushed_.push_back(to);
 }
 
@@ -133,15 +117,17 @@ void Forwarder::tick(std::uint64_t now_ms) {
   flush();
   const base::MemberId leader = shared_.board.read()->replica.core.leader;
   follow(leader);
+  note_protocol();
   if (checks_ && leader && leader != shared_.config.self && now_ms >= next_check_ms_) {
     next_check_ms_ = now_ms + kCheckAgainMs;
-    (void)connection("", nullptr);
+    (void)connection(Lane::kMain, "");
   }
-  const std::uint64_t idle_ms = connections_.size() >= kMaxConnections ? 0 : kIdleMs;
+  const std::uint64_t idle_ms =
+      connections_.size() >= kMaxConnections ? 0 : LeaderConnection::kIdleMs;
   bool any_is_open = false;
   std::erase_if(connections_, [&](const auto& each) {
     LeaderConnection& to = *each.second;
-    const bool stays = checks_ && each.first.empty();
+    const bool stays = checks_ && each.first.first == Lane::kMain && each.first.second.empty();
     to.tick(now_ms, stays);
     if (to.is_closed()) note_closed(to, now_ms);
     if (to.is_open()) round_trip_ms_ = to.round_trip_ms();

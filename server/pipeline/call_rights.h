@@ -40,6 +40,7 @@ inline constexpr std::array kMethodRights = {
     CallRight{"watch", Needs::kUser},      // each watch of the stream: kKeys
     CallRight{"events", Needs::kNothing},  // its watch: kKeys
     CallRight{"identify", Needs::kNothing},
+    CallRight{"branch", Needs::kNothing},  // only at the peer port
 };
 /// The calls in `submit`, by their places in the union Call.
 inline constexpr std::array kSubmitRights = {
