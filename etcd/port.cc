@@ -200,7 +200,8 @@ class Port::Impl final : private kj::TaskSet::ErrorHandler {
   }
 
   kj::Promise<void> serve_grpc(std::shared_ptr<net::Socket> socket) {
-    auto connection = kj::heap<GrpcConnection>(state_, std::move(socket));
+    auto connection =
+        kj::heap<GrpcConnection>(state_, std::move(socket), host_.view().sends_clients_on);
     GrpcConnection* made = connection.get();
     grpc_.insert(made);
     if (is_closed_) made->drain();

@@ -70,7 +70,7 @@ struct PortState {
   base::Term term{};          // the highest one
   /// The create revisions of the newest places whose turn this port has announced (place.h).
   std::set<base::Revision> granted_places{};
-  KeptRedirects redirects{};
+  HostRedirects redirects{};
   Memory memory{kHeldBytes};
   /// Called while watches wait for that memory.
   std::function<void()> wants_room = [] {};

@@ -1,8 +1,7 @@
 // How often the watches of a client were sent to its next endpoint. Runs on the thread of the port.
 #pragma once
 
-#include <deque>
-#include <memory>
+#include <map>
 #include <string>
 
 #include <kj/time.h>
@@ -16,32 +15,30 @@ namespace etcd {
 /// no better one.
 class WatchRedirects {
  public:
+  /// Calls that end within `round` count as one. After a pause of `memory` the count begins anew.
+  explicit WatchRedirects(kj::Duration round = 100 * kj::MILLISECONDS,
+                          kj::Duration memory = 5 * kj::SECONDS)
+      : round_(round), memory_(memory) {}
+
   /// How to end a call of Watch.
   GrpcStatus next(kj::TimePoint now);
+  bool has_forgotten(kj::TimePoint now) const { return now - round_began_ > memory_; }
 
  private:
+  kj::Duration round_, memory_;
   int rounds_ = 0;
   kj::TimePoint round_began_ = kj::origin<kj::TimePoint>();
 };
 
-/// A client that gets a GOAWAY connects again at once. Its count must go on there, or its watches
-/// would never hear that there is no leader. Clients of one host return in the order in which they
-/// have left.
-class KeptRedirects {
+/// A client whose other calls are turned away has a new connection in each round. So the watches
+/// that have waited for a late greeting are counted by their host.
+class HostRedirects {
  public:
   /// `address`: HOST:PORT of the client.
-  void keep(const std::string& address, std::shared_ptr<WatchRedirects> redirects,
-            kj::TimePoint now);
-  /// For a new connection. Never null.
-  std::shared_ptr<WatchRedirects> take(const std::string& address, kj::TimePoint now);
+  GrpcStatus next(const std::string& address, kj::TimePoint now);
 
  private:
-  struct Kept {
-    std::string host;
-    std::shared_ptr<WatchRedirects> redirects;
-    kj::TimePoint until;
-  };
-  std::deque<Kept> kept_;
+  std::map<std::string, WatchRedirects> by_host_;
 };
 
 }  // namespace etcd

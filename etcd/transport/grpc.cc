@@ -27,6 +27,8 @@ constexpr std::string_view kSizingAck("\0\0\x08\x06\x01\0\0\0\0\x02\x04\x10\x10\
                                       17);
 constexpr std::size_t kSizedBytes = 16 << 10;  // a quarter of its smallest window
 constexpr std::uint32_t kLateAckMs = 500;
+/// In this time a client sends all calls that have waited for a late greeting.
+constexpr kj::Duration kFirstCalls = 20 * kj::MILLISECONDS;
 /// A stream that is reset before its answer has begun may leave work behind, and frees its place
 /// for the next one: "rapid reset". A client may cancel all its kStreams calls at once, and then so
 /// many a second. A call counts once more for each kResetBytes of its request.
@@ -57,11 +59,12 @@ std::vector<nghttp2_nv> to_nghttp2(const Http2Stream::Headers& headers) {
 /// and calls are destroyed only then. So nothing that a service does can happen inside nghttp2.
 class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
  public:
-  Impl(PortState& state, std::shared_ptr<net::Socket> socket)
+  Impl(PortState& state, std::shared_ptr<net::Socket> socket, bool is_late)
       : state_(state),
         socket_(std::move(socket)),
         peer_(state),
         resets_(state.timer, kStreams, kResetsPerSecond),
+        is_late_(is_late),
         tasks_(*this) {
     peer_.user = user_of(*socket_);
     peer_.origin.address = socket_->remote_address();
@@ -69,7 +72,6 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
     peer_.origin.is_other_account = socket_->is_of_other_account();
     peer_.origin.certificate = socket_->shown_certificate();
     peer_.origin.unexposed = socket_.get();
-    peer_.redirects = state.redirects.take(peer_.origin.address, state.timer.now());
     open_session();
     const nghttp2_settings_entry settings[] = {
         {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, kStreams},
@@ -190,6 +192,9 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
   static int on_frame(nghttp2_session*, const nghttp2_frame* frame, void* user) {
     Impl& self = of(user);
     const std::int32_t id = frame->hd.stream_id;
+    if (frame->hd.type == NGHTTP2_SETTINGS && (frame->hd.flags & NGHTTP2_FLAG_ACK) != 0 &&
+        std::exchange(self.is_late_, false))
+      self.peer_.first_calls_until = self.state_.timer.now() + kFirstCalls;
     if (is_request(frame)) {
       self.check_.is_complete() ? self.open_stream(id) : self.refuse_malformed(id);
     } else if (frame->hd.type == NGHTTP2_HEADERS && !ends_stream(frame)) {
@@ -254,7 +259,7 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
 
   void open_stream(std::int32_t id) {
     // nghttp2 takes new streams until the GOAWAY has left, and their client will repeat them.
-    if (goes_away_) return refuse_stream(id);
+    if (goes_away_) return;
     const auto changed = [this, id] {
       changed_.insert(id);
       plan_send();
@@ -280,6 +285,7 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
     const auto at = streams_.find(id);
     if (at == streams_.end()) return;
     if (!at->second->response_submitted) resets_.take(1 + at->second->body_bytes / kResetBytes);
+    if (!at->second->is_turned_away()) last_begun_ = std::max(last_begun_, id);
     closed_.push_back(std::move(at->second));
     streams_.erase(at);
   }
@@ -290,25 +296,29 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
     close_stream(id);
   }
 
-  /// Tells the client that it may repeat this call, even a write.
-  void refuse_stream(std::int32_t id) {
-    nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, id, NGHTTP2_REFUSED_STREAM);
-  }
-
-  /// The calls that have begun go on, and the client makes all others on another connection.
+  /// The calls that have begun go on, and the client makes all later ones on another connection.
+  /// Those that were turned away have not begun: gRPC's core repeats only what a GOAWAY disowns.
   void go_away(std::string_view why) {
     if (std::exchange(goes_away_, true)) return;
-    nghttp2_submit_goaway(session_, NGHTTP2_FLAG_NONE,
-                          nghttp2_session_get_last_proc_stream_id(session_), NGHTTP2_NO_ERROR,
+    for (const auto& [id, stream] : streams_) {
+      if (!stream->is_turned_away()) last_begun_ = std::max(last_begun_, id);
+    }
+    nghttp2_submit_goaway(session_, NGHTTP2_FLAG_NONE, last_begun_, NGHTTP2_NO_ERROR,
                           reinterpret_cast<const std::uint8_t*>(why.data()), why.size());
   }
 
-  /// gRPC repeats a refused call once. The GOAWAY comes first, so that it does not do so here.
+  /// gRPC repeats a refused call once. The GOAWAY comes first, so that it does not do so here. It
+  /// waits for the first calls, since a watch among them must be able to hear "no leader".
   void turn_away(std::int32_t id) {
-    if (!goes_away_)
-      state_.redirects.keep(peer_.origin.address, peer_.redirects, state_.timer.now());
+    if (state_.timer.now() < peer_.first_calls_until) {
+      return tasks_.add(state_.timer.atTime(peer_.first_calls_until).then([this, id] {
+        if (find(id) != nullptr) turn_away(id);
+        plan_send();
+      }));
+    }
     go_away(no_leader().text);
-    refuse_stream(id);
+    if (id <= last_begun_)
+      nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, id, NGHTTP2_REFUSED_STREAM);
   }
 
   void call_services() {
@@ -455,7 +465,9 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
   Peer peer_;
   TokenBucket resets_;
   bool closes_ = false;  // see linger()
+  bool is_late_;         // until the client has acknowledged such a greeting
   bool goes_away_ = false;
+  std::int32_t last_begun_ = 0;  // of the closed streams; after go_away(), of all
   std::map<std::int32_t, std::unique_ptr<Http2Stream>> streams_;
   std::vector<std::unique_ptr<Http2Stream>> closed_;         // to be destroyed outside of nghttp2
   std::vector<std::pair<std::int32_t, Received>> received_;  // what the services were not told yet
@@ -471,8 +483,8 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
   kj::TaskSet tasks_;  // last, so that its tasks go before what they use
 };
 
-GrpcConnection::GrpcConnection(PortState& state, std::shared_ptr<net::Socket> socket)
-    : impl_(std::make_unique<Impl>(state, std::move(socket))) {}
+GrpcConnection::GrpcConnection(PortState& state, std::shared_ptr<net::Socket> socket, bool is_late)
+    : impl_(std::make_unique<Impl>(state, std::move(socket), is_late)) {}
 GrpcConnection::~GrpcConnection() noexcept(false) = default;
 kj::Promise<void> GrpcConnection::run() {
   return impl_->run();

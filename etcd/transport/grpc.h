@@ -14,8 +14,8 @@ namespace etcd {
 /// One connection.
 class GrpcConnection {
  public:
-  /// `state` must outlive this.
-  GrpcConnection(PortState& state, std::shared_ptr<net::Socket> socket);
+  /// `state` must outlive this. `is_late`: the client has had to wait for the greeting.
+  GrpcConnection(PortState& state, std::shared_ptr<net::Socket> socket, bool is_late = false);
   ~GrpcConnection() noexcept(false);
   /// Resolves when the connection has ended. This object must live until then.
   kj::Promise<void> run();

@@ -106,8 +106,10 @@ void GrpcStream::begin_call() {
 
 void GrpcStream::end_leaderless() {
   if (finished_) return;
-  const bool tries_others = watches_ && head_.is_go_client;
-  finish(tries_others ? peer_.redirects->next(peer_.state.timer.now()) : no_leader());
+  if (!watches_ || !head_.is_go_client) return finish(no_leader());
+  const kj::TimePoint now = peer_.state.timer.now();
+  finish(now < peer_.first_calls_until ? peer_.state.redirects.next(peer_.origin.address, now)
+                                       : peer_.redirects.next(now));
 }
 
 /// For a call that ends with "no leader". That promises only that its last step had no effect, and

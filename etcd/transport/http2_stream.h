@@ -35,7 +35,9 @@ struct Peer {
   bool throttled = false;  // a stream waits for `inflation`; the connection must come back to it
   std::string user;        // the name in the client's certificate, if it has one
   std::size_t large_request_bytes = 0;  // of those that streams may send now, or work on
-  std::shared_ptr<WatchRedirects> redirects = std::make_shared<WatchRedirects>();
+  WatchRedirects redirects;
+  /// After a late greeting: calls that arrive before this have waited for it.
+  kj::TimePoint first_calls_until = kj::origin<kj::TimePoint>();
 };
 
 /// A stream has a function `changed`, which it calls whenever there is something new to send.

@@ -144,7 +144,7 @@ class Connection : public testing::Test {
   }
   ~Connection() noexcept override {}
 
-  void connect(bool http2) {
+  void connect(bool http2, bool is_late = false) {
     serving_ = nullptr;
     served_ = nullptr;
     got_.clear();
@@ -159,7 +159,7 @@ class Connection : public testing::Test {
       serving_ = serve_http1(state_, served_).eagerlyEvaluate([](kj::Exception&&) {});
       return;
     }
-    auto connection = kj::heap<GrpcConnection>(state_, served_);
+    auto connection = kj::heap<GrpcConnection>(state_, served_, is_late);
     connection_ = connection.get();
     serving_ = connection->run().attach(kj::mv(connection)).eagerlyEvaluate([](kj::Exception&&) {});
     send("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(kSettings, 0, 0, "") +
@@ -367,14 +367,23 @@ TEST_F(Connection, ACallWithoutEffectIsTurnedAwayAndThoseThatHaveBegunGoOn) {
   EXPECT_TRUE(frames(kReset, 5).empty() && frames(kHeaders, 3).empty());
 }
 
+TEST_F(Connection, TheLastCallThatAGoAwayNamesMayStillBeTurnedAway) {
+  connect(true);
+  member_.sends_clients_on = true;
+  send(grpc_head(1, "/write") + grpc_head(3, "/write") + message_frame(1, "", kEndStream));
+  EXPECT_EQ(reset_code(1), kRefusedStream);
+  send(message_frame(3, "", kEndStream));
+  EXPECT_EQ(reset_code(3), kRefusedStream);
+}
+
 TEST_F(Connection, OtherCallsAreAnsweredAtAMemberThatSendsItsClientsOn) {
   connect(true);
   std::uint32_t id = 1;
   const auto is_answered = [&](const std::string& path, const std::string& key, Fields more = {}) {
     id += 2;
     send(grpc_head(id, path, std::move(more)) + message_frame(id, put_bytes(key), kEndStream));
-    return until([&] { return frames(kHeaders, id).size() + frames(kReset, id).size() > 0; }) &&
-           frames(kReset, id).empty();
+    return until([&] { return frames(kHeaders, id).size() + frames(kGoAway, 0).size() > 0; }) &&
+           frames(kGoAway, 0).empty();
   };
   EXPECT_TRUE(is_answered("/write", "k")) << "nobody else can serve";
   member_.sends_clients_on = true;
@@ -383,9 +392,19 @@ TEST_F(Connection, OtherCallsAreAnsweredAtAMemberThatSendsItsClientsOn) {
   EXPECT_TRUE(is_answered("/write", "unknown"));
   EXPECT_TRUE(is_answered("/write", "changes")) << "an earlier step has had an effect";
   EXPECT_TRUE(is_answered("/write", "k", {{"hasleader", "true"}}));
-  EXPECT_TRUE(frames(kGoAway, 0).empty());
   member_.is_left_out = true;
   EXPECT_FALSE(is_answered("/write", "k", {{"hasleader", "true"}}));
+  EXPECT_EQ(number_in(first(kGoAway, 0).substr(0, 4)), id - 2) << "the last one that has ended";
+}
+
+TEST_F(Connection, AfterALateGreetingTheGoAwayWaitsForTheFirstCalls) {
+  member_.sends_clients_on = true;
+  connect(true, true);
+  send(grpc_head(1, "/write") + message_frame(1, "", kEndStream));
+  ASSERT_TRUE(serves(3) && serves(5));
+  EXPECT_TRUE(frames(kGoAway, 0).empty());
+  pass(1);
+  EXPECT_EQ(reset_code(1), kRefusedStream);
 }
 
 /// The client repeats such a call, so a write would be applied twice.

@@ -195,15 +195,14 @@ TEST(WatchRedirects, OnlyAClientThatKeepsComingBackHearsNoLeader) {
   }
 }
 
-TEST(WatchRedirects, TheCountGoesOnAtTheNextConnectionOfTheSameHost) {
-  KeptRedirects kept;
-  const kj::TimePoint now = kj::origin<kj::TimePoint>();
-  const auto first = kept.take("a:1", now), second = kept.take("a:2", now);
-  kept.keep("a:1", first, now);
-  kept.keep("a:2", second, now);
-  EXPECT_NE(kept.take("b:1", now), first);
-  EXPECT_EQ(kept.take("a:3", now), first);
-  EXPECT_NE(kept.take("a:4", now + 3 * kj::SECONDS), second) << "that client has not returned";
+TEST(WatchRedirects, AHostThatWaitsForEachLateGreetingHearsNoLeader) {
+  HostRedirects redirects;
+  kj::TimePoint now = kj::origin<kj::TimePoint>();
+  for (int port = 0; port < 40; ++port, now += 40 * kj::MILLISECONDS)
+    ASSERT_EQ(redirects.next("a:" + std::to_string(port), now).text, leader_changed().text);
+  EXPECT_EQ(redirects.next("b:1", now).text, leader_changed().text);
+  EXPECT_EQ(redirects.next("a:99", now).text, no_leader().text);
+  EXPECT_EQ(redirects.next("a:99", now + 3 * kj::SECONDS).text, leader_changed().text);
 }
 
 TEST_F(GrpcStreamTest, RefusesNewCallsWhileTooMuchIsHeld) {

@@ -11,7 +11,7 @@ from struct import pack
 
 from rig import ROOT
 from rig.calls import call_etcd
-from rig.http2 import DATA, GO_AWAY, HEADERS, REFUSED_STREAM, RESET, Connection, field
+from rig.http2 import DATA, HEADERS, Connection, field
 from rig.operated import NAMES, Operated
 from rig.tiers import tier
 
@@ -37,8 +37,8 @@ class Beside(Operated):
     def turns_away(self, path=PUT, message=field(1, b"probe")):
         connection = self.connect()
         stream = connection.call(path, message)
-        self.until(lambda: connection.got(RESET, stream) or connection.got(HEADERS, stream))
-        return connection.got(RESET, stream) == [REFUSED_STREAM] and bool(connection.got(GO_AWAY, 0))
+        self.until(lambda: connection.is_turned_away(stream) or connection.got(HEADERS, stream))
+        return connection.is_turned_away(stream)
 
     def require_sent_on(self):
         self.until(self.turns_away)
@@ -108,32 +108,28 @@ class CutOff(Beside):
         watch = connection.call(WATCH, field(1, field(1, b"config")), stays_open=True)
         lock = connection.call("/v3lockpb.Lock/Lock", field(1, b"job") + field(2, 5))
         self.until(lambda: connection.got(DATA, watch) and self.run_holdfast("get", "job/5").returncode == 0)
-        # The leader applies this put, and its answer is lost.
-        self.do("holdfast", "--endpoints", self.addresses["n1"]["client"], "fault", "cut-link", "peer=n3", "direction=out")
+        # The leader applies this put, and n3 does not hear of that.
+        self.do("holdfast", "--endpoints", self.addresses["n3"]["client"], "fault", "cut-link", "peer=all", "direction=in")
         forwarded = connection.call(PUT, field(1, b"forwarded"))
         self.cut()
         self.until(self.turns_away)
-        was_applied = self.run_holdfast("get", "forwarded").returncode == 0
         new = connection.call(PUT, field(1, b"new"))
-        go_away = self.until(lambda: connection.got(GO_AWAY, 0))[0]
-        if was_applied:
-            self.assertEqual(go_away[:4], pack(">I", new))
-            self.assertEqual(self.until(lambda: connection.got(RESET, new)), [REFUSED_STREAM])
+        self.until(lambda: connection.is_turned_away(new))
+        self.assertFalse(connection.is_turned_away(watch) or connection.is_turned_away(lock))
         self.assertEqual(self.etcdctl(["n3"], "get", "config", "--consistency=s").stdout, "config\nthere\n")
         self.require_sent_on()
         self.do("holdfast", "put", "config", "newer")
         self.until(lambda: b"newer" in b"".join(connection.got(DATA, watch)))
-        for name in ("n1", "n3"):
-            self.do("holdfast", "--endpoints", self.addresses[name]["client"], "fault", "clear")
+        self.do("holdfast", "--endpoints", self.addresses["n3"]["client"], "fault", "clear")
         self.until(lambda: self.etcdctl(["n3"], "put", "k", "v").returncode == 0)
         self.do("holdfast", "del", "job/0")
         self.assertIn(b"job/5", self.until(lambda: connection.got(DATA, lock))[0])
         self.assertEqual(self.run_holdfast("get", "new").returncode, 3)
-        if was_applied:
-            self.until(lambda: connection.got(HEADERS, forwarded))
-            self.assertEqual(connection.got(RESET, forwarded), [])
-            key = base64.b64encode(b"forwarded").decode()
-            self.assertEqual(call_etcd(self.addresses["n1"]["etcd"], "kv/range", {"key": key})["kvs"][0]["version"], "1")
+        # On a busy machine, n3 may have lost its leader before the put came.
+        self.until(lambda: connection.got(HEADERS, forwarded) or connection.is_turned_away(forwarded))
+        found = call_etcd(self.addresses["n1"]["etcd"], "kv/range", {"key": base64.b64encode(b"forwarded").decode()})
+        versions = [each["version"] for each in found.get("kvs", [])]
+        self.assertIn(versions, [[]] if connection.is_turned_away(forwarded) else [[], ["1"]])
 
     def test_a_member_whose_peers_are_down_says_that_there_is_no_leader(self):
         self.found()

@@ -35,6 +35,11 @@ class Connection(socket.socket):
         self.send_frame(DATA, 0 if stays_open else END_STREAM, self.last_stream, pack(">BI", 0, len(message)) + message)
         return self.last_stream
 
+    def is_turned_away(self, stream: int) -> bool:
+        """Whether the server has said that this call has had no effect."""
+        disowned = any(unpack(">I", each[:4])[0] < stream for each in self.got(GO_AWAY, 0))
+        return disowned or REFUSED_STREAM in self.got(RESET, stream)
+
     def got(self, kind: int, stream: int) -> list[bytes]:
         """The payloads of these frames, so far."""
         while select.select([self], [], [], 0)[0] and (more := self.recv(1 << 16)):
