@@ -11,7 +11,7 @@ bool AnswerBacklog::admits(Share& share, std::size_t bytes, std::uint64_t sent) 
   if (share.end <= sent) share.bytes = 0;
   if (bytes > kSmallBytes) {
     const bool is_modest = share.bytes + bytes <= kModestBytes;
-    if (end_ - sent + bytes > (is_modest ? full_bytes_ * 3 / 2 : full_bytes_)) return false;
+    if (end_ - sent + bytes > (is_modest ? 3 * full_bytes_ : full_bytes_)) return false;
     share = {share.bytes + bytes, end_ + bytes};
   }
   end_ += bytes;

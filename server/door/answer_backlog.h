@@ -10,7 +10,7 @@ namespace server {
 
 class AnswerBacklog {
  public:
-  /// Above this, only modest identities get large answers, and above half as much again nobody.
+  /// Above this, only modest identities get large answers, and above three times as much nobody.
   static constexpr std::size_t kFullBytes = 64 << 20;
   /// The same while the door is short of memory.
   static constexpr std::size_t kSqueezedBytes = 8 << 20;
@@ -18,7 +18,7 @@ class AnswerBacklog {
   /// So small an answer is always sent.
   static constexpr std::size_t kSmallBytes = 4 << 10;
   /// What the socket must be able to hold, with the small answers to all calls under way.
-  static constexpr std::size_t kMostBytes = kFullBytes * 5 / 2;
+  static constexpr std::size_t kMostBytes = kFullBytes * 4;
 
   /// The large answers of one identity, since the socket last had none of them.
   struct Share {

@@ -30,7 +30,7 @@ TEST(AnswerBacklog, IsBoundedForAnyNumberOfIdentities) {
     AnswerBacklog::Share share;
     bytes += fill(backlog, share, 0);
   }
-  EXPECT_EQ(bytes, AnswerBacklog::kFullBytes * 3 / 2);
+  EXPECT_EQ(bytes, 3 * AnswerBacklog::kFullBytes);
 }
 
 TEST(AnswerBacklog, StaysSqueezedUntilTheSocketHasTakenAll) {
