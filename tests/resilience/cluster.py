@@ -67,6 +67,7 @@ class Cluster:
         self.running: dict[int, Process] = {}
         self.last_error = "none"
         self.logs_on_volume = False
+        self.founds = True  # False: an empty member of Holdfast waits, as it does by default
         self.client_certs = store.certs / "client"
         self.tls = tls_of(self.client_certs)
 
@@ -74,7 +75,7 @@ class Cluster:
         host, certs = self.host_of(i), self.store.certs / f"n{i}"
         if not self.store.is_etcd:
             cluster = {f"n{k}": addresses_of(self.host_of(k), k) for k in self.members}
-            return [*member_flags(f"n{i}", cluster, TOKEN), f"--certs={certs}", "--join=false"]
+            return [*member_flags(f"n{i}", cluster, TOKEN), f"--certs={certs}", *["--join=false"] * self.founds]
         everybody = ",".join(f"n{k}=https://{self.host_of(k)}:2380" for k in self.members)
         flags = [f"--name=n{i}", f"--data-dir=n{i}", f"--initial-cluster={everybody}", "--log-level=error",
                  f"--listen-client-urls=https://{host}:2379", f"--advertise-client-urls=https://{host}:2379",

@@ -13,6 +13,7 @@ from pathlib import Path
 import calm
 import gaps
 import real
+import roaming
 import saturation
 import shared
 import worlds
@@ -29,7 +30,7 @@ OUT = ROOT / "build/resilience"
 # For each mode: the names that stand alone, and those that take a strength, as in `rtt:280`.
 NAMES = {"map": (list(FAULTS), list(FAULTS)), "worlds": ([], ["fsync", "rtt", "mbit"]),
          "calm": (["quiet", *calm.HEAVY], list(FAULTS)), "gaps": (list(gaps.GAPS), []), "draw": ([], []),
-         "real": ([*real.FAULTS, *shared.FAULTS], []), "saturation": (list(saturation.ROWS), [])}
+         "real": ([*real.FAULTS, *roaming.FAULTS, *shared.FAULTS], []), "saturation": (list(saturation.ROWS), [])}
 
 
 def positive(text: str) -> float:
@@ -163,10 +164,12 @@ def run_real(options: argparse.Namespace, sandboxes: Sandboxes, stores: list[Sto
     victims = [each for each in places if each != "all"]
     of_one = [each for each in names if each in real.FAULTS and victims]
     of_all = [each for each in names if each in shared.FAULTS and "all" in places]
-    if not of_one and not of_all:
+    of_clients = [each for each in names if each in roaming.FAULTS and victims]
+    if not of_one and not of_all and not of_clients:
         raise Failure("none of these faults has a row at this place; leave out --at")
     real.build_volume(stores[0].rig)
     holds = not of_one or real.real(sandboxes, stores, of_one, victims, PROGRAMS / "judge_diagnoses", options.jobs)
+    holds = (not of_clients or roaming.roaming(sandboxes, stores, of_clients, victims, options.jobs)) and holds
     return shared.shared(sandboxes, stores, of_all) and holds
 
 

@@ -87,15 +87,20 @@ func load(args []string) {
 }
 
 // connect makes a client for each endpoint.
-func connect(certs string, endpoints []string) []*clientv3.Client {
+func connectToAll(certs string, endpoints []string) *clientv3.Client {
 	files := transport.TLSInfo{TrustedCAFile: certs + "/ca.crt", CertFile: certs + "/tls.crt", KeyFile: certs + "/tls.key"}
 	tls, err := files.ClientConfig()
 	check("read the certificates", err)
+	client, err := clientv3.New(clientv3.Config{Endpoints: endpoints, TLS: tls, Logger: zap.NewNop()})
+	check("make a client", err)
+	return client
+}
+
+// connect makes one client for each endpoint.
+func connect(certs string, endpoints []string) []*clientv3.Client {
 	var clients []*clientv3.Client
 	for _, endpoint := range endpoints {
-		client, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, TLS: tls, Logger: zap.NewNop()})
-		check("make a client", err)
-		clients = append(clients, client)
+		clients = append(clients, connectToAll(certs, []string{endpoint}))
 	}
 	return clients
 }

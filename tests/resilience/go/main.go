@@ -10,9 +10,9 @@ import (
 
 func main() {
 	log.SetFlags(0)
-	commands := map[string]func([]string){"load": load, "clients": clients, "relay": relay, "disk": disk}
+	commands := map[string]func([]string){"load": load, "clients": clients, "roam": roam, "relay": relay, "disk": disk}
 	if len(os.Args) < 2 || commands[os.Args[1]] == nil {
-		log.Fatal("usage: rig load|clients|relay|disk ARGUMENT...")
+		log.Fatal("usage: rig load|clients|roam|relay|disk ARGUMENT...")
 	}
 	log.SetPrefix("rig " + os.Args[1] + ": ")
 	commands[os.Args[1]](os.Args[2:])
