@@ -41,6 +41,7 @@ PipelineHost::PipelineHost(net::Loop& loop, const PipelineOptions& options, Shar
     : shared_(shared),
       counters_(counters),
       threads_(std::move(threads)),
+      survey_(loop, shared),
       traces_(shared.config.name, shared.timelines,
               [this](base::MemberId id) { return known_member(shared_, id).name; }),
       forwarder_(loop, shared, !shared.config.listen_etcd.empty(),
@@ -63,6 +64,7 @@ PipelineHost::PipelineHost(net::Loop& loop, const PipelineOptions& options, Shar
 void PipelineHost::tick(std::uint64_t now_ms) {
   identities_.tick(now_ms);
   failed_logins_.tick(now_ms);
+  if (!shared_.config.listen_etcd.empty()) survey_.tick(now_ms);
   pipeline_.tick(now_ms);
   follow_overload(now_ms);
 }

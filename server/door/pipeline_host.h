@@ -10,6 +10,7 @@
 #include "server/door/audit_log.h"
 #include "server/door/forwarder.h"
 #include "server/door/identities.h"
+#include "server/door/outage_survey.h"
 #include "server/door/published_status.h"
 #include "server/pipeline/pipeline.h"
 #include "server/status/request_traces.h"
@@ -76,7 +77,8 @@ class PipelineHost final : private SchedulerPort,
   DoorCounters& counters_;
   health::OverloadMeter overload_;
   const Threads threads_;
-  const PublishedStatus status_{shared_};
+  OutageSurvey survey_;
+  const PublishedStatus status_{shared_, &survey_};
   RequestTraces traces_;
   FailedLogins failed_logins_{shared_.lines};
   Forwarder forwarder_;

@@ -4,6 +4,7 @@
 
 #include "net/revocations.h"
 #include "net/tls.h"
+#include "server/door/outage_survey.h"
 
 namespace server {
 namespace {
@@ -91,6 +92,12 @@ bool PublishedStatus::is_stalled() const {
   return std::ranges::any_of(status->observer.conditions, [this](const auto& each) {
     return each.subject == shared_.config.self && each.kind == health::ConditionKind::kStalled;
   });
+}
+
+bool PublishedStatus::others_may_serve() const {
+  const auto status = shared_.board.read();
+  return survey_ == nullptr ? server::others_may_serve(*status)
+                            : server::others_may_serve(*status, survey_->leaderless());
 }
 
 bool PublishedStatus::is_cut_off() const {

@@ -11,6 +11,8 @@
 
 namespace server {
 
+class OutageSurvey;
+
 /// The header for answers that are given without asking the loop.
 Header header_of(const Shared& shared);
 /// The same, for a state that stands at `position`.
@@ -27,7 +29,9 @@ base::Status check_certificate(const Shared& shared, const net::ShownCertificate
 
 class PublishedStatus final : public StatusPort {
  public:
-  explicit PublishedStatus(const Shared& shared) : shared_(shared) {}
+  /// `survey` may be null.
+  explicit PublishedStatus(const Shared& shared, const OutageSurvey* survey = nullptr)
+      : shared_(shared), survey_(survey) {}
 
   base::MemberId leader() const override { return shared_.board.read()->replica.core.leader; }
   Header header() const override { return header_of(shared_); }
@@ -41,7 +45,7 @@ class PublishedStatus final : public StatusPort {
   }
   bool is_cut_off() const override;
   bool is_left_out() const override { return server::is_left_out(*shared_.board.read()); }
-  bool others_may_serve() const override { return server::others_may_serve(*shared_.board.read()); }
+  bool others_may_serve() const override;
   health::WritePath write_path() const override {
     return shared_.board.read()->observer.write_path;
   }
@@ -52,6 +56,7 @@ class PublishedStatus final : public StatusPort {
 
  private:
   const Shared& shared_;
+  const OutageSurvey* const survey_;
 };
 
 inline Answer answer_of(base::Status status, const Shared& shared) {

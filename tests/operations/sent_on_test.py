@@ -51,7 +51,7 @@ class Beside(Operated):
         self.assertEqual((refusal.exception.code, json.load(refusal.exception)["code"]), (503, 14))
 
     def require_no_leader(self):
-        self.assertIn("etcdserver: no leader", self.until(lambda: self.etcdctl(["n3"], "put", "k", "v").stderr))
+        self.until(lambda: "etcdserver: no leader" in self.etcdctl(["n3"], "put", "k", "v").stderr)
         self.assertFalse(self.turns_away())
 
     def empty(self, *flags):
@@ -60,8 +60,8 @@ class Beside(Operated):
         self.start("n3", *flags)
         self.says("status", "n3.*no-member")
 
-    def cut(self):
-        self.do("holdfast", "--endpoints", self.addresses["n3"]["client"], "fault", "cut-link", "peer=all")
+    def cut(self, name="n3"):
+        self.do("holdfast", "--endpoints", self.addresses[name]["client"], "fault", "cut-link", "peer=all")
 
 
 class LeftOut(Beside):
@@ -130,6 +130,15 @@ class CutOff(Beside):
         found = call_etcd(self.addresses["n1"]["etcd"], "kv/range", {"key": base64.b64encode(b"forwarded").decode()})
         versions = [each["version"] for each in found.get("kvs", [])]
         self.assertIn(versions, [[]] if connection.is_turned_away(forwarded) else [[], ["1"]])
+
+    def test_nobody_is_sent_on_while_all_members_are_cut_off(self):
+        self.found()
+        for name in NAMES:
+            self.cut(name)
+        self.require_no_leader()
+        for name in ("n1", "n2"):
+            self.do("holdfast", "--endpoints", self.addresses[name]["client"], "fault", "clear")
+        self.require_sent_on()
 
     def test_a_member_whose_peers_are_down_says_that_there_is_no_leader(self):
         self.found()

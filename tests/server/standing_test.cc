@@ -29,6 +29,7 @@ class Standing : public testing::Test {
 TEST_F(Standing, OthersMayServeUnlessTooManyRefuseConnections) {
   EXPECT_TRUE(others_may_serve(status_));
   EXPECT_FALSE(is_left_out(status_));
+  EXPECT_FALSE(others_may_serve(status_, {kOther})) << "that one has no leader either";
   status_.reach[kThird].failures = {{{}, "Connection refused"}};
   EXPECT_FALSE(others_may_serve(status_)) << "the one that is left needs this member";
   status_.reach[kThird].failures.push_back({{}, "no connection in time"});
