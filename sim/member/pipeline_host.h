@@ -82,7 +82,10 @@ class PipelineHost final : public server::SchedulerPort,
   }
   bool is_stalled() const override { return status_.core.stalled; }
   std::uint64_t stall_ms() const override { return status_.core.log_stall_ms; }
-  bool is_cut_off() const override { return false; }  // it matters only to the etcd port's watches
+  // These three matter only to the clients of the etcd port.
+  bool is_cut_off() const override { return false; }
+  bool is_left_out() const override { return false; }
+  bool others_may_serve() const override { return false; }
   health::WritePath write_path() const override { return node_.write_path(); }
   std::uint64_t apply_waits_us() const override { return node_.apply_waits_us(); }
   std::vector<schema::Member> members_of(const raft::Configuration& all) const override;
