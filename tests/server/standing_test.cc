@@ -8,7 +8,7 @@ namespace server {
 namespace {
 
 /// A member of three without a leader, whose peers are silent.
-class Standing : public testing::Test {
+class Standing : public ::testing::Test {
  protected:
   Standing() {
     status_.replica.cluster = base::ClusterId(7);
@@ -129,15 +129,15 @@ TEST_F(SentOn, NoWriteThatMayBeAppliedIsTurnedAway) {
     member_.start();
     const Asked asked = first_put();
     bool is_in_doubt = false;
-    const std::uint64_t cut_at = random.between(0, 3), answered_until = random.between(0, 6);
-    for (std::uint64_t step = 0; step < 8; ++step) {
+    const std::uint64_t cut_at = random.between(0, 50), answered_until = random.between(0, 400);
+    for (std::uint64_t step = 0; step < 300; ++step) {
       if (step == cut_at) cut_off();
       if (step < answered_until && !member_.attempts.empty()) {
-        const bool is_lost = random.between(0, 5) == 0;
+        const bool is_lost = random.between(0, 200) == 0;
         is_in_doubt |= is_lost;
         fail(member_.take(), is_lost ? Code::kDisconnected : Code::kUnavailable);
       }
-      member_.pass(random.between(0, 800));
+      member_.pass(10);
     }
     member_.pass(2 * kTimeoutMs);
     const bool may_be_applied = is_in_doubt || !member_.attempts.empty();
