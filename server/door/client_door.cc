@@ -10,7 +10,6 @@
 #include "base/text.h"
 #include "base/wire_names.h"
 #include "net/password.h"
-#include "net/socket.h"
 #include "schema/members_codec.h"
 #include "schema/status_codec.h"
 #include "server/door/open_call.h"
@@ -139,14 +138,13 @@ class ClientDoor::Capability final : public Cancellable<schema::Holdfast> {
     auto answered = calls_->wrap(server::submit(door(), context, caller_, is_client()));
     if (forwarding_ == nullptr) return answered;
     return answered.then([this, context]() mutable {
-      const auto socket = forwarding_->socket.lock();
       const std::size_t bytes = context.getResults().totalSize().wordCount * sizeof(capnp::word);
-      if (socket != nullptr && !forwarding_->backlog.admits(share_, bytes, socket->sent_bytes()))
+      if (!forwarding_->backlog.admits(share_, bytes, forwarding_->sent_bytes()))
         kj::throwFatalException(KJ_EXCEPTION(OVERLOADED, "too many large answers wait to be sent"));
     });
   }
   kj::Promise<void> branch(BranchContext context) override {
-    KJ_REQUIRE(forwarding_ != nullptr, "only members forward calls, at the peer port");
+    KJ_REQUIRE(forwarding_ != nullptr, "a client has no right to this call of followers");
     KJ_REQUIRE(*door_of_ != nullptr, "the door is closed");
     Caller caller = *caller_;
     caller.connection = std::make_shared<Connection>();

@@ -20,7 +20,7 @@ namespace server {
 
 /// A connection on which a follower forwards calls.
 struct Forwarding {
-  std::weak_ptr<net::Socket> socket;
+  std::function<std::uint64_t()> sent_bytes;  // of its socket
   AnswerBacklog backlog{};
 };
 

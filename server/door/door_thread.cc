@@ -241,7 +241,11 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
     net::ConnectionLimits limits = options_.connection;
     std::shared_ptr<Forwarding> forwarding;
     if (caller.is_follower) {
-      forwarding = followers_[socket.get()] = std::make_shared<Forwarding>(Forwarding{socket});
+      forwarding = followers_[socket.get()] = std::make_shared<Forwarding>();
+      forwarding->sent_bytes = [weak = std::weak_ptr(socket)] {
+        const auto its = weak.lock();
+        return its == nullptr ? 0 : its->sent_bytes();
+      };
       limits.write_buffer_hard_bytes = AnswerBacklog::kMostBytes;
     }
     auto client = client_->connect(std::move(become), calls, std::move(caller), forwarding);

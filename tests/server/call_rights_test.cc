@@ -175,6 +175,7 @@ class RightsOfCalls : public ::testing::Test {
          }},
         {"events", [this](Caller& to) { return ask(events(to, 1), of_batch); }},
         {"identify", [=, this](Caller& to) { return ask(to.member().identifyRequest(), none); }},
+        {"branch", [=, this](Caller& to) { return ask(to.member().branchRequest(), none); }},
         {"openSession", [](Caller& to) { return to.open_session().code; }},
         {"closeSession",
          [](Caller& to) {
@@ -210,6 +211,7 @@ class RightsOfCalls : public ::testing::Test {
   bool allows(const std::string& user, const CallRight& row) const {
     const Powers& powers = powers_.at(user);
     if (row.call == "events") return powers.read;
+    if (row.call == "branch") return false;  // at the client port
     switch (row.needs) {
       case Needs::kNothing:
         return true;
