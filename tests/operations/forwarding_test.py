@@ -27,8 +27,9 @@ class Machines(Operated):
         for kind, name in (*(("member", each) for each in NAMES), *(("client", each) for each in ["root", *MACHINES])):
             self.do("holdfast", "cert", kind, name)
         self.environment["HOLDFAST_CERTS"] = "certs/root"
+        released = old and subprocess.check_output([ROOT / "tests/released/programs"], text=True).strip()
         for name in NAMES:
-            folder = subprocess.check_output([ROOT / "tests/released/programs"], text=True).strip() if name in old else ""
+            folder = released if name in old else ""
             self.members[name] = self.spawn(name, Path(folder, "holdfastd"), "--certs=certs",
                                             *member_flags(name, self.addresses, "operated"))
         self.init()

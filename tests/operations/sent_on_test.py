@@ -17,6 +17,7 @@ from rig.tiers import tier
 
 ETCDCTL = str(ROOT / "build/tools/etcd-client/usr/bin/etcdctl")
 PUT, WATCH = "/etcdserverpb.KV/Put", "/etcdserverpb.Watch/Watch"
+PROBE = field(1, b"probe")
 
 
 class Beside(Operated):
@@ -29,12 +30,13 @@ class Beside(Operated):
 
     def etcdctl(self, names, *words):
         endpoints = ",".join(self.addresses[name]["etcd"] for name in names)
-        return self.run_program(ETCDCTL, "--endpoints", endpoints, "--dial-timeout=30s", "--command-timeout=30s", *words)
+        return self.run_program(ETCDCTL, f"--endpoints={endpoints}", "--dial-timeout=30s", "--command-timeout=30s",
+                                *words)
 
     def connect(self):
         return self.enterContext(Connection(self.addresses["n3"]["etcd"]))
 
-    def turns_away(self, path=PUT, message=field(1, b"probe")):
+    def turns_away(self, path=PUT, message=PROBE):
         connection = self.connect()
         stream = connection.call(path, message)
         self.until(lambda: connection.is_turned_away(stream) or connection.got(HEADERS, stream))
@@ -60,8 +62,8 @@ class Beside(Operated):
         self.start("n3", *flags)
         self.says("status", "n3.*no-member")
 
-    def cut(self, name="n3"):
-        self.do("holdfast", "--endpoints", self.addresses[name]["client"], "fault", "cut-link", "peer=all")
+    def cut(self, name="n3", *more):
+        self.do("holdfast", "--endpoints", self.addresses[name]["client"], "fault", "cut-link", "peer=all", *more)
 
 
 class LeftOut(Beside):
@@ -109,7 +111,7 @@ class CutOff(Beside):
         lock = connection.call("/v3lockpb.Lock/Lock", field(1, b"job") + field(2, 5))
         self.until(lambda: connection.got(DATA, watch) and self.run_holdfast("get", "job/5").returncode == 0)
         # The leader applies this put, and n3 does not hear of that.
-        self.do("holdfast", "--endpoints", self.addresses["n3"]["client"], "fault", "cut-link", "peer=all", "direction=in")
+        self.cut("n3", "direction=in")
         forwarded = connection.call(PUT, field(1, b"forwarded"))
         self.cut()
         self.until(self.turns_away)
