@@ -51,6 +51,14 @@ class Machines(Operated):
         rows = [row.split() for row in Path("/proc/net/tcp").read_text().splitlines()]
         return {row[2] for row in rows if row[1].endswith(port) and row[3] == "01"}
 
+    def follower_checks_rights(self):
+        """Only then does it take the name in a certificate for a user."""
+        try:
+            self.call("root", "maintenance/status")
+        except urllib.error.HTTPError as refusal:
+            return b"user name is empty" in refusal.read()
+        return False
+
     def require_own_rights(self):
         """Each machine may write only its own key, and the name in its certificate says who it is."""
         for name in ("root", *MACHINES[:2]):
@@ -59,6 +67,7 @@ class Machines(Operated):
             self.call("root", "auth/user/grant", user=name, role=name)
             self.call("root", "auth/role/grant", name=name, perm={"permType": "WRITE", "key": b64(name)})
         self.call("root", "auth/enable")
+        self.until(self.follower_checks_rights)
         for machine in MACHINES[:2] * 2:
             for key in MACHINES[:2]:
                 for login in ([], [f"--user={machine}:pw"]):
