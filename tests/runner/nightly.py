@@ -24,6 +24,7 @@ PASSED, FAILED, LATE, NOT_RUN = "passed", "FAILED", "LATE", "not run"
 KNOWN_MISS = "known miss: "  # a part prints such a line for each row that misses its promise, but has not got worse
 CLEANUP_S, FETCH_S = 60, 1800
 SHOWN_LINES = 30
+STOPS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
 
 @dataclass
@@ -71,6 +72,34 @@ def digest_of_sources() -> str:
     return hashlib.sha256(done.stdout if done.returncode == 0 else os.urandom(16)).hexdigest()
 
 
+def run_in_group(part: Part, log: Path) -> int | None:
+    """Returns the exit code, or None at the time limit. Then, and at a stop, it interrupts the part as ctrl-C would."""
+    def prepare() -> None:
+        os.setpgid(0, 0)
+        signal.signal(signal.SIGINT, signal.SIG_DFL)
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, STOPS)
+
+    # A stop has to wait until the process is known, or the part would run on.
+    signal.pthread_sigmask(signal.SIG_BLOCK, STOPS)
+    with log.open("w") as file:
+        # With the trap, the shell waits for the cleanup.
+        process = subprocess.Popen(["sh", "-c", f"trap 'exit 1' INT; {part.line}"], stdin=subprocess.DEVNULL,
+                                   stdout=file, stderr=file, preexec_fn=prepare)
+    try:
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, STOPS)
+        return process.wait(part.limit_s)
+    except subprocess.TimeoutExpired:
+        return None
+    finally:
+        with contextlib.suppress(ProcessLookupError, subprocess.TimeoutExpired):
+            os.killpg(process.pid, signal.SIGINT)
+            os.killpg(process.pid, signal.SIGCONT)
+            process.wait(CLEANUP_S)
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(process.pid, signal.SIGKILL)
+        process.wait()
+
+
 def run_part(part: Part, log: Path) -> list[Any]:
     """Returns the verdict, and what else to say."""
     log.unlink(missing_ok=True)
@@ -78,24 +107,13 @@ def run_part(part: Part, log: Path) -> list[Any]:
         return [NOT_RUN, lack]
     print(f"nightly: {part}\n  its log is {os.path.relpath(log)}", flush=True)
     began_s = time.monotonic()
-    # As ctrl-C would, `timeout` interrupts its whole process group. With the trap, the shell waits for the cleanup.
-    words = ["timeout", "--signal=INT", f"--kill-after={CLEANUP_S}", str(part.limit_s),
-             "sh", "-c", f"trap 'exit 1' INT; {part.line}"]
-    with log.open("w") as file:
-        process = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=file, stderr=file)
-    try:
-        process.wait()
-    finally:
-        process.send_signal(signal.SIGINT)
-        process.wait()
-        with contextlib.suppress(ProcessLookupError):
-            os.killpg(process.pid, signal.SIGKILL)
+    code = run_in_group(part, log)
     took_s = time.monotonic() - began_s
     lines = log.read_text(errors="replace").splitlines()
     took = f"{took_s / 60:.1f} min"
     notes = [line.strip() for line in lines if line.lstrip().startswith(("unsteady: ", KNOWN_MISS))]
-    if process.returncode != 0:
-        why = "cut off at its time limit" if took_s >= part.limit_s else f"exit code {process.returncode}"
+    if code != 0:
+        why = "cut off at its time limit" if code is None else f"exit code {code}"
     elif any(line.startswith(("[==========] Running 0 tests", "[  SKIPPED ]")) for line in lines):
         why = "it ran no test, or skipped one"
     else:
@@ -107,7 +125,7 @@ def run_part(part: Part, log: Path) -> list[Any]:
 def resume(steps: dict[str, Callable[[], list[Any]]], key: object, logs: Path) -> dict[str, list[Any]]:
     """Takes each step, prints a table of the verdicts, and returns them. A step returns its verdict, what else to say,
     and anything more. The verdicts of a run that was stopped stand, for the same key and the same sources."""
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+    for number in STOPS:
         if signal.getsignal(number) != signal.SIG_IGN:
             signal.signal(number, lambda *_: sys.exit("test: stopped; the same command resumes with this part"))
     logs.mkdir(exist_ok=True)
