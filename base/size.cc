@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cstdio>
 #include <limits>
 #include <string>
 
@@ -49,6 +50,12 @@ Result<std::uint64_t> parse_size(std::string_view text) {
       whole > (std::numeric_limits<std::uint64_t>::max() - part) / unit)
     return refused("is too large a size");
   return whole * unit + part;
+}
+
+std::string format_mebibytes(std::uint64_t bytes) {
+  char text[32];
+  std::snprintf(text, sizeof text, "%.1f MiB", static_cast<double>(bytes) / (1 << 20));
+  return text;
 }
 
 std::string tidy_unsigned(std::string& text) {

@@ -14,6 +14,9 @@ namespace base {
 /// leaves of a byte is dropped. Errors: kInvalidArgument, naming the text.
 Result<std::uint64_t> parse_size(std::string_view text);
 
+/// "40.0 MiB".
+std::string format_mebibytes(std::uint64_t bytes);
+
 /// Prepares the value of a flag for CLI11, which would read 010 as 8, and both -1 and a number that
 /// is too large as the largest that there is. Returns what is wrong; empty: nothing.
 std::string tidy_unsigned(std::string& text);

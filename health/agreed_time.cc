@@ -127,6 +127,7 @@ void AgreedTime::agree(MemberId self, const std::vector<MemberId>& voters, std::
     }
   }
   agreed_.reset();
+  lacks_samples_ = spans.size() <= voters.size() / 2;
   for (std::int64_t us = kMostOffUs; us >= kLeastToleranceUs; us /= 2) {
     std::vector<Span> wide = spans;
     for (Span& span : wide) span = {span.low_us - us, span.high_us + us};
@@ -138,6 +139,7 @@ void AgreedTime::agree(MemberId self, const std::vector<MemberId>& voters, std::
 
 ClockVerdict AgreedTime::judge(std::uint64_t boot_us, std::uint64_t wall_us) const {
   ClockVerdict verdict;
+  verdict.lacks_samples = lacks_samples_;
   if (!agreed_) return verdict;
   const std::int64_t own_us = ahead_us(wall_us, boot_us);
   verdict.agreed = {agreed_->low_us - own_us, agreed_->high_us - own_us};

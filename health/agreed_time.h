@@ -58,6 +58,7 @@ struct ClockVerdict {
   Span agreed;  // the agreed time minus this member's clock; zeros if unknown
   /// How far this member's clock is ahead of the agreed span. Negative: behind it. 0: within it.
   std::int64_t off_us = 0;
+  bool lacks_samples = false;  // it is unknown because too few clocks were compared
 
   /// The time of this member's clock, moved into the agreed span. Requires: the state is not
   /// kUnknown.
@@ -105,6 +106,7 @@ class AgreedTime {
 
   const std::uint64_t window_us_;
   std::map<base::MemberId, std::deque<Sample>> samples_;
+  bool lacks_samples_ = true;
   std::optional<Span> agreed_;  // the agreed time minus this member's boot-time clock
 };
 

@@ -119,9 +119,9 @@ Urgency urgency_of(ConditionKind kind) {
 std::vector<Condition> hindering(const std::vector<Condition>& conditions, base::MemberId member,
                                  Purpose purpose) {
   std::vector<Condition> found;
-  std::copy_if(
-      conditions.begin(), conditions.end(), std::back_inserter(found),
-      [&](const Condition& each) { return each.subject == member && hinders(each.kind, purpose); });
+  std::ranges::copy_if(conditions, std::back_inserter(found), [&](const Condition& each) {
+    return each.subject == member && (each.lacks_state || hinders(each.kind, purpose));
+  });
   return found;
 }
 

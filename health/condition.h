@@ -33,7 +33,7 @@ enum class ConditionKind : std::uint8_t {
   kStalled,        // its work waits, and none of it completes
   kNoLeader,       // it follows no leader; or it leads, and cannot serve reads yet
   kNoQuorum,       // it reaches no majority of the voters
-  kCatchingUp,     // its log lacks entries that were committed seconds ago
+  kCatchingUp,     // it has no data yet, or lacks entries that were committed seconds ago
   kApplyBehind,    // too many committed entries wait to be applied
   kUnserved,       // its own calls to its client port fail
   kClock,          // its clock is far from the time on which a majority agrees
@@ -112,6 +112,8 @@ struct Condition {
   /// members do not carry it.
   std::uint64_t since_ms = 0;
   std::optional<Stage> stage = {};  // of kStalled, kAllSlow and kSlow
+  /// Of kCatchingUp: the subject has no state yet, not even an old one. Rows do not carry it.
+  bool lacks_state = false;
 
   /// Whether both are the same finding. Reasons, stages and times may differ.
   bool same_as(const Condition& condition) const {

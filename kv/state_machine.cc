@@ -605,6 +605,13 @@ std::optional<Position> Machine::durable_position() const {
   return position.value();
 }
 
+/// Microseconds since 2026, and from 1 July 2027 on one for each 10 µs.
+std::uint64_t revision_of_clock(std::uint64_t ms) {
+  constexpr std::uint64_t kStartOf2026Ms = 1'767'225'600'000, kJuly2027Ms = 1'814'400'000'000;
+  return (std::clamp(ms, kStartOf2026Ms, kJuly2027Ms) - kStartOf2026Ms) * 1000 +
+         (std::max(ms, kJuly2027Ms) - kJuly2027Ms) * 100;
+}
+
 }  // namespace
 
 Result<TransactionResult> StateMachine::read(const Transaction& transaction) {
@@ -629,13 +636,10 @@ Result<Position> adopt_rows(IncomingEngine& incoming) {
 }
 
 Revision revision_after(const Position& from, std::uint64_t now_ms, std::uint64_t steps) {
-  static constexpr std::uint64_t kStartOf2026Ms = 1'767'225'600'000;
-  const auto microseconds = [](std::uint64_t ms) {
-    return (std::max(ms, kStartOf2026Ms) - kStartOf2026Ms) * 1000;
-  };
-  const std::uint64_t now = microseconds(now_ms), revision = from.revision.value;
+  const std::uint64_t now = revision_of_clock(now_ms), revision = from.revision.value;
   // Zero if the state does not know its time, as one from etcd.
-  const std::uint64_t then = microseconds(std::max(from.time, from.compacted_time).milliseconds());
+  const std::uint64_t then =
+      revision_of_clock(std::max(from.time, from.compacted_time).milliseconds());
   const std::uint64_t passed = then == 0 ? 0 : now - std::min(now, then);
   // The time stands still while the leader has no agreed clock, so the revision may lead a little.
   constexpr std::uint64_t kLead = 1'000'000;

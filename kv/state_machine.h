@@ -56,11 +56,11 @@ constexpr std::uint64_t generation_of(Index index) {
 /// The revision at which a store goes on that is made from the state `from` when the clock shows
 /// `now_ms`. It is above all that `from`, or any other store made from it, has given out since.
 ///
-/// That is the number of microseconds since 2026, because no store makes a million revisions a
-/// second. If the clock is behind `from`, or the revision was ahead of that number, the result is
-/// at least `steps` times kRevisionStep above it. The step is not taken otherwise: it would put the
-/// revision ahead of the clock, and a restore of an older file in the next minutes would then go
-/// below it.
+/// That is a number which follows the clock, and grows faster than any store's revision does on
+/// average: by a million a second from 2026 on, and by 100,000 from July 2027 on. If the clock is
+/// behind `from`, or the revision was ahead of that number, the result is at least `steps` times
+/// kRevisionStep above it. The step is not taken otherwise: it would put the revision ahead of the
+/// clock, and a restore of an older file in the next hours would then go below it.
 Revision revision_after(const Position& from, std::uint64_t now_ms, std::uint64_t steps = 1);
 inline constexpr std::uint64_t kRevisionStep = 1'000'000'000;
 

@@ -116,6 +116,10 @@ void Revocations::set_cluster(base::ClusterId cluster) {
   forget_old_members();
 }
 
+bool Revocations::is_restored() const {
+  return has_prefix(kRestore);
+}
+
 void Revocations::add_restore(base::ClusterId from, const std::string& token) {
   add(kRestore + base::to_hex(from.value) + ":" + digits_of_token(token));
   forget_old_members();

@@ -49,6 +49,7 @@ class Revocations {
   /// The cluster whose token has the hash `from` goes on with another token. Call remove_member()
   /// for its new members next.
   void add_restore(base::ClusterId from, const std::string& token);
+  bool is_restored() const;
   /// Whether the cluster once had a token with this hash, any number of restores ago.
   bool descends_from(base::ClusterId cluster) const;
   /// Whether the member with this name was removed and has not come back, under any token that the

@@ -395,6 +395,13 @@ struct CoreSummary {
 /// Why a member counts as stalled. kUnfit: by its SelfAssessment.
 enum class StallCause : std::uint8_t { kNone, kLog, kApply, kUnfit };
 
+/// How far a snapshot for this member has come.
+struct SnapshotProgress {
+  MemberId from;
+  std::uint64_t bytes = 0;
+  bool complete = false;  // it is being installed
+};
+
 /// Everything that can be seen of a core from outside, with names and texts.
 struct CoreStatus : CoreSummary {
   /// Every member holds the log durably up to here, as far as this member knows. Cutting the log up
@@ -418,6 +425,7 @@ struct CoreStatus : CoreSummary {
   bool unknown_directory = false;
   /// The voter that has ended the last attempt to found a cluster, because it has data. Zero: none.
   MemberId founding_refused_by;
+  std::optional<SnapshotProgress> incoming;
   std::string step_down_reason;  // why this member last gave up leadership; empty: it never has
   Configuration configuration;
   /// The one before it, while `configuration` is not known to be committed. That one is committed.

@@ -167,6 +167,7 @@ struct IncomingSnapshot {
   SnapshotMeta meta;
   std::uint64_t id = 0;  // of the SnapshotStoreRequest that is outstanding
   std::uint64_t next_chunk = 0;
+  std::uint64_t bytes = 0;                           // of the chunks that went to the disk
   bool storing = false;                              // a chunk is being stored
   bool last = false;                                 // that chunk is the last one
   bool complete = false;                             // every chunk is stored

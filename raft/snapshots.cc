@@ -295,6 +295,7 @@ void Core::Impl::store_chunk(const InstallSnapshot& body) {
   incoming_->storing = true;
   incoming_->storing_ticks = 0;
   incoming_->last = body.done;
+  if (body.data != nullptr) incoming_->bytes += body.data->size();
   incoming_->id = ++store_counter_;
   output_.snapshot_stores.push_back(
       {incoming_->id, body.snapshot, body.chunk, body.data, body.done});

@@ -105,6 +105,7 @@ CoreStatus Core::Impl::status() const {
   status.unknown_directory =
       known_leader() ? unknown_to_.contains(known_leader()) : !unknown_to_.empty();
   status.founding_refused_by = founding_refused_by_;
+  if (incoming_) status.incoming = {incoming_->from, incoming_->bytes, incoming_->complete};
   status.step_down_reason = step_down_reason_;
   status.configuration = configuration();
   if (const Configuration* previous = previous_configuration())

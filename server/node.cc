@@ -79,7 +79,9 @@ LoopOptions loop_options(const Config& config, const storage::LogStore& log,
   options.observer.awaits_restore = options.replica.awaits_restore;
   options.replica.cannot_found =
       options.replica.awaits_restore
-          ? config.name + " waits for the member that `holdfast snapshot restore` has filled"
+          ? config.name +
+                " waits for the member that `holdfast snapshot restore` has filled. If no restore "
+                "is under way, delete the file JOINS in its data directory, and restart it"
           : why_certificate_cannot_found(config);
   options.replica.first_retention = kv::kFirstRetention;
   options.core = core_options(config, log.opening(), log.identity().incarnation);
@@ -349,7 +351,9 @@ Node::Impl::Impl(const Config& config, LogSink& lines, End end, FaultPlane& faul
   journal_file_.open();
   shared_.journal.add({base::wall_ms(), base::event::kStarted,
                        shared_.board.read()->replica.core.term.value, "", ""});
-  disk_.save_with([this] {
+  disk_.save_with([this, is_marked = is_marked_as_waiting(config.data_dir)]() mutable {
+    if (is_marked && shared_.board.read()->replica.position.applied)
+      is_marked = !remove_waiting_mark(shared_.config.data_dir).is_ok();
     if (const Status status = directory_probe_.run_if_due(); !status.is_ok())
       watchdog_.fatal(status);
     journal_file_.save();

@@ -15,6 +15,7 @@
 #include "base/cause.h"
 #include "base/clock.h"
 #include "base/partial_file.h"
+#include "base/size.h"
 #include "base/text.h"
 #include "base/wire_names.h"
 #include "cli/backup/server_program.h"
@@ -36,12 +37,6 @@ using base::Status;
 constexpr std::uint64_t kProgressMs = 1000;
 /// Far longer than any download takes. A download that makes no progress ends much earlier.
 constexpr std::uint64_t kLongestMs = 30ull * 24 * 3600 * 1000;
-
-std::string mebibytes(std::uint64_t bytes) {
-  char text[32];
-  std::snprintf(text, sizeof text, "%.1f MiB", static_cast<double>(bytes) / (1 << 20));
-  return text;
-}
 
 /// The file for the snapshot, or standard output if the name is "-".
 class Destination {
@@ -95,8 +90,8 @@ class Progress {
     if (const std::uint64_t now_ms = base::boot_ms();
         now_ms >= next_ms_ && isatty(STDERR_FILENO) != 0) {
       next_ms_ = now_ms + kProgressMs;
-      std::fprintf(stderr, "holdfast: snapshot save: %s from %s\n", mebibytes(bytes_).c_str(),
-                   endpoint_.c_str());
+      std::fprintf(stderr, "holdfast: snapshot save: %s from %s\n",
+                   base::format_mebibytes(bytes_).c_str(), endpoint_.c_str());
     }
     return Status::ok();
   }
@@ -229,8 +224,8 @@ Result<Saved> fetch_from_any(net::Loop& loop, const Global& global, Consistency 
 std::string simple_saved(const Saved& saved, const std::string& path) {
   return "saved " + base::printable(path) + ": revision " +
          std::to_string(saved.header.revision.value) + ", index " +
-         std::to_string(saved.header.applied.value) + ", " + mebibytes(saved.bytes) + " from " +
-         saved.endpoint + "\n";
+         std::to_string(saved.header.applied.value) + ", " + base::format_mebibytes(saved.bytes) +
+         " from " + saved.endpoint + "\n";
 }
 
 std::string json_saved(const Saved& saved, const std::string& path) {

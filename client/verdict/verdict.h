@@ -60,6 +60,8 @@ struct ClusterStatus {
   Writes writes = Writes::kUnknown;
   /// If writes have stopped, healing fewer members cannot help. More faults may show only then.
   std::uint32_t to_heal = 0;
+  /// Nobody needs healing: writes begin once so many more voters have received their first data.
+  std::uint32_t to_fill = 0;
   /// How busy the busiest thread would be if one member stopped, by the same member's word.
   std::optional<double> load_after_a_stop;
   std::vector<FoundCondition> conditions;  // what is wrong with the members of the cluster

@@ -1,6 +1,7 @@
 #include "client/verdict/writes.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/duration.h"
 #include "base/wire_names.h"
@@ -100,6 +101,17 @@ void stop(ClusterStatus& cluster, std::uint32_t to_heal) {
   cluster.stops_to_outage = 0;
 }
 
+/// Whether this voter is empty, and has no other condition than that the leader sends it the data.
+bool is_being_filled(const Voter& voter) {
+  if (!voter.answers() || voter.row->status.header.applied) return false;
+  const MemberStatus& its = voter.row->status;
+  return says(its, base::kind::kCatchingUp) &&
+         std::ranges::none_of(its.conditions, [&](const Condition& each) {
+           return each.member == its.name && each.hinders_writes &&
+                  each.kind != base::kind::kCatchingUp;
+         });
+}
+
 /// Writes go on with this leader, or else after an election.
 void judge_leader(ClusterStatus& cluster, const MemberStatus& leader,
                   const std::vector<Voter>& voters) {
@@ -114,6 +126,16 @@ void judge_leader(ClusterStatus& cluster, const MemberStatus& leader,
   // Others may have room and take the place of a full leader, but until then nobody can write.
   const bool blocks =
       leader.log_stands_ms + leader.apply_stands_ms > 0 || says(leader, base::kind::kFull);
+  const auto filling = std::ranges::count_if(voters, [&](const Voter& each) {
+    return is_being_filled(each) && is_with_witness(each, leader);
+  });
+  if (works && !blocks && filling > 0 && std::cmp_less_equal(to_keep_it, filling) &&
+      (to_keep_it > 0 || cluster.stops_to_outage == 0U)) {
+    stop(cluster, 0);
+    cluster.to_heal = 0;
+    cluster.to_fill = std::max(1U, to_keep_it);
+    return;
+  }
   if (to_heal > 0 || blocks || cluster.stops_to_outage == 0U) return stop(cluster, to_heal);
   if (to_keep_it == 0 && cluster.stops_to_outage) cluster.writes = Writes::kGoOn;
 }
@@ -151,6 +173,10 @@ std::string describe_writes(const ClusterStatus& cluster) {
       (cluster.leader.empty() && std::ranges::none_of(cluster.members, has_begun)))
     return "";
   if (cluster.writes == Writes::kUnknown) return "it is not known yet whether writes go on";
+  if (cluster.to_fill > 0) {
+    return "writes begin once " + std::to_string(cluster.to_fill) +
+           (cluster.to_fill == 1 ? " more member has" : " more members have") + " the data";
+  }
   return "writes have stopped: at least " + std::to_string(cluster.to_heal) +
          (cluster.to_heal == 1 ? " member" : " members") + " must be healed";
 }

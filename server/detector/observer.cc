@@ -115,7 +115,9 @@ void Observer::follow_members(std::uint64_t now_us, const raft::CoreStatus& core
     if (core.configuration.find_voter(id) != nullptr) voters_.push_back(id);
   }
   follow_pool(core.configuration);
-  std::vector<MemberId> members = row_partners(core.configuration);
+  answers_rows_ = core.configuration.voters.empty() && !core.unknown_directory &&
+                  (core.leader || options_.awaits_restore);
+  std::vector<MemberId> members = row_partners(core.configuration, now_us);
   std::erase_if(peers_, [&](const auto& peer) {
     return std::find(members.begin(), members.end(), peer.first) == members.end();
   });
@@ -126,6 +128,10 @@ void Observer::follow_members(std::uint64_t now_us, const raft::CoreStatus& core
     if (id == options_.self) continue;
     const auto [at, is_new] = peers_.try_emplace(id, timeouts_, options_.phi_threshold);
     if (is_new) at->second.heard_us = now_us;
+    const auto fed = std::ranges::find(core.peers, id, &raft::PeerStatus::id);
+    at->second.carries_copy =
+        answers_rows_ || (fed != core.peers.end() && fed->snapshot && !fed->progress.last);
+    if (answers_rows_) continue;
     const base::Incarnation directory = core.configuration.find(id)->incarnation;
     const base::Incarnation before = std::exchange(at->second.directory, directory);
     if (before && before != directory) replaced.push_back(id);
@@ -235,6 +241,8 @@ void Observer::receive(MemberId from, const std::string& bytes, std::uint64_t no
   auto rows = decode_rows(bytes);
   if (!rows || rows->empty() || rows->front().row.observer != from) return;
   swim_.heard(from);
+  if (answers_rows_ && from != options_.self && peers_.size() < kMostInMatrix)
+    peers_.try_emplace(from, timeouts_, options_.phi_threshold);
   const auto at = peers_.find(from);
   if (at == peers_.end()) return;
   Peer& peer = at->second;
@@ -264,7 +272,7 @@ void Observer::receive(MemberId from, const std::string& bytes, std::uint64_t no
     if (echo.peer != options_.self || now_us < echo.echo_us + echo.held_us) continue;
     const auto trip_us = static_cast<double>(now_us - echo.echo_us - echo.held_us);
     // A row that left before the silence ended has waited for that, and tells nothing of the link.
-    if (echo.echo_us >= peer.back_us) {
+    if (echo.echo_us >= peer.back_us && !peer.carries_copy) {
       peer.trips.add(trip_us / 1000);
       peer.all_trips->record_us(static_cast<std::uint64_t>(trip_us));
     }

@@ -33,6 +33,7 @@
 #include "health/swim.h"
 #include "health/transfer_policy.h"
 #include "raft/core.h"
+#include "server/detector/copy_progress.h"
 #include "server/detector/observer_codec.h"
 #include "server/detector/own_conditions.h"
 #include "server/detector/report_schedule.h"
@@ -134,6 +135,8 @@ struct ObserverReport {
 /// - A member must not lead while the condition kClock stands: its clock is far from the time on
 ///   which a majority agrees; or it has had no agreed time for ten seconds, although it hears a
 ///   majority and another member has one.
+/// - A member without a configuration answers the rows that it gets, if it expects its data from a
+///   leader or from a restore. So the others hear it, and compare clocks with it, during the copy.
 /// - Up to kMostInMatrix members all send rows to each other. Of more members, only the voters do,
 ///   because the cost grows with the square of their number. Then SWIM finds out who is alive
 ///   (health/swim.h). Among each other, voters go by their rows all the same.
@@ -212,6 +215,7 @@ class Observer {
     std::uint64_t agreed_epoch = 0;  // of its process in agreement_
     std::shared_ptr<base::DurationHistogram> all_trips =
         std::make_shared<base::DurationHistogram>();
+    bool carries_copy = false;  // a first snapshot fills the link, so round trips say nothing
   };
   struct Finding {
     health::Condition condition;
@@ -231,7 +235,8 @@ class Observer {
     return core.role == raft::Role::kLeader ? core.term.value : 0;
   }
   void follow_members(std::uint64_t now_us, const raft::CoreStatus& core);
-  std::vector<base::MemberId> row_partners(const raft::Configuration& configuration) const;
+  std::vector<base::MemberId> row_partners(const raft::Configuration& configuration,
+                                           std::uint64_t now_us) const;
   void follow_pool(const raft::Configuration& configuration);
   void send(const std::vector<health::SwimLetter>& letters);
   std::vector<health::Condition> judge_pool(const raft::Configuration& configuration,
@@ -276,6 +281,8 @@ class Observer {
   bool in_pool_ = false;  // there are more than kMostInMatrix members
   health::AgreedTime clock_;
   health::LogLag lag_;
+  CopyProgress copy_{options_.time_scale};
+  bool answers_rows_ = false;                      // it has no configuration, and expects its data
   std::vector<health::Condition> own_conditions_;  // what this member finds of itself now
   std::uint64_t hindered_ms_ = 0;  // when something else than kUnserved last hindered writes here
   std::vector<Finding> findings_;  // of all members; those of this one, too

@@ -101,9 +101,8 @@ std::vector<Condition> Observer::judge_rows(std::uint64_t now_us,
       [this](MemberId id) { return port_.name_of(id); }, kv::name_of_scrub_range);
 }
 
-/// The learners that send rows, or should. In a pool none does. A new learner sends none before it
-/// knows the configuration, which may come with a large snapshot. Until then, a connection to it is
-/// the only sign that it lives.
+/// The learners that send rows, or should. In a pool none does. Until the first row of a new
+/// learner comes, a connection to it is the only sign that it lives.
 std::vector<MemberId> Observer::learners_with_rows(const raft::CoreStatus& core) const {
   std::vector<MemberId> found;
   if (in_pool_) return found;

@@ -10,7 +10,14 @@ using base::MemberId;
 using health::Condition;
 
 /// With whom this member exchanges rows. It is among them itself.
-std::vector<MemberId> Observer::row_partners(const raft::Configuration& configuration) const {
+std::vector<MemberId> Observer::row_partners(const raft::Configuration& configuration,
+                                             std::uint64_t now_us) const {
+  if (answers_rows_) {
+    std::vector<MemberId> callers = {options_.self};
+    for (const auto& [id, peer] : peers_)
+      if (now_us - peer.heard_us <= std::uint64_t{timeouts_.fresh_ms} * 3000) callers.push_back(id);
+    return callers;
+  }
   if (!in_pool_) return configuration.ids();
   if (configuration.find_voter(options_.self) != nullptr) return voters_;
   return {options_.self};

@@ -154,6 +154,10 @@ void Observer::look_at_self(std::uint64_t now_us, const ReplicaStatus& status) {
   SelfReading reading = read_self(now_us);
   reading.hung_call =
       disk_.hung_call().empty() && status.core.stalled ? disk_.late_call() : disk_.hung_call();
+  const raft::CoreStatus& core = status.core;
+  const MemberId source = core.incoming ? core.incoming->from : core.leader;
+  reading.receiving = copy_.follow(now_ms, core, source ? port_.name_of(source) : "");
+  if (answers_rows_ && !peers_.empty()) reading.restored = port_.name_of(peers_.begin()->first);
   if (!hindered && led_term(status.core) == 0) {
     const bool was_behind =
         std::ranges::count(own_conditions_, ConditionKind::kCatchingUp, &Condition::kind) > 0;

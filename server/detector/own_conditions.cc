@@ -31,9 +31,14 @@ std::string why_no_member(const raft::CoreStatus& core, const SelfReading& readi
            ". Stop this one. If the volume has moved here, end the other process, and then restart "
            "this one. For a restore drill, restore a snapshot with a new cluster token";
   }
+  if (is_being_filled(core)) return "";
   if (reading.awaits_restore && core.configuration.voters.empty() && !core.unknown_directory) {
+    if (!reading.restored.empty())
+      return "it waits for the restored data of " + reading.restored + ", which does not lead yet";
     return "it waits for the member that `holdfast snapshot restore` has filled, whose name sorts "
-           "first. Restore that one or mount its volume, and start all members";
+           "first, and does not hear it. Start that member on its restored directory. If its "
+           "machine is gone, restore again without it. If no restore is under way, delete the "
+           "file JOINS in this member's data directory, and restart it";
   }
   const bool is_outside =
       core.configuration.voters.empty() || core.unknown_directory || core.removed;
@@ -69,10 +74,6 @@ std::string why_no_member(const raft::CoreStatus& core, const SelfReading& readi
            "or stop this process";
   }
   if (!core.removed) return "";
-  // A new member replays the configurations from before it was added.
-  const raft::PeerStatus* leader = find(core, core.leader);
-  if (leader != nullptr && leader->progress.commit > core.commit && core.awaits_data)
-    return "it has not received the entry that adds it yet";
   if (core.awaits_data && !core.commit)
     return "the others do not have this member: add it with `holdfast member add`";
   return "the others say that this member was removed from the cluster. End its process, or add it "
@@ -96,15 +97,27 @@ std::string awaited(const raft::CoreStatus& core) {
     if (peer != nullptr && !peer->link_up) names.push_back(voter.name);
   }
   if (names.empty()) return "";
-  return "; a new cluster elects its first one once it has heard " +
-         base::list_of_names(std::move(names));
+  const std::string missing = base::list_of_names(std::move(names));
+  if (!net::Revocations(core.configuration.revoked).is_restored())
+    return "; a new cluster elects its first one once it has heard " + missing;
+  return "; a restored cluster elects its first one once it has heard " + missing +
+         ". If a machine is gone, stop the members, and restore again without it, with a new "
+         "cluster token";
+}
+
+/// Why a leader has not committed anything yet.
+std::string why_not_committed(const raft::CoreStatus& core) {
+  const auto is_empty = [](const raft::PeerStatus& peer) {
+    return peer.snapshot && !peer.progress.last;
+  };
+  return std::ranges::any_of(core.peers, is_empty)
+             ? "it leads, and serves once a majority has its data"
+             : "it has not committed an entry of its own term yet";
 }
 
 std::string why_no_leader(const raft::CoreStatus& core, const ConditionLimits& limits) {
   if (!core.leader) return "no leader is known" + awaited(core);
-  if (core.role == raft::Role::kLeader) {
-    return core.can_read ? "" : "it has not committed an entry of its own term yet";
-  }
+  if (core.role == raft::Role::kLeader) return core.can_read ? "" : why_not_committed(core);
   const raft::PeerStatus* leader = find(core, core.leader);
   if (leader == nullptr) {
     return "the leader is in a newer configuration, which has not reached this member yet";
@@ -148,6 +161,14 @@ std::optional<health::Stage> stage_of(ConditionKind kind, const raft::CoreStatus
 
 }  // namespace
 
+bool is_being_filled(const raft::CoreStatus& core) {
+  if (!core.leader || !core.awaits_data || core.unknown_directory) return false;
+  // A new member replays the configurations from before it was added.
+  const raft::PeerStatus* leader = find(core, core.leader);
+  return core.configuration.voters.empty() ||
+         (core.removed && leader != nullptr && leader->progress.commit > core.commit);
+}
+
 std::vector<Condition> own_conditions(const ReplicaStatus& status, const SelfReading& reading,
                                       const ConditionLimits& limits) {
   const raft::CoreStatus& core = status.core;
@@ -170,11 +191,16 @@ std::vector<Condition> own_conditions(const ReplicaStatus& status, const SelfRea
   add(ConditionKind::kStalled, core.stalled || !reading.hung_call.empty(),
       reading.hung_call.empty() ? core.stall_reason : reading.hung_call);
   const std::string no_leader = why_no_leader(core, limits);
-  add_if(ConditionKind::kNoLeader, no_leader);
-  add_if(ConditionKind::kNoQuorum, why_no_quorum(core, no_leader.empty(), limits));
-  // Each condition so far would be the cause. But `full` alone does not say that reads wait.
-  if (found.size() == (status.full_reason.empty() ? 0 : 1))
-    add_if(ConditionKind::kCatchingUp, reading.behind);
+  if (is_being_filled(core)) {
+    add(ConditionKind::kCatchingUp, true, reading.receiving);
+    found.back().lacks_state = true;
+  } else {
+    add_if(ConditionKind::kNoLeader, no_leader);
+    add_if(ConditionKind::kNoQuorum, why_no_quorum(core, no_leader.empty(), limits));
+    // Each condition so far would be the cause. But `full` alone does not say that reads wait.
+    if (found.size() == (status.full_reason.empty() ? 0 : 1) && !reading.behind.empty())
+      add(ConditionKind::kCatchingUp, true, core.incoming ? reading.receiving : reading.behind);
+  }
   const std::uint64_t unapplied =
       core.commit > status.position.applied ? core.commit - status.position.applied : 0;
   add(ConditionKind::kApplyBehind, unapplied > limits.max_unapplied,

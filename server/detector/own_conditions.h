@@ -45,10 +45,15 @@ struct SelfReading {
   std::string behind;       // how much its log lacks
   std::string hung_call;    // which call to the disk does not return
   std::string original;     // where the member answers of which this process is a copy
+  std::string receiving;    // from whom its data comes, and how much has come
+  std::string restored;     // the member that a restore has filled, if this one hears it
   bool auto_join = false;
   bool awaits_restore = false;
   std::optional<health::Stage> slow_stage, all_slow_stage;
 };
+
+/// Whether this member has a new directory, and a leader that brings it the cluster's data.
+bool is_being_filled(const raft::CoreStatus& core);
 
 /// All conditions of this member but kStuck, in the order of their kinds. `since_ms` is not set.
 std::vector<health::Condition> own_conditions(const ReplicaStatus& status,

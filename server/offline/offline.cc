@@ -148,7 +148,9 @@ int snapshot_restore(int argc, const char* const* argv, const Getenv& getenv) {
   CLI::App& app = line.app();
   app.add_option("FILE", options.file, "the file")->required();
   const std::pair<const char*, std::pair<std::string*, const char*>> texts[] = {
-      {"data-dir", {&options.data_dir, "the new directory: missing or empty"}},
+      {"data-dir",
+       {&options.data_dir,
+        "the new directory: missing, empty, or of a member that has never had data"}},
       {"name", {&options.name, "the member's name, one of --initial-cluster"}},
       {"cluster-token", {&options.cluster_token, "of the new cluster; not the old one's"}},
       {"initial-cluster", {&initial_cluster, "NAME=HOST:PEERPORT[@HOST:CLIENTPORT],… of all"}}};
@@ -187,6 +189,10 @@ int snapshot_restore(int argc, const char* const* argv, const Getenv& getenv) {
   auto restored = restore_snapshot(options);
   if (!restored) return fail(line.json(), "snapshot restore", restored.status());
   std::fputs(base::printable_lines(restored->audit).c_str(), stderr);
+  if (!restored->set_aside.empty()) {
+    std::fprintf(stderr, "the directory held a member that was never in use. It is now in %s\n",
+                 base::printable(restored->set_aside).c_str());
+  }
   if (line.json()) return print(text_of(json_of(restored.value(), options)));
   const std::string next =
       "start holdfastd on it, with the same --name, --cluster-token and --initial-cluster\n";

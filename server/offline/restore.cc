@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <memory>
+#include <optional>
 #include <system_error>
 #include <utility>
 
@@ -12,6 +13,7 @@
 #include "net/revocations.h"
 #include "server/offline/audit.h"
 #include "server/offline/next_generation.h"
+#include "server/offline/unused_member.h"
 #include "server/process/preflight.h"
 #include "server/replica/cluster_id.h"
 #include "storage/directory/new_directory.h"
@@ -29,21 +31,50 @@ std::string place_in(const std::string& data_dir) {
   return data_dir + "/" + std::string(storage::kRestoring);
 }
 
-/// The directory may be missing or empty, or hold only what an earlier restore has left without
-/// filling it, or what mkfs makes on a new volume.
+/// Besides member/, the directory may hold only what an earlier restore has left, or what mkfs
+/// makes on a new volume.
 Status check_empty(const std::string& data_dir) {
   std::error_code error;
   if (!std::filesystem::exists(data_dir, error)) return Status::ok();
   for (auto at = std::filesystem::directory_iterator(data_dir, error);
        !error && at != std::filesystem::directory_iterator(); at.increment(error)) {
     const auto name = at->path().filename();
-    if (name == storage::kRestoring || name == kWaitingFile || name == "lost+found") continue;
+    if (name == storage::kRestoring || name == kWaitingFile || name == "lost+found" ||
+        name == "member" || name.string().starts_with(kBeforeRestore))
+      continue;
     return {Code::kInvalidArgument, data_dir + " is not empty: it holds " +
                                         at->path().filename().string() +
                                         "; a restore makes a new data directory"};
   }
   if (error) return {Code::kIo, "cannot look into " + data_dir + ": " + error.message()};
   return Status::ok();
+}
+
+/// The member/ that has to go. A member that waits for this very restore keeps its directory, since
+/// the filled one may have been elected with it.
+Result<std::optional<UnusedMember>> find_obstacle(const RestoreOptions& options,
+                                                  const Restored& restored) {
+  std::error_code ignored;
+  if (!std::filesystem::exists(options.data_dir + "/member", ignored))
+    return std::optional<UnusedMember>();
+  auto found = UnusedMember::find(options.data_dir);
+  if (!found) return found.status();
+  const storage::Identity& identity = found->identity();
+  if (found->is_filled() && identity.cluster == cluster_id_of(options.cluster_token)) {
+    return Status(Code::kInvalidArgument,
+                  options.data_dir +
+                      " is not empty: it was restored with this --cluster-token already. Start "
+                      "the member on it. To restore anew, give all members a new token");
+  }
+  const bool stays = identity.member == restored.member && restored.filled != options.name;
+  return stays ? std::optional<UnusedMember>() : std::move(found).value();
+}
+
+Status set_aside(const std::optional<UnusedMember>& obstacle, Restored& restored) {
+  if (!obstacle) return Status::ok();
+  auto folder = obstacle->set_aside();
+  if (folder) restored.set_aside = folder.value();
+  return folder.status();
 }
 
 net::Revocations revocations_in(const storage::SnapshotFileHeader& header) {
@@ -91,7 +122,8 @@ std::string audit_of(const RestoreOptions& options, const Restored& restored) {
                   {"to", describe(restored.position)}});
 }
 
-Status build(const RestoreOptions& options, storage::SnapshotFile& file, Restored& restored) {
+Status build(const RestoreOptions& options, storage::SnapshotFile& file,
+             const std::optional<UnusedMember>& obstacle, Restored& restored) {
   const base::ClusterId of_token = cluster_id_of(options.cluster_token);
   auto made = storage::NewDirectory::begin(place_in(options.data_dir), of_token, restored.member);
   if (!made) return made.status();
@@ -111,6 +143,7 @@ Status build(const RestoreOptions& options, storage::SnapshotFile& file, Restore
                           generation.value(), base::wall_ms());
   restored.audit = audit_of(options, restored);
   Status status = directory.finish(restored.position, restored.audit);
+  if (status.is_ok()) status = set_aside(obstacle, restored);
   // If root runs this, the files are given to the owner of the data directory, so that the
   // service's user can open them.
   if (status.is_ok()) status = storage::match_owner(options.data_dir);
@@ -119,7 +152,7 @@ Status build(const RestoreOptions& options, storage::SnapshotFile& file, Restore
 
 /// The file is checked here, too: people expect to hear of a bad copy on any machine.
 Status leave_waiting(const RestoreOptions& options, storage::SnapshotFile& file,
-                     const Restored& restored) {
+                     const std::optional<UnusedMember>& obstacle, Restored& restored) {
   for (;;) {
     const auto chunk = file.next();
     if (!chunk) return chunk.status();
@@ -128,6 +161,7 @@ Status leave_waiting(const RestoreOptions& options, storage::SnapshotFile& file,
   Status status = choose_generation(options.generation, restored.from.position.generation).status();
   if (status.is_ok()) status = storage::remove_directory(place_in(options.data_dir));
   if (status.is_ok()) status = mark_as_waiting(options.data_dir, restored.filled);
+  if (status.is_ok()) status = set_aside(obstacle, restored);
   return status.is_ok() ? storage::match_owner(options.data_dir) : status;
 }
 
@@ -149,13 +183,16 @@ Result<Restored> restore_snapshot(const RestoreOptions& options) {
   if (Status status = check_cluster(restored.from, cluster_id_of(options.cluster_token));
       !status.is_ok())
     return status;
+  const auto obstacle = find_obstacle(options, restored);
+  if (!obstacle) return obstacle.status();
   std::error_code error;
   const bool made_here = !std::filesystem::exists(options.data_dir, error);
   if (Status made = storage::make_directory(options.data_dir); !made.is_ok()) return made;
   Status status = made_here ? storage::inherit_owner(options.data_dir) : Status::ok();
   if (status.is_ok()) {
-    status = restored.filled == options.name ? build(options, file.value(), restored)
-                                             : leave_waiting(options, file.value(), restored);
+    status = restored.filled == options.name
+                 ? build(options, file.value(), obstacle.value(), restored)
+                 : leave_waiting(options, file.value(), obstacle.value(), restored);
   }
   if (status.is_ok()) return restored;
   // The unfinished directory is of no use. If it cannot be removed now, the next restore removes

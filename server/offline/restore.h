@@ -24,7 +24,8 @@ struct RestoreOptions {
 struct Restored {
   storage::SnapshotFileHeader from;
   base::MemberId member;
-  std::string filled;  // the name of the member that gets the data
+  std::string filled;     // the name of the member that gets the data
+  std::string set_aside;  // the folder with what was in the directory; empty: nothing was
   // Only for that member:
   base::ClusterId cluster;
   kv::Position position;
@@ -36,9 +37,10 @@ base::ClusterId cluster_of(const storage::SnapshotFileHeader& file);
 
 /// Restores one member. Revision and cluster id depend on the clock and on chance, so only the
 /// member whose name sorts first gets the data. For each other one, this checks the file, and
-/// leaves a directory that waits for that member. Errors: kInvalidArgument: the directory is not
-/// empty, or the token is that of the old cluster; others as SnapshotFile and NewDirectory. After
-/// an error there is no member in the directory.
+/// leaves a directory that waits for that member. An UnusedMember there is set aside.
+/// Errors: kInvalidArgument: the directory holds anything else, or the token is that of the old
+/// cluster or of the filled directory; kLocked; others as SnapshotFile and NewDirectory. After an
+/// error there is no new member in the directory.
 base::Result<Restored> restore_snapshot(const RestoreOptions& options);
 
 }  // namespace server

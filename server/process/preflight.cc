@@ -79,6 +79,10 @@ base::Status mark_as_waiting(const std::string& data_dir, const std::string& fil
                                "This member gets the restored data from " + filled + ".\n");
 }
 
+base::Status remove_waiting_mark(const std::string& data_dir) {
+  return storage::remove_file(data_dir + "/" + kWaitingFile);
+}
+
 bool is_marked_as_waiting(const std::string& data_dir) {
   std::error_code ignored;
   return std::filesystem::exists(data_dir + "/" + kWaitingFile, ignored);

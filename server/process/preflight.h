@@ -27,6 +27,8 @@ base::Status preflight(const Config& config, std::vector<std::string>& warnings)
 base::Status mark_as_waiting(const std::string& data_dir, const std::string& filled);
 /// A member with that mark founds no cluster, whatever --join says.
 bool is_marked_as_waiting(const std::string& data_dir);
+/// For a member that has data. Errors: kIo.
+base::Status remove_waiting_mark(const std::string& data_dir);
 inline constexpr char kWaitingFile[] = "JOINS";
 
 }  // namespace server

@@ -392,6 +392,7 @@ class Replica final : private LeaderLeases::Host {
   std::string describe_time_ahead() const;
   base::HybridTime stamp();
   void bound_stamps();
+  bool holds_writes();
   void follow_clocks(std::uint64_t boot_ms);
   base::Status check_times(const kv::Transaction& transaction) const;
   base::Status check_times(const std::string& write) const;
@@ -445,7 +446,8 @@ class Replica final : private LeaderLeases::Host {
   std::multimap<base::Index, Request> waiting_reads_;  // by their read index: stage kWaiting
   std::vector<HeldChange> held_changes_;
   std::vector<Request> founders_;        // the requests to found a cluster; their stage is kQueued
-  std::uint64_t founding_until_ms_ = 0;  // for the voters' answers, and then for their clocks
+  std::uint64_t founding_until_ms_ = 0;  // for the voters' answers
+  std::uint64_t hold_until_ms_ = 0;      // see holds_writes()
   std::vector<Request> changing_;        // stage kChanging
   std::vector<Request> moving_;          // stage kMoving
 

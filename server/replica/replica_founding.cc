@@ -75,7 +75,6 @@ void Replica::follow_founding() {
     status = {base::Code::kUnavailable, why_not_elected(first, core, self_)};
   }
   step(raft::Found{});
-  founding_until_ms_ = status.is_ok() ? boot_ms_ + 2 * proof_ms_ : 0;  // see pump()
   for (const Request request : std::exchange(founders_, {})) {
     if (status.is_ok()) {
       finish_members(request, core.configuration, core.term);

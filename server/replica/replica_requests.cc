@@ -288,9 +288,7 @@ void Replica::pump() {
     for (std::string& payload : std::exchange(later_writes_, {}))
       queued_writes_.push_back({kOwnRequest, {}, std::move(payload)});
   }
-  // The members compare their clocks only once they are a cluster. Until they have, the first
-  // writes would be dated 1970.
-  if (!queued_writes_.empty() && (has_time() || boot_ms_ >= founding_until_ms_)) {
+  if (!holds_writes() && !queued_writes_.empty()) {
     raft::Propose propose{std::exchange(queued_writes_, {})};
     for (auto& proposal : propose.proposals) {
       proposal.stamp = stamp();

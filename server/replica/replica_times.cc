@@ -85,10 +85,26 @@ std::string Replica::describe_time_ahead() const {
          "compaction by age stands still";
 }
 
-/// The timestamp for a new entry. It is zero if the members agree on no time: the core then takes
-/// the last timestamp plus one.
+/// A leader that has not compared its clock with a majority yet would give writes the time of the
+/// last entry, which may be days old, or 1970. So it holds them. None could be committed before its
+/// first entry. From then on the wait is bounded, since health reports may not get through.
+bool Replica::holds_writes() {
+  const raft::CoreSummary core = core_.summary();
+  if (core.role != raft::Role::kLeader || !agreed_ || !agreed_->lacks_samples) {
+    hold_until_ms_ = 0;
+    return false;
+  }
+  if (!core.can_read || hold_until_ms_ == 0) hold_until_ms_ = boot_ms_ + 2 * proof_ms_;
+  return boot_ms_ < hold_until_ms_;
+}
+
+/// The timestamp for a new entry. If the members agree on no time, the core takes the last
+/// timestamp plus one, but none from before the beginning of this generation.
 HybridTime Replica::stamp() {
-  if (agreed_ && agreed_->state == ClockState::kUnknown) return {};
+  if (agreed_ && agreed_->state == ClockState::kUnknown) {
+    const HybridTime began = position_.compacted_time;
+    return began > position_.time && began.milliseconds() <= wall_ms_ ? began : HybridTime();
+  }
   // It may have stamped entries during a jump that were never committed.
   const HybridTime time = clock_.now(now_ms());
   return time.milliseconds() > now_ms() + kClocksDifferMs ? HybridTime(now_ms(), 0) : time;

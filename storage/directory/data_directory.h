@@ -19,6 +19,7 @@
 //   reserve      takes up room on a volume that fills up (volume.h)
 //   journal      what happened in the last day, for people (server/status/journal_file.h)
 //   DIR/JOINS    beside member/: a restore has filled another member (server/process/preflight.h)
+//   DIR/before-restore-N/   an unused member/ that a restore has set aside (unused_member.h)
 //
 // These exist only for a while. A crash may leave them:
 //   DISCARD-LOG, DISCARD-STATE, SUSPECT-STATE, state.trial/   (discard.h)
