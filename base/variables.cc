@@ -11,16 +11,15 @@ std::vector<UnknownVariable> unknown_variables(const char* const* environment,
                                                std::vector<std::string> known) {
   const std::string prefix = "HOLDFAST_";
   // What the command line reads, and what it sets for the programs that it runs.
-  for (const char* name : {"CERTS",          "CORE_DUMPS",    "DIAL_TIMEOUT",
-                           "ENDPOINTS",      "ETCD_PASSWORD", "FENCE_INCARNATION",
-                           "FENCE_REVISION", "FENCE_TARGET",  "LOCK_LEASE",
-                           "LOCK_NAME",      "LOCK_TOKEN",    "NEW_PASSWORD",
-                           "PASSWORD",       "PASSWORD_FILE", "PLAYGROUND_OWNERS",
-                           "ROOT_TOKEN",     "TIMEOUT",       "TIME_SCALE",
-                           "USER",           "WATCH_CAUSE",   "WATCH_EVENT",
-                           "WATCH_LEASE",    "WATCH_KEY",     "WATCH_REMAINING",
-                           "WATCH_REVISION", "WATCH_VALUE",   "WATCH_VALUE_FILE",
-                           "WRITE_OUT"})
+  for (const char* name :
+       {"CERTS",           "CLUSTER_ID",     "CORE_DUMPS",        "DIAL_TIMEOUT",
+        "ENDPOINTS",       "ETCD_PASSWORD",  "FENCE_INCARNATION", "FENCE_REVISION",
+        "FENCE_TARGET",    "LOCK_LEASE",     "LOCK_NAME",         "LOCK_TOKEN",
+        "NEW_PASSWORD",    "PASSWORD",       "PASSWORD_FILE",     "PLAYGROUND_OWNERS",
+        "ROOT_TOKEN",      "TIMEOUT",        "TIME_SCALE",        "USER",
+        "WATCH_CAUSE",     "WATCH_EVENT",    "WATCH_LEASE",       "WATCH_KEY",
+        "WATCH_REMAINING", "WATCH_REVISION", "WATCH_VALUE",       "WATCH_VALUE_FILE",
+        "WRITE_OUT"})
     known.push_back(prefix + name);
   std::vector<UnknownVariable> unknown;
   for (; *environment != nullptr; ++environment) {

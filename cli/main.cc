@@ -131,6 +131,7 @@ int main(int argc, char** argv) {
   if (!stray.is_ok()) return fail_with(kExitUsage, "--playground", stray, global.format);
   if (const int code = prepare_calls(*parsed.verb, global)) return code;
   global.client.identity = client::identity_of_environment();
+  if (!parsed.verb->calls_endpoints()) global.client.cluster = {};  // as for a playground
   global.client.known = client::KnownCluster::of(global.client);
   if (parsed.verb->waits_for_members() && global.has_default_endpoint) hint_at_endpoints(global);
   const base::Status known =

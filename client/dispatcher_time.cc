@@ -252,8 +252,7 @@ void Dispatcher::admit(Channel& channel, const MemberStatus& status, std::uint64
     return;
   }
   if (verdict == KnownCluster::Verdict::kStranger)
-    return eject(address,
-                 "belongs to another cluster, " + base::to_hex(status.header.cluster.value));
+    return eject(address, known_->why_stranger(status.header.cluster));
   // The channel stays unverified, so it gets no call, and search() asks again.
   if (verdict == KnownCluster::Verdict::kEmpty)
     return endpoints_.denies(address, why_no_leader(status), now_ms(), lack_of(status));

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/wire_names.h"
 #include "client/client.h"
 
 namespace client {
@@ -35,28 +36,31 @@ class Founder {
     std::string name, endpoint;
     MemberStatus status;
   };
-  static constexpr std::uint32_t kAskMs = 2000, kFoundMs = 30'000;
+  static constexpr std::uint32_t kAskMs = 2000, kFoundMs = 30'000, kSettleMs = 1000;
 
   static bool has_data(const MemberStatus& status) {
-    return status.last || status.header.applied || status.quarantined || status.leader;
+    return status.last || status.header.applied || status.quarantined;
+  }
+  static bool is_being_filled(const MemberStatus& status) {
+    return status.reason.starts_with(base::kind::kCatchingUp);
   }
   static base::Status missing(std::string what) {
     return {base::Code::kUnavailable, std::move(what)};
   }
 
   base::Result<Founding> give_up(const base::Status& last) const {
-    if (!result_.leader.empty()) return result_;
+    if (!result_.leader.empty() || !result_.detail.empty()) return result_;
     if (!result_.is_new)
       return missing(last.detail() + ". No cluster was founded; `holdfast status` says more");
     return base::Status(base::Code::kTimeout,
                         last.detail() + ". The cluster may have been founded");
   }
 
-  Answers ask_all() {
+  Answers ask(const std::vector<std::string>& endpoints) {
     const std::uint32_t timeout_ms = kAskMs * request_.time_scale;
     const auto answers = std::make_shared<Answers>();
     kj::Vector<kj::Promise<void>> questions;
-    for (const std::string& endpoint : request_.endpoints) {
+    for (const std::string& endpoint : endpoints) {
       questions.add(status(loop_, endpoint, timeout_ms)
                         .then([answers, endpoint](base::Result<MemberStatus>&& answer) {
                           answers->emplace(endpoint, std::move(answer));
@@ -69,7 +73,7 @@ class Founder {
   base::Status attempt() {
     std::vector<Row> rows;
     base::Status silent;
-    for (auto& [endpoint, answer] : ask_all()) {
+    for (auto& [endpoint, answer] : ask(request_.endpoints)) {
       if (answer.is_ok())
         rows.push_back({answer->name, endpoint, answer.value()});
       else if (silent.is_ok() || !answer.status().retryable())
@@ -77,22 +81,71 @@ class Founder {
     }
     std::ranges::sort(rows, {}, &Row::name);
     if (base::Status same = check_one_cluster(rows); !same.is_ok()) return same;
-    result_.empty.clear();
-    for (const Row& row : rows)
-      if (!has_data(row.status)) result_.empty.push_back(row.name);
+    if (result_.is_new && std::ranges::any_of(rows, has_data, &Row::status))
+      return check_serves(rows);
     const auto full = std::ranges::find_if(rows, has_data, &Row::status);
-    if (full == rows.end()) return silent.is_ok() && !rows.empty() ? found(rows) : silent;
-    if (result_.is_new) return check_serves(rows);
-    result_.detail = full->name + " belongs to it";
+    if (full != rows.end()) result_.detail = full->name + " belongs to it";
+    if (!result_.is_new && !result_.detail.empty()) return name_the_empty(rows);
+    if (!silent.is_ok() || rows.empty()) return silent;
+    const base::Status may = check_may_found(rows);
+    return may.is_ok() ? found(rows) : may;
+  }
+
+  /// Another `init` may have founded the cluster a moment ago, so empty members get some time.
+  base::Status name_the_empty(const std::vector<Row>& rows) {
+    result_.empty.clear();
+    for (const Row& row : rows) {
+      const MemberStatus& its = row.status;
+      if (!has_data(its) && !is_being_filled(its)) result_.empty.push_back(row.name);
+      if (its.last && its.first > its.last && !its.leader) result_.is_being_restored = true;
+    }
+    if (named_ms_ == 0) named_ms_ = base::boot_ms() + kSettleMs * request_.time_scale;
+    const bool waits = !std::ranges::all_of(rows, has_data, &Row::status);
+    return waits && base::boot_ms() < named_ms_ ? missing("some members are empty")
+                                                : base::Status::ok();
+  }
+
+  /// Also asks the members that the endpoints name. They would only withhold their votes.
+  base::Status check_may_found(const std::vector<Row>& rows) {
+    if (std::ranges::any_of(rows, [](const Row& row) { return bool(row.status.leader); }))
+      return base::Status::ok();  // the member says that the cluster exists
+    if (request_.pinned) {
+      return {base::Code::kInvalidArgument,
+              "the members are empty, and with --cluster-id no cluster is founded. Mount their "
+              "volumes. For a new store, leave --cluster-id out"};
+    }
+    std::vector<std::string> others;
+    for (const PeerStatus& peer : rows.front().status.peers) {
+      if (!peer.client_address.empty() && std::ranges::count(rows, peer.name, &Row::name) == 0)
+        others.push_back(peer.client_address);
+    }
+    std::vector<MemberStatus> all;
+    for (const Row& row : rows) all.push_back(row.status);
+    for (const auto& [endpoint, answer] : ask(others))
+      if (answer.is_ok()) all.push_back(answer.value());
+    if (std::ranges::any_of(all, has_data)) return base::Status::ok();  // likewise
+    for (const MemberStatus& each : all)
+      if (!each.cannot_found.empty()) return {base::Code::kInvalidArgument, each.cannot_found};
+    for (const MemberStatus& each : all) {
+      if (each.unready_for_ms < request_.listen_ms && !has_asked_)
+        return missing(each.name + " has only just started");
+    }
     return base::Status::ok();
   }
 
-  static base::Status check_one_cluster(const std::vector<Row>& rows) {
+  base::Status check_one_cluster(const std::vector<Row>& rows) {
     const Row* first = nullptr;
     for (const Row& row : rows) {
-      if (!row.status.header.cluster) continue;
+      const base::ClusterId cluster = row.status.header.cluster;
+      if (!cluster) continue;
+      if (request_.pinned && cluster != request_.pinned) {
+        return {base::Code::kWrongCluster,
+                row.endpoint + " belongs to cluster " + base::to_hex(cluster.value) +
+                    ", and --cluster-id is " + base::to_hex(request_.pinned.value)};
+      }
       if (first == nullptr) first = &row;
-      if (row.status.header.cluster == first->status.header.cluster) continue;
+      result_.cluster = cluster;
+      if (cluster == first->status.header.cluster) continue;
       return {base::Code::kWrongCluster, first->endpoint + " and " + row.endpoint +
                                              " belong to different clusters: check the endpoints"};
     }
@@ -102,6 +155,7 @@ class Founder {
   /// It asks the member whose name sorts first, so that two commands do not compete.
   base::Status found(const std::vector<Row>& rows) {
     const std::uint32_t timeout_ms = kFoundMs * request_.time_scale;
+    has_asked_ = true;
     std::string members;
     for (const Row& row : rows)
       members += row.name + "=" + base::to_hex(row.status.header.member.value) + ",";
@@ -110,7 +164,7 @@ class Founder {
         max_question_ms(timeout_ms), {base::Code::kTimeout, rows.front().endpoint + ": no answer"});
     if (told.code() == base::Code::kClusterExists && !result_.is_new) {
       result_.detail = told.detail();
-      return base::Status::ok();
+      return name_the_empty(rows);
     }
     result_.is_new |= told.applied() != base::Applied::kNo;
     const bool is_begun = told.is_ok() || told.code() == base::Code::kClusterExists;
@@ -133,6 +187,8 @@ class Founder {
   const FoundingRequest& request_;
   const std::uint64_t end_ms_ = base::boot_ms() + request_.timeout_ms;
   Founding result_;
+  bool has_asked_ = false;      // a member to found the cluster
+  std::uint64_t named_ms_ = 0;  // from then on, the members that are empty are named
 };
 
 }  // namespace

@@ -17,6 +17,10 @@ struct FoundingRequest {
   std::vector<std::string> endpoints;
   std::uint64_t timeout_ms = 0;
   std::uint32_t time_scale = 1;
+  base::ClusterId pinned = {};  // not zero: it only checks that this cluster exists
+  /// It founds nothing before each member has run for so long. Members with data that the
+  /// endpoints do not name call an empty one within that time.
+  std::uint32_t listen_ms = 0;
   /// Hears what is still missing, after each attempt. Returns whether to go on.
   std::function<bool(const std::string& missing)> waits = [](const std::string&) { return true; };
 };
@@ -25,7 +29,9 @@ struct Founding {
   bool is_new = false;             // false: the cluster existed, and nothing was changed
   std::string leader;              // of a new cluster
   std::string detail;              // of one that existed: who has shown that
-  std::vector<std::string> empty;  // the names of the endpoints that have no data
+  base::ClusterId cluster;         // zero: no endpoint knows it
+  std::vector<std::string> empty;  // the endpoints that have no data, and receive none
+  bool is_being_restored = false;  // the member with the data has never had a leader
 };
 
 /// Waits until all members answer, founds their cluster, and waits until its leader serves.

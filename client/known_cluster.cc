@@ -27,6 +27,9 @@ std::shared_ptr<KnownCluster> KnownCluster::of(const Options& options) {
   if (options.known != nullptr && !options.pinned) return options.known;
   auto known = std::make_shared<KnownCluster>();
   known->is_pinned_ = options.pinned;
+  known->demanded_ = options.cluster;
+  known->is_final_ = bool(options.cluster);
+  if (options.cluster) known->id_ = options.cluster;
   known->max_wait_ms_ = std::min<std::uint64_t>(kLeaderlessWaitMs, options.timeout_ms / 2);
   for (const std::string& each : options.endpoints) {
     if (!known->is_endpoint(each)) known->endpoints_.push_back(each);
@@ -103,6 +106,7 @@ KnownCluster::Verdict KnownCluster::admit(const std::string& address, const Memb
   }
   if (status.header.cluster != id_) {
     strangers_ms_[address] = now_ms;
+    stranger_ = status.header.cluster;
     return Verdict::kStranger;
   }
   strangers_ms_.erase(address);
@@ -139,18 +143,31 @@ std::string KnownCluster::leader() const {
 
 base::Status KnownCluster::check_not_replaced(std::uint64_t now_ms) const {
   const std::lock_guard lock(mutex_);
+  const auto is_stranger = [&](const std::string& address) {
+    const auto found = strangers_ms_.find(address);
+    return found != strangers_ms_.end() && now_ms < found->second + kRememberMs;
+  };
+  if (demanded_ && members_.size() <= (is_pinned_ ? endpoints_.size() : 0) &&
+      std::ranges::all_of(endpoints_, is_stranger))
+    return {base::Code::kWrongCluster, "each endpoint " + why_stranger(stranger_)};
   if (!id_ || (!is_final_ && 2 * answers_of(*id_) <= endpoints_.size())) return base::Status::ok();
   std::size_t count = 0;
   std::string addresses;
-  for (const auto& [address, at_ms] : strangers_ms_) {
-    if (members_.contains(address) && now_ms < at_ms + kRememberMs)
-      addresses += (count++ == 0 ? "" : ", ") + address;
+  for (const std::string& address : members_) {
+    if (is_stranger(address)) addresses += (count++ == 0 ? "" : ", ") + address;
   }
   if (2 * count <= members_.size() || now_ms < alive_until_ms_) return base::Status::ok();
   return {base::Code::kOtherHistory,
-          "another cluster than " + base::to_hex(id_->value) + " answers at " + addresses +
-              ", as after a restore. " +
-              (is_final_ ? "A new client accepts it" : "To use it, give those as endpoints")};
+          "another cluster than " + base::to_hex(id_->value) + " answers at " + addresses + ": " +
+              base::to_hex(stranger_.value) + ", from a restore or a new `holdfast init`. " +
+              (demanded_   ? "If that is meant, change --cluster-id"
+               : is_final_ ? "If that is meant, start this client anew"
+                           : "`holdfast status` shows both stores")};
+}
+
+std::string KnownCluster::why_stranger(base::ClusterId cluster) const {
+  return "belongs to another cluster, " + base::to_hex(cluster.value) +
+         (demanded_ ? ", and --cluster-id is " + base::to_hex(demanded_.value) : "");
 }
 
 }  // namespace client

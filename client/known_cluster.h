@@ -11,6 +11,8 @@
 // - In a tie, a cluster with a leader wins.
 // The choice is final once that cluster has a leader, or has served something.
 //
+// With Options::cluster there is no choice.
+//
 // A member without data has no cluster id, and counts for no cluster.
 #pragma once
 
@@ -63,7 +65,10 @@ class KnownCluster {
   /// The address that last answered as the leader. Empty: none has.
   std::string leader() const;
   /// kOtherHistory if most of these answer as another cluster, as they do after a restore.
+  /// kWrongCluster if Options::cluster is set, and all endpoints do.
   base::Status check_not_replaced(std::uint64_t now_ms) const;
+  /// Why a member of that cluster is not used, for people.
+  std::string why_stranger(base::ClusterId cluster) const;
 
  private:
   struct Answer {
@@ -90,6 +95,8 @@ class KnownCluster {
   std::map<std::string, Answer> answers_;  // of endpoints_, until the choice is final
   std::optional<base::ClusterId> id_;
   bool is_final_ = false;
+  base::ClusterId demanded_;  // Options::cluster
+  base::ClusterId stranger_;  // the other cluster that has answered last
   std::set<std::string> members_;
   std::string leader_;
   std::uint64_t alive_until_ms_ = 0;

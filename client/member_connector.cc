@@ -120,8 +120,8 @@ kj::Promise<MemberConnectionPtr> MemberConnector::admit(MemberConnectionPtr conn
                                                         std::uint64_t waited_ms) {
   const auto verdict = known_->admit(connection->address(), status, base::boot_ms(), waited_ms);
   if (verdict == KnownCluster::Verdict::kStranger) {
-    const std::string other = base::to_hex(status.header.cluster.value);
-    return KJ_EXCEPTION(FAILED, "belongs to another cluster", other.c_str());
+    return kj::Exception(kj::Exception::Type::FAILED, __FILE__, __LINE__,
+                         kj::str(known_->why_stranger(status.header.cluster).c_str()));
   }
   if (verdict == KnownCluster::Verdict::kEmpty)
     return KJ_EXCEPTION(DISCONNECTED, "the member has no data yet");

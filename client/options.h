@@ -43,6 +43,7 @@ struct Options {
   /// How far the program has seen the history through another client. A cluster that does not go on
   /// from there refuses this one, too.
   Seen seen{};
+  base::ClusterId cluster{};  // it uses no other; zero: KnownCluster chooses
 
   /// Whoever chooses a timeout wants calls to wait that long, and no longer.
   void choose_timeout(std::uint32_t ms) {

@@ -81,6 +81,7 @@ class Machine final : public StateMachine {
   Status flush() override;
   Status begin_flush() override;
   std::uint64_t sessions() const override { return sessions_.size(); }
+  HybridTime revision_time() const override { return revision_time_; }
   Result<StateSnapshot> snapshot() override;
   Result<std::unique_ptr<IncomingEngine>> begin_install() override {
     return engine_->begin_install();
@@ -130,6 +131,7 @@ class Machine final : public StateMachine {
   std::function<Status(ClusterVersion)> gate_ = [](ClusterVersion) { return Status::ok(); };
   Overlay overlay_;
   Sessions sessions_;
+  HybridTime revision_time_;
   Counts counts_;
   Position position_;
   bool pending_ = false;          // something has changed since the last commit
@@ -157,6 +159,12 @@ Status Machine::load() {
   if (status.is_ok()) status = load_leases();
   if (status.is_ok()) status = check_history();
   if (!status.is_ok()) return status;
+  revision_time_ = position_.compacted_time;
+  if (position_.revision > std::max(position_.compacted, Position().revision)) {
+    // It is only shown to people. Whoever needs that row reports its damage.
+    const Result<Event> newest = event_of(Version{.revision = position_.revision}, *engine_);
+    revision_time_ = newest.is_ok() ? newest->item.time : HybridTime();
+  }
   if (sessions_.newest_use() > position_.applied)
     return Status(Code::kCorrupt, "a session was used after the position of the state");
   return Status::ok();
@@ -484,6 +492,7 @@ void Machine::take(Executed executed) {
   const Revision revision = executed.result.revision;
   CHECK(revision - position_.revision == (executed.written > 0 ? 1 : 0));
   position_.revision = revision;
+  if (executed.written > 0) revision_time_ = position_.time;
   position_.compacted = executed.past.compacted;
   position_.compacted_time = executed.past.compacted_time;
   position_.retention = executed.retention;

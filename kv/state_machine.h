@@ -137,6 +137,8 @@ class StateMachine {
   /// Begins to do so, without waiting: see Engine::begin_flush.
   virtual base::Status begin_flush() = 0;
   virtual std::uint64_t sessions() const = 0;
+  /// When the newest revision was made. Zero: nothing was ever written, or it is not known.
+  virtual HybridTime revision_time() const = 0;
   /// What has become of leases since the last call, in order. After open() and
   /// install(): a kReset, followed by all leases.
   virtual std::vector<LeaseChange> take_lease_changes() = 0;

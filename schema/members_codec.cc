@@ -164,6 +164,8 @@ MemberStatus read(MemberStatusMessage::Reader from) {
   for (auto condition : from.getConditions()) to.conditions.push_back(read_condition(condition));
   to.log_stands_ms = from.getLogStandsMs();
   to.apply_stands_ms = from.getApplyStandsMs();
+  to.written_ms = from.getWrittenMs();
+  to.cannot_found = from.getCannotFound().cStr();
   const auto stops = from.getStopsToOutage();
   if (stops.isCount()) to.stops_to_outage = stops.getCount();
   const auto load = from.getLoadAfterAStop();
@@ -223,6 +225,8 @@ void write(const MemberStatus& from, MemberStatusMessage::Builder to) {
   }
   to.setLogStandsMs(from.log_stands_ms);
   to.setApplyStandsMs(from.apply_stands_ms);
+  to.setWrittenMs(from.written_ms);
+  if (!from.cannot_found.empty()) to.setCannotFound(from.cannot_found);
   if (from.stops_to_outage) to.getStopsToOutage().setCount(*from.stops_to_outage);
   if (from.load_after_a_stop) {
     const double percent = std::round(std::clamp(*from.load_after_a_stop, 0.0, 1000.0) * 100);

@@ -23,11 +23,11 @@ interface Peer {
   # Cap'n Proto message. `checksum`: the XXH3-64 of these bytes. The receiver uses it to find slow
   # and cut-off members. No vote and no commit depends on it.
 
-  introduce @2 (cluster :UInt64, from :UInt64, address :Text) -> ();
+  introduce @2 (cluster :UInt64, from :UInt64, address :Text, name :Text) -> ();
   # Says where the sender can be reached (HOST:PORT). A member tells this to everybody in its
   # configuration, when it has connected and every three seconds. The receiver may not know the
   # sender: it may have lost its disk, or missed a change of the membership. It connects back, so
-  # that it can answer.
+  # that it can answer. `name` is only for messages to people, and may be empty.
 
   receiving @3 (cluster :UInt64, from :UInt64, bytes :UInt64) -> ();
   # The caller has got so many more bytes of a large message from the callee, which therefore waits

@@ -42,6 +42,7 @@ net::peer::LinksOptions links_options(const Config& config, std::uint64_t seed) 
   net::peer::LinksOptions options;
   options.cluster = config.cluster;
   options.self = config.self;
+  options.name = config.name;
   options.listen = config.listen_peer;
   options.reached_at = config.find(config.self)->peer;
   options.etcd_address = config.etcd_address();
@@ -57,6 +58,28 @@ net::peer::LinksOptions links_options(const Config& config, std::uint64_t seed) 
 raft::Configuration first_configuration(const Config& config, const storage::LogStore& log) {
   return with_new_id(initial_configuration(config.members), config.max_cluster_version,
                      log.opening().nonce);
+}
+
+std::string why_cannot_found(const Config& config) {
+  if (config.pinned_cluster) {
+    return config.name + " has the cluster-id " + base::to_hex(config.pinned_cluster.value) +
+           ", so it founds no cluster. Mount its volume. For a new store, remove that setting";
+  }
+  if (!is_marked_as_waiting(config.data_dir)) return why_certificate_cannot_found(config);
+  return config.name +
+         " waits for the member that `holdfast snapshot restore` has filled. If no restore is "
+         "under "
+         "way, delete the file JOINS in its data directory, and restart it";
+}
+
+Status check_pin(const Config& config, const raft::Recovered& recovered) {
+  const base::ClusterId own =
+      own_cluster_id(storage::newest_configuration(recovered), recovered.applied, config.cluster);
+  if (!own || !config.pinned_cluster || own == config.pinned_cluster) return Status::ok();
+  return {base::Code::kWrongCluster,
+          config.data_dir + " belongs to cluster " + base::to_hex(own.value) +
+              ", and --cluster-id is " + base::to_hex(config.pinned_cluster.value) +
+              ": check that the right volume is mounted. After a restore, change the setting"};
 }
 
 LoopOptions loop_options(const Config& config, const storage::LogStore& log,
@@ -75,14 +98,9 @@ LoopOptions loop_options(const Config& config, const storage::LogStore& log,
       config.protections.shedding ? AdmissionLimits().most_calls + 1000 : SIZE_MAX;
   options.replica.scrub_every_ms = config.scrub_ms;
   options.replica.first_configuration = first_configuration(config, log);
-  options.replica.awaits_restore = is_marked_as_waiting(config.data_dir);
-  options.observer.awaits_restore = options.replica.awaits_restore;
-  options.replica.cannot_found =
-      options.replica.awaits_restore
-          ? config.name +
-                " waits for the member that `holdfast snapshot restore` has filled. If no restore "
-                "is under way, delete the file JOINS in its data directory, and restart it"
-          : why_certificate_cannot_found(config);
+  options.observer.awaits_restore = is_marked_as_waiting(config.data_dir);
+  options.observer.pinned = options.replica.pinned = config.pinned_cluster;
+  options.replica.cannot_found = why_cannot_found(config);
   options.replica.first_retention = kv::kFirstRetention;
   options.core = core_options(config, log.opening(), log.identity().incarnation);
   options.recovered = std::move(recovered);
@@ -212,7 +230,8 @@ void log_opening(const Config& config, const storage::LogStore& log,
     return;
   const std::string_view advice = is_marked_as_waiting(config.data_dir)
                                       ? "start the member that the restore has filled"
-                                      : kAdviceIfEmpty;
+                                  : config.pinned_cluster ? kAdviceIfPinned
+                                                          : kAdviceIfEmpty;
   lines.write(LogLevel::kWarn, "the data directory is empty, so this member waits",
               {{"path", config.data_dir}, {"advice", std::string(advice)}});
 }
@@ -341,6 +360,7 @@ Node::Impl::Impl(const Config& config, LogSink& lines, End end, FaultPlane& faul
   apply_.show_rights_on(shared_.rights);
   if (!config.protections.slices) apply_.report_rarely();
   shared_.sessions = [this] { return apply_.sessions(); };
+  shared_.written_ms = [this] { return apply_.written_ms(); };
   shared_.unflushed_us = [this] { return apply_.unflushed_us(); };
   // A failure on the apply thread always ends the member. On the disk thread it is a read for a
   // snapshot or a scrub, which will be tried again.
@@ -491,6 +511,7 @@ Result<std::unique_ptr<Node>> Node::open(const Config& config, LogSink& lines, F
       directory.value()->log(), machine->position(),
       config.join ? raft::Configuration() : first_configuration(config, directory.value()->log()));
   if (!recovered) return recovered.status();
+  if (Status status = check_pin(config, recovered.value()); !status.is_ok()) return status;
   if (Status status = judge_certificates(config, recovered.value(), lines); !status.is_ok())
     return status;
   auto fenced = read_fence(directory.value()->member_directory());

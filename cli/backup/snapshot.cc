@@ -26,6 +26,7 @@
 #include "cli/command/report.h"
 #include "cli/command/verb.h"
 #include "client/client.h"
+#include "client/known_cluster.h"
 
 namespace client::ctl {
 namespace {
@@ -155,6 +156,31 @@ Result<std::vector<std::string>> endpoints_of_one_cluster(std::vector<std::strin
   return endpoints;
 }
 
+Status check_pin(const Header& header, const Options& options) {
+  if (!options.cluster || header.cluster == options.cluster) return {};
+  return {Code::kWrongCluster, "it " + options.known->why_stranger(header.cluster)};
+}
+
+/// Those of --cluster-id.
+Result<std::vector<std::string>> endpoints_of_pin(const Options& options, const Answers& statuses) {
+  Status refusal;
+  std::vector<std::string> endpoints = options.endpoints;
+  std::erase_if(endpoints, [&](const std::string& endpoint) {
+    const auto& status = statuses.at(endpoint);
+    if (!status.is_ok() || !status->header.cluster || status->header.cluster == options.cluster)
+      return false;
+    refusal = {Code::kWrongCluster, endpoint + " " +
+                                        options.known->why_stranger(status->header.cluster) +
+                                        ". Nothing was saved"};
+    return true;
+  });
+  const auto has_data = [&](const std::string& endpoint) {
+    return statuses.at(endpoint).is_ok() && statuses.at(endpoint)->header.cluster;
+  };
+  if (!refusal.is_ok() && std::ranges::none_of(endpoints, has_data)) return refusal;
+  return endpoints;
+}
+
 /// After a recovery, the abandoned members may still answer.
 Status check_generation(const Header& header, const Answers& statuses) {
   for (const auto& [endpoint, status] : statuses) {
@@ -186,7 +212,9 @@ void warn_of_missing_writes(const Header& header, const Result<MemberStatus>& st
 
 Result<Saved> fetch(net::Loop& loop, const Global& global, Consistency consistency,
                     const std::string& endpoint, const Answers& statuses, Destination& file) {
-  if (const auto& status = statuses.at(endpoint); statuses.size() > 1 && is_outside_cluster(status))
+  if (const auto& status = statuses.at(endpoint);
+      statuses.size() > 1 &&
+      (is_outside_cluster(status) || (status.is_ok() && !status->header.cluster && status->leader)))
     return Status(Code::kUnavailable, endpoint + ": " + status->reason);
   if (Status status = file.open(); !status.is_ok()) return status;
   auto progress = std::make_shared<Progress>(file, endpoint);
@@ -195,7 +223,10 @@ Result<Saved> fetch(net::Loop& loop, const Global& global, Consistency consisten
   request.timeout_ms = global.client.timeout_ms;
   request.identity = global.client.identity;
   request.write = [progress](std::string_view data) { return progress->write(data); };
-  request.check = [&statuses](const Header& header) { return check_generation(header, statuses); };
+  request.check = [&](const Header& header) {
+    const Status pin = check_pin(header, global.client);
+    return pin.is_ok() ? check_generation(header, statuses) : pin;
+  };
   const Result<Header> result = loop.wait_for(snapshot(loop, endpoint, std::move(request)),
                                               kLongestMs, Status(Code::kUnavailable, "no answer"));
   if (!result.is_ok()) return result.status();
@@ -205,7 +236,9 @@ Result<Saved> fetch(net::Loop& loop, const Global& global, Consistency consisten
 /// Fetches the snapshot from the first endpoint that can give one.
 Result<Saved> fetch_from_any(net::Loop& loop, const Global& global, Consistency consistency,
                              const Answers& statuses, Destination& file) {
-  const auto endpoints = endpoints_of_one_cluster(global.client.endpoints, statuses);
+  const auto endpoints = global.client.cluster
+                             ? endpoints_of_pin(global.client, statuses)
+                             : endpoints_of_one_cluster(global.client.endpoints, statuses);
   if (!endpoints.is_ok()) return endpoints.status();
   // Only a failure for which another member may help comes to a second turn of the loop. So this
   // code means that nobody was asked yet.

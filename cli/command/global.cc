@@ -3,6 +3,7 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 
+#include "base/cluster_pin.h"
 #include "base/duration.h"
 #include "base/text.h"
 #include "cli/command/bad_argument.h"
@@ -14,6 +15,9 @@ namespace client::ctl {
 GlobalFlags::GlobalFlags(CLI::App& app) : app_(app) {
   app.add_option("--endpoints", endpoints_, "members to ask first, HOST:PORT[,HOST:PORT…]")
       ->envname("HOLDFAST_ENDPOINTS");
+  app.add_option("--cluster-id", cluster_id_,
+                 "read and write no other cluster than the one with this id")
+      ->envname("HOLDFAST_CLUSTER_ID");
   app.add_flag("--pinned", pinned_,
                "send reads and writes only to --endpoints, even if they cannot serve")
       ->disable_flag_override();
@@ -82,8 +86,9 @@ base::Result<Global> GlobalFlags::convert() const {
   if (pinned_) global.words += " --pinned";
   for (const CLI::Option* option : app_.get_options()) {
     const std::string name = option->get_name();
-    const bool is_replaced = !global.playground.empty() &&
-                             (name == "--endpoints" || name == "--certs") && !is_typed(name);
+    const bool is_replaced =
+        !global.playground.empty() &&
+        (name == "--endpoints" || name == "--certs" || name == "--cluster-id") && !is_typed(name);
     if (option->get_expected_min() == 0 || is_replaced) continue;
     for (const std::string& value : option->results())
       global.words += " " + name + " " + base::shell_word(value);
@@ -92,7 +97,14 @@ base::Result<Global> GlobalFlags::convert() const {
 }
 
 base::Status GlobalFlags::convert_cluster(Global& global) const {
-  if (playground_ || is_typed("--playground-tag")) {
+  const bool calls_playground = playground_ || is_typed("--playground-tag");
+  // An empty flag is an unset variable of a script, which must not run without its pin.
+  if (is_typed("--cluster-id") || (!cluster_id_.empty() && !calls_playground)) {
+    const auto id = base::parse_cluster_pin(cluster_id_);
+    if (!id.is_ok()) return bad("--cluster-id: " + id.status().detail());
+    global.client.cluster = id.value();
+  }
+  if (calls_playground) {
     if (is_typed("--endpoints")) return bad("--endpoints and --playground exclude each other");
     if (tag_.empty()) return bad("--playground-tag is empty");
     global.playground = tag_;

@@ -45,7 +45,7 @@ struct Global {
 
 /// Adds the global flags to a command line, and converts them once everything is parsed. Where a
 /// flag is missing, its environment variable counts: HOLDFAST_ENDPOINTS, HOLDFAST_TIMEOUT,
-/// HOLDFAST_DIAL_TIMEOUT, HOLDFAST_CERTS,
+/// HOLDFAST_DIAL_TIMEOUT, HOLDFAST_CERTS, HOLDFAST_CLUSTER_ID,
 /// HOLDFAST_USER, HOLDFAST_PASSWORD_FILE, HOLDFAST_WRITE_OUT and HOLDFAST_TIME_SCALE.
 class GlobalFlags {
  public:
@@ -64,7 +64,7 @@ class GlobalFlags {
   const CLI::App& app_;
   std::vector<std::string> endpoints_;
   std::string timeout_ = "5s", dial_timeout_ = "500ms", format_ = "simple";
-  std::string certs_, user_, password_file_, tag_ = "default";
+  std::string cluster_id_, certs_, user_, password_file_, tag_ = "default";
   std::uint32_t time_scale_ = 1;
   bool hex_ = false, playground_ = false, pinned_ = false;
 };

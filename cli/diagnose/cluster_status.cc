@@ -169,6 +169,15 @@ std::string json_of(const ClusterStatus& cluster) {
                                  {"reason", each.reason},
                                  {"found_by", each.found_by}});
   }
+  json["stores"] = ordered_json::array();
+  for (const Store& each : cluster.stores) {
+    json["stores"].push_back({{"cluster_id", base::to_hex(each.cluster.value)},
+                              {"generation", each.generation},
+                              {"members", each.members},
+                              {"endpoints", each.endpoints},
+                              {"revision", each.revision.value},
+                              {"written_ms", each.written_ms}});
+  }
   json["members"] = std::move(members);
   return json_line(json);
 }

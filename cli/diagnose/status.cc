@@ -28,18 +28,23 @@ class StatusVerb final : public Verb {
   bool waits_for_members() const override { return watches_; }
   bool needs_user() const override { return false; }
 
-  /// The exit code is 0 if somebody leads, 1 for a split brain, and 4 otherwise. Whoever is refused
-  /// hears that, and not that the cluster is down.
+  /// The exit code is 0 if somebody leads, 1 if several stores answer, and 4 otherwise. Whoever is
+  /// refused hears that, and not that the cluster is down.
   int run(const Global& global) override {
     net::Loop loop;
     if (watches_) return watch(loop, global);
     const auto cluster = ask(loop, global);
     if (!cluster.is_ok()) return fail("status", cluster.status(), global.format);
     const bool json = global.format == Format::kJson;
+    const base::ClusterId pin = global.client.cluster;
+    if (pin && cluster->stores.size() == 1 && cluster->stores[0].cluster != pin) {
+      note("status: warning: this is cluster " + base::to_hex(cluster->stores[0].cluster.value) +
+           ", and --cluster-id is " + base::to_hex(pin.value));
+    }
     return print(stdout, json ? json_of(cluster.value()) : simple_of(cluster.value()),
-                 cluster->leader.empty() ? kExitUnavailable
-                 : cluster->is_split()   ? kExitFailure
-                                         : kExitOk);
+                 cluster->is_split()       ? kExitFailure
+                 : cluster->leader.empty() ? kExitUnavailable
+                                           : kExitOk);
   }
 
  private:

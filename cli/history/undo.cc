@@ -243,6 +243,7 @@ class UndoVerb final : public Verb {
   }
 
   base::Status fix_revisions(const Reader& read) {
+    base::Status as_revision;
     if (plan_.to) {
       const auto newest = try_to_read(read, {.range = plan_.range, .revision = plan_.to});
       const base::Code code = newest.status().code();
@@ -255,10 +256,14 @@ class UndoVerb final : public Verb {
         plan_.from = from_ != 0 ? base::Revision(from_) : newest_;
         return {};
       }
+      as_revision = newest.status();
     }
     // The last timestamp of that millisecond, as in `get`.
     const base::HybridTime time(*time_ms_, UINT16_MAX);
     const auto newest = try_to_read(read, {.range = plan_.range, .time = time});
+    // The revisions of a restored store are times, too, but far in the future.
+    if (newest.status().code() == base::Code::kFutureRevision && !as_revision.is_ok())
+      return as_revision;
     if (!newest) return newest.status();
     plan_.from = newest_ = newest.value();
     const auto found = revision_of_time(read, plan_.range, time, plan_.from);

@@ -2,6 +2,7 @@
 #include <memory>
 #include <utility>
 
+#include "cli/command/ask_members.h"
 #include "cli/command/bad_argument.h"
 #include "cli/command/flags.h"
 #include "cli/command/print.h"
@@ -9,6 +10,7 @@
 #include "cli/command/verb.h"
 #include "cli/diagnose/faults.h"
 #include "client/client.h"
+#include "client/known_cluster.h"
 
 namespace client::ctl {
 namespace {
@@ -36,6 +38,13 @@ Faults change_faults(const std::string& endpoint, const FaultChange& change,
                      const Options& options) {
   const std::uint32_t timeout_ms = options.timeout_ms;
   net::Loop loop;
+  if (options.cluster) {
+    const auto told = ask_endpoints(loop, {endpoint}, timeout_ms).at(endpoint);
+    if (!told.is_ok()) return told.status();
+    if (const base::ClusterId its = told->header.cluster; its && its != options.cluster)
+      return base::Status(base::Code::kWrongCluster,
+                          endpoint + " " + options.known->why_stranger(its));
+  }
   return loop.wait_for(fault(loop, endpoint, change, timeout_ms, options.identity),
                        max_question_ms(timeout_ms),
                        base::Status(base::Code::kUnavailable, "no answer"));

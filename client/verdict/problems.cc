@@ -6,8 +6,10 @@
 
 #include "base/duration.h"
 #include "base/natural_order.h"
+#include "base/text.h"
 #include "base/wire_names.h"
 #include "client/verdict/partition.h"
+#include "client/verdict/stores.h"
 #include "client/verdict/writes.h"
 #include "health/condition.h"
 #include "health/overload.h"
@@ -114,6 +116,16 @@ Problem problem_of_unreachable(const ClusterStatus& cluster, const MemberRow& ro
   problem.text += found.empty() && is_out_of_reach(cluster, row.name)
                       ? " from this client, but connected to the cluster"
                       : silence_of(cluster, row.name);
+  const auto itself = std::ranges::find_if(cluster.members, [&](const MemberRow& other) {
+    return other.reachable && other.belongs && other.name == row.name;
+  });
+  if (itself != cluster.members.end() && ranked_conditions(cluster, row.name).empty()) {
+    problem.text = row.name + " unreachable at " + row.endpoint +
+                   ", which the cluster has stored, but it answers at " + itself->endpoint +
+                   ". If that is its address, run `holdfast member update " +
+                   base::shell_word(row.name) + " --client-address " +
+                   base::shell_word(itself->endpoint) + "`";
+  }
   if (found.empty()) return problem;
   problem.conditions.push_back(found.front());
   problem.text += ", " + found.front().kind;
@@ -199,26 +211,6 @@ std::string tolerance_of(const ClusterStatus& cluster) {
   return "tolerates " + std::to_string(*more) + " more failure" + (*more == 1 ? "" : "s");
 }
 
-std::string headline_of_split(const ClusterStatus& cluster) {
-  const MemberRow& leader = *std::ranges::find_if(cluster.members, &MemberRow::leader);
-  std::vector<std::string> leaders, superseded;
-  for (const MemberRow& row : cluster.members) {
-    if (row.leader || cluster.split_at(row)) leaders.push_back(row.name);
-    if (is_superseded(row.status.header, leader.status.header))
-      superseded.push_back(row.name + " at " + row.endpoint);
-  }
-  const std::string text =
-      "split brain, " + base::list_of_names(leaders) + " lead separate clusters: ";
-  if (superseded.empty())
-    return text +
-           "check --endpoints. If they are meant to be one, stop the writers and all clusters but "
-           "one";
-  return text + leader.name +
-         " has a newer generation, from `holdfast recover`. Unless that was a drill or a mistake, "
-         "stop " +
-         base::list_of_names(superseded) + ", and keep their data directories";
-}
-
 }  // namespace
 
 std::vector<Problem> problems_of(const ClusterStatus& cluster) {
@@ -288,7 +280,7 @@ std::string headline_of(const ClusterStatus& cluster) {
 
 std::vector<std::string> details_of(const ClusterStatus& cluster) {
   std::vector<std::string> texts;
-  if (cluster.is_split()) return texts;
+  if (cluster.is_split()) return {advice_on_split(cluster)};
   for (const Problem& each : cluster.problems) texts.push_back(each.text);
   if (cluster.leader.empty()) return texts;
   for (const MemberRow& row : cluster.members) {
@@ -330,7 +322,7 @@ std::vector<std::string> lines_below_headline(const ClusterStatus& cluster) {
 
 std::string summary_of(const ClusterStatus& cluster) {
   std::string text = headline_of(cluster);
-  const char* separator = cluster.leader.empty() && !lost_quorum_of(cluster).empty() ? "; " : ": ";
+  const char* separator = text.find(':') == std::string::npos ? ": " : "; ";
   for (const std::string& each : details_of(cluster)) text += std::exchange(separator, "; ") + each;
   return text;
 }

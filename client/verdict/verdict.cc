@@ -2,12 +2,14 @@
 
 #include <algorithm>
 #include <set>
+#include <tuple>
 
 #include "base/natural_order.h"
 #include "base/wire_names.h"
 #include "client/heard_leader.h"
 #include "client/verdict/partition.h"
 #include "client/verdict/problems.h"
+#include "client/verdict/stores.h"
 #include "client/verdict/writes.h"
 
 namespace client {
@@ -28,15 +30,16 @@ void add_condition(std::vector<FoundCondition>& all, const std::string& by, Cond
 std::vector<MemberRow> rows_of(const Answers& answers) {
   const std::map<std::string, std::string> names = names_of(answers);
   std::vector<MemberRow> rows;
-  // One member may answer at two addresses. Two generations may each have a member of one id.
-  std::set<std::pair<base::MemberId, std::uint64_t>> seen;
+  // One member may answer at two addresses. Two stores may each have a member of one id.
+  std::set<std::tuple<base::MemberId, base::ClusterId, std::uint64_t>> seen;
   for (const auto& [endpoint, answer] : answers) {
     MemberRow row;
     row.endpoint = endpoint;
     row.reachable = answer.is_ok();
     if (row.reachable) {
       row.status = answer.value();
-      if (!seen.emplace(row.status.header.member, row.status.header.generation).second) continue;
+      const Header& header = row.status.header;
+      if (!seen.emplace(header.member, header.cluster, header.generation).second) continue;
       row.name = row.status.name;
     } else {
       row.error = why_silent(endpoint, answer.status());
@@ -125,6 +128,18 @@ std::vector<FoundCondition> conditions_of(const std::vector<MemberRow>& rows) {
   return all;
 }
 
+/// Members of different stores do not hear each other, and take that for silence.
+void drop_silences(std::vector<FoundCondition>& conditions, const std::vector<MemberRow>& rows) {
+  std::erase_if(conditions, [&](const FoundCondition& each) {
+    const std::string& kind = each.condition.kind;
+    const bool answers = std::ranges::any_of(rows, [&](const MemberRow& row) {
+      return row.reachable && row.name == each.condition.member;
+    });
+    return answers && (kind == base::kind::kDead || kind == base::kind::kStopped ||
+                       kind == base::kind::kIsolated);
+  });
+}
+
 /// Fills in all that goes by the word of the witness.
 void ask_witness(ClusterStatus& cluster, const MemberStatus& witness) {
   for (const MemberRow& row : cluster.members) {
@@ -162,8 +177,9 @@ std::optional<Condition> ClusterStatus::split_at(const MemberRow& row) const {
   const auto other = std::ranges::find_if(members, &MemberRow::leader);
   if (other == members.end()) return std::nullopt;
   const Header& led = other->status.header;
-  const bool seems_deposed = !row.status.ready || std::ranges::count(row.status.peers, led.member,
-                                                                     &PeerStatus::member) > 0;
+  const bool seems_deposed = row.status.header.cluster == led.cluster &&
+                             (!row.status.ready || std::ranges::count(row.status.peers, led.member,
+                                                                      &PeerStatus::member) > 0);
   if (seems_deposed && !is_superseded(row.status.header, led)) return std::nullopt;
   return Condition{.kind = base::kind::kSplitBrain,
                    .member = row.name,
@@ -173,8 +189,9 @@ std::optional<Condition> ClusterStatus::split_at(const MemberRow& row) const {
 }
 
 bool ClusterStatus::is_split() const {
-  return std::ranges::any_of(members,
-                             [this](const auto& row) { return split_at(row).has_value(); });
+  return stores.size() > 1 || std::ranges::any_of(members, [this](const auto& row) {
+           return split_at(row).has_value();
+         });
 }
 
 std::optional<schema::Overload> ClusterStatus::overload() const {
@@ -216,12 +233,14 @@ ClusterStatus combine(const Answers& answers) {
   if (witness != nullptr) ask_witness(cluster, witness->status);
   judge_writes(cluster, witness == nullptr ? nullptr : &witness->status);
   cluster.conditions = conditions_of(cluster.members);
+  cluster.stores = stores_of(cluster.members);
+  if (cluster.stores.size() > 1) drop_silences(cluster.conditions, cluster.members);
   for (MemberRow& row : cluster.members) {
     if (auto split = cluster.split_at(row))
       add_condition(cluster.conditions, row.name, std::move(*split));
     if (row.reachable) row.reason = reason_of(cluster, row);
   }
-  cluster.sides = partition_of(cluster.members);
+  if (cluster.stores.size() < 2) cluster.sides = partition_of(cluster.members);
   cluster.problems = problems_of(cluster);
   return cluster;
 }

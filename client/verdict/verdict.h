@@ -46,6 +46,15 @@ struct Problem {
   std::vector<Condition> conditions = {};  // that the text names
 };
 
+/// The members that hold the same data.
+struct Store {
+  base::ClusterId cluster;
+  std::uint64_t generation = 0;
+  std::vector<std::string> members = {}, endpoints = {};
+  base::Revision revision = {};  // the newest that one of them has
+  std::uint64_t written_ms = 0;  // as in MemberStatus
+};
+
 enum class Writes : std::uint8_t { kUnknown, kGoOn, kStopped };
 
 struct ClusterStatus {
@@ -70,12 +79,14 @@ struct ClusterStatus {
   std::vector<Unreached> unreached;  // combine() leaves it empty: only /health has the reasons
   /// The members that answer, by the sides of a partition. Empty: there is none.
   std::vector<std::vector<std::string>> sides;
+  std::vector<Store> stores;
   std::vector<Problem> problems;  // the acute ones first
 
   /// Whether somebody leads, every member answers, and nothing is wrong with any of them.
   bool healthy() const;
   /// The condition `split-brain`, if this member takes writes as the leader of another cluster.
   std::optional<Condition> split_at(const MemberRow& row) const;
+  /// Whether several stores answer, or several leaders that do not know each other.
   bool is_split() const;
   /// That of the leader, or else of the follower that serves most. It is no problem of the cluster.
   std::optional<schema::Overload> overload() const;

@@ -103,7 +103,7 @@ void stop(ClusterStatus& cluster, std::uint32_t to_heal) {
 
 /// Whether this voter is empty, and has no other condition than that the leader sends it the data.
 bool is_being_filled(const Voter& voter) {
-  if (!voter.answers() || voter.row->status.header.applied) return false;
+  if (!voter.answers() || voter.row->status.last) return false;
   const MemberStatus& its = voter.row->status;
   return says(its, base::kind::kCatchingUp) &&
          std::ranges::none_of(its.conditions, [&](const Condition& each) {

@@ -301,6 +301,7 @@ void Link::introduce() {
   request.setCluster(options_.cluster.value);
   request.setFrom(options_.self.value);
   request.setAddress(options_.reached_at.to_string());
+  request.setName(options_.name);
   await(request.send().ignoreResult(), kCallBytes);
   if (is_up_ && !knows_generation_) confirm([](const Identified&) {});
 }

@@ -337,8 +337,9 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     if (Peer* peer = find(id)) peer->is_too_old = found.protocol < kOldestProtocol;
     if (found.protocol < kOldestProtocol) return kTooOld;
     if (is_other_cluster(found.cluster)) {
-      return "it belongs to another cluster, " + base::to_hex(found.cluster.value) +
-             ", which was founded or restored with the same token: check its data directory";
+      return "it belongs to another cluster, " + base::to_hex(found.cluster.value) + " and not " +
+             base::to_hex(callbacks_.cluster().value) +
+             ", with the same token: compare the data directories, and any --cluster-id";
     }
     if (original_.empty() && !found.original.empty()) {
       original_ = found.original;
@@ -409,7 +410,7 @@ class TcpLinks final : public Links, private kj::TaskSet::ErrorHandler {
     const base::MemberId from(introduced.getFrom());
     const bool meant = introduced.getCluster() == options_.cluster.value && from && address.is_ok();
     if (!meant || from == options_.self) return void(++strangers_);
-    inflow.introduced = {from, std::move(address).value()};
+    inflow.introduced = {from, std::move(address).value(), {}, introduced.getName().cStr()};
     follow_introduction(inflow);
   }
   void follow_introduction(Inflow& inflow) {

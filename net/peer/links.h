@@ -29,6 +29,7 @@ struct PeerAddress {
   base::MemberId id;
   Address address;
   base::Incarnation incarnation{};  // that the configuration binds; zero: none
+  std::string name{};               // as it has introduced itself; may be empty, or anything
   /// Whether one link serves both.
   bool operator==(const PeerAddress& other) const {
     return id == other.id && address == other.address;
@@ -38,6 +39,7 @@ struct PeerAddress {
 struct LinksOptions {
   base::ClusterId cluster;
   base::MemberId self;
+  std::string name{};
   raft::ProcessId process{};
   Address listen;
   Address reached_at;                          // where the others reach this member

@@ -34,6 +34,16 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has {{ $value }} leaders, and each takes writes that the others lack."
           action: holdfast status
+      # A restore and a recovery raise the revision. Only a store that has begun anew lowers it.
+      - alert: HoldfastRevisionWentBack
+        expr: >
+          max by (job) (holdfast_server_revision) < max by (job) (max_over_time(holdfast_server_revision[1d] offset 1m))
+          and on (job) max by (job) (holdfast_server_is_leader) == 1
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} serves an older revision than before: it may be an empty store."
+          action: stop the writers; check that the volumes are mounted; holdfast status
       - alert: HoldfastMemberDown
         expr: holdfast:up == 0
         for: 10s
@@ -54,6 +64,16 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot take writes; its page /readyz says why."
           action: holdfast health
+      # It lacks more entries than were committed in the last minute, whatever the load is.
+      - alert: HoldfastMemberLags
+        expr: >
+          holdfast_peer_entries_behind
+          > on (job, instance) group_left () (holdfast_raft_commit_index - holdfast_raft_commit_index offset 1m)
+        for: 15s
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.peer }} of {{ $labels.job }} lacks writes that are over a minute old."
+          action: holdfast status
       - alert: HoldfastCondition
         expr: max by (job, condition, member, other) (holdfast_health_condition) == 1
         for: 5s
@@ -76,7 +96,7 @@ groups:
           summary: "The clock of {{ $labels.instance }} is {{ $value }} s from the others' time; from 0.5 s on it does not lead."
           action: set that clock (NTP); holdfast matrix
       - alert: HoldfastNoAgreedTime
-        expr: max by (job) (holdfast_clock_agreed) == 0
+        expr: max by (job) (holdfast_clock_agreed) == 0 and on (job) max by (job) (holdfast_server_is_leader) == 1
         for: 30s
         labels: {severity: warning}
         annotations:

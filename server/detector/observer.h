@@ -50,6 +50,7 @@ struct ObserverOptions {
   // As in Config.
   bool auto_join = false;
   bool awaits_restore = false;
+  base::ClusterId pinned = {};
   std::uint32_t election_ms = health::Timeouts().election_ms;
   double phi_threshold = health::kDefaultPhiThreshold;
 };

@@ -115,6 +115,7 @@ SelfReading Observer::read_self(std::uint64_t now_us) const {
   reading.name = port_.name_of(options_.self);
   reading.auto_join = options_.auto_join;
   reading.awaits_restore = options_.awaits_restore;
+  reading.pinned = options_.pinned;
   reading.original = own_.original;
   reading.nearly_full = own_.nearly_full;
   reading.at_limit = own_.at_limit;

@@ -21,9 +21,30 @@ const raft::PeerStatus* find(const raft::CoreStatus& core, base::MemberId id) {
   return at == core.peers.end() ? nullptr : &*at;
 }
 
+/// What an empty member waits for. Empty if no more is known than that it is empty.
+std::string why_it_waits(const ReplicaStatus& status, const SelfReading& reading) {
+  if (reading.awaits_restore && !reading.restored.empty())
+    return "it waits for the restored data of " + reading.restored + ", which does not lead yet";
+  if (reading.pinned && (reading.awaits_restore || !reading.auto_join)) {
+    return "it is empty, and takes data only from the cluster " +
+           base::to_hex(reading.pinned.value) + ". " + std::string(kAdviceIfPinned);
+  }
+  if (reading.awaits_restore) {
+    return "it waits for the member that `holdfast snapshot restore` has filled, whose name sorts "
+           "first, and does not hear it. Start that member on its restored directory. If its "
+           "machine is gone, restore again without it. If no restore is under way, delete the "
+           "file JOINS in this member's data directory, and restart it";
+  }
+  if (status.callers.empty()) return "";
+  return "it is empty, but another data directory of it is known to " + status.callers +
+         ": mount its volume. If most members have lost theirs, run `holdfast recover` on a "
+         "survivor";
+}
+
 /// Why the cluster does not take this member for one of its own, with what an operator can do about
 /// it. Empty if it does.
-std::string why_no_member(const raft::CoreStatus& core, const SelfReading& reading) {
+std::string why_no_member(const ReplicaStatus& status, const SelfReading& reading) {
+  const raft::CoreStatus& core = status.core;
   const std::string& name = reading.name;
   if (!reading.original.empty()) {
     return "this process runs on a copy of the data directory of " + name +
@@ -32,13 +53,8 @@ std::string why_no_member(const raft::CoreStatus& core, const SelfReading& readi
            "this one. For a restore drill, restore a snapshot with a new cluster token";
   }
   if (is_being_filled(core)) return "";
-  if (reading.awaits_restore && core.configuration.voters.empty() && !core.unknown_directory) {
-    if (!reading.restored.empty())
-      return "it waits for the restored data of " + reading.restored + ", which does not lead yet";
-    return "it waits for the member that `holdfast snapshot restore` has filled, whose name sorts "
-           "first, and does not hear it. Start that member on its restored directory. If its "
-           "machine is gone, restore again without it. If no restore is under way, delete the "
-           "file JOINS in this member's data directory, and restart it";
+  if (core.configuration.voters.empty() && !core.unknown_directory) {
+    if (std::string why = why_it_waits(status, reading); !why.empty()) return why;
   }
   const bool is_outside =
       core.configuration.voters.empty() || core.unknown_directory || core.removed;
@@ -183,7 +199,7 @@ std::vector<Condition> own_conditions(const ReplicaStatus& status, const SelfRea
   add_if(ConditionKind::kNoMember, status.fenced);
   if (!status.fenced.empty()) return found;  // a lost quorum would suggest a second recovery
   add(ConditionKind::kQuarantined, core.quarantined, why_quarantined(core));
-  add_if(ConditionKind::kNoMember, why_no_member(core, reading));
+  add_if(ConditionKind::kNoMember, why_no_member(status, reading));
   add(ConditionKind::kNeedsSnapshot, core.needs_snapshot,
       "the state has lost data and waits for a snapshot from the leader");
   add_if(ConditionKind::kFull, status.full_reason);

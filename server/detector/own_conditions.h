@@ -19,6 +19,11 @@ inline constexpr std::string_view kAdviceIfEmpty =
     "If it had data, mount its volume. Otherwise run `holdfast init` once for a new cluster, or "
     "`holdfast member add` for one that runs";
 
+inline constexpr std::string_view kAdviceIfPinned =
+    "If it had data, mount its volume. Otherwise run `holdfast member add`. After a restore, "
+    "change "
+    "its cluster-id";
+
 /// From when on something counts as wrong.
 struct ConditionLimits {
   std::uint32_t tick_ms = 10;
@@ -47,6 +52,7 @@ struct SelfReading {
   std::string original;     // where the member answers of which this process is a copy
   std::string receiving;    // from whom its data comes, and how much has come
   std::string restored;     // the member that a restore has filled, if this one hears it
+  base::ClusterId pinned;
   bool auto_join = false;
   bool awaits_restore = false;
   std::optional<health::Stage> slow_stage, all_slow_stage;

@@ -99,6 +99,7 @@ kj::Promise<void> claim_place(net::Loop& loop, Shared& shared) {
   client::Options options;
   for (const MemberConfig& each : shared.config.members)
     if (each.id != shared.config.self) options.endpoints.push_back(each.client_address);
+  options.cluster = shared.config.pinned_cluster;
   options.timeout_ms *= shared.config.time_scale;
   // Only the certificate of a member may speak for an administrator.
   options.identity = std::make_shared<client::Identity>();

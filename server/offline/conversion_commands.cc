@@ -205,9 +205,7 @@ int snapshot_rewind(int argc, const char* const* argv) {
                counted(made->undone, "later change") +
                "; users, roles and revoked certificates are those of revision " +
                std::to_string(made->state.position.revision.value) + "\n" +
-               words_of_state(line.out, made->state) + kThenRestore +
-               "if this backup was restored before, add a --generation above all that ran, or "
-               "fencing tokens repeat\n");
+               words_of_state(line.out, made->state) + kThenRestore);
 }
 
 }  // namespace server

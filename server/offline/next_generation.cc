@@ -36,6 +36,7 @@ base::Result<Survivor> find_survivor(const storage::Identity& identity, const kv
   survivor.state = state;
   survivor.last = log.marker.index + log.metas.size();
   survivor.last_term = log.metas.empty() ? log.marker.term : log.metas.back().term;
+  survivor.last_time = log.entries.empty() ? state.time : log.entries.back()->time;
   survivor.term = log.hard_state.term;
   survivor.quarantine = log.quarantine_reason;
   survivor.configuration = storage::newest_configuration(log);

@@ -22,8 +22,9 @@ struct Survivor {
   kv::Position state;                 // what it has applied, and what was therefore committed
   base::Index last;                   // the last entry of its log
   base::Term last_term;
-  base::Term term;         // the highest term that it knows of
-  std::string quarantine;  // why it is in quarantine; empty: it is not
+  base::HybridTime last_time;  // of that entry
+  base::Term term;             // the highest term that it knows of
+  std::string quarantine;      // why it is in quarantine; empty: it is not
 };
 
 /// Describes the survivor. `state` and `log` are those of its data directory, after

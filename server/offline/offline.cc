@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/clock.h"
 #include "base/duration.h"
 #include "base/natural_order.h"
 #include "base/size.h"
@@ -193,14 +194,24 @@ int snapshot_restore(int argc, const char* const* argv, const Getenv& getenv) {
     std::fprintf(stderr, "the directory held a member that was never in use. It is now in %s\n",
                  base::printable(restored->set_aside).c_str());
   }
-  if (line.json()) return print(text_of(json_of(restored.value(), options)));
+  if (line.json()) {
+    std::fputs("the new cluster has a new id: change each cluster-id of members and clients\n",
+               stderr);
+    return print(text_of(json_of(restored.value(), options)));
+  }
   const std::string next =
       "start holdfastd on it, with the same --name, --cluster-token and --initial-cluster\n";
-  if (restored->filled == options.name)
+  const std::string pins =
+      "the new cluster has a new id. Change each cluster-id of members and clients to ";
+  if (restored->filled == options.name) {
     return print("restored " + options.data_dir + " at " + describe(restored->position) + ": " +
-                 next);
+                 next + pins + "this one:\ncluster-id = " + base::to_hex(restored->cluster.value) +
+                 "\n");
+  }
+  const std::string filled = base::printable(restored->filled);
   return print("the file is whole. " + options.data_dir + " stays empty, and gets the data from " +
-               base::printable(restored->filled) + ", so restore that member, too: " + next);
+               filled + ", so restore that member, too: " + next + pins +
+               "the one that this command prints at " + filled + "\n");
 }
 
 // ---- recover ----
@@ -215,6 +226,7 @@ ordered_json json_of(const Recovery::Result& recovered, const Survivor& survivor
           {"generation", recovered.position.generation},
           {"committed_index", survivor.state.applied.value},
           {"last_index", survivor.last.value},
+          {"last_write_ms", survivor.last_time.milliseconds()},
           {"index", recovered.position.applied.value},
           {"term", recovered.position.term.value},
           {"revision", recovered.position.revision.value},
@@ -252,6 +264,14 @@ Status check_living_members(const Survivor& survivor, bool goes_on) {
   return Status::ok();
 }
 
+/// A leader writes once a second, so this is also when the survivor last heard from one.
+std::string describe_last_write(const Survivor& survivor) {
+  const std::uint64_t at_ms = survivor.last_time.milliseconds(), now_ms = base::wall_ms();
+  if (at_ms == 0) return "not known";
+  return base::format_moment(at_ms) +
+         (at_ms > now_ms ? "" : ", " + base::format_duration(now_ms - at_ms, 1000) + " ago");
+}
+
 std::string simple_of(const Survivor& survivor, std::uint64_t generation) {
   return "This would make " + base::printable(survivor.member.name) +
          " the only member of generation " + std::to_string(generation) + " of its cluster.\n" +
@@ -261,7 +281,8 @@ std::string simple_of(const Survivor& survivor, std::uint64_t generation) {
          ", revision " + std::to_string(survivor.state.revision.value) + "\n" + "  kept       " +
          describe_kept(survivor) + " of its log, though perhaps never committed\n" +
          "  lost       " + describe_loss(survivor) + "\n" + "  last term  " +
-         std::to_string(survivor.last_term.value) + "\n";
+         std::to_string(survivor.last_term.value) + "\n" + "  last write " +
+         describe_last_write(survivor) + "\n";
 }
 
 /// A member that a newer generation has fenced must go beyond that one, to fence it in turn.
@@ -327,7 +348,8 @@ int carry_out(const std::string& data_dir, const std::string& reason, std::uint6
                {"lost", describe_loss(survivor)},
                {"reason", reason}});
   if (json) return print(text_of(json_of(recovered.value(), survivor)));
-  return print(recovered->audit + base::printable(survivor.member.name) +
+  return print(recovered->audit + "last write: " + describe_last_write(survivor) + "\n" +
+               base::printable(survivor.member.name) +
                " is the only member now: start holdfastd on it as before, then take the others "
                "back by\n`holdfast member add`, each with an empty data directory.\n" +
                warning_of_fencing(survivor));
@@ -355,8 +377,10 @@ int recover(int argc, const char* const* argv) {
   if (!consent) {
     if (const int exit_code = survey(data_dir, generation, line.json()); exit_code != 0)
       return exit_code;
-    return line.refuse(std::string("nothing was changed: it is done only with --reason and ") +
-                       kConsent);
+    return fail(line.json(), "recover",
+                {base::Code::kInvalidArgument,
+                 std::string("nothing was changed: it is done only with --reason and ") + kConsent},
+                kExitUsage);
   }
   const int exit_code = carry_out(data_dir, reason, generation, is_forced, line.json());
   // If root ran this command, the service's user could not open the files that it has written. So

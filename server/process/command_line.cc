@@ -80,7 +80,8 @@ Result<Settings> gather(const CLI::App& app,
   }
   for (const OptionRow& row : all_rows()) {
     std::string text = variable(row.name);
-    if (text.empty()) continue;
+    // That variable is for clients. A member must not lose its pin to somebody's shell.
+    if (text.empty() || row.text == &Texts::cluster_id) continue;
     const bool is_path = row.text == &Texts::data_dir || row.text == &Texts::certs;
     if (const std::string why = base::slips::in_path(text); is_path && !why.empty())
       return Status(Code::kInvalidArgument, environment_name(row.name) + ": " + why);

@@ -7,6 +7,7 @@
 #include <charconv>
 #include <set>
 
+#include "base/cluster_pin.h"
 #include "base/duration.h"
 #include "base/size.h"
 #include "base/text.h"
@@ -264,6 +265,15 @@ Status read_auto_join(const Texts& texts, Config* config) {
   return status;
 }
 
+Status read_pin(const Texts& texts, Config* config) {
+  if (texts.cluster_id.empty()) return Status::ok();
+  const auto id = base::parse_cluster_pin(texts.cluster_id);
+  if (!id) return wrong(kClusterId, id.status().detail());
+  config->pinned_cluster = id.value();
+  config->join = true;
+  return Status::ok();
+}
+
 Status read_protections(const Texts& texts, Config* config) {
   const std::vector<std::string> names = base::split_list(texts.protections_off);
   if (!names.empty() && !config->allow_faults)
@@ -295,6 +305,7 @@ Result<Config> understand(const Texts& texts) {
   if (status.is_ok())
     status = read_bool("client-cert-auth", texts.client_cert_auth, &config.client_cert_auth);
   if (status.is_ok()) status = read_bool(kJoin, texts.join, &config.join);
+  if (status.is_ok()) status = read_pin(texts, &config);
   if (status.is_ok()) status = read_auto_join(texts, &config);
   if (status.is_ok()) status = read_numbers(texts, &config);
   if (!status.is_ok()) return status;

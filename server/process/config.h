@@ -33,7 +33,8 @@ struct Config {
   std::string name;
   std::string data_dir;
   std::string cluster_token;
-  base::ClusterId cluster;  // the hash of the token
+  base::ClusterId cluster;         // the hash of the token
+  base::ClusterId pinned_cluster;  // the only id that its data may have; zero: any
   base::MemberId self;
   /// This member waits until a running cluster adds it. So it does not make a first configuration
   /// itself.

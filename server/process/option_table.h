@@ -14,6 +14,7 @@ namespace server {
 /// The text of every option, before it is parsed.
 struct Texts {
   std::string name, data_dir, cluster_token, initial_cluster;
+  std::string cluster_id;                               // empty: any
   std::string listen_client, listen_peer, listen_http;  // empty: read_listening() chooses
   std::string listen_etcd;                              // empty: nowhere
   std::string advertise_etcd;                           // empty: Config::etcd_address() chooses
@@ -48,6 +49,7 @@ struct OptionRow {
   const char* help;
 };
 
+inline constexpr const char* kClusterId = "cluster-id";
 inline constexpr const char* kListenClient = "listen-client";
 inline constexpr const char* kListenPeer = "listen-peer";
 inline constexpr const char* kListenHttp = "listen-http";
@@ -62,6 +64,9 @@ inline constexpr OptionRow kOptions[] = {
      "a random word that all members share and no other cluster has; it is no secret; required"},
     {"initial-cluster", &Texts::initial_cluster,
      "NAME=HOST:PEERPORT[@HOST:CLIENTPORT],… of every member; required"},
+    {kClusterId, &Texts::cluster_id,
+     "the id that `holdfast init` has printed: this member then founds no cluster, and\n"
+     "uses the data of no other; never read from the environment (default: any)"},
     {kListenClient, &Texts::listen_client,
      "HOST:PORT for clients (default: what --initial-cluster says of this\nmember, or else "
      "127.0.0.1:7400)"},

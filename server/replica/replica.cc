@@ -454,6 +454,10 @@ ReplicaStatus Replica::status() const {
   status.log_bytes = ports_.log->size_bytes();
   status.draining = draining_;
   status.fenced = fenced_;
+  if (!cluster_) {
+    status.cannot_found = why_cannot_found();
+    status.callers = calling_stores_.names(boot_ms_);
+  }
   if (is_fenced()) status.core.leader = {};  // so no call is forwarded
   status.full_reason = full_reason_;
   // Without an agreed time, it may be this member's clock that is wrong.

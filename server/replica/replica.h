@@ -30,6 +30,7 @@
 #include "health/agreed_time.h"
 #include "kv/state_machine.h"
 #include "raft/core.h"
+#include "server/replica/calling_stores.h"
 #include "server/replica/clock_jumps.h"
 #include "server/replica/leader_leases.h"
 #include "server/replica/membership.h"
@@ -50,10 +51,10 @@ struct ReplicaOptions {
   std::uint64_t scrub_every_ms = 0;
   /// The members with which this one founds a cluster, if an operator asks for that.
   raft::Configuration first_configuration;
-  /// Why it must not found one; empty: it may.
+  /// Why it must neither found one, nor vote for a candidate with an empty log. Empty: it may.
   std::string cannot_found;
-  /// A restore has filled another member. So this one votes for no candidate with an empty log.
-  bool awaits_restore = false;
+  /// While it has no data, it hears no other cluster than this. Zero: it hears any.
+  base::ClusterId pinned;
   /// The rules of automatic compaction with which a new cluster begins. Default: none.
   kv::Retention first_retention;
   std::size_t pending_requests = 4096;  // above it, or above pending_bytes: kOverloaded
@@ -81,7 +82,9 @@ struct ReplicaStatus {
   std::uint64_t log_bytes = 0;
   bool draining = false;
   std::vector<schema::TermStart> terms;
-  std::string fenced;  // the reason of Replica::fence(); empty: it is not
+  std::string cannot_found;  // why this empty member takes part in no founding; empty: it would
+  std::string callers;       // CallingStores::names()
+  std::string fenced;        // the reason of Replica::fence(); empty: it is not
   /// Why writes that store something are refused: the disk is nearly full. Empty: they are
   /// accepted.
   std::string full_reason;
@@ -227,8 +230,12 @@ class Replica final : private LeaderLeases::Host {
   base::ClusterId cluster() const { return cluster_; }
   /// Whether `theirs` is known to be another cluster's id.
   bool is_other_cluster(base::ClusterId theirs) const {
-    return theirs && cluster_ && theirs != cluster_;
+    return theirs && expected_cluster() && theirs != expected_cluster();
   }
+  /// Its cluster, or else the one that it is pinned to.
+  base::ClusterId expected_cluster() const { return cluster_ ? cluster_ : options_.pinned; }
+  /// The owner keeps it current while this member has no cluster.
+  CallingStores& calling_stores() { return calling_stores_; }
   /// Cheap: no allocation.
   raft::CoreSummary summary() const { return core_.summary(); }
   /// Up to which index the peer's log is known to match this leader's (match_index). Zero if this
@@ -366,6 +373,7 @@ class Replica final : private LeaderLeases::Host {
   // The founding of a cluster (replica_founding.cc).
   void found(Request request, const std::string& members);
   void follow_founding();
+  std::string why_cannot_found() const;
 
   // The cluster version (replica_upgrade.cc).
   bool try_finalize(HeldChange& held, const raft::CoreStatus& core);
@@ -447,9 +455,10 @@ class Replica final : private LeaderLeases::Host {
   std::vector<HeldChange> held_changes_;
   std::vector<Request> founders_;        // the requests to found a cluster; their stage is kQueued
   std::uint64_t founding_until_ms_ = 0;  // for the voters' answers
-  std::uint64_t hold_until_ms_ = 0;      // see holds_writes()
-  std::vector<Request> changing_;        // stage kChanging
-  std::vector<Request> moving_;          // stage kMoving
+  CallingStores calling_stores_;
+  std::uint64_t hold_until_ms_ = 0;  // see holds_writes()
+  std::vector<Request> changing_;    // stage kChanging
+  std::vector<Request> moving_;      // stage kMoving
 
   LeaderLeases leases_{*this, core_, position_, boot_ms_, options_.tick_ms};
   /// For how long a leader was known since the first entry of the newest term was applied.

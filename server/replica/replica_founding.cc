@@ -47,14 +47,25 @@ std::string why_not_elected(const raft::Configuration& first, const raft::CoreSt
 
 }  // namespace
 
+std::string Replica::why_cannot_found() const {
+  const std::string callers = calling_stores_.names(boot_ms_);
+  if (!options_.cannot_found.empty() || callers.empty()) return options_.cannot_found;
+  return founder_name(options_.first_configuration, self_) +
+         " is empty, but another data directory of it is known to " + callers +
+         ". Mount its volume. If you want a new store, stop each member named here, and run "
+         "`holdfast init` again a minute later";
+}
+
 void Replica::found(Request request, const std::string& members) {
   const raft::Configuration& first = options_.first_configuration;
   const raft::CoreSummary core = core_.summary();
   const std::string self = founder_name(first, self_);
-  if (core.last || core.quarantined || core.leader)
-    return fail(request, base::Code::kClusterExists, self + " belongs to it", core.leader);
-  if (!options_.cannot_found.empty())
-    return fail(request, base::Code::kInvalidArgument, options_.cannot_found, {});
+  if (core.last || core.quarantined || core.leader) {
+    const std::string who = core.last || core.quarantined ? self : founder_name(first, core.leader);
+    return fail(request, base::Code::kClusterExists, who + " belongs to it", core.leader);
+  }
+  if (const std::string why = why_cannot_found(); !why.empty())
+    return fail(request, base::Code::kInvalidArgument, why, {});
   if (const std::string why = why_not_listed(first, self, members); !why.empty())
     return fail(request, base::Code::kInvalidArgument, why, {});
   founders_.push_back(request);

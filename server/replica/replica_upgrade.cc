@@ -31,7 +31,9 @@ kv::ClusterVersion common_version(const raft::CoreStatus& leader, kv::ClusterVer
 void Replica::receive(raft::Message message) {
   if (is_fenced() || is_other_cluster(message.cluster)) return;
   const auto* vote = std::get_if<raft::RequestVote>(&message.body);
-  if (options_.awaits_restore && vote != nullptr && !vote->last_index && !vote->quarantined) return;
+  if (vote != nullptr && !vote->last_index && !vote->quarantined && !cluster_ &&
+      !why_cannot_found().empty())
+    return;
   std::visit(
       [this](auto& body) {
         if constexpr (requires { body.progress; }) {

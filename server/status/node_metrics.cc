@@ -62,6 +62,10 @@ void raft_metrics(base::MetricsText& text, const Shared& shared, const ReplicaSt
 
 void store_metrics(base::MetricsText& text, const Shared& shared, const NodeStatus& status) {
   const kv::Position& position = status.replica.position;
+  text.family("holdfast_server_cluster_info", "1 for the id of the cluster whose data is here.",
+              "gauge");
+  if (const base::ClusterId cluster = status.replica.cluster)
+    text.sample("holdfast_server_cluster_info", {{"cluster_id", base::to_hex(cluster.value)}}, 1);
   text.gauge("holdfast_server_revision", "The newest revision.", number(position.revision.value));
   text.gauge("holdfast_server_compacted_revision", "The oldest revision that can be read.",
              number(position.compacted.value));
@@ -140,7 +144,8 @@ void peer_metrics(base::MetricsText& text, const Shared& shared, const NodeStatu
               "At the leader: committed entries that this peer has not applied.", "gauge");
   const raft::CoreStatus& core = status.replica.core;
   for (const auto& peer : core.peers) {
-    if (core.role != raft::Role::kLeader || !peer.progress.applied) continue;
+    // A peer that was lost before this leader was elected has told it nothing.
+    if (core.role != raft::Role::kLeader || (!peer.progress.applied && peer.link_up)) continue;
     text.sample("holdfast_peer_entries_behind", {{"peer", known_member(shared, peer.id).name}},
                 number(core.commit - std::min(core.commit, peer.progress.applied)));
   }

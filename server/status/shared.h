@@ -64,6 +64,8 @@ struct Shared {
   /// The number of open sessions. The apply thread counts them; Node sets this before any thread
   /// runs.
   std::function<std::uint64_t()> sessions = [] { return std::uint64_t{0}; };
+  /// Likewise, when the newest revision was made, on the wall clock.
+  std::function<std::uint64_t()> written_ms = [] { return std::uint64_t{0}; };
   /// The same for ApplyThread::unflushed_us().
   std::function<std::uint64_t()> unflushed_us = [] { return std::uint64_t{0}; };
   /// How long the successful calls of clients took. Written by the door.

@@ -31,7 +31,8 @@ ApplyThread::ApplyThread(std::unique_ptr<kv::StateMachine> machine, PostToLoop p
       fatal_(std::move(fatal)),
       activity_(activity),
       faults_(faults),
-      sessions_(machine_->sessions()) {
+      sessions_(machine_->sessions()),
+      written_ms_(machine_->revision_time().milliseconds()) {
   learn_durable_position();
 }
 
@@ -266,6 +267,7 @@ Status ApplyThread::serve_install(InstallWork& work) {
   const Status status = machine_->install(std::move(work.store));
   if (!status.is_ok()) return status;
   sessions_.store(machine_->sessions(), std::memory_order_relaxed);
+  written_ms_.store(machine_->revision_time().milliseconds(), std::memory_order_relaxed);
   // The other state may have compacted history that was removed in this one.
   swept_for_ = base::Revision();
   sweep_pace_ = SweepPace();
@@ -337,6 +339,7 @@ Status ApplyThread::apply_slice(std::vector<raft::EntryPtr> entries, base::Ordin
   auto replies = machine_->apply(applied, log_ordinal);
   if (!replies) return replies.status();
   sessions_.store(machine_->sessions(), std::memory_order_relaxed);
+  written_ms_.store(machine_->revision_time().milliseconds(), std::memory_order_relaxed);
   report_leases();
   const bool changed_rights = show_rights();
   const std::uint64_t took_us = base::boot_us() - began_us;

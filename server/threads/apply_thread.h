@@ -157,6 +157,8 @@ class ApplyThread : public ApplyPort {
   void stop() { queue_.stop(); }
   /// How many sessions are open, after the last applied slice. Any thread.
   std::uint64_t sessions() const { return sessions_.load(std::memory_order_relaxed); }
+  /// Likewise, kv::StateMachine::revision_time() in milliseconds.
+  std::uint64_t written_ms() const { return written_ms_.load(std::memory_order_relaxed); }
   /// How long the entries took to apply that a restart would apply again. Any thread.
   std::uint64_t unflushed_us() const { return unflushed_us_.load(std::memory_order_relaxed); }
 
@@ -228,7 +230,7 @@ class ApplyThread : public ApplyPort {
   Activity& activity_;
   ProcessFaults& faults_;
   const std::shared_ptr<void> clients_ = std::make_shared<char>();
-  std::atomic<std::uint64_t> sessions_{0};
+  std::atomic<std::uint64_t> sessions_{0}, written_ms_{0};
   std::atomic<std::uint64_t> durable_applied_{0};
   std::uint64_t next_learning_ms_ = 0;
   UnflushedWork unflushed_;

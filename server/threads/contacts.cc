@@ -46,6 +46,12 @@ bool Contacts::is_member(base::MemberId id) const {
 std::vector<net::peer::PeerAddress> Contacts::all(std::uint64_t now_ms) {
   std::erase_if(guests_, [now_ms](const Guest& each) { return each.until_ms <= now_ms; });
   auto all = members_;
+  for (net::peer::PeerAddress& each : guests()) all.push_back(std::move(each));
+  return all;
+}
+
+std::vector<net::peer::PeerAddress> Contacts::guests() const {
+  std::vector<net::peer::PeerAddress> all;
   for (const Guest& each : guests_) {
     if (!is_member(each.address.id)) all.push_back(each.address);
   }

@@ -36,6 +36,7 @@ class Contacts {
   const std::vector<net::peer::PeerAddress>& members() const { return members_; }
   bool is_member(base::MemberId id) const;
   bool has_guests() const { return !guests_.empty(); }
+  std::vector<net::peer::PeerAddress> guests() const;
   /// Everybody to connect to now. Forgets the guests whose time is over.
   std::vector<net::peer::PeerAddress> all(std::uint64_t now_ms);
 

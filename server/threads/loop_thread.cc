@@ -10,6 +10,8 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/excerpt.h"
+#include "base/text.h"
 #include "net/names.h"
 #include "net/revocations.h"
 #include "net/ticker.h"
@@ -85,20 +87,24 @@ class LoopThread::Host : private LogPort,
              [this](base::MemberId peer) {
                turn([&] {
                  if (contacts_.is_member(peer)) links_->introduce(peer);
+                 if (!links_->reach(peer).cluster) replica_.calling_stores().forget(peer);
                  replica_.link_up(peer);
+                 note_calling_stores();
                });
              },
          .link_down = [this](base::MemberId peer) { turn([&] { replica_.link_down(peer); }); },
          .introduced =
              [this](net::peer::PeerAddress peer) {
                turn([&] {
+                 if (member_id_of(shared_.config.cluster_token, peer.name) == peer.id)
+                   contacts_.name(peer.id, base::printable(base::excerpt(peer.name)));
                  if (contacts_.introduced(std::move(peer), now_us_ / 1000)) connect();
                });
              },
          .bulk_up = [this](base::MemberId peer) { turn([&] { replica_.link_up(peer); }); },
          .forwarding = ports_.forwarding,
          .is_quarantined = [this] { return replica_.summary().quarantined; },
-         .cluster = [this] { return replica_.cluster(); },
+         .cluster = [this] { return replica_.expected_cluster(); },
          .generation = [this] { return generation_.own(); },
          .superseded = [this](const net::peer::PeerAddress& by,
                               std::uint64_t generation) { turn([&] { fence(by, generation); }); }});
@@ -189,6 +195,7 @@ class LoopThread::Host : private LogPort,
   void begin_round(std::uint64_t now_ms) {
     links_->check();
     note_refusals();
+    note_calling_stores();
     note_long_work();
     reach_.note(*links_, contacts_, now_ms);
     count_keys(now_ms);
@@ -232,6 +239,17 @@ class LoopThread::Host : private LogPort,
   void note_refusals() {
     for (const std::string& refusing : members_that_refuse()) {
       for (const base::MemberId id : contacts_.ids_of(refusing)) replica_.disowned(id);
+    }
+  }
+
+  /// The members of --initial-cluster need not be noted: one that has data refuses its vote.
+  void note_calling_stores() {
+    if (replica_.cluster() || !shared_.config.join) return;
+    for (const net::peer::PeerAddress& peer : contacts_.guests()) {
+      if (!links_->reach(peer.id).cluster) continue;
+      replica_.calling_stores().heard(peer.id, name_of(peer.id) + " at " + peer.address.to_string(),
+                                      now_us_ / 1000);
+      changed_ = true;
     }
   }
 

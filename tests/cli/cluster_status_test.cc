@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "base/random.h"
 
@@ -416,6 +417,53 @@ TEST(ClusterStatus, LeadersOfTwoGenerationsAreASplitBrain) {
       EXPECT_FALSE(combine({{"h:1", old}, {"h:3", recovered}}).is_split());
     }
   }
+}
+
+TEST(ClusterStatus, TwoStoresAreNeitherHealthyNorAPartition) {
+  for (std::uint64_t seed = 1; seed <= 500; ++seed) {
+    base::Random random(seed);
+    Answers answers;
+    std::set<std::pair<std::uint64_t, std::uint64_t>> stores;
+    for (std::uint64_t id = 1; id <= 3; ++id) {
+      MemberStatus status = member(id, random.chance(3) ? "leader" : "follower", 5);
+      status.header.cluster = base::ClusterId(random.below(3));  // 0: it is empty
+      status.header.generation = status.header.cluster ? random.below(4) / 3 : 0;
+      status.header.revision = base::Revision(10 + id);
+      status.written_ms = 1'800'000'000'000;
+      if (!status.header.cluster) status.role = "follower";
+      if (status.header.cluster)
+        stores.emplace(status.header.cluster.value, status.header.generation);
+      answers.emplace("h:" + std::to_string(id), with(status, {"isolated", status.name, "", ""}));
+    }
+    const ClusterStatus cluster = combine(answers);
+    const std::string text = simple_of(cluster), first = text.substr(0, text.find('\n'));
+    ASSERT_EQ(cluster.stores.size(), stores.size()) << text;
+    ASSERT_EQ(first.find(" stores answer: ") != std::string::npos, stores.size() > 1) << text;
+    if (stores.size() < 2) continue;
+    ASSERT_TRUE(cluster.is_split() && !cluster.healthy());
+    ASSERT_NE(first.find("last write 2027-01-15"), std::string::npos) << text;
+    for (const char* word : {"partition", "isolated", "empty", "healed"})
+      ASSERT_EQ(text.find(word), std::string::npos) << text;
+  }
+}
+
+TEST(ClusterStatus, AFencedMemberIsNoStoreOfItsOwn) {
+  MemberStatus old = member(1, "follower", 5), recovered = member(3, "leader", 1'000'000'000'006);
+  old.header.cluster = recovered.header.cluster = base::ClusterId(7);
+  recovered.header.generation = 1;
+  EXPECT_TRUE(combine({{"h:1", old}, {"h:3", recovered}}).is_split());
+  old = with(old, {"no-member", "n1", "", "it is fenced", 0, true});
+  EXPECT_FALSE(combine({{"h:1", old}, {"h:3", recovered}}).is_split());
+}
+
+TEST(ClusterStatus, NamesTheCommandForAWrongClientAddress) {
+  const ClusterStatus cluster = combine({{"h:1", member(1, "leader", 5)},
+                                         {"h:2", member(2, "follower", 5)},
+                                         {"h:3", refused()},
+                                         {"right:3", member(3, "follower", 5)}});
+  EXPECT_NE(summary_of(cluster).find("`holdfast member update n3 --client-address right:3`"),
+            std::string::npos)
+      << summary_of(cluster);
 }
 
 TEST(ClusterStatus, AdvisesARecoveryOnlyIfNoLeaderCanEndAQuarantine) {

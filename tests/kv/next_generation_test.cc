@@ -9,7 +9,7 @@
 namespace kv {
 namespace {
 
-constexpr std::uint64_t kIn2027Ms = 1'800'000'000'000;
+constexpr std::uint64_t kIn2027Ms = 1'800'000'000'000, kJuly2027Ms = 1'814'400'000'000;
 
 Position went_on(const Position& from, std::uint64_t now_ms) {
   return next_generation(from, base::ClusterId(1), "", 0, now_ms);
@@ -18,7 +18,7 @@ Position went_on(const Position& from, std::uint64_t now_ms) {
 TEST(NextGeneration, IsAboveAllRevisionsWhicheverStateItIsMadeFrom) {
   for (std::uint64_t seed = 1; seed <= 500; ++seed) {
     base::Random random(seed);
-    std::uint64_t now_ms = kIn2027Ms;
+    std::uint64_t now_ms = seed % 2 == 0 ? kIn2027Ms : kJuly2027Ms - random.below(1'000'000'000);
     Position running;
     running.revision = Revision(random.between(1, 1'000'000));
     running.time = random.chance(3) ? HybridTime() : HybridTime(now_ms, 0);
@@ -32,11 +32,19 @@ TEST(NextGeneration, IsAboveAllRevisionsWhicheverStateItIsMadeFrom) {
       running.revision = running.revision + random.below(3);  // before its leader has a time
       saved.push_back(running);
       const std::uint64_t ran_ms = random.between(1, 100'000);
-      running.revision = running.revision + random.below(500 * ran_ms);
+      running.revision = running.revision + random.below((seed % 2 == 0 ? 500 : 90) * ran_ms);
       running.time = HybridTime(now_ms += ran_ms, 0);
       saved.push_back(running);
     }
   }
+}
+
+TEST(NextGeneration, GrowsMoreSlowlyFromJuly2027AndHasFourteenDigitsUntil2044) {
+  constexpr std::uint64_t kAtTheTurn = 47'174'400'000'000, kStartOf2044Ms = 2'335'219'200'000;
+  EXPECT_EQ(revision_after({}, kJuly2027Ms - 1), Revision(kAtTheTurn - 1000));
+  EXPECT_EQ(revision_after({}, kJuly2027Ms), Revision(kAtTheTurn));
+  EXPECT_EQ(revision_after({}, kJuly2027Ms + 1), Revision(kAtTheTurn + 100));
+  EXPECT_LT(revision_after({}, kStartOf2044Ms), Revision(100'000'000'000'000));
 }
 
 TEST(NextGeneration, TakesAStepIfTheClockIsBehindOrTheRevisionAhead) {

@@ -155,12 +155,39 @@ tests:
     interval: 5s
     input_series:
       - {series: 'holdfast_clock_agreed{job="holdfast",instance="a"}', values: '1x5 0x60'}
+      - {series: 'holdfast_server_is_leader{job="holdfast",instance="a"}', values: '1x30 0x35'}
     promql_expr_test:
       - {expr: *firing, eval_time: 25s}
       - expr: *firing
         eval_time: 2m
         exp_samples:
           - {labels: '{alertname="HoldfastNoAgreedTime"}', value: 1}
+      - expr: *firing
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="HoldfastNoLeader"}', value: 1}
+  - name: A restore raises the revision, and then an empty store is founded
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_server_revision{job="holdfast",instance="a"}', values: '300+1x4 32000000000000+1x4 1+1x9'}
+      - {series: 'holdfast_server_is_leader{job="holdfast",instance="a"}', values: '1x19'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 9m}
+      - expr: *firing
+        eval_time: 18m
+        exp_samples:
+          - {labels: '{alertname="HoldfastRevisionWentBack"}', value: 1}
+  - name: A standby is a second behind a heavy load, and then stands still
+    interval: 30s
+    input_series:
+      - {series: 'holdfast_raft_commit_index{job="holdfast",instance="a"}', values: '0+300000x20'}
+      - {series: 'holdfast_peer_entries_behind{job="holdfast",instance="a",peer="s"}', values: '10000x10 300000+300000x9'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 6m}
+      - expr: *firing
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="HoldfastMemberLags"}', value: 1}
   - name: A disk is full
     interval: 5s
     input_series:

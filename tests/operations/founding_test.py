@@ -63,7 +63,10 @@ class Founding(Operated):
         first = json.loads(self.do("holdfast", "get", "k", "-w", "json"))["kvs"][0]
         self.assertAlmostEqual(first["time_ms"] / 1000, time.time(), delta=600)
         self.assertIn("exists already", self.do("holdfast", "init"))
-        self.assertEqual(json.loads(self.do("holdfast", "init", "-w", "json")), {"founded": False})
+        self.assertNotIn("no data", self.log("init-n1") + self.log("init-n2"))
+        cluster = json.loads(self.do("holdfast", "status", "-w", "json"))["members"][0]["cluster_id"]
+        self.assertEqual(json.loads(self.do("holdfast", "init", "-w", "json")),
+                         {"founded": False, "cluster_id": cluster, "empty": []})
         self.assertEqual(self.do("holdfast", "get", "k"), "v\n")
 
     def test_an_init_that_has_failed_founds_nothing_later(self):
@@ -87,6 +90,35 @@ class Founding(Operated):
             self.assertRegex(done.stderr, "no data at n1.*mounted")
         self.mount_volume("n1")
         self.assertEqual(self.do("holdfast", "get", "started"), "yes\n")
+
+    def test_it_names_an_empty_member_that_hears_a_leader(self):
+        self.start_all()
+        self.hide_volume("n1")
+        self.start("n1")
+        self.says("status", "n1: no-member.* another data directory")
+        done = self.run_holdfast("init", "-w", "json")
+        self.assertEqual((done.returncode, json.loads(done.stdout)["empty"]), (0, ["n1"]))
+        self.assertIn("no data at n1", done.stderr)
+        self.assertRegex(self.init_at("n1").stdout, "exists already: n[23] belongs")
+
+    def test_a_member_that_was_added_later_stops_it_from_the_first_moment(self):
+        self.start_all()
+        first, at = dict(self.addresses), self.new_addresses()
+        self.addresses["n4"] = at
+        self.start("n4")
+        self.do("holdfast", "member", "add", "n4", "--learner", "--peer-address", at["peer"], "--wait")
+        self.until(lambda: self.metrics("n4")["holdfast_server_revision"] > 1)
+        self.addresses = first
+        for name in NAMES:
+            self.hide_volume(name)
+        for name in NAMES:
+            self.start(name)
+        for done in (self.run_holdfast("init"), self.init_at("n2")):
+            self.assertEqual(done.returncode, 1, done.stdout)
+            self.assertRegex(done.stderr, f"known to n4 at {at['peer']}.*If you want a new store, stop")
+        self.assertNotIn("holdfast init", self.run_holdfast("status").stdout)
+        self.stop("n4")
+        self.assertEqual(self.run_holdfast("init").returncode, 1)
 
     def test_members_that_do_not_fit_together_are_refused(self):
         everybody, self.addresses = self.addresses, {"n1": self.addresses["n1"]}

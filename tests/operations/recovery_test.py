@@ -125,7 +125,7 @@ class Fencing(Operated):
         self.start("n1")  # whose flags lead there
         self.logs("n1", "it has a newer generation")
         for verb in ("status", "health"):
-            self.says(verb, "^split brain.* stop n1 at .* and n2 at")
+            self.says(verb, r"^split brain.*two stores answer.*\n.* stop n1 at .* and n2 at")
             self.until(lambda verb=verb: self.run_holdfast(verb).returncode == 1)
         self.expect_backups_of_the_new_generation()
         self.assertEqual(self.at("n1", "get", "lost").stdout, "write\n")

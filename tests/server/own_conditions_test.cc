@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "server/detector/copy_progress.h"
 #include "server/status/probe.h"
 
 namespace server {
@@ -58,6 +59,28 @@ std::string first(const ReplicaStatus& status, Purpose purpose = Purpose::kWrite
 TEST(OwnConditions, OfHealthyMembersThereAreNone) {
   EXPECT_TRUE(conditions(healthy_follower()).empty());
   EXPECT_TRUE(conditions(healthy_leader()).empty());
+}
+
+TEST(OwnConditions, AMemberThatGetsItsFirstDataCatchesUpAndServesNoRead) {
+  ReplicaStatus status;
+  status.core.leader = base::MemberId(2);
+  status.core.awaits_data = true;
+  ASSERT_EQ(conditions(status).size(), 1u);
+  EXPECT_EQ(first(status, Purpose::kStale), "catching-up");
+  status.core.unknown_directory = true;
+  EXPECT_TRUE(first(status).starts_with("no-member: "));
+}
+
+TEST(CopyProgress, TellsHowMuchHasComeAndWhenItStandsStill) {
+  CopyProgress copy(1);
+  raft::CoreStatus core;
+  core.leader = base::MemberId(2);
+  core.awaits_data = true;
+  EXPECT_EQ(copy.follow(kNow, core, "n2"), "it receives its data from n2: 0.0 MiB so far");
+  core.incoming = {core.leader, 3 << 20};
+  EXPECT_EQ(copy.follow(kNow + 9000, core, "n2"), "it receives its data from n2: 3.0 MiB so far");
+  EXPECT_TRUE(copy.follow(kNow + 15'000, core, "n2").ends_with("has stood still for 6 s"));
+  EXPECT_EQ(copy.follow(kNow + 16'000, healthy_follower().core, "n2"), "");
 }
 
 TEST(OwnConditions, EachHasItsReason) {

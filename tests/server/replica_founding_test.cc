@@ -85,6 +85,22 @@ TEST(ReplicaFounding, RequestsAtSeveralMembersFoundOneCluster) {
   }
 }
 
+TEST(ReplicaFounding, NoneWithinAMinuteOfACallFromAMemberWithData) {
+  for (std::size_t called = 0; called < 3; ++called) {
+    testing::Members members(3, to_found(3));
+    members.at(called).replica().calling_stores().heard(base::MemberId(9), "n9", members.boot_ms);
+    pump_for_ms(members, CallingStores::kRememberMs - 5000);
+    EXPECT_NE(members.at(called).status().cannot_found.find("known to n9"), std::string::npos);
+    ask_to_found(members.at(0), 1);
+    pump_for_ms(members, 5100);
+    EXPECT_NE(code_of(members.at(0), 1), base::Code::kOk);
+    EXPECT_EQ(with_entries(members), 0u);
+    ask_to_found(members.at(0), 2);
+    pump_for_ms(members, 100);
+    EXPECT_EQ(code_of(members.at(0), 2), base::Code::kOk);
+  }
+}
+
 TEST(ReplicaFounding, ALeaderOfAnotherFoundingIsNotHeard) {
   std::vector<std::unique_ptr<testing::Members>> clusters;
   for (const std::uint64_t id : {7, 8}) {

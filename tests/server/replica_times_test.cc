@@ -64,6 +64,21 @@ class ReplicaTimes : public ::testing::Test {
   std::uint64_t request_ = 100;
 };
 
+TEST_F(ReplicaTimes, ALeaderHoldsWritesUntilItHasComparedClocksButNotForEver) {
+  for (const bool compares : {true, false}) {
+    leader_->agreed = verdict(ClockState::kUnknown, 0);
+    leader_->agreed->lacks_samples = true;
+    run(1);
+    leader_->replica().write(++request_, "payload");
+    run(50);
+    ASSERT_FALSE(leader_->finished.contains(request_));
+    if (compares) leader_->agreed = verdict(ClockState::kAgreed, 0);
+    run(compares ? 2 : 1000);
+    ASSERT_EQ(code(*leader_), base::Code::kOk);
+    EXPECT_EQ(leader_->status().position.time.milliseconds() + 100 > members_.wall_ms, compares);
+  }
+}
+
 class BoundedStaleness : public ReplicaTimes {
  protected:
   bool serves(Member& member, std::uint32_t max_staleness_ms) {
