@@ -32,6 +32,11 @@ void Simulation::inherit(const Inheritance& from) {
   queue_.after(kSeatEvery, [this] { seat_everybody(); });
 }
 
+std::unique_ptr<Simulation> Simulation::restore() {
+  const Inheritance from = succession_.save_and_restore(now()).value();
+  return std::unique_ptr<Simulation>(new Simulation(seed_of_next(seed_), options_, now(), &from));
+}
+
 void Simulation::seat_everybody() {
   if (nemesis_.restore_members()) return;
   queue_.after(kSeatEvery, [this] { seat_everybody(); });

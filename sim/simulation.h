@@ -67,6 +67,10 @@ class Simulation {
   /// reads everything once more, and checks the history. Requires: no fault is left.
   void finish();
 
+  /// A cluster that is restored from a snapshot file of this one, and is not started yet. Requires:
+  /// some node runs.
+  std::unique_ptr<Simulation> restore();
+
   /// From now on so many clients send requests.
   void set_clients(std::size_t count);
 

@@ -75,13 +75,26 @@ const MemberRow* witness_of(const std::vector<MemberRow>& rows, const MemberRow*
   return best;
 }
 
+bool is_answering(const std::vector<MemberRow>& rows, const std::string& name) {
+  return std::ranges::any_of(
+      rows, [&](const MemberRow& row) { return row.reachable && row.name == name; });
+}
+
+/// Whether a member of the witness's store has this address for another member.
+bool is_stored(const std::vector<MemberRow>& rows, const MemberStatus& witness,
+               const std::string& address) {
+  return std::ranges::any_of(rows, [&](const MemberRow& row) {
+    const MemberStatus& its = row.status;
+    return its.header.cluster == witness.header.cluster &&
+           its.header.generation == witness.header.generation &&
+           std::ranges::count(its.peers, address, &PeerStatus::client_address) > 0;
+  });
+}
+
 /// The leader that this follower hears, if this client cannot reach it. Otherwise empty.
 std::string unreached_leader(const std::vector<MemberRow>& rows, const MemberStatus& follower) {
   const PeerStatus* heard = heard_leader(follower);
-  const auto answers = [&](const MemberRow& row) {
-    return row.reachable && row.name == heard->name;
-  };
-  return heard == nullptr || std::ranges::any_of(rows, answers) ? "" : heard->name;
+  return heard == nullptr || is_answering(rows, heard->name) ? "" : heard->name;
 }
 
 /// Marks the members that are not in the witness's configuration. If an endpoint does not answer
@@ -99,6 +112,9 @@ void mark_strangers(std::vector<MemberRow>& rows, const MemberStatus& witness) {
              other.status.header.generation > row.status.header.generation;
     };
     if (row.reachable && std::ranges::any_of(rows, supersedes)) row.belongs = false;
+    // A member that returns after a recovery names the addresses of its time.
+    if (!row.reachable && is_answering(rows, row.name) && !is_stored(rows, witness, row.endpoint))
+      row.belongs = false;
   }
 }
 
@@ -121,6 +137,8 @@ std::vector<FoundCondition> conditions_of(const std::vector<MemberRow>& rows) {
     for (const MemberRow& row : rows) {
       if (!row.reachable || !row.belongs) continue;
       for (const Condition& each : row.status.conditions) {
+        // Others only repeat that, and do so a moment too long.
+        if (!own && each.kind == base::kind::kNoMember && is_answering(rows, each.member)) continue;
         if ((each.member == row.name) == own) add_condition(all, row.name, each);
       }
     }
@@ -132,11 +150,9 @@ std::vector<FoundCondition> conditions_of(const std::vector<MemberRow>& rows) {
 void drop_silences(std::vector<FoundCondition>& conditions, const std::vector<MemberRow>& rows) {
   std::erase_if(conditions, [&](const FoundCondition& each) {
     const std::string& kind = each.condition.kind;
-    const bool answers = std::ranges::any_of(rows, [&](const MemberRow& row) {
-      return row.reachable && row.name == each.condition.member;
-    });
-    return answers && (kind == base::kind::kDead || kind == base::kind::kStopped ||
-                       kind == base::kind::kIsolated);
+    return is_answering(rows, each.condition.member) &&
+           (kind == base::kind::kDead || kind == base::kind::kStopped ||
+            kind == base::kind::kIsolated);
   });
 }
 

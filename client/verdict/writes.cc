@@ -136,6 +136,16 @@ void judge_leader(ClusterStatus& cluster, const MemberStatus& leader,
     cluster.to_fill = std::max(1U, to_keep_it);
     return;
   }
+  // The leader hears only with the next health report that a member has caught up.
+  const auto has_caught_up = [&](const Condition& each) {
+    const auto voter =
+        std::ranges::find(voters, each.member, [](const Voter& one) { return one.seen.name; });
+    return each.kind == base::kind::kCatchingUp && voter != voters.end() && voter->answers() &&
+           voter->votes;
+  };
+  if (to_keep_it == 0 && !blocks && cluster.stops_to_outage == 0U &&
+      std::ranges::any_of(leader.conditions, has_caught_up))
+    cluster.stops_to_outage.reset();
   if (to_heal > 0 || blocks || cluster.stops_to_outage == 0U) return stop(cluster, to_heal);
   if (to_keep_it == 0 && cluster.stops_to_outage) cluster.writes = Writes::kGoOn;
 }

@@ -129,6 +129,7 @@ struct ObserverReport {
 ///   was found in three rounds in a row. It ends once it was not found in five rounds in a row.
 ///   That also decides when ObserverPort::condition_changed() is called. A lasting change of stage
 ///   is reported there as an end and a beginning.
+///   kNoMember and kCatchingUp leave the list with the first round that does not find them.
 /// - If the loop of this member stood still for three rounds, the member accuses nobody for six:
 ///   the others may have sent rows that it has not read yet.
 /// - Calls to its own client port that began while something else kept this member from serving

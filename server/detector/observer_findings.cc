@@ -196,7 +196,10 @@ std::vector<Condition> Observer::conditions() const {
                                    [&](const Condition& own) { return own.same_as(condition); });
     // These kinds rest on its own word alone, and have ended as soon as it no longer finds them.
     const bool ended = condition.subject == options_.self && condition.kind <= ConditionKind::kSlow;
-    if (each.stands && !known && !ended) all.push_back(condition);
+    // A member that has its place and its data counts at once. Writes may have waited for it.
+    const bool has_arrived = each.missed > 0 && (condition.kind == ConditionKind::kNoMember ||
+                                                 condition.kind == ConditionKind::kCatchingUp);
+    if (each.stands && !known && !ended && !has_arrived) all.push_back(condition);
   }
   return all;
 }

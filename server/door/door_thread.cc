@@ -220,8 +220,11 @@ class DoorThread::Listeners : private kj::TaskSet::ErrorHandler {
     if (now >= next_look_ms_) {
       next_look_ms_ = now + kLookMs;
       look_at_connections();
-      // gRPC would go on sending a share of each client's calls here.
-      if (etcd_ != nullptr && !shared_.board.read()->replica.fenced.empty()) etcd_->port().close();
+      // gRPC would go on sending a share of each client's calls here. Those that wait are
+      // turned away first.
+      if (etcd_ != nullptr && pipeline_.is_left_out() &&
+          !shared_.board.read()->replica.fenced.empty())
+        etcd_->port().close();
       watches_.publish_use(shared_.limit_uses);
     }
     plan_turn();

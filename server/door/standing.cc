@@ -27,7 +27,7 @@ bool most_peers(const NodeStatus& status, Predicate holds) {
 
 bool is_left_out(const NodeStatus& status) {
   const raft::CoreStatus& core = status.replica.core;
-  if (status.is_copy) return true;
+  if (status.is_copy || !status.replica.fenced.empty()) return true;
   if (core.role == raft::Role::kLeader) return false;  // a removed one leads until it hands over
   const auto is_foreign = [&](const auto& peer) {
     return peer.second.cluster && peer.second.cluster != status.replica.cluster;

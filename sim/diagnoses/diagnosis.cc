@@ -7,6 +7,7 @@
 #include <tuple>
 
 #include "base/check.h"
+#include "sim/diagnoses/first_copy.h"
 #include "sim/diagnoses/verdict_check.h"
 #include "sim/member/pipeline_host.h"
 #include "sim/scenarios/steps.h"
@@ -64,10 +65,11 @@ std::uint64_t draw_strength(base::Random& random, std::uint64_t low, std::uint64
   return random.between(from, std::min(2 * from, high));
 }
 
-enum class Draw : std::uint8_t { kFaults, kStutter, kFullLinks };
+enum class Draw : std::uint8_t { kFaults, kStutter, kFullLinks, kRestore, kNewMember };
 
 Draw draw_of(std::uint64_t seed) {
   const std::uint64_t lot = base::Random(seed ^ 0x73636f7265u).below(40);
+  if (lot == 3 || lot == 4) return lot == 3 ? Draw::kRestore : Draw::kNewMember;
   return lot == 0 ? Draw::kFullLinks : lot <= 2 ? Draw::kStutter : Draw::kFaults;
 }
 
@@ -410,6 +412,10 @@ class DiagnosisRun {
 }  // namespace
 
 DiagnosisSeed run_diagnosis(std::uint64_t seed, std::size_t nodes, bool trace) {
+  if (const Draw draw = draw_of(seed); draw == Draw::kRestore || draw == Draw::kNewMember) {
+    return run_first_copy(draw == Draw::kRestore ? FirstCopy::kRestore : FirstCopy::kNewMember,
+                          seed, nodes, trace);
+  }
   return DiagnosisRun(seed, nodes, trace).run();
 }
 

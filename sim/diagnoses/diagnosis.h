@@ -17,7 +17,7 @@ struct DiagnosisSeed {
   std::vector<std::string> violations;
 
   // For the scorecard.
-  std::string kind = "faults";  // or "stutter", or "full links"
+  std::string kind = "faults";  // or "stutter", "full links", "restore" or "new member"
   /// How often a member that had stuttered for long was still called dead.
   std::size_t false_deaths = 0;
   /// From a leader without a fault of its own, while a majority had none.

@@ -16,7 +16,8 @@ std::string percentile_ms(std::vector<std::uint64_t> all, std::size_t percent) {
 void Scorecard::add(const DiagnosisSeed& seed) {
   Score& score = scores_[seed.kind];
   ++score.seeds;
-  for (const std::string& each : jepsen::check_diagnoses(seed.run))
+  const bool is_sampled = !seed.run.faults.empty() || !seed.run.diagnoses.empty();
+  for (const std::string& each : is_sampled ? jepsen::check_diagnoses(seed.run) : seed.violations)
     ++(each.starts_with("missed") ? score.missed : score.false_diagnoses);
   score.false_diagnoses += seed.false_deaths;
   score.needless_transfers += seed.needless_transfers;

@@ -116,7 +116,7 @@ class Founding(Operated):
         for done in (self.run_holdfast("init"), self.init_at("n2")):
             self.assertEqual(done.returncode, 1, done.stdout)
             self.assertRegex(done.stderr, f"known to n4 at {at['peer']}.*If you want a new store, stop")
-        self.assertNotIn("holdfast init", self.run_holdfast("status").stdout)
+        self.until(lambda: "holdfast init" not in self.run_holdfast("status").stdout)
         self.stop("n4")
         self.assertEqual(self.run_holdfast("init").returncode, 1)
 

@@ -1,8 +1,9 @@
-// A long-lived user of the C++ library, for outlast_test.py. It prints what happens to it.
+// A long-lived user of the C++ library, for tests. It prints what happens to it.
 //
-//   library-client ENDPOINT watch|lease|lock KEY TTL-SECONDS
+//   library-client ENDPOINT,… watch|lease|lock|put KEY TTL-SECONDS [CERTS]
 #include <chrono>
 #include <iostream>
+#include <sstream>
 #include <string>
 #include <thread>
 #include <vector>
@@ -42,13 +43,29 @@ int hold(holdfast::Client& store, const std::string& key, std::chrono::seconds t
   return lost ? fail(*lost) : 0;
 }
 
+/// Puts each line of the standard input as a key, and answers it with a line.
+int put(holdfast::Client& store, const std::string& value) {
+  for (std::string key; std::getline(std::cin, key);) {
+    const auto done = store.put(key, value);
+    std::cout << (done.outcome() == holdfast::Outcome::kApplied ? "ok" : done.error().message)
+              << '\n';
+  }
+  return 0;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) try {
   const std::vector<std::string> words(argv + 1, argv + argc);
   std::cout << std::unitbuf;
-  holdfast::Client store({.endpoints = {words.at(0)}, .timeout = std::chrono::seconds(30)});
+  std::vector<std::string> endpoints;
+  std::istringstream list(words.at(0));
+  for (std::string each; std::getline(list, each, ',');) endpoints.push_back(each);
+  holdfast::Client store({.endpoints = endpoints,
+                          .timeout = std::chrono::seconds(30),
+                          .certs = words.size() > 4 ? words[4] : ""});
   const std::chrono::seconds ttl(std::stoi(words.at(3)));
+  if (words[1] == "put") return put(store, words[2]);
   if (words[1] == "watch") return watch(store, words[2]);
   return words[1] == "lease" ? keep(store, ttl) : hold(store, words[2], ttl);
 } catch (const std::exception& exception) {

@@ -2,6 +2,7 @@
 
 - operated: `Operated`, the base of a test with real members. Begin here.
 - processes: starts members, waits for them and ends them. calls: their etcd port and metrics. namespaces: free ports.
+- witness: `Rehearsal`, a test of a procedure that clients and `status` watch throughout.
 - terminal: a program on a pseudo-terminal.
 - released, wire: members with the fixed addresses that the archives of releases have stored.
 - stores, moving: a playground and an etcd cluster behind one interface, for tests that compare the two.
