@@ -133,7 +133,7 @@ FIELDS(SentSnapshot,
         silent_ticks));
 FIELDS(IncomingSnapshot,
        (from, opening, transfer, term, meta, id, next_chunk, storing, last, complete, installing),
-       (silent_ticks, storing_ticks, early));
+       (silent_ticks, storing_ticks, early, bytes));
 FIELDS(PullInProgress, (from, agreed, gathered, bytes), ());
 FIELDS(Follower, (leader), (withdrawn, silent_ticks));
 FIELDS(PreCandidate, (granted, answered, ahead, ahead_end, pull, forsaken), (resend_ticks));
