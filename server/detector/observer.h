@@ -127,8 +127,8 @@ struct ObserverReport {
 /// Invariants:
 /// - What a member finds of itself, it lists at once. All else is listed only once it stands: it
 ///   was found in three rounds in a row. It ends once it was not found in five rounds in a row.
-///   That also decides when ObserverPort::condition_changed() is called. A lasting change of stage
-///   is reported there as an end and a beginning.
+///   That also decides when ObserverPort::condition_changed() is called. A lasting change of stage,
+///   or of the reason of kNoMember, is reported there as an end and a beginning.
 ///   kNoMember and kCatchingUp leave the list with the first round that does not find them.
 /// - If the loop of this member stood still for three rounds, the member accuses nobody for six:
 ///   the others may have sent rows that it has not read yet.

@@ -179,7 +179,10 @@ void Observer::follow(std::vector<Condition> found) {
 }
 
 void Observer::follow_stage(Finding& finding) {
-  if (finding.condition.stage != finding.reported.stage) {
+  // The reasons of kNoMember have no running figures, and each asks for something else.
+  const bool has_new_advice = finding.condition.kind == ConditionKind::kNoMember &&
+                              finding.condition.reason != finding.reported.reason;
+  if (finding.condition.stage != finding.reported.stage || has_new_advice) {
     if (++finding.other_stage < kRoundsOfNewStage) return;
     port_.condition_changed(finding.reported, false);
     port_.condition_changed(finding.condition, true);

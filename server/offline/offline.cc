@@ -138,6 +138,32 @@ ordered_json json_of(const Restored& restored, const RestoreOptions& options) {
           {"revision", restored.position.revision.value}};
 }
 
+int print_restored(const Restored& restored, const RestoreOptions& options, bool json) {
+  std::fputs(base::printable_lines(restored.audit).c_str(), stderr);
+  if (!restored.set_aside.empty()) {
+    std::fprintf(stderr, "the directory held a member that was never in use. It is now in %s\n",
+                 base::printable(restored.set_aside).c_str());
+  }
+  if (json) {
+    std::fputs("the new cluster has a new id: change each cluster-id of members and clients\n",
+               stderr);
+    return print(text_of(json_of(restored, options)));
+  }
+  const std::string next =
+      "start holdfastd on it, with the same --name, --cluster-token and --initial-cluster\n";
+  const std::string pins =
+      "the new cluster has a new id. Change each cluster-id of members and clients to ";
+  if (restored.filled == options.name) {
+    return print("restored " + options.data_dir + " at " + describe(restored.position) + ": " +
+                 next + pins + "this one:\ncluster-id = " + base::to_hex(restored.cluster.value) +
+                 "\n");
+  }
+  const std::string filled = base::printable(restored.filled);
+  return print("the file is whole. " + options.data_dir + " stays empty, and gets the data from " +
+               filled + ", so restore that member, too: " + next + pins +
+               "the one that this command prints at " + filled + "\n");
+}
+
 int snapshot_restore(int argc, const char* const* argv, const Getenv& getenv) {
   RestoreOptions options;
   std::string initial_cluster;
@@ -189,29 +215,7 @@ int snapshot_restore(int argc, const char* const* argv, const Getenv& getenv) {
   }
   auto restored = restore_snapshot(options);
   if (!restored) return fail(line.json(), "snapshot restore", restored.status());
-  std::fputs(base::printable_lines(restored->audit).c_str(), stderr);
-  if (!restored->set_aside.empty()) {
-    std::fprintf(stderr, "the directory held a member that was never in use. It is now in %s\n",
-                 base::printable(restored->set_aside).c_str());
-  }
-  if (line.json()) {
-    std::fputs("the new cluster has a new id: change each cluster-id of members and clients\n",
-               stderr);
-    return print(text_of(json_of(restored.value(), options)));
-  }
-  const std::string next =
-      "start holdfastd on it, with the same --name, --cluster-token and --initial-cluster\n";
-  const std::string pins =
-      "the new cluster has a new id. Change each cluster-id of members and clients to ";
-  if (restored->filled == options.name) {
-    return print("restored " + options.data_dir + " at " + describe(restored->position) + ": " +
-                 next + pins + "this one:\ncluster-id = " + base::to_hex(restored->cluster.value) +
-                 "\n");
-  }
-  const std::string filled = base::printable(restored->filled);
-  return print("the file is whole. " + options.data_dir + " stays empty, and gets the data from " +
-               filled + ", so restore that member, too: " + next + pins +
-               "the one that this command prints at " + filled + "\n");
+  return print_restored(restored.value(), options, line.json());
 }
 
 // ---- recover ----

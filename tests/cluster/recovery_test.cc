@@ -10,6 +10,7 @@
 #include <fstream>
 #include <map>
 #include <nlohmann/json.hpp>
+#include <regex>
 
 #include "base/hash.h"
 #include "tests/cluster/nodes.h"
@@ -238,7 +239,12 @@ TEST_F(Recovery, WithoutConsentNothingOfTheDirectoryChanges) {
   EXPECT_EQ(plan.exit_code, 2) << plan.err;
   EXPECT_NE(plan.out.find("generation 1"), std::string::npos) << plan.out;
   EXPECT_EQ(all_of(nodes_.data_dir(0)), before);
-  EXPECT_EQ(recover(0, {}).out, plan.out) << "a second plan should be the same as the first";
+  const auto ageless = [](const std::string& text) {
+    return std::regex_replace(text, std::regex(", [0-9]+ m?s ago"), "");
+  };
+  EXPECT_NE(ageless(plan.out), plan.out);
+  EXPECT_EQ(ageless(recover(0, {}).out), ageless(plan.out))
+      << "a second plan should be the same as the first";
 }
 
 /// An administrator runs `recover` as root, while the service runs as another user. The new files
