@@ -160,9 +160,8 @@ base::Status KnownCluster::check_not_replaced(std::uint64_t now_ms) const {
   return {base::Code::kOtherHistory,
           "another cluster than " + base::to_hex(id_->value) + " answers at " + addresses + ": " +
               base::to_hex(stranger_.value) + ", from a restore or a new `holdfast init`. " +
-              (demanded_   ? "If that is meant, change --cluster-id"
-               : is_final_ ? "If that is meant, start this client anew"
-                           : "`holdfast status` shows both stores")};
+              (is_final_ && !demanded_ ? "If that is meant, start this client anew"
+                                       : "`holdfast status` shows each store that answers")};
 }
 
 std::string KnownCluster::why_stranger(base::ClusterId cluster) const {

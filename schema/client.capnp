@@ -460,7 +460,7 @@ struct MemberStatus $Cxx.name("MemberStatusMessage") {
   applyStandsMs @46 :UInt64;
   # For how long its log, or its state machine, has completed none of the work that waits. 0: for less
   # than 16 election timeouts.
-  writtenMs @47 :UInt64;  # when `header.revision` was made, since 1970; 0: never, or it is not known
+  writtenMs @47 :UInt64;  # of the last write in its state or its log; 0: none, or it is not known
   cannotFound @48 :Text;  # why this empty member takes part in no founding; empty: it would
 
   struct TermStart {

@@ -193,7 +193,7 @@ struct MemberStatus {
   /// For how long its log, or its state machine, has completed none of the work that waits. 0: for
   /// less than 16 election timeouts.
   std::uint64_t log_stands_ms = 0, apply_stands_ms = 0;
-  std::uint64_t written_ms = 0;  // when its newest revision was made; 0: never, or it is not known
+  std::uint64_t written_ms = 0;  // of the last write in its state or log; 0: none, or not known
   std::string cannot_found{};    // why this empty member takes part in no founding; empty: it would
   bool leads() const { return role == base::role::kLeader; }
 };

@@ -176,6 +176,7 @@ std::string json_of(const ClusterStatus& cluster) {
                               {"members", each.members},
                               {"endpoints", each.endpoints},
                               {"revision", each.revision.value},
+                              {"lacks_writes", each.lacks_writes},
                               {"written_ms", each.written_ms}});
   }
   json["members"] = std::move(members);

@@ -7,6 +7,7 @@
 #include "cli/command/report.h"
 #include "cli/command/verb.h"
 #include "cli/diagnose/answers.h"
+#include "client/verdict/stores.h"
 
 namespace client::ctl {
 namespace {
@@ -63,6 +64,8 @@ class HealthVerb final : public Verb {
     const ClusterStatus cluster = combine(told);
     const auto answers = ask_health(loop, global, told);
     if (nobody_answered(answers)) return report_silence("health", answers, global.format);
+    if (const std::string why = why_not_pinned(cluster, global.client.cluster); !why.empty())
+      return fail("health", {base::Code::kWrongCluster, why}, global.format);
     const bool is_member =
         std::any_of(answers.begin(), answers.end(),
                     [this](const HealthAnswer& answer) { return is_meant(answer, only_); });

@@ -11,6 +11,7 @@
 #include "cli/diagnose/answers.h"
 #include "cli/diagnose/cluster_status.h"
 #include "cli/diagnose/story.h"
+#include "client/verdict/stores.h"
 
 namespace client::ctl {
 namespace {
@@ -36,11 +37,9 @@ class StatusVerb final : public Verb {
     const auto cluster = ask(loop, global);
     if (!cluster.is_ok()) return fail("status", cluster.status(), global.format);
     const bool json = global.format == Format::kJson;
-    const base::ClusterId pin = global.client.cluster;
-    if (pin && cluster->stores.size() == 1 && cluster->stores[0].cluster != pin) {
-      note("status: warning: this is cluster " + base::to_hex(cluster->stores[0].cluster.value) +
-           ", and --cluster-id is " + base::to_hex(pin.value));
-    }
+    if (const std::string why = why_not_pinned(cluster.value(), global.client.cluster);
+        !why.empty())
+      note("status: warning: " + why);
     return print(stdout, json ? json_of(cluster.value()) : simple_of(cluster.value()),
                  cluster->is_split()       ? kExitFailure
                  : cluster->leader.empty() ? kExitUnavailable

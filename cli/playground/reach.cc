@@ -37,6 +37,7 @@ Variables variables_of(const State& state) {
     all.emplace_back(kTimeScaleVariable, is_slow ? std::to_string(state.time_scale) : "");
     all.emplace_back(kSlowMark, is_slow ? "1" : "");
   }
+  if (std::getenv("HOLDFAST_CLUSTER_ID") != nullptr) all.emplace_back("HOLDFAST_CLUSTER_ID", "");
   return all;
 }
 

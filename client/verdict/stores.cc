@@ -1,6 +1,7 @@
 #include "client/verdict/stores.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/duration.h"
 #include "base/natural_order.h"
@@ -27,8 +28,9 @@ std::string describe_store(const Store& store, bool tells_generation) {
                      base::to_hex(store.cluster.value);
   if (tells_generation) text += ", generation " + std::to_string(store.generation);
   text += ", revision " + std::to_string(store.revision.value);
+  if (store.lacks_writes) text += " and later writes in the log";
   if (store.written_ms != 0) return text + ", last write " + base::format_moment(store.written_ms);
-  return text + (store.revision.value <= 1 ? ", no write" : "");
+  return text + (store.revision.value <= 1 && !store.lacks_writes ? ", no write" : "");
 }
 
 }  // namespace
@@ -44,12 +46,20 @@ std::vector<Store> stores_of(const std::vector<MemberRow>& rows) {
     if (store == stores.end()) store = stores.insert(store, {header.cluster, header.generation});
     store->members.push_back(row.name);
     store->endpoints.push_back(row.endpoint);
-    if (header.revision > store->revision) store->written_ms = 0;
-    store->revision = std::max(store->revision, header.revision);
-    if (header.revision == store->revision)
-      store->written_ms = std::max(store->written_ms, row.status.written_ms);
+    if (std::pair(row.status.written_ms, header.revision) <
+        std::pair(store->written_ms, store->revision))
+      continue;
+    store->written_ms = row.status.written_ms;
+    store->revision = header.revision;
+    store->lacks_writes = header.lacks_writes;
   }
   return stores;
+}
+
+std::string why_not_pinned(const ClusterStatus& cluster, base::ClusterId pin) {
+  if (!pin || cluster.stores.size() != 1 || cluster.stores[0].cluster == pin) return "";
+  return "this is cluster " + base::to_hex(cluster.stores[0].cluster.value) +
+         ", and --cluster-id is " + base::to_hex(pin.value);
 }
 
 std::string headline_of_split(const ClusterStatus& cluster) {

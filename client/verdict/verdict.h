@@ -51,8 +51,9 @@ struct Store {
   base::ClusterId cluster;
   std::uint64_t generation = 0;
   std::vector<std::string> members = {}, endpoints = {};
-  base::Revision revision = {};  // the newest that one of them has
+  base::Revision revision = {};  // of the one with the newest write
   std::uint64_t written_ms = 0;  // as in MemberStatus
+  bool lacks_writes = false;     // after a crash: later writes than `revision` are only in a log
 };
 
 enum class Writes : std::uint8_t { kUnknown, kGoOn, kStopped };

@@ -89,7 +89,8 @@ schema::MemberStatus status_of(const Shared& shared, const std::string& http_add
   to.log_bytes = shared.log.size_bytes();
   to.state_bytes = shared.space.state_bytes();
   to.sessions = shared.sessions();
-  to.written_ms = shared.written_ms();
+  to.written_ms =
+      to.header.lacks_writes ? replica.last_write.time().milliseconds() : shared.written_ms();
   to.cannot_found = replica.cannot_found;
   to.digest = replica.position.digest;
   to.authentication = shared.rights.read()->enabled;

@@ -160,7 +160,7 @@ int print_restored(const Restored& restored, const RestoreOptions& options, bool
   }
   const std::string filled = base::printable(restored.filled);
   return print("the file is whole. " + options.data_dir + " stays empty, and gets the data from " +
-               filled + ", so restore that member, too: " + next + pins +
+               filled + ". Restore that member, too. Then, for this directory, " + next + pins +
                "the one that this command prints at " + filled + "\n");
 }
 

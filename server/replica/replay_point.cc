@@ -31,6 +31,7 @@ ReplayPoint::ReplayPoint(const std::vector<raft::EntryPtr>& unapplied,
   if (last == unapplied.rend()) return;
   index_ = (*last)->index;
   term_ = (*last)->term;
+  time_ = (*last)->time;
 }
 
 bool begins_empty(const raft::Recovered& recovered, base::MemberId self, base::Incarnation own) {

@@ -29,10 +29,12 @@ class ReplayPoint {
     // Once an entry of a later term is applied, this one is applied too, or will never be.
     return position.applied < index_ && position.term <= term_;
   }
+  base::HybridTime time() const { return time_; }
 
  private:
   base::Index index_;  // zero: there is no such entry
   base::Term term_;
+  base::HybridTime time_;
 };
 
 }  // namespace server

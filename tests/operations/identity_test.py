@@ -63,11 +63,27 @@ class Pins(Operated):
         self.do("holdfast", "--cluster-id", real, "snapshot", "save", "real.snap", "--consistency", "s")
         self.assertIn(real, self.do("holdfast", "snapshot", "status", "real.snap"))
 
+    def test_a_store_that_has_crashed_is_not_shown_as_empty(self):
+        self.found()
+        self.do("holdfast", "move-leader", "n1")
+        self.do("holdfast", "put", "k", "real")
+        for name in NAMES:
+            self.members[name].send_signal(signal.SIGSTOP)
+        for name in NAMES:
+            self.stop(name, signal.SIGKILL)
+            (self.folder / name).rename(self.folder / f"real-{name}")
+        self.found()
+        self.move("n1", "false-n1")
+        (self.folder / "real-n1").rename(self.folder / "n1")
+        self.start("n1")
+        self.says("status", r"n1 has cluster \w+, revision (2|1 and later writes in the log), last write 2")
+
     def test_a_client_uses_no_other_cluster(self):
         self.addresses = {"n1": self.addresses["n1"]}
         real = self.found()
         for words in ("put k v", "get k", "watch k", "lock l -- true", "lease grant 5", "lease list", "member list",
-                      "snapshot save file", "export", "compact 1", "init", "fault", "user list", "--pinned put k v"):
+                      "snapshot save file", "export", "compact 1", "init", "fault", "user list", "health",
+                      "--pinned put k v"):
             with self.subTest(words):
                 done = self.run_holdfast("--cluster-id", OTHER, *words.split())
                 self.assertEqual(done.returncode, 1, done.stderr)
