@@ -179,7 +179,8 @@ class Outages(Contract):
             with self.subTest(line), socket.create_server(("127.0.0.1", 0)) as silent:
                 silent.settimeout(PATIENCE_S)
                 self.environment["HOLDFAST_ENDPOINTS"] = self.addresses["n1"]["etcd"] = "%s:%d" % silent.getsockname()
-                terminal = Terminal(self, *self.words(line), "--timeout=60", "--dial-timeout=60")
+                words = self.words(line.removesuffix(" --timeout 1s"))
+                terminal = Terminal(self, *words, "--timeout=60", "--dial-timeout=60")
                 terminal.type("\nput t 1\n" + CTRL_D)
                 with silent.accept()[0]:
                     self.assertEqual(terminal.type(CTRL_C).exit_code(), 130, terminal.seen)
