@@ -189,7 +189,7 @@ class Witness:
     def poll_status(self) -> None:
         began = time.time()
         said = self.test.run_holdfast("--timeout", "1s", "status").stdout
-        verdict = said.partition("\nNAME ")[0]
+        verdict = said.partition("\nNAME ")[0].replace(": no member", ": no-member")
         claims = {name for name, pattern in ADVICE.items() if re.search(pattern, verdict)}
         claims |= {each.split()[-1] for each in re.findall(r"`holdfast ((?:member |snapshot )?[a-z-]+)", verdict)}
         claims -= {"status", "why"}
