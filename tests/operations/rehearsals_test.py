@@ -172,8 +172,8 @@ class Members(Procedure):
     def test_new_addresses_for_one_and_then_for_all(self):
         self.found()
         for names, serves in ((["n3"], True), (NAMES, False)):
-            # A link is one-way until the others have tried the new address.
-            moving = of("n3", f"{RETURNS} moved") if serves else f"{RETURNS} moved isolated"
+            # A member hears nobody until the others have tried its new address, which takes about a second.
+            moving = " ".join(of(name, f"{RETURNS} moved isolated") for name in names)
             self.phase(f"{len(names)} members move", serves=serves, conditions=f"{moving} one-way",
                        advice="update" + " heal" * (not serves))
             for name in names:
