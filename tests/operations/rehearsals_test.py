@@ -99,9 +99,8 @@ class Founding(Procedure):
         self.steady()
         self.assertIn("exists already", self.do("holdfast", "init"))
 
-        self.do("holdfast", "move-leader", "n1")
-        self.phase("n3 has the volume of an earlier cluster", conditions=of("n3", f"{RETURNS} isolated"),
-                   advice="two-stores stop")
+        self.phase("n3 has the volume of an earlier cluster", advice="two-stores stop",
+                   conditions=f"{of('n3', f'{RETURNS} isolated')} no-leader")
         self.stop("n3")
         self.start_lost("n3", self.addresses)
         self.says("status", "^two stores answer")
