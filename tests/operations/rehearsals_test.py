@@ -90,7 +90,8 @@ class Founding(Procedure):
         inits = [self.spawn(f"init-{i}", "holdfast", "init", "--endpoints", self.addresses[at]["client"])
                  for i, at in enumerate(("n1", "n2"))]
         self.logs("init-0", "waiting: .*n3")
-        self.phase("the founding", serves=False, conditions=f"{self.EMPTY} unheard all-slow slow", advice="mount init add heal")
+        self.phase("the founding", serves=False, conditions=f"{self.EMPTY} unheard all-slow slow",
+                   advice="mount init add heal")
         self.start("n3")
         self.assertEqual([each.wait() for each in inits], [0, 0])
         self.assertNotIn("no data", self.log("init-0") + self.log("init-1"))
@@ -327,7 +328,8 @@ class Recovering(Procedure):
         self.fault("n1", "clear")
         self.steady(tolerates=0)
 
-        self.phase("the lost n3 returns", conditions=of("n3", f"{NO_MAJORITY} no-member"), advice="empty add stop recover save")
+        self.phase("the lost n3 returns", conditions=of("n3", f"{NO_MAJORITY} no-member"),
+                   advice="empty add stop recover save")
         self.start_lost("n3", before)
         self.logs("lost-n3", "is fenced")
         self.addresses["n3"] = before["n3"]

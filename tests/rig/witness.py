@@ -168,7 +168,8 @@ class Witness:
 
     def note_end(self, role: str, since_s: float, said: list[str]) -> None:
         if self.lasting[role].wait() != -signal.SIGKILL:
-            self.seen.append(Seen(role, time.time() - since_s, time.time(), error="it has ended: " + "".join(said[-2:])))
+            now = time.time()
+            self.seen.append(Seen(role, now - since_s, now, error="it has ended: " + "".join(said[-2:])))
 
     def watch(self) -> None:
         said = []
