@@ -26,7 +26,6 @@ class InitVerb final : public Verb {
 
   int run(const Global& global) override {
     constexpr std::uint64_t kPatienceMs = 60'000, kSilentMs = 3000;
-    constexpr std::uint32_t kListenMs = 700;  // members dial each other twice a second
     std::uint64_t tell_ms = base::boot_ms() + kSilentMs;
     net::Loop loop;
     const auto done = found_cluster(
@@ -34,7 +33,7 @@ class InitVerb final : public Verb {
         {.endpoints = global.client.endpoints,
          .timeout_ms = global.client.waits_for_leader ? global.client.timeout_ms : kPatienceMs,
          .pinned = global.client.cluster,
-         .listen_ms = kListenMs,
+         .listens = true,
          .waits = [&](const std::string& missing) {
            if (global.format == Format::kJson || base::boot_ms() < tell_ms) return true;
            note("init: waiting: " + missing);

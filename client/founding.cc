@@ -10,6 +10,8 @@
 #include "base/clock.h"
 #include "base/wire_names.h"
 #include "client/client.h"
+#include "net/address.h"
+#include "net/loopback.h"
 
 namespace client {
 namespace {
@@ -127,10 +129,23 @@ class Founder {
     for (const MemberStatus& each : all)
       if (!each.cannot_found.empty()) return {base::Code::kInvalidArgument, each.cannot_found};
     for (const MemberStatus& each : all) {
-      if (each.unready_for_ms < request_.listen_ms && !has_asked_)
+      if (each.unready_for_ms < listen_ms(each) && !has_asked_)
         return missing(each.name + " has only just started");
     }
     return base::Status::ok();
+  }
+
+  /// How long a member must have run. Members dial each other twice a second. Between machines, a
+  /// dial may first have to time out, and the greetings take six round trips.
+  std::uint64_t listen_ms(const MemberStatus& member) const {
+    constexpr std::uint64_t kOneMachineMs = 700, kNetworkMs = 5000;
+    if (!request_.listens) return 0;
+    const bool is_spread = std::ranges::any_of(member.peers, [](const PeerStatus& peer) {
+      const auto address = net::parse_address(peer.client_address);
+      return address.is_ok() && !net::is_loopback(address->host);
+    });
+    return is_spread ? std::clamp(request_.timeout_ms / 2, kOneMachineMs, kNetworkMs)
+                     : kOneMachineMs;
   }
 
   base::Status check_one_cluster(const std::vector<Row>& rows) {

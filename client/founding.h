@@ -19,9 +19,9 @@ struct FoundingRequest {
   std::uint64_t timeout_ms = 0;
   std::uint32_t time_scale = 1;
   base::ClusterId pinned = {};  // not zero: it only checks that this cluster exists
-  /// It founds nothing before each member has run for so long. Members with data that the
-  /// endpoints do not name call an empty one within that time.
-  std::uint32_t listen_ms = 0;
+  /// Whether it leaves members with data, which the endpoints do not name, time to call the empty
+  /// ones before it founds.
+  bool listens = false;
   /// Hears what is still missing, after each attempt. Returns whether to go on.
   std::function<bool(const std::string& missing)> waits = [](const std::string&) { return true; };
 };

@@ -11,6 +11,7 @@
 #include "base/duration.h"
 #include "base/size.h"
 #include "base/text.h"
+#include "net/loopback.h"
 #include "server/process/option_table.h"
 #include "storage/state/memory_budget.h"
 
@@ -216,12 +217,6 @@ Status read_numbers(const Texts& texts, Config* config) {
                      &config->election_ms);
 }
 
-bool is_loopback(const std::string& host) {
-  // A name such as 127.example.org may lead anywhere.
-  const bool is_number = host.find_first_not_of("0123456789.") == std::string::npos;
-  return (is_number && host.starts_with("127.")) || host == "localhost" || host == "::1";
-}
-
 Status read_security(const Texts& texts, Config* config) {
   config->certs = texts.certs;
   const Status status = read_bool(kInsecure, texts.insecure, &config->insecure);
@@ -239,7 +234,7 @@ Status read_allow_faults(const Texts& texts, Config* config) {
   Status status = read_bool(kAllowFaults, texts.allow_faults, &config->allow_faults);
   if (!status.is_ok() || !config->allow_faults) return status;
   const std::string& host = config->listen_client.host;
-  if (is_loopback(host)) return status;
+  if (net::is_loopback(host)) return status;
   return wrong(kAllowFaults, "needs a --listen-client on loopback, such as 127.0.0.1:7400: on " +
                                  host + " anybody could inject them");
 }
@@ -322,7 +317,7 @@ std::string Config::exposed() const {
   if (!certs.empty()) return "";
   std::string exposed;
   for (const auto& [flag, each] : ports()) {
-    if (!is_loopback(each.host)) exposed += (exposed.empty() ? "" : ", ") + each.to_string();
+    if (!net::is_loopback(each.host)) exposed += (exposed.empty() ? "" : ", ") + each.to_string();
   }
   return exposed;
 }
@@ -330,7 +325,7 @@ std::string Config::exposed() const {
 std::string Config::etcd_address() const {
   if (advertise_etcd) return advertise_etcd->to_string();
   if (listen_etcd.empty()) return "";
-  const auto outer = std::ranges::find_if_not(listen_etcd, is_loopback, &net::Address::host);
+  const auto outer = std::ranges::find_if_not(listen_etcd, net::is_loopback, &net::Address::host);
   const net::Address& at = outer == listen_etcd.end() ? listen_etcd.front() : *outer;
   return net::Address{at.is_wildcard() ? find(self)->peer.host : at.host, at.port}.to_string();
 }

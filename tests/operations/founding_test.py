@@ -7,6 +7,7 @@ import unittest
 
 from rig import tier
 from rig.operated import NAMES, Operated
+from rig.processes import member_flags
 
 
 @tier("ci", "operations.founding", cost=60)
@@ -101,7 +102,7 @@ class Founding(Operated):
         self.assertIn("no data at n1", done.stderr)
         self.assertRegex(self.init_at("n1").stdout, "exists already: n[23] belongs")
 
-    def test_a_member_that_was_added_later_stops_it_from_the_first_moment(self):
+    def lose_all_but_a_later_member(self):
         self.start_all()
         first, at = dict(self.addresses), self.new_addresses()
         self.addresses["n4"] = at
@@ -111,6 +112,24 @@ class Founding(Operated):
         self.addresses = first
         for name in NAMES:
             self.hide_volume(name)
+        return at
+
+    def test_a_distant_member_has_some_seconds_to_call(self):
+        self.lose_all_but_a_later_member()
+        self.members["n4"].send_signal(signal.SIGSTOP)
+        apart = {name: {**at, "client": f"192.0.2.{name[1]}:7400"} for name, at in self.addresses.items()}
+        for name, at in self.addresses.items():
+            self.members[name] = self.spawn(name, "holdfastd", *member_flags(name, apart, "operated"),
+                                            "--listen-client", at["client"])
+        init = self.spawn("distant", "holdfast", "init", "--endpoints",
+                          ",".join(at["client"] for at in self.addresses.values()))
+        self.until(lambda: init.poll() is not None or "has only just started" in self.log("distant"))
+        self.members["n4"].send_signal(signal.SIGCONT)
+        self.assertEqual(init.wait(), 1, self.log("distant"))
+        self.assertIn("known to n4", self.log("distant"))
+
+    def test_a_member_that_was_added_later_stops_it_from_the_first_moment(self):
+        at = self.lose_all_but_a_later_member()
         for name in NAMES:
             self.start(name)
         for done in (self.run_holdfast("init"), self.init_at("n2")):
