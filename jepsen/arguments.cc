@@ -11,6 +11,7 @@
 #include "base/size.h"
 #include "base/text.h"
 #include "jepsen/check/kinds.h"
+#include "jepsen/check/models.h"
 #include "jepsen/history/edn.h"
 #include "jepsen/history/json_lines.h"
 #include "lab/process.h"
@@ -29,6 +30,13 @@ void add_ignore_tokens(CLI::App& verb, bool& ignores) {
   verb.add_flag("--ignore-tokens", ignores, "the field `token` in the history is no fencing token");
 }
 
+void add_model(CLI::App& verb, std::string& model) {
+  std::vector<std::string> names;
+  for (const ConsistencyModel& each : kConsistencyModels) names.emplace_back(each.name);
+  verb.add_option("--model", model, "what the store promises (default: strict-serializable)")
+      ->check(CLI::IsMember(names));
+}
+
 void add_allow(CLI::App& verb, std::vector<std::string>& allowed) {
   const auto take = [&allowed](const std::vector<std::string>& lists) {
     for (const std::string& list : lists) {
@@ -38,7 +46,7 @@ void add_allow(CLI::App& verb, std::vector<std::string>& allowed) {
     }
   };
   verb.add_option_function<std::vector<std::string>>(
-          "--allow", take, "pass if all anomalies are of these kinds, such as 'stale read,G2'")
+          "--allow", take, "also pass anomalies of these kinds, such as 'duplicate element'")
       ->allow_extra_args(false);
 }
 
@@ -91,6 +99,7 @@ void add_plan_flags(CLI::App& verb, RunArguments& run, std::string& duration) {
       ->check(CLI::Range(1, 1'000'000));
   verb.add_option("--out", run.out,
                   "a folder for history, logs and report (default: a new one in runs/)");
+  add_model(verb, run.model);
   add_allow(verb, run.allowed);
   verb.add_option("--bound-ms", run.bound_ms,
                   "how long writes may fail when one member is hit (default: 1500 for Holdfast)");
@@ -286,7 +295,7 @@ one file for each key. Counters and sets with [key value] are refused if reads n
 If one read returns all keys as pairs, the file is judged as a set of pairs.
 
 A read of nil means "absent" or, as in Knossos, "anything". If the verdict depends on that, it
-is unknown until --nil-reads decides.
+is unknown until --nil-reads decides. If all calls are transactions, it means "absent".
 
 Refused, with the line: an unknown `f`, a missing `value`, a field twice, a completion that
 differs from its invocation, zero bytes, and truncated EDN.
@@ -316,6 +325,7 @@ void add_check(CLI::App& app, Arguments& to) {
           "what a read of nil has seen (default: unknown, if it matters; anything, if --initial is "
           "not nil)")
       ->check(CLI::IsMember({"absent", "anything"}));
+  add_model(*verb, check.model);
   add_allow(*verb, check.allowed);
   verb->add_flag("--json", check.as_json, "print one line of JSON for each file");
   add_releases(*verb, check.releases);

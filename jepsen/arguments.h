@@ -36,6 +36,7 @@ struct RunArguments {
   std::string releases;  // as in CheckArguments
   bool ignores_tokens = false;
   std::vector<std::string> allowed;  // likewise
+  std::string model;                 // likewise
   std::string nemesis = "none";
   std::uint64_t seed = 1;
   std::uint32_t runs = 0;  // so many seeds, each with a folder below `out`; 0: not given
@@ -83,6 +84,7 @@ struct CheckArguments {
   std::string releases;               // who may release a lock: owner or anyone; empty: not said
   bool ignores_tokens = false;
   std::vector<std::string> allowed;  // the kinds of anomaly that pass
+  std::string model;                 // of check/models.h; empty: not said
   bool as_json = false;
   std::uint32_t seconds_max = 60;
   std::size_t states_max = kMaxStates;

@@ -27,20 +27,29 @@ std::optional<Verdict> expected(const std::string& path) {
   return std::nullopt;
 }
 
+void tell_unreadable(const std::string& path, const std::string& why, const CheckArguments& how) {
+  const std::string verdict = name_of(Verdict::kUnknown);
+  std::fprintf(stderr, "holdfast-jepsen: %s\n", base::printable(why).c_str());
+  if (how.as_json) {
+    Value result = Value::map();
+    result.set("name", Value::text_of(path))
+        .set("verdict", Value::text_of(verdict))
+        .set("why", Value::text_of(why));
+    std::puts(to_json(result).c_str());
+  }
+  // An earlier page would go on showing its verdict.
+  std::error_code error;
+  if (std::filesystem::exists(how.html, error))
+    (void)write_page(how.html, page(path, "<h1>" + escaped(path) + ": " + badge(verdict) +
+                                              "</h1>\n<p>" + escaped(why) + "</p>\n"));
+}
+
 bool check_file(const std::string& path, const CheckArguments& how) {
   const std::uint64_t start_us = base::boot_us();
   auto history =
       path == "-" ? read_history(path, std::cin, how.keyed) : read_history(path, how.keyed);
   if (!history.is_ok()) {
-    std::fprintf(stderr, "holdfast-jepsen: %s\n",
-                 base::printable(history.status().detail()).c_str());
-    if (how.as_json) {
-      Value result = Value::map();
-      result.set("name", Value::text_of(path))
-          .set("verdict", Value::text_of(name_of(Verdict::kUnknown)))
-          .set("why", Value::text_of(history.status().detail()));
-      std::puts(to_json(result).c_str());
-    }
+    tell_unreadable(path, history.status().detail(), how);
     return false;
   }
   const double read_s = seconds_since(start_us);
@@ -53,7 +62,13 @@ bool check_file(const std::string& path, const CheckArguments& how) {
         *how.nil_is_absent ? CheckOptions::NilReads::kNoValue : CheckOptions::NilReads::kAnything;
   if (!how.releases.empty()) options.only_owners_release = how.releases == "owner";
   options.ignores_tokens = how.ignores_tokens;
-  options.allowed = how.allowed;
+  // The history of a run has its flags.
+  if (how.model.empty()) {
+    options.promise = promise_of_run(history.value());
+  } else {
+    options.promise.model = &model_named(how.model);
+  }
+  if (!how.allowed.empty()) options.promise.allowed = how.allowed;
   options.states_max = how.states_max;
   options.expired = expires_after(how.seconds_max);
   const std::uint64_t read_us = base::boot_us();
@@ -63,9 +78,9 @@ bool check_file(const std::string& path, const CheckArguments& how) {
     result.took_ms = (base::boot_us() - start_us) / 1000;
     std::puts(json_of(result, judgement).c_str());
   } else {
-    std::printf("%s: %s, %zu operations, read in %.2f s, checked in %.2f s\n%s",
+    std::printf("%s: %s, %zu operations, read in %.2f s, checked in %.2f s; model: %s\n%s",
                 base::printable(path).c_str(), name_of(judgement.verdict), history->size(), read_s,
-                seconds_since(read_us), words_of(judgement).c_str());
+                seconds_since(read_us), judgement.model.c_str(), words_of(judgement).c_str());
   }
   std::FILE* const for_people = how.as_json ? stderr : stdout;
   std::fflush(stdout);

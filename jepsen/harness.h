@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "jepsen/arguments.h"
 #include "jepsen/cases.h"
@@ -55,6 +56,9 @@ class Harness {
   bool has_load_ended = false;
   std::function<std::string()> progress = [] { return ""; };
   std::function<std::uint64_t()> compactable;  // as in lab::Scene
+  /// Only with --client: for each node, when the latest write began that it has acknowledged.
+  std::vector<std::uint64_t> written_ns;
+  std::function<void()> leave_keys = [] {};  // as in Workload
 
  private:
   CpuNotes cpu_;

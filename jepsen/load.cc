@@ -82,21 +82,30 @@ kj::Promise<bool> Load::perform(Worker& worker, Action action) {
   event.more = Value::map();
   if (action.stale) event.more.set("stale", Value::of(1));
   event.index = static_cast<std::int64_t>(recorder_.record(event));
-  return callers_.call(worker.client, action, std::move(event)).then([this, &worker](Event&& end) {
-    return ended(worker, std::move(end));
-  });
+  const std::uint64_t began_ns = recorder_.now_ns();
+  return callers_.call(worker.client, action, std::move(event))
+      .then([this, &worker, began_ns](Event&& end) {
+        if (end.type == Type::kOk) answered(worker.client, is_write(end) ? began_ns : 0);
+        return ended(worker, std::move(end));
+      });
+}
+
+void Load::answered(std::size_t client, std::uint64_t write_began_ns) {
+  const std::size_t node = client % options_.nodes;
+  served_.insert(node);
+  if (node < harness_.written_ns.size())
+    harness_.written_ns[node] = std::max(harness_.written_ns[node], write_began_ns);
 }
 
 bool Load::ended(Worker& worker, Event end) {
   const Type type = end.type;
   if (type == Type::kOk || end.more.find("observed") != nullptr) workload_.learn(end);
-  const bool has_answer = type == Type::kOk || end.revision != 0;
   if (is_write(end) && type == Type::kOk) ++writes_;
   if (is_write(end) && !end.error.empty()) last_write_error_ = end.error;
   recorder_.record(std::move(end));
   ++(type == Type::kOk ? ok_ : type == Type::kFail ? failed_ : unknown_);
   if (type == Type::kInfo) worker.process += options_.clients;
-  return has_answer;
+  return type == Type::kOk;
 }
 
 bool Load::is_answered(Worker& worker, const Action& action) {
@@ -120,9 +129,10 @@ bool Load::last_reads(std::uint64_t timeout_ms) {
   return harness_.wait_until(read_on, timeout_ms);
 }
 
-void Load::try_last_reads(std::size_t client) {
-  for (const Action& read : workload_.last_reads())
-    if (!harness_.goes_on() || !is_answered(*workers_[client], read)) return;
+bool Load::try_last_reads(std::size_t client, std::size_t& done) {
+  for (const std::vector<Action> reads = workload_.last_reads(); done < reads.size(); ++done)
+    if (!harness_.goes_on() || !is_answered(*workers_[client], reads[done])) return false;
+  return true;
 }
 
 }  // namespace jepsen

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -42,13 +43,16 @@ class Load final : private kj::TaskSet::ErrorHandler {
   /// Makes the last reads of the workload. Each is repeated
   /// until it is answered, or until timeout_ms are over. Returns false if some were not answered.
   bool last_reads(std::uint64_t timeout_ms);
-  /// Lets one client make them, until it gets no answer.
-  void try_last_reads(std::size_t client);
+  /// Lets one client go on with them, after the first `done`, until it gets no answer. Returns
+  /// whether it has made all.
+  bool try_last_reads(std::size_t client, std::size_t& done);
 
   /// "120 ok, 3 failed, 1 unknown"
   std::string progress() const;
   /// How many calls that write have ended ok.
   std::uint64_t writes() const { return writes_; }
+  /// Whether a call has ended ok at a client with the variables of that node.
+  bool has_served(std::size_t node) const { return served_.contains(node); }
   const std::string& last_write_error() const { return last_write_error_; }
 
  private:
@@ -62,6 +66,7 @@ class Load final : private kj::TaskSet::ErrorHandler {
   kj::Promise<void> go_on(Worker& worker);
   kj::Promise<bool> perform(Worker& worker, Action action);
   bool is_answered(Worker& worker, const Action& action);
+  void answered(std::size_t client, std::uint64_t write_began_ns);
   bool ended(Worker& worker, Event end);
   void taskFailed(kj::Exception&& exception) override;
 
@@ -73,6 +78,7 @@ class Load final : private kj::TaskSet::ErrorHandler {
   std::vector<std::unique_ptr<Worker>> workers_;
   std::uint64_t ok_ = 0, failed_ = 0, unknown_ = 0, writes_ = 0;
   std::string last_write_error_;
+  std::set<std::size_t> served_;
   bool stopping_ = false;
   kj::TaskSet tasks_;
 };

@@ -2,6 +2,7 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <exception>
 #include <string_view>
 
 #include "base/command/output.h"
@@ -48,6 +49,10 @@ int run_command_line(int argc, char** argv) {
 
 }  // namespace
 
-int main(int argc, char** argv) {
+int main(int argc, char** argv) try {
   return base::flush_output("holdfast-jepsen", run_command_line(argc, argv));
+} catch (const std::exception& error) {
+  std::fprintf(stderr, "holdfast-jepsen: it has failed, and there is no verdict: %s\n",
+               error.what());
+  return 1;
 }

@@ -198,7 +198,7 @@ bool let_overlap(std::vector<Strike>& plan, std::size_t nodes, bool from_outside
     const bool has_bound =
         hits_two && nodes >= 5 && plan[i - 1].bound_ms != 0 && plan[i].bound_ms != 0;
     plan[i].bound_ms = has_bound ? std::max(plan[i - 1].bound_ms, plan[i].bound_ms) : 0;
-    plan[i].recovery_bound_ms = 0;
+    plan[i].recovery_bound_ms = plan[i].failover_ms = 0;
   }
   return std::ranges::any_of(plan, &Strike::overlaps);
 }
@@ -212,6 +212,7 @@ void FaultNotes::begin(const Strike& strike, const std::string& fault, const std
       .set("target", Value::word(name_of(strike.target)))
       .set("bound_ms", Value::of_count(strike.bound_ms))
       .set("recovery_bound_ms", Value::of_count(strike.recovery_bound_ms));
+  if (strike.failover_ms != 0) value.set("failover_ms", Value::of_count(strike.failover_ms));
   if (is_bound_assumed) value.set("assumed", Value::of(1));
   if (strike.overlaps) value.set("overlaps", Value::of(1));
   recorder_.note("nemesis", "begin", std::move(value));

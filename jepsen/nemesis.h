@@ -35,6 +35,7 @@ struct Strike {
   std::uint64_t for_ms = 0;             // how long the act lasts once it has begun
   std::uint64_t bound_ms = 0;           // how long writes may fail; 0: for as long as the act lasts
   std::uint64_t recovery_bound_ms = 0;  // how long they may fail after its end; 0: any time
+  std::uint64_t failover_ms = 0;        // as in an Episode
   bool is_repetition = false;           // the plan has had this act before
   bool overlaps = false;                // it begins and ends while the one before it lasts
 };

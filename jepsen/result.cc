@@ -62,7 +62,8 @@ std::string json_of(const CellResult& result, const Judgement& judgement) {
   Value value = Value::map();
   value.set("name", Value::text_of(result.name))
       .set("verdict", Value::text_of(result.verdict))
-      .set("why", Value::text_of(result.why));
+      .set("why", Value::text_of(result.why))
+      .set("model", Value::text_of(judgement.model));
   add_findings(judgement, value);
   const auto number = [&](const char* key, std::uint64_t n) {
     value.set(key, Value::of(static_cast<std::int64_t>(n)));

@@ -56,6 +56,7 @@ Value about_run(const RunArguments& how) {
   std::string allowed;
   for (const std::string& kind : how.allowed) allowed += (allowed.empty() ? "" : ",") + kind;
   if (!allowed.empty()) about.set("allow", Value::text_of(allowed));
+  if (!how.model.empty()) about.set("model", Value::text_of(how.model));
   if (how.ignores_tokens) about.set("ignore_tokens", number(1));
   if (how.serializable_reads) about.set("serializable_reads", number(1));
   if (how.workload == "lock" && !how.repeats_locks()) about.set("new_leases", number(1));
@@ -73,6 +74,11 @@ std::vector<Strike> plan_of(const RunArguments& how) {
   std::string acts = how.external.faults.empty() ? how.nemesis : "none";
   for (std::size_t i = 0; i < how.external.faults.size(); ++i) acts += "+pause";
   std::vector<Strike> plan = make_plan(acts, how.target, how.duration_ms, how.seed, how.bound_ms);
+  constexpr std::uint64_t kNoticesMs = 1000;  // until then, the store may not have noticed a fault
+  for (Strike& strike : plan) {
+    if (how.has_own_store() && strike.bound_ms != 0 && how.nodes >= 3)
+      strike.failover_ms = kNoticesMs * how.time_scale;
+  }
   // Nobody knows how often the user's program writes, or how soon it tries another member.
   if ((!how.command.empty() || how.has_own_store()) && how.bound_ms == 0)
     for (Strike& strike : plan) strike.bound_ms = strike.recovery_bound_ms = 0;
@@ -118,12 +124,14 @@ void call_and_break(Harness& harness, System& system) {
   const std::uint64_t began_ms = base::boot_ms();
   if (!plan.empty()) driver->await_calls();
   const auto passed_ms = [&] { return (base::boot_ms() - began_ms) / how.time_scale; };
-  // Recoveries delay the plan, and a command does not wait for it.
-  const auto is_too_late = [&](const Strike& strike, std::uint64_t calm_ms) {
-    return !how.command.empty() && strike.is_repetition &&
-           passed_ms() + calm_ms + strike.for_ms > planned_ms;
-  };
   std::uint64_t number = 0;
+  // Recoveries and failovers delay the plan. A command does not wait for it, and a client only
+  // until each node was hit.
+  const auto is_too_late = [&](const Strike& strike, std::uint64_t calm_ms) {
+    if (!strike.is_repetition) return false;
+    if (!how.client.empty()) return number >= how.nodes && passed_ms() > planned_ms;
+    return !how.command.empty() && passed_ms() + calm_ms + strike.for_ms > planned_ms;
+  };
   bool goes_on = true;
   for (auto at = plan.begin(); goes_on && at != plan.end(); ++at) {
     if (at->overlaps || is_too_late(*at, at->calm_ms)) continue;
@@ -178,6 +186,13 @@ Status record_run(const RunArguments& how) {
   return harness.recorder.status();
 }
 
+/// Registers can decide `serializable` if revisions give their order, or if a call has one key.
+bool can_decide(const RunArguments& how) {
+  const ConsistencyModel& model = model_named(how.model);
+  if (model.is_strict() || how.workload == "append" || how.workload == "set") return true;
+  return model.forbids_write_skew && (how.workload != "txn" || !how.has_own_store());
+}
+
 Status understand(const RunArguments& how) {
   const auto bad = [](const std::string& what) { return Status(Code::kInvalidArgument, what); };
   const WorkloadText* workload = find_workload(how.workload);
@@ -192,6 +207,9 @@ Status understand(const RunArguments& how) {
     return bad("--ignore-tokens needs a command, whose history has tokens");
   if (!how.client.empty() && !suits_clients(how.workload))
     return bad("--client takes the workloads register, set, append and txn");
+  if (how.command.empty() && !can_decide(how))
+    return bad("the workload `" + how.workload + "` cannot decide the model " + how.model +
+               ", since a register shows only its last write; give --workload append");
   if (how.external.faults.empty()) {
     const auto acts = acts_of(how.nemesis);
     if (!acts.is_ok()) return acts.status();
@@ -225,6 +243,7 @@ Result<Judgement> judge_folder(const std::string& folder, History& history) {
   if (!read.is_ok()) return read.status();
   history = std::move(read).value();
   CheckOptions options;
+  options.promise = promise_of_run(history);
   options.expired = expires_after(kSearchSeconds);
   // The time scale of the run multiplies the bounds, too.
   options.time_scale = std::max(1u, static_cast<std::uint32_t>(std::strtoul(
@@ -300,9 +319,10 @@ int run_one(RunArguments how) {
   Judgement judgement;
   if (const Status ran = run_and_judge(how, history, judgement); !ran.is_ok())
     return refuse_run(ran);
-  std::printf("%s%s: %s (%zu operations)\nread %s/index.html\n", words_of(judgement).c_str(),
-              name_of(judgement.verdict), base::printable(headline_of(judgement)).c_str(),
-              history.size(), folder->c_str());
+  std::printf("%s%s: %s (%zu operations); model: %s\nread %s/index.html\n",
+              words_of(judgement).c_str(), name_of(judgement.verdict),
+              base::printable(headline_of(judgement)).c_str(), history.size(),
+              judgement.model.c_str(), folder->c_str());
   std::fflush(stdout);
   return judgement.verdict == Verdict::kValid ? 0 : 1;
 }

@@ -349,7 +349,10 @@ int run_list() {
   std::printf("\nWith --node, the nemeses are:");
   for (const lab::Act& act : lab::acts())
     if (act.suits_runs() && suits_nodes(act)) std::printf(" %s", act.name);
-  std::printf(" partition\n\nAnomalies, for --allow; the worst first\n");
+  std::printf(" partition\n\nModels, for --model\n");
+  for (const ConsistencyModel& model : kConsistencyModels)
+    std::printf("  %s\n", std::string(model.name).c_str());
+  std::printf("\nAnomalies, for --allow; the worst first\n");
   for (const std::string& kind : names_of_kinds()) std::printf("  %s\n", kind.c_str());
   for (const char* const suite : {"ci", "nightly"}) {
     const auto cells = cells_of(suite);

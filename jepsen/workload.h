@@ -58,6 +58,9 @@ class Workload {
   virtual Action next(base::Random& random, Role role) = 0;
   /// Is told the end of each call that has succeeded, or has observed a value.
   virtual void learn(const Event& /*end*/) {}
+  /// Makes no more calls of some keys. If a fault has lost their last writes, the last reads then
+  /// show that.
+  virtual void leave_keys() {}
   /// The reads that are made once all faults have ended.
   virtual std::vector<Action> last_reads() = 0;
   /// Translates a change of the store into the key and value that operations of this workload have.

@@ -79,8 +79,9 @@ void wait_until_it_runs(pid_t pid) {
 
 std::optional<ProcessId> find_process(pid_t pid) {
   if (pid <= 0) return std::nullopt;
-  std::ifstream file("/proc/" + std::to_string(pid) + "/stat");
-  std::string stat((std::istreambuf_iterator<char>(file)), std::istreambuf_iterator<char>());
+  const auto read = read_file("/proc/" + std::to_string(pid) + "/stat");
+  if (!read) return std::nullopt;
+  const std::string& stat = read.value();
   // The program's name stands in parentheses and may hold anything, so the fields are counted from
   // its end.
   const auto name_end = stat.rfind(')');

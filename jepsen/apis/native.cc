@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "client/whole_answers.h"
 
 namespace jepsen {
 namespace {
@@ -14,7 +15,7 @@ class NativeStore final : public Store {
       : client_(client::Client::make(loop, options).value()) {}
   kj::Promise<client::Outcome> read(kv::Transaction transaction,
                                     client::Consistency consistency) override {
-    return client_->read(std::move(transaction), consistency);
+    return client::read_whole(*client_, std::move(transaction), consistency);
   }
   kj::Promise<client::Outcome> write(kv::Transaction transaction) override {
     return client_->write(std::move(transaction));

@@ -37,7 +37,7 @@ struct Held {
   std::vector<Writer> writers;  // those that have not failed, in the order of their invocations
   Number failed = kNoCall;      // the first writer that has
   Number seen = kNoCall;        // if unique: the first call to end that shows it
-  Number swapper = kNoCall;     // the last cas that has replaced it
+  Number swapper = kNoCall;     // the last call that has found and replaced it
   std::uint32_t swaps = 0, swapped_until = 0;
   bool is_initial = false;
   Held* first = this;  // of its chain
@@ -65,9 +65,9 @@ struct Sign {
   Number latest = 0, shown = 0;
 };
 
-/// Goes through the calls in the order of their invocations, first for those that write, and then
-/// for those that only read. A call has found an old value if another one was written after that
-/// value, and before the call began.
+/// Goes through the calls in the order of their invocations, first for those that write and for the
+/// last reads, and then for the other reads, which may be stale. A call has found an old value if
+/// another one was written after that value, and before the call began.
 class Sweep {
  public:
   Sweep(const History& history, std::int64_t initial, Anomalies& anomalies)
@@ -85,6 +85,20 @@ class Sweep {
   const Operation& at(Number number) const { return history_.operations[number]; }
   bool writes(Number number) const {
     return std::ranges::any_of(history_.micros_of(at(number)), &Micro::writes);
+  }
+  bool may_be_stale(Number number) const {
+    return !writes(number) && !history_.is_last_read(at(number));
+  }
+  /// The other value that the operation has put in the place of the one that it found here.
+  std::optional<std::int64_t> replacement(Number number, std::uint32_t place) const {
+    const Micro& finder = history_.micros[place];
+    for (; place < at(number).first + at(number).count; ++place) {
+      const Micro& micro = history_.micros[place];
+      if (micro.key != finder.key || !overwrites(micro)) continue;
+      if (micro.value == value_found(finder)) break;
+      return micro.value;
+    }
+    return std::nullopt;
   }
   Held& held(std::uint32_t key, std::int64_t value) {
     Held& found = values_[{key, value}];
@@ -141,7 +155,7 @@ class Sweep {
     for (Number i = 0; i < history_.size(); ++i) {
       for (; next_end != by_end_.end() && at(*next_end).returned < at(i).invoked; ++next_end)
         end(*next_end, of_reads || writes(*next_end));
-      if (writes(i) != of_reads && has_happened(i)) begin(i);
+      if (may_be_stale(i) == of_reads && has_happened(i)) begin(i);
     }
   }
 
@@ -155,12 +169,12 @@ class Sweep {
 
   void begin(Number number) {
     each_value(number, [&](std::uint32_t place, Held& value, bool is_found) {
-      if (is_found && !is_possible(number, history_.micros[place], value)) blamed_.insert(place);
+      if (is_found && !is_possible(number, place, value)) blamed_.insert(place);
     });
     each_value(number, [&](std::uint32_t place, Held& value, bool is_found) {
       const Micro& micro = history_.micros[place];
-      if (is_found && micro.kind == Kind::kCas && micro.value != micro.expected)
-        swap(number, value, held(micro.key, micro.value));
+      if (const auto next = is_found ? replacement(number, place) : std::nullopt)
+        swap(number, value, held(micro.key, *next));
       if (!value.is_unique()) return;
       Held& chain = *value.first;
       chain.latest = chain.latest == kNoCall ? number : std::max(chain.latest, number);
@@ -217,7 +231,9 @@ class Sweep {
     return false;
   }
 
-  bool is_possible(Number reader, const Micro& micro, const Held& value) {
+  bool is_possible(Number reader, std::uint32_t place, const Held& value) {
+    const Micro& micro = history_.micros[place];
+    const bool replaces = replacement(reader, place).has_value();
     const auto times_there = [&](std::uint32_t until) {
       return value.writers_before(history_, until) + (value.is_initial ? 1 : 0);
     };
@@ -226,15 +242,15 @@ class Sweep {
     const std::uint32_t until = at(reader).returned;
     if (times_there(until) == own)
       return at(reader).end != End::kOk || refute_unwritten(reader, micro, value, own);
-    if (micro.kind == Kind::kCas && micro.value != micro.expected &&
-        value.swaps >= times_there(std::max(until, value.swapped_until))) {
+    if (replaces && value.swaps >= times_there(std::max(until, value.swapped_until))) {
       return refute("lost update", reader, micro, " and replaced it, and so did another call",
                     {writer_of(value, until), value.swapper});
     }
     const std::vector<Number> proof = proof_of_age(micro.key, value, until);
     if (proof.empty()) return true;
     const char* const overwritten = ", which was overwritten before the call began";
-    if (micro.kind == Kind::kCas) return refute("lost update", reader, micro, overwritten, proof);
+    if (micro.kind == Kind::kCas || replaces)
+      return refute("lost update", reader, micro, overwritten, proof);
     if (!history_.is_last_read(at(reader)))
       return refute("stale read", reader, micro, overwritten, proof);
     return lost_keys_.insert(micro.key).second &&

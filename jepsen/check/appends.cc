@@ -5,7 +5,9 @@
 #include <unordered_map>
 #include <unordered_set>
 
-#include "jepsen/check/graph.h"
+#include "jepsen/check/cycles.h"
+#include "jepsen/check/kinds.h"
+#include "jepsen/check/store_model.h"
 #include "jepsen/check/written.h"
 
 namespace jepsen {
@@ -13,12 +15,6 @@ namespace {
 
 using Kind = Micro::Kind;
 using Number = std::uint32_t;
-
-constexpr Edges kWw = static_cast<Edges>(Edge::kWriteWrite);
-constexpr Edges kWr = static_cast<Edges>(Edge::kWriteRead);
-constexpr Edges kRw = static_cast<Edges>(Edge::kReadWrite);
-constexpr Edges kRt = static_cast<Edges>(Edge::kTime);
-constexpr Edges kOnward = static_cast<Edges>(Edge::kOnward);
 
 struct Append {
   Number operation = 0;
@@ -32,17 +28,20 @@ struct Read {
   std::span<const std::int64_t> elements;
 };
 struct Key {
+  std::uint32_t number = 0;
   std::unordered_map<std::int64_t, Append> appends;
   std::vector<Read> reads;
   std::span<const std::int64_t> order;  // the longest list that was read
+  Number longest = 0;                   // who has read it
   std::vector<Number> writers;          // of the elements of `order` that are no anomaly
   std::vector<std::uint32_t> places;    // for each length of a list, how many of these it has
 };
 
 class Appends {
  public:
-  explicit Appends(const History& history)
+  Appends(const History& history, const StorePromise& promise)
       : history_(history),
+        promise_(promise),
         has_happened_(history.size()),
         graph_(history.size()),
         anomalies_(history, "append") {}
@@ -52,21 +51,26 @@ class Appends {
   const Operation& at(Number number) const { return history_.operations[number]; }
   void collect(Number number);
   void read_one(Number number, const Micro& micro, const std::vector<std::int64_t>& own);
-  void drop_lost(Key& key, const std::string& name);
-  void drop_wrong_reads(Key& key, const std::string& name);
-  void find_writers(Key& key, Number longest, const std::string& name);
+  void drop_lost(Key& key);
+  void add_lost(const Key& key, std::int64_t element, Number reader);
+  void drop_wrong_reads(Key& key);
+  void find_writers(Key& key);
+  void add_wrong_element(const Key& key, std::size_t place, const std::string& kind,
+                         const std::string& what, std::optional<Number> appender);
   void connect(const Key& key);
   void connect_time();
-  void find_cycles();
-  void add_cycles(const std::string& kind, const Graph::Cycles& cycles);
-  std::string why(const Graph::Step& step, Number to) const;
+  std::string name(const Key& key, std::int64_t element) const {
+    return "the element " + history_.values.name(element) + " of the key " +
+           history_.key_name(key.number);
+  }
 
   const History& history_;
+  const StorePromise& promise_;
   std::map<std::uint32_t, Key> keys_;
   std::vector<bool> has_happened_;  // for each operation: it ended ok, or was seen
   Graph graph_;
+  std::vector<Graph::Writers> unordered_;
   Anomalies anomalies_;
-  bool is_whole_ = true;
 };
 
 void Appends::read_one(Number number, const Micro& micro, const std::vector<std::int64_t>& own) {
@@ -77,7 +81,9 @@ void Appends::read_one(Number number, const Micro& micro, const std::vector<std:
   if (ends_with_own) {
     keys_[micro.key].reads.push_back({number, all.first(all.size() - own.size())});
   } else {
-    anomalies_.add("internal: an operation did not read what it had appended itself", {number});
+    anomalies_.add("internal: a read of the key " + history_.key_name(micro.key) +
+                       " does not end with what its own transaction had appended",
+                   {number});
   }
 }
 
@@ -101,9 +107,13 @@ void Appends::collect(Number number) {
 }
 
 /// Counts the lost elements, and removes the reads that have one.
-void Appends::drop_lost(Key& key, const std::string& name) {
-  const Read last = key.reads.back();
+void Appends::drop_lost(Key& key) {
+  Read last = key.reads.back();
+  for (const Read& read : key.reads)
+    if (history_.is_last_read(at(read.operation)) && read.elements.size() < last.elements.size())
+      last = read;
   std::uint32_t until = history_.is_last_read(at(last.operation)) ? kOpen : 0;
+  if (until == 0 && !promise_.model->keeps_real_time) return;
   for (const std::int64_t element : last.elements) {
     const auto found = key.appends.find(element);
     if (found != key.appends.end() && at(found->second.operation).end != End::kFail)
@@ -129,9 +139,7 @@ void Appends::drop_lost(Key& key, const std::string& name) {
   if (lost.empty()) return;
   std::ranges::sort(lost);
   for (const auto& [appender, element] : lost)
-    anomalies_.add("lost write: the element " + history_.values.name(element) + " of the key " +
-                       name + " was acknowledged, and the last read lacks it",
-                   {appender, last.operation});
+    if (!anomalies_.recurs("lost write")) add_lost(key, element, last.operation);
   std::erase_if(key.reads, [&](const Read& read) {
     return std::ranges::any_of(read.elements, [&](std::int64_t element) {
       const auto found = key.appends.find(element);
@@ -140,56 +148,80 @@ void Appends::drop_lost(Key& key, const std::string& name) {
   });
 }
 
+void Appends::add_lost(const Key& key, std::int64_t element, Number reader) {
+  std::vector<Number> witness = {key.appends.at(element).operation, reader};
+  const auto seen = std::find_if(key.reads.rbegin(), key.reads.rend(), [&](const Read& read) {
+    return read.operation < reader && std::ranges::count(read.elements, element) > 0;
+  });
+  if (seen != key.reads.rend() && seen->operation != witness[0])
+    witness.insert(witness.begin() + 1, seen->operation);
+  anomalies_.add(
+      "lost write: " + name(key, element) + " was acknowledged, and the last read lacks it",
+      std::move(witness), {}, element);
+}
+
 /// Finds the order of the key, and removes the reads that do not fit it.
-void Appends::drop_wrong_reads(Key& key, const std::string& name) {
-  Number longest = 0;
+void Appends::drop_wrong_reads(Key& key) {
   for (const Read& read : key.reads)
     if (read.elements.size() >= key.order.size())
-      key.order = read.elements, longest = read.operation;
-  const auto wrong = [this](const std::string& why, std::vector<Number> witness) {
-    anomalies_.add(why, std::move(witness));
+      key.order = read.elements, key.longest = read.operation;
+  const auto wrong = [this](const std::string& why, std::vector<Number> witness,
+                            std::int64_t element) {
+    anomalies_.add(why, std::move(witness), {}, element);
     return true;
   };
   std::erase_if(key.reads, [&](const Read& read) {
-    if (!std::equal(read.elements.begin(), read.elements.end(), key.order.begin()))
-      return wrong("incompatible order: two lists of the key " + name +
-                       " were read of which neither is a prefix of the other",
-                   {read.operation, longest});
+    if (const auto [own, other] = std::ranges::mismatch(read.elements, key.order);
+        own != read.elements.end())
+      return wrong("incompatible order: one read has " + name(key, *own) + " where another has " +
+                       history_.values.name(*other),
+                   {key.longest, read.operation}, *own);
     const auto last =
         read.elements.empty() ? key.appends.end() : key.appends.find(read.elements.back());
     if (last == key.appends.end()) return false;
     if (last->second.operation == read.operation)
-      return wrong("internal: an operation read an element before it appended it",
-                   {read.operation});
+      return wrong(
+          "internal: a transaction read " + name(key, last->first) + " before it appended it",
+          {read.operation}, last->first);
     return !last->second.last &&
-           wrong("G1b: intermediate read: a list was read between two appends of one transaction",
-                 {last->second.operation, read.operation});
+           wrong("G1b: intermediate read: a list ends with " + name(key, last->first) +
+                     ", although its transaction appended more",
+                 {last->second.operation, read.operation}, last->first);
   });
-  find_writers(key, longest, name);
+  find_writers(key);
 }
 
-void Appends::find_writers(Key& key, Number longest, const std::string& name) {
+/// The proof has the first read that is long enough to show this place of the list.
+void Appends::add_wrong_element(const Key& key, std::size_t place, const std::string& kind,
+                                const std::string& what, std::optional<Number> appender) {
+  if (anomalies_.recurs(kind)) return;
+  const auto first = std::ranges::find_if(key.reads, [&](const Read& read) {
+    return read.elements.size() > place &&
+           (!appender || at(*appender).invoked < at(read.operation).returned);
+  });
+  std::vector<Number> witness = {first != key.reads.end() ? first->operation : key.longest};
+  if (appender && appender != witness[0]) witness.insert(witness.begin(), *appender);
+  anomalies_.add(kind + ": " + name(key, key.order[place]) + what, std::move(witness), {},
+                 key.order[place]);
+}
+
+void Appends::find_writers(Key& key) {
   key.places.push_back(0);
-  for (const std::int64_t element : key.order) {
-    const auto what = [&] {
-      return "the element " + history_.values.name(element) + " of the key " + name;
-    };
-    const auto found = key.appends.find(element);
+  for (std::size_t place = 0; place < key.order.size(); ++place) {
+    const auto found = key.appends.find(key.order[place]);
     const Number appender = found == key.appends.end() ? 0 : found->second.operation;
     if (found != key.appends.end() && std::exchange(found->second.is_read, true)) {
-      anomalies_.add("duplicate: " + what() + " is there twice", {longest});
-    } else if (found == key.appends.end() ||
-               (at(appender).end == End::kFail && at(appender).invoked > at(longest).returned)) {
-      anomalies_.add("garbage: " + what() + " was appended by nobody", {longest});
+      add_wrong_element(key, place, "duplicate", " is there twice", appender);
+    } else if (found == key.appends.end() || (at(appender).end == End::kFail &&
+                                              at(appender).invoked > at(key.longest).returned)) {
+      add_wrong_element(key, place, "garbage", " was appended by nobody", std::nullopt);
     } else if (at(appender).end == End::kFail) {
-      anomalies_.add("G1a: aborted read: an element was read whose append had failed",
-                     {appender, longest});
+      add_wrong_element(key, place, "G1a", " was read, although its append had failed", appender);
     } else {
       const auto after = found->second.after;
       if (after && !key.appends.at(*after).is_read && !key.appends.at(*after).is_lost)
-        anomalies_.add("not linearizable: a list lacks what a transaction had appended before " +
-                           history_.values.name(element),
-                       {appender, longest});
+        add_wrong_element(key, place, kNotLinearizable,
+                          " does not follow what its transaction had appended before it", appender);
       has_happened_[appender] = true;
       key.writers.push_back(appender);
     }
@@ -199,7 +231,7 @@ void Appends::find_writers(Key& key, Number longest, const std::string& name) {
 
 void Appends::connect(const Key& key) {
   const auto arrow = [&](Number from, Number to, Edge edge) {
-    if (from != to) graph_.add(from, to, edge);
+    if (from != to) graph_.add(from, to, edge, key.number);
   };
   const std::vector<Number>& writers = key.writers;
   for (std::size_t i = 0; i + 1 < writers.size(); ++i)
@@ -210,6 +242,7 @@ void Appends::connect(const Key& key) {
   for (const auto& [element, append] : key.appends)
     if (!append.is_read && !append.is_lost && has_happened_[append.operation])
       unread.insert(append.operation);
+  if (unread.size() > 1) unordered_.push_back({key.number, {unread.begin(), unread.end()}});
   const Number all_unread = graph_.add_node();
   for (const Number later : unread) {
     arrow(all_unread, later, Edge::kOnward);
@@ -226,7 +259,9 @@ void Appends::connect(const Key& key) {
     } else if (extender) {
       // One of the two appended after the other, and did not see that one.
       if (extender != read.operation)
-        anomalies_.add("G-single: two transactions read the same list, and both appended to it",
+        anomalies_.add("G-single: two transactions read the same list in the key " +
+                           history_.key_name(key.number) +
+                           ", and both appended to it, so one missed the other",
                        {*extender, read.operation});
     } else {
       extender = read.operation;
@@ -255,78 +290,15 @@ void Appends::connect_time() {
   std::uint32_t latest_end = kOpen;
   for (const Moment& moment : moments) {
     if (moment.begins) {
-      if (latest_end != kOpen) graph_.add(latest_end, moment.operation, Edge::kTime);
+      const bool reads = only_reads(history_, at(moment.operation));
+      if (latest_end != kOpen)
+        graph_.add(latest_end, moment.operation, reads ? Edge::kTimeToRead : Edge::kTime);
       continue;
     }
     const std::uint32_t end = graph_.add_node();
     if (latest_end != kOpen) graph_.add(latest_end, end, Edge::kTime);
     graph_.add(moment.operation, end, Edge::kTime);
     latest_end = end;
-  }
-}
-
-std::string Appends::why(const Graph::Step& step, Number to) const {
-  std::string text = describe(history_, history_.operations[step.node]) + " — ";
-  switch (step.edge) {
-    case Edge::kWriteWrite:
-      return text + "appended before process " +
-             history_.process_name(history_.operations[to].process) + " did, to the same list:";
-    case Edge::kWriteRead:
-      return text + "and process " + history_.process_name(history_.operations[to].process) +
-             " saw it:";
-    case Edge::kReadWrite:
-      return text + "did not see what came next:";
-    case Edge::kTime:
-      return text + "had ended before this began:";
-    case Edge::kOnward:
-      break;
-  }
-  return text;
-}
-
-void Appends::add_cycles(const std::string& kind, const Graph::Cycles& cycles) {
-  is_whole_ = is_whole_ && cycles.is_whole;
-  if (cycles.count == 0) return;
-  std::vector<Graph::Step> known;  // without the nodes that are no operations
-  std::vector<Number> witness;
-  for (const auto& step : cycles.example)
-    if (step.node < history_.size()) known.push_back(step), witness.push_back(step.node);
-  Finding& finding = anomalies_.add(
-      kind + ": a dependency cycle of " + count_of(known.size(), "transaction"), witness);
-  if (finding.count == 1) {
-    for (std::size_t i = 0; i < known.size(); ++i)
-      finding.words[i] = why(known[i], known[(i + 1) % known.size()].node);
-    finding.words.emplace_back("the first of these again");
-  }
-  finding.count += cycles.count - 1;
-}
-
-/// Each search leaves out the cycles of the kinds that are special cases of its own: those that
-/// come before it here, and that need real time only if it does.
-void Appends::find_cycles() {
-  if (!graph_.keep_only_cycles()) return;
-  constexpr const char* kKinds[] = {"G0", "G1c", "G-single", "G-nonadjacent", "G2"};
-  constexpr unsigned kLevels = std::size(kKinds);
-  for (const bool is_timed : {false, true}) {
-    const auto has_ended_before = [&](Number one, Number other) {
-      return is_timed && one < history_.size() && at(one).returned < at(other).invoked;
-    };
-    for (unsigned level = 0; level < kLevels; ++level) {
-      const auto up_to_level = static_cast<std::uint16_t>((2U << level) - 1);
-      const Graph::Search search{
-          .edges = static_cast<Edges>(kWw | kOnward | (level > 0 ? kWr : 0) |
-                                      (level > 1 ? kRw : 0) | (is_timed ? kRt : 0)),
-          .without = static_cast<std::uint16_t>(
-              is_timed ? up_to_level | (up_to_level >> 1 << kLevels) : up_to_level >> 1),
-          .blamed = level == 0   ? Edge::kWriteWrite
-                    : level == 1 ? Edge::kWriteRead
-                                 : Edge::kReadWrite,
-          .mark = static_cast<std::uint16_t>(1U << (level + (is_timed ? kLevels : 0)))};
-      add_cycles(kKinds[level] + std::string(is_timed ? "-realtime" : ""),
-                 level == 2   ? graph_.cycles_with_one(search, has_ended_before)
-                 : level == 3 ? graph_.cycles_without_adjacent(search)
-                              : graph_.cycles(search));
-    }
   }
 }
 
@@ -339,16 +311,23 @@ Findings Appends::run() {
   std::size_t reads = 0;
   for (auto& [number, key] : keys_) {
     reads += key.reads.size();
-    if (!key.reads.empty()) drop_lost(key, history_.key_name(number));
-    drop_wrong_reads(key, history_.key_name(number));
+    key.number = number;
+    if (!key.reads.empty()) drop_lost(key);
+    drop_wrong_reads(key);
   }
   if (reads == 0) return anomalies_.or_else(Verdict::kEmpty, "no list was read");
   for (const auto& [number, key] : keys_) connect(key);
   connect_time();
-  find_cycles();
-  Findings findings = anomalies_.or_else(
-      Verdict::kValid, "no dependency cycle in " + count_of(reads, "list read"), checked);
-  for (Finding& each : findings) each.is_whole = is_whole_;
+  const CycleSearch search = find_cycles(history_, graph_, unordered_, promise_, anomalies_);
+  Findings findings =
+      search.is_decided
+          ? anomalies_.or_else(Verdict::kValid,
+                               "no dependency cycle in " + count_of(reads, "list read"), checked)
+          : anomalies_.or_else(Verdict::kUnknown,
+                               "no read shows the order of too many appends; read each list once "
+                               "more at the end of the history",
+                               checked);
+  for (Finding& each : findings) each.is_whole = search.is_whole;
   return findings;
 }
 
@@ -364,8 +343,8 @@ bool appends_are_unique(const History& history) {
   });
 }
 
-Findings check_appends(const History& history) {
-  return Appends(history).run();
+Findings check_appends(const History& history, const StorePromise& promise) {
+  return Appends(history, promise).run();
 }
 
 }  // namespace jepsen

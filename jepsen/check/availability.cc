@@ -76,6 +76,7 @@ std::vector<Episode> episodes_of(const History& history) {
       episode.targets = text(note.value, "targets");
       episode.bound_ms = number(note.value, "bound_ms");
       episode.recovery_bound_ms = number(note.value, "recovery_bound_ms");
+      episode.failover_ms = number(note.value, "failover_ms");
       episode.is_bound_assumed = number(note.value, "assumed") != 0;
       episode.overlaps = number(note.value, "overlaps") != 0;
       episode.begin_ns = note.time_ns;

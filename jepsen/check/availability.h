@@ -13,6 +13,8 @@ namespace jepsen {
 /// One fault of a run, from the notes that the nemesis wrote about it. All have the same `number`:
 ///   begin  {fault number targets bound_ms}   bound_ms: how long writes may fail; 0: any time.
 ///                                            recovery_bound_ms: likewise, after its end
+///                                            failover_ms: writes that begin so long after it show
+///                                            a failover; 0: none is looked for
 ///   proof  {number text}                     seen at the victim: the fault took effect
 ///   end    {number}
 ///   skipped {number fault text}              the fault could not be injected
@@ -22,7 +24,7 @@ struct Episode {
   bool ended = false;     // whether the fault was ended; false: the run died before that
   bool skipped = false;   // whether the fault could not be injected after all
   bool overlaps = false;  // it began while another one lasted
-  std::uint64_t bound_ms = 0, recovery_bound_ms = 0;
+  std::uint64_t bound_ms = 0, recovery_bound_ms = 0, failover_ms = 0;
   bool is_bound_assumed = false;  // nobody has promised recovery_bound_ms
   std::uint32_t end_place = 0;    // among the events
   std::vector<std::string> proofs;

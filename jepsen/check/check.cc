@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "jepsen/check/appends.h"
+#include "jepsen/check/caveats.h"
 #include "jepsen/check/coverage.h"
 #include "jepsen/check/exactly_once.h"
 #include "jepsen/check/feed.h"
@@ -16,6 +17,7 @@
 #include "jepsen/check/sets.h"
 #include "jepsen/check/verdict.h"
 #include "jepsen/check/watches.h"
+#include "jepsen/check/weaker_registers.h"
 
 namespace jepsen {
 namespace {
@@ -119,8 +121,8 @@ void note_limits(const History& history, Judgement& judgement) {
   auto& remarks = judgement.remarks;
   if (history.about.contains("serializable_reads"))
     remarks.emplace_back(
-        "--serializable-reads: the store may answer with old data, and the checkers do not allow "
-        "for that");
+        "--serializable-reads: the store may answer with old data, which --model serializable "
+        "permits");
   for (std::string& each : remarks_on_cases(history)) remarks.push_back(std::move(each));
   if (history.about.contains("spares_store"))
     remarks.emplace_back(
@@ -188,6 +190,8 @@ class Judge {
     const Observed observed = find_observed(history_, options_.initial, counts_nil);
     judgement_.calls = describe_tallies(history_);
     judgement_.episodes = episodes_of(history_);
+    const std::uint64_t unknown_permille = indeterminate_permille(history_, judgement_.episodes);
+    const std::string caveats = caveats_of(history_, judgement_.episodes);
     judgement_.outcomes = resolve_unknown(history_, options_.initial);
     auto feed = read_feed(history_);
     const bool has_feed = feed.is_ok();
@@ -204,11 +208,11 @@ class Judge {
     take(check_revisions(history_, feed.value(), options_.initial));
     take(check_fencing(history_));
     CheckOptions searching = options_;
-    if (options_.allowed.empty() &&
+    if (options_.promise.allowed.empty() && options_.promise.model->is_strict() &&
         std::ranges::count(judgement_.findings, Verdict::kInvalid, &Finding::verdict) > 0)
       searching.states_max = std::min(searching.states_max, kStatesBesideRevisions);
-    take(check_linearizable(history_, searching));
-    if (shape.lists) take(check_appends(history_));
+    take(under_promise(history_, searching, check_linearizable(history_, searching)));
+    if (shape.lists) take(check_appends(history_, options_.promise));
     if (shape.sets) take(check_sets(history_));
     take(check_exactly_once(history_, feed.value()));
     // A feed that cannot be read would make each event of a watch look wrong.
@@ -217,16 +221,17 @@ class Judge {
     take(check_leases(history_));
     if (!observed.anything) withhold_passes(advice_on_empty(history_, observed, counts_nil));
     take(check_availability(history_, judgement_.episodes, options_.time_scale));
-    take(check_coverage(
-        history_, judgement_.episodes, observed,
-        judgement_.outcomes.seen + judgement_.outcomes.resolved + judgement_.outcomes.open));
+    take(check_coverage(history_, judgement_.episodes, observed, unknown_permille));
     take(check_digests(history_));
     Finding run = check_run(history_);
     if (ours || run.verdict == Verdict::kInvalid) take(std::move(run));
     for (const std::string& doubt : history_.doubts) take(doubt_about_file(doubt));
-    conclude(history_, options_.allowed, judgement_);
+    conclude(history_, options_.promise, judgement_);
     judgement_.remarks = history_.remarks;
-    if (judgement_.verdict == Verdict::kValid) note_untested(observed, judgement_);
+    if (judgement_.verdict == Verdict::kValid) {
+      judgement_.why += caveats;
+      note_untested(observed, judgement_);
+    }
     note_limits(history_, judgement_);
     return std::move(judgement_);
   }
@@ -257,7 +262,7 @@ class Judge {
               each.checker == "append" || each.checker == "set");
     });
     const auto decides = [this](const Finding& each) {
-      return each.verdict != Verdict::kInvalid || !is_among(anomaly_of(each), options_.allowed);
+      return each.verdict != Verdict::kInvalid || !options_.promise.passes(each);
     };
     if (std::ranges::any_of(judgement_.findings, decides)) return;
     Finding& finding = judgement_.findings.emplace_back();
@@ -313,9 +318,6 @@ CheckOptions follow_flags(History& history, CheckOptions options) {
     history.tokens.clear();
     history.remarks.emplace_back("not checked: fencing tokens, because of --ignore-tokens");
   }
-  if (history.about.contains("allow") && options.allowed.empty()) {
-    if (const auto kinds = parse_kinds(history.about["allow"])) options.allowed = kinds.value();
-  }
   if (!options.only_owners_release && history.about.contains("releases"))
     options.only_owners_release = history.about["releases"] == "owner";
   return options;
@@ -323,14 +325,25 @@ CheckOptions follow_flags(History& history, CheckOptions options) {
 
 }  // namespace
 
+StorePromise promise_of_run(const History& history) {
+  StorePromise promise;
+  if (const auto model = history.about.find("model"); model != history.about.end())
+    promise.model = &model_named(model->second);
+  if (const auto allow = history.about.find("allow"); allow != history.about.end()) {
+    if (const auto kinds = parse_kinds(allow->second)) promise.allowed = kinds.value();
+  }
+  return promise;
+}
+
 Judgement check(History& history, const CheckOptions& asked) {
   CheckOptions options = follow_flags(history, asked);
   const bool owner_is_open = !options.only_owners_release &&
                              std::ranges::count(history.micros, Kind::kRelease, &Micro::kind) > 0;
   using NilReads = CheckOptions::NilReads;
-  // A command begins with an empty store.
+  // A command begins with an empty store, and only Knossos has a nil that says nothing.
+  const bool is_elles = history.tallies.size() == 1 && history.tallies.contains("txn");
   if (options.nil_reads == NilReads::kNoValue ||
-      (options.nil_reads == NilReads::kEither && history.about.contains("command")))
+      (options.nil_reads == NilReads::kEither && (is_elles || history.about.contains("command"))))
     take_nil_as_absent(history);
   const bool nil_is_open = !history.nil_reads.empty() && options.nil_reads == NilReads::kEither;
   const bool two_clocks = history.times_go_back && history.resolutions.empty();

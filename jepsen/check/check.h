@@ -12,6 +12,7 @@
 
 #include "jepsen/check/availability.h"
 #include "jepsen/check/finding.h"
+#include "jepsen/check/models.h"
 #include "jepsen/check/outcomes.h"
 #include "jepsen/check/search.h"
 #include "jepsen/history/history.h"
@@ -30,7 +31,7 @@ struct CheckOptions {
   /// then is unknown.
   std::optional<bool> only_owners_release{};
   bool ignores_tokens = false;
-  std::vector<std::string> allowed{};  // the kinds of anomaly that pass (kinds.h)
+  StorePromise promise{};
   std::size_t states_max = kMaxStates;
   std::function<bool()> expired{};  // returns true when a search must give up
   std::uint32_t time_scale = 1;     // multiplies the bounds on times
@@ -45,6 +46,7 @@ inline constexpr std::size_t kStatesBesideRevisions = 200'000;
 struct Judgement {
   Verdict verdict = Verdict::kEmpty;
   std::string why;  // comes from the finding that decided
+  std::string model;
   /// From all checkers that had something to check. Anomalies come first, the worst at the top,
   /// and each kind once.
   Findings findings;
@@ -57,6 +59,9 @@ struct Judgement {
 
 /// What follows the verdict: the counts of the anomalies if safety was breached, else the reason.
 std::string headline_of(const Judgement& judgement);
+
+/// What the run that has recorded the history was given.
+StorePromise promise_of_run(const History& history);
 
 /// Runs all checkers. First it looks for the outcomes of unknown writes and adds them to `history`.
 /// A checker that found nothing to check counts only if it is required; then it is kEmpty. The
@@ -71,5 +76,7 @@ Judgement check(History& history, const CheckOptions& asked = {});
 /// The proof of what is still wrong then is made small: the shortest beginning of the history that
 /// is wrong, without the reads that are not needed for that.
 Findings check_linearizable(const History& history, const CheckOptions& options);
+/// Whether check_revisions() judges all calls.
+bool are_all_placed(const History& history);
 
 }  // namespace jepsen

@@ -192,8 +192,33 @@ Finding coverage_of_foreign(const History& history, Finding finding) {
 
 }  // namespace
 
+std::uint64_t indeterminate_permille(const History& history, const std::vector<Episode>& episodes) {
+  const bool excuses = history.about.contains("own_store");
+  // When the last fault ends of which the store, or a node, has not recovered yet.
+  std::optional<std::uint64_t> store_ns;
+  std::map<std::string, std::uint64_t> nodes_ns;
+  std::uint64_t calls = 0, unknown = 0;
+  auto next = excuses ? episodes.begin() : episodes.end();
+  for (const Operation& call : history.operations) {
+    for (; next != episodes.end() && next->begin_ns <= call.invoked_ns; ++next) {
+      store_ns = std::max(store_ns.value_or(0), next->end_ns);
+      std::istringstream names(next->targets);
+      for (std::string name; std::getline(names, name, ',');) nodes_ns[name] = next->end_ns;
+    }
+    const bool writes = std::ranges::any_of(history.micros_of(call), &Micro::writes);
+    const auto node = nodes_ns.find(history.nodes[call.node]);
+    const bool is_excused = store_ns || node != nodes_ns.end();
+    calls += is_excused ? 0 : 1;
+    unknown += !is_excused && writes && call.end == End::kUnknown ? 1 : 0;
+    if (call.end != End::kOk) continue;
+    if (writes && store_ns <= call.invoked_ns) store_ns.reset();
+    if (node != nodes_ns.end() && node->second <= call.invoked_ns) nodes_ns.erase(node);
+  }
+  return calls == 0 ? 0 : unknown * 1000 / calls;
+}
+
 Finding check_coverage(const History& history, const std::vector<Episode>& episodes,
-                       const Observed& observed, std::uint64_t unknown) {
+                       const Observed& observed, std::uint64_t unknown_permille) {
   Finding finding;
   finding.checker = kCoverageChecker;
   finding.checked = history.size();
@@ -214,7 +239,6 @@ Finding check_coverage(const History& history, const std::vector<Episode>& episo
   const double calm_rate =
       calm / std::max(0.001, static_cast<double>(first_ns - std::min(begin_ns, first_ns)) / 1e9);
   const std::uint64_t contended = contended_permille(history);
-  const std::uint64_t unknown_permille = unknown * 1000 / history.size();
   const auto weak = [&](std::string why) {
     finding.verdict = Verdict::kUnknown;
     const std::string starved = why_starved(history, 0, history.end_ns, UINT64_MAX);
@@ -232,7 +256,9 @@ Finding check_coverage(const History& history, const std::vector<Episode>& episo
                 std::to_string(static_cast<int>(rate)) +
                 "; a slow or distant store needs a lower --rate");
   if (unknown_permille >= kUnknownPermille)
-    return weak(percent(unknown_permille) + " of the calls were indeterminate (info)");
+    return weak(
+        percent(unknown_permille) +
+        " of the calls were indeterminate (info); if calls take over 2 s, raise --time-scale");
   if (all_serve && static_cast<double>(answered.size()) < number(history, "nodes"))
     return weak("only " + count_of(answered.size(), "member") + " served calls");
   const bool shared_keys = history.keys.size() * 20 < history.size();

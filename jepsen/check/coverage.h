@@ -13,7 +13,7 @@ inline constexpr char kCoverageChecker[] = "coverage";
 /// kUnknown in these cases:
 /// - Before the first fault, calls succeeded at less than half of the wanted rate, divided by the
 ///   time scale.
-/// - A fifth or more of all calls had an unknown outcome (`unknown` is their number).
+/// - A fifth or more of all calls were writes with an unknown outcome.
 /// - A member answered nobody.
 /// - Fewer than a twentieth of the writes overlapped with another write of the same key.
 /// - A fault was asked for and never injected.
@@ -22,7 +22,12 @@ inline constexpr char kCoverageChecker[] = "coverage";
 /// A history that is not of our runs is kUnknown if calls were made after its last fault had ended,
 /// and none succeeded. Otherwise it is kEmpty, since it does not say what was asked for.
 Finding check_coverage(const History& history, const std::vector<Episode>& episodes,
-                       const Observed& observed, std::uint64_t unknown);
+                       const Observed& observed, std::uint64_t unknown_permille);
+
+/// Of a thousand calls, how many are writes with an unknown outcome. In the user's own store, no
+/// call counts from the beginning of a fault until a write succeeds after it, and none at its
+/// victim until that serves again. Requires: resolve_unknown() has not changed the history yet.
+std::uint64_t indeterminate_permille(const History& history, const std::vector<Episode>& episodes);
 
 /// That the user's command has ended the run before --duration. Empty: it has not.
 std::string remark_on_early_exit(const History& history);

@@ -12,17 +12,28 @@ namespace {
 
 using Kind = Micro::Kind;
 
-std::string elements(const History& history, const Micro& micro) {
-  constexpr std::size_t kShown = 6;
+std::string elements(const History& history, const Micro& micro,
+                     std::optional<std::int64_t> focus) {
+  constexpr std::size_t kLast = 6, kMostShown = 18;
   const auto all = history.elements_of(micro);
-  std::string text = "[";
-  if (all.size() > kShown) text += "…" + std::to_string(all.size() - kShown) + " more… ";
-  for (std::size_t i = all.size() - std::min(all.size(), kShown); i < all.size(); ++i)
-    text += history.values.name(all[i]) + (i + 1 < all.size() ? " " : "");
-  return text + "]";
+  const auto is_focus = [&](std::size_t i) { return i < all.size() && all[i] == focus; };
+  std::string text;
+  std::size_t skipped = 0, shown = 0;
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    const bool is_near = is_focus(i - 1) || is_focus(i) || is_focus(i + 1);
+    if (i + kLast < all.size() && (!is_near || shown >= kMostShown)) {
+      ++skipped;
+      continue;
+    }
+    if (skipped > 0) text += " …" + std::to_string(std::exchange(skipped, 0)) + " more…";
+    text += " " + history.values.name(all[i]);
+    ++shown;
+  }
+  return "[" + text.erase(0, 1) + "]";
 }
 
-std::string describe(const History& history, const Micro& micro, bool ended) {
+std::string describe(const History& history, const Micro& micro, bool ended,
+                     std::optional<std::int64_t> focus) {
   const std::string& name = history.key_name(micro.key);
   const std::string key = name.empty() ? "" : " key " + name;
   const std::string from = name.empty() ? "" : " from" + key, to = name.empty() ? "" : " to" + key;
@@ -43,15 +54,15 @@ std::string describe(const History& history, const Micro& micro, bool ended) {
     case Kind::kAppend:
       return "appended " + number(micro.value) + to;
     case Kind::kList:
-      return "read " + elements(history, micro) + from;
+      return "read " + elements(history, micro, focus) + from;
     case Kind::kAdd:
       return "added " + number(micro.value);
     case Kind::kMembers:
-      return "read the set " + elements(history, micro);
+      return "read the set " + elements(history, micro, focus);
     case Kind::kVersions:
       return "read all versions of" + key +
              (micro.value > 0 ? " after the first " + std::to_string(micro.value) : "") + " = " +
-             elements(history, micro);
+             elements(history, micro, focus);
     case Kind::kAcquire:
       return "acquired" + lock;
     case Kind::kRelease:
@@ -96,12 +107,13 @@ std::string moment(const History& history, std::uint64_t ns) {
   return seconds(ns - std::min(ns, history.begin_ns()));
 }
 
-std::string describe_call(const History& history, const Operation& operation) {
+std::string describe_call(const History& history, const Operation& operation,
+                          std::optional<std::int64_t> focus) {
   std::string text;
   const bool ended = operation.end == End::kOk;
   std::string between;
   for (const Micro& micro : history.micros_of(operation)) {
-    text += between + describe(history, micro, ended);
+    text += between + describe(history, micro, ended, focus);
     between = ", ";
   }
   if (const auto token = history.tokens.find(operation.first); token != history.tokens.end())
@@ -113,9 +125,17 @@ std::string describe_call(const History& history, const Operation& operation) {
   return where.empty() ? text : text + " (" + where + ")";
 }
 
-std::string describe(const History& history, const Operation& operation) {
+End told_end(const History& history, const Operation& operation) {
+  const bool has_missed =
+      operation.count == 1 && history.micros[operation.first].kind == Kind::kMiss;
+  return has_missed ? End::kFail : operation.end;
+}
+
+std::string describe(const History& history, const Operation& operation,
+                     std::optional<std::int64_t> focus) {
   std::string text = "process " + history.process_name(operation.process) + " " +
-                     describe_call(history, operation);
+                     describe_call(history, operation, focus);
+  if (operation.end == End::kFail) text += ", which failed";
   if (operation.invoked_ns == 0 && operation.returned_ns == 0)
     return text + ", events " + std::to_string(operation.invoked) + " to " +
            (operation.returned == kOpen ? "…" : std::to_string(operation.returned));
@@ -139,14 +159,15 @@ bool Anomalies::recurs(std::string_view kind) {
 }
 
 Finding& Anomalies::add(std::string why, std::vector<std::uint32_t> witness,
-                        std::vector<std::string> words) {
+                        std::vector<std::string> words, std::optional<std::int64_t> focus) {
   if (const std::string kind = why.substr(0, why.find(':')); recurs(kind)) return *find(kind);
   Finding finding{checker_, Verdict::kInvalid, std::move(why), std::move(words),
                   std::move(witness)};
-  if (!finding.witness.empty()) finding.from_ns = UINT64_MAX;
+  if (!finding.witness.empty())
+    finding.from_ns = UINT64_MAX, finding.culprits = {finding.witness.back()};
   for (const std::uint32_t number : finding.witness) {
     const Operation& operation = history_.operations[number];
-    finding.words.push_back(describe(history_, operation));
+    finding.words.push_back(describe(history_, operation, focus));
     finding.from_ns = std::min(finding.from_ns, operation.invoked_ns);
     finding.until_ns = std::max({finding.until_ns, operation.invoked_ns, operation.returned_ns});
   }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -18,6 +19,12 @@ const char* name_of(Verdict verdict);
 /// The worse of the two: kInvalid, then kUnknown, then kEmpty, then kValid.
 Verdict worse(Verdict a, Verdict b);
 
+/// One call of a cycle must come before another.
+struct ProofArrow {
+  std::uint32_t from, to;
+  std::string label;
+};
+
 struct Finding {
   std::string checker;
   Verdict verdict = Verdict::kValid;
@@ -30,8 +37,12 @@ struct Finding {
   // If it is invalid, it stands for all anomalies of one kind, and proves one of them.
   std::uint64_t count = 1;
   bool is_whole = true;     // false: the checker could not go on, so there may be more of any kind
-  bool is_allowed = false;  // by --allow
+  bool is_allowed = false;  // by --model or --allow
   std::uint64_t from_ns = 0, until_ns = 0;  // the time that the proof covers; 0: it has no times
+  std::string other_kind{};                 // --allow also passes it under this name
+  std::vector<std::uint32_t> culprits{};    // of the witness, those that are wrong
+  std::optional<std::uint32_t> cause{};  // likewise, the call at or after which the damage was done
+  std::vector<ProofArrow> arrows{};
 };
 /// What one checker has found: one finding for each kind of anomaly, the worst first. Without any
 /// anomaly there is a single one. If the checker also gave up somewhere, a last one is kUnknown.
@@ -55,10 +66,15 @@ std::string span_text(std::uint64_t ms);
 std::string seconds(std::uint64_t ns);
 /// Likewise for a time of the history, counted from History::begin_ns().
 std::string moment(const History& history, std::uint64_t ns);
-/// "read 101 from key 7 (n2, revision 17)".
-std::string describe_call(const History& history, const Operation& operation);
+/// "read 101 from key 7 (n2, revision 17)". Of a long list it shows the end, and the element
+/// `focus`.
+std::string describe_call(const History& history, const Operation& operation,
+                          std::optional<std::int64_t> focus = {});
 /// "process 3 read 101 from key 7 (n2, revision 17), from 2.5030 s to 2.6110 s".
-std::string describe(const History& history, const Operation& operation);
+std::string describe(const History& history, const Operation& operation,
+                     std::optional<std::int64_t> focus = {});
+/// As its client was told: a compare-and-swap that found another value has failed.
+End told_end(const History& history, const Operation& operation);
 
 /// Counts the anomalies that a checker finds, and keeps the first proof of each kind.
 class Anomalies {
@@ -66,10 +82,11 @@ class Anomalies {
   Anomalies(const History& history, std::string checker)
       : history_(history), checker_(std::move(checker)) {}
 
-  /// The operations `witness` contradict each other. `why` is "KIND: a sentence". The proof is
-  /// `words`, and then the descriptions of the witness. Returns the finding of that kind.
+  /// The operations `witness` contradict each other, and the last is wrong. `why` is "KIND: a
+  /// sentence". The proof is `words`, and then the descriptions of the witness. Returns the finding
+  /// of that kind.
   Finding& add(std::string why, std::vector<std::uint32_t> witness,
-               std::vector<std::string> words = {});
+               std::vector<std::string> words = {}, std::optional<std::int64_t> focus = {});
   /// Likewise for a proof that is only `words`, about what happened between these times.
   Finding& add_told(std::string why, std::vector<std::string> words, std::uint64_t from_ns,
                     std::uint64_t until_ns);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <numeric>
+#include <utility>
 
 namespace jepsen {
 namespace {
@@ -83,12 +84,12 @@ std::vector<Graph::Step> Graph::path(std::uint32_t from, const Search& search, c
       ++followed_;
       if (!arrow.is_in(search) || came_[arrow.to].node != kNoNode) continue;
       if (is_goal(arrow.to)) {
-        for (steps = {{queue[next], arrow.edge}}; steps.back().node != from;)
+        for (steps = {{queue[next], arrow.edge, arrow.key}}; steps.back().node != from;)
           steps.push_back(came_[steps.back().node]);
         break;
       }
       if (!may_pass(arrow.to)) continue;
-      came_[arrow.to] = {queue[next], arrow.edge};
+      came_[arrow.to] = {queue[next], arrow.edge, arrow.key};
       queue.push_back(arrow.to);
     }
   }
@@ -131,22 +132,27 @@ Graph::Cycles Graph::cycles(const Search& search) {
   return found;
 }
 
-Graph::Cycles Graph::cycles_without_adjacent(const Search& search) {
-  // Each node becomes two. The odd one is reached by a blamed arrow, and no such arrow leaves it.
-  Graph doubled(2 * size());
+/// Each node becomes two. The odd one is reached by a blamed arrow, and no such arrow leaves it.
+Graph Graph::doubled(const Search& search) const {
+  Graph twins(2 * size());
   for (std::uint32_t node = 0; node < size(); ++node) {
     for (const Arrow& arrow : after_[node]) {
       if (!arrow.is_in(search)) continue;
-      const bool is_blamed = arrow.edge == search.blamed;
-      doubled.add(2 * node, 2 * arrow.to + (is_blamed ? 1 : 0), arrow.edge);
+      const bool is_blamed = arrow.edge == search.blamed, is_onward = arrow.edge == Edge::kOnward;
+      twins.add(2 * node, 2 * arrow.to + (is_blamed ? 1 : 0), arrow.edge, arrow.key);
       if (!is_blamed)
-        doubled.add(2 * node + 1, 2 * arrow.to + (arrow.edge == Edge::kOnward ? 1 : 0), arrow.edge);
+        twins.add(2 * node + 1, 2 * arrow.to + (is_onward ? 1 : 0), arrow.edge, arrow.key);
     }
   }
-  Cycles found = doubled.cycles(search);
+  return twins;
+}
+
+Graph::Cycles Graph::cycles_without_adjacent(const Search& search) {
+  Graph twins = doubled(search);
+  Cycles found = twins.cycles(search);
   for (Step& step : found.example) step.node /= 2;
   for (std::size_t node = 0; node < size(); ++node) {
-    auto twin = doubled.after_[2 * node].begin();
+    auto twin = twins.after_[2 * node].begin();
     for (Arrow& arrow : after_[node])
       if (arrow.is_in(search)) arrow.marks |= (twin++)->marks;
   }
@@ -163,6 +169,9 @@ Graph::Cycles Graph::cycles_with_one(
   Cycles found;
   for (std::uint32_t node = 0; node < size() && found.is_whole; ++node) {
     const auto may_pass = [&](std::uint32_t other) { return depth[other] < depth[node]; };
+    bool is_counted = std::ranges::any_of(after_[node], [&](const Arrow& arrow) {
+      return arrow.edge == search.blamed && (arrow.marks & search.without) != 0;
+    });
     for (Arrow& arrow : after_[node]) {
       if (arrow.edge != search.blamed || !arrow.is_in(search) || !may_pass(arrow.to)) continue;
       const bool needs_path = found.count < kExamples;
@@ -172,11 +181,11 @@ Graph::Cycles Graph::cycles_with_one(
       if (!is_goal(arrow.to)) {
         auto steps = path(arrow.to, others, may_pass, is_goal);
         if (steps.empty()) continue;
-        steps.insert(steps.begin(), {node, arrow.edge});
-        if (needs_path) keep_shorter(found.example, std::move(steps));
+        steps.insert(steps.begin(), {node, arrow.edge, arrow.key});
+        if (needs_path && !is_counted) keep_shorter(found.example, std::move(steps));
       }
       arrow.marks |= search.mark;
-      ++found.count;
+      found.count += std::exchange(is_counted, true) ? 0 : 1;
     }
     found.is_whole = followed_ < until;
   }

@@ -44,15 +44,16 @@ constexpr KindOfAnomaly kKinds[] = {
     {"G2", "G2 cycle%"},
     {"G0-realtime", "G0-realtime cycle%"},
     {"G1c-realtime", "G1c-realtime cycle%"},
-    {"stale read"},
+    {kStaleRead},
     {"G-single-realtime", "G-single-realtime cycle%"},
     {"G-nonadjacent-realtime", "G-nonadjacent-realtime cycle%"},
     {"G2-realtime", "G2-realtime cycle%"},
     {"duplicate revision"},
     {"wrong revision"},
-    {"real-time violation"},
+    {kRealTimeViolation},
     {"inconsistent read"},
     {"revision gap"},
+    {"not serializable", "call% not serializable"},
     {kNotLinearizable, "call% not linearizable"},
     {"lost event"},
     {"lost delete"},
@@ -85,7 +86,8 @@ std::string loosely(std::string_view text) {
   std::ranges::replace_if(
       words, [](char each) { return each == '-' || each == '_'; }, ' ');
   std::istringstream stream(words);
-  for (std::string word; stream >> word;) joined += (joined.empty() ? "" : " ") + word;
+  for (std::string word; stream >> word;)
+    if (word != "item") joined += (joined.empty() ? "" : " ") + word;
   return joined;
 }
 

@@ -116,9 +116,11 @@ Finding blame(const History& history, CheckOptions options, const Part& part,
       shortening.is_exact() ? "no order explains " : "no order explains the calls up to this: ";
   const Part few = shortening.without_needless_reads(part, until);
   constexpr std::size_t kFew = 12;
-  for (const std::uint32_t number : part)
-    if (history.operations[number].returned == until)
-      finding.why = lacks + describe(history, history.operations[number]);
+  for (const std::uint32_t number : part) {
+    if (history.operations[number].returned != until) continue;
+    finding.why = lacks + describe(history, history.operations[number]);
+    finding.culprits = {number};
+  }
   // If there are many operations, only the last ones are shown.
   for (std::size_t i = few.size() - std::min(few.size(), kFew); i < few.size(); ++i) {
     finding.witness.push_back(few[i]);
@@ -282,7 +284,7 @@ class Parts {
                               : blame(*history_, bounds(judged.is_covered), part, judged.result);
     if (find_two_holders(*history_, proof.witness, anomalies_)) return;
     Finding& finding = anomalies_.add("not linearizable: " + proof.why, proof.witness);
-    if (finding.count == 1) finding.words = proof.words;
+    if (finding.count == 1) finding.words = proof.words, finding.culprits = proof.culprits;
     finding.is_whole = false;
   }
 
@@ -297,6 +299,13 @@ class Parts {
 };
 
 }  // namespace
+
+bool are_all_placed(const History& history) {
+  const bool is_fed = std::ranges::count(history.notes, "feed", &Event::f) > 0;
+  return std::ranges::all_of(independent_parts(history), [&](const Part& part) {
+    return revisions_cover(history, part, is_fed);
+  });
+}
 
 Findings check_linearizable(const History& history, const CheckOptions& options) {
   return Parts(history, options).run();

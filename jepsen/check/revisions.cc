@@ -257,21 +257,45 @@ void Replay::check_reads(Number number) {
 
 /// No operation may begin after one has ended that comes later in the order of the revisions.
 void Replay::check_real_time() {
-  std::vector<std::pair<Number, Number>> wrong;
+  struct Wrong {
+    bool is_only_revision;  // what it has read is right, so it makes a poor proof
+    Number late, ended;
+    std::uint32_t key;
+    auto operator<=>(const Wrong&) const = default;
+  };
+  std::vector<Wrong> wrong;
   std::optional<Number> soonest;  // of the later operations, the first to end
+  std::vector<std::optional<Number>> writers(history_.keys.size());  // likewise, for each key
+  const auto keep_sooner = [this](std::optional<Number>& known, Number other) {
+    if (!known || at(other).returned < at(*known).returned) known = other;
+  };
   for (auto each = order_.rbegin(); each != order_.rend(); ++each) {
-    if (at(*each).stale) continue;
-    if (soonest && at(*soonest).returned < at(*each).invoked) wrong.emplace_back(*each, *soonest);
-    if (!soonest || at(*each).returned < at(*soonest).returned) soonest = *each;
+    const Operation& call = at(*each);
+    if (call.stale) continue;
+    const auto is_missed = [&](const std::optional<Number>& other) {
+      return other && at(*other).returned < call.invoked;
+    };
+    if (is_missed(soonest)) {
+      wrong.push_back({true, *each, *soonest, 0});
+      for (const Micro& micro : history_.micros_of(call))
+        if (!wrote(call) && is_missed(writers[micro.key]))
+          wrong.back() = {false, *each, *writers[micro.key], micro.key};
+    }
+    keep_sooner(soonest, *each);
+    for (const Micro& micro : history_.micros_of(call))
+      if (micro.writes()) keep_sooner(writers[micro.key], *each);
   }
   std::ranges::sort(wrong);
-  for (const auto& [late, ended] : wrong)
-    anomalies_.add((wrote(at(late)) ? "real-time violation: a write got revision "
-                                    : "stale read: a read saw revision ") +
-                       std::to_string(at(late).revision) +
-                       ", although a call had ended at revision " +
-                       std::to_string(at(ended).revision) + " before it began",
-                   {ended, late});
+  for (const auto& [is_only_revision, late, ended, key] : wrong) {
+    const std::string& name = history_.key_name(key);
+    const std::string read = is_only_revision || name.empty() ? "a read" : "a read of key " + name;
+    anomalies_.add(
+        (wrote(at(late)) ? "real-time violation: a write got" : "stale read: " + read + " saw") +
+            " revision " + std::to_string(at(late).revision) + ", although a " +
+            (is_only_revision ? "call" : "write of it") + " had ended at revision " +
+            std::to_string(at(ended).revision) + " before it began",
+        {ended, late});
+  }
 }
 
 void Replay::step(Number number) {

@@ -1,6 +1,7 @@
 #include "jepsen/check/sets.h"
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
 #include <unordered_map>
 #include <unordered_set>
@@ -30,7 +31,7 @@ class Sets {
   void look_at_elements(Number read);
   void find_lost();
   void add_lost(std::int64_t value);
-  void drop_incomplete_reads();
+  void find_incomplete_reads();
   void add_incomplete(Number read, Number since);
   void find_forks();
   std::span<const std::int64_t> elements_of(Number read) const {
@@ -93,7 +94,7 @@ void Sets::look_at_elements(Number read) {
   for (std::size_t i = 0; i < values.size(); ++i) {
     const auto add = [&](const char* kind, const char* what, std::vector<Number> witness) {
       anomalies_.add(kind + (": the element " + history_.values.name(values[i])) + what,
-                     std::move(witness));
+                     std::move(witness), {}, values[i]);
     };
     if (i > 0 && values[i] == values[i - 1] && duplicates_.insert(values[i]).second)
       add("duplicate element", " was read twice in one set", {read});
@@ -111,7 +112,7 @@ void Sets::look_at_elements(Number read) {
     } else if (std::exchange(element.is_blamed, true)) {
       continue;
     } else if (adder.end != End::kFail) {
-      add("future read", " was read before anybody added it", {read, element.adder});
+      add("future read", " was read before anybody added it", {element.adder, read});
     } else if (is_early) {
       add("garbage read", " was read and added by nobody", {read});
     } else {
@@ -139,10 +140,10 @@ void Sets::find_lost() {
   for (std::size_t i = 1; i < lost.size(); ++i) (void)anomalies_.recurs("lost write");
 }
 
-/// The proof has the read from which on the element stayed away.
+/// The proof has the last read that saw the element, and the one from which on it stayed away.
 void Sets::add_lost(std::int64_t value) {
   auto [witness, what] = presence(value);
-  std::optional<Number> lacking;
+  std::optional<Number> lacking, seen;
   for (const Number read : reads_) {
     const Operation& operation = history_.operations[read];
     if (operation.invoked < elements_.at(value).known) continue;
@@ -151,44 +152,47 @@ void Sets::add_lost(std::int64_t value) {
       if (history_.is_last_read(operation)) break;
     } else {
       lacking.reset();
+      seen = read;
     }
   }
+  if (seen && lacking) witness.push_back(*seen);
   witness.push_back(lacking.value_or(reads_.back()));
-  anomalies_.add("lost write: " + what + ", and a later read lacks it", std::move(witness));
+  anomalies_.add("lost write: " + what + ", and a later read lacks it", std::move(witness), {},
+                 value);
 }
 
 /// A read is compared with all elements only for a proof.
-void Sets::drop_incomplete_reads() {
+void Sets::find_incomplete_reads() {
   std::vector<std::uint32_t> known;
   known.reserve(elements_.size());
   for (const auto& [value, element] : elements_)
     if (!element.is_blamed) known.push_back(element.known);
   std::ranges::sort(known);
-  std::erase_if(reads_, [&](Number read) {
-    Number latest = read;  // of the read and the adds that it shows, the one that began last
+  for (const Number read : reads_) {
+    Number latest = 0;  // of the adds that it shows, the one that began last
     std::vector<std::uint32_t> found;
     for (const std::int64_t value : sorted(read)) {
       const Element& element = elements_.at(value);
       latest = std::max(latest, element.adder);
       found.push_back(element.known);
     }
-    for (const Number since : {read, latest}) {
+    // A replica that only lags has no gap.
+    for (const Number since : {latest, read}) {
       const auto is_due = [begun = history_.operations[since].invoked](std::uint32_t place) {
         return place < begun;
       };
       if (std::ranges::count_if(found, is_due) <
           std::ranges::partition_point(known, is_due) - known.begin()) {
         add_incomplete(read, since);
-        return true;
+        break;
       }
     }
-    return false;
-  });
+  }
 }
 
 /// `read` lacks an element that was there before the operation `since` began.
 void Sets::add_incomplete(Number read, Number since) {
-  if (anomalies_.recurs(since == read ? "stale read" : kNotLinearizable)) return;
+  if (anomalies_.recurs(since == read ? kStaleRead : kRealTimeViolation)) return;
   const auto values = sorted(read);
   const auto first_missing = std::ranges::min_element(elements_, {}, [&](const auto& each) {
     return each.second.is_blamed || std::ranges::binary_search(values, each.first)
@@ -199,7 +203,7 @@ void Sets::add_incomplete(Number read, Number since) {
   if (since != read) witness.push_back(since);
   witness.push_back(read);
   anomalies_.add(since == read ? "stale read: " + what + ", and a later read lacks it"
-                               : "not linearizable: " + what +
+                               : "real-time violation: " + what +
                                      " before another was added, and a read has only the other",
                  std::move(witness));
 }
@@ -212,9 +216,12 @@ void Sets::find_forks() {
   std::vector<std::int64_t> smaller;
   for (std::size_t i = 0; i < by_size.size(); ++i) {
     std::vector<std::int64_t> larger = sorted(by_size[i].second);
-    if (!std::ranges::includes(larger, smaller))
-      anomalies_.add("long fork: two reads saw different elements first",
-                     {by_size[i - 1].second, by_size[i].second});
+    std::vector<std::int64_t> only;
+    std::ranges::set_difference(smaller, larger, std::back_inserter(only));
+    if (!only.empty())
+      anomalies_.add("long fork: one read has the element " + history_.values.name(only[0]) +
+                         ", and another lacks it, but has one that the first lacks",
+                     {by_size[i - 1].second, by_size[i].second}, {}, only[0]);
     smaller = std::move(larger);
   }
 }
@@ -225,8 +232,8 @@ Findings Sets::run() {
   if (reads == 0) return anomalies_.or_else(Verdict::kEmpty, "the set was not read");
   for (const Number read : reads_) look_at_elements(read);
   find_lost();
-  drop_incomplete_reads();
   find_forks();
+  find_incomplete_reads();
   return anomalies_.or_else(Verdict::kValid,
                             "no lost or unexpected element in " + count_of(reads, "read"),
                             elements_.size() + reads);

@@ -12,8 +12,8 @@ namespace jepsen {
 /// - each read holds all elements that were added, or seen, before it began, or before the add of
 ///   one of its elements began;
 /// - of any two reads, one holds all elements of the other.
-/// An element is lost if the last read lacks it, and a read is stale if it lacks another one.
-/// Elements that are wrong or lost, and stale reads, are counted once, and then left out.
+/// An element is lost if the last read lacks it, and a read is stale if it lacks only newer ones.
+/// Elements that are wrong or lost are counted once, and then left out.
 /// Reads that accept whatever a single member has are left out. kEmpty: nobody read the set.
 Findings check_sets(const History& history);
 

@@ -13,15 +13,19 @@ bool is_about_safety(const Finding& finding) {
   return finding.checker != "availability" && finding.checker != kCoverageChecker;
 }
 
-/// Anomalies come first. Of one kind, the simplest proof does: on few keys, by values and not by
-/// revisions, in few operations.
+/// Anomalies come first. Of one kind, the simplest proof does: by values and not by revisions, on
+/// few keys, in few operations.
 std::array<std::size_t, 6> place_of(const History& history, const Finding& finding) {
   if (finding.verdict != Verdict::kInvalid) return {2};
   std::set<std::uint32_t> keys;
   for (const std::uint32_t number : finding.witness)
     for (const Micro& micro : history.micros_of(history.operations[number])) keys.insert(micro.key);
-  return {finding.is_allowed, rank_of(anomaly_of(finding)),   finding.witness.empty(),
-          keys.size(),        finding.checker == "revisions", finding.witness.size()};
+  return {finding.is_allowed,
+          rank_of(anomaly_of(finding)),
+          finding.witness.empty(),
+          finding.checker == "revisions",
+          keys.size(),
+          finding.witness.size()};
 }
 
 /// Two checkers that name the same kind have seen the same anomalies, or one a part of them.
@@ -40,33 +44,57 @@ void merge_kinds(Findings& findings) {
   findings = std::move(merged);
 }
 
-/// Names the last few faults that were in force during the proof, or else the one before it.
+/// The call at or after which the damage was done. A stale read does its own. Where a later read
+/// only shows what became of a write, it is the call before that read.
+std::optional<std::uint32_t> cause_of(const Finding& finding) {
+  const std::string kind = anomaly_of(finding);
+  const std::vector<std::uint32_t>& calls = finding.witness;
+  if (finding.cause || calls.empty()) return finding.cause;
+  if (kind == kStaleRead) return calls.back();
+  const bool shows_later =
+      kind == "lost write" || kind == "duplicate" || kind == "aborted read" || kind == "G1a";
+  if (shows_later && calls.size() > 1) return calls[calls.size() - 2];
+  return std::nullopt;
+}
+
+/// Names the faults that were in force at the cause, or else those between it and the end of the
+/// proof, or else the one before. Without a cause, the whole proof takes its place.
 void name_faults(const History& history, const std::vector<Episode>& faults, Finding& finding) {
   constexpr std::size_t kNamed = 3;
   if (finding.until_ns == 0) return;
-  std::vector<std::string> lines;
-  std::string earlier;
+  std::uint64_t from_ns = finding.from_ns, until_ns = finding.until_ns;
+  if (const auto cause = cause_of(finding)) {
+    from_ns = history.operations[*cause].invoked_ns;
+    until_ns = std::max(from_ns, history.operations[*cause].returned_ns);
+  }
+  std::vector<std::string> during, after, before;
   for (const Episode& fault : faults) {
     if (fault.skipped || fault.begin_ns > finding.until_ns) continue;
     const std::string what = fault.fault + " of " + fault.targets + ", from " +
                              moment(history, fault.begin_ns) +
                              (fault.ended ? " to " + moment(history, fault.end_ns) : " on");
-    if (fault.end_ns >= finding.from_ns) {
-      lines.push_back("the fault in force: " + what);
+    if (fault.begin_ns > until_ns) {
+      if (after.size() < kNamed) after.push_back("a fault before the last of these calls: " + what);
+    } else if (fault.end_ns >= from_ns) {
+      if (during.size() == kNamed) during.erase(during.begin());
+      during.push_back("the fault in force: " + what);
     } else {
-      earlier = "no fault was in force; the last one was " + what;
+      before = {"no fault was in force; the last one was " + what};
     }
   }
-  if (lines.empty() && !earlier.empty()) lines.push_back(earlier);
-  const auto first = lines.end() - static_cast<std::ptrdiff_t>(std::min(lines.size(), kNamed));
-  finding.words.insert(finding.words.end(), first, lines.end());
+  const std::vector<std::string>& lines = !during.empty()  ? during
+                                          : !after.empty() ? after
+                                                           : before;
+  finding.words.insert(finding.words.end(), lines.begin(), lines.end());
 }
 
 /// Whoever allows a key not to be linearizable does not ask what else is wrong with it.
-Findings doubts_about_allowed(const Findings& findings) {
+Findings doubts_about_allowed(const Findings& findings, const ConsistencyModel& model) {
   Findings doubts;
   for (const Finding& each : findings) {
-    if (!each.is_allowed || each.is_whole || anomaly_of(each) == kNotLinearizable) continue;
+    if (!each.is_allowed || each.is_whole || anomaly_of(each) == kNotLinearizable ||
+        model.permits(anomaly_of(each)))
+      continue;
     doubts.push_back({each.checker, Verdict::kUnknown,
                       "it cannot judge what follows an anomaly of the kind " + anomaly_of(each) +
                           ", so --allow cannot pass that"});
@@ -98,15 +126,15 @@ std::string headline_of(const Judgement& judgement) {
   return is_breached ? judgement.anomalies : judgement.why;
 }
 
-void conclude(const History& history, const std::vector<std::string>& allowed,
-              Judgement& judgement) {
+void conclude(const History& history, const StorePromise& promise, Judgement& judgement) {
   Findings& findings = judgement.findings;
+  judgement.model = promise.model->name;
   for (Finding& each : findings)
-    each.is_allowed = each.verdict == Verdict::kInvalid && is_among(anomaly_of(each), allowed);
+    each.is_allowed = each.verdict == Verdict::kInvalid && promise.passes(each);
   std::ranges::stable_sort(findings, {},
                            [&](const Finding& each) { return place_of(history, each); });
   merge_kinds(findings);
-  std::ranges::move(doubts_about_allowed(findings), std::back_inserter(findings));
+  std::ranges::move(doubts_about_allowed(findings, *promise.model), std::back_inserter(findings));
   const std::vector<Episode> faults =
       judgement.episodes.empty() ? foreign_episodes_of(history) : judgement.episodes;
   for (Finding& each : findings) {

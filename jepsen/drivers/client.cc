@@ -1,11 +1,14 @@
 // Drives a run with one of the workloads, whose calls the user's client makes.
 #include <algorithm>
+#include <map>
+#include <utility>
 
 #include "base/excerpt.h"
 #include "jepsen/driver.h"
 #include "jepsen/drivers/client_callers.h"
 #include "jepsen/history/history.h"
 #include "jepsen/history/json_lines.h"
+#include "jepsen/nodes/cuts.h"
 
 namespace jepsen {
 namespace {
@@ -28,6 +31,8 @@ class ClientDriver final : public Driver {
     await_store();
     if (!harness.goes_on()) return;
     harness.progress = [this] { return load_.progress(); };
+    harness.written_ns.resize(harness.how.nodes);
+    harness.leave_keys = [this] { workload_->leave_keys(); };
     load_.begin();
   }
   ~ClientDriver() noexcept override = default;
@@ -51,12 +56,33 @@ class ClientDriver final : public Driver {
     harness_.recorder.note("harness", "last-reads", Value::nil());
     if (!load_.last_reads(kStartsMs))
       return give_up("the store does not answer the last reads", "");
-    // Another node may hold something else. But it may also serve nobody, as a follower.
-    for (std::size_t i = 1; i < std::min(harness_.how.nodes, harness_.how.clients); ++i)
-      load_.try_last_reads(i);
+    read_at_each_node();
   }
 
  private:
+  /// Each node may hold something else. One that has never served, such as a follower, gets one
+  /// try.
+  void read_at_each_node() {
+    constexpr std::uint64_t kPauseMs = 200;
+    std::map<std::size_t, std::size_t> done;  // by the nodes that have reads left
+    for (std::size_t i = 0; i < std::min(harness_.how.nodes, harness_.how.clients); ++i)
+      done[i] = 0;
+    bool has_told = false;
+    const auto have_answered = [&] {
+      for (auto at = done.begin(); at != done.end();) {
+        const bool is_over =
+            load_.try_last_reads(at->first, at->second) || !load_.has_served(at->first);
+        at = is_over ? done.erase(at) : std::next(at);
+      }
+      if (!done.empty() && !std::exchange(has_told, true))
+        harness_.say("waiting for " + name_of_node(done.begin()->first) + " to serve again");
+      return done.empty() || !harness_.let_run(kPauseMs);
+    };
+    if (harness_.wait_until(have_answered, kStartsMs)) return;
+    for (const auto& [node, count] : done)
+      harness_.recorder.note("harness", "silent", Value::text_of(name_of_node(node)));
+  }
+
   void give_up(const std::string& what, const std::string& error) {
     harness_.abandon(what + (error.empty() ? "" : " (" + error + ")") + "; read " +
                      harness_.how.out + "/logs, or raise --time-scale if it needs longer");

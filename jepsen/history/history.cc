@@ -566,6 +566,9 @@ void HistoryBuilder::settle_keys() {
   for (const Operation& operation : history_.operations)
     for (const Micro& micro : history_.micros_of(operation))
       if (micro.kind == Kind::kList && uses[micro.key] == 0) uses[micro.key] = kAsList;
+  // Among lists alone, a key that was only read as nil is an empty one.
+  if (std::ranges::count(uses, kAsList) > 0 && std::ranges::count(uses, kAsRegister) == 0)
+    std::ranges::replace(uses, 0, kAsList);
   for (const Operation& operation : history_.operations) {
     if (operation.end != End::kOk) continue;
     for (std::uint32_t m = operation.first; m < operation.first + operation.count; ++m) {

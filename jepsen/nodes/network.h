@@ -22,8 +22,8 @@ using Link = std::pair<std::size_t, std::size_t>;
 
 class Network {
  public:
-  /// Why this process cannot make such a network. Empty: it can.
-  static const std::string& obstacle();
+  /// Why this process cannot make such a network, and what helps. Empty: it can.
+  static const std::string& obstacle() { return way().obstacle; }
   /// If there is an obstacle, the nodes get loopback addresses, and no link can be cut.
   base::Status open(std::size_t nodes);
 
@@ -33,11 +33,17 @@ class Network {
   /// Packets are dropped without a word, until each cut of that link is mended.
   base::Status cut(Link link) { return ++cuts_[link] == 1 ? aim(link) : base::Status(); }
   base::Status mend(Link link) { return --cuts_[link] == 0 ? aim(link) : base::Status(); }
-  /// Sends a packet over the link, and tells whether it arrives.
+  /// Sends a unicast and a broadcast over the link, and tells whether one arrives.
   base::Result<bool> passes(Link link) const;
 
  private:
-  base::Status build(std::size_t nodes);
+  struct Way {
+    bool as_user = false;  // it takes a user namespace
+    std::string obstacle{};
+  };
+  static const Way& way();
+  static std::string try_out(bool as_user);
+  base::Status build(std::size_t nodes, bool as_user);
   base::Status aim(Link link);
 
   std::string subnet_;

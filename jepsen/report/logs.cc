@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/duration.h"
+#include "base/excerpt.h"
 #include "jepsen/report/page.h"
 
 namespace jepsen {
@@ -60,7 +61,7 @@ std::string links_to_logs(const std::string& folder) {
     if (entry.file_size(error) > 0) names.insert(escaped(entry.path().filename().string()));
   std::string links;
   for (const std::string& name : names) links += " <a href=\"logs/" + name + "\">" + name + "</a>";
-  return links.empty() ? "" : "<p>What nodes and clients printed:" + links + "</p>\n";
+  return links.empty() ? "" : "<p>The whole logs:" + links + "</p>\n";
 }
 
 std::string html_of(const std::vector<LogLine>& lines) {
@@ -74,7 +75,7 @@ std::string html_of(const std::vector<LogLine>& lines) {
     const LogLine& line = lines[i];
     html += "<tr><td class=number>" + short_number(line.at_s) + "</td><td style=\"color: var(--" +
             escaped(line.node) + ")\">" + escaped(line.node) + "</td><td>" +
-            escaped(line.text.substr(0, 240)) + "</td></tr>\n";
+            escaped(base::excerpt(line.text, 240)) + "</td></tr>\n";
   }
   return html + "</table></div></details>\n";
 }

@@ -29,9 +29,10 @@ td.number, th.number { text-align: right; font-variant-numeric: tabular-nums; }
 code, pre { font: 13px/1.45 ui-monospace, monospace; } pre { white-space: pre-wrap; overflow-wrap: anywhere;
   background: var(--panel); border: 1px solid var(--line); padding: 10px 12px; margin: 8px 0; }
 div > svg:not(.timeline) { width: 100%; min-width: 640px; height: auto; }
-div > svg { display: block; background: var(--panel); border: 1px solid var(--line);
+div > svg, .proof { display: block; background: var(--panel); border: 1px solid var(--line);
   margin: 6px 0 12px; } svg text { fill: var(--faint); font: 11px system-ui, sans-serif; }
-svg .ink { fill: var(--ink); }
+svg .ink { fill: var(--ink); } .arrow { stroke: var(--ink); stroke-width: 1.3; }
+.halo { paint-order: stroke; stroke: var(--panel); stroke-width: 5px; }
 details summary { cursor: pointer; color: var(--faint); } details .wide { max-height: 420px; overflow: auto; }
 .logs td { font: 12px/1.4 ui-monospace, monospace; border: 0; padding: 0 10px 0 0; white-space: nowrap; }
 a { color: var(--ok); }

@@ -59,7 +59,23 @@ class Drawing {
       rect(from, 0, to - from, bottom, "var(--band)",
            episode.fault + " of " + episode.targets + ", " + n(since_begin_s(episode.begin_ns)) +
                " to " + n(since_begin_s(episode.end_ns)) + " s");
-      text(from + 2, 11, episode.fault);
+      const std::string both = episode.fault + " " + episode.targets;
+      constexpr double kLetter = 5.5;
+      text(from + 2, 11,
+           kLetter * static_cast<double>(both.size()) < to - from + 40 ? both : episode.fault);
+    }
+  }
+  /// Marks the call that each proof blames.
+  void anomalies(const History& history, const Findings& findings, double bottom) {
+    double label_y = bottom - 6;
+    for (const Finding& each : findings) {
+      if (each.culprits.empty() || each.is_allowed) continue;
+      const double at = x(since_begin_s(history.operations[each.culprits.back()].invoked_ns));
+      rect(at - 1, 14, 2, bottom - 14, "var(--bad)", each.why);
+      const bool is_left = at > kWidth / 2;
+      text(at + (is_left ? -4 : 4), label_y, anomaly_of(each),
+           is_left ? "class=\"ink halo\" text-anchor=end" : "class=\"ink halo\"");
+      label_y -= 13;
     }
   }
   void time_axis(double bottom) {
@@ -98,7 +114,8 @@ void legend(Drawing& drawing, double y) {
 
 }  // namespace
 
-std::string draw_rate(const History& history, const std::vector<Episode>& episodes) {
+std::string draw_rate(const History& history, const std::vector<Episode>& episodes,
+                      const Findings& findings) {
   constexpr double kMostBuckets = 2000, kHeight = 190, kBottom = 165, kTop = 22;
   Drawing drawing(history, kHeight);
   const double bucket_s = std::max(0.25, drawing.end_s() / kMostBuckets);
@@ -109,7 +126,8 @@ std::string draw_rate(const History& history, const std::vector<Episode>& episod
     if (operation.returned_ns == 0) continue;
     const auto bucket =
         static_cast<std::size_t>(drawing.since_begin_s(operation.returned_ns) / bucket_s);
-    counts[static_cast<std::size_t>(operation.end)][std::min(bucket, buckets - 1)] += 1 / bucket_s;
+    counts[static_cast<std::size_t>(told_end(history, operation))][std::min(bucket, buckets - 1)] +=
+        1 / bucket_s;
   }
   double most = 1;
   for (const auto& each : counts)
@@ -118,7 +136,7 @@ std::string draw_rate(const History& history, const std::vector<Episode>& episod
   const auto y = [&](double rate) { return kBottom - rate / most * (kBottom - kTop); };
   for (const double part : {0.0, 0.5, 1.0}) {
     drawing.line(kLeft, y(most * part), kWidth - kRight, y(most * part));
-    drawing.text(kLeft - 4, y(most * part) + 4, whole(most * part), "text-anchor=end");
+    drawing.text(kLeft - 4, y(most * part) + 4, whole(most * part) + "/s", "text-anchor=end");
   }
   for (std::size_t kind = 0; kind < counts.size(); ++kind) {
     std::string points;
@@ -128,12 +146,14 @@ std::string draw_rate(const History& history, const std::vector<Episode>& episod
                 std::string(colour_of(static_cast<End>(kind))) + "\" points=\"" + points +
                 "\"/>\n");
   }
+  drawing.anomalies(history, findings, kBottom);
   drawing.time_axis(kBottom);
-  legend(drawing, 20);
+  legend(drawing, 32);
   return drawing.svg("calls a second");
 }
 
-std::string draw_latency(const History& history, const std::vector<Episode>& episodes) {
+std::string draw_latency(const History& history, const std::vector<Episode>& episodes,
+                         const Findings& findings) {
   constexpr double kHeight = 230, kBottom = 205, kTop = 22;
   constexpr double kLowMs = 0.1, kDecades = 5;  // up to 10 s
   constexpr std::size_t kPoints = 4000;
@@ -159,10 +179,12 @@ std::string draw_latency(const History& history, const std::vector<Episode>& epi
     if (operation.returned_ns < operation.invoked_ns) continue;
     const double ms = static_cast<double>(operation.returned_ns - operation.invoked_ns) / 1e6;
     drawing.add("<circle cx=\"" + n(drawing.x(drawing.since_begin_s(operation.invoked_ns))) +
-                "\" cy=\"" + n(y(ms)) + "\" r=1.4 fill=\"" + colour_of(operation.end) + "\"/>\n");
+                "\" cy=\"" + n(y(ms)) + "\" r=1.4 fill=\"" +
+                colour_of(told_end(history, operation)) + "\"/>\n");
   }
+  drawing.anomalies(history, findings, kBottom);
   drawing.time_axis(kBottom);
-  legend(drawing, 20);
+  legend(drawing, 32);
   return drawing.svg("how long calls took");
 }
 

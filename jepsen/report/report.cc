@@ -6,6 +6,7 @@
 #include "jepsen/report/logs.h"
 #include "jepsen/report/page.h"
 #include "jepsen/report/plots.h"
+#include "jepsen/report/proof.h"
 #include "jepsen/report/reigns.h"
 #include "jepsen/report/timeline.h"
 
@@ -112,24 +113,26 @@ std::string wide(const std::string& html) {
   return "<div class=wide>" + html + "</div>\n";
 }
 
-std::string findings(const History& history, const Judgement& judgement) {
+std::string anomalies(const History& history, const Judgement& judgement) {
+  std::string html;
+  for (const Finding& finding : judgement.findings) {
+    if (finding.words.empty()) continue;
+    html += std::string(finding.is_allowed ? "<h2>Allowed: " : "<h2>Anomaly: ") +
+            escaped(finding.verdict == Verdict::kInvalid ? anomaly_of(finding) : finding.checker) +
+            "</h2>\n<p>" + escaped(finding.why) + "</p>\n" + draw_proof(history, finding) + "<pre>";
+    for (const std::string& words : finding.words) html += escaped(words) + "\n";
+    html += "</pre>\n";
+  }
+  return html;
+}
+
+std::string checkers(const Judgement& judgement) {
   TableRows rows = {{"checker", "verdict", "why"}};
   for (const Finding& finding : judgement.findings)
     rows.push_back({finding.checker, Html{badge(verdict_of(finding))}, finding.why});
   std::string html = "<h2>Checkers</h2>\n" + html_table(rows);
   for (const std::string& remark : judgement.remarks)
     html += "<p class=faint>Note: " + escaped(remark) + "</p>\n";
-  for (const Finding& finding : judgement.findings) {
-    if (finding.words.empty()) continue;
-    const std::vector last(finding.witness.end() - (finding.witness.empty() ? 0 : 1),
-                           finding.witness.end());
-    html += "<h2>Anomaly: " +
-            escaped(finding.verdict == Verdict::kInvalid ? anomaly_of(finding) : finding.checker) +
-            "</h2>\n<p>" + escaped(finding.why) + "</p>\n" +
-            wide(draw_timeline(history, finding.witness, last, "the anomaly")) + "<pre>";
-    for (const std::string& words : finding.words) html += escaped(words) + "\n";
-    html += "</pre>\n";
-  }
   return html;
 }
 
@@ -153,17 +156,18 @@ std::string faults(const Judgement& judgement) {
 std::string timeline(const History& history, const Judgement& judgement) {
   constexpr std::uint32_t kShown = 200, kInView = 6, kBefore = 2;
   if (history.size() == 0) return "";
-  std::vector<std::uint32_t> witness, shown;
+  std::vector<std::uint32_t> wrong, shown;
   for (const Finding& finding : judgement.findings)
-    if (witness.empty()) witness = finding.witness;
+    if (wrong.empty() && !finding.is_allowed) wrong = finding.culprits;
   const std::uint32_t first =
-      witness.empty() || witness.back() < kInView ? 0 : witness.back() - kBefore;
+      wrong.empty() || wrong.back() < kInView
+          ? 0
+          : std::ranges::min(wrong) - std::min(std::ranges::min(wrong), kBefore);
   for (std::uint32_t i = first; i < history.size() && shown.size() < kShown; ++i)
     shown.push_back(i);
   return "<h2>Timeline</h2>\n<p class=faint>Operations " + std::to_string(first + 1) + " to " +
          std::to_string(first + shown.size()) + " of " + std::to_string(history.size()) +
-         ", in the order of their events.</p>\n" +
-         wide(draw_timeline(history, shown, witness, "timeline"));
+         ", in the order of their events.</p>\n" + wide(draw_timeline(history, shown, wrong));
 }
 
 std::string body_of(const std::string& title, const History& history, const Judgement& judgement,
@@ -174,13 +178,14 @@ std::string body_of(const std::string& title, const History& history, const Judg
       escaped(headline_of(judgement)) + "</p>\n<p class=faint>" + std::to_string(history.size()) +
       " operations" +
       (took_ns == 0 ? "" : " in " + short_number(static_cast<double>(took_ns) / 1e9) + " s") +
-      (history.about.empty() ? "" : ", seed " + escaped(about(history, "seed"))) + "</p>\n";
-  body += findings(history, judgement);
+      (history.about.empty() ? "" : ", seed " + escaped(about(history, "seed"))) + ", model " +
+      escaped(judgement.model) + "</p>\n";
+  body += anomalies(history, judgement) + checkers(judgement);
   const auto episodes =
       judgement.episodes.empty() ? foreign_episodes_of(history) : judgement.episodes;
   if (took_ns > 0) {
-    body += "<h2>Throughput</h2>\n" + wide(draw_rate(history, episodes));
-    body += "<h2>Latency</h2>\n" + wide(draw_latency(history, episodes));
+    body += "<h2>Throughput</h2>\n" + wide(draw_rate(history, episodes, judgement.findings));
+    body += "<h2>Latency</h2>\n" + wide(draw_latency(history, episodes, judgement.findings));
   }
   if (!reigns.empty()) body += "<h2>Leaders</h2>\n" + wide(draw_leaders(history, episodes, reigns));
   return body + faults(judgement) + timeline(history, judgement) + calls(history, judgement);
@@ -205,7 +210,7 @@ base::Status write_report(const std::string& folder, const History& history,
                 "href=\"command.log\">command.log</a>: what the command wrote.</p>\n"
               : "<a href=\"history.edn\">history.edn</a>: the same as EDN; "
                 "<a href=\"calls.jsonl\">calls.jsonl</a>: a line for each call.</p>\n";
-  body += is_own ? links_to_logs(folder) : html_of(logs);
+  body += links_to_logs(folder) + html_of(logs);
   return write_page(folder + "/index.html", page(title, body));
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -10,8 +11,17 @@
 
 namespace jepsen {
 
-/// `marked` are those of the operations that stand out. `label` is for screen readers.
+/// `marked` are those of the operations that stand out.
 std::string draw_timeline(const History& history, const std::vector<std::uint32_t>& operations,
-                          const std::vector<std::uint32_t>& marked, const std::string& label);
+                          const std::vector<std::uint32_t>& marked);
+
+/// The SVG of one call, at the position and size in the attributes `box`. Its text begins with
+/// `before`.
+std::string draw_bar(const History& history, const Operation& operation, const std::string& box,
+                     bool is_marked, const std::string& before = "");
+std::string legend_of_bars(bool has_marks);
+/// Numbers the places at which these operations begin and end.
+std::map<std::uint32_t, std::size_t> columns_of(const History& history,
+                                                const std::vector<std::uint32_t>& operations);
 
 }  // namespace jepsen

@@ -6,6 +6,7 @@
 #include "jepsen/nodes/network.h"
 #include "jepsen/nodes/process_tree.h"
 #include "jepsen/system.h"
+#include "jepsen/systems/lasting.h"
 #include "jepsen/systems/victims.h"
 
 namespace jepsen {
@@ -73,7 +74,9 @@ class NodeSystem final : public System {
     FaultNotes notes(harness_.recorder, number);
     notes.begin(strike, act.name, names);
     const auto last = [&] {
-      if (harness_.let_run(strike.for_ms) && meanwhile) meanwhile(victims.front());
+      const auto running = is_signal(act) ? std::nullopt : std::optional(victims.front());
+      if (let_fault_last(harness_, strike, {number, strike.for_ms, running}) && meanwhile)
+        meanwhile(victims.front());
     };
     if (act.is("pause")) {
       pause(victims, notes, last);
@@ -217,8 +220,8 @@ base::Status check_node_acts(const std::vector<const lab::Act*>& acts, std::size
       return bad(nemesis + "Holdfast's members; `holdfast-jepsen list` names those for --node");
     if (links_cut_by(*act, nodes, {0}).empty()) return bad(nemesis + "more --nodes");
     if (!Network::obstacle().empty())
-      return bad(nemesis + "network namespaces, which this user cannot make here (" +
-                 Network::obstacle() + "). kill, kill-all, pause and stop work without them");
+      return bad(nemesis + "network namespaces, but " + Network::obstacle() +
+                 ". kill, kill-all, pause and stop work without them");
   }
   return {};
 }

@@ -1,6 +1,7 @@
 #include "jepsen/systems/user_faults.h"
 
 #include "jepsen/api.h"
+#include "jepsen/systems/lasting.h"
 #include "jepsen/user_command.h"
 
 namespace jepsen {
@@ -37,9 +38,12 @@ void carry_out_user_fault(Harness& harness, const Strike& strike, std::uint64_t 
     notes.proof("its command exited with 0");
     // A process that the command has asked to stop may take a moment.
     constexpr std::uint64_t kStopsMs = 1500;
+    harness.leave_keys();
     (void)harness.let_run(kStopsMs);
     victim.after_fault();
-    if (harness.let_run(strike.for_ms - kStopsMs) && meanwhile) meanwhile(victim.member);
+    if (let_fault_last(harness, strike, {number, strike.for_ms - kStopsMs, victim.member}) &&
+        meanwhile)
+      meanwhile(victim.member);
   } else if (!is_interrupted()) {
     harness.abandon("the command of " + name + " " + failure);
   }

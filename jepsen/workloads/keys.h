@@ -45,6 +45,13 @@ class Keys {
     }
     return use.key;
   }
+  /// Replaces every second key, and the others at the next call.
+  void leave_half() {
+    for (std::size_t place = turns_++ % 2; place < in_use_.size(); place += 2) {
+      in_use_[place] = {next_++, 0};
+      ++used_;
+    }
+  }
   /// All keys that were ever in use.
   std::vector<std::int64_t> all() const {
     std::vector<std::int64_t> keys;
@@ -69,6 +76,7 @@ class Keys {
   const std::string prefix_;
   std::int64_t first_ = 0, next_;
   std::int64_t used_ = 0;
+  std::size_t turns_ = 0;
   const std::uint32_t limit_, longer_limit_;
   std::vector<Use> in_use_;
 };

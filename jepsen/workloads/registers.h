@@ -15,6 +15,7 @@ class Registers final : public Workload {
       : values_(values), keys_("register", 0, options), come_and_go_(come_and_go) {}
   Action next(base::Random& random, Role role) override;
   void learn(const Event& end) override;
+  void leave_keys() override { keys_.leave_half(); }
   std::vector<Action> last_reads() override;
   std::optional<std::pair<Value, std::int64_t>> change(const kv::Event& event) const override;
 

@@ -3,19 +3,20 @@
 namespace jepsen {
 namespace {
 
-// A whole set is long, so a client adds about this many elements before it reads the set.
-constexpr std::uint64_t kAddsARead = 40;
+// The set is read after about so many adds, or once it has grown by such a part. So all reads
+// together have a fixed multiple of its elements.
+constexpr std::uint64_t kAddsARead = 40, kPartARead = 32;
 
 }  // namespace
 
 Action GrowingSet::next(base::Random& random, Role role) {
-  // Reading the whole set is so slow that no client does nothing else.
   const bool stale = role == Role::kSticks && random.chance(2);
-  if (stale || until_read_ == 0) {
-    until_read_ = random.between(kAddsARead / 2, kAddsARead * 3 / 2);
+  if (std::uint64_t& due = stale ? next_stale_read_ : next_read_; added_ >= due) {
+    const std::uint64_t adds = std::max(kAddsARead, added_ / kPartARead);
+    due = added_ + random.between(adds / 2, adds * 3 / 2);
     return read(stale);
   }
-  --until_read_;
+  ++added_;
   Action action;
   action.f = "add";
   const std::int64_t element = values_.next();

@@ -20,7 +20,8 @@ class GrowingSet final : public Workload {
 
   Values& values_;
   Keys keys_;  // only used for the names of keys
-  std::uint64_t until_read_ = 0;
+  std::uint64_t added_ = 0;
+  std::uint64_t next_read_ = 0, next_stale_read_ = 0;  // are due at so many elements
 };
 
 }  // namespace jepsen

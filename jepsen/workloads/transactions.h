@@ -13,6 +13,7 @@ class Transactions final : public Workload {
   Transactions(Values& values, const WorkloadOptions& options);
   std::vector<kv::Transaction> preparations() const override;
   Action next(base::Random& random, Role role) override;
+  void leave_keys() override { keys_.leave_half(); }
   std::vector<Action> last_reads() override;
   std::optional<std::pair<Value, std::int64_t>> change(const kv::Event& event) const override;
 

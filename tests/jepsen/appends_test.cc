@@ -77,8 +77,8 @@ TEST(Appends, TimeCounts) {
   // A later transaction does not see an acknowledged append. It is a stale read if the append shows
   // up afterwards, and a lost write if not.
   const std::string history = txn(0, "ok", "[[:append 1 5]]") + txn(1, "ok", "[[:r 1 []]]");
-  EXPECT_EQ(why(history + txn(2, "ok", "[[:r 1 [5]]]")), "G-single-realtime");
-  EXPECT_EQ(why(history), "G-single-realtime");
+  EXPECT_EQ(why(history + txn(2, "ok", "[[:r 1 [5]]]")), "stale read");
+  EXPECT_EQ(why(history), "stale read");
   EXPECT_EQ(why(begin(0, "[[:append 1 5]]") + txn(1, "ok", "[[:r 1 []]]") +
                 end(0, "[[:append 1 5]]") + txn(2, "ok", "[[:r 1 [5]]]")),
             "valid");

@@ -158,6 +158,8 @@ std::string file_of(const Calls& calls, base::Random& random) {
     events[call.began] = event_of(calls, call, Type::kInvoke, pairs, random);
     events[call.returned] = event_of(calls, call, end, pairs, random);
   }
+  if (calls.last_reads != INT_MAX)
+    events[calls.last_reads].actor = "harness", events[calls.last_reads].f = "last-reads";
   std::string text;
   std::uint64_t index = 0;
   for (const auto& [time, event] : events) {

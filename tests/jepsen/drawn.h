@@ -2,6 +2,7 @@
 // code of jepsen/check, or its form of a history.
 #pragma once
 
+#include <climits>
 #include <map>
 #include <string>
 #include <vector>
@@ -33,7 +34,8 @@ struct Call {
 struct Calls {
   Model model = Model::kRegister;
   int keys = 1;
-  std::vector<Call> all;  // in the order in which they began
+  std::vector<Call> all;     // in the order in which they began
+  int last_reads = INT_MAX;  // the moment of the note that announces them
 };
 
 struct Rules {

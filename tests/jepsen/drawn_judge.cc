@@ -82,10 +82,13 @@ struct Suspect {
                     });
            });
   }
+  bool replaces() const {
+    return any_write(
+        [&](const Call& by, const Step& each) { return &by == &call && &each >= &step; });
+  }
   bool misses_a_write(bool for_good) const {
     return any_write([&](const Call& by, const Step& each) {
-      if (&by == &call || by.began > (step.does == Does::kCas ? call.returned : call.began))
-        return false;
+      if (&by == &call || by.began > (replaces() ? call.returned : call.began)) return false;
       if (each.does != Does::kAdd) return each.written != step.found;
       const auto last = std::find_if(calls.all.rbegin(), calls.all.rend(), [](const Call& one) {
         return one.ended == Ended::kOk && one.steps[0].looks();
@@ -101,7 +104,7 @@ struct Suspect {
       });
     if (!step.looks()) return false;
     if (name == "stale read") return step.does == Does::kRead && misses_a_write(false);
-    if (name == "lost update") return step.does == Does::kCas && misses_a_write(false);
+    if (name == "lost update") return replaces() && misses_a_write(false);
     if (name == "lost write") return misses_a_write(true);
     if (name == "internal")
       return any_write([&](const Call& by, const Step&) { return &by == &call; });
@@ -176,7 +179,9 @@ bool has_observed(const Calls& calls) {
 
 bool fits(const std::string& anomaly, const Calls& calls,
           const std::vector<std::uint32_t>& witness) {
-  if (anomaly == "not linearizable" || anomaly.ends_with("-realtime")) return !has_order(calls, {});
+  if (anomaly == "not linearizable" || anomaly == "real-time violation" ||
+      anomaly.ends_with("-realtime") || (anomaly == "stale read" && calls.model == Model::kLists))
+    return !has_order(calls, {});
   if (anomaly == "mutual exclusion violated") {
     // No release, by whomever, can part the two.
     Calls few = calls;

@@ -43,7 +43,8 @@ void compare(std::uint64_t seed, Counts& counts) {
   // In a long history these two judge without the search.
   if (std::ranges::any_of(history->micros, &Micro::adds) && appends_are_unique(history.value())) {
     const Finding alone =
-        (calls.model == Model::kSet ? check_sets : check_appends)(history.value()).front();
+        (calls.model == Model::kSet ? check_sets(history.value()) : check_appends(history.value()))
+            .front();
     ASSERT_EQ(alone.verdict != Verdict::kInvalid, has_order(calls, {})) << alone.why;
   }
   for (const Finding& finding : judgement.findings) {

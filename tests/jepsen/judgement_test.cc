@@ -41,11 +41,9 @@ std::string kill_at(int ms, const char* f) {
 }
 std::string coverage(const std::string& edn) {
   const History history = history_of(edn);
-  std::uint64_t unknown = 0;
-  for (const Operation& operation : history.operations)
-    unknown += operation.end == End::kUnknown ? 1 : 0;
-  const Finding finding =
-      check_coverage(history, episodes_of(history), find_observed(history, kAbsent, true), unknown);
+  const auto episodes = episodes_of(history);
+  const Finding finding = check_coverage(history, episodes, find_observed(history, kAbsent, true),
+                                         indeterminate_permille(history, episodes));
   return finding.verdict == Verdict::kUnknown ? finding.why : name_of(finding.verdict);
 }
 

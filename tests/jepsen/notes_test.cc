@@ -47,7 +47,8 @@ TEST(Sets, WhatIsWrongIsTold) {
       "{:process 0, :type :ok, :f :members, :value [1]}"
       "{:process 1, :type :ok, :f :members, :value [2]}";
   EXPECT_EQ(why(call(2, "add", "1", "info") + call(3, "add", "2", "info") + both),
-            "long fork: two reads saw different elements first");
+            "long fork: one read has the element 1, and another lacks it, but has one that the "
+            "first lacks");
 }
 
 std::string batch(int previous, int revision, const std::string& events) {

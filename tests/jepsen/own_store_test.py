@@ -1,7 +1,6 @@
 """holdfast-jepsen with --node and --client: a toy store, and the examples. It is the one in PATH."""
 import json
 import os
-import re
 import shutil
 import signal
 import subprocess
@@ -74,6 +73,8 @@ class Partition(OwnStore):
                            ("--client x --nemesis kill", "needs --node"), ("--client x --workload watch", "append"),
                            ("--node x --client x --nemesis hang-disk", "Holdfast's members"),
                            ("--node x --client x --nodes 1 --nemesis isolate", "more --nodes"),
+                           ("--client x --model snapshot-isolation", "give --workload append"),
+                           ("--client x --workload txn --model serializable", "give --workload append"),
                            ("--node x --client x --target leader", "drawn"), ("--nodes 4", "3 or 5")):
             done = self.run_program(*self.tester, *words.split())
             self.assertEqual(done.returncode, 2, words)
@@ -114,7 +115,7 @@ class Faults(OwnStore):
         self.expect("valid", r"nodes at 127\.", *NODE, *CLIENT, "--nemesis", "kill")
         done = self.run_program(*self.tester, *NODE, *CLIENT, "--nemesis", "kill,isolate")
         self.assertEqual(done.returncode, 2)
-        self.assertIn("`isolate` needs network namespaces", done.stderr)
+        self.assertRegex(done.stderr, "`isolate` needs network namespaces.*user.max_user_namespaces")
 
     def test_a_store_that_the_user_has_started_needs_no_endpoints(self):
         self.environment.update(JEPSEN_HOST="127.0.0.1", JEPSEN_HOSTS="127.0.0.1", JEPSEN_DIR=str(self.folder))
@@ -128,6 +129,31 @@ class Faults(OwnStore):
             while ((SECONDS < JEPSEN_SECONDS)); do record invoke read null; record ok read 1; sleep 0.1; done"""
         self.expect("valid", "calls ran during a fault", "--fault", "true", "--heal", "true",
                     "--", "bash", "-c", program)
+
+
+@tier("all", "runs.OwnHardCases", alone=True)
+class HardCases(OwnStore):
+    FEW = ("--clients", "3", "--rate", "60")
+
+    def test_a_fault_outlasts_a_slow_failover(self):
+        # The second and third node go on by themselves, as an old leader would.
+        self.expect("invalid", r"\ninvalid: \d+ lost write", "--node", f"{TOY} node splits-late", *CLIENT, *self.FEW,
+                    "--workload", "set", "--nemesis", "isolate", "--duration", "20s")
+
+    def test_a_store_without_failover_passes_with_a_word_on_it(self):
+        client = f"JEPSEN_HOST=${{JEPSEN_HOSTS%%,*}} {TOY} client"
+        self.expect("valid", r"\nvalid: .*writes did not resume during kill of n1, so no failover", *NODE, *self.FEW,
+                    "--client", client, "--workload", "set", "--nemesis", "kill+kill+kill")
+
+    def test_a_node_that_never_returns_is_named_and_costs_no_coverage(self):
+        flaw = "$([ $JEPSEN_MEMBER = 1 ] || echo sulks)"
+        self.expect("valid", r"\nvalid: .*n2 and n3 served at first, but not the last reads", *CLIENT, *self.FEW,
+                    "--node", f"{TOY} node {flaw}", "--nemesis", "kill-all")
+
+    def test_no_model_hides_writes_that_a_crash_has_lost(self):
+        for workload, model in (("register", "serializable"), ("append", "read-committed")):
+            self.expect("invalid", rf"\ninvalid: \d+ lost write.*; model: {model}", "--node", f"{TOY} node forgets",
+                        *CLIENT, "--nemesis", "kill-all", "--workload", workload, "--model", model)
 
 
 @tier("all", "runs.OwnMistakes", alone=True)
@@ -188,9 +214,11 @@ class Examples(OwnStore):
 
         for seed in "123":
             self.expect("valid", "append: valid", *store("serializable"), "--seed", seed, "--nemesis", "kill,isolate")
-            out = self.expect("invalid", r"\ninvalid: \d+ G2 cycle", *store("repeatable read"), "--seed", seed)
-            said = self.do("holdfast-jepsen", "check", "--allow", "G2", out / "history.jsonl")
-            self.assertTrue(re.search(r"allowed: \d+ G2", said), said)
+            for level, kept, broken in (("repeatable read", "strong-snapshot-isolation", "serializable"),
+                                        ("read committed", "read-committed", "snapshot-isolation")):
+                out = self.expect("valid", f"model: {kept}", *store(level), "--seed", seed, "--model", kept)
+                done = self.run_program("holdfast-jepsen", "check", "--model", broken, out / "history.jsonl")
+                self.assertRegex(done.stdout, r": invalid, .*\n  anomalies: \d+ G")
 
 
 if __name__ == "__main__":

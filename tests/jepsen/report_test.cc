@@ -127,7 +127,7 @@ TEST_F(Report, AForeignHistoryStaysTextWhateverItsClock) {
     const std::string html = page_of("<i>", history, judgement);
     EXPECT_EQ(html.find("<i>"), std::string::npos);
     EXPECT_NE(html.find(">process &lt;i&gt;</text>"), std::string::npos);
-    EXPECT_EQ(html.find(">start&lt;i&gt;</text>") == std::string::npos, time.empty());
+    EXPECT_EQ(html.find(">start&lt;i&gt; the nemesis</text>") == std::string::npos, time.empty());
     EXPECT_LT(html.size(), 200'000U);
   }
 }

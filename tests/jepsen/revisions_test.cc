@@ -53,9 +53,9 @@ TEST(Revisions, AReadOfAnOlderRevisionThanOneThatHadEnded) {
     {:process 1, :type :invoke, :f :read, :value [1 nil]}
     {:process 1, :type :ok, :f :read, :value [1 5], :revision 1, :at [1]})");
   EXPECT_EQ(finding.verdict, Verdict::kInvalid);
-  EXPECT_EQ(
-      finding.why,
-      "stale read: a read saw revision 1, although a call had ended at revision 2 before it began");
+  EXPECT_EQ(finding.why,
+            "stale read: a read of key 1 saw revision 1, although a write of it had ended at "
+            "revision 2 before it began");
 }
 
 TEST(Revisions, TwoWritesWithOne) {

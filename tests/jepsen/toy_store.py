@@ -1,6 +1,8 @@
-"""A store for the tests of `holdfast-jepsen run --node`: `toy_store.py node [splits]` and `toy_store.py client`.
+"""A store for the tests of `holdfast-jepsen run --node`: `toy_store.py node [FLAW]` and `toy_store.py client`.
 
-The first node holds all data, and the others forward to it. With `splits`, a node that cannot reach it answers itself.
+The first node holds all data, and the others forward to it. With `splits`, a node that cannot reach it answers itself,
+and with `splits-late` it does so after 6 s. After a restart, a node that `forgets` lacks its last 50 calls, and one that
+`sulks` refuses all calls.
 """
 import json
 import os
@@ -8,6 +10,7 @@ import socket
 import socketserver
 import sys
 import threading
+import time
 from pathlib import Path
 
 PORT = 7000
@@ -44,19 +47,23 @@ def ask(host, line, connects_s):
         return connection.makefile().readline().strip() or json.dumps({"type": "info"})
 
 
-def node(splits):
+def node(flaw):
     host, first = os.environ["JEPSEN_HOST"], os.environ["JEPSEN_HOSTS"].split(",")[0]
-    log, lock = Path(os.environ["JEPSEN_DIR"], "log").open("a+", buffering=1), threading.Lock()
-    log.seek(0)
-    for line in log:
+    path = Path(os.environ["JEPSEN_DIR"], "log")
+    sulks = flaw == "sulks" and path.exists()
+    log, lock, reached = path.open("a+", buffering=1), threading.Lock(), [time.monotonic()]
+    for line in path.read_text().splitlines()[:-50 if flaw == "forgets" else None]:
         apply(json.loads(line))
 
     class Handler(socketserver.StreamRequestHandler):
         def handle(self):
             line = self.rfile.readline().decode()
-            if not line:
+            if not line or sulks:
                 return
             answer = "" if host == first else ask(first, line, 0.3)
+            if "timed out" not in answer:
+                reached[0] = time.monotonic()
+            splits = flaw == "splits" or (flaw == "splits-late" and time.monotonic() > reached[0] + 6)
             if host == first or (splits and "timed out" in answer):
                 with lock:
                     log.write(line)
@@ -71,6 +78,6 @@ def node(splits):
 
 
 if sys.argv[1] == "node":
-    node("splits" in sys.argv)
+    node(sys.argv[-1])
 for each in sys.stdin:
     print(ask(os.environ["JEPSEN_HOST"], each, 1), flush=True)

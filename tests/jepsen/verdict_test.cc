@@ -43,14 +43,14 @@ class Story {
     return *this;
   }
 
-  Judgement judge(const std::string& allowed = "") const {
+  Judgement judge(const std::string& allowed = "", const std::string& model = "") const {
     History history = history_of(edn_);
     CheckOptions options;
-    options.allowed = parse_kinds(allowed).value();
+    options.promise = {&model_named(model), parse_kinds(allowed).value()};
     return check(history, options);
   }
-  std::string verdict(const std::string& allowed = "") const {
-    return name_of(judge(allowed).verdict);
+  std::string verdict(const std::string& allowed = "", const std::string& model = "") const {
+    return name_of(judge(allowed, model).verdict);
   }
 
  private:
@@ -137,6 +137,84 @@ TEST(Verdicts, AnOldValueInTheLastReadsIsLost) {
   EXPECT_EQ(story.call("read", "1").call("read", "1").judge().anomalies, "1 lost write");
 }
 
+TEST(Verdicts, NoModelPassesAWriteThatOneOfTheLastReadsLacks) {
+  Story registers, lists, set;
+  const auto last_reads = [](Story& story) -> Story& {
+    return story.line(":harness", "info", "last-reads", "nil");
+  };
+  last_reads(registers.call("write", "1").call("write", "2")).call("read", "1").call("read", "2");
+  last_reads(lists.call("txn", "[[:append 1 5]]"))
+      .call("txn", "[[:r 1 []]]")
+      .call("txn", "[[:r 1 [5]]]");
+  last_reads(set.call("add", "1")).call("members", "[]").call("members", "[1]");
+  for (const ConsistencyModel& model : kConsistencyModels)
+    for (const Story* story : {&registers, &lists, &set})
+      EXPECT_EQ(story->judge("stale read", std::string(model.name)).anomalies, "1 lost write");
+}
+
+TEST(Verdicts, AStaleReadMakesNoLastReadLookLost) {
+  Story story;
+  story.line("1", "invoke", "write", "1").call("write", "2").line("1", "ok", "write", "1");
+  story.call("read", "2").line(":harness", "info", "last-reads", "nil").call("read", "1");
+  EXPECT_EQ(story.judge().anomalies, "1 stale read");
+}
+
+TEST(Verdicts, AStaleReadOfASetHidesNoForkAndNoGap) {
+  Story story;
+  story.call("add", "1").call("add", "2").call("members", "[1]").call("members", "[2]");
+  story.call("members", "[1 2]");
+  EXPECT_EQ(story.judge("stale read").anomalies, "1 long fork, 1 real-time violation");
+  EXPECT_EQ(story.verdict("", "snapshot-isolation"), "invalid");
+  EXPECT_EQ(story.verdict("", "read-committed"), "valid");
+}
+
+TEST(Verdicts, TransactionsOnRegistersPassNothingAsAStaleRead) {
+  Story first;
+  first.call("txn", "[[:w 1 100] [:w 2 100]]");
+  const Story lost = Story(first).together({"[[:r 1 100] [:w 1 110]]", "[[:r 1 100] [:w 1 120]]"});
+  EXPECT_EQ(lost.judge("stale read").anomalies, "1 lost update");
+  Story half = first;
+  half.call("txn", "[[:w 1 101] [:w 2 101]]").call("txn", "[[:r 1 101] [:r 2 100]]");
+  for (const Judgement& each :
+       {half.judge("stale read"), half.judge("G2"), half.judge("", "snapshot-isolation")}) {
+    EXPECT_EQ(each.verdict, Verdict::kUnknown);
+    EXPECT_NE(each.why.find("`append`"), std::string::npos) << each.why;
+  }
+  EXPECT_EQ(half.verdict("", "serializable"), "invalid");
+  EXPECT_EQ(first.call("txn", "[[:r 1 nil]]").verdict(), "invalid") << "nil is an absent key";
+}
+
+TEST(Verdicts, ACycleBlamesTheReadOnceAndNamesWhatItLacks) {
+  Story story;
+  story.call("txn", "[[:append 1 5] [:append 2 6]]").call("txn", "[[:r 1 []] [:r 2 []]]");
+  const Judgement judgement = story.call("txn", "[[:r 1 [5]] [:r 2 [6]]]").judge();
+  EXPECT_EQ(judgement.anomalies, "1 stale read");
+  EXPECT_EQ(judgement.findings[0].why,
+            "stale read: process 0 read key 1 without 5, which was appended before it began");
+  EXPECT_EQ(judgement.findings[0].culprits, std::vector<std::uint32_t>{1});
+  EXPECT_EQ(judgement.findings[0].arrows.size(), 2u);
+}
+
+TEST(Verdicts, TheProofNamesTheFaultThatDidTheDamage) {
+  Story twice, lost;
+  std::vector<int> list = {7, 7};
+  twice.nemesis("kill").call("txn", "[[:append 1 7]]").nemesis("heal");
+  for (int i = 10; i < 30; ++i)
+    twice.call("txn", "[[:append 1 " + std::to_string(list.emplace_back(i)) + "]]");
+  twice.nemesis("cut").call("txn", "[[:r 1 " + list_of(list) + "]]");
+  lost.call("add", "1").nemesis("cut").nemesis("heal").call("members", "[1]");
+  lost.nemesis("kill").nemesis("heal").call("members", "[]");
+  for (const Story* story : {&twice, &lost}) {
+    const std::string words = words_of(story->judge());
+    EXPECT_NE(words.find("kill of n1"), std::string::npos) << words;
+    EXPECT_EQ(words.find("cut of n1"), std::string::npos) << words;
+  }
+  EXPECT_NE(words_of(twice.judge()).find("[7 7 10 …13 more… 24"), std::string::npos);
+  EXPECT_NE(words_of(Story().call("write", "1", "fail").call("read", "1").judge())
+                .find("wrote 1, which failed"),
+            std::string::npos);
+}
+
 TEST(Verdicts, AllowingG2TestsSnapshotIsolation) {
   Story skew;
   skew.together({"[[:append 1 1] [:r 2 []]]", "[[:append 2 1] [:r 1 []]]"})
@@ -151,14 +229,14 @@ TEST(Verdicts, AllowingG2TestsSnapshotIsolation) {
             "1 G-nonadjacent cycle");
   EXPECT_EQ(beside_skew({"[[:r 5 []] [:append 5 1]]", "[[:r 5 []] [:append 5 2]]"}),
             "1 G-single cycle");
-  EXPECT_EQ(beside_skew({"[[:r 1 []]]"}), "1 G-single-realtime cycle");
+  EXPECT_EQ(beside_skew({"[[:r 1 []]]"}), "1 stale read");
 }
 
 TEST(Verdicts, EachStaleReadOfALongListIsNamedAndLostElementsAreToo) {
   Story story;
   for (int i = 1; i <= 5000; ++i)
     story.call("txn", "[[:append 1 " + std::to_string(i) + "]]").call("txn", "[[:r 1 []]]");
-  EXPECT_EQ(story.judge().anomalies, "5000 G-single-realtime cycles");
+  EXPECT_EQ(story.judge().anomalies, "5000 stale reads");
   EXPECT_EQ(story.verdict("G-single-realtime"), "valid");
   story.call("txn", "[[:r 1 [1 5000]]]");
   EXPECT_EQ(story.judge("G-single-realtime").anomalies, "4998 lost writes");
