@@ -126,10 +126,10 @@ void call_and_break(Harness& harness, System& system) {
   const auto passed_ms = [&] { return (base::boot_ms() - began_ms) / how.time_scale; };
   std::uint64_t number = 0;
   // Recoveries and failovers delay the plan. A command does not wait for it, and a client only
-  // until each node was hit.
+  // until each node was hit twice.
   const auto is_too_late = [&](const Strike& strike, std::uint64_t calm_ms) {
     if (!strike.is_repetition) return false;
-    if (!how.client.empty()) return number >= how.nodes && passed_ms() > planned_ms;
+    if (!how.client.empty()) return number / 2 >= how.nodes && passed_ms() > planned_ms;
     return !how.command.empty() && passed_ms() + calm_ms + strike.for_ms > planned_ms;
   };
   bool goes_on = true;

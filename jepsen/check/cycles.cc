@@ -141,8 +141,11 @@ class CycleFinder {
     Finding& finding = anomalies_.add(name_of(level, timing) + ": " + headline(steps), witness);
     if (finding.count == 1) {
       prove(steps, finding);
-      finding.words.push_back(elles_name(level, timing) + " means that " + kCycles[level].meaning +
-                              (timing == kUntimed ? "" : ", if their order in time counts"));
+      finding.words.push_back(
+          name_of(level, timing) == kStaleRead
+              ? "a stale read misses a write that was there before it; Elle says G-single-realtime"
+              : elles_name(level, timing) + " means that " + kCycles[level].meaning +
+                    (timing == kUntimed ? "" : ", if their order in time counts"));
       if (timing == kOfAll)
         finding.other_kind = level == kGSingle ? elles_name(level, timing) : kStaleRead;
     }

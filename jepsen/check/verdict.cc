@@ -63,7 +63,8 @@ void name_faults(const History& history, const std::vector<Episode>& faults, Fin
   constexpr std::size_t kNamed = 3;
   if (finding.until_ns == 0) return;
   std::uint64_t from_ns = finding.from_ns, until_ns = finding.until_ns;
-  if (const auto cause = cause_of(finding)) {
+  finding.cause = cause_of(finding);
+  if (const auto cause = finding.cause) {
     from_ns = history.operations[*cause].invoked_ns;
     until_ns = std::max(from_ns, history.operations[*cause].returned_ns);
   }

@@ -65,12 +65,13 @@ class Drawing {
            kLetter * static_cast<double>(both.size()) < to - from + 40 ? both : episode.fault);
     }
   }
-  /// Marks the call that each proof blames.
+  /// Marks where the damage in each proof was done.
   void anomalies(const History& history, const Findings& findings, double bottom) {
     double label_y = bottom - 6;
     for (const Finding& each : findings) {
       if (each.culprits.empty() || each.is_allowed) continue;
-      const double at = x(since_begin_s(history.operations[each.culprits.back()].invoked_ns));
+      const double at = x(
+          since_begin_s(history.operations[each.cause.value_or(each.culprits.back())].invoked_ns));
       rect(at - 1, 14, 2, bottom - 14, "var(--bad)", each.why);
       const bool is_left = at > kWidth / 2;
       text(at + (is_left ? -4 : 4), label_y, anomaly_of(each),
