@@ -248,13 +248,18 @@ class Sweep {
     }
     const std::vector<Number> proof = proof_of_age(micro.key, value, until);
     if (proof.empty()) return true;
-    const char* const overwritten = ", which was overwritten before the call began";
+    const bool is_absent = value_found(micro) == kAbsent;
+    const char* const overwritten = is_absent ? ", which had got a value before the call began"
+                                              : ", which was overwritten before the call began";
     if (micro.kind == Kind::kCas || replaces)
       return refute("lost update", reader, micro, overwritten, proof);
     if (!history_.is_last_read(at(reader)))
       return refute("stale read", reader, micro, overwritten, proof);
     return lost_keys_.insert(micro.key).second &&
-           refute("lost write", reader, micro, " in the end, which had been overwritten", proof);
+           refute("lost write", reader, micro,
+                  is_absent ? " in the end, although it had got a value"
+                            : " in the end, which had been overwritten",
+                  proof);
   }
 
   bool refute_unwritten(Number reader, const Micro& micro, const Held& value, std::size_t own) {

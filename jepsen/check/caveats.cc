@@ -1,8 +1,11 @@
 #include "jepsen/check/caveats.h"
 
 #include <algorithm>
+#include <set>
+#include <utility>
 
 #include "base/natural_order.h"
+#include "base/text.h"
 
 namespace jepsen {
 namespace {
@@ -34,6 +37,28 @@ std::string caveats_of(const History& history, const std::vector<Episode>& episo
   return caveats + "; writes did not resume during " + idle[0]->fault + " of " + idle[0]->targets +
          (idle.size() > 1 ? " and " + count_of(idle.size() - 1, "more fault") : "") +
          ", so no failover was tested there";
+}
+
+std::vector<std::string> remarks_on_gaps(const History& history,
+                                         const std::vector<Episode>& episodes,
+                                         bool has_allowed_any) {
+  std::vector<std::string> remarks;
+  const bool shows_losses =
+      history.calm_from != kOpen || std::ranges::count(history.notes, "feed", &Event::f) > 0 ||
+      std::ranges::count(history.micros, Micro::Kind::kMembers, &Micro::kind) > 0;
+  if (has_allowed_any && !shows_losses)
+    remarks.emplace_back(
+        "not checked: whether the allowed anomalies are lost writes, since the history marks no "
+        "last reads");
+  if (!history.about.contains("own_store") || !history.about.contains("nodes") || episodes.empty())
+    return remarks;
+  std::set<std::string> hit;
+  for (const Episode& each : episodes)
+    for (std::string& name : base::split_list(each.targets)) hit.insert(std::move(name));
+  if (const std::string& nodes = history.about.at("nodes"); std::to_string(hit.size()) != nodes)
+    remarks.push_back("not tested: faults hit only " + std::to_string(hit.size()) + " of " + nodes +
+                      " nodes, and may have missed the leader; raise --duration");
+  return remarks;
 }
 
 }  // namespace jepsen

@@ -231,6 +231,9 @@ class Judge {
     if (judgement_.verdict == Verdict::kValid) {
       judgement_.why += caveats;
       note_untested(observed, judgement_);
+      for (std::string& each :
+           remarks_on_gaps(history_, judgement_.episodes, !judgement_.allowed.empty()))
+        judgement_.remarks.push_back(std::move(each));
     }
     note_limits(history_, judgement_);
     return std::move(judgement_);

@@ -7,6 +7,8 @@
 #include <sstream>
 #include <unordered_map>
 
+#include "base/text.h"
+
 namespace jepsen {
 namespace {
 
@@ -202,8 +204,7 @@ std::uint64_t indeterminate_permille(const History& history, const std::vector<E
   for (const Operation& call : history.operations) {
     for (; next != episodes.end() && next->begin_ns <= call.invoked_ns; ++next) {
       store_ns = std::max(store_ns.value_or(0), next->end_ns);
-      std::istringstream names(next->targets);
-      for (std::string name; std::getline(names, name, ',');) nodes_ns[name] = next->end_ns;
+      for (const std::string& name : base::split_list(next->targets)) nodes_ns[name] = next->end_ns;
     }
     const bool writes = std::ranges::any_of(history.micros_of(call), &Micro::writes);
     const auto node = nodes_ns.find(history.nodes[call.node]);

@@ -29,7 +29,9 @@ std::string elements(const History& history, const Micro& micro,
     text += " " + history.values.name(all[i]);
     ++shown;
   }
-  return "[" + text.erase(0, 1) + "]";
+  const bool hides_lack = focus && shown < all.size() && std::ranges::count(all, *focus) == 0;
+  return "[" + text.erase(0, 1) + "]" +
+         (hides_lack ? " without " + history.values.name(*focus) : "");
 }
 
 std::string describe(const History& history, const Micro& micro, bool ended,

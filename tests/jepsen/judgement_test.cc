@@ -56,6 +56,17 @@ TEST(Coverage, ARunThatLookedTooLittleIsNoPass) {
             "37.5%");
 }
 
+TEST(Coverage, AnOwnStoreMayBeInDoubtUntilItsVictimServesAgain) {
+  const auto share = [](const std::string& after) {
+    History history = history_of(about("kill") + pairs(50, "ok") + kill_at(550, "begin") +
+                                 pairs(10, "info", 600) + kill_at(750, "end") + after);
+    history.about["own_store"] = "nodes";
+    return indeterminate_permille(history, episodes_of(history));
+  };
+  EXPECT_EQ(share(pairs(30, "info", 800)), 0u);
+  EXPECT_GT(share(pairs(1, "ok", 800) + pairs(30, "info", 900)), 350u);
+}
+
 TEST(Coverage, ATimeScaleLeavesMoreTimeForTheSameCalls) {
   const auto at_scale = [](const std::string& scale) {
     std::string head = about("none", 1, 1000);

@@ -112,7 +112,7 @@ class Faults(OwnStore):
     def test_without_namespaces_only_partitions_are_refused(self):
         forbids = 'for each in user net; do echo 0 >/proc/sys/user/max_${each}_namespaces; done; exec "$@"'
         self.tester[-2:-2] = ["unshare", "--map-root-user", "sh", "-ec", forbids, "sh"]
-        self.expect("valid", r"nodes at 127\.", *NODE, *CLIENT, "--nemesis", "kill")
+        self.expect("valid", r"(?s)nodes at 127\..*hit only 1 of 3 nodes", *NODE, *CLIENT, "--nemesis", "kill")
         done = self.run_program(*self.tester, *NODE, *CLIENT, "--nemesis", "kill,isolate")
         self.assertEqual(done.returncode, 2)
         self.assertRegex(done.stderr, "`isolate` needs network namespaces.*user.max_user_namespaces")

@@ -125,6 +125,7 @@ TEST(Verdicts, AStaleReadOfARegisterHidesNothing) {
   story.call("write", "1").call("write", "2").call("read", "1").call("read", "1");
   EXPECT_EQ(story.judge().anomalies, "2 stale reads");
   EXPECT_EQ(story.verdict("stale read"), "valid");
+  EXPECT_NE(words_of(story.judge("stale read")).find("marks no last reads"), std::string::npos);
   story.call("cas", "[2 3]").call("cas", "[2 4]").call("read", "9");
   EXPECT_EQ(story.judge().anomalies, "1 lost update, 1 garbage read, 2 stale reads");
   EXPECT_EQ(story.judge("stale read").anomalies, "1 lost update, 1 garbage read");
