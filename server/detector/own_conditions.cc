@@ -266,13 +266,14 @@ std::string why_others_are_full(const raft::Configuration& configuration,
 
 std::optional<Condition> stuck(base::MemberId self, std::uint64_t loop_ms, std::uint64_t now_ms,
                                std::uint64_t limit_ms) {
-  Condition condition{ConditionKind::kStuck, self, base::MemberId(), "the loop has not started"};
-  condition.since_ms = loop_ms == 0 ? now_ms : loop_ms;
-  if (loop_ms == 0) return condition;
+  // The ports open a moment before the first turn, and nobody has to heal that.
+  if (loop_ms == 0)
+    return Condition{ConditionKind::kNoLeader, self, base::MemberId(), "it is still starting",
+                     now_ms};
   const std::uint64_t age_ms = now_ms > loop_ms ? now_ms - loop_ms : 0;
   if (age_ms < limit_ms) return std::nullopt;
-  condition.reason = "the loop has not turned for " + base::format_duration(age_ms);
-  return condition;
+  return Condition{ConditionKind::kStuck, self, base::MemberId(),
+                   "the loop has not turned for " + base::format_duration(age_ms), loop_ms};
 }
 
 void drop_outdated(std::vector<Condition>& all, base::MemberId self) {
@@ -286,7 +287,7 @@ void drop_outdated(std::vector<Condition>& all, base::MemberId self) {
 
 std::string_view role_name(const raft::CoreStatus& core, base::MemberId self, std::uint64_t loop_ms,
                            std::uint64_t now_ms, const ConditionLimits& limits) {
-  if (stuck(self, loop_ms, now_ms, limits.stuck_ms)) return base::role::kStuck;
+  if (loop_ms != 0 && stuck(self, loop_ms, now_ms, limits.stuck_ms)) return base::role::kStuck;
   const bool learns = core.role == raft::Role::kFollower &&
                       core.configuration.find(self) != nullptr &&
                       core.configuration.find_voter(self) == nullptr;

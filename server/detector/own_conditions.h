@@ -74,7 +74,7 @@ std::string why_others_are_full(const raft::Configuration& configuration,
                                 base::MemberId self);
 
 /// kStuck, if the loop of this member has not turned for `limit_ms`. The loop itself cannot find
-/// that. `loop_ms`: when it last turned, on the boot-time clock; zero: it has not started.
+/// that. `loop_ms`: when it last turned, on the boot-time clock; zero: not yet, which is kNoLeader.
 std::optional<health::Condition> stuck(base::MemberId self, std::uint64_t loop_ms,
                                        std::uint64_t now_ms, std::uint64_t limit_ms);
 

@@ -242,8 +242,8 @@ TEST(OwnConditions, ALoopThatDoesNotTurnIsStuck) {
   ASSERT_TRUE(found.has_value());
   EXPECT_EQ(health::to_string(*found), "stuck: the loop has not turned for 350 ms");
   EXPECT_EQ(found->since_ms, kNow - 350);
-  EXPECT_TRUE(stuck(kSelf, 0, kNow, limits.stuck_ms))
-      << "a loop that has not started should count as stuck";
+  EXPECT_EQ(stuck(kSelf, 0, kNow, limits.stuck_ms)->kind, health::ConditionKind::kNoLeader)
+      << "a loop that has not started should be unready, but not stuck";
   EXPECT_FALSE(stuck(kSelf, kNow - 5000, kNow, limits.dead_ms))
       << "5 s should not be enough to end the process, since a restart does not help a busy "
          "machine";
@@ -260,6 +260,7 @@ TEST(OwnConditions, WhoFollowsWithoutAVoteIsALearner) {
   raft::CoreStatus core = healthy_leader().core;
   core.role = raft::Role::kFollower;
   EXPECT_EQ(role_name(core, kSelf, kNow, kNow, {}), "follower");
+  EXPECT_EQ(role_name(core, kSelf, 0, kNow, {}), "follower");
   core.configuration.learners.push_back({.id = base::MemberId(99)});
   EXPECT_EQ(role_name(core, base::MemberId(99), kNow, kNow, {}), "learner");
   EXPECT_EQ(role_name(core, base::MemberId(98), kNow, kNow, {}), "follower") << "no member at all";
