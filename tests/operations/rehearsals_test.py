@@ -347,7 +347,8 @@ class Recovering(Procedure):
         standby = ["--endpoints", self.addresses["n4"]["client"], "--pinned"]
         self.assertEqual(self.do("holdfast", *standby, "get", "last"), "there\n")
 
-        self.phase("the first site is lost", serves=False, conditions=NO_MAJORITY, advice="heal")
+        # The standby is compared with the voters' last reports for a moment, and its link is the long one.
+        self.phase("the first site is lost", serves=False, conditions=f"{NO_MAJORITY} n4:slow", advice="heal")
         for name in NAMES:
             self.lose(name)
         self.says("status", "^unavailable")
