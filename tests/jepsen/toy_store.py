@@ -1,8 +1,8 @@
 """A store for the tests of `holdfast-jepsen run --node`: `toy_store.py node [FLAW]` and `toy_store.py client`.
 
 The first node holds all data, and the others forward to it. With `splits`, a node that cannot reach it answers itself,
-and with `splits-late` it does so after 6 s. After a restart, a node that `forgets` lacks its last 50 calls, and one that
-`sulks` refuses all calls.
+and with `splits-late` it does so after 6 s. After a restart, a node that `forgets` lacks its last 50 calls, and one
+that `sulks` refuses all calls.
 """
 import json
 import os
