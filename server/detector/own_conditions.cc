@@ -23,8 +23,12 @@ const raft::PeerStatus* find(const raft::CoreStatus& core, base::MemberId id) {
 
 /// What an empty member waits for. Empty if no more is known than that it is empty.
 std::string why_it_waits(const ReplicaStatus& status, const SelfReading& reading) {
-  if (reading.awaits_restore && !reading.restored.empty())
-    return "it waits for the restored data of " + reading.restored + ", which does not lead yet";
+  // A founder without data sends the same reports as a restored member.
+  if (reading.awaits_restore && !reading.restored.empty()) {
+    return "it waits for the restored data of " + reading.restored +
+           ", which does not lead yet. If that lasts, check that " + reading.restored +
+           " runs on the directory that `holdfast snapshot restore` has filled";
+  }
   if (reading.pinned && (reading.awaits_restore || !reading.auto_join)) {
     return "it is empty, and takes data only from the cluster " +
            base::to_hex(reading.pinned.value) + ". " + std::string(kAdviceIfPinned);

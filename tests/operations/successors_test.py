@@ -56,7 +56,7 @@ class Successors(Operated):
             restore(name)
         for name in NAMES:
             self.start(name, "--join=false", token="b")
-        self.says("status", "n2: no-member.*snapshot restore")
+        self.says("status", "n2: no-member.*check that n1 runs on .*snapshot restore")
         self.assertEqual(self.run_holdfast("--timeout", "2s", "put", "k", "lost").returncode, 4)
         self.stop("n1")
         shutil.rmtree(self.folder / "n1")
