@@ -49,7 +49,10 @@ std::optional<net::Address> moved_to(const NodeStatus& status, base::MemberId id
 
 std::vector<health::Condition> conditions_of(const Shared& shared) {
   std::vector<health::Condition> all = shared.board.read()->observer.conditions;
-  const std::uint64_t loop_ms = shared.activities.loop.at_ms.load(std::memory_order_relaxed);
+  std::uint64_t loop_ms = shared.activities.loop.at_ms.load(std::memory_order_relaxed);
+  // No start takes so long.
+  if (loop_ms == 0 && base::boot_ms() > shared.opened_ms + shared.limits.dead_ms)
+    loop_ms = shared.opened_ms;
   if (auto own = stuck(shared.config.self, loop_ms, base::boot_ms(), shared.limits.stuck_ms)) {
     all.insert(all.begin(), std::move(*own));
   }

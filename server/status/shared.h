@@ -47,6 +47,7 @@ struct Shared {
   const ConditionLimits limits;
   const ProbeOptions probe;
   const std::uint64_t started_ms = base::wall_ms();  // when the process started, about
+  const std::uint64_t opened_ms = base::boot_ms();   // the same, on the clock of the loop
   const std::string diverged;                        // see divergence.h
   Activities activities;                             // each thread writes its own
   StatusBoard board;                                 // written by the loop
