@@ -71,8 +71,9 @@ history to the file $JEPSEN_HISTORY as JSON lines.
 --fault and --heal get the victim as JEPSEN_MEMBER, which counts from 1. They have no terminal, must
 exit within a minute, and write to nemesis.log. The faults take turns. --heal also runs if --fault
 fails, and after ctrl-C, SIGTERM or SIGHUP; the run is then not valid. After kill -9, heal and
-remove the keys yourself. With --endpoints, they also get JEPSEN_HOST and JEPSEN_ENDPOINT, every
-second fault hits the leader, and all endpoints must serve reads before each.
+remove the keys yourself. With --node, they get all variables of the victim, and mix with the faults
+of --nemesis. With --endpoints, they also get JEPSEN_HOST and JEPSEN_ENDPOINT, every second fault
+hits the leader, and all endpoints must serve reads before each.
 
 With --overlap, the second fault of a pair hits another member. If that takes the majority, writes
 may fail for as long as the pair lasts. Faults that destroy data or hit the whole cluster do not
@@ -112,8 +113,9 @@ void add_store_flags(CLI::App& verb, RunArguments& run, TypedEndpoints& typed) {
       ->type_name("COMMAND");
   verb.add_option("--client", run.client, "a shell command that makes the calls to your own store")
       ->type_name("COMMAND");
-  verb.add_option("--fault", run.external.faults,
-                  "a shell command that begins a fault, in a store that you have started")
+  verb.add_option("--setup", run.setup, "a shell command that runs once, when all nodes listen")
+      ->type_name("COMMAND");
+  verb.add_option("--fault", run.external.faults, "a shell command that begins a fault of your own")
       ->allow_extra_args(false);
   verb.add_option("--heal", run.external.heals,
                   "the shell command that ends it; one for each fault")
@@ -183,8 +185,6 @@ std::string misplaced(const CLI::App& verb, std::initializer_list<const char*> f
 std::string read_external(const CLI::App& verb, const TypedEndpoints& typed, RunArguments& run) {
   ExternalArguments& to = run.external;
   if (to.faults.size() != to.heals.size()) return "each --fault needs one --heal";
-  for (std::size_t i = 0; i < to.faults.size(); ++i)
-    run.nemesis = (i == 0 ? "" : run.nemesis + "+") + name_of_fault(i);
   if (verb.count("--endpoints") == 0)
     return misplaced(
         verb, {"--cacert", "--cert", "--key", "--prefix", "--allow-damage", "--repeat-locks"},
@@ -226,6 +226,7 @@ std::string read_own_store(const CLI::App& verb, RunArguments& run) {
     if (verb.count(flag) > 0 && line.find_first_not_of("0123456789 ") == std::string::npos)
       return std::string(flag) + " takes a shell command; " + flag + "s says how many there are";
   }
+  if (run.node.empty() && verb.count("--setup") > 0) return "--setup needs --node";
   if (run.starts_holdfast() && run.nodes != 3 && run.nodes != 5)
     return "--nodes: a cluster of Holdfast has 3 or 5";
   if (!run.has_own_store()) return "";
@@ -233,8 +234,6 @@ std::string read_own_store(const CLI::App& verb, RunArguments& run) {
     return run.node.empty() ? "--fault needs --endpoints, --client or `-- COMMAND`"
                             : "--node needs --client or `-- COMMAND`, to make the calls";
   if (!run.client.empty() && !run.command.empty()) return "give --client or `-- COMMAND`, not both";
-  if (!run.node.empty() && !run.external.faults.empty())
-    return "--fault is for a store that you start; with --node, see --nemesis";
   if (run.node.empty() && verb.count("--nemesis") > 0)
     return "--nemesis needs --node; for a store that you start, see --fault";
   if (run.target == "mixed") run.target = "random";

@@ -58,11 +58,18 @@ struct RunArguments {
   std::string api = "holdfast";     // or "etcd"
   bool serializable_reads = false;  // all reads are, and the checkers demand linearizability
   ExternalArguments external;
-  std::string node, client;          // lines for the shell; empty: not given
+  std::string node, client, setup;   // lines for the shell; empty: not given
   std::vector<std::string> command;  // the user's program, in place of a workload
   std::string typed;                 // the words after `run`, without --out, --seed and --runs
   bool overlaps = false;             // some faults begin while the one before lasts
 
+  /// The acts of `nemesis` and the user's faults, as in "kill+fault1".
+  std::string all_faults() const {
+    std::string all = nemesis;
+    for (std::size_t i = 0; i < external.faults.size(); ++i)
+      all = (all == "none" ? "" : all + "+") + name_of_fault(i);
+    return all;
+  }
   /// Whether only the user's programs can call the store.
   bool has_own_store() const {
     return external.endpoints.empty() &&

@@ -9,7 +9,7 @@
 #include "jepsen/arguments.h"
 #include "jepsen/check_command.h"
 #include "jepsen/generate_command.h"
-#include "jepsen/nodes/process_tree.h"
+#include "jepsen/nodes/keeper.h"
 #include "jepsen/run_command.h"
 #include "jepsen/suite.h"
 #include "lab/process.h"

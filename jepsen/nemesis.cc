@@ -55,6 +55,7 @@ bool may_overlap(const Strike& strike) {
 /// The target of this act: `wanted`, unless the act itself demands another one.
 Target allowed(const lab::Act& act, Target wanted) {
   if (act.reach == lab::Reach::kCluster) return Target::kAll;
+  if (&act == &users_fault() && wanted == Target::kAll) return Target::kRandom;
   return act.reach == lab::Reach::kFollower ? Target::kFollower : wanted;
 }
 
@@ -138,6 +139,11 @@ base::Result<std::vector<const lab::Act*>> acts_of(const std::string& nemesis) {
   return acts;
 }
 
+const lab::Act& users_fault() {
+  static const lab::Act kFault = *lab::find_act("pause");
+  return kFault;
+}
+
 bool swaps_programs(const std::string& nemesis) {
   const auto acts = acts_of(nemesis).value();
   return std::any_of(lab::upgrade_acts().begin(), lab::upgrade_acts().end(), [&](const auto& act) {
@@ -146,12 +152,13 @@ bool swaps_programs(const std::string& nemesis) {
 }
 
 std::vector<Strike> make_plan(const std::string& nemesis, const std::string& target,
-                              std::uint64_t duration_ms, std::uint64_t seed,
-                              std::uint64_t bound_ms) {
+                              std::uint64_t duration_ms, std::uint64_t seed, std::uint64_t bound_ms,
+                              std::size_t users_faults) {
   constexpr std::uint64_t kCalmMinMs = 1500, kCalmMaxMs = 3000, kForMinMs = 2000, kForMaxMs = 5000;
   // All members may have to start, and then to elect a leader.
   constexpr std::uint64_t kRecoveryMs = 5000;
-  const std::vector<const lab::Act*> acts = acts_of(nemesis).value();
+  std::vector<const lab::Act*> acts = acts_of(nemesis).value();
+  acts.insert(acts.end(), users_faults, &users_fault());
   std::vector<Strike> plan;
   base::Random random(seed);
   std::uint64_t at_ms = 0;

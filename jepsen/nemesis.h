@@ -22,6 +22,8 @@ const char* name_of(Target target);
 /// Parses names of acts that are joined by "+". "none" stands for no act. Errors: kInvalidArgument
 /// if a run cannot do one of them.
 base::Result<std::vector<const lab::Act*>> acts_of(const std::string& nemesis);
+/// Stands in a plan for a fault of --fault. It is timed like a pause.
+const lab::Act& users_fault();
 /// Whether one of the acts swaps programs (lab/upgrades.h). The cluster then begins with the old
 /// one, and the plan ends with a finalization. Requires: acts_of(nemesis) is no error.
 bool swaps_programs(const std::string& nemesis);
@@ -42,11 +44,11 @@ struct Strike {
 /// Makes a plan of acts with calm times between them. The same arguments always give the same plan,
 /// but not the same history. `target` is that of all acts, or "mixed". `bound_ms` replaces the
 /// bounds of the acts, unless it is 0. An act with a bound lasts longer than that. Otherwise writes
-/// could fail for as long as the act lasts, and nobody would notice. Requires: acts_of(nemesis) is
-/// no error.
+/// could fail for as long as the act lasts, and nobody would notice. So many users_fault()
+/// follow the acts. Requires: acts_of(nemesis) is no error.
 std::vector<Strike> make_plan(const std::string& nemesis, const std::string& target,
                               std::uint64_t duration_ms, std::uint64_t seed,
-                              std::uint64_t bound_ms = 0);
+                              std::uint64_t bound_ms = 0, std::size_t users_faults = 0);
 
 /// Lets every second strike overlap the one before it, if both acts allow that. The second keeps a
 /// bound only if the pair leaves a majority of the nodes. `from_outside`: the acts need no help

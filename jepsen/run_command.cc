@@ -37,7 +37,7 @@ Value about_run(const RunArguments& how) {
   Value about = Value::map();
   const auto number = [](std::uint64_t n) { return Value::of(static_cast<std::int64_t>(n)); };
   about.set("workload", Value::text_of(how.workload))
-      .set("nemesis", Value::text_of(how.nemesis))
+      .set("nemesis", Value::text_of(how.all_faults()))
       .set("nodes", number(how.nodes))
       .set("seed", number(how.seed))
       .set("duration_ms", number(how.duration_ms))
@@ -70,10 +70,8 @@ Value about_run(const RunArguments& how) {
 }
 
 std::vector<Strike> plan_of(const RunArguments& how) {
-  // The user's own faults are timed like pauses.
-  std::string acts = how.external.faults.empty() ? how.nemesis : "none";
-  for (std::size_t i = 0; i < how.external.faults.size(); ++i) acts += "+pause";
-  std::vector<Strike> plan = make_plan(acts, how.target, how.duration_ms, how.seed, how.bound_ms);
+  std::vector<Strike> plan = make_plan(how.nemesis, how.target, how.duration_ms, how.seed,
+                                       how.bound_ms, how.external.faults.size());
   constexpr std::uint64_t kNoticesMs = 1000;  // until then, the store may not have noticed a fault
   for (Strike& strike : plan) {
     if (how.has_own_store() && strike.bound_ms != 0 && how.nodes >= 3)
@@ -95,8 +93,8 @@ bool await_strike(Harness& harness, System& system, Driver& driver, const Strike
   constexpr std::uint64_t kRestMs = 200, kLeastBoundMs = 1500;
   const RunArguments& how = harness.how;
   const std::string act = strike.order.act->name;
-  const bool may_kill =
-      !how.external.faults.empty() || act.starts_with("kill") || act.starts_with("power-loss");
+  const bool may_kill = strike.order.act == &users_fault() || act.starts_with("kill") ||
+                        act.starts_with("power-loss");
   const bool rests = may_kill && number % 3 == 2 && how.command.empty() &&
                      (how.bound_ms == 0 || how.bound_ms >= kLeastBoundMs);
   if (!harness.let_run(strike.calm_ms - (rests ? kRestMs : 0)) || !system.await_members())
@@ -210,12 +208,10 @@ Status understand(const RunArguments& how) {
   if (how.command.empty() && !can_decide(how))
     return bad("the workload `" + how.workload + "` cannot decide the model " + how.model +
                ", since a register shows only its last write; give --workload append");
-  if (how.external.faults.empty()) {
-    const auto acts = acts_of(how.nemesis);
-    if (!acts.is_ok()) return acts.status();
-    Status possible = how.node.empty() ? Status() : check_node_acts(acts.value(), how.nodes);
-    if (!possible.is_ok()) return possible;
-  }
+  const auto acts = acts_of(how.nemesis);
+  if (!acts.is_ok()) return acts.status();
+  Status possible = how.node.empty() ? Status() : check_node_acts(acts.value(), how.nodes);
+  if (!possible.is_ok()) return possible;
   if (how.overlaps && (how.nodes < 2 || std::ranges::none_of(plan_of(how), &Strike::overlaps)))
     return bad(
         "--overlap: no two faults of this plan can overlap. It needs two members, and two faults "
@@ -229,7 +225,7 @@ Status understand(const RunArguments& how) {
 }  // namespace
 
 std::string name_of(const RunArguments& arguments) {
-  return arguments.workload + "-" + arguments.nemesis + "-" + std::to_string(arguments.nodes) +
+  return arguments.workload + "-" + arguments.all_faults() + "-" + std::to_string(arguments.nodes) +
          "-" + std::to_string(arguments.seed) +
          (!arguments.external.endpoints.empty() ? "-external"
           : arguments.has_own_store()           ? "-own"

@@ -29,6 +29,8 @@ class System {
   virtual std::vector<std::string> variables() const = 0;
   /// What a client is told of its own node, likewise.
   virtual std::vector<std::string> variables_of(std::size_t /*node*/) const { return {}; }
+  /// Of the nodes that the run has started with --node, in their order.
+  virtual std::vector<std::string> addresses() const { return {}; }
   virtual std::vector<std::unique_ptr<Actor>> actors() { return {}; }
 
   /// Waits until all members serve. Returns false if no more faults can follow.

@@ -54,13 +54,16 @@ bool UserCommand::has_exited() {
   return true;
 }
 
-std::string UserCommand::failure() {
+std::string UserCommand::failure(const std::function<void(std::string_view&)>& trim) {
   if (has_exited() && exit_ == "") return "";
   std::ifstream log(log_path_);
   log.seekg(static_cast<std::streamoff>(logged_before_));
   std::string last;
-  for (std::string line; std::getline(log, line);)
-    if (!line.empty()) last = ": " + base::excerpt(line);
+  for (std::string line; std::getline(log, line);) {
+    std::string_view text = line;
+    if (trim) trim(text);
+    if (!text.empty()) last = ": " + base::excerpt(text);
+  }
   return exit_.value_or("did not exit in time") + last + "; read " + log_path_;
 }
 

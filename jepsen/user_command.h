@@ -2,8 +2,10 @@
 // it. Main thread.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "lab/process.h"
@@ -27,8 +29,9 @@ class UserCommand {
   bool has_exited();
   /// 0 unless it has exited with another code.
   int exit_code() const { return exit_code_; }
-  /// "exited with code 1: ITS LAST LINE; read LOG". Empty if it has exited with 0.
-  std::string failure();
+  /// "exited with code 1: ITS LAST LINE; read LOG". Empty if it has exited with 0. `trim` may
+  /// shorten each line.
+  std::string failure(const std::function<void(std::string_view&)>& trim = {});
 
  private:
   const std::string log_path_;

@@ -25,9 +25,13 @@ bool has_failed_over(const History& history, const Episode& fault) {
 
 std::string caveats_of(const History& history, const std::vector<Episode>& episodes) {
   std::string caveats;
-  std::vector<std::string> silent;
-  for (const Event& note : history.notes)
+  std::vector<std::string> silent, in_vain;
+  for (const Event& note : history.notes) {
     if (note.f == "silent") silent.push_back(note.value.text);
+    if (note.f == "in-vain") in_vain.push_back(note.value.text);
+  }
+  if (!in_vain.empty()) caveats += "; " + in_vain[0];
+  if (in_vain.size() > 1) caveats += ", as did " + count_of(in_vain.size() - 1, "more fault");
   if (!silent.empty())
     caveats += "; " + base::list_of_names(silent) + " served at first, but not the last reads";
   std::vector<const Episode*> idle;
@@ -50,6 +54,10 @@ std::vector<std::string> remarks_on_gaps(const History& history,
     remarks.emplace_back(
         "not checked: whether the allowed anomalies are lost writes, since the history marks no "
         "last reads");
+  if (std::ranges::count(history.notes, "no-async-io", &Event::f) > 0)
+    remarks.emplace_back(
+        "not tested: the store's use of io_uring or AIO. It was refused these with ENOSYS, since "
+        "the faults of the disk could not reach their syncs");
   if (!history.about.contains("own_store") || !history.about.contains("nodes") || episodes.empty())
     return remarks;
   std::set<std::string> hit;

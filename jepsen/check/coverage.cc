@@ -244,6 +244,10 @@ Finding check_coverage(const History& history, const std::vector<Episode>& episo
     finding.verdict = Verdict::kUnknown;
     const std::string starved = why_starved(history, 0, history.end_ns, UINT64_MAX);
     finding.why = std::move(why) + (starved.empty() ? "" : ". Also, " + starved);
+    // The reason for that explains what is missing, and other advice would mislead.
+    if (history.about.contains("own_store") &&
+        std::ranges::count(history.notes, "abandoned", &Event::f) > 0)
+      finding.why = "the run ended early";
     return finding;
   };
   constexpr double kCalmPart = 0.5;

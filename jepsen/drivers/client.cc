@@ -49,7 +49,7 @@ class ClientDriver final : public Driver {
     // The store gets time to notice that its faults are over, and then to pass on its last writes.
     constexpr std::uint64_t kNoticesMs = 5000, kCalmMs = 2000;
     await_recovery();
-    if (harness_.how.nemesis != "none") (void)harness_.let_run(kNoticesMs);
+    if (harness_.how.all_faults() != "none") (void)harness_.let_run(kNoticesMs);
     if (!load_.end() || !harness_.goes_on()) return;
     harness_.say(harness_.progress() + "; last reads");
     if (!harness_.let_run(kCalmMs)) return;

@@ -21,7 +21,8 @@ Event unknown_end(Event call, std::string why) {
 
 }  // namespace
 
-ClientCallers::ClientCallers(Harness& harness, const System& system) : harness_(harness) {
+ClientCallers::ClientCallers(Harness& harness, const System& system)
+    : harness_(harness), addresses_(system.addresses()) {
   for (std::size_t i = 0; i < harness.how.clients; ++i) {
     std::vector<std::string> variables = system.variables();
     for (std::string& each : system.variables_of(i % harness.how.nodes))
@@ -83,6 +84,10 @@ kj::Promise<Event> ClientCallers::take(std::size_t client, Event call,
   auto end = line ? read_answer(call, line.value(), harness_.how.workload == "append")
                   : base::Result<Event>(line.status());
   if (!end) return refuse(client, std::move(call), end.status().detail());
+  // Proofs and faults call a node by the same name.
+  const auto named = std::ranges::find(addresses_, end->node.substr(0, end->node.find(':')));
+  if (named != addresses_.end())
+    end->node = name_of_node(static_cast<std::size_t>(named - addresses_.begin()));
   if (end->type != Type::kInfo) return std::move(end).value();
   return harness_.loop.timer().afterDelay(kRest).then([end = end.value()] { return end; });
 }

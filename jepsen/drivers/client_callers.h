@@ -35,6 +35,7 @@ class ClientCallers final : public Callers {
   std::string log_of(std::size_t client) const;
 
   Harness& harness_;
+  const std::vector<std::string> addresses_;
   std::vector<Client> clients_;
   /// What a new process gets on top of its timeout. The first answer of the run shows how much.
   std::optional<std::uint64_t> starts_ms_;

@@ -66,7 +66,7 @@ base::Result<std::unique_ptr<ClientProcess>> ClientProcess::start(
   client->pipes_->input.non_blocking(true);
   client->pipes_->output.non_blocking(true);
   client->tree_ =
-      std::make_unique<ProcessTree>(command, variables, log_path, std::vector{input[0], output[1]});
+      std::make_unique<ProcessTree>(command, variables, log_path, Wiring{input[0], output[1]});
   return client;
 }
 

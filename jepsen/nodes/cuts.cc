@@ -8,9 +8,17 @@ bool is_signal(const lab::Act& act) {
   return act.is("kill") || act.is("kill-all") || act.is("pause") || act.is("stop");
 }
 
+bool is_power_loss(const lab::Act& act) {
+  return act.is("power-loss") || act.is("power-loss-all");
+}
+
+bool is_disk_fault(const lab::Act& act) {
+  return is_power_loss(act) || act.is("slow-disk") || act.is("hang-disk") || act.is("fail-disk");
+}
+
 bool suits_nodes(const lab::Act& act) {
   constexpr std::size_t kEnoughNodes = 5;
-  return is_signal(act) || !links_cut_by(act, kEnoughNodes, {0}).empty();
+  return is_signal(act) || is_disk_fault(act) || !links_cut_by(act, kEnoughNodes, {0}).empty();
 }
 
 std::set<Link> links_cut_by(const lab::Act& act, std::size_t nodes,

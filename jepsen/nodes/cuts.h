@@ -16,7 +16,10 @@ inline std::string name_of_node(std::size_t node) {
 
 /// Whether the act only sends signals.
 bool is_signal(const lab::Act& act);
-/// Whether it sends signals or cuts links.
+bool is_power_loss(const lab::Act& act);
+/// Whether it needs the nodes' syncs trapped.
+bool is_disk_fault(const lab::Act& act);
+/// Whether it does one of these, or cuts links.
 bool suits_nodes(const lab::Act& act);
 /// The links that the act cuts. Empty if it does something else.
 std::set<Link> links_cut_by(const lab::Act& act, std::size_t nodes,

@@ -185,7 +185,9 @@ const Network::Way& Network::way() {
 }
 
 base::Status Network::open(std::size_t nodes) {
-  if (obstacle().empty()) return build(nodes, way().as_user);
+  // One user namespace serves all runs of this process. The kernel nests only 32.
+  static bool is_first = true;
+  if (obstacle().empty()) return build(nodes, std::exchange(is_first, false) && way().as_user);
   // Runs at the same time should not meet.
   subnet_ = "127." + std::to_string(1 + getpid() / 256 % 254) + "." +
             std::to_string(getpid() % 256) + ".";

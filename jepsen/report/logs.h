@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "jepsen/history/history.h"
+#include "jepsen/check/finding.h"
 
 namespace jepsen {
 
@@ -13,10 +13,13 @@ struct LogLine {
   std::string node, text;  // the text without its time
 };
 
-/// The lines of FOLDER/logs/*.log in the order of their times.
+/// The lines of the nodes' files in FOLDER/logs, in the order of their times.
 std::vector<LogLine> read_logs(const std::string& folder, const History& history);
 /// The last lines as HTML, at most some hundred.
 std::string html_of(const std::vector<LogLine>& lines);
+/// The few lines of each node around the calls of a proof, with these calls between them, as HTML.
+std::string lines_around(const std::vector<LogLine>& lines, const History& history,
+                         const Finding& finding);
 /// A paragraph with a link to each log that is not empty.
 std::string links_to_logs(const std::string& folder);
 

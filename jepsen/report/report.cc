@@ -113,7 +113,8 @@ std::string wide(const std::string& html) {
   return "<div class=wide>" + html + "</div>\n";
 }
 
-std::string anomalies(const History& history, const Judgement& judgement) {
+std::string anomalies(const History& history, const Judgement& judgement,
+                      const std::vector<LogLine>& logs) {
   std::string html;
   for (const Finding& finding : judgement.findings) {
     if (finding.words.empty()) continue;
@@ -121,7 +122,7 @@ std::string anomalies(const History& history, const Judgement& judgement) {
             escaped(finding.verdict == Verdict::kInvalid ? anomaly_of(finding) : finding.checker) +
             "</h2>\n<p>" + escaped(finding.why) + "</p>\n" + draw_proof(history, finding) + "<pre>";
     for (const std::string& words : finding.words) html += escaped(words) + "\n";
-    html += "</pre>\n";
+    html += "</pre>\n" + lines_around(logs, history, finding);
   }
   return html;
 }
@@ -171,7 +172,7 @@ std::string timeline(const History& history, const Judgement& judgement) {
 }
 
 std::string body_of(const std::string& title, const History& history, const Judgement& judgement,
-                    const std::vector<Reign>& reigns) {
+                    const std::vector<LogLine>& logs) {
   const std::uint64_t took_ns = history.end_ns - history.begin_ns();
   std::string body =
       "<h1>" + escaped(title) + ": " + badge(name_of(judgement.verdict)) + "</h1>\n<p>" +
@@ -180,13 +181,15 @@ std::string body_of(const std::string& title, const History& history, const Judg
       (took_ns == 0 ? "" : " in " + short_number(static_cast<double>(took_ns) / 1e9) + " s") +
       (history.about.empty() ? "" : ", seed " + escaped(about(history, "seed"))) + ", model " +
       escaped(judgement.model) + "</p>\n";
-  body += anomalies(history, judgement) + checkers(judgement);
+  body += anomalies(history, judgement, logs) + checkers(judgement);
   const auto episodes =
       judgement.episodes.empty() ? foreign_episodes_of(history) : judgement.episodes;
   if (took_ns > 0) {
     body += "<h2>Throughput</h2>\n" + wide(draw_rate(history, episodes, judgement.findings));
     body += "<h2>Latency</h2>\n" + wide(draw_latency(history, episodes, judgement.findings));
   }
+  const auto reigns =
+      history.about.contains("own_store") ? std::vector<Reign>() : reigns_of(logs, history);
   if (!reigns.empty()) body += "<h2>Leaders</h2>\n" + wide(draw_leaders(history, episodes, reigns));
   return body + faults(judgement) + timeline(history, judgement) + calls(history, judgement);
 }
@@ -200,10 +203,8 @@ std::string page_of(const std::string& title, const History& history, const Judg
 base::Status write_report(const std::string& folder, const History& history,
                           const Judgement& judgement) {
   const std::string title = title_of(history);
-  // The lines of another store have times of their own form, so they cannot be merged.
-  const bool is_own = history.about.contains("own_store");
-  const auto logs = is_own ? std::vector<LogLine>() : read_logs(folder, history);
-  std::string body = body_of(title, history, judgement, reigns_of(logs, history)) + rerun(history);
+  const auto logs = read_logs(folder, history);
+  std::string body = body_of(title, history, judgement, logs) + rerun(history);
   body += "<h2>Files</h2>\n<p><a href=\"history.jsonl\">history.jsonl</a>: all that was recorded; ";
   body += history.about.contains("command")
               ? "<a href=\"command.jsonl\">command.jsonl</a> and <a "

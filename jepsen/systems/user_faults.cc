@@ -27,7 +27,7 @@ void carry_out_user_fault(Harness& harness, const Strike& strike, std::uint64_t 
                           const UserVictim& victim, const Meanwhile& meanwhile) {
   const ExternalArguments& how = harness.how.external;
   // Every second strike hits the leader, and each fault should get its turn at that.
-  const std::size_t count = how.faults.size(), turn = number - 1;
+  const std::size_t count = how.faults.size(), turn = victim.turn.value_or(number - 1);
   const std::size_t fault = (turn + (count % 2 == 0 ? turn / count : 0)) % count;
   const std::string name = name_of_fault(fault);
   harness.say(name + " of " + victim.name + ", " + harness.progress());
@@ -53,7 +53,8 @@ void carry_out_user_fault(Harness& harness, const Strike& strike, std::uint64_t 
   const std::string unhealed = run_line(harness, how.heals[fault], victim, /*yields=*/false);
   victim.after_healing();
   if (!unhealed.empty())
-    harness.abandon(victim.name + " may still have " + name + ", so heal it by hand: --heal " +
+    harness.abandon(victim.name + " may still have " + name +
+                    (harness.how.node.empty() ? ", so heal it by hand" : "") + ": --heal " +
                     unhealed);
   if (failure.empty() && unhealed.empty()) notes.end();
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,6 +15,7 @@ struct UserVictim {
   std::size_t member = 0;
   std::string name;
   std::vector<std::string> variables{};  // besides JEPSEN_MEMBER
+  std::optional<std::size_t> turn{};  // among the user's faults, from 0, if there are others, too
   std::function<void()> after_fault = [] {}, before_healing = [] {}, after_healing = [] {};
 };
 

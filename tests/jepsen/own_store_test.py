@@ -1,63 +1,12 @@
 """holdfast-jepsen with --node and --client: a toy store, and the examples. It is the one in PATH."""
 import json
-import os
-import shutil
 import signal
-import subprocess
-import sys
 import unittest
 from pathlib import Path
 
-from rig import PATIENCE_S, ROOT, tier
+from own_stores import CLIENT, NODE, TOY, OwnStore
+from rig import tier
 from rig.namespaces import isolate
-from rig.operated import Operated
-
-TOY = "/usr/bin/python3 toy_store.py" if Path("/usr/bin/python3").exists() else f"{sys.executable} toy_store.py"
-NODE, CLIENT = ("--node", f"{TOY} node"), ("--client", f"{TOY} client")
-NOBODY = 65534
-
-
-class OwnStore(Operated):
-    """Root runs the tester as an ordinary user, who gets copies of what it needs."""
-
-    def setUp(self):
-        super().setUp()
-        self.runs = 0
-        self.user = os.geteuid() or NOBODY
-        self.tester = ["holdfast-jepsen", "run"]
-        shutil.copy(ROOT / "tests/jepsen/toy_store.py", self.folder)
-        if os.geteuid() == 0:
-            shutil.copy(shutil.which("holdfast-jepsen"), self.folder)
-            os.chown(self.folder, NOBODY, NOBODY)
-            self.tester = ["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups",
-                           "./holdfast-jepsen", "run"]
-
-    def expect(self, verdict, pattern, *words, before=()):
-        """Returns the folder of the run."""
-        self.runs += 1
-        out = self.folder / f"run{self.runs}"
-        duration = () if "--duration" in words else ("--duration", "1s")
-        done = subprocess.run([*before, *self.tester, *duration, "--out", out, *words], cwd=self.folder, text=True,
-                              env=self.environment, capture_output=True, timeout=4 * PATIENCE_S)
-        said = done.stderr + done.stdout
-        self.assertRegex(said, rf"(?m)^{verdict}: ")
-        self.assertRegex(said, pattern)
-        self.assertEqual(done.returncode, int(verdict != "valid"), said)
-        self.assertEqual(self.survivors(), [])
-        return out
-
-    def survivors(self):
-        """The processes that a run in this folder has started."""
-        def is_ours(process):
-            try:
-                return f"JEPSEN_DIR={self.folder}/".encode() in (process / "environ").read_bytes()
-            except OSError:
-                return False
-        return [each.name for each in Path("/proc").glob("[0-9]*") if is_ours(each)]
-
-    def notes(self, out, kind):
-        events = map(json.loads, (out / "history.jsonl").read_text().splitlines())
-        return [each["value"] for each in events if each["process"] == "nemesis" and each["f"] == kind]
 
 
 @tier("ci", "runs.OwnStore", cost=30)
@@ -66,12 +15,14 @@ class Partition(OwnStore):
         out = self.expect("invalid", r"\ninvalid: \d+ lost writes", "--node", f"{TOY} node splits", *CLIENT,
                           "--workload", "set", "--nemesis", "isolate", "--clients", "3")
         self.assertIn('href="logs/n1.log"', (out / "index.html").read_text())
-        self.assertEqual((out / "logs/n1.log").read_text(), f"serving as user {self.user}\n")
+        self.assertRegex((out / "logs/n1.log").read_text(), rf"^ +\d+\.\d{{3}} serving as user {self.user}\n$")
+        self.assertRegex((out / "index.html").read_text(), "(?s)around these calls.*serving as user.*<h2>Checkers")
 
     def test_what_cannot_work_is_refused(self):
         for words, why in (("--node x", "needs --client"), ("--node 5 --client x", "--nodes says"),
                            ("--client x --nemesis kill", "needs --node"), ("--client x --workload watch", "append"),
-                           ("--node x --client x --nemesis hang-disk", "Holdfast's members"),
+                           ("--node x --client x --nemesis bit-flip", "Holdfast's members"),
+                           ("--client x --setup x", "needs --node"),
                            ("--node x --client x --nodes 1 --nemesis isolate", "more --nodes"),
                            ("--client x --model snapshot-isolation", "give --workload append"),
                            ("--client x --workload txn --model serializable", "give --workload append"),
@@ -94,7 +45,7 @@ class Faults(OwnStore):
     def test_a_fault_reaches_processes_that_have_detached_themselves(self):
         out = self.expect("valid", "2 faults", "--node", f"(setsid sleep 1000 &); (setsid {TOY} node &)", *CLIENT,
                           "--nodes", "1", "--nemesis", "pause,kill")
-        self.assertEqual([each["text"] for each in self.notes(out, "proof")],
+        self.assertEqual(self.proofs(out),
                          ["2 processes of n1 stood still to the end", "SIGKILL ended 2 processes of n1"])
 
     def test_all_processes_end_if_the_run_is_killed_during_a_pause(self):
@@ -104,10 +55,29 @@ class Faults(OwnStore):
         run.send_signal(signal.SIGKILL)
         self.until(lambda: not self.survivors(), lambda: str(self.survivors()))
 
-    def test_nodes_have_no_route_to_the_outside(self):
-        out = self.expect("valid", "run: valid", *CLIENT,
-                          "--node", f"tail -n +2 /proc/net/route | cut -f 2,8; {TOY} node")
-        self.assertEqual((out / "logs/n2.log").read_text().splitlines()[:-1], ["00004D0A\t00FFFFFF"])
+    def test_nodes_have_no_route_to_the_outside_and_no_ipv6(self):
+        out = self.expect("valid", "run: valid", *CLIENT, "--node",
+                          f"tail -n +2 /proc/net/route | cut -f 2,8; grep -s eth0 /proc/net/if_inet6; {TOY} node")
+        lines = (out / "logs/n2.log").read_text().splitlines()
+        self.assertEqual([each.split()[1:] for each in lines[:-1]], [["00004D0A", "00FFFFFF"]])
+
+    def test_setup_and_the_users_faults_reach_the_nodes_by_name(self):
+        call = f"""echo '{{"f": "read", "key": -5, "value": null}}' | JEPSEN_HOST=n$JEPSEN_MEMBER {TOY} client"""
+        node = f"uname -n; getent hosts n2; echo $$ >$JEPSEN_DIR/pid; exec {TOY} node"
+        out = self.expect("valid", r"(?s)kill of n.*fault1 of n.*fault2 of (n.).*\1 has exited, and starts again",
+                          "--node", node, *CLIENT, "--nodes", "2", "--nemesis", "kill", "--setup", f"{call} >>set-up",
+                          "--fault", f"{call} >>hit", "--heal", f"{call} >>hit",
+                          "--fault", "kill $(cat $JEPSEN_DIR/pid)", "--heal", "true")
+        self.assertEqual([(self.folder / each).read_text().count('"ok"') for each in ("set-up", "hit")], [1, 2])
+        self.assertRegex((out / "logs/n1.log").read_text(), r"^.{10}n1\n.{10}10\.77\.0\.2 +n2\n")
+        self.assertNotIn("10.77.0.2", Path("/etc/hosts").read_text())
+        self.expect("unknown", "--setup exited with code 4: no", *NODE, *CLIENT, "--setup", "echo no; exit 4")
+
+    def test_a_node_has_one_name_in_the_history(self):
+        client = f"""{TOY} client | sed -u 's/}}$/, "node": "10.77.0.3:7000"}}/'"""
+        out = self.expect("valid", "run: valid", *NODE, "--client", client)
+        events = map(json.loads, (out / "history.jsonl").read_text().splitlines())
+        self.assertEqual({each["node"] for each in events if each["type"] == "ok"}, {"n3"})
 
     def test_without_namespaces_only_partitions_are_refused(self):
         forbids = 'for each in user net; do echo 0 >/proc/sys/user/max_${each}_namespaces; done; exec "$@"'
@@ -193,12 +163,7 @@ class Examples(OwnStore):
 
     def setUp(self):
         super().setUp()
-        for each in ("redis_sentinel.py", "postgres_replica.py"):
-            shutil.copy(ROOT / "examples/jepsen" / each, self.folder)
-        for each in ("redis-tools", "postgresql-15"):
-            shutil.copytree(ROOT / "build/tools" / each / "usr", self.folder / "usr", symlinks=True, dirs_exist_ok=True)
-        self.environment["PATH"] = ":".join([f"{self.folder}/usr/bin", f"{self.folder}/usr/lib/postgresql/15/bin",
-                                             "/usr/bin", self.environment["PATH"]])
+        self.bring_stores()
 
     def test_redis_loses_writes_in_a_partition(self):
         store = ("--node", "./redis_sentinel.py node", "--client", "./redis_sentinel.py client", "--workload", "set")

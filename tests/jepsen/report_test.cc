@@ -68,6 +68,30 @@ TEST_F(Report, HasVerdictFaultsContradictionAndLogs) {
     EXPECT_EQ(html.find(part), std::string::npos) << part;
 }
 
+TEST_F(Report, ShowsAFewLinesOfEachNodeAroundAProof) {
+  std::string chatty;
+  for (int i = 0; i < 2000; ++i)
+    chatty += std::to_string(i / 100.0) + " line " + std::to_string(i) + ".\n";
+  write("logs/n1.log", chatty);
+  write("logs/n2.log", "    7.250 <i>elected\n");
+  write("logs/client-1.log", "5.0 of a client\n");
+  History history = history_of(R"(
+    {:process :harness, :type :info, :f :run, :value {:workload "register", :own_store "nodes"}}
+    {:process 0, :type :invoke, :f :write, :value [1 5], :time 5000000000}
+    {:process 0, :type :ok, :f :write, :value [1 5], :time 5001000000}
+    {:process 1, :type :invoke, :f :read, :value [1 nil], :time 15000000000}
+    {:process 1, :type :ok, :f :read, :value [1 -1], :time 15001000000})");
+  ASSERT_TRUE(write_report(folder_, history, check(history)).is_ok());
+  const std::string html = page(), proof = html.substr(0, html.find("<h2>Checkers"));
+  std::size_t at = 0;
+  for (const char* part :
+       {"around these calls", "line 499.", "process 0 wrote", "line 509.", "&lt;i&gt;elected",
+        "after 987 more lines", "line 1499.", "process 1 read", "line 1509."})
+    ASSERT_NE(at = proof.find(part, at), std::string::npos) << part << " in " << proof;
+  for (const char* part : {"line 496.", "line 510.", "line 1510.", "of a client"})
+    EXPECT_EQ(proof.find(part), std::string::npos) << part;
+}
+
 TEST_F(Report, CountsASwapThatFoundAnotherValueAsFailedEverywhere) {
   History history = history_of(R"(
     {:process 0, :type :invoke, :f :write, :value [1 5]}
