@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Redis with Sentinel, as `redis_sentinel.py node` and `redis_sentinel.py client`, for the workload `set`."""
+"""Redis with Sentinel, as `redis_sentinel.py node [APPENDFSYNC]` and `… client`, for the workload `set`."""
 import json
 import os
 import socket
@@ -10,12 +10,12 @@ from typing import Any
 HOST, HOSTS = os.environ["JEPSEN_HOST"], os.environ["JEPSEN_HOSTS"].split(",")
 
 
-def node() -> None:
+def node(syncs: str = "always") -> None:
     os.chdir(os.environ["JEPSEN_DIR"])
     if not Path("sentinel.conf").exists():  # Sentinel keeps the roles in both files
         both = f"bind {HOST}\nbind-source-addr {HOST}\nprotected-mode no\n"
         follows = "" if HOSTS[0] == HOST else f"replicaof {HOSTS[0]} 6379\n"
-        Path("redis.conf").write_text(f"{both}{follows}appendonly yes\nappendfsync always\nrepl-diskless-sync no\n")
+        Path("redis.conf").write_text(f"{both}{follows}appendonly yes\nappendfsync {syncs}\nrepl-diskless-sync no\n")
         Path("sentinel.conf").write_text(f"{both}sentinel monitor main {HOSTS[0]} 6379 {len(HOSTS) // 2 + 1}\n"
                                          "sentinel down-after-milliseconds main 500\n"
                                          "sentinel failover-timeout main 1000\n")
@@ -35,7 +35,7 @@ def ask(host: str, port: int, command: str) -> Any:
 
 
 if sys.argv[1] == "node":
-    node()
+    node(*sys.argv[2:])
 for call in map(json.loads, sys.stdin):
     try:
         primary = ask(HOST, 26379, "SENTINEL get-master-addr-by-name main")[0]

@@ -112,7 +112,7 @@ struct Handover {
   alignas(cmsghdr) std::array<char, CMSG_SPACE(sizeof(int))> control{};
   msghdr message{nullptr, 0, &data, 1, control.data(), control.size(), 0};
 
-  cmsghdr* header() { return CMSG_FIRSTHDR(&message); }
+  cmsghdr* header() { return reinterpret_cast<cmsghdr*>(control.data()); }
 };
 
 }  // namespace
@@ -153,7 +153,8 @@ bool DiskTrap::install() {
 void DiskTrap::take_listener() {
   child_end_ = nullptr;
   Handover got;
-  if (recvmsg(parent_end_, &got.message, MSG_CMSG_CLOEXEC) != 1 || got.header() == nullptr) return;
+  if (recvmsg(parent_end_, &got.message, MSG_CMSG_CLOEXEC) != 1 || got.message.msg_controllen == 0)
+    return;
   int listener = -1;
   std::memcpy(&listener, CMSG_DATA(got.header()), sizeof listener);
   listener_ = kj::AutoCloseFd(listener);

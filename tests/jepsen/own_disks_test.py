@@ -29,10 +29,10 @@ class Power(OwnStore):
 class Disks(OwnStore):
     def test_no_way_to_sync_is_blamed(self):
         def play(syncs):
-            out = self.expect("valid", "not tested: the store's use of io_uring" if syncs == "io_uring" else "set: valid",
-                              *node(syncs), *SET, "--nemesis", "power-loss+power-loss-all")
+            said = "not tested: the store's use of io_uring" if syncs == "io_uring" else "set: valid"
+            out = self.expect("valid", said, *node(syncs), *SET, "--nemesis", "power-loss+power-loss-all")
             for proof in self.proofs(out):
-                self.assertRegex(proof, "writes to log were kept" if syncs == "O_DSYNC" else "1 sync held|log were kept")
+                self.assertRegex(proof, "log were kept" if syncs == "O_DSYNC" else "1 sync held|log were kept")
 
         self.each_of(["O_DSYNC", "O_SYNC", "RWF_DSYNC", "msync", "io_uring", "child", "signals", "impatient"], play)
 

@@ -113,6 +113,7 @@ nightly(jepsen 120 "ls -dt build/jepsen-nightly/*/ 2>/dev/null | tail -n +3 | xa
         holdfast-jepsen suite nightly --jobs 2 --resume --out build/jepsen-nightly/$(git rev-parse --short HEAD)"
         SHORT 4 "holdfast-jepsen suite ci --secure --jobs 2 --out build/jepsen/secure")
 nightly(stores 5 "tests/runner/isolated python3 -B tests/jepsen/own_store_test.py Examples" NEEDS setup:stores)
+nightly(power-scorecard 10 "python3 -B tests/jepsen/power_scorecard_test.py" NEEDS go setup:stores)
 nightly(scorecard 35 "tests/jepsen/scorecard" NEEDS go strace)
 
 # These need builds of their own, whose time their minutes include.
