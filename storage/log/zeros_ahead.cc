@@ -21,6 +21,7 @@ using rocksdb::IOStatus;
 constexpr std::size_t kSmallWriteBytes = kZerosAheadBytes / 4;
 /// So does it for a small one among larger ones, which would soon use up the zeros.
 constexpr std::size_t kSmallMeanBytes = kZerosAheadBytes / 16;
+constexpr std::size_t kPageBytes = 4096;
 
 /// Invariant: zeros never replace a byte that RocksDB has written.
 class ZerosAheadFile final : public rocksdb::FSWritableFileOwnerWrapper {
@@ -55,8 +56,11 @@ class ZerosAheadFile final : public rocksdb::FSWritableFileOwnerWrapper {
     if (failed_ || end_ < zeros_end_ || bytes > kSmallWriteBytes || mean_bytes_ > kSmallMeanBytes)
       return status;
     // A full disk may refuse the zeros. That is no error of the log, which does not need them.
-    static const std::string zeros(kZerosAheadBytes, '\0');
-    (void)write_at(second_, "", zeros, end_);
+    // One large write would make large folios in the page cache, and each record dirties a whole
+    // one.
+    static const std::string zeros(kPageBytes, '\0');
+    for (std::uint64_t at = end_; at < end_ + kZerosAheadBytes; at += kPageBytes)
+      if (!write_at(second_, "", zeros, at).is_ok()) break;
     zeros_end_ = end_ + kZerosAheadBytes;
     return status;
   }

@@ -1,5 +1,6 @@
-"""How long whole commands of `holdfast` take in a quiet cluster, also with slow syncs."""
+"""How long whole commands of `holdfast` take in a quiet cluster, also with slow syncs, and what a get costs."""
 import itertools
+import resource
 import statistics
 import subprocess
 import time
@@ -8,7 +9,7 @@ from collections.abc import Callable, Iterator
 from clients import ask, connect
 from loads import Figure
 from members import Members
-from rig.stores import Holdfast
+from rig.stores import TOOLS, Holdfast, Store
 
 SAMPLES, PATIENCE_S = 15, 60
 
@@ -54,6 +55,24 @@ def event_ms(store: Holdfast) -> float:
             watch.terminate()
 
 
+def get_cpu_ms(store: Store) -> float:
+    """Each endpoint is the first one in turn. etcd gets the etcdctl of `scripts/setup tests`."""
+    endpoints = store.own_endpoints.split(",") if isinstance(store, Holdfast) else store.endpoints
+    before = resource.getrusage(resource.RUSAGE_CHILDREN)
+    for i in range(SAMPLES):
+        first = i % len(endpoints)
+        at = ",".join(endpoints[first:] + endpoints[:first])
+        if isinstance(store, Holdfast):
+            words = command(store, at=at)[2:]
+        else:
+            files = ("--cacert", f"{store.certs}/ca.crt", "--cert", f"{store.certs}/tls.crt", "--key",
+                     f"{store.certs}/tls.key") if store.certs else ()
+            words = [str(TOOLS / "etcd-client/usr/bin/etcdctl"), "--endpoints", at, *files]
+        subprocess.run([*words, "get", "/ready"], stdout=subprocess.DEVNULL, check=True, timeout=PATIENCE_S)
+    after = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return 1000 * (after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime) / SAMPLES
+
+
 ROWS: dict[str, Callable[[Holdfast], float]] = {
     "holdfast put": lambda store: median_ms(lambda: run(store, "put", "p", "v")),
     "holdfast put --ttl": lambda store: median_ms(lambda: run(store, "put", "t", "v", "--ttl", "1m")),
@@ -64,6 +83,8 @@ ROWS: dict[str, Callable[[Holdfast], float]] = {
 
 
 def time_commands(everybody: list[Members], rounds: int) -> Iterator[Figure]:
+    for turn, members in itertools.product(range(1, rounds + 1), everybody):
+        yield Figure("get as a command", "CPU ms of the command", members.name, turn, get_cpu_ms(members.store), "")
     own = [each for each in everybody if isinstance(each.store, Holdfast)]
     for syncs in ("", ", syncs of 20 ms"):
         for members in own if syncs else ():

@@ -6,6 +6,7 @@ import statistics
 import subprocess
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
+from pathlib import Path
 
 from clients import driver
 from figures import spread
@@ -13,10 +14,10 @@ from members import Members
 
 # The loads of one group share their clusters. Each group gets new ones, so that no load pays for an earlier one.
 GROUPS = (("idle",), ("writes", "lists", "compaction"), ("hot",), ("watchers",), ("fanout",), ("leases",),
-          ("large",), ("steady",), ("quiet", "commands"))
+          ("large",), ("lasting",), ("steady",), ("quiet", "commands", "links"))
 LOADS = [load for group in GROUPS for load in group]
 SIZES = {"pods": 20_000, "updates": 3000, "versions": 100_000, "watchers": 10_000, "subscribers": 1000, "leases": 5000,
-         "records": 187_500}
+         "records": 187_500, "kept": 100_000}
 GROWING = ["writes", "lists", "hot", "watchers"]  # the loads that are compared at two sizes
 GROWTH = 10
 
@@ -47,12 +48,12 @@ def size_words(sizes: dict[str, int]) -> str:
 
 
 def run_loads(sized: list[tuple[Members, dict[str, int]]], loads: list[str], rounds: int,
-              growth: bool) -> Iterator[Figure]:
+              growth: bool, folder: Path) -> Iterator[Figure]:
     """Raises RuntimeError if the driver or a member ends."""
     stores = [{"name": members.name, "endpoints": members.store.endpoints, "certs": members.store.certs,
-               "pids": members.pids, "size": sizes} for members, sizes in sized]
-    order = {"stores": stores, "loads": [each for each in loads if each != "commands"], "rounds": rounds,
-             "growth": growth}
+               "pids": members.pids, "size": sizes, "folder": str(folder)} for members, sizes in sized]
+    order = {"stores": stores, "loads": [each for each in loads if each not in ("commands", "links")],
+             "rounds": rounds, "growth": growth}
     with subprocess.Popen([driver(), "loads", json.dumps(order)], stdout=subprocess.PIPE, encoding="utf-8") as program:
         try:
             for line in program.stdout or ():

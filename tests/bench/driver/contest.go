@@ -16,6 +16,7 @@ const turnLength = 500 * time.Millisecond
 var loads = map[string]func(*contest){
 	"idle": idle, "quiet": quiet, "steady": steady, "leases": leases, "watchers": ownKeys, "fanout": fanOut,
 	"writes": podWrites, "lists": podReads, "compaction": compaction, "hot": hotKey, "large": largeState,
+	"lasting": lasting,
 }
 
 type contest struct {
@@ -95,17 +96,21 @@ func (c *contest) measure(row, thing string, do turn) {
 // for all rounds, since a flush falls into only some of them.
 func (c *contest) measureWrites(row, thing string, do turn) {
 	written, put := map[*store]float64{}, map[*store]int64{}
+	var where string
 	c.measure(row, thing, func(s *store, round int) (int, error) {
-		writtenBefore, putBefore := s.proc("io", "write_bytes"), s.putBytes.Load()
+		var writtenBefore, writtenAfter float64
+		writtenBefore, where = s.writtenBytes()
+		putBefore := s.putBytes.Load()
 		done, err := do(s, round)
 		s.settle()
-		written[s] += (s.proc("io", "write_bytes") - writtenBefore) / float64(len(s.Pids))
+		writtenAfter, _ = s.writtenBytes()
+		written[s] += (writtenAfter - writtenBefore) / float64(len(s.Pids))
 		put[s] += s.putBytes.Load() - putBefore
 		return done, err
 	})
 	for _, s := range c.Stores {
 		if put[s] > 0 {
-			answer(figure{Row: row, Unit: "bytes written a byte put", System: s.Name, Value: written[s] / float64(put[s])})
+			answer(figure{Row: row, Unit: "bytes written a byte put, " + where, System: s.Name, Value: written[s] / float64(put[s])})
 		}
 	}
 }

@@ -23,9 +23,10 @@ const (
 // A store is a cluster that runs already. The kernel tells what its members use.
 type store struct {
 	Name, Certs string
+	Folder      string // on the file system of its data
 	Endpoints   []string
 	Pids        []int
-	Size        struct{ Pods, Updates, Versions, Watchers, Subscribers, Leases, Records int }
+	Size        struct{ Pods, Updates, Versions, Watchers, Subscribers, Leases, Records, Kept int }
 
 	client    *clientv3.Client // calls all members in turns, as kube-apiserver does
 	idleCores float64
