@@ -28,8 +28,11 @@ struct ConnectionLimits {
   /// Whether nobody waits for a Finish or an empty Return. They then leave with the next other
   /// message, or when many have gathered. A server must call Socket::release_old_held() regularly.
   bool holds_receipts = false;
-  bool reads_packed = false;  // see net/packed_frame.h
+  bool reads_packed = false;  // see net/packed_frame.h and net/delta_frame.h
 };
+
+/// Where users' data begins in the parameters of a call with this method. Null: they have none.
+using SecretFinder = const void* (*)(std::uint16_t method, capnp::AnyPointer::Reader parameters);
 
 class Socket;  // see net/socket.h
 
@@ -105,6 +108,8 @@ class RpcClient {
   /// From now on both sides pack small messages. Requires: both have
   /// ConnectionLimits::reads_packed.
   virtual void pack() = 0;
+  /// Likewise, but as differences. Also requires: no result has users' data.
+  virtual void send_differences(SecretFinder find_secret) = 0;
   /// Resolves when the connection is gone.
   virtual kj::Promise<void> on_disconnect() = 0;
   /// Why the other side will never talk to this one: Socket::refusal().

@@ -34,6 +34,8 @@ constexpr std::size_t kUnfinishedBytes = 512;
 constexpr std::uint64_t kMaxUnreceiptedBytes = 32 << 10;
 /// Receipts must fit into one packet with a heartbeat and a health report: larger ones may be lost.
 constexpr std::size_t kMaxHeldBytes = 400;
+/// Each of them also keeps a call's memory on one side.
+constexpr std::size_t kMaxHeldReceipts = 20;
 constexpr std::uint64_t kFirstReturns = 3;  // a new link waits for these, and is up then
 
 [[noreturn]] void fail_on_damage() {
@@ -101,7 +103,9 @@ std::size_t MessageStream::size_bytes() const {
 
 std::optional<std::size_t> MessageStream::packed_bytes() const {
   if (!limits_.reads_packed || reads_checked_.value_or(false)) return std::nullopt;
-  return packed_frame_bytes({socket_->data(), socket_->available()});
+  const std::string_view begin(socket_->data(), socket_->available());
+  if (const auto bytes = DeltaFrames::frame_bytes(begin)) return bytes;
+  return packed_frame_bytes(begin);
 }
 
 bool MessageStream::complete() const {
@@ -140,17 +144,28 @@ kj::Promise<MessageStream::Message> MessageStream::read_rest(capnp::ReaderOption
       });
 }
 
-MessageStream::Message MessageStream::take(capnp::ReaderOptions options, std::size_t bytes) {
-  kj::Array<capnp::word> words;
-  if (packed_bytes()) {
-    words = unpack_frame({socket_->data(), bytes});
-    packs_ = true;
-  } else {
-    check({socket_->data(), bytes});
-    words = kj::heapArray<capnp::word>(bytes / sizeof(capnp::word));
-    std::memcpy(words.begin(), socket_->data(), bytes);
+kj::Array<capnp::word> MessageStream::decode(std::string_view frame) {
+  if (!packed_bytes()) {
+    check(frame);
+    auto words = kj::heapArray<capnp::word>(frame.size() / sizeof(capnp::word));
+    std::memcpy(words.begin(), frame.data(), frame.size());
+    return words;
   }
+  if (!DeltaFrames::frame_bytes(frame)) {
+    packs_ = true;
+    return unpack_frame(frame);
+  }
+  // A caller sends no differences until it has been told how to find secrets.
+  if (!differences_ && gate_) differences_ = std::make_unique<Differences>();
+  auto words = differences_ ? differences_->in.unpack(frame) : std::nullopt;
+  if (!words) fail_on_damage();
+  return std::move(*words);
+}
+
+MessageStream::Message MessageStream::take(capnp::ReaderOptions options, std::size_t bytes) {
+  kj::Array<capnp::word> words = decode({socket_->data(), bytes});
   socket_->consume(bytes);
+  taken_bytes_ += words.asBytes().size();
   options.traversalLimitInWords *= kReadings;
   if (gate_) {
     options.traversalLimitInWords =
@@ -190,6 +205,11 @@ void MessageStream::count_unfinished(capnp::MessageReader& message) {
 
 // ---- Writing ----
 
+void MessageStream::send_differences(SecretFinder find_secret) {
+  find_secret_ = find_secret;
+  if (!differences_) differences_ = std::make_unique<Differences>();
+}
+
 kj::Promise<void> MessageStream::writeMessage(
     kj::ArrayPtr<const int>, kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments) {
   write(segments);
@@ -203,8 +223,12 @@ kj::Promise<void> MessageStream::writeMessages(
 }
 
 template <class Put>
-void MessageStream::encode(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments, Put put) {
-  if (const auto packed = packs_ ? pack_frame(segments) : std::nullopt) return put(*packed);
+void MessageStream::encode(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments,
+                           const void* secret, Put put) {
+  const auto packed = differences_ ? differences_->out.pack(segments, secret)
+                      : packs_     ? pack_frame(segments)
+                                   : std::nullopt;
+  if (packed) return put(*packed);
   const FrameEnds ends = writes_checked_ ? checked_frame(segments) : plain_frame(segments);
   put(ends.table);
   for (const auto& segment : segments) put({segment.asChars().begin(), segment.asChars().size()});
@@ -222,20 +246,26 @@ void MessageStream::write(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> se
   capnp::SegmentArrayMessageReader reader(segments);
   const auto message = reader.getRoot<capnp::rpc::Message>();
   if (limits_.holds_receipts && holds(message))
-    return encode(segments, [this](std::string_view bytes) { socket_->hold(bytes); });
+    return encode(segments, nullptr, [this](std::string_view bytes) { socket_->hold(bytes); });
   received_bytes_ = socket_->received_bytes();
+  taken_bytes_ = 0;
+  const void* secret = nullptr;
+  if (find_secret_ != nullptr && message.isCall())
+    secret =
+        find_secret_(message.getCall().getMethodId(), message.getCall().getParams().getContent());
   const bool may_wait = message.isFinish() && !limits_.holds_receipts;
   const auto leave = may_wait ? Socket::Leave::kLater : Socket::Leave::kThisTurn;
-  encode(segments,
+  encode(segments, secret,
          [&](std::string_view bytes) { socket_->write(bytes.data(), bytes.size(), leave); });
 }
 
 /// Receipts that left one by one would wake both members more often than their calls do.
 bool MessageStream::holds(capnp::rpc::Message::Reader message) {
-  if (socket_->held_bytes() >= kMaxHeldBytes) return false;
+  if (socket_->held_bytes() == 0) held_ = 0;
+  if (socket_->held_bytes() >= kMaxHeldBytes || ++held_ > kMaxHeldReceipts) return false;
   if (!is_empty_return(message)) return message.isFinish();
-  return ++returns_ > kFirstReturns &&
-         socket_->received_bytes() - received_bytes_ <= kMaxUnreceiptedBytes;
+  return ++returns_ > kFirstReturns && std::max(socket_->received_bytes() - received_bytes_,
+                                                taken_bytes_) <= kMaxUnreceiptedBytes;
 }
 
 kj::Maybe<int> MessageStream::getSendBufferSize() {

@@ -1,5 +1,6 @@
 // Cap'n Proto messages over a net::Socket, in Cap'n Proto's standard format, with checksums
-// (net/checked_frame.h), or packed (net/packed_frame.h). RPC runs over this (net/rpc.cc).
+// (net/checked_frame.h), packed (net/packed_frame.h), or as differences (net/delta_frame.h). RPC
+// runs over this (net/rpc.cc).
 #pragma once
 
 #include <cstdint>
@@ -12,6 +13,7 @@
 #include <capnp/serialize-async.h>
 
 #include "net/connection.h"
+#include "net/delta_frame.h"
 #include "net/socket.h"
 
 namespace net {
@@ -47,6 +49,8 @@ class MessageStream final : public capnp::MessageStream {
 
   /// Small messages leave packed from now on. They do so, too, once a packed one has come.
   void pack() { packs_ = true; }
+  /// Likewise as differences.
+  void send_differences(SecretFinder find_secret);
 
   using capnp::MessageStream::tryReadMessage;
   using capnp::MessageStream::writeMessage;
@@ -68,13 +72,15 @@ class MessageStream final : public capnp::MessageStream {
   kj::Promise<Message> read_rest(capnp::ReaderOptions options, std::size_t bytes_wanted);
   kj::Promise<Message> fail_when_stuck();
   Message take(capnp::ReaderOptions options, std::size_t bytes);
+  kj::Array<capnp::word> decode(std::string_view frame);
   void check(std::string_view frame);
   void count_unfinished(capnp::MessageReader& message);
   bool complete() const;
   std::size_t size_bytes() const;
   std::optional<std::size_t> packed_bytes() const;
   template <class Put>
-  void encode(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments, Put put);
+  void encode(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments, const void* secret,
+              Put put);
   void write(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments);
   bool holds(capnp::rpc::Message::Reader message);
 
@@ -85,10 +91,17 @@ class MessageStream final : public capnp::MessageStream {
   bool writes_checked_;
   std::optional<bool> reads_checked_;  // unknown until the first message
   bool packs_ = false;
+  struct Differences {
+    DeltaFrames in, out;
+  };
+  std::unique_ptr<Differences> differences_;  // null until either side sends them
+  SecretFinder find_secret_ = nullptr;
   std::unordered_set<std::uint32_t> unfinished_;  // the question ids of the other side; with `gate`
 
   std::uint64_t returns_ = 0;         // that were empty
   std::uint64_t received_bytes_ = 0;  // of the socket, at the last message that was not held
+  std::uint64_t taken_bytes_ = 0;     // of the messages that were read since then, unpacked
+  std::size_t held_ = 0;              // messages, if the socket holds any
 };
 
 }  // namespace net

@@ -1,6 +1,6 @@
 // A small Cap'n Proto message in the packed encoding, which leaves out its zeros. They are most of
-// a heartbeat. Members send these to each other, between messages in the standard format. Any
-// thread.
+// a heartbeat. Members send these to a member of 0.10.0, between messages in the standard format.
+// Any thread.
 //
 //   u16 size of the packed bytes, little-endian; 0xff 0xff; the packed message
 //

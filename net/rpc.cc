@@ -53,6 +53,9 @@ class TwoPartyClient final : public RpcClient {
     return system_.bootstrap(vat);
   }
   void pack() override { stream_.pack(); }
+  void send_differences(SecretFinder find_secret) override {
+    stream_.send_differences(find_secret);
+  }
   kj::Promise<void> on_disconnect() override {
     return network_.onDisconnect().exclusiveJoin(socket_->on_close());
   }

@@ -27,6 +27,10 @@ std::uint64_t checksum(schema::Envelope::Reader envelope);
 /// The checksum that Peer.observe must have: XXH3-64 over the bytes of the rows.
 std::uint64_t rows_checksum(std::string_view rows);
 
+/// Where the first entry's payload or a snapshot begins in a call of Peer that this process has
+/// made. All others lie behind it. Null: there is none.
+const void* first_payload(std::uint16_t method, capnp::AnyPointer::Reader parameters);
+
 /// Reads a message. Any bytes may be given to it. Errors: kWrongCluster; kWrongMember if the
 /// message is not for `self`; kCorrupt if the checksum is wrong, the kind unknown or the body
 /// malformed.

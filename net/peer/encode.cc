@@ -255,6 +255,23 @@ std::uint64_t checksum(schema::Envelope::Reader envelope) {
       .value();
 }
 
+const void* first_payload(std::uint16_t method, capnp::AnyPointer::Reader parameters) {
+  constexpr std::uint16_t kDeliver = 0, kExchange = 6;  // both take only an envelope
+  if (method != kDeliver && method != kExchange) return nullptr;
+  const auto envelope = parameters.getAs<schema::Peer::DeliverParams>().getEnvelope();
+  if (envelope.getLane() != static_cast<std::uint8_t>(raft::Lane::kBulk)) return nullptr;
+  const auto bytes = envelope.getBody();
+  capnp::FlatArrayMessageReader reader(kj::arrayPtr(
+      reinterpret_cast<const capnp::word*>(bytes.begin()), bytes.size() / sizeof(capnp::word)));
+  const auto body = reader.getRoot<schema::Body>();
+  if (body.isInstallSnapshot()) return bytes.begin();
+  if (!body.isAppendEntries() && !body.isPullReply()) return nullptr;
+  for (const auto entry :
+       body.isPullReply() ? body.getPullReply().getEntries() : body.getAppendEntries().getEntries())
+    if (entry.getPayload().size() > 0) return entry.getPayload().begin();
+  return nullptr;
+}
+
 std::size_t envelope_bytes(const raft::Message& message) {
   constexpr std::size_t kEnvelopeWords = 64;  // with what an RPC call adds
   constexpr std::size_t kOpeningWords = 6;    // two pointers, and two numbers behind each

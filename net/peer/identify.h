@@ -17,6 +17,8 @@ namespace net::peer {
 /// The number of this program's protocol, and the lowest one that it works beside. See
 /// Peer.identify.
 inline constexpr std::uint32_t kProtocol = 3, kOldestProtocol = 2;
+/// From this one on, a member reads net/delta_frame.h.
+inline constexpr std::uint32_t kProtocolOfDifferences = 3;
 
 inline constexpr char kTooOld[] =
     "it runs a release older than 0.10.0: upgrade all members to 0.10.0 first, or stop them all "

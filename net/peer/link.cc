@@ -192,7 +192,8 @@ void Link::redial() {
 void Link::identified(const Identified& found) {
   process_ = found.process;
   has_answered_ = true;
-  if (options_.limits.reads_packed) rpc_->pack();
+  if (options_.limits.reads_packed)
+    found.protocol >= kProtocolOfDifferences ? rpc_->send_differences(first_payload) : rpc_->pack();
   if (at_other_ && !std::exchange(other_answers_, true)) {
     // The peer may only just have started, and answer at both. It has not moved then.
     backoff_ms_ = options_.backoff_ms;
