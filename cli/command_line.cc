@@ -67,10 +67,16 @@ void check_environment(CLI::App& app) {
   for (CLI::App* each : app.get_subcommands()) check_environment(*each);
 }
 
+/// Which commands a command line gets.
+struct Commands {
+  const std::vector<AddVerb*>& more;
+  std::span<const char* const> only{};  // as in Verbs
+};
+
 /// The whole command line. Only parse() uses it, and only once.
 class CommandLine {
  public:
-  CommandLine(const std::vector<AddVerb*>& more, Lists lists) {
+  CommandLine(const Commands& commands, Lists lists) {
     base::use_plain_help(app_);
     app_.set_version_flag("--version", kVersion, "print the version");
     app_.require_subcommand(1);
@@ -79,9 +85,9 @@ class CommandLine {
         "Durations: 500ms, 5s, 2m, 1h30m; a number without a unit is in seconds.\n"
         "Exit codes: 0 ok; 1 failure; 2 usage; 3 not found or compare failed; 4 unavailable,\n"
         "surely not applied; 5 outcome unknown.");
-    Verbs verbs(app_, chosen_);
+    Verbs verbs(app_, chosen_, commands.only);
     add_verbs(verbs);
-    for (AddVerb* add : more) add(verbs);
+    for (AddVerb* add : commands.more) add(verbs);
     tidy_values(app_, lists);
     app_.add_subcommand("version", "print the version")->group("Other")->callback([] {
       throw CLI::CallForVersion(kVersion, kExitOk);
@@ -163,13 +169,12 @@ std::string stray_endpoint(const std::vector<const char*>& words) {
   return "";
 }
 
-Parsed read_words(const std::vector<const char*>& words, const std::vector<AddVerb*>& more,
-                  Lists lists) {
+Parsed read_words(const std::vector<const char*>& words, const Commands& commands, Lists lists) {
   const auto dashes = std::find_if(words.begin(), words.end(),
                                    [](const char* word) { return std::string_view(word) == "--"; });
   if (dashes != words.end()) {
     // If the verb runs a program, everything that follows `--` is that program, word for word.
-    CommandLine line(more, lists);
+    CommandLine line(commands, lists);
     const auto no_command = line.read(static_cast<int>(dashes - words.begin()), words.data());
     if (no_command && line.lacks_only_a_program()) return *no_command;
     std::vector<std::string>* program = no_command ? nullptr : line.chosen().program();
@@ -180,12 +185,12 @@ Parsed read_words(const std::vector<const char*>& words, const std::vector<AddVe
       return line.finish();
     }
   }
-  CommandLine line(more, lists);
+  CommandLine line(commands, lists);
   const auto no_command = line.read(static_cast<int>(words.size()), words.data());
   return no_command ? *no_command : line.finish();
 }
 
-Parsed read_either_way(std::vector<const char*> words, const std::vector<AddVerb*>& more) {
+Parsed read_either_way(std::vector<const char*> words, const Commands& commands) {
   if (words.size() > 1 && std::string_view(words[1]) == "help") {
     words.erase(words.begin() + 1);
     words.push_back("--help");
@@ -201,12 +206,12 @@ Parsed read_either_way(std::vector<const char*> words, const std::vector<AddVerb
   }
   // Both `status --endpoints A B` and `get --endpoints A KEY` are right. So a list takes all words
   // behind it, unless the command then lacks one of its own.
-  Parsed all = read_words(words, more, Lists::kAllWords);
+  Parsed all = read_words(words, commands, Lists::kAllWords);
   const bool makes_sense = all.exit_code == kExitOk;
   const bool lacks_value =
       all.verb != nullptr && all.verb->takes_value_from_stdin() && !may_mean_stdin(words);
   if (makes_sense && !lacks_value) return all;
-  Parsed one = read_words(words, more, Lists::kOneWord);
+  Parsed one = read_words(words, commands, Lists::kOneWord);
   if (one.exit_code != kExitOk && makes_sense) return all;
   const std::string stray = stray_endpoint(words);
   if (stray.empty()) return one;
@@ -220,7 +225,10 @@ Parsed read_either_way(std::vector<const char*> words, const std::vector<AddVerb
 
 Parsed parse(int argc, const char* const* argv, const std::vector<AddVerb*>& more) {
   const std::vector<const char*> words(argv, argv + argc);
-  Parsed parsed = read_either_way(words, more);
+  // Only help, errors and completions need all commands, which take long to add.
+  Parsed parsed = read_either_way(words, {more, words});
+  if (parsed.verb == nullptr || parsed.verb->lists_commands())
+    parsed = read_either_way(words, {more});
   if (parsed.exit_code == kExitOk) return parsed;
   const char* format = std::getenv("HOLDFAST_WRITE_OUT");
   parsed.text = base::asks_for_json(words, format == nullptr ? "" : format)

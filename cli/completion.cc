@@ -112,6 +112,7 @@ class CompletionVerb final : public Verb {
   }
 
   bool needs_user() const override { return false; }
+  bool lists_commands() const override { return true; }
   bool calls_endpoints() const override { return cluster_.has_value(); }
   Global global_flags(const Global& typed) const override { return cluster_.value_or(typed); }
   std::vector<std::string>* program() override { return &words_; }

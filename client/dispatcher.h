@@ -135,6 +135,8 @@ class Dispatcher final : private kj::TaskSet::ErrorHandler {
   void watch_channels(std::uint64_t now);
   void watch_attempts(std::uint64_t now);
   void search(std::uint64_t now);
+  void spare_handshakes();
+  void search_everywhere();
   void ask(Channel& channel);
   void told(Channel& channel, schema::Holdfast::StatusResults::Reader reply);
   void admit(Channel& channel, const MemberStatus& status, std::uint64_t told_ms);
@@ -170,6 +172,7 @@ class Dispatcher final : private kj::TaskSet::ErrorHandler {
   std::uint64_t last_tick_ms_ = 0;
   std::uint64_t looked_ms_ = 0;  // when end_calls() last looked at all calls
   bool armed_ = false;
+  bool has_searched_ = false;
   bool flush_scheduled_ = false;
   kj::TaskSet tasks_;  // last, so that its tasks are cancelled before what they use goes
 };

@@ -1,6 +1,7 @@
 // What happens to calls as time passes: deadlines, retries, silent endpoints, the search for a
 // leader.
 #include <algorithm>
+#include <utility>
 
 #include "base/clock.h"
 #include "client/dispatcher.h"
@@ -190,11 +191,34 @@ void Dispatcher::watch_attempts(std::uint64_t now) {
 
 /// Asks the endpoints whether they lead, each one now and then (Endpoints::due()).
 void Dispatcher::search(std::uint64_t now) {
+  if (!std::exchange(has_searched_, true) && loop_.credentials() != nullptr &&
+      options_.endpoints.size() > 1)
+    spare_handshakes();
   for (const std::string& member : known_->members()) endpoints_.learn(member);
   for (const auto& address : endpoints_.due(now)) {
     Channel* to = channel(address);
     if (to != nullptr && to->state() == Channel::State::kOpen && !to->asking()) ask(*to);
   }
+}
+
+/// Handshakes of TLS are most of what a short command costs. So a new client asks its first
+/// endpoint, and then the leader which that one names. It asks the others if that is not enough.
+void Dispatcher::spare_handshakes() {
+  constexpr std::uint64_t kAloneMs = 40, kStaysMs = 1000;
+  const auto after = [this](std::uint64_t ms) { return timer_.afterDelay(ms * kj::MILLISECONDS); };
+  endpoints_.ask_only(options_.endpoints.front());
+  tasks_.add(after(kAloneMs).then([this] { search_everywhere(); }));
+  // Clients that stay should not all have to shake hands at the next failover.
+  tasks_.add(after(kStaysMs).then([this] {
+    for (const std::string& each : options_.endpoints)
+      if (endpoints_.confirmed()) (void)channel(each);
+  }));
+}
+
+void Dispatcher::search_everywhere() {
+  if (!endpoints_.asks_only_one()) return;
+  endpoints_.ask_all();
+  if (!endpoints_.confirmed()) search(now_ms());
 }
 
 void Dispatcher::ask(Channel& channel) {
@@ -242,6 +266,7 @@ void Dispatcher::leave_cluster() {
 void Dispatcher::admit(Channel& channel, const MemberStatus& status, std::uint64_t told_ms) {
   const std::string address = channel.address();
   const auto verdict = known_->admit(address, status, base::boot_ms(), now_ms() - told_ms);
+  if (verdict != KnownCluster::Verdict::kMember) search_everywhere();
   if (verdict == KnownCluster::Verdict::kUndecided) {
     tasks_.add(timer_.afterDelay(KnownCluster::kAskAgainMs * kj::MILLISECONDS)
                    .then([this, weak = std::weak_ptr(channels_.at(address)), status, told_ms] {
@@ -271,9 +296,14 @@ void Dispatcher::admit(Channel& channel, const MemberStatus& status, std::uint64
     watch_attempts(now);  // before later writes pass those that wait at the old leader
   } else {
     endpoints_.denies(address, why_no_leader(status), now, lack_of(status));
-    if (const PeerStatus* leader = heard_leader(status);
-        leader != nullptr && options_.may_forward())
+    const PeerStatus* leader = heard_leader(status);
+    if (leader != nullptr && options_.may_forward())
       endpoints_.follows(address, leader->client_address);
+    if (leader == nullptr || options_.pinned || address != options_.endpoints.front()) {
+      search_everywhere();
+    } else if (endpoints_.asks_only_one()) {
+      endpoints_.ask_only(leader->client_address);
+    }
   }
   schedule_flush();
 }

@@ -77,6 +77,7 @@ void Endpoints::heard(const std::string& address, std::uint64_t now_ms) {
 
 void Endpoints::failed(const std::string& address, const std::string& reason, std::uint64_t now_ms,
                        bool refuses) {
+  ask_all();
   Endpoint& endpoint = find(address);
   const std::uint32_t doublings = std::min<std::uint32_t>(endpoint.failures, 8);
   ++endpoint.failures;
@@ -171,7 +172,7 @@ std::optional<std::string> Endpoints::any(std::uint64_t now_ms) const {
 std::vector<std::string> Endpoints::due(std::uint64_t now_ms) {
   std::vector<std::string> due;
   for (auto& endpoint : endpoints_) {
-    if (now_ms < endpoint.ask_at_ms) continue;
+    if (now_ms < endpoint.ask_at_ms || (asks_only_one() && endpoint.address != only_)) continue;
     const std::uint32_t doublings = std::min<std::uint32_t>(endpoint.questions++, 8);
     endpoint.ask_at_ms =
         now_ms + partly_random(std::min(kAskAgainMs << doublings, kAskAgainMostMs));

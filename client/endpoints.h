@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/ids.h"
@@ -97,6 +98,10 @@ class Endpoints {
   /// An endpoint for calls that any member can answer: the leader, or else the one that answered
   /// last. None if no endpoint has answered yet, or all are set aside.
   std::optional<std::string> any(std::uint64_t now_ms) const;
+  /// Until ask_all(), due() names only this address. The first failure ends that, too.
+  void ask_only(std::string address) { only_ = std::move(address); }
+  void ask_all() { only_.clear(); }
+  bool asks_only_one() const { return !only_.empty(); }
   /// While no leader is known: the endpoints to ask now whether they lead. Each then counts as
   /// asked.
   std::vector<std::string> due(std::uint64_t now_ms);
@@ -137,6 +142,7 @@ class Endpoints {
   base::Random random_;
   std::vector<Endpoint> endpoints_;
   std::optional<std::string> leader_;
+  std::string only_;
   bool confirmed_ = false;
   bool in_order_ = false;
   base::Term leader_term_;

@@ -21,7 +21,9 @@
 #pragma once
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <memory>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -49,6 +51,8 @@ class Verb {
   virtual Global global_flags(const Global& typed) const { return typed; }
   /// Whether the command line has no value for it, so that it will read one from stdin.
   virtual bool takes_value_from_stdin() const { return false; }
+  /// Whether it looks at the other commands. Otherwise they may not have been added.
+  virtual bool lists_commands() const { return false; }
   /// Does what the command says and returns the exit code. Data goes to stdout, everything else to
   /// stderr.
   virtual int run(const Global& global) = 0;
@@ -61,8 +65,10 @@ class Verb {
 /// The commands of the command line, or those of one group, such as `lease`.
 class Verbs {
  public:
-  /// `chosen` gets the verb that the user has typed.
-  Verbs(CLI::App& app, std::shared_ptr<Verb>& chosen) : app_(app), chosen_(chosen) {}
+  /// `chosen` gets the verb that the user has typed. Unless `only` is empty, a command is left out
+  /// if its name is not among these words.
+  Verbs(CLI::App& app, std::shared_ptr<Verb>& chosen, std::span<const char* const> only)
+      : app_(app), chosen_(chosen), only_(only) {}
 
   /// The help lists the commands that are added from now on under this title.
   void title(std::string text) { title_ = std::move(text); }
@@ -70,6 +76,7 @@ class Verbs {
   /// Adds a command. `more` is passed on to the constructor of T.
   template <class T, class... More>
   void add(const std::string& name, const std::string& text, More&&... more) {
+    if (!only_.empty() && std::find(only_.begin(), only_.end(), name) == only_.end()) return;
     CLI::App& app = *app_.add_subcommand(name, text)->group(title_);
     auto verb = std::make_shared<T>(app, std::forward<More>(more)...);
     app.callback([&chosen = chosen_, verb] { chosen = verb; });
@@ -79,12 +86,13 @@ class Verbs {
   Verbs add_group(const std::string& name, const std::string& text) {
     CLI::App& app = *app_.add_subcommand(name, text)->group(title_);
     app.require_subcommand(1);
-    return {app, chosen_};
+    return {app, chosen_, only_};
   }
 
  private:
   CLI::App& app_;
   std::shared_ptr<Verb>& chosen_;
+  std::span<const char* const> only_;
   std::string title_ = app_.get_group();
 };
 
