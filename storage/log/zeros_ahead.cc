@@ -59,8 +59,11 @@ class ZerosAheadFile final : public rocksdb::FSWritableFileOwnerWrapper {
     // One large write would make large folios in the page cache, and each record dirties a whole
     // one.
     static const std::string zeros(kPageBytes, '\0');
-    for (std::uint64_t at = end_; at < end_ + kZerosAheadBytes; at += kPageBytes)
-      if (!write_at(second_, "", zeros, at).is_ok()) break;
+    on_volume(second_.gate(), Io::kWrite, [&] {
+      for (std::uint64_t at = end_; at < end_ + kZerosAheadBytes; at += kPageBytes)
+        if (::pwrite(second_.descriptor(), zeros.data(), kPageBytes, static_cast<off_t>(at)) < 0)
+          break;
+    });
     zeros_end_ = end_ + kZerosAheadBytes;
     return status;
   }

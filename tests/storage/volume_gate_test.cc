@@ -4,10 +4,13 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <filesystem>
 #include <functional>
 #include <future>
+#include <set>
 
 #include "kv/state_machine.h"
+#include "storage/log/zeros_ahead.h"
 #include "storage/state/rocks_engine.h"
 #include "storage/volume/pinned_directory.h"
 #include "storage/volume/volume.h"
@@ -62,6 +65,24 @@ TEST_F(GatedVolume, HoldsReadsAndMetadataOfItsDirectoryOnly) {
 
 TEST_F(GatedVolume, HoldsNothingThatTheApplyThreadDoesEachSecond) {
   EXPECT_EQ(held_at([&] { engine_->reclaim(false); }), std::nullopt);
+}
+
+TEST_F(GatedVolume, DelaysTheZerosOfTheLogOnceAndNotForEachPage) {
+  constexpr std::uint64_t kDelayMs = 100;
+  std::unique_ptr<rocksdb::FSWritableFile> file;
+  ASSERT_TRUE(make_zeros_ahead_file_system(rocksdb::FileSystem::Default())
+                  ->NewWritableFile(path_ + "/1.log", {}, &file, nullptr)
+                  .ok());
+  faults_.slow_volume.set(kDelayMs, base::FaultSwitch::kForever);
+  auto done = std::async(std::launch::async, [&] { return file->Append("x", {}, nullptr).ok(); });
+  std::set<std::uint64_t> calls;
+  while (done.wait_for(std::chrono::milliseconds(1)) != std::future_status::ready) {
+    for (const base::DiskCall& each : gate_->calls().pending) calls.insert(each.began_us);
+  }
+  faults_.slow_volume.clear();
+  EXPECT_TRUE(done.get());
+  EXPECT_GT(std::filesystem::file_size(path_ + "/1.log"), kZerosAheadBytes);
+  EXPECT_LE(calls.size(), 1u);
 }
 
 TEST_F(GatedVolume, CountsOnlyTheSlowReadsThatClientsWaitFor) {
