@@ -1,5 +1,6 @@
 #include "kv/compaction.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -12,19 +13,6 @@ namespace {
 
 using base::Result;
 using base::Status;
-
-/// Removes both rows of a version.
-void remove(const Version& version, Overlay& overlay) {
-  overlay.remove_version(version.key, version.revision);
-  overlay.remove(Space::kHistory, history_key(version.revision, version.sub_index));
-}
-
-/// The key of the event with which sweep() goes on; empty: it has never run.
-Result<std::string> swept_key(RowReader& rows) {
-  const auto row = rows.get(Space::kMeta, kSweptKey);
-  if (!row.is_ok()) return row.status();
-  return row.value() ? decode_swept(*row.value()) : std::string();
-}
 
 /// Adds to `gone` the version that an event has replaced, and the event itself if it is a delete.
 Status sweep_event(std::string_view key, std::string_view row, std::vector<Version>& gone,
@@ -75,37 +63,61 @@ Status RetentionRule::advance(RowReader& rows, Position& position) {
   return Status::ok();
 }
 
-Result<bool> is_whole_after(Revision revision, RowReader& rows) {
-  const Result<std::string> swept = swept_key(rows);
-  if (!swept.is_ok()) return swept.status();
-  return swept.value() <= history_key(revision.next(), 0);
+Status Sweeper::load(RowReader& rows) {
+  if (place_) return Status::ok();
+  const auto row = rows.get(Space::kMeta, kSweptKey);
+  if (!row.is_ok()) return row.status();
+  const Result<std::string> stored = row.value() ? decode_swept(*row.value()) : std::string();
+  if (stored.is_ok()) place_ = stored.value();
+  return stored.status();
 }
 
-Result<Swept> sweep(Overlay& overlay, Revision compacted, std::size_t slice_bytes) {
-  const Result<std::string> begin = swept_key(overlay);
-  if (!begin.is_ok()) return begin.status();
+Result<bool> Sweeper::is_whole_after(Revision revision, RowReader& rows) {
+  if (Status status = load(rows); !status.is_ok()) return status;
+  return *place_ <= history_key(revision.next(), 0);
+}
+
+Result<Swept> Sweeper::sweep(Engine& engine, Revision compacted, std::size_t slice_bytes) {
+  if (Status status = load(engine); !status.is_ok()) return status;
   const std::string end = history_key(compacted.next(), 0);
-  if (begin.value() >= end) return Swept();
+  if (*place_ >= end) return Swept();
   ReadBudget budget{.bytes = slice_bytes};
-  std::vector<Version> gone;  // a scan must not change what it reads
+  std::vector<Version> gone;
   std::string next = end;
   Swept swept;
   Status read;
-  const Status scanned = overlay.scan(Space::kHistory, begin.value(), end,
-                                      [&](std::string_view key, std::string_view value) {
-                                        if (!budget.take(key, value)) {
-                                          next = key;
-                                          return false;
-                                        }
-                                        read = sweep_event(key, value, gone, swept);
-                                        return read.is_ok();
-                                      });
+  const auto visit = [&](std::string_view key, std::string_view value) {
+    if (!budget.take(key, value)) {
+      next = key;
+      return false;
+    }
+    read = sweep_event(key, value, gone, swept);
+    return read.is_ok();
+  };
+  const Status scanned = engine.scan_once(Space::kHistory, *place_, end, visit);
   if (!scanned.is_ok()) return scanned;
   if (!read.is_ok()) return read;
-  for (const Version& version : gone) remove(version, overlay);
-  overlay.put(Space::kMeta, std::string(kSweptKey), encode_swept(next));
+  for (const Version& version : gone) {
+    dead_versions_.push_back(version_key(version.key, version.revision));
+    size_bytes_ += dead_versions_.back().size() + 2 * sizeof(std::string);
+    dead_events_.push_back(history_key(version.revision, version.sub_index));
+  }
   swept.more = next != end;
+  place_ = std::move(next);
+  has_advanced_ = true;
   return swept;
+}
+
+Status Sweeper::commit(Engine& engine) {
+  if (!std::exchange(has_advanced_, false)) return Status::ok();
+  size_bytes_ = 0;
+  std::ranges::sort(dead_versions_);
+  EngineBatch versions;
+  for (std::string& key : std::exchange(dead_versions_, {}))
+    versions.remove(Space::kVersions, std::move(key));
+  if (Status status = engine.commit(versions); !status.is_ok()) return status;
+  return engine.remove_events(std::exchange(dead_events_, {}),
+                              {Space::kMeta, std::string(kSweptKey), encode_swept(*place_)});
 }
 
 }  // namespace kv

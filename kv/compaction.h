@@ -4,10 +4,12 @@
 #pragma once
 
 #include <optional>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "base/status.h"
-#include "kv/overlay.h"
+#include "kv/engine.h"
 #include "kv/position.h"
 
 namespace kv {
@@ -34,14 +36,35 @@ class RetentionRule {
   std::optional<std::pair<Revision, HybridTime>> known_;
 };
 
-/// Whether sweep() has removed nothing of the history after this revision. Errors: kIo, kCorrupt,
-/// kNewerFormat.
-base::Result<bool> is_whole_after(Revision revision, RowReader& rows);
+/// Deletes rows that nobody can read any more. Of the versions of a key up to the compacted
+/// revision it keeps only the newest, and not even that if it is a delete.
+///
+/// A version has a row in kVersions and an event. The row goes first. The event goes later, in one
+/// batch with the place up to which the sweep has come. So after a crash, and in a snapshot, each
+/// version has its event, and the history is whole from the stored place on. The sweep then repeats
+/// its work from there.
+class Sweeper {
+ public:
+  /// Reads about `slice_bytes` of events, and notes the versions that they have replaced.
+  /// Requires: `engine` has all events up to `compacted`. Errors: kIo, kCorrupt, kNewerFormat.
+  base::Result<Swept> sweep(Engine& engine, Revision compacted, std::size_t slice_bytes);
+  /// Whether commit() has anything to do, and about how much memory that takes.
+  bool has_advanced() const { return has_advanced_; }
+  std::size_t size_bytes() const { return size_bytes_; }
+  /// Removes the versions that were noted. Requires: `engine` has a position in which they are
+  /// compacted. Errors: as Engine::commit.
+  base::Status commit(Engine& engine);
+  /// Whether nothing of the history after this revision was removed. Errors: as sweep().
+  base::Result<bool> is_whole_after(Revision revision, RowReader& rows);
 
-/// Deletes rows that nobody can read any more. Of the versions of a key up to the revision
-/// `compacted` it keeps only the newest, and not even that if it is a delete. It reads about
-/// `slice_bytes` of rows and stores where the next call, also after a restart, has to go on.
-/// Errors: kIo, kCorrupt, kNewerFormat.
-base::Result<Swept> sweep(Overlay& overlay, Revision compacted, std::size_t slice_bytes);
+ private:
+  base::Status load(RowReader& rows);
+
+  /// The key of the event with which sweep() goes on; empty: it has never run.
+  std::optional<std::string> place_;
+  std::vector<std::string> dead_versions_, dead_events_;  // the keys of their rows
+  std::size_t size_bytes_ = 0;
+  bool has_advanced_ = false;
+};
 
 }  // namespace kv

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/status.h"
@@ -110,6 +111,20 @@ class Engine : public RowReader {
   /// Raft log can repeat them. It never loses a part of a batch, and never keeps a batch after one
   /// that it lost. Errors: kIo, kDiskFull, kCorrupt: the engine must not be used any more.
   virtual base::Status commit(const EngineBatch& batch) = 0;
+  /// Like a commit that removes these rows of kHistory, and puts `note`. But the engine may let it
+  /// wait behind later commits, until flush() at most. Calls take effect in their order.
+  virtual base::Status remove_events(std::vector<std::string> keys, EngineRow note) {
+    EngineBatch batch;
+    for (std::string& key : keys) batch.remove(Space::kHistory, std::move(key));
+    batch.put(note.space, std::move(note.key), std::move(note.value));
+    return commit(batch);
+  }
+  /// Like scan(), for rows that nobody will read again soon. They displace nothing in a cache.
+  virtual base::Status scan_once(
+      Space space, std::string_view begin, std::string_view end,
+      const std::function<bool(std::string_view key, std::string_view value)>& visit) {
+    return scan(space, begin, end, visit);
+  }
   /// Makes all batches so far durable. May take long.
   virtual base::Status flush() = 0;
   /// Begins to make them durable. Other threads go on with that, if the engine has any.

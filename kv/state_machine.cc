@@ -136,7 +136,9 @@ class Machine final : public StateMachine {
   Position position_;
   bool pending_ = false;          // something has changed since the last commit
   std::size_t most_at_once_ = 0;  // entries in one apply(), since then
+  Revision committed_;            // the engine has all events up to this revision
   RetentionRule retention_;
+  Sweeper sweeper_;
   std::shared_ptr<const Rights> rights_ = std::make_shared<const Rights>();
   std::uint64_t leases_ = 0;                                     // how many there are
   std::map<std::string, std::uint64_t, std::less<>> leases_of_;  // the same, by who granted them
@@ -152,6 +154,8 @@ Status Machine::load() {
     if (!position.is_ok()) return position.status();
     position_ = std::move(position).value();
   }
+  committed_ = position_.revision;
+  sweeper_ = Sweeper();
   Status status = sessions_.load(*engine_);
   Result<Rights> rights = load_rights(*engine_);
   if (!rights.is_ok()) return rights.status();
@@ -277,7 +281,9 @@ Status Machine::commit_pending() {
   sessions_.write_out(overlay_);
   overlay_.put(Space::kMeta, std::string(kPositionKey), encode_position(position_));
   pending_ = false;
-  const Status status = overlay_.commit();
+  committed_ = position_.revision;
+  Status status = overlay_.commit();
+  if (status.is_ok()) status = sweeper_.commit(*engine_);
   overlay_.note_end_of_history(history_key(position_.revision.next(), 0));
   return status.is_ok() ? status : fail(status);
 }
@@ -287,7 +293,8 @@ Status Machine::commit_pending() {
 Status Machine::commit_if_much() {
   const std::size_t for_load = 128 * most_at_once_ * most_at_once_;
   const std::size_t most = std::min(pending_bytes_, std::max(kPendingBytes, for_load));
-  const std::size_t bytes = overlay_.size_bytes() + sessions_.waiting_bytes();
+  const std::size_t bytes =
+      overlay_.size_bytes() + sessions_.waiting_bytes() + sweeper_.size_bytes();
   return bytes < most ? Status::ok() : commit_pending();
 }
 
@@ -590,7 +597,7 @@ Result<Changes> Machine::changes(Revision after, bool previous, std::size_t slic
   if (!failure_.is_ok()) return failure_;
   Past readable = past();
   if (lacks_changes(after, readable.compacted)) {
-    const Result<bool> is_whole = is_whole_after(after, overlay_);
+    const Result<bool> is_whole = sweeper_.is_whole_after(after, overlay_);
     if (!is_whole.is_ok()) return is_whole.status();
     if (is_whole.value()) readable.compacted = after;
   }
@@ -599,9 +606,11 @@ Result<Changes> Machine::changes(Revision after, bool previous, std::size_t slic
 
 Result<Swept> Machine::sweep(std::size_t slice_bytes, Revision through) {
   if (!failure_.is_ok()) return failure_;
-  Result<Swept> swept = kv::sweep(overlay_, std::min(position_.compacted, through), slice_bytes);
+  through = std::min(position_.compacted, through);
+  if (through > committed_ && !commit_pending().is_ok()) return failure_;
+  Result<Swept> swept = sweeper_.sweep(*engine_, through, slice_bytes);
   if (!swept.is_ok()) return fail(swept.status());
-  pending_ = pending_ || overlay_.size_bytes() > 0;
+  pending_ = pending_ || sweeper_.has_advanced();
   const Status status = commit_if_much();
   return status.is_ok() ? swept : status;
 }

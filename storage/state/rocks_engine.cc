@@ -3,6 +3,7 @@
 #include <rocksdb/experimental.h>
 #include <rocksdb/perf_level.h>
 #include <rocksdb/write_batch.h>
+#include <rocksdb/write_buffer_manager.h>
 
 #include <algorithm>
 #include <utility>
@@ -55,6 +56,9 @@ constexpr int kUrgentCalls = 60;
 /// which RocksDB then merges with many others.
 constexpr int kQuietCalls = 10;
 
+/// Removals of events wait only while so much history is written between two calls of reclaim().
+constexpr std::uint64_t kBusyEventBytes = 32 << 10;
+
 std::unique_ptr<rocksdb::Env> make_env(const std::string& path, VolumeFaults* faults) {
   auto system = make_gated_file_system(path);
   // A snapshot that does not fit is given up, which frees its room.
@@ -88,6 +92,10 @@ rocksdb::ReadOptions scan_options(const rocksdb::Snapshot* snapshot) {
   return options;
 }
 
+Status cannot_flush_now() {
+  return {base::Code::kOverloaded, "the state cannot be flushed now"};
+}
+
 /// 0 if RocksDB does not know it.
 std::uint64_t property(RocksInstance& instance, kv::Space space, const std::string& name) {
   std::uint64_t value = 0;
@@ -105,6 +113,16 @@ base::Result<std::optional<std::string>> read(RocksInstance& instance, kv::Space
   return std::optional(std::move(value));
 }
 
+/// Whether the tables hold much history after these events. If not, many of the events are still
+/// in the memtable, and a removal there keeps them from the disk.
+bool are_old(RocksInstance& instance, const std::vector<std::string>& events) {
+  if (events.empty()) return false;
+  const rocksdb::Range after(*std::ranges::max_element(events), "\xff");
+  std::uint64_t bytes = 0;
+  (void)instance.db->GetApproximateSizes(instance.family(kv::Space::kHistory), &after, 1, &bytes);
+  return bytes >= instance.memtable_bytes / 4;
+}
+
 /// What a scan reads.
 struct ScannedSpace {
   RocksInstance& instance;
@@ -112,12 +130,14 @@ struct ScannedSpace {
   kv::Space space;
   std::string_view end;
   EmptyStretches& empty;
+  bool fills_cache = true;
 
   /// `until` outlives the iterator. Empty: up to the end of the space.
   std::unique_ptr<rocksdb::Iterator> iterator(const rocksdb::Slice& until,
                                               std::uint64_t most_removed) const {
     rocksdb::ReadOptions options = scan_options(snapshot);
     options.max_skippable_internal_keys = most_removed;
+    options.fill_cache = fills_cache;
     if (!until.empty()) options.iterate_upper_bound = &until;
     return std::unique_ptr<rocksdb::Iterator>(
         instance.db->NewIterator(options, instance.family(space)));
@@ -187,11 +207,14 @@ base::Result<std::shared_ptr<RocksInstance>> RocksInstance::open(const std::stri
   auto instance = std::make_shared<RocksInstance>();
   instance->memtable_bytes = storage::memtable_bytes(volume, memory);
   instance->list_cache_bytes = storage::list_cache_bytes(memory);
-  instance->marks_removals =
-      rocksdb::NewCompactOnDeletionCollectorFactory(1 << 20, SIZE_MAX, kMostlyRemovals);
+  for (auto* each : {&instance->marks_removals, &instance->marks_removed_events})
+    *each = rocksdb::NewCompactOnDeletionCollectorFactory(1 << 20, SIZE_MAX, kMostlyRemovals);
   auto [options, descriptors] = state_options(volume, memory);
   for (auto& each : descriptors)
     each.options.table_properties_collector_factories = {instance->marks_removals};
+  descriptors[static_cast<std::size_t>(kv::Space::kHistory)]
+      .options.table_properties_collector_factories = {instance->marks_removed_events};
+  instance->all_memtables = options.write_buffer_manager;
   rocksdb::DB* opened = nullptr;
   keep_bottommost_tables(options, descriptors);
   options.info_log = make_info_log(path);
@@ -240,7 +263,64 @@ Status RocksEngine::scan(
   return scan_rows({*instance_, nullptr, space, end, empty}, begin, visit);
 }
 
+Status RocksEngine::scan_once(
+    kv::Space space, std::string_view begin, std::string_view end,
+    const std::function<bool(std::string_view key, std::string_view value)>& visit) {
+  EmptyStretches& empty = empty_[static_cast<std::size_t>(space)];
+  return scan_rows({*instance_, nullptr, space, end, empty, false}, begin, visit);
+}
+
 Status RocksEngine::commit(const kv::EngineBatch& batch) {
+  for (const auto& change : batch.changes) {
+    if (change.space != kv::Space::kHistory || !change.value) continue;
+    new_event_bytes_ += change.value->size();
+    waiting_.note_event(change.value->size());
+  }
+  const std::size_t before = instance_->all_memtables->mutable_memtable_memory_usage();
+  Status status = write_batch(batch);
+  const std::size_t after = instance_->all_memtables->mutable_memtable_memory_usage();
+  // Removals can follow only a flush that begins here, and not one that RocksDB begins.
+  if (status.is_ok() && waiting_.are_due(instance_->memtable_bytes) &&
+      is_memtable_nearly_full(after - std::min(before, after)))
+    status = flush_with_removals();
+  return status.code() == base::Code::kOverloaded ? Status::ok() : status;
+}
+
+/// Whether RocksDB may begin a flush after so many more bytes.
+bool RocksEngine::is_memtable_nearly_full(std::uint64_t margin_bytes) {
+  const rocksdb::WriteBufferManager& all = *instance_->all_memtables;
+  const std::uint64_t history_bytes =
+      property(*instance_, kv::Space::kHistory, rocksdb::DB::Properties::kCurSizeActiveMemTable);
+  return all.mutable_memtable_memory_usage() + margin_bytes >= all.buffer_size() * 27 / 32 ||
+         history_bytes + margin_bytes >= instance_->memtable_bytes * 7 / 8;
+}
+
+Status RocksEngine::remove_events(std::vector<std::string> keys, kv::EngineRow note) {
+  const bool waits = is_busy_ && (!waiting_.empty() || are_old(*instance_, keys));
+  waiting_.add(std::move(keys), std::move(note));
+  if (!waits) return write_waiting_removals();
+  if (waiting_.size() < WaitingRemovals::kMost) return Status::ok();
+  const Status status = flush_with_removals();
+  return status.code() == base::Code::kOverloaded ? write_waiting_removals() : status;
+}
+
+/// Removals that only keep pace with new events wait for RocksDB's usual merges, which take many
+/// tables of them at once.
+Status RocksEngine::write_waiting_removals() {
+  if (waiting_.empty()) return Status::ok();
+  keeps_pace_ = is_busy_ && waiting_.size() >= kManyRemovals && waiting_.share() < kMostlyRemovals;
+  choose_marks();
+  return write_batch(waiting_.take());
+}
+
+void RocksEngine::choose_marks() {
+  constexpr double kNever = 0;
+  const double share = urgent_calls_ > 0 ? kAnyRemoval : kMostlyRemovals;
+  instance_->marks_removals->SetDeletionRatio(share);
+  instance_->marks_removed_events->SetDeletionRatio(keeps_pace_ && is_busy_ ? kNever : share);
+}
+
+Status RocksEngine::write_batch(const kv::EngineBatch& batch) {
   if (batch.empty()) return Status::ok();
   // A buffer that grows would take up to three times its size, and a large delete has 100 MB.
   constexpr std::size_t kHeadBytes = 12;  // of the batch, and at most of each change
@@ -282,7 +362,9 @@ std::uint64_t RocksEngine::reclaim(bool urgent) {
   follow_free_room();
   instance_->list_cache_bytes = list_cache_bytes(memory_);
   rocksdb::DB& db = *instance_->db;
-  std::uint64_t changes = 0, removals = 0;
+  is_busy_ = std::exchange(new_event_bytes_, 0) >= kBusyEventBytes && !urgent && urgent_calls_ == 0;
+  if (!is_busy_) (void)write_waiting_removals();  // an error stays with the database
+  std::uint64_t changes = waiting_.size(), removals = waiting_.size();
   for (const kv::Space space : {kv::Space::kLatest, kv::Space::kHistory}) {  // those with values
     changes += property(*instance_, space, rocksdb::DB::Properties::kNumEntriesActiveMemTable);
     removals += property(*instance_, space, rocksdb::DB::Properties::kNumDeletesActiveMemTable);
@@ -290,10 +372,10 @@ std::uint64_t RocksEngine::reclaim(bool urgent) {
   const std::uint64_t removed_keys =
       property(*instance_, kv::Space::kLatest, rocksdb::DB::Properties::kNumDeletesActiveMemTable);
   if (urgent && removals > 0) urgent_calls_ = kUrgentCalls;
-  instance_->marks_removals->SetDeletionRatio(urgent_calls_ > 0 ? kAnyRemoval : kMostlyRemovals);
+  choose_marks();
   const bool is_due = is_flush_due(changes, removals, removed_keys);
   if (urgent_calls_ > 0 ? removals > 0 : is_due) {
-    (void)begin_flush();  // an error stays with the database, and the next commit returns it
+    (void)flush_with_removals();  // the next commit returns an error
   }
   if (urgent_calls_ > 0) {
     --urgent_calls_;
@@ -310,23 +392,38 @@ std::uint64_t RocksEngine::reclaim(bool urgent) {
 }
 
 Status RocksEngine::flush() {
+  if (Status status = write_waiting_removals(); !status.is_ok()) return status;
   return to_status(instance_->db->Flush(rocksdb::FlushOptions(), instance_->families),
                    "flush the state");
 }
 
+Status RocksEngine::begin_flush() {
+  return waiting_.are_due(instance_->memtable_bytes) ? flush_with_removals() : flush_if_idle();
+}
+
 /// Four memtables that wait stop all writes, however little they hold. So this adds none to one
 /// that waits.
-Status RocksEngine::begin_flush() {
-  rocksdb::DB& db = *instance_->db;
+Status RocksEngine::flush_if_idle() {
   std::uint64_t waiting = 0;
-  db.GetAggregatedIntProperty(rocksdb::DB::Properties::kNumImmutableMemTable, &waiting);
+  instance_->db->GetAggregatedIntProperty(rocksdb::DB::Properties::kNumImmutableMemTable, &waiting);
+  return waiting > 0 ? cannot_flush_now() : switch_memtables();
+}
+
+/// The removals get the next memtable for themselves. RocksDB flushes it after the present one, and
+/// as a table of its own.
+Status RocksEngine::flush_with_removals() {
+  Status status = flush_if_idle();
+  if (!status.is_ok() || waiting_.empty()) return status;
+  status = write_waiting_removals();
+  return status.is_ok() ? switch_memtables() : status;
+}
+
+Status RocksEngine::switch_memtables() {
   rocksdb::FlushOptions begin;
   begin.wait = false;
   begin.allow_write_stall = true;  // otherwise this would wait for compactions
-  const rocksdb::Status status =
-      waiting > 0 ? rocksdb::Status::TryAgain() : db.Flush(begin, instance_->families);
-  if (status.IsTryAgain()) return {base::Code::kOverloaded, "the state cannot be flushed now"};
-  return to_status(status, "begin to flush the state");
+  const rocksdb::Status status = instance_->db->Flush(begin, instance_->families);
+  return status.IsTryAgain() ? cannot_flush_now() : to_status(status, "begin to flush the state");
 }
 
 Status RocksEngine::read_all_blocks() {
@@ -542,6 +639,7 @@ Status RocksEngine::install(std::unique_ptr<kv::IncomingEngine> incoming) {
   if (!instance) return instance.status();
   instance_ = std::move(instance).value();
   for (EmptyStretches& each : empty_) each.clear();
+  waiting_ = WaitingRemovals();
   // The old state is there now. If it cannot be removed, the next start does it.
   (void)remove_directory(incoming_path());
   return Status::ok();

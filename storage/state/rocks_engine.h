@@ -25,6 +25,7 @@
 #include "storage/state/bottommost_tables.h"
 #include "storage/state/empty_stretches.h"
 #include "storage/state/memory_budget.h"
+#include "storage/state/waiting_removals.h"
 #include "storage/volume/faults.h"
 
 namespace storage {
@@ -45,11 +46,13 @@ struct RocksInstance {
 
   /// Marks new files that hold many removals, so that RocksDB soon merges them with the rows below.
   std::shared_ptr<rocksdb::CompactOnDeletionCollectorFactory> marks_removals;
+  std::shared_ptr<rocksdb::CompactOnDeletionCollectorFactory> marks_removed_events;  // in kHistory
   std::unique_ptr<rocksdb::Env> env;  // null: the default one; outlives db
   std::unique_ptr<rocksdb::DB> db;
   std::vector<rocksdb::ColumnFamilyHandle*> families;  // by space; owned, closed before db
   std::optional<BottommostCompactor> bottommost;
   std::uint64_t memtable_bytes = 0;
+  std::shared_ptr<rocksdb::WriteBufferManager> all_memtables;
   /// So many more bytes of large rows may long reads put into the block cache, until reclaim().
   std::atomic<std::int64_t> list_cache_bytes{0};
   std::shared_mutex in_use;                      // keeps close() away from readers on other threads
@@ -76,6 +79,10 @@ class RocksEngine final : public kv::Engine {
       kv::Space space, std::string_view begin, std::string_view end,
       const std::function<bool(std::string_view key, std::string_view value)>& visit) override;
   base::Status commit(const kv::EngineBatch& batch) override;
+  base::Status remove_events(std::vector<std::string> keys, kv::EngineRow note) override;
+  base::Status scan_once(
+      kv::Space space, std::string_view begin, std::string_view end,
+      const std::function<bool(std::string_view key, std::string_view value)>& visit) override;
   base::Status flush() override;
   base::Status begin_flush() override;
   /// Reads every block from the disk, and checks its checksum. Takes as long as the disk needs.
@@ -91,6 +98,13 @@ class RocksEngine final : public kv::Engine {
   RocksEngine(std::string path, VolumeFaults* faults, const MemoryBudget& memory)
       : path_(std::move(path)), faults_(faults), memory_(memory) {}
   std::string incoming_path() const { return path_ + kIncoming; }
+  base::Status write_batch(const kv::EngineBatch& batch);
+  base::Status write_waiting_removals();
+  bool is_memtable_nearly_full(std::uint64_t margin_bytes);
+  void choose_marks();
+  base::Status flush_if_idle();
+  base::Status flush_with_removals();
+  base::Status switch_memtables();
   void follow_free_room();
   bool is_flush_due(std::uint64_t changes, std::uint64_t removals, std::uint64_t removed_keys);
 
@@ -104,6 +118,10 @@ class RocksEngine final : public kv::Engine {
   /// removed.
   int quiet_calls_ = 0;
   std::uint64_t reclaims_ = 0;
+  WaitingRemovals waiting_;
+  bool is_busy_ = false;     // so removals of events may wait
+  bool keeps_pace_ = false;  // the last removals of events were about as many as the new events
+  std::uint64_t new_event_bytes_ = 0;  // since the last reclaim()
 };
 
 }  // namespace storage

@@ -91,7 +91,9 @@ rocksdb::ColumnFamilyOptions family_options(kv::Space space, std::shared_ptr<roc
   options.arena_block_size = 128 << 10;
   const std::uint64_t filter_bytes =
       std::min(shares.memtable_bytes, memory.memtables_bytes() / 4) / 20;
-  options.max_write_buffer_number = 4;
+  // Removals of events take a memtable of their own (waiting_removals.h).
+  options.max_write_buffer_number =
+      space == kv::Space::kHistory || space == kv::Space::kMeta ? 5 : 4;
   options.max_bytes_for_level_base = first_level_bytes(memtable_bytes);
   // Tables outlast a change of the memtables' size, so theirs follows the reserve.
   options.target_file_size_base = 2 * shares.memtable_bytes;
