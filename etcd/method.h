@@ -103,35 +103,36 @@ class SingleCall final : public Call {
     if (std::exchange(taken_, true))
       return;  // gRPC allows one request message here, so later ones are ignored
     std::unique_ptr<Request> request(static_cast<Request*>(message.release()));
-    task_ = kj::evalNow([&] {
-              return work_(backend_, std::move(request));
-            }).then([this](Answer&& answer) {
-                return tell(std::move(answer));
-              }).eagerlyEvaluate([this](kj::Exception&& exception) {
-      reply_.finish({kInternal, exception.getDescription().cStr()});
-    });
+    auto answered = kj::evalNow([&] { return work_(backend_, std::move(request)); });
+    task_ = run(answered.then([this](Answer&& answer) { tell(std::move(answer)); }));
   }
   void ended() override {
     if (!taken_) reply_.finish({kInvalidArgument, "the call ended without a request"});
   }
 
  private:
-  kj::Promise<void> tell(Answer&& answer) {
+  kj::Promise<void> run(kj::Promise<void> step) {
+    return step.eagerlyEvaluate([this](kj::Exception&& exception) {
+      reply_.finish({kInternal, exception.getDescription().cStr()});
+    });
+  }
+  void tell(Answer&& answer) {
     if (answer.send != nullptr) {
       auto kept = kj::heap(std::move(answer));
       auto sent = kept->send(reply_, *kept->message);
-      return sent.then([this](GrpcStatus&& end) { reply_.finish(end); }).attach(kj::mv(kept));
+      sending_ =
+          run(sent.then([this](GrpcStatus&& end) { reply_.finish(end); }).attach(kj::mv(kept)));
+      return;
     }
     if (answer.status.is_ok()) reply_.send(*answer.message);
     reply_.finish(answer.status);
-    return kj::READY_NOW;
   }
 
   const Work& work_;
   Backend& backend_;
   Reply& reply_;
   bool taken_ = false;
-  kj::Promise<void> task_ = nullptr;
+  kj::Promise<void> task_ = nullptr, sending_ = nullptr;
 };
 
 /// A method with one message in each direction.

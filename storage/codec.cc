@@ -3,9 +3,11 @@
 #include <capnp/message.h>
 #include <capnp/serialize.h>
 #include <kj/exception.h>
+#include <kj/io.h>
 
 #include <cstdint>
 #include <cstring>
+#include <vector>
 
 #include "schema/codec.h"
 #include "schema/stored.capnp.h"
@@ -167,14 +169,25 @@ Result<kv::Command> read_words(kj::ArrayPtr<const capnp::word> words) {
   return read_command(reader.getRoot<schema::Command>());
 }
 
+std::string encode_with(auto write) {
+  // A builder needs zeros, and leaves zeros. To get new ones would take longer than a small write.
+  static thread_local std::vector<capnp::word> scratch(capnp::SUGGESTED_FIRST_SEGMENT_WORDS);
+  capnp::MallocMessageBuilder message(kj::arrayPtr(scratch.data(), scratch.size()));
+  write(WriteCommand{message.initRoot<schema::Command>()});
+  std::string bytes(capnp::computeSerializedSizeInWords(message) * sizeof(capnp::word), '\0');
+  kj::ArrayOutputStream to(kj::arrayPtr(bytes.data(), bytes.size()).asBytes());
+  capnp::writeMessage(to, message);
+  return bytes;
+}
+
 }  // namespace
 
 std::string encode(const kv::Command& command) {
-  capnp::MallocMessageBuilder message;
-  std::visit(WriteCommand{message.initRoot<schema::Command>()}, command);
-  const kj::Array<capnp::word> words = capnp::messageToFlatArray(message);
-  const auto bytes = words.asBytes();
-  return std::string(reinterpret_cast<const char*>(bytes.begin()), bytes.size());
+  return encode_with([&](WriteCommand to) { std::visit(to, command); });
+}
+
+std::string encode(const kv::Write& write) {
+  return encode_with([&](WriteCommand to) { to(write); });
 }
 
 Result<kv::Command> decode_command(std::string_view bytes) {

@@ -13,6 +13,8 @@ namespace storage {
 
 /// Equal commands give equal bytes. Requires: the command's parts are below 512 MiB.
 std::string encode(const kv::Command& command);
+/// The same, without a copy of the write.
+std::string encode(const kv::Write& write);
 /// `bytes` may be anything, at any alignment; decoding takes at most a small multiple of their size
 /// in memory. Errors: kCorrupt; kNewerFormat: a newer version wrote the command. Its version number
 /// says so, or it has a part that this version does not know.

@@ -76,10 +76,25 @@ kj::Promise<Answer> range(Backend& backend, std::unique_ptr<rpc::RangeRequest> r
     return std::move(answer);
   });
 }
+
+/// Without a previous value, the answer is only a header. That needs no rpc::TxnRequest.
 kj::Promise<Answer> put(Backend& backend, std::unique_ptr<rpc::PutRequest> request) {
-  return run_alone(backend, std::move(request), &rpc::RequestOp::set_allocated_request_put,
-                   &rpc::ResponseOp::release_response_put);
+  if (request->prev_kv()) {
+    return run_alone(backend, std::move(request), &rpc::RequestOp::set_allocated_request_put,
+                     &rpc::ResponseOp::release_response_put);
+  }
+  kv::Transaction transaction;
+  auto& operation = std::get<kv::PutOperation>(transaction.then.emplace_back(kv::PutOperation()));
+  if (GrpcStatus status = to_operation(*request, operation); !status.is_ok())
+    return refuse(std::move(status));
+  return backend.store->write(std::move(transaction), backend.deadline_ms)
+      .then([&backend](Outcome&& outcome) -> Answer {
+        if (GrpcStatus status = backend.judge(outcome); !status.is_ok())
+          return {std::move(status), nullptr};
+        return answer_at<rpc::PutResponse>(backend, outcome.result.revision).first;
+      });
 }
+
 kj::Promise<Answer> delete_range(Backend& backend,
                                  std::unique_ptr<rpc::DeleteRangeRequest> request) {
   return run_alone(backend, std::move(request), &rpc::RequestOp::set_allocated_request_delete_range,

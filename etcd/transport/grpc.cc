@@ -41,17 +41,27 @@ std::string user_of(const net::Socket& socket) {
   return other == nullptr || other->is_member ? "" : other->name;
 }
 
-/// The result points into `headers`. nghttp2 copies names and values.
-std::vector<nghttp2_nv> to_nghttp2(const Http2Stream::Headers& headers) {
-  const auto bytes = [](std::string_view text) {
+/// Headers as nghttp2 takes them. It copies names and values, so one list serves all calls.
+class HeaderList {
+ public:
+  /// Valid until the next call, and while the headers live.
+  const std::vector<nghttp2_nv>& of(const Http2Stream::Headers& first,
+                                    const Http2Stream::Headers& second = {}) {
+    all_.clear();
+    for (const auto* headers : {&first, &second}) {
+      for (const auto& [name, value] : *headers)
+        all_.push_back(
+            {bytes(name), bytes(value), name.size(), value.size(), NGHTTP2_NV_FLAG_NONE});
+    }
+    return all_;
+  }
+
+ private:
+  static std::uint8_t* bytes(std::string_view text) {
     return reinterpret_cast<std::uint8_t*>(const_cast<char*>(text.data()));
-  };
-  std::vector<nghttp2_nv> all;
-  all.reserve(headers.size());
-  for (const auto& [name, value] : headers)
-    all.push_back({bytes(name), bytes(value), name.size(), value.size(), NGHTTP2_NV_FLAG_NONE});
-  return all;
-}
+  }
+  std::vector<nghttp2_nv> all_;
+};
 
 }  // namespace
 
@@ -244,10 +254,10 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
     const std::size_t taken = stream->take_answer(to, size);
     if (stream->finished() && stream->waiting_bytes() == 0) {
       *flags |= NGHTTP2_DATA_FLAG_EOF;
-      const Http2Stream::Headers trailers = stream->trailers();
+      const auto& trailers = of(user).headers_.of(stream->trailers());
       if (!trailers.empty()) {
         *flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
-        nghttp2_submit_trailer(session, id, to_nghttp2(trailers).data(), trailers.size());
+        nghttp2_submit_trailer(session, id, trailers.data(), trailers.size());
       }
     } else if (taken == 0) {
       return NGHTTP2_ERR_DEFERRED;  // until answer() resumes it
@@ -261,12 +271,12 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
     // nghttp2 takes new streams until the GOAWAY has left, and their client will repeat them.
     if (goes_away_) return;
     const auto changed = [this, id] {
-      changed_.insert(id);
+      if (changed_.empty() || changed_.back() != id) changed_.push_back(id);
       plan_send();
     };
     if (head_.expects_continue) {
       const Http2Stream::Headers go_on = {{":status", "100"}};
-      nghttp2_submit_headers(session_, NGHTTP2_FLAG_NONE, id, nullptr, to_nghttp2(go_on).data(),
+      nghttp2_submit_headers(session_, NGHTTP2_FLAG_NONE, id, nullptr, headers_.of(go_on).data(),
                              go_on.size(), nullptr);
     }
     std::unique_ptr<Http2Stream>& stream = streams_[id];
@@ -367,7 +377,10 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
   void send() {
     if (closes_) return;
     send_planned_ = false;
-    for (const std::int32_t id : std::exchange(changed_, {})) answer(id);
+    std::vector<std::int32_t> changed = std::exchange(changed_, {});
+    std::ranges::sort(changed);
+    changed.erase(std::ranges::unique(changed).begin(), changed.end());
+    for (const std::int32_t id : changed) answer(id);
     while (socket_->open() && socket_->queued_bytes() < kQueuedBytes) {
       const std::uint8_t* bytes = nullptr;
       const ssize_t size = nghttp2_session_mem_send(session_, &bytes);
@@ -418,13 +431,12 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
       return;
     }
     if (stream->is_turned_away()) return turn_away(id);
-    Http2Stream::Headers head = stream->head();
     // An answer without a body has its trailers in the head.
     const bool only_head = stream->finished() && stream->waiting_bytes() == 0;
-    if (only_head) std::ranges::move(stream->trailers(), std::back_inserter(head));
+    const auto& head =
+        only_head ? headers_.of(stream->head(), stream->trailers()) : headers_.of(stream->head());
     const nghttp2_data_provider body{{.ptr = nullptr}, on_read};
-    nghttp2_submit_response(session_, id, to_nghttp2(head).data(), head.size(),
-                            only_head ? nullptr : &body);
+    nghttp2_submit_response(session_, id, head.data(), head.size(), only_head ? nullptr : &body);
   }
 
   /// Ends the sending side, and drops what still comes until the client closes, for a moment at
@@ -471,11 +483,12 @@ class GrpcConnection::Impl final : private kj::TaskSet::ErrorHandler {
   std::map<std::int32_t, std::unique_ptr<Http2Stream>> streams_;
   std::vector<std::unique_ptr<Http2Stream>> closed_;         // to be destroyed outside of nghttp2
   std::vector<std::pair<std::int32_t, Received>> received_;  // what the services were not told yet
-  std::set<std::int32_t> changed_;                           // streams with something new to send
+  std::vector<std::int32_t> changed_;                        // streams with something new to send
   std::set<std::int32_t> blocked_;  // streams that are heard again once their client takes answers
   // Of the header block that is just arriving.
   HeaderCheck check_;
   RequestHead head_;
+  HeaderList headers_;
   std::size_t unsized_bytes_ = 0;  // sent since the last kSizingAck
   bool owes_ack_ = false, ack_planned_ = false;
   bool retry_planned_ = false;

@@ -251,6 +251,10 @@ void GrpcStream::send_piece(std::string bytes) {
 void GrpcStream::finish(const GrpcStatus& status) {
   if (std::exchange(finished_, true)) return;
   status_ = status;
+  if (!status.is_ok()) {
+    trailers_ = {{"grpc-status", std::to_string(status.code)},
+                 {"grpc-message", percent_encoded(status.text)}};
+  }
   is_turned_away_ = status.code == kUnavailable && status == no_leader() && is_better_elsewhere();
   working_bytes_ = 0;
   free_room();
@@ -279,16 +283,15 @@ bool GrpcStream::waits_for_client() const {
   return waiting_bytes() > kDrainedBytes || (received_.size() > used_ && !is_busy() && !throttled_);
 }
 
-Http2Stream::Headers GrpcStream::head() const {
-  Headers all = {{":status", "200"}, {"content-type", "application/grpc"}};
-  if (encoding_ == Encoding::kUnknown) all.emplace_back("grpc-accept-encoding", "gzip");
-  return all;
+const Http2Stream::Headers& GrpcStream::head() const {
+  static const Headers usual = {{":status", "200"}, {"content-type", "application/grpc"}};
+  static const Headers naming_gzip = {usual[0], usual[1], {"grpc-accept-encoding", "gzip"}};
+  return encoding_ == Encoding::kUnknown ? naming_gzip : usual;
 }
 
-Http2Stream::Headers GrpcStream::trailers() const {
-  Headers all = {{"grpc-status", std::to_string(status_.code)}};
-  if (!status_.is_ok()) all.emplace_back("grpc-message", percent_encoded(status_.text));
-  return all;
+const Http2Stream::Headers& GrpcStream::trailers() const {
+  static const Headers ok = {{"grpc-status", "0"}};
+  return status_.is_ok() ? ok : trailers_;
 }
 
 std::size_t GrpcStream::take_answer(std::uint8_t* to, std::size_t size) {

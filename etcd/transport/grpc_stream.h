@@ -52,8 +52,8 @@ class GrpcStream final : public Http2Stream, public Reply {
     return waiting_bytes() > kUntakenBytes || is_busy() || throttled_;
   }
   bool needs_large_window() const override { return large_bytes_ > 0; }
-  Headers head() const override;
-  Headers trailers() const override;
+  const Headers& head() const override;
+  const Headers& trailers() const override;
   bool finished() const override { return finished_; }
   bool is_turned_away() const override { return is_turned_away_; }
   const GrpcStatus& status() const { return status_; }

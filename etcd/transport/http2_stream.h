@@ -70,9 +70,9 @@ class Http2Stream {
   // ---- To the client ----
 
   /// Requires: `changed` was called.
-  virtual Headers head() const = 0;
+  virtual const Headers& head() const = 0;
   /// Requires: finished(). Empty: there are none.
-  virtual Headers trailers() const { return {}; }
+  virtual const Headers& trailers() const { return trailers_; }
   virtual bool finished() const = 0;
   /// Whether the rest of the answer cannot be sent, so that the stream must be reset.
   virtual bool is_cut_short() const { return false; }
@@ -110,6 +110,8 @@ class Http2Stream {
 
   virtual bool waits_for_client() const = 0;
   void moved(std::size_t bytes) { moved_bytes_ += bytes; }
+
+  Headers trailers_;
 
  private:
   bool request_complete_ = false;

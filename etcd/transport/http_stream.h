@@ -19,7 +19,7 @@ class HttpStream final : public Http2Stream, private HttpResponse {
   void begin() override;
   void data(std::string_view bytes) override;
   std::size_t handle_request() override;
-  Headers head() const override { return response_head_; }
+  const Headers& head() const override { return response_head_; }
   bool finished() const override { return finished_; }
   bool is_cut_short() const override { return cut_short_; }
   std::size_t waiting_bytes() const override { return waiting_.size(); }

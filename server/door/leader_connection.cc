@@ -90,6 +90,7 @@ kj::Promise<std::vector<Answer>> forward_submit(schema::Holdfast::Client& leader
   }
   return request.send().then([calls](auto&& reply) {
     std::vector<Answer> answers;
+    answers.reserve(calls.size());
     for (const auto from : reply.getOutcomes()) {
       Answer& answer = answers.emplace_back();
       static_cast<client::Outcome&>(answer) = client::read_outcome(from);
