@@ -131,7 +131,9 @@ class TakingOver(Operated):
             self.assertTrue((self.folder / name / "before-restore-1/member/IDENTITY").exists())
         for name in ("n1", "n2"):
             self.start(name, token="second")
-        self.says("status", "restore again without it")
+        # `init` names only empty members that answer, so both must.
+        self.says("status", "once it has heard n3\\. .* restore again without it")
+        self.says("status", "waits for the restored data of n1")
         self.assertIn("a restore has not ended", self.run_holdfast("init").stderr)
         for name in ("n1", "n2"):
             self.stop(name, signal.SIGKILL)
