@@ -1,7 +1,6 @@
 #include "storage/state/rocks_engine.h"
 
 #include <rocksdb/experimental.h>
-#include <rocksdb/perf_level.h>
 #include <rocksdb/write_batch.h>
 #include <rocksdb/write_buffer_manager.h>
 
@@ -9,12 +8,9 @@
 #include <utility>
 
 #include "base/check.h"
-#include "storage/rocks/fault_file_system.h"
-#include "storage/rocks/gated_file_system.h"
 #include "storage/rocks/rocks_status.h"
-#include "storage/rocks/unlocked_syncs.h"
 #include "storage/rocks/volume_owner.h"
-#include "storage/state/sorted_tables.h"
+#include "storage/state/rocks_rows.h"
 #include "storage/state/state_options.h"
 #include "storage/volume/files.h"
 #include "storage/volume/volume.h"
@@ -23,9 +19,6 @@ namespace storage {
 namespace {
 
 using base::Status;
-
-/// Half a block. A long read needs the block of such a row only once.
-constexpr std::size_t kLargeRowBytes = 2048;
 
 /// How much of the block cache long reads may fill with large rows in a second. A short list that
 /// is read again and again then comes from the cache, and a long one evicts little.
@@ -41,10 +34,6 @@ constexpr double kMostlyRemovals = 0.6;
 /// Until then, the first scan over them walks over each.
 constexpr std::uint64_t kMostRemovedKeys = 100'000;
 
-/// A scan that walks over more removed rows than this looks for a way around them. RocksDB walks
-/// over up to eight old versions of a row that is there, so it must be more.
-constexpr std::uint64_t kFewRemoved = 32;
-
 /// On a full disk, a single removal is enough.
 constexpr double kAnyRemoval = 1e-9;
 /// Fewer removals than this are not worth a flush of their own, unless the disk is full.
@@ -59,39 +48,6 @@ constexpr int kQuietCalls = 10;
 /// Removals of events wait only while so much history is written between two calls of reclaim().
 constexpr std::uint64_t kBusyEventBytes = 32 << 10;
 
-std::unique_ptr<rocksdb::Env> make_env(const std::string& path, VolumeFaults* faults) {
-  auto system = make_gated_file_system(path);
-  // A snapshot that does not fit is given up, which frees its room.
-  if (!path.ends_with(RocksEngine::kIncoming))
-    system = with_unlocked_syncs(make_waiting_file_system(system));
-  return rocksdb::NewCompositeEnv(faults == nullptr ? system
-                                                    : make_fault_file_system(system, faults));
-}
-
-/// RocksDB counts each comparison of keys, and nobody reads those counts. The setting belongs to
-/// the calling thread, so it is not made where the database is opened.
-void count_nothing() {
-  rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);
-}
-
-Status write(RocksInstance& instance, rocksdb::WriteBatch& batch) {
-  count_nothing();
-  rocksdb::WriteOptions options;
-  options.disableWAL = true;  // the Raft log can repeat what a crash loses
-  return to_status(instance.db->Write(options, &batch), "write to the state");
-}
-
-/// How each scan reads. The state never removes ranges of rows (DeleteRange). RocksDB 7.8 need not
-/// look for such removals, and must not: while it does, it loses the error of a file that cannot be
-/// read, and the scan ends early as if there were no more rows.
-rocksdb::ReadOptions scan_options(const rocksdb::Snapshot* snapshot) {
-  count_nothing();
-  rocksdb::ReadOptions options;
-  options.snapshot = snapshot;
-  options.ignore_range_deletions = true;
-  return options;
-}
-
 Status cannot_flush_now() {
   return {base::Code::kOverloaded, "the state cannot be flushed now"};
 }
@@ -102,17 +58,6 @@ std::uint64_t property(RocksInstance& instance, kv::Space space, const std::stri
   return instance.db->GetIntProperty(instance.family(space), name, &value) ? value : 0;
 }
 
-base::Result<std::optional<std::string>> read(RocksInstance& instance, kv::Space space,
-                                              std::string_view key,
-                                              const rocksdb::ReadOptions& options = {}) {
-  std::string value;
-  const rocksdb::Status status =
-      instance.db->Get(options, instance.family(space), rocksdb::Slice(key), &value);
-  if (status.IsNotFound()) return std::optional<std::string>();
-  if (!status.ok()) return to_status(status, "read the state");
-  return std::optional(std::move(value));
-}
-
 /// Whether the tables hold much history after these events. If not, many of the events are still
 /// in the memtable, and a removal there keeps them from the disk.
 bool are_old(RocksInstance& instance, const std::vector<std::string>& events) {
@@ -121,81 +66,6 @@ bool are_old(RocksInstance& instance, const std::vector<std::string>& events) {
   std::uint64_t bytes = 0;
   (void)instance.db->GetApproximateSizes(instance.family(kv::Space::kHistory), &after, 1, &bytes);
   return bytes >= instance.memtable_bytes / 4;
-}
-
-/// What a scan reads.
-struct ScannedSpace {
-  RocksInstance& instance;
-  const rocksdb::Snapshot* snapshot;  // null: the latest rows
-  kv::Space space;
-  std::string_view end;
-  EmptyStretches& empty;
-  bool fills_cache = true;
-
-  /// `until` outlives the iterator. Empty: up to the end of the space.
-  std::unique_ptr<rocksdb::Iterator> iterator(const rocksdb::Slice& until,
-                                              std::uint64_t most_removed) const {
-    rocksdb::ReadOptions options = scan_options(snapshot);
-    options.max_skippable_internal_keys = most_removed;
-    options.fill_cache = fills_cache;
-    if (!until.empty()) options.iterate_upper_bound = &until;
-    return std::unique_ptr<rocksdb::Iterator>(
-        instance.db->NewIterator(options, instance.family(space)));
-  }
-};
-
-/// Walks over removed rows from `from` on, and remembers that nothing else was there. Returns the
-/// key of the first row behind them; nullopt: there is none.
-base::Result<std::optional<std::string>> pass_removed(const ScannedSpace& scanned,
-                                                      const std::string& from) {
-  const std::string end(scanned.end);
-  std::string at = from;
-  for (;;) {
-    if (const std::string* known = scanned.empty.end_of(at)) {
-      if (known->empty() || (!end.empty() && *known >= end)) break;
-      at = *known;
-    }
-    const std::string* stretch = scanned.empty.next(at);
-    const bool is_near = stretch != nullptr && (end.empty() || *stretch < end);
-    const std::string until = is_near ? *stretch : end;
-    const rocksdb::Slice bound(until);
-    const auto row = scanned.iterator(bound, 0);
-    row->Seek(at);
-    if (row->Valid()) {
-      std::string found = row->key().ToString();
-      scanned.empty.add(from, found);
-      return std::optional(std::move(found));
-    }
-    if (!row->status().ok()) return to_status(row->status(), "read the state");
-    if (!is_near) break;
-    at = until;
-  }
-  scanned.empty.add(from, end);
-  return std::optional<std::string>();
-}
-
-Status scan_rows(const ScannedSpace& scanned, std::string_view begin,
-                 const std::function<bool(std::string_view key, std::string_view value)>& visit) {
-  const rocksdb::Slice end(scanned.end);
-  auto row = scanned.iterator(end, kFewRemoved);
-  std::string from(begin);  // all rows before it were visited
-  row->Seek(from);
-  for (;;) {
-    for (; row->Valid(); row->Next()) {
-      from.assign(row->key().data(), row->key().size());
-      from.push_back('\0');
-      if (!visit(row->key().ToStringView(), row->value().ToStringView())) return Status::ok();
-    }
-    if (!row->status().IsIncomplete()) return to_status(row->status(), "read the state");
-    const auto next = pass_removed(scanned, from);
-    if (!next.is_ok()) return next.status();
-    if (!next.value()) return Status::ok();
-    row->Seek(*next.value());
-    if (row->Valid() || !row->status().IsIncomplete()) continue;
-    // Many old versions of that very row are in the way.
-    row = scanned.iterator(end, 0);
-    row->Seek(*next.value());
-  }
 }
 
 }  // namespace
@@ -218,7 +88,7 @@ base::Result<std::shared_ptr<RocksInstance>> RocksInstance::open(const std::stri
   rocksdb::DB* opened = nullptr;
   keep_bottommost_tables(options, descriptors);
   options.info_log = make_info_log(path);
-  instance->env = make_env(path, faults);
+  instance->env = make_state_env(path, faults);
   options.env = instance->env.get();
   const rocksdb::Status status =
       rocksdb::DB::Open(options, path, descriptors, &instance->families, &opened);
@@ -253,7 +123,7 @@ base::Result<std::unique_ptr<RocksEngine>> RocksEngine::open(const std::string& 
 }
 
 base::Result<std::optional<std::string>> RocksEngine::get(kv::Space space, std::string_view key) {
-  return read(*instance_, space, key);
+  return read_row(*instance_, space, key);
 }
 
 Status RocksEngine::scan(
@@ -335,7 +205,7 @@ Status RocksEngine::write_batch(const kv::EngineBatch& batch) {
     CHECK(added.ok(), added.ToString());
     if (change.value) empty_[static_cast<std::size_t>(change.space)].put(change.key);
   }
-  return write(*instance_, writes);
+  return write_rows(*instance_, writes);
 }
 
 /// Whether removals are worth a flush of their own. Counts quiet_calls_ down.
@@ -441,208 +311,6 @@ std::optional<std::string> RocksEngine::durable_meta(std::string_view key) {
   // The caller cuts the log up to this position. If the row cannot be read, nothing may be cut.
   if (!status.ok()) return std::nullopt;
   return value;
-}
-
-// ---- Snapshots ----
-
-namespace {
-
-/// The state as it was at one moment. One thread at a time.
-class RocksSnapshot final : public kv::EngineSnapshot {
- public:
-  explicit RocksSnapshot(std::shared_ptr<RocksInstance> instance)
-      : instance_(std::move(instance)), snapshot_(instance_->db->GetSnapshot()) {
-    // Several long reads may be in progress, and each has a snapshot.
-    constexpr std::size_t kMostBytes = 64 << 10;
-    empty_.fill(EmptyStretches(kMostBytes));
-    std::lock_guard lock(instance_->mutex);
-    instance_->snapshots.insert(snapshot_);
-  }
-  ~RocksSnapshot() override {
-    std::lock_guard lock(instance_->mutex);
-    if (instance_->snapshots.erase(snapshot_) > 0) instance_->db->ReleaseSnapshot(snapshot_);
-  }
-
-  base::Result<kv::EnginePage> read(const kv::EngineCursor& from,
-                                    std::size_t limit_bytes) override {
-    std::shared_lock lock(instance_->in_use);
-    if (instance_->db == nullptr) return gone();
-    kv::EnginePage page;
-    std::size_t bytes = 0;
-    for (auto space = static_cast<std::size_t>(from.space); space < kv::kSpaces; ++space) {
-      const auto each = static_cast<kv::Space>(space);
-      Status status =
-          read_space(each, each == from.space ? from.key : std::string(), limit_bytes, bytes, page);
-      if (!status.is_ok()) return status;
-      if (page.next) return page;
-    }
-    return page;
-  }
-  base::Result<std::optional<std::string>> get(kv::Space space, std::string_view key) override {
-    std::shared_lock lock(instance_->in_use, std::defer_lock);
-    if (!scans_) lock.lock();
-    if (instance_->db == nullptr) return gone();
-    rocksdb::ReadOptions options;
-    options.snapshot = snapshot_;
-    options.fill_cache = !reads_large_rows_ || instance_->list_cache_bytes > 0;
-    auto row = storage::read(*instance_, space, key, options);
-    reads_large_rows_ = row && row.value() && row.value()->size() >= kLargeRowBytes;
-    if (reads_large_rows_ && options.fill_cache)
-      instance_->list_cache_bytes -= static_cast<std::int64_t>(row.value()->size());
-    return row;
-  }
-  Status scan(
-      kv::Space space, std::string_view begin, std::string_view end,
-      const std::function<bool(std::string_view key, std::string_view value)>& visit) override {
-    std::shared_lock lock(instance_->in_use, std::defer_lock);
-    if (!scans_) lock.lock();
-    if (instance_->db == nullptr) return gone();
-    EmptyStretches& empty = empty_[static_cast<std::size_t>(space)];
-    const bool is_nested = std::exchange(scans_, true);
-    Status status = scan_rows({*instance_, snapshot_, space, end, empty}, begin, visit);
-    scans_ = is_nested;
-    return status;
-  }
-  std::uint64_t bytes_before(kv::Space space, std::string_view end) override {
-    const std::shared_lock lock(instance_->in_use);
-    const rocksdb::Range range("", end);
-    std::uint64_t bytes = 0;
-    if (instance_->db != nullptr)
-      (void)instance_->db->GetApproximateSizes(instance_->family(space), &range, 1, &bytes);
-    return bytes;
-  }
-
- private:
-  static Status gone() {
-    return Status(base::Code::kUnavailable, "another state was installed meanwhile");
-  }
-  Status read_space(kv::Space space, const std::string& begin, std::size_t limit_bytes,
-                    std::size_t& bytes, kv::EnginePage& page) const {
-    rocksdb::ReadOptions options = scan_options(snapshot_);
-    options.fill_cache = false;
-    const std::unique_ptr<rocksdb::Iterator> row(
-        instance_->db->NewIterator(options, instance_->family(space)));
-    for (row->Seek(begin); row->Valid(); row->Next()) {
-      const std::size_t size = row->key().size() + row->value().size();
-      if (!page.rows.empty() && bytes + size > limit_bytes) {
-        page.next = kv::EngineCursor{space, row->key().ToString()};
-        return Status::ok();
-      }
-      bytes += size;
-      page.rows.push_back({space, row->key().ToString(), row->value().ToString()});
-    }
-    return to_status(row->status(), "read a snapshot of the state");
-  }
-
-  const std::shared_ptr<RocksInstance> instance_;
-  const rocksdb::Snapshot* const snapshot_;
-  std::array<EmptyStretches, kv::kSpaces> empty_;  // what scan() has found
-  bool reads_large_rows_ = false;                  // as the last get() did
-  bool scans_ = false;  // so the lock is held, and a `visit` that reads must not take it again
-};
-
-/// The store that is to replace the state. Rows go into sorted tables until one is out of order, or
-/// is read. From then on it is an ordinary database. Its destructor deletes its files, unless
-/// hand_over() was called.
-class RocksIncoming final : public kv::IncomingEngine {
- public:
-  RocksIncoming(std::string path, VolumeFaults* faults, const MemoryBudget& memory)
-      : path_(std::move(path)), faults_(faults), memory_(memory), env_(make_env(path_, faults)) {
-    StateOptions options = state_options(volume_at(path_), memory);
-    options.database.env = env_.get();
-    options.database.info_log = make_info_log(path_);
-    tables_.emplace(path_, std::move(options));
-  }
-  ~RocksIncoming() override {
-    tables_.reset();
-    instance_.reset();
-    // If this fails, the next snapshot or the next start deletes them.
-    if (!handed_over_) (void)remove_directory(path_);
-  }
-
-  /// Closes the database and leaves its files where they are, for install().
-  void hand_over() {
-    instance_.reset();
-    handed_over_ = true;
-  }
-
-  Status add(const std::vector<kv::EngineRow>& rows) override {
-    auto row = rows.begin();
-    for (; row != rows.end() && tables_ && tables_->takes(*row); ++row) {
-      if (Status status = tables_->add(*row); !status.is_ok()) return status;
-    }
-    if (row == rows.end()) return Status::ok();
-    if (Status status = open(); !status.is_ok()) return status;
-    rocksdb::WriteBatch writes;
-    for (; row != rows.end(); ++row) {
-      const rocksdb::Status added = writes.Put(instance_->family(row->space), row->key, row->value);
-      CHECK(added.ok(), added.ToString());
-    }
-    return write(*instance_, writes);
-  }
-  base::Result<std::optional<std::string>> get(kv::Space space, std::string_view key) override {
-    if (Status status = open(); !status.is_ok()) return status;
-    return read(*instance_, space, key);
-  }
-  Status finish() override {
-    if (Status status = open(); !status.is_ok()) return status;
-    return to_status(instance_->db->Flush(rocksdb::FlushOptions(), instance_->families),
-                     "flush a snapshot");
-  }
-
- private:
-  /// Returns the same at each call.
-  Status open() {
-    if (!tables_) return opened_;
-    opened_ = tables_->ingest();
-    tables_.reset();
-    if (!opened_.is_ok()) return opened_;
-    auto instance = RocksInstance::open(path_, faults_, memory_);
-    if (!instance) return opened_ = instance.status();
-    instance_ = std::move(instance).value();
-    return Status::ok();
-  }
-
-  const std::string path_;
-  VolumeFaults* const faults_;
-  const MemoryBudget memory_;
-  const std::unique_ptr<rocksdb::Env> env_;
-  std::optional<SortedTables> tables_;  // until open()
-  Status opened_;
-  std::shared_ptr<RocksInstance> instance_;  // from open() until hand_over()
-  bool handed_over_ = false;
-};
-
-}  // namespace
-
-base::Result<std::unique_ptr<kv::EngineSnapshot>> RocksEngine::snapshot() {
-  return std::unique_ptr<kv::EngineSnapshot>(std::make_unique<RocksSnapshot>(instance_));
-}
-
-base::Result<std::unique_ptr<kv::IncomingEngine>> RocksEngine::begin_install() {
-  if (Status status = remove_directory(incoming_path()); !status.is_ok()) return status;
-  if (Status status = make_directory(incoming_path()); !status.is_ok()) return status;
-  return std::unique_ptr<kv::IncomingEngine>(
-      std::make_unique<RocksIncoming>(incoming_path(), faults_, memory_));
-}
-
-Status RocksEngine::install(std::unique_ptr<kv::IncomingEngine> incoming) {
-  auto* mine = dynamic_cast<RocksIncoming*>(incoming.get());
-  CHECK(mine != nullptr, "a store of another kind");
-  mine->hand_over();
-  {
-    std::lock_guard reading(instance_->in_use);
-    instance_->close();
-  }
-  if (Status status = exchange_directories(path_, incoming_path()); !status.is_ok()) return status;
-  auto instance = RocksInstance::open(path_, faults_, memory_);
-  if (!instance) return instance.status();
-  instance_ = std::move(instance).value();
-  for (EmptyStretches& each : empty_) each.clear();
-  waiting_ = WaitingRemovals();
-  // The old state is there now. If it cannot be removed, the next start does it.
-  (void)remove_directory(incoming_path());
-  return Status::ok();
 }
 
 }  // namespace storage
