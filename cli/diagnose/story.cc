@@ -41,24 +41,6 @@ std::string with_names(std::string text, const std::map<std::string, std::string
   return text;
 }
 
-/// The journals of all members that answered. The events of each journal keep their order.
-std::vector<Event> events_of(const std::vector<HealthAnswer>& answers) {
-  const std::map<std::string, std::string> names = names_by_id(answers);
-  std::vector<Event> events;
-  for (const HealthAnswer& answer : answers) {
-    if (!answer.document.contains("events")) continue;
-    const std::string by = answer.document.value("member", answer.endpoint);
-    for (const auto& each : answer.document["events"]) {
-      Event& event = events.emplace_back(event_of(each));
-      event.by = by;
-      for (std::string* text :
-           {&event.peer, &event.reason, &event.condition.member, &event.condition.other})
-        *text = with_names(*text, names);
-    }
-  }
-  return events;
-}
-
 /// Who led in one term, and how that began and ended. Events belong together if they have the same
 /// term. Their times do not help: the members' clocks may differ, and journals may have gaps.
 struct Reign {
@@ -112,6 +94,7 @@ class Leaders {
       change.kind = Happening::Kind::kLeaderChange;
       change.at_ms = *began_ms;
       change.member = reign.leader;
+      change.term = term;
       change.text = "leads in term " + std::to_string(term);
       if (at != reigns_.begin()) {
         const auto before = std::prev(at);
@@ -128,6 +111,12 @@ class Leaders {
       if (auto end = end_without_successor(reigns_.rbegin()->second)) changes.push_back(*end);
     }
     return changes;
+  }
+
+  /// When the cluster got its very first leader. 0: the journals do not reach back so far.
+  std::uint64_t founded_ms() const {
+    if (reigns_.empty() || !knows_terms_between(0, reigns_.begin()->first)) return 0;
+    return beginning_of(reigns_.begin()->second).value_or(0);
   }
 
  private:
@@ -309,17 +298,40 @@ std::string time_of(std::uint64_t at_ms) {
   return text + (parts.tm_gmtoff == 0 ? "Z" : std::string(zone).insert(3, ":"));
 }
 
+std::vector<JournalEvent> events_of(const std::vector<HealthAnswer>& answers) {
+  const std::map<std::string, std::string> names = names_by_id(answers);
+  std::vector<Event> events;
+  for (const HealthAnswer& answer : answers) {
+    if (!answer.document.contains("events")) continue;
+    const std::string by = answer.document.value("member", answer.endpoint);
+    for (const auto& each : answer.document["events"]) {
+      Event& event = events.emplace_back(event_of(each));
+      event.by = by;
+      for (std::string* text :
+           {&event.peer, &event.reason, &event.condition.member, &event.condition.other})
+        *text = with_names(*text, names);
+    }
+  }
+  return events;
+}
+
 std::vector<Happening> story_of(const std::vector<HealthAnswer>& answers) {
   const std::vector<Event> events = events_of(answers);
+  const Leaders leaders(answers);
+  const std::uint64_t founded_ms = leaders.founded_ms();
   std::vector<Happening> story;
   for (const auto& [began, found_by, ended_ms] : episodes_of(events)) {
+    // The members of each new cluster wait for `holdfast init`.
+    const bool was_waiting =
+        began.condition.kind == base::kind::kNoMember && ended_ms != 0 && began.at_ms <= founded_ms;
+    if (was_waiting) continue;
     story.push_back({Happening::Kind::kCondition, began.at_ms, began.peer, began.reason, found_by,
                      std::nullopt, ended_ms, began.condition});
   }
   for (const Event& event : events) {
     if (auto happening = line_of(event)) story.push_back(std::move(*happening));
   }
-  for (Happening& change : Leaders(answers).changes()) story.push_back(std::move(change));
+  for (Happening& change : leaders.changes()) story.push_back(std::move(change));
   std::stable_sort(story.begin(), story.end(),
                    [](const Happening& a, const Happening& b) { return a.at_ms < b.at_ms; });
   return story;

@@ -25,15 +25,18 @@ struct Happening {
   /// For a change of leader: how long nobody led. Nothing if that is not known.
   std::optional<std::uint64_t> took_ms;
   /// For a condition: when it ended for the last member that had found it; 0: it stands. The same
-  /// as `at_ms` if nobody knows when it ended, because each process that had found it ended first.
+  /// as `at_ms` if nobody knows when it ended (episodes.h).
   std::uint64_t ended_ms = 0;
   health::ConditionKey condition = {};
   bool is_cleared = false;  // of a fault
+  std::uint64_t term = 0;   // of a change of leader
 };
 
 /// Local time with its zone: "23:08:47.646+01:00", or "22:08:47.646Z".
 std::string time_of(std::uint64_t at_ms);
 
+/// The journals of all members that answered. The events of each journal keep their order.
+std::vector<JournalEvent> events_of(const std::vector<HealthAnswer>& answers);
 /// Oldest first.
 std::vector<Happening> story_of(const std::vector<HealthAnswer>& answers);
 /// Its line, after the time and the member.

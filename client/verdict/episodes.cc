@@ -16,7 +16,32 @@ struct Finding {
   std::uint64_t ended_ms = 0;  // 0: it is ongoing
   /// The member's process ended first. Nobody knows for how long the condition stood after that.
   bool lost = false;
+  /// It ended because the member heard too few others to judge them any longer.
+  bool unjudged = false;
 };
+
+/// A member notices that it is isolated within this time after it has ceased to judge others.
+constexpr std::uint64_t kNoticesMs = 1000;
+
+bool is_isolation(const Finding& finding) {
+  return finding.began.condition.kind == base::kind::kIsolated &&
+         finding.began.condition.member == finding.began.by;
+}
+
+/// Marks the findings about others that ended while their member was isolated.
+void mark_unjudged(std::vector<Finding>& all) {
+  for (const Finding& isolation : all) {
+    if (!is_isolation(isolation)) continue;
+    for (Finding& each : all) {
+      const health::ConditionKey& key = each.began.condition;
+      const bool is_about_others = key.member != each.began.by || !key.other.empty();
+      each.unjudged |= each.began.by == isolation.began.by && is_about_others && !each.lost &&
+                       each.began.at_ms <= isolation.began.at_ms &&
+                       each.ended_ms + kNoticesMs >= isolation.began.at_ms &&
+                       (isolation.ended_ms == 0 || each.ended_ms < isolation.ended_ms);
+    }
+  }
+}
 
 /// When a condition ended, by the clock that its beginning was written down with. The clock may
 /// have been set right in between.
@@ -48,6 +73,7 @@ std::vector<Finding> findings_of(const std::vector<JournalEvent>& events) {
       });
     }
   }
+  mark_unjudged(all);
   return all;
 }
 
@@ -68,9 +94,11 @@ class EpisodeBuilder {
       episode_.found_by.push_back(finding.began.by);
     is_ongoing_ |= finding.ended_ms == 0;
     last_ms_ = std::max(last_ms_, finding.ended_ms);
-    if (!finding.lost) ended_ms_ = std::max(ended_ms_, finding.ended_ms);
+    std::uint64_t& end_ms = finding.unjudged ? unjudged_ms_ : ended_ms_;
+    if (!finding.lost) end_ms = std::max(end_ms, finding.ended_ms);
   }
   Episode finish() && {
+    if (unjudged_ms_ > ended_ms_) ended_ms_ = 0;
     if (!is_ongoing_) episode_.ended_ms = std::max(ended_ms_, episode_.began.at_ms);
     std::sort(episode_.found_by.begin(), episode_.found_by.end(), base::NaturalOrder());
     return std::move(episode_);
@@ -79,8 +107,9 @@ class EpisodeBuilder {
  private:
   Episode episode_;
   bool is_ongoing_ = false;
-  std::uint64_t last_ms_ = 0;   // when the last finding ended, or was lost
-  std::uint64_t ended_ms_ = 0;  // when the last one ended that was not lost
+  std::uint64_t last_ms_ = 0;      // when the last finding ended, or was lost
+  std::uint64_t ended_ms_ = 0;     // when the last one ended that was neither lost nor unjudged
+  std::uint64_t unjudged_ms_ = 0;  // when the last unjudged one ended
 };
 
 }  // namespace

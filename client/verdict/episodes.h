@@ -30,7 +30,7 @@ struct Episode {
   JournalEvent began;  // the first report of it
   std::vector<std::string> found_by = {};
   /// When it ended for the last of these members; 0: it is ongoing. The same as its beginning if
-  /// each process that had found it exited first.
+  /// nobody knows: those that had found it exited first, or heard too few others to judge it.
   std::uint64_t ended_ms = 0;
 };
 

@@ -65,6 +65,30 @@ TEST_F(Why, AnOutageCountsFromTheLastEntryIfNobodyWroteDownItsBeginning) {
   EXPECT_TRUE(last_change().text.ends_with("40300 ms, counted from the last entry of the log"));
 }
 
+TEST_F(Why, AFindingThatCanNoLongerBeJudgedHasNoKnownEnd) {
+  add("n3", 1000, "condition", 0, "n1", "dead: silent");
+  add("n3", 4000, "condition", 0, "n3", "isolated: alone");
+  add("n3", 4200, "condition-ended", 0, "n1", "dead: silent");
+  add("n3", 29'000, "condition-ended", 0, "n3", "isolated: alone");
+  EXPECT_EQ(sentence(story()[0]), "dead: silent (found by n3; duration unknown)");
+  EXPECT_EQ(story()[1].ended_ms, 29'000u);
+  add("n4", 1000, "condition", 0, "n1", "dead: silent");
+  add("n4", 9000, "condition-ended", 0, "n1", "dead: silent");
+  EXPECT_EQ(story()[0].ended_ms, 9000u) << "another member could judge it to its end";
+}
+
+TEST_F(Why, OnlyTheMembersOfANewClusterWaitWithoutAWarning) {
+  add("n1", 1000, "condition", 0, "n1", "no-member: run `holdfast init`");
+  EXPECT_EQ(story().size(), 1u) << "it still waits";
+  add("n1", 2000, "became-leader", 1, "", "");
+  add("n1", 2400, "condition-ended", 0, "n1", "no-member: run `holdfast init`");
+  EXPECT_EQ(story().size(), 1u);
+  EXPECT_EQ(story()[0].kind, Happening::Kind::kLeaderChange);
+  add("n2", 9000, "condition", 0, "n2", "no-member: mount its volume");
+  add("n2", 9900, "condition-ended", 0, "n2", "no-member: mount its volume");
+  EXPECT_EQ(story().size(), 2u);
+}
+
 TEST_F(Why, AHandOverNamesWhoWhyAndHowLong) {
   add("n1", 1000, "became-leader", 1, "", "");
   add("n1", 5000, "stalled", 1, "", "no log write has completed for 600 ms");
