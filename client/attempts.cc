@@ -17,7 +17,7 @@ base::Status Attempts::conclude(const base::Status& last, bool has_effect, bool 
   }
   if (recorded) return last;
   if (last.applied() != base::Applied::kNo || !is_in_doubt()) return last;
-  return {unknown_.code(), "an earlier attempt may have been applied (" + unknown_.detail() +
+  return {unknown_.code(), "an earlier attempt may have been applied (" + base::cause_of(unknown_) +
                                "); the last one: " + base::cause_of(last)};
 }
 
